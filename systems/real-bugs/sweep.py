@@ -40,13 +40,13 @@ class Sweep:
         self.watcher.join()
 
     def watch(self) -> None:
-        offset, recorded_s = 0, 0.0
+        count, recorded_s = 0, 0.0
         try:
             while self.cpu_s < self.budget and not self.stopping.wait(POLL_SECONDS):
                 # This leaves an ended process in /proc, with its final times.
                 has_ended = os.waitid(os.P_PID, self.process.pid, os.WEXITED | os.WNOHANG | os.WNOWAIT)
-                lines = self.lines_from(offset)
-                offset += sum(map(len, lines))
+                lines = self.lines_from(count)
+                count += len(lines)
                 runs = [Run(json.loads(line), self.work) for line in lines]
                 # The records are a lower bound, in case a process of a run was never waited for.
                 recorded_s += sum(run.record.get("cpu_s", 0) for run in runs)
@@ -59,11 +59,10 @@ class Sweep:
             self.end_process()
             self.finished.put(None)
 
-    def lines_from(self, offset: int) -> list[bytes]:
+    def lines_from(self, count: int) -> list[bytes]:
+        """Returns the records after the first `count`. Their lengths change when a sweep adds its causes."""
         for path in self.work.glob("reports/runs/*/records.jsonl"):
-            with path.open("rb") as file:
-                file.seek(offset)
-                return [line for line in file.read().splitlines(keepends=True) if line.endswith(b"\n")]
+            return path.read_bytes().split(b"\n")[count:-1]
         return []
 
     def end_process(self) -> None:

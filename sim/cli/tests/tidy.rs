@@ -301,6 +301,39 @@ fn the_engine_does_not_print() {
     );
 }
 
+#[test]
+fn only_the_lab_starts_or_clones_a_run() {
+    let starts_run = |path: &[String]| {
+        path[0] == "squall_run"
+            && path
+                .last()
+                .is_some_and(|it| it == "run" || it == "*" || it.starts_with("run_"))
+    };
+    let mut users = BTreeSet::new();
+    for (name, source) in SOURCES.iter() {
+        let code = source.code();
+        // Every clone continues a `Branch`.
+        let clones = ["Branch::new", ".checkpoint()", ".snapshot()"]
+            .iter()
+            .any(|it| code.contains(it));
+        if clones
+            || source
+                .paths
+                .iter()
+                .chain(source.imports.values())
+                .any(|it| starts_run(it))
+        {
+            users.extend(name.strip_prefix("sim/engine/src/"));
+        }
+    }
+    assert!(
+        users.contains("lab/simulate.rs"),
+        "the search finds nothing"
+    );
+    users.retain(|it| !it.starts_with("lab/"));
+    assert!(users.is_empty(), "use `lab::simulate` in {users:?}");
+}
+
 /// The crates whose code writes the files of users.
 const WRITING_CRATES: &[&str] = &[
     "sim/bench/",
@@ -336,7 +369,7 @@ const MAY_WRITE_DIRECTLY: &[(&str, usize, &str)] = &[
     ),
     (
         "engine/src/search/sweep/records.rs",
-        1,
+        2,
         "readers skip a torn line",
     ),
     (

@@ -17,7 +17,7 @@ use crate::{
     guard::regression::{self, header},
     history,
     inputs::Scope,
-    lab::executor::Job,
+    lab::{executor::Job, simulate},
     run::{
         CheckedRun, Recording, isolated_history,
         recording::{compare_calls, open_calls},
@@ -305,8 +305,7 @@ impl<'a> Replay<'a> {
     }
 
     fn run_to(&self, at: SimTime, stacks: Option<Arc<StackLog>>) -> Result<Snapshot, Error> {
-        let (run, inside) =
-            squall_run::run_to_with_stacks(&self.plan, self.pack.clone(), at, stacks)?;
+        let (run, inside) = simulate::up_to(&self.plan, self.pack.clone(), at, stacks)?;
         let (requested, end) = (at, end_time(&run));
         Ok(Snapshot {
             at,
@@ -370,7 +369,7 @@ impl<'a> Replay<'a> {
         }
         let mut options = recording.options();
         options.until = Some(to + Duration::from_nanos(1));
-        let result = squall_run::run_with(&self.plan, self.pack.clone(), options);
+        let result = simulate::from_start(&self.plan, self.pack.clone(), options);
         for line in recording.calls()?.into_iter().flatten() {
             on_call(&line.map_err(Error::io(&std::env::temp_dir()))?);
         }
@@ -423,7 +422,7 @@ impl<'a> Replay<'a> {
 
     /// Runs the plan, and writes all network traffic to a pcapng file.
     pub fn capture_packets(&self, file: &Path) -> Result<Capture, Error> {
-        let (run, packets) = squall_run::run_captured(&self.plan, self.pack.clone())?;
+        let (run, packets) = simulate::captured(&self.plan, self.pack.clone())?;
         let pcapng = packets.write(Vec::new()).map_err(Error::io(file))?;
         atomic::write(file, &pcapng).map_err(Error::io(file))?;
         Ok(Capture {

@@ -2,6 +2,7 @@
 
 use crate::{
     Error, Systems, input,
+    lab::simulate::require_finished,
     later::find_violation,
     run::{CheckedRun, first_violation, run_with_overrides},
 };
@@ -191,6 +192,9 @@ impl Target {
         }
         let checked = run_with_overrides(plan, overrides, None, systems)?;
         let failure = Selection::Matching(self.clone()).choose(plan, &checked);
+        if failure.is_none() {
+            require_finished(&checked.run)?;
+        }
         Ok(failure.map(|failure| (failure, checked.run.history)))
     }
 }

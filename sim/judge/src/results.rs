@@ -76,9 +76,11 @@ fn lacks_transactions(view: &View<'_>) -> bool {
     committed.map(|op| op.ask.named_keys().len()).max() == Some(1)
 }
 
-/// Returns an `unknown` verdict with the reason why the run was aborted, if it was.
+/// Returns an `unknown` verdict with the reason why the run, or a rerun that its verdict needs, was
+/// aborted. Only the summary of the assertions and the end can follow that entry.
 fn check_abort(history: &[Entry]) -> Option<(&'static str, Verdict)> {
-    let (.., incident) = incidents(history.last()).find(|it| it.2.kind == IncidentKind::Aborted)?;
+    let (.., incident) =
+        incidents(history.iter().rev().take(3)).find(|it| it.2.kind == IncidentKind::Aborted)?;
     Some((incident.kind.name(), Verdict::Unknown(incident.message)))
 }
 

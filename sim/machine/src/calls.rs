@@ -77,7 +77,10 @@ impl Process {
     /// Counts a system call of one of this host's programs.
     #[inline]
     pub fn count_system_call(&self) {
-        if let Some(observer) = self.machine().call_observer.get() {
+        let machine = self.machine();
+        let is_node = machine.node_of(HostId(self.host)).is_some();
+        machine.progress.work.add(1, is_node, || machine.elapsed());
+        if let Some(observer) = machine.call_observer.get() {
             observer.count_system_call();
         }
     }

@@ -5,6 +5,8 @@ use crate::{
     disk::{FileImage, FileView, LossChooser, SaferDisks, Volume},
     ids::HostId,
     machine::Machine,
+    watchdog::DEFAULT_LIMIT,
+    work::WorkObserver,
 };
 use squall_history::{LostOperation, NodeId};
 
@@ -46,6 +48,20 @@ impl Machine {
                 is_ext4,
             });
         }
+    }
+
+    /// Sets the observer of the run's work, unless it has one.
+    #[doc(hidden)]
+    pub fn observe_work(&self, observer: WorkObserver) {
+        _ = self.progress.work.observer.set(observer);
+    }
+
+    /// Returns the factor by which `SQUALL_WATCHDOG` scales the limits. It is infinite if they are off.
+    #[doc(hidden)]
+    pub fn limit_factor(&self) -> f64 {
+        self.progress
+            .limit
+            .map_or(f64::INFINITY, |it| it.div_duration_f64(DEFAULT_LIMIT))
     }
 
     /// Takes the file operations that a node has lost in power losses so far.

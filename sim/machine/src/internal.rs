@@ -10,4 +10,5 @@ pub use crate::{
     },
     net::{CutOff, CutOffKind, MessageSelector, SentMessage},
     pause::Pauses,
+    work::{Work, WorkObserver},
 };

@@ -100,6 +100,7 @@ mod syncs;
 mod tap;
 mod watchdog;
 mod watcher;
+mod work;
 
 pub use abort::{Abort, AbortKind, take_abort, take_abort_if};
 pub use boot::HostEvent;

@@ -211,7 +211,8 @@ impl Machine {
 
     /// Returns the simulated time including the setup phase.
     #[inline]
-    pub(crate) fn elapsed(&self) -> SimTime {
+    #[doc(hidden)]
+    pub fn elapsed(&self) -> SimTime {
         SimTime(self.time.elapsed().as_nanos() as u64)
     }
 

@@ -47,6 +47,13 @@ impl Machine {
         _ = pin!(self.sleep_until(at)).poll(&mut Context::from_waker(&waker));
     }
 
+    /// Reseeds all random streams at the time `at`, as `MachineConfig::drawn_anew` does.
+    #[doc(hidden)]
+    pub fn reseed_at(&self, at: SimTime, seed: u64) {
+        let state = &mut self.lock().1;
+        state.pending_reseed = Some((state.net.epoch + at.since(SimTime(0)), seed));
+    }
+
     pub(crate) fn pause_if_due(&self) {
         let is_due = |(period, _): &mut (Range<SimTime>, Hook)| {
             let (now, mut state) = self.lock();

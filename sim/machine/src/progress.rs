@@ -5,6 +5,7 @@ use crate::{
     abort::{Abort, AbortKind},
     ids::HostId,
     internal::platform::ThreadClock,
+    work::{POLLS_PER_CALL, WorkCounter},
 };
 use squall_history::SimTime;
 use std::{
@@ -52,6 +53,7 @@ pub(crate) struct Progress {
     pub(crate) child_cpu: AtomicU64,
     /// The peak memory of each host's child processes, in bytes.
     child_memory: Mutex<BTreeMap<usize, u64>>,
+    pub(crate) work: WorkCounter,
     busy_samples_max: u64,
     busy: Mutex<Busy>,
     /// The CPU clocks of the run's threads.
@@ -93,6 +95,7 @@ impl Progress {
             busy_samples_max: limit.map_or(u64::MAX, |limit| {
                 (limit.as_secs_f64() * POLLS_PER_SECOND) as u64 / SAMPLE
             }),
+            work: WorkCounter::default(),
             busy: Mutex::default(),
             threads: Mutex::default(),
             abort: OnceLock::new(),
@@ -121,6 +124,11 @@ impl Progress {
     #[cold]
     fn sample(&self, host: usize, now: SimTime) {
         self.now.store(now.0, Relaxed);
+        self.work.add(
+            SAMPLE / POLLS_PER_CALL,
+            HostId(host).node(self.nodes).is_ok(),
+            || now,
+        );
         let mut busy = lock(&self.busy);
         if now.since(busy.sampled_at) >= WAITED {
             *busy = Busy {

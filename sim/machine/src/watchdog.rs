@@ -18,7 +18,7 @@ use std::{
     time::Duration,
 };
 
-const DEFAULT_LIMIT: Duration = Duration::from_secs(5);
+pub(crate) const DEFAULT_LIMIT: Duration = Duration::from_secs(5);
 const TICK: Duration = Duration::from_millis(100);
 /// The factor by which the watchdog's limit is multiplied for code that runs outside of tasks, such
 /// as hashing the final state.

@@ -294,6 +294,14 @@ impl FailureSummary {
         }
     }
 
+    /// Returns the cause that experiments have shown, if any.
+    #[doc(hidden)]
+    pub fn tested_cause(&self) -> Option<&Cause> {
+        self.violations
+            .iter()
+            .find_map(|it| Some(&it.tested_cause.as_ref()?.0))
+    }
+
     /// Returns the sections of a run's text report with the cause of the main violation, or else with
     /// the faults and the losses that precede it.
     #[doc(hidden)]

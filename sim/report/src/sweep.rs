@@ -9,6 +9,7 @@ use crate::{
     known::Match,
     lines::Lines,
     result::{FindingClass, RunFinding, RunResult},
+    seed::Seed,
     tally::{Frequency, FullRun, Tally, list_systems, slot},
 };
 use serde::{Deserialize, Serialize};
@@ -127,6 +128,9 @@ pub trait SweepResults {
     /// Returns a run that fails the sweep, filed under its first new finding.
     fn failed_result(&self, scenario: &str, seed: &str) -> Option<&RunResult>;
 
+    /// Changes a run that fails the sweep, in a way that leaves its verdict as it is.
+    fn amend(&mut self, scenario: &str, seed: &str, change: &dyn Fn(&mut RunResult));
+
     /// Returns the lines that the runs have reached, if they were measured.
     fn lines(&self) -> Option<&Lines>;
 
@@ -135,6 +139,10 @@ pub trait SweepResults {
 }
 
 impl SweepResults for Sweep {
+    fn amend(&mut self, scenario: &str, seed: &str, change: &dyn Fn(&mut RunResult)) {
+        slot(&mut self.tallies, scenario).amend(&Seed::of(seed), change);
+    }
+
     fn lines(&self) -> Option<&Lines> {
         self.lines.as_ref()
     }

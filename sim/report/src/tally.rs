@@ -234,7 +234,11 @@ impl Tally {
                 return AddResult::Again;
             }
             if has_verdict(known.verdict) {
-                return if *known.digest == *record.digest {
+                // A run that was stopped at its time limit has no digest.
+                return if *known.digest == *record.digest
+                    || (known.verdict == record.verdict
+                        && known.digest.is_empty() != record.digest.is_empty())
+                {
                     AddResult::Again
                 } else {
                     self.mark_nondeterministic(seed, &record)
@@ -249,6 +253,14 @@ impl Tally {
         }
         self.insert(seed, record, matches);
         AddResult::New
+    }
+
+    pub(crate) fn amend(&mut self, seed: &Seed, change: &dyn Fn(&mut RunResult)) {
+        if let Some((run, summary)) = self.full_records.get_mut(seed).zip(self.runs.get_mut(seed)) {
+            change(&mut run.result);
+            run.record = run.result.to_record();
+            summary.saved_dir = run.result.kept.as_deref().map(Into::into);
+        }
     }
 
     fn mark_nondeterministic(&mut self, seed: Seed, other: &RunResult) -> AddResult {

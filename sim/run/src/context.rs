@@ -2,6 +2,7 @@
 
 use crate::{
     clients::standby::Standby,
+    phases::work_limit::WorkLimit,
     record::{history_sink::HistorySink, recorder::Recorder, time_limits::is_quick_error},
     trial::{CLOCK_RESTORED, NO_TRIAL, Trial},
 };
@@ -46,6 +47,7 @@ pub(crate) struct RunContext {
     /// The result of [`changes_members`], which nodes need even in the setup phase.
     pub(crate) may_change_members: bool,
     pub(crate) standby: Arc<Standby>,
+    pub(crate) work: Arc<WorkLimit>,
 }
 
 /// Dereferences to the plan. The setup phase sees a reduced plan, so that it cannot depend on what

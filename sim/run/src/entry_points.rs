@@ -6,8 +6,9 @@ use crate::{
     overrides::Overrides,
     pack::Pack,
     phases::{
+        branch::Branch,
         pauses::{PauseFn, PauseSchedule},
-        simulation::{Branch, ForkFn, Observer, RunError, simulate},
+        simulation::{ForkFn, Observer, RunError, simulate},
     },
     record::{
         binary_recorder::{BinaryRecorder, BinaryTap},

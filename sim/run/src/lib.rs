@@ -129,8 +129,9 @@ pub use pack::{
     BoxFuture, Client, ClientContext, CloneFn, Connect, NewClient, NodeContext, Pack, PackModel,
     RealContext, Reporter, StreamSink, StreamingCheck, service,
 };
+pub use phases::branch::Branch;
 pub use phases::setup::setup_key;
-pub use phases::simulation::{Branch, ForkFn, RunError};
+pub use phases::simulation::{ForkFn, RunError};
 pub use record::binary_recorder::BinaryRecorder;
 pub use record::call_log::{CallDifference, CallLog};
 pub use record::call_survey::CallSurvey;

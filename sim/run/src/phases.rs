@@ -1,6 +1,7 @@
 //! The phases of a run, from its setup to its end.
 
 pub(crate) mod attempts;
+pub(crate) mod branch;
 pub(crate) mod commands;
 pub(crate) mod director;
 pub(crate) mod no_workload;
@@ -9,3 +10,4 @@ pub(crate) mod setup;
 pub(crate) mod simulation;
 pub(crate) mod test_program;
 pub(crate) mod warm_up;
+pub(crate) mod work_limit;

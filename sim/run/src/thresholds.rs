@@ -167,3 +167,31 @@ pub(crate) const LOSS_WRITES_MAX: usize = 32;
 /// The number of attempts in which a write must succeed twice in a row before the loss, to show
 /// that it can be repeated.
 pub(crate) const ATTEMPTS_BEFORE_LOSS: u32 = 8;
+
+/// The attempts that a command gets even after the deadline. The first may find a stale connection.
+pub(crate) const RECOVERY_ATTEMPTS_MIN: u32 = 3;
+
+/// After faults, a repeated command must pass until it has sent this many requests, so that errors
+/// which remain only on some nodes, or only now and then, are noticed.
+pub(crate) const RECOVERY_REQUESTS_MIN: u32 = 12;
+
+/// The most passes that this requires, and the number once the command has failed again after one.
+pub(crate) const RECOVERY_PASSES: [u32; 2] = [4, 12];
+
+/// Final reads that still make progress may multiply a run's operations by at most this factor.
+pub(crate) const FINAL_OPS_FACTOR: u64 = 16;
+
+/// The system calls that a node may make in each simulated second without counting as busy. That
+/// covers heartbeats and timers.
+pub(crate) const IDLE_WORK_PER_SECOND: f64 = 3_000.0;
+
+/// The multiple of their rate of work while serving clients, above which nodes count as busy.
+pub(crate) const BUSY_RATE_FACTOR: f64 = 2.0;
+
+/// The system calls after which busy nodes that have missed `liveness.within` get no more overtime.
+/// They also get as many as they have made while serving, since a recovery may redo all of that.
+pub(crate) const BUSY_WORK_MAX: f64 = 500_000.0;
+
+/// The system calls without a successful operation after which a run ends. They take several
+/// CPU-minutes, as long as a sweep's default `--run-timeout`.
+pub(crate) const STALLED_WORK_MAX: f64 = 10_000_000.0;

@@ -7,7 +7,7 @@ use super::{
 use crate::{
     Error, build_info, history,
     inputs::Host,
-    lab::executor::has_time_for_rerun,
+    lab::{executor::has_time_for_rerun, simulate},
     process::hostname,
     project::from_current_dir,
     run::{CheckedRun, Recording},
@@ -20,7 +20,7 @@ use squall_report::{
     internal::run::{FailingOperations, add_new_lines, story_text},
     node_log_files, saved_run_files_detailed,
 };
-use squall_run::{Run, RunOptions, internal::run_with_traffic};
+use squall_run::{Run, RunOptions};
 use squall_scenario::Plan;
 use std::{fs, io, path::Path};
 
@@ -311,7 +311,7 @@ fn with_trace(
     };
     let mut options = RunOptions::default();
     (options.trace, options.until) = (Some((from, to)), Some(to));
-    if let Ok((rerun, traffic)) = run_with_traffic(plan, checked.pack.clone(), options)
+    if let Ok((rerun, traffic)) = simulate::from_start(plan, checked.pack.clone(), options)
         && matches_original(&rerun)
     {
         failing.add_messages(traffic, &checked.run.history, summary, &mut report, details);

@@ -2,7 +2,7 @@
 
 use crate::{
     Error, Systems,
-    lab::{executor::Job, further_runs},
+    lab::{executor::Job, further_runs, simulate},
 };
 use serde::{Deserialize, Serialize};
 use squall_history::{
@@ -25,7 +25,7 @@ impl Job for ErrorControlJob {
     fn execute(self, plan: &Plan, systems: &Systems) -> Result<Self::Output, Error> {
         let control = plan.clone().into_scenario().into_control(self.0);
         let plan = Plan::try_from(control).expect("a plan without its faults is a plan");
-        let run = further_runs::simulate(&plan, Overrides::default(), Trial::default(), systems)?;
+        let run = simulate::unchecked(&plan, Overrides::default(), Trial::default(), systems)?;
         Ok((level_of(&run.history).map(|(_, level)| level), run.cpu))
     }
 }
@@ -45,11 +45,7 @@ pub(crate) fn decide(plan: &Plan, run: &mut Run, systems: &Systems) -> Result<()
     let Some((index, level)) = level_of(&run.history) else {
         return Ok(());
     };
-    let result = further_runs::launch(ErrorControlJob(level), plan, systems);
-    if let Err(Error::Interrupted) = result {
-        return Err(Error::Interrupted);
-    }
-    let (control, cpu) = result.unwrap_or_default();
+    let (control, cpu) = further_runs::launch(ErrorControlJob(level), plan, systems)?;
     run.cpu += cpu;
     if let Some(control) = control {
         let (t, what) = (run.history[index].t, Notice::Errors(control).into_entry());

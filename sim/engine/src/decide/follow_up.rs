@@ -7,16 +7,19 @@ use crate::{
         error_control::{self, ErrorControlJob},
         loss_control::{self, LossJob},
     },
-    lab::{executor::Job, further_runs::malformed},
+    lab::{
+        executor::{Job, deadline},
+        further_runs::{append, malformed},
+    },
 };
-use squall_history::IncidentKind;
+use squall_history::{Incident, IncidentKind, NodeId, Party, internal::Notice};
 use squall_judge::internal::LOST_TOLERANCE;
-use squall_run::{Overrides, Run};
+use squall_run::{Overrides, Run, internal::has_reached_work_limit};
 use squall_scenario::Plan;
 
 /// Adds the results of the further runs to the history of `run`, and their CPU time to its own. This
 /// must precede every check of a run. If only one `kind` of violation matters, the runs that concern
-/// only other kinds are left out.
+/// only other kinds are left out. The error of a further run keeps `run` from being valid.
 pub(crate) fn follow_up(
     plan: &Plan,
     overrides: Overrides,
@@ -25,12 +28,36 @@ pub(crate) fn follow_up(
     systems: &Systems,
 ) -> Result<(), Error> {
     let matters = |name: &str| kind.is_none_or(|kind| kind == name);
-    error_control::decide(plan, run, systems)?;
+    // A rerun that is cut short could lead to a wrong conclusion.
+    deadline::set(None);
+    let mut results = vec![(
+        "the level of errors",
+        error_control::decide(plan, run, systems),
+    )];
     if matters(LOST_TOLERANCE) {
-        loss_control::decide(plan, overrides, run, systems)?;
+        results.push((
+            "the loss of a node",
+            loss_control::decide(plan, overrides, run, systems),
+        ));
     }
-    if matters(IncidentKind::FailedCommand.name()) {
-        pairs::decide(plan, overrides, run, systems)?;
+    if matters(IncidentKind::FailedCommand.name()) && !has_reached_work_limit(&run.history) {
+        results.push((
+            "a failed command",
+            pairs::decide(plan, overrides, run, systems),
+        ));
+    }
+    let mut reasons = Vec::new();
+    for (subject, result) in results {
+        match result {
+            Ok(()) => {}
+            Err(Error::Interrupted) => return Err(Error::Interrupted),
+            Err(error) => reasons.push(format!("the rerun that tests {subject} failed: {error}")),
+        }
+    }
+    if !reasons.is_empty() {
+        let incident = Incident::new(IncidentKind::Aborted, reasons.join("; "), vec![]);
+        let host = Party::Node(NodeId(1));
+        append(run, vec![Notice::Incident { host, incident }]);
     }
     Ok(())
 }

@@ -6,7 +6,7 @@
 
 use crate::{
     Error, Systems,
-    lab::{executor::Job, further_runs, overrides_def::OverridesDef},
+    lab::{executor::Job, further_runs, overrides_def::OverridesDef, simulate},
 };
 use serde::{Deserialize, Serialize};
 use squall_history::{
@@ -35,7 +35,7 @@ impl Job for LossJob {
 
     fn execute(self, plan: &Plan, systems: &Systems) -> Result<Self::Output, Error> {
         let plan = plan.for_loss_run(self.run.clone(), self.duration);
-        let run = further_runs::simulate(&plan, self.overrides, Trial::default(), systems)?;
+        let run = simulate::unchecked(&plan, self.overrides, Trial::default(), systems)?;
         let last = steps(&run.history)
             .last()
             .filter(|(loss, _)| match &self.run {
@@ -70,7 +70,7 @@ pub(crate) fn decide(
     {
         return Ok(());
     }
-    let (mut notices, mut cpu) = (Vec::new(), Duration::ZERO);
+    let (mut notices, mut cpu, mut result) = (Vec::new(), Duration::ZERO, Ok(()));
     for (loss, step) in steps(&run.history) {
         if !matches!(step, LossStep::Stalled(_)) {
             continue;
@@ -97,7 +97,8 @@ pub(crate) fn decide(
                 }
             }
             Err(Error::Interrupted) => return Err(Error::Interrupted),
-            Err(_) => {
+            Err(error) => {
+                result = result.and(Err(error));
                 let step = LossStep::Undecided;
                 notices.push(Notice::Loss { loss, step });
             }
@@ -105,7 +106,7 @@ pub(crate) fn decide(
     }
     further_runs::append(run, notices);
     run.cpu += cpu;
-    Ok(())
+    result
 }
 
 /// Returns the losses that a cluster must survive without faults if `loss` is to count.

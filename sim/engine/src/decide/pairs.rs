@@ -15,19 +15,22 @@
 
 mod account;
 mod case;
-mod checkpoints;
+
 mod facts;
 mod inquiry;
-mod lab;
 mod moments;
+mod reruns;
 
-pub(crate) use lab::TrialJob;
+pub(crate) use reruns::TrialJob;
 
-use crate::{Error, Systems, lab::further_runs};
-use checkpoints::{Checkpoints, pause_period};
+use crate::{
+    Error, Systems,
+    lab::{executor::clones::Checkpoints, further_runs},
+};
 use facts::Facts;
 use inquiry::{Finding, Inquiry};
-use lab::Lab;
+use moments::pause_period;
+use reruns::Reruns;
 use squall_history::{
     Party,
     internal::{ExecutionRecord, ExecutionStatus, Notice, Ruling},
@@ -51,7 +54,8 @@ struct Tally {
 }
 
 /// Adds a conclusion about each undecided execution to the history of `run`, up to the first violation
-/// of each command. A run that was stopped early already has a violation, and gets none.
+/// of each command. A run that was stopped early already has a violation, and gets none. After
+/// the error of an experiment, the history still has all conclusions.
 pub(crate) fn decide(
     plan: &Plan,
     overrides: Overrides,
@@ -62,26 +66,27 @@ pub(crate) fn decide(
         return Ok(());
     }
     let facts = Facts::of(plan, &run.history);
-    let mut lab = Lab::new(plan, overrides, systems);
+    let mut reruns = Reruns::new(plan, overrides, systems);
     let (mut tallies, mut notices) = (BTreeMap::<&str, Tally>::new(), Vec::new());
     let is_undecided = |it: &&ExecutionRecord| it.status == ExecutionStatus::Undecided;
     let undecided = || facts.executions.iter().filter(is_undecided);
     let pack = systems.get(&plan.system)?;
     if pack.may_share_process() && systems.clones().is_enabled() {
         let periods = undecided().map(|it| pause_period(it, &facts.frozen));
-        let reruns = systems.clones().last_boot().div_duration_f64(run.cpu) as u32;
-        lab.checkpoints = Some(Checkpoints::new(
+        let before = systems.clones().last_boot().div_duration_f64(run.cpu) as u32;
+        reruns.checkpoints = Some(Checkpoints::new(
             plan,
             overrides,
             pack,
             periods.collect(),
-            reruns,
+            before,
         ));
     }
     for execution in undecided() {
         let tally = tallies.entry(&execution.command.name).or_default();
-        let finding = (!tally.is_closed).then(|| examine(&mut lab, &facts, execution));
-        lab.checkpoints
+        let finding = (!tally.is_closed).then(|| examine(&mut reruns, &facts, execution));
+        reruns
+            .checkpoints
             .iter_mut()
             .for_each(Checkpoints::next_execution);
         let Some(finding) = finding.transpose()? else {
@@ -99,24 +104,24 @@ pub(crate) fn decide(
         let host = Party::Client(execution.client);
         notices.push(Notice::Incident { host, incident });
     }
-    run.cpu += lab.cpu
-        + lab
+    run.cpu += Duration::from_secs_f64(reruns.series.cpu_s)
+        + reruns
             .checkpoints
             .as_mut()
             .map_or(Duration::ZERO, Checkpoints::stop);
     further_runs::append(run, notices);
-    Ok(())
+    reruns.series.error.map_or(Ok(()), Err)
 }
 
 /// Returns the worst finding about the failed tests of an execution.
 fn examine(
-    lab: &mut Lab<'_>,
+    reruns: &mut Reruns<'_>,
     facts: &Facts,
     execution: &ExecutionRecord,
 ) -> Result<Finding, Error> {
     let mut worst: Option<Finding> = None;
     for test in &execution.failed {
-        let finding = Inquiry::new(lab, facts, execution, test).conclude()?;
+        let finding = Inquiry::new(reruns, facts, execution, test).conclude()?;
         if finding.ruling.is_violation() {
             return Ok(finding);
         }

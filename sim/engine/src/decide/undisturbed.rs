@@ -4,7 +4,8 @@ use crate::{
     Error,
     search::{
         sweep::{
-            launcher::{Launcher, Request},
+            launcher::Launcher,
+            request::Request,
             seed::{Save, SeedRun},
         },
         test_command::{

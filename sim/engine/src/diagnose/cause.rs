@@ -5,6 +5,7 @@
 //! (`files`). A sweep first tests whether a failure merely repeats a bug that it has (`repeat`), and
 //! limits the cost of all this (`ledger`).
 
+mod allowance;
 mod bench;
 mod faults;
 mod files;
@@ -14,15 +15,16 @@ mod repeat;
 mod signature;
 mod window;
 
+pub(crate) use allowance::{Stage, TimeBudget};
 pub(crate) use jobs::{ObserveJob, OutputJob, SaveCauseJob};
-pub(crate) use ledger::{CauseOptions, Ledger, SweepSize};
+pub(crate) use ledger::{Case, CauseOptions, Ledger};
 
 use crate::{
     Error,
     lab::{budget::Budget, executor::Executor},
-    violation::Target,
+    violation::{Target, single_line},
 };
-use bench::Bench;
+use bench::{Bench, Notes};
 use faults::Inquiry;
 use squall_report::internal::{Cause, Extent, Signature};
 use squall_scenario::{Plan, internal::need::POWER_LOSS};
@@ -33,6 +35,8 @@ pub(crate) struct Investigation {
     pub(crate) cause: Cause,
     /// The plan with only the needed faults. It fails under its own timing.
     pub(crate) plan: Plan,
+    /// The reason why an experiment had no verdict, if one had none.
+    pub(crate) warning: Option<String>,
 }
 
 /// Returns false if the user has turned the experiments off for all commands.
@@ -61,12 +65,24 @@ pub(crate) fn investigate_and_save(
     dir: Option<&Path>,
 ) -> Result<Option<Investigation>, Error> {
     let may_run = |_| !budget.is_spent();
-    let mut bench = Bench::new(executor, target, &may_run);
+    let mut notes = Notes::default();
+    let mut bench = Bench::new(executor, target, &may_run, &mut notes);
     let mut found = inquire(&mut bench, plan, |_| true);
     if let (Some(found), Some(dir)) = (&mut found, dir) {
         bench.save(found, dir);
     }
-    bench.finish().map(|()| found)
+    match (bench.finish(), &mut found) {
+        (Err(Error::Aborted(aborted)), _) if aborted.lacks_file => {
+            return Err(Error::Aborted(aborted));
+        }
+        (Err(error @ (Error::Aborted(_) | Error::Unfinished { .. })), Some(found)) => {
+            found.warning = Some(single_line(&format!(
+                "an experiment on the cause failed: {error}"
+            )));
+        }
+        (result, _) => result?,
+    }
+    Ok(found)
 }
 
 /// Finds the signature, and then, if `is_new` accepts it, the details.
@@ -110,5 +126,9 @@ fn inquire(
     }
     bench.charge(&mut cause);
     let plan = inquiry.plan;
-    Some(Investigation { cause, plan })
+    Some(Investigation {
+        cause,
+        plan,
+        warning: None,
+    })
 }

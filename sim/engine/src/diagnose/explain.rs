@@ -32,7 +32,7 @@ use crate::{
 use runner::Runner;
 use squall_history::SimTime;
 use squall_report::{CommandLine, internal::Cause};
-use std::{path::Path, sync::atomic::AtomicBool, time::Duration};
+use std::{collections::BTreeSet, path::Path, sync::atomic::AtomicBool, time::Duration};
 
 /// The fraction of the CPU budget that the experiments on faults may use. The rest is reserved for
 /// finding the time at which the failure becomes unavoidable.
@@ -80,6 +80,7 @@ pub struct Explanation {
     pub(crate) reused: usize,
     /// The number of runs that had no result.
     pub(crate) uncounted: usize,
+    warnings: BTreeSet<String>,
 }
 
 impl Explanation {
@@ -100,6 +101,7 @@ impl Explanation {
                 plural(self.uncounted, "run")
             );
         }
+        text.extend(self.warnings.iter().map(|it| format!("Warning: {it}\n")));
         if let Some((from, to)) = self.damage {
             // Given an archive, `replay` would run the original plan.
             let (first_step, plan) = match self.origin {
@@ -219,5 +221,6 @@ pub fn explain(
         system,
         reused,
         uncounted: runner.lab.uncounted,
+        warnings: runner.lab.warnings,
     })
 }

@@ -14,7 +14,7 @@ mod origin;
 mod search;
 
 pub use oracle::ShrinkProgress;
-pub(crate) use search::CandidateJob;
+pub(crate) use search::{CandidateJob, cheaper};
 
 use crate::{
     Error, Exit, Systems,
@@ -37,7 +37,10 @@ use serde::{Deserialize, Serialize};
 use squall_history::SimTime;
 use squall_input::internal::atomic;
 use squall_report::CommandLine;
-use squall_scenario::{Plan, format_duration, shrink::PlanSize};
+use squall_scenario::{
+    Plan, format_duration,
+    shrink::{PlanSize, shrink_run},
+};
 use std::{
     ffi::OsString,
     fmt, fs,
@@ -231,7 +234,7 @@ pub(crate) fn shrink_within(
             ..
         },
     ) = loop {
-        let mut found = search(&executor, origin, budget, on_progress);
+        let mut found = search(&executor, origin, shrink_run, budget, on_progress);
         if let Some(shrunk) = found.plan.take() {
             break (shrunk, found);
         }

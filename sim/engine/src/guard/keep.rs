@@ -2,6 +2,7 @@
 
 mod anchors;
 mod measure;
+mod reduce;
 mod report;
 
 pub use measure::KeptPlan;
@@ -12,7 +13,6 @@ use crate::{
     artifacts::{SavedRun, plan_path, smallest_plan_path},
     build_info,
     bundle::RunInput,
-    diagnose::cause,
     guard::regression::{self, header, nearby, survey::Survey},
     input,
     lab::{
@@ -25,9 +25,10 @@ use crate::{
     violation::{Target, saved_target, single_line},
 };
 use measure::{Candidate, Measurement};
+use reduce::Reduction;
 use squall_input::internal::atomic;
 use squall_judge::EARLY_FAULTS;
-use squall_report::internal::{Cause, RunResult};
+use squall_report::internal::RunResult;
 use squall_scenario::{
     ATTEMPTS_MAX, Expect, Plan, Regression, Scenario,
     shrink::{variations, with_faults},
@@ -39,11 +40,8 @@ use std::{
     time::Duration,
 };
 
-/// The share of the budget for the plans with fixed times, if triggers may replace those.
-const FIXED_TIMES_SHARE: f64 = 0.5;
-
-/// The share of the budget after which the experiments on the cause end.
-const CAUSE_SHARE: f64 = 0.65;
+/// The share of the budget after which the plan is not reduced further.
+const REDUCTION_SHARE: f64 = 0.4;
 
 /// Options for [`keep`].
 #[derive(Clone, Debug)]
@@ -185,7 +183,34 @@ pub fn keep_measured(
         KeptPlan::Given,
     );
     let reused = store.resume(&stored, &own, &mut given.sample, systems);
-    let mut alternatives = Vec::new();
+    let may_vary = regression::may_vary(&stored, Some(&target));
+    // The periods of `never` would not move with the faults.
+    let may_edit = !limits.exact && may_vary && stored.never.is_empty();
+    let is_small = stored.runs_test() || header::is_reduced(&source);
+    let reduction = match may_edit {
+        true if !is_small => reduce::reduce(
+            &mut lab,
+            (&given.plan, &file),
+            &target,
+            budget.share(REDUCTION_SHARE),
+        ),
+        true if anchors::needs_losses(&stored) => reduce::find_cause(
+            &mut lab,
+            &given.plan,
+            &target,
+            budget.share(REDUCTION_SHARE),
+        ),
+        _ => Ok(Reduction::default()),
+    };
+    let Reduction { mut plans, lost } = match reduction {
+        Err(Error::Interrupted) => Reduction::default(),
+        other => other?,
+    };
+    plans.dedup_by(|a, b| is_same_load(a, b));
+    plans.retain(|it| !is_small && !is_same_load(it, &given.plan));
+    let mut alternatives =
+        Vec::from_iter(plans.into_iter().map(|it| candidate(it, KeptPlan::Reduced)));
+    let mut better = alternatives.pop();
     if !limits.exact {
         let original = plan_path(&opened.path);
         if original != file && original.exists() {
@@ -194,31 +219,24 @@ pub fn keep_measured(
                 KeptPlan::Original,
             ));
         }
-        let changed = variations(&given.plan).into_iter();
+        alternatives.extend(
+            better
+                .iter()
+                .map(|_| candidate(given.plan.clone(), KeptPlan::Given)),
+        );
+        let changed = variations(&better.as_ref().unwrap_or(&given).plan).into_iter();
         alternatives.extend(changed.map(|plan| candidate(plan, KeptPlan::Variation)));
     }
-    let may_vary = regression::may_vary(&stored, Some(&target));
-    let has_fixed_times = !anchors::groups(&stored).is_empty();
-    // The periods of `never` would not move with the faults.
-    let may_anchor = !limits.exact && has_fixed_times && may_vary && stored.never.is_empty();
     let mut measurement = Measurement {
         lab: &mut lab,
         target: &target,
-        budget: budget.share(if may_anchor { FIXED_TIMES_SHARE } else { 1.0 }),
+        budget,
     };
-    let mut better = measurement.find_better(&mut given, alternatives)?;
-    let (timed, mut triggers) = (better.as_ref().unwrap_or(&given).plan.clone(), Vec::new());
-    if may_anchor {
-        measurement.budget = budget;
-        let cause = find_cause(measurement.lab, &timed, &target, budget.share(CAUSE_SHARE))?;
-        let kept = better.as_mut().unwrap_or(&mut given);
-        if let Some(anchored) = measurement.find_triggers(kept, cause.as_ref())? {
-            let faults = anchors::groups(&timed).concat().into_iter();
-            let ids = faults.map(|(index, _)| &timed.planned_faults()[index].id);
-            triggers.extend(ids.filter_map(|id| regression::describe_trigger(&anchored.plan, id)));
-            better = Some(anchored);
-        }
-    }
+
+    let start = better.as_mut().unwrap_or(&mut given);
+    let (aimed, timed) = measurement.aim(start, alternatives, may_edit.then_some(&lost))?;
+    let given_rate = start.sample.tally(&target).rate().unwrap_or_default();
+    let better = aimed.or(better);
     store.save(&stored, Some(&own), &given.sample, systems);
 
     let (kept, own_run) = (
@@ -247,13 +265,19 @@ pub fn keep_measured(
         // Without this copy, `verify` tests the run's own plan.
         _ = atomic::write(&saved.regression_path(), text);
     }
+    let ids = anchors::groups(&timed)
+        .concat()
+        .into_iter()
+        .map(|(index, _)| &timed.planned_faults()[index].id);
+    let triggers =
+        Vec::from_iter(ids.filter_map(|id| regression::describe_trigger(&kept.plan, id)));
     let fingerprints = others.iter().filter_map(|run| run.fingerprint.as_deref());
     let variations = regression::variations(&kept.plan, &regression).map_or(0, |it| it.1);
     Ok(KeepReport {
         path: out,
         regression,
         origin: kept.origin,
-        given_rate: given.sample.tally(&target).rate().unwrap_or_default(),
+        given_rate,
         other_failures: fingerprints.map(single_line).collect(),
         attempt_cpu_s,
         runs: lab.runs,
@@ -263,24 +287,14 @@ pub fn keep_measured(
         reused,
         triggers,
         variations,
+        warnings: lab.warnings,
     })
 }
 
-/// Returns the cause of the plan's failure, as far as experiments within `budget` can show it.
-fn find_cause(
-    lab: &mut Lab<'_>,
-    plan: &Plan,
-    target: &Target,
-    budget: Budget<'_>,
-) -> Result<Option<Cause>, Error> {
-    if budget.is_spent() || !cause::is_enabled() {
-        return Ok(None);
-    }
-    let cause = match cause::investigate(lab.executor, plan, target, budget) {
-        Err(Error::Interrupted) => None,
-        found => found?.map(|it| it.cause),
-    };
-    Ok(cause.inspect(|it| lab.runs += it.runs as usize))
+/// Returns whether two plans have the same faults and work.
+fn is_same_load(a: &Plan, b: &Plan) -> bool {
+    (&a.faults, &a.workloads, a.duration, a.warm_up_key())
+        == (&b.faults, &b.workloads, b.duration, b.warm_up_key())
 }
 
 /// Returns the regression's name and path. Fails if the name is invalid or taken.

@@ -42,8 +42,10 @@ use std::{
 /// The default number of timings, unless the bug is so rare that it needs more.
 const DEFAULT_TIMINGS: u64 = 60;
 
-/// The multiple of a flexible budget that the runs which the conclusion needs may take.
-const OVERRUN_MAX: f64 = 10.0;
+/// With a flexible budget, the CPU time within which runs are made that the conclusion does not need,
+/// and the limit on those that it does need.
+const OPTIONAL: Duration = Duration::from_secs(5);
+const NEEDED_MAX: Duration = Duration::from_secs(20 * 60);
 
 /// Options for [`verify`].
 #[derive(Clone, Debug)]
@@ -64,10 +66,10 @@ pub struct VerifyOptions {
 }
 
 impl VerifyOptions {
-    /// Lets the runs without which there would be no conclusion exceed `budget`.
+    /// Replaces `budget` with the time that the conclusion needs.
     #[doc(hidden)]
     pub fn make_budget_flexible(&mut self) {
-        self.is_budget_flexible = true;
+        (self.budget, self.is_budget_flexible) = (OPTIONAL, true);
     }
 }
 
@@ -231,7 +233,7 @@ pub fn verify(
 ) -> Result<Verification, Error> {
     let budget = Budget::start(options.budget, cancel);
     let limit = match options.is_budget_flexible {
-        true => budget.share(OVERRUN_MAX),
+        true => Budget::start(NEEDED_MAX, cancel),
         false => budget,
     };
     let opened = RunInput::open(path)?;
@@ -275,7 +277,7 @@ pub fn verify(
         let evidence = Evidence {
             runs: results.len(),
             survived,
-            needed: enough,
+            needed: enough.max(before.attempts.min(count)),
             has_bug: results.iter().any(has_bug),
             has_failure: results.iter().any(is_new),
         };
@@ -309,8 +311,12 @@ pub fn verify(
     let mut search = Search {
         lab: &mut lab,
         plan: &plan,
-        budget: if example.is_some() { budget } else { limit },
-        optional: budget,
+        budget: limit,
+        optional: if options.timings.is_some() {
+            limit
+        } else {
+            budget
+        },
         finds_later,
         has_bug: &has_bug,
         has_survived: &has_survived,
@@ -396,7 +402,7 @@ pub fn verify(
         survived: near.survived,
         variations: near.variations,
         nearby,
-        warnings,
+        warnings: &warnings | &lab.warnings,
         result,
     })
 }

@@ -192,7 +192,7 @@ pub fn keep_json(report: &KeepReport) -> String {
         "origin": match report.origin {
             KeptPlan::Given => "given",
             KeptPlan::Original => "original",
-            KeptPlan::Variation => "variation",
+            KeptPlan::Variation | KeptPlan::Reduced => "variation",
         },
         "rate": rate(Tally::of_rate(report.regression.rate)),
         "given_rate": rate(Tally::of_rate(Some(report.given_rate))),

@@ -5,6 +5,7 @@
 //! all speak one [`protocol`]. In both places, a run may use a clone of a booted cluster.
 
 pub(crate) mod clones;
+pub(crate) mod deadline;
 pub(crate) mod entry;
 pub(crate) mod limits;
 mod pool;
@@ -144,6 +145,10 @@ impl<'a> Executor<'a> {
 
     pub(crate) fn systems(&self) -> &'a Systems {
         self.systems
+    }
+
+    pub(crate) fn limits(&self) -> Limits {
+        self.options.limits
     }
 
     pub(crate) fn pool(&self) -> Pool {

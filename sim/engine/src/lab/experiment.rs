@@ -25,7 +25,7 @@ use crate::{
     },
     plural::plural,
     run::differs_from_clone,
-    violation::Target,
+    violation::{Target, single_line},
 };
 use serde::{Deserialize, Serialize};
 use squall_history::{SimTime, stream};
@@ -35,11 +35,14 @@ use squall_report::{
 };
 use squall_run::Overrides;
 use squall_scenario::Plan;
-use std::{fmt, ops::ControlFlow};
+use std::{collections::BTreeSet, fmt, ops::ControlFlow};
 
 /// The number of timings that each have their own setup phase, and the number of later timings that
 /// share one. The phase may decide whether a bug occurs, for example by electing the leader.
 const TIMINGS_PER_SETUP: u64 = 8;
+
+/// The most errors that a command lists.
+const WARNINGS_MAX: usize = 5;
 
 /// Returns element `number` of a fixed sequence of timing seeds, which is the same for every plan.
 pub(crate) fn timing_seed(number: u64) -> u64 {
@@ -149,6 +152,8 @@ pub(crate) struct Lab<'a> {
     pub(crate) runs: usize,
     /// The number of runs that [`Lab::tally`] could not count, because they had no result.
     pub(crate) uncounted: usize,
+    /// The errors of runs that the command can do without.
+    pub(crate) warnings: BTreeSet<String>,
     /// The first run that needed a file which its archive lacks.
     pub(crate) missing_file: Option<Aborted>,
     /// The fingerprints of the failures that have also occurred without a clone.
@@ -165,6 +170,7 @@ impl<'a> Lab<'a> {
             executor,
             runs: 0,
             uncounted: 0,
+            warnings: BTreeSet::new(),
             missing_file: None,
             confirmed: Vec::new(),
             on_progress,
@@ -180,6 +186,14 @@ impl<'a> Lab<'a> {
     pub(crate) fn run_own(&mut self, plan: &Plan, finds_later: bool) -> Result<OwnRun, Error> {
         self.run(ResultJob::recorded(finds_later), plan)
             .inspect(|run| self.trust(run))
+    }
+
+    /// Notes the error of a run that the command can do without.
+    pub(crate) fn warn(&mut self, error: &Error) {
+        if !matches!(error, Error::Interrupted) && self.warnings.len() < WARNINGS_MAX {
+            self.warnings
+                .insert(single_line(&format!("an experiment failed: {error}")));
+        }
     }
 
     /// Notes that the failure of `run`, if any, needs no clone.
@@ -210,7 +224,10 @@ impl<'a> Lab<'a> {
                 }
                 // The change keeps the service from running, and so prevents this failure.
                 Err(Error::Aborted(_)) => tally.add(false),
-                Err(_) => self.uncounted += 1,
+                Err(error) => {
+                    self.uncounted += 1;
+                    self.warn(&error);
+                }
             }
             stop_if(is_enough(tally))
         });

@@ -5,7 +5,7 @@ use squall_history::{
     Entry,
     internal::{Notice, assertions},
 };
-use squall_run::{Branch, Overrides, Run, RunOptions, internal::Trial};
+use squall_run::Run;
 use squall_scenario::Plan;
 use std::sync::OnceLock;
 
@@ -35,24 +35,6 @@ pub(crate) fn launch<J: Job>(job: J, plan: &Plan, systems: &Systems) -> Result<J
     let job = serde_json::to_string(&job).map_err(malformed)?;
     let request = serde_json::to_string(&(J::NAME, job, plan.to_yaml_text())).map_err(malformed)?;
     serde_json::from_str(&launcher(request).map_err(Error::harness)?).map_err(malformed)
-}
-
-/// Runs `plan` without checking it, in a clone if possible.
-pub(crate) fn simulate(
-    plan: &Plan,
-    overrides: Overrides,
-    trial: Trial,
-    systems: &Systems,
-) -> Result<Run, Error> {
-    let pack = systems.get(&plan.system)?;
-    let (mut branch, mut options) = (Branch::new(plan.clone()), RunOptions::default());
-    (branch.overrides, options.overrides) = (overrides, overrides);
-    branch.set_trial(trial.clone());
-    options.set_trial(trial);
-    Ok(match systems.clones().run(branch, &pack) {
-        Some((run, _)) => run,
-        None => squall_run::run_with(plan, pack, options)?.0,
-    })
 }
 
 /// Adds `notices` to the history of a finished run. The summary of the assertions and the end of the

@@ -4,7 +4,10 @@ use super::{
     error::ReplayError,
     file_tree::{WrittenTree, write_tree},
 };
-use crate::{Error, Systems, lab::executor::Job};
+use crate::{
+    Error, Systems,
+    lab::{executor::Job, simulate},
+};
 use serde::{Deserialize, Serialize};
 use squall_history::{NodeId, SimTime};
 use squall_machine::{FileContents, FileView};
@@ -74,7 +77,7 @@ impl Job for FilesJob {
             CopyAt::Violation(at) => Some(at + Duration::from_nanos(1)),
             CopyAt::End => None,
         };
-        let (run, _) = squall_run::run_with(plan, systems.get(&plan.system)?, options)?;
+        let (run, _) = simulate::from_start(plan, systems.get(&plan.system)?, options)?;
         let end = SimTime(0) + run.sim;
         let at = match self.at {
             CopyAt::Time(requested) if requested > end => {

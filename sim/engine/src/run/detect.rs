@@ -1,14 +1,14 @@
 //! Runs a plan for the verdict of one checker, at the least cost.
 
 use super::monitor::{Monitor, StopAt};
-use crate::{Error, Systems, decide::follow_up::follow_up};
+use crate::{Error, Systems, decide::follow_up::follow_up, lab::simulate};
 use squall_history::{Entry, EntryKind, History, View};
 use squall_judge::{
     Verdict, check_all,
     internal::{Finding, finding_of},
     without_minimization,
 };
-use squall_run::{Branch, ContinueFn, Overrides, RunOptions};
+use squall_run::{ContinueFn, Overrides};
 use squall_scenario::Plan;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 
@@ -35,21 +35,7 @@ pub(crate) fn first_violation(
             _ => should_continue(entries),
         })
     };
-    let cloned = plan.has_setup_phase().then(|| {
-        let mut branch = Branch::new(plan.clone());
-        (branch.should_continue, branch.by_phases) = (Some(monitor()), by_phases);
-        branch.overrides = overrides;
-        systems.clones().run(branch, &pack)
-    });
-    let mut run = match cloned.flatten() {
-        Some((run, _)) => run,
-        None if by_phases => squall_run::run_by_phases(plan, pack.clone(), monitor())?,
-        None => {
-            let mut options = RunOptions::default();
-            (options.overrides, options.should_continue) = (overrides, Some(monitor()));
-            squall_run::run_with(plan, pack.clone(), options)?.0
-        }
-    };
+    let mut run = simulate::monitored(plan, overrides, (&monitor, by_phases), systems)?;
     follow_up(plan, overrides, Some(kind), &mut run, systems)?;
     let check = || {
         let view = View::new(&run.history);
@@ -61,5 +47,8 @@ pub(crate) fn first_violation(
     };
     let found = catch_unwind(AssertUnwindSafe(check))
         .map_err(|_| Error::harness(format!("the checker `{checker}` panicked")))?;
+    if found.is_none() {
+        simulate::require_finished(&run)?;
+    }
     Ok(found.map(|finding| (finding, run.history)))
 }

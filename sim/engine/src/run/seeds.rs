@@ -11,9 +11,10 @@ use crate::{
     },
     scenario::{LoadedScenario, expectations},
     search::sweep::{
-        launcher::{Launcher, Request},
+        launcher::Launcher,
         outcome::load_summaries,
         records::add_new_result,
+        request::Request,
         seed::{Save, SeedRun},
     },
 };

@@ -5,7 +5,9 @@ use super::{
     recording::Recording,
     rules::rule,
 };
-use crate::{Error, Exit, Systems, decide::follow_up::follow_up, process::peak_rss_mb};
+use crate::{
+    Error, Exit, Systems, decide::follow_up::follow_up, lab::simulate, process::peak_rss_mb,
+};
 use squall_history::{
     Entry, EntryKind, Event, SimTime,
     assertions::{ASSERTION_EVALUATED, Facts},
@@ -16,7 +18,7 @@ use squall_report::{
     BinaryDetails, FailureSummary, Format, PlanInfo, RunReport, RunStatus, TestResult,
     internal::run::set_system,
 };
-use squall_run::{Branch, Overrides, Pack, Run, RunOptions};
+use squall_run::{Overrides, Pack, Run, RunOptions};
 use squall_scenario::Plan;
 use std::{
     collections::BTreeSet,
@@ -133,9 +135,8 @@ pub(crate) fn run_in_clone(
     let (monitor, should_continue) = stop_at
         .map(|stop_at| Monitor::start(stop_at, pack.checkers()))
         .unzip();
-    let mut branch = Branch::new(plan.clone());
-    (branch.overrides, branch.should_continue) = (overrides, should_continue);
-    let (mut run, memory) = systems.clones().run(branch, &pack)?;
+    let (mut run, memory) =
+        simulate::after_setup(plan, (overrides, should_continue), &pack, systems)?;
     let monitor_cpu = monitor.map_or(Duration::ZERO, Monitor::join);
     follow_up(plan, overrides, None, &mut run, systems).ok()?;
     catch_unwind(AssertUnwindSafe(|| {
@@ -186,12 +187,12 @@ fn run_with(
             .unzip();
         options.should_continue = should_continue;
         let overrides = options.overrides;
-        let (mut run, trace) = squall_run::run_with(plan, pack.clone(), options)?;
+        let (mut run, trace) = simulate::from_start(plan, pack.clone(), options)?;
         let monitor_cpu = monitor.map_or(Duration::ZERO, Monitor::join);
         let memory = squall_machine::take_program_memory();
         follow_up(plan, overrides, None, &mut run, systems)?;
         let mut checked = check(plan, run, monitor_cpu, memory, pack);
-        checked.report.told = trace;
+        checked.report.told = trace.events;
         Ok(checked)
     };
     catch_unwind(AssertUnwindSafe(run_and_check))

@@ -24,6 +24,9 @@ pub(super) fn explaining(report: &RunReport, history: &[Entry], log: &StackLog) 
             }
             ("liveness", Verdict::Invalid(it)) => dumps.extend(stuck(log, it.at, &it.summary)),
             ("liveness", Verdict::Unknown(why)) => dumps.extend(stuck(log, SimTime::MAX, why)),
+            (name, Verdict::Unknown(_)) if name == IncidentKind::Aborted.name() => {
+                dumps.extend(log.dumps(&|it| it.reason == DumpReason::Aborted))
+            }
             _ => {}
         }
     }

@@ -219,10 +219,10 @@ impl Feedback {
             self.aims.entry(form.to_vec()).or_default().missed += u32::from(!is_reached);
         }
         let is_wasted = result.test_result() == TestResult::Failed || result.is_empty_run();
-        if self
-            .repeats
-            .add(outline.features, is_wasted.then(|| result.bug()))
-        {
+        // The choice of seeds must not depend on when a cause is tested.
+        let mut bug = result.bug();
+        bug.signature = None;
+        if self.repeats.add(outline.features, is_wasted.then_some(bug)) {
             *self.turns.entry(outline.chain).or_default() += TURNS_IF_REPEATED;
         }
     }

@@ -9,6 +9,7 @@ use crate::{
     lab::{
         budget::process_cpu_s,
         executor::{Executor, Isolation, Limits, Task, spawn::require_workers},
+        simulate,
     },
     scenario::LoadedScenario,
 };
@@ -196,7 +197,7 @@ fn run_probe(request: &str, systems: &Systems) -> Result<Observed, Error> {
         so_far.add(entries, &calls.system_calls());
         !stop.is_reached(&so_far)
     }));
-    let (run, _) = squall_run::run_with(&plan, pack.clone(), options)?;
+    let (run, _) = simulate::from_start(&plan, pack.clone(), options)?;
     let mut observed = Observed::default();
     observed.add(&run.history, &survey.system_calls());
     observed.add_calls(&survey.records());

@@ -27,6 +27,7 @@
 //! }
 //! ```
 
+mod backlog;
 mod error;
 pub(crate) mod event;
 pub(crate) mod goals;
@@ -38,6 +39,7 @@ pub(crate) mod outcome;
 pub(crate) mod prepared;
 pub(crate) mod records;
 pub(crate) mod report_options;
+pub(crate) mod request;
 pub(crate) mod runner;
 pub(crate) mod schedule;
 pub(crate) mod seed;

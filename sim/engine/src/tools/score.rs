@@ -40,10 +40,7 @@ use crate::{
     Error, Systems,
     lab::executor::{Executor, Pool, spawn},
     search::sweep::{
-        SweepOptions,
-        launcher::{Launcher, Request},
-        seed::ParamChoice,
-        settings::Settings,
+        SweepOptions, launcher::Launcher, request::Request, seed::ParamChoice, settings::Settings,
     },
 };
 use cpu_time::ThreadTime;

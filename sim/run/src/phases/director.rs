@@ -34,6 +34,7 @@ use crate::{
         timeouts,
     },
     service_events::FinalReadPlan,
+    thresholds::FINAL_OPS_FACTOR,
 };
 use squall_effect::Party;
 use squall_history::{AvailableUntil, ClientId, EntryKind, FaultRef, NodeId, SimTime};
@@ -42,9 +43,6 @@ use squall_machine::{LinkProfile, SimEnv};
 use squall_scenario::{ClientOptions, Cluster};
 use std::{collections::BTreeSet, sync::Arc, time::Duration};
 use tokio::sync::Notify;
-
-/// Final reads that still make progress may multiply a run's operations by at most this factor.
-const FINAL_OPS_FACTOR: u64 = 16;
 
 pub(crate) struct Director {
     context: Arc<RunContext>,
@@ -260,8 +258,11 @@ impl Director {
         let overdue = || (!healer.overtime().is_zero()).then(|| healer.recovery_due(healed));
         driver.thin_after(overdue().filter(|_| may_thin));
         loop {
-            self.wait(&driver, deadline, || driver.has_recovered())
-                .await;
+            tokio::select! {
+                biased;
+                () = self.wait(&driver, deadline, || driver.has_recovered()) => {}
+                () = healer.end_overtime_if_busy(healed) => deadline = context.now(),
+            }
             // A node that had to be restarted after the heal gets the full recovery time again.
             let later = healer.recovery_deadline(healed);
             if driver.has_recovered() || later <= deadline {

@@ -1,6 +1,9 @@
-//! Pauses a run, so that copies of its OS process can continue with trials.
+//! Pauses a run, so that copies of its OS process can continue with experiments.
 
-use crate::{context::RunContext, finished::BranchEnd, trial::Trial};
+use crate::{
+    context::RunContext, finished::BranchEnd, phases::branch::Branch,
+    record::recorder::MonitorSchedule, trial::Trial,
+};
 use squall_history::SimTime;
 use squall_machine::internal::Pauses;
 use std::{
@@ -14,8 +17,9 @@ use std::{
 pub enum Resumption {
     /// It pauses again as late as possible within this period, and later if it has no event then.
     Pause(Range<SimTime>),
-    /// This is a copy of the OS process, which performs a trial that has not started yet.
-    Trial(Trial, BranchEnd),
+    /// This is a copy of the OS process. It adopts the trial, the reseed and the monitor of the branch,
+    /// whose run must have been the same so far.
+    Branch(Box<Branch>, BranchEnd),
     /// It ends.
     Stop,
 }
@@ -49,10 +53,8 @@ impl PauseSchedule {
                     schedule.next = period.clone();
                     return Some(period);
                 }
-                Resumption::Trial(trial, end) => {
-                    run.machine.freeze();
-                    trial.times().for_each(|at| run.machine.wake_body_at(at));
-                    _ = run.trial.set(trial);
+                Resumption::Branch(branch, end) => {
+                    adopt(&run, *branch);
                     own_end.set(Some(end));
                 }
                 Resumption::Stop => run.stop_run(),
@@ -60,5 +62,26 @@ impl PauseSchedule {
             None
         };
         (context.machine.pause_in(first, Box::new(hook)), end)
+    }
+}
+
+fn adopt(run: &RunContext, branch: Branch) {
+    run.machine.freeze();
+    if let Some((at, seed)) = branch.overrides.drawn_anew {
+        run.machine.reseed_at(at, seed);
+    }
+    if let Some(should_continue) = branch.should_continue {
+        run.recorder.monitor(
+            should_continue,
+            MonitorSchedule::Often,
+            run.plan.command_host().is_some(),
+        );
+    }
+    if branch.trial != Trial::default() {
+        branch
+            .trial
+            .times()
+            .for_each(|at| run.machine.wake_body_at(at));
+        _ = run.trial.set(branch.trial);
     }
 }

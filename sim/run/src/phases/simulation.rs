@@ -9,28 +9,29 @@ use crate::{
     finished::{BranchEnd, Run},
     hosting::Hosting,
     membership::{Membership, node_hosts},
-    overrides::Overrides,
     pack::Pack,
     phases::{
         attempts::{NewEvents, share_monitor},
+        branch::Branch,
         director::Director,
         pauses::PauseSchedule,
         setup::set_up,
         warm_up::end_unused_clients,
+        work_limit::{EXHAUSTED, WORK_LIMIT_REASON},
     },
     record::{
         audit,
         call_survey::CallSurvey,
         delivery_tap::DeliveryTap,
         disk_survey::DiskSurvey,
-        recorder::{ContinueFn, MonitorSchedule, Recorded, Recorder},
+        recorder::{MonitorSchedule, Recorded, Recorder},
         tee::tee,
     },
     recovery::heal::with_background,
     trial::Trial,
 };
 use squall_collections::internal::Collect;
-use squall_history::{ProbedState, SimTime, digest_of, stacks::DumpReason};
+use squall_history::{EntryKind, ProbedState, SimTime, digest_of, stacks::DumpReason};
 use squall_machine::{
     AbortKind, BusyWaits, DiskProfile, LinkProfile, Machine, MachineConfig, StackLog, Tap,
     cpu_clock, take_abort_if,
@@ -74,40 +75,6 @@ impl std::fmt::Display for RunError {
 }
 
 impl std::error::Error for RunError {}
-
-/// The part of a run that follows its setup phase, or the whole run if it has none.
-#[non_exhaustive]
-pub struct Branch {
-    /// The plan to run.
-    pub plan: Plan,
-    /// Changes to the run, such as exempting a host from faults.
-    pub overrides: Overrides,
-    /// A function that can stop the run early, as in [`run_while`](crate::run_while).
-    pub should_continue: Option<ContinueFn>,
-    /// If true, that function is called as in [`run_by_phases`](crate::run_by_phases).
-    pub by_phases: bool,
-    /// The changes that an experiment makes to the run.
-    pub(crate) trial: Trial,
-}
-
-impl Branch {
-    /// Makes the run an experiment.
-    #[doc(hidden)]
-    pub fn set_trial(&mut self, trial: Trial) {
-        self.trial = trial;
-    }
-
-    /// Describes an ordinary run of `plan`.
-    pub fn new(plan: Plan) -> Branch {
-        Branch {
-            plan,
-            overrides: Overrides::default(),
-            should_continue: None,
-            by_phases: false,
-            trial: Trial::default(),
-        }
-    }
-}
 
 /// Copies the OS process. It returns the run to continue with in a copy, and `None` in the original.
 pub type ForkFn = Box<dyn FnOnce() -> Option<(Branch, BranchEnd)> + Send>;
@@ -285,6 +252,7 @@ fn attempt(
             extended_end: Default::default(),
             may_change_members: changes_members(&branch.plan),
             standby: Arc::default(),
+            work: Arc::default(),
         });
         let membership = Arc::new(Membership::new(context.clone(), pack.clone()));
         if context.plan.setup.is_some() {
@@ -391,6 +359,8 @@ impl Simulation {
             };
             recorder.monitor(should_continue, schedule, plan.command_host().is_some());
         }
+        let work = &self.context.work;
+        work.start(machine, recorder.clone(), config.nodes);
         let mut whole = std::pin::pin!(recorder.unless_stopped(with_background(
             director.direct(branch.overrides.clients_leave),
             perform_trial(&self.context, &self.membership),
@@ -399,11 +369,34 @@ impl Simulation {
             biased;
             () = &mut whole => false,
             () = machine.sleep_until(until.unwrap_or(SimTime::MAX)), if until.is_some() => true,
+            () = work.exhausted.notified() => return self.end_exhausted(),
+            () = work.out_of_time.notified() => return self.end_out_of_time(),
         };
         if is_cut {
             StackLog::capture(DumpReason::Requested, &|_| true);
         }
         self.end(is_cut.then(|| self.membership.holdings()))
+    }
+
+    /// Ends the run at its limit on work. Unless its history has a violation, its verdict is unknown.
+    fn end_exhausted(&self) -> Ending {
+        StackLog::capture(DumpReason::Aborted, &|_| true);
+        self.context.record(EntryKind::Event {
+            event: EXHAUSTED,
+            node: None,
+        });
+        self.context
+            .recorder
+            .finish_aborted(WORK_LIMIT_REASON.to_string());
+        self.end(None)
+    }
+
+    /// Stops the run without another entry, so that its history is the start of a replay's.
+    fn end_out_of_time(&self) -> Ending {
+        StackLog::capture(DumpReason::Aborted, &|_| true);
+        self.context.recorder.drop_monitor();
+        self.context.stop_run();
+        self.end(None)
     }
 
     /// Runs a scenario in each copy of the OS process that `fork` makes, and none in the original.

@@ -28,6 +28,7 @@ use std::{
     future::{Future, poll_fn},
     sync::{Arc, Mutex, MutexGuard},
     task::{Poll, Waker},
+    time::Duration,
 };
 
 /// The maximum number of entries in a history. Later entries are dropped, and
@@ -116,6 +117,8 @@ struct RecorderState {
     /// The message of a panic in the harness itself, if there was one.
     harness_failure: Option<String>,
     overflowed: bool,
+    /// See [`Recorder::take_success`].
+    has_success: bool,
     /// True while entries only update the recorder's state, and are left out of the history.
     is_muted: bool,
     /// The callback that may stop the run early.
@@ -229,6 +232,7 @@ impl Recorder {
             damaged: BTreeSet::new(),
             harness_failure: None,
             overflowed: false,
+            has_success: false,
             is_muted: false,
             monitor: None,
             stopped: false,
@@ -267,6 +271,20 @@ impl Recorder {
     /// Applies `read` to the history so far.
     pub(crate) fn inspect<T>(&self, read: impl FnOnce(&[Entry]) -> T) -> T {
         read(&self.lock().history)
+    }
+
+    /// Returns whether an operation has succeeded since the last call.
+    pub(crate) fn take_success(&self) -> bool {
+        std::mem::take(&mut self.lock().has_success)
+    }
+
+    /// Replaces the time that the history allows for the recovery.
+    pub(crate) fn limit_recovery(&self, time: Duration) {
+        for entry in &mut self.lock().history {
+            if let EntryKind::Healed { within, .. } = &mut entry.what {
+                *within = time.as_nanos() as u64;
+            }
+        }
     }
 
     /// Returns whether any fault has fired so far.
@@ -384,9 +402,7 @@ impl Recorder {
 
     /// Ends the history of an aborted run, and returns the time of its last entry.
     pub(crate) fn finish_aborted(&self, reason: String) -> SimTime {
-        // The callback's owner waits for it to be dropped.
-        let monitor = self.lock().monitor.take();
-        drop(monitor);
+        self.drop_monitor();
         let at = self.inspect(|history| history.last().map_or(SimTime(0), |it| it.t));
         let incident = Incident::new(IncidentKind::Aborted, reason, vec![]);
         let host = Party::Node(NodeId(1));
@@ -471,9 +487,13 @@ impl Recorder {
             }
         })
         .await;
-        // Drop the callback now, so that its owner need not wait for the machine to shut down.
-        let gone = self.lock().monitor.take();
-        drop(gone);
+        self.drop_monitor();
+    }
+
+    /// Drops the callback, so that its owner need not wait for the machine to shut down.
+    pub(crate) fn drop_monitor(&self) {
+        let monitor = self.lock().monitor.take();
+        drop(monitor);
     }
 
     /// Takes the history recorded so far.
@@ -500,6 +520,7 @@ impl RecorderState {
         if let EntryKind::Node { node, saw } = &what {
             self.elections.observe(t, *node, saw);
         }
+        self.has_success |= matches!(what, EntryKind::Ok { .. });
         let mut events = self.events.derive(&what, any_cut);
         if let Some(inferred) = &mut self.inferred {
             events.extend(inferred.observe(t, &what));

@@ -5,6 +5,7 @@
 
 use crate::{
     faults::interpreter::Interpreter,
+    phases::work_limit::BUSY,
     recovery::{
         disk_error_restarts::{nodes_needing_restart, restart},
         load_meter::{LoadMeter, were_clients_congested},
@@ -33,6 +34,8 @@ pub(crate) struct Healer<'r> {
     within: OnceLock<Duration>,
     /// The further time in which a recovery is late, but no violation.
     overtime: OnceLock<Duration>,
+    /// The part of it that a busy service gets.
+    shortened: OnceLock<Duration>,
 }
 
 impl<'r> Healer<'r> {
@@ -42,6 +45,7 @@ impl<'r> Healer<'r> {
             late_error: Mutex::default(),
             within: OnceLock::new(),
             overtime: OnceLock::new(),
+            shortened: OnceLock::new(),
         }
     }
 
@@ -154,6 +158,9 @@ impl<'r> Healer<'r> {
     /// Returns `liveness.overtime`. A service that has served nothing although it met no fault gets
     /// none, because it is misconfigured and not recovering.
     pub(crate) fn overtime(&self) -> Duration {
+        if let Some(shortened) = self.shortened.get() {
+            return *shortened;
+        }
         let context = &self.interpreter.context;
         *self.overtime.get_or_init(|| {
             let is_success = |it: &EntryKind| matches!(it, EntryKind::Ok { .. });
@@ -162,6 +169,32 @@ impl<'r> Healer<'r> {
                 false => Duration::ZERO,
             }
         })
+    }
+
+    /// Ends the overtime, and completes, once the nodes have stayed busy in it for too long. Waiting is
+    /// cheap only for a service that waits too.
+    pub(crate) async fn end_overtime_if_busy(&self, healed: SimTime) {
+        let context = &self.interpreter.context;
+        loop {
+            let due = self.recovery_due(healed);
+            context
+                .work
+                .busy_after(&context.machine, due.since(context.now()))
+                .await;
+            // A node that has exited because of an injected error gets the full time again.
+            if due == self.recovery_due(healed) {
+                _ = self
+                    .shortened
+                    .set(context.now().since(due).min(self.overtime()));
+                context
+                    .recorder
+                    .limit_recovery(self.within() + self.overtime());
+                return context.record(EntryKind::Event {
+                    event: BUSY,
+                    node: None,
+                });
+            }
+        }
     }
 
     /// Records a late recovery if the run is in its overtime, and has been waiting beyond `since`.

@@ -60,27 +60,7 @@ pub fn shrink(plan: &Plan, history: &[Entry], violated: SimTime, oracle: &mut dy
 
 /// Like [`shrink`], and uses the violation's witness in `run` to decide what to remove first.
 pub fn shrink_run(plan: &Plan, run: &FailingRun, oracle: &mut dyn Oracle) -> Plan {
-    // `sometimes`, `about`, `dropped` and `regression` describe the original, not the shrunk plan.
-    let extension = EntryKind::Event {
-        event: crate::model::FAULTS_EXTENDED,
-        node: None,
-    };
-    let stripped = Scenario {
-        // Unless the failure needs it, this would only lengthen the runs of short candidates.
-        repeats_early_faults: run.history.iter().any(|entry| entry.what == extension),
-        sometimes: vec![],
-        about: String::new(),
-        dropped: vec![],
-        regression: None,
-        ..plan.clone().into_scenario()
-    };
-    let best = Plan::try_from(stripped).unwrap_or_else(|_| plan.clone());
-    let mut shrinker = Shrinker {
-        best,
-        oracle,
-        size_at_last_drop: None,
-        is_expensive: is_expensive(plan, &run.history),
-    };
+    let mut shrinker = Shrinker::new(plan, run, oracle);
     let without_writes = shrinker.drop_warm_up_writes();
     let run = without_writes.as_ref().unwrap_or(run);
     let cheaper = shrinker
@@ -149,6 +129,15 @@ pub fn shrink_run(plan: &Plan, run: &FailingRun, oracle: &mut dyn Oracle) -> Pla
     in_order(shrinker.best)
 }
 
+/// Like [`shrink_run`], but makes only the few bold edits that lower the cost of a run.
+#[doc(hidden)]
+pub fn cheapen(plan: &Plan, run: &FailingRun, oracle: &mut dyn Oracle) -> Plan {
+    let mut shrinker = Shrinker::new(plan, run, oracle);
+    let without_writes = shrinker.drop_warm_up_writes();
+    shrinker.descend(without_writes.as_ref().unwrap_or(run));
+    in_order(shrinker.best)
+}
+
 /// Lists the plan's faults as the planner does: those with a trigger first, and the others by time.
 /// This does not change the run.
 pub fn in_order(plan: Plan) -> Plan {
@@ -182,7 +171,31 @@ struct Shrinker<'o> {
     is_expensive: bool,
 }
 
-impl Shrinker<'_> {
+impl<'o> Shrinker<'o> {
+    fn new(plan: &Plan, run: &FailingRun, oracle: &'o mut dyn Oracle) -> Shrinker<'o> {
+        // `sometimes`, `about`, `dropped` and `regression` describe the original, not the shrunk plan.
+        let extension = EntryKind::Event {
+            event: crate::model::FAULTS_EXTENDED,
+            node: None,
+        };
+        let stripped = Scenario {
+            // Unless the failure needs it, this would only lengthen the runs of short candidates.
+            repeats_early_faults: run.history.iter().any(|entry| entry.what == extension),
+            sometimes: vec![],
+            about: String::new(),
+            dropped: vec![],
+            regression: None,
+            ..plan.clone().into_scenario()
+        };
+        let best = Plan::try_from(stripped).unwrap_or_else(|_| plan.clone());
+        Shrinker {
+            best,
+            oracle,
+            size_at_last_drop: None,
+            is_expensive: is_expensive(plan, &run.history),
+        }
+    }
+
     /// Makes the candidate the best plan if the oracle finds that it still fails. Returns whether
     /// the candidate was adopted.
     fn offer(&mut self, candidate: Scenario) -> bool {

@@ -190,7 +190,8 @@ struct EventPrinter<'a> {
 
 impl<'a> EventPrinter<'a> {
     fn new(output: &'a Output) -> EventPrinter<'a> {
-        let style = ProgressStyle::with_template("{bar:30} {pos}/{len} runs, {msg}, {eta} left");
+        let style =
+            ProgressStyle::with_template("{bar:30} {pos}/{len} runs, {msg} {prefix}, {eta} left");
         EventPrinter {
             output,
             shrinking: Progress::new(),
@@ -236,8 +237,12 @@ impl<'a> EventPrinter<'a> {
                 let (scenario, seed) = (&record.scenario, &record.seed);
                 let fingerprint = record.fingerprint.as_deref().unwrap_or("-");
                 let verdict = record.verdict.as_str();
-                eprintln!("{scenario} seed {seed}: {verdict} ({fingerprint})")
+                let saved = record.kept.as_ref().map_or(String::new(), |dir| {
+                    format!(", saved in {}", dir.escape_debug())
+                });
+                eprintln!("{scenario} seed {seed}: {verdict} ({fingerprint}){saved}")
             }),
+            SweepEvent::Costs(costs) => self.bar.set_prefix(format!("({costs})")),
             SweepEvent::Progress {
                 done,
                 total,
@@ -247,7 +252,10 @@ impl<'a> EventPrinter<'a> {
                 self.bar.set_message(format!("{failures} failed"));
                 // A log gets at most about twenty progress lines.
                 if !self.is_terminal && done.is_multiple_of((total / 20).max(10)) {
-                    eprintln!("{done}/{total} runs, {failures} failed");
+                    eprintln!(
+                        "{done}/{total} runs, {failures} failed {}",
+                        self.bar.prefix()
+                    );
                 }
             }
             SweepEvent::LinesMissing(warning) => self.bar.suspend(|| warn_about_lines(warning)),
@@ -268,7 +276,7 @@ pub(super) fn warn_about_listings(lines: &str) {
 
 fn print_finding_cause(record: &squall_report::Record) {
     eprintln!(
-        "{} seed {}: failed; testing its cause",
+        "{} seed {}: testing its cause",
         record.scenario, record.seed
     );
 }

@@ -23,8 +23,8 @@ pub(crate) struct Args {
     #[arg(long, alias = "timings", value_name = "N")]
     #[arg(value_parser = clap::value_parser!(u64).range(1..=ATTEMPTS_MAX))]
     count: Option<u64>,
-    /// The CPU time after which no more runs are started; a bare number is seconds [default: 120s,
-    /// and up to 20m for the runs that the conclusion needs]
+    /// The CPU time after which no more runs are started; a bare number is seconds [default: as
+    /// much as the conclusion needs, up to 20m]
     #[arg(long, value_name = "TIME")]
     #[arg(value_parser = squall_input::units::budget)]
     budget: Option<Duration>,

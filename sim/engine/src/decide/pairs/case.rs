@@ -3,9 +3,10 @@
 
 use super::{
     facts::Facts,
-    lab::{Halt, Lab},
     moments::{LEAD, Next, cuts, moments},
+    reruns::Reruns,
 };
+use crate::lab::series::Halt;
 use squall_history::{
     Schedule, SimTime,
     internal::{
@@ -27,7 +28,7 @@ const SPARE_EXECUTIONS: u32 = 3;
 
 /// One failed test, and the experiments that have been made about it.
 pub(super) struct Case<'i, 'l> {
-    pub(super) lab: &'i mut Lab<'l>,
+    pub(super) reruns: &'i mut Reruns<'l>,
     pub(super) facts: &'i Facts,
     pub(super) execution: &'i ExecutionRecord,
     pub(super) test: &'i FailedTest,
@@ -79,7 +80,7 @@ impl Case<'_, '_> {
             from,
             count: count.count() as u32 + SPARE_EXECUTIONS,
         });
-        let outcome = self.lab.run(&trial)?;
+        let outcome = self.reruns.run(&trial)?;
         let all = outcome.executions.iter().filter(|it| {
             it.command == self.execution.command
                 && (it.start >= from || it.op == self.execution.op)

@@ -9,10 +9,10 @@ mod trials;
 use super::{
     case::Case,
     facts::Facts,
-    lab::{Halt, Lab},
     moments::{LEAD, Moment, Next, RESET, moments},
+    reruns::Reruns,
 };
-use crate::Error;
+use crate::{Error, lab::series::Halt};
 use squall_history::{
     SimTime,
     internal::{
@@ -71,14 +71,14 @@ pub(super) struct Inquiry<'i, 'l> {
 
 impl<'i, 'l> Inquiry<'i, 'l> {
     pub(super) fn new(
-        lab: &'i mut Lab<'l>,
+        reruns: &'i mut Reruns<'l>,
         facts: &'i Facts,
         execution: &'i ExecutionRecord,
         test: &'i FailedTest,
     ) -> Self {
         Inquiry {
             case: Case {
-                lab,
+                reruns,
                 facts,
                 execution,
                 test,
@@ -120,7 +120,7 @@ impl<'i, 'l> Inquiry<'i, 'l> {
         let mut all = moments(execution, &self.case.facts.frozen);
         all.retain(|it| ended.is_none_or(|end| it.at < end));
         if let Some(last) = all.last().filter(|it| it.next == Next::Outage)
-            && self.case.lab.fragile.contains(&execution.command.name)
+            && self.case.reruns.fragile.contains(&execution.command.name)
             && self.without_fault(last)?.passes()
         {
             return Ok(Ruling::Outage);
@@ -246,7 +246,7 @@ impl<'i, 'l> Inquiry<'i, 'l> {
                 at: execution.start,
                 ..*moment
             };
-            let outcome = self.case.lab.run(&hiding(&start))?;
+            let outcome = self.case.reruns.run(&hiding(&start))?;
             if self.read(outcome).has_outage_after_thaw() {
                 return Ok(true);
             }
@@ -331,7 +331,7 @@ impl<'i, 'l> Inquiry<'i, 'l> {
                 return Ok(Cause::Earlier);
             }
             let name = &self.case.execution.command.name;
-            self.case.lab.fragile.insert(name.clone());
+            self.case.reruns.fragile.insert(name.clone());
             return Ok(Cause::Freeze);
         } else if hidden.has_failed.is_none() {
             // Another test has ended the execution, so this one passes as far as is known.

@@ -6,7 +6,7 @@ use squall_history::{
     SimTime,
     internal::{ExecutionRecord, Period, Reply},
 };
-use squall_run::internal::{Cut, CutKind};
+use squall_run::internal::{Cut, CutKind, Trial};
 use std::{ops::Range, time::Duration};
 
 /// The time by which a change precedes an event, so that the scheduler cannot reorder them.
@@ -151,4 +151,25 @@ pub(super) fn cuts(moment: &Moment<'_>, loses_reply: bool, extra: Duration) -> V
         });
     }
     cuts
+}
+
+/// Returns the period in which to pause for the trials of `execution`. It ends before the first
+/// change, and starts with a known request, so that the run has an event in it.
+pub(super) fn pause_period(
+    execution: &ExecutionRecord,
+    frozen: &[Range<SimTime>],
+) -> Range<SimTime> {
+    let start = |it: &Moment<'_>| {
+        let faults_end = Some(it.at.min(it.spared));
+        Trial {
+            faults_end,
+            ..Trial::default()
+        }
+        .start()
+    };
+    let end = moments(execution, frozen).iter().map(start).min();
+    let end = end.unwrap_or(execution.start);
+    let requests = execution.periods.iter().flat_map(|it| [it.from, it.last]);
+    let known = requests.chain([execution.start]).filter(|at| *at < end);
+    known.max().unwrap_or(end).max(SimTime(1))..end
 }

@@ -1,4 +1,4 @@
-//! Runs the experiments on one violation, one at a time, and counts their cost.
+//! The series of experiments on one violation.
 
 use super::{
     Investigation,
@@ -10,18 +10,22 @@ use crate::{
         budget::round_cpu_s,
         executor::Executor,
         experiment::{Experiment, Timings},
+        series::{Halt, Series},
     },
     violation::Target,
 };
 use squall_report::internal::{Cause, LogTemplates};
 use squall_scenario::Plan;
-use std::{collections::BTreeMap, path::Path, rc::Rc};
+use std::{path::Path, sync::Arc};
 
-/// The most runs for one violation, however large the budget is.
-const RUNS_MAX: u32 = 120;
-
-/// The budget is spent, or the experiments cannot continue.
-pub(super) struct Stopped;
+/// The experiments on one violation so far.
+#[derive(Default)]
+pub(super) struct Notes {
+    series: Series<String, Observed>,
+    /// The plans that did not have the violation.
+    passing: Vec<Plan>,
+    runs: u32,
+}
 
 pub(super) struct Bench<'a> {
     executor: &'a Executor<'a>,
@@ -34,12 +38,11 @@ pub(super) struct Bench<'a> {
     pub(super) is_broad: bool,
     /// If true, no run waits for a late recovery.
     skips_overtime: bool,
-    results: BTreeMap<String, Rc<Observed>>,
-    /// The plans that did not have the violation.
-    passing: Vec<Plan>,
-    error: Option<Error>,
-    runs: u32,
-    pub(super) cpu_s: f64,
+    notes: &'a mut Notes,
+    /// The CPU-seconds that `notes` had at the start.
+    earlier_s: f64,
+    /// True once `may_run` has prevented a run.
+    pub(super) is_paused: bool,
 }
 
 /// Returns `plan` under the timing `number`. Timing 0 is its own.
@@ -53,6 +56,7 @@ impl<'a> Bench<'a> {
         executor: &'a Executor<'a>,
         target: &'a Target,
         may_run: &'a dyn Fn(f64) -> bool,
+        notes: &'a mut Notes,
     ) -> Bench<'a> {
         Bench {
             executor,
@@ -61,11 +65,9 @@ impl<'a> Bench<'a> {
             alike: None,
             is_broad: false,
             skips_overtime: false,
-            results: BTreeMap::new(),
-            passing: Vec::new(),
-            error: None,
-            runs: 0,
-            cpu_s: 0.0,
+            earlier_s: notes.series.cpu_s,
+            notes,
+            is_paused: false,
         }
     }
 
@@ -81,20 +83,20 @@ impl<'a> Bench<'a> {
     pub(super) fn observe(
         &mut self,
         experiment: impl Into<Experiment>,
-    ) -> Result<Rc<Observed>, Stopped> {
+    ) -> Result<Arc<Observed>, Halt> {
         self.execute(experiment.into(), false)
     }
 
     /// Like [`Bench::observe`], with the lost file operations.
-    pub(super) fn observe_losses(&mut self, plan: &Plan) -> Result<Rc<Observed>, Stopped> {
+    pub(super) fn observe_losses(&mut self, plan: &Plan) -> Result<Arc<Observed>, Halt> {
         self.execute(plan.clone().into(), true)
     }
 
-    pub(super) fn fails(&mut self, experiment: impl Into<Experiment>) -> Result<bool, Stopped> {
+    pub(super) fn fails(&mut self, experiment: impl Into<Experiment>) -> Result<bool, Halt> {
         Ok(self.observe(experiment)?.fails())
     }
 
-    fn execute(&mut self, mut it: Experiment, lists_losses: bool) -> Result<Rc<Observed>, Stopped> {
+    fn execute(&mut self, mut it: Experiment, lists_losses: bool) -> Result<Arc<Observed>, Halt> {
         if self.skips_overtime {
             it.plan = it.plan.without_overtime();
         }
@@ -104,12 +106,6 @@ impl<'a> Bench<'a> {
             it.overrides,
             it.plan.to_yaml_text()
         );
-        if let Some(result) = self.results.get(&key) {
-            return Ok(result.clone());
-        }
-        if self.runs >= RUNS_MAX || self.error.is_some() || !(self.may_run)(self.cpu_s) {
-            return Err(Stopped);
-        }
         let job = ObserveJob {
             target: match self.is_broad {
                 true => self.target.violation.clone().into(),
@@ -119,27 +115,25 @@ impl<'a> Bench<'a> {
             lists_losses,
             alike: self.alike.clone(),
         };
-        let observed = match self.executor.run(job, &it.plan) {
-            Ok(observed) => observed,
-            // An aborted run has no verdict. As a cure, it could make a new bug pass for a known one.
-            Err(Error::Aborted(aborted)) if !aborted.lacks_file => return Err(Stopped),
-            Err(Error::Interrupted) => return Err(Stopped),
-            // A run that exceeds a limit proves nothing, and must not count as a cure.
-            Err(Error::Unfinished { cpu_s, .. }) => {
-                self.cpu_s += cpu_s;
-                return Err(Stopped);
-            }
-            Err(error) => {
-                self.error = Some(error);
-                return Err(Stopped);
-            }
+        let (used_s, notes) = (self.used_s(), &mut *self.notes);
+        let may_start = || {
+            self.is_paused |= !(self.may_run)(used_s);
+            !self.is_paused
         };
-        if !observed.fails() && !lists_losses && it.overrides == Default::default() {
-            self.passing.push(it.plan);
-        }
-        self.runs += 1;
-        self.cpu_s += observed.cpu_s;
-        Ok(self.results.entry(key).or_insert(observed.into()).clone())
+        notes.series.run(key, may_start, || {
+            let observed = self.executor.run(job, &it.plan)?;
+            if !observed.fails() && !lists_losses && it.overrides == Default::default() {
+                notes.passing.push(it.plan);
+            }
+            notes.runs += 1;
+            let cpu_s = observed.cpu_s;
+            Ok((observed, cpu_s))
+        })
+    }
+
+    /// Returns the CPU-seconds of the runs of this bench.
+    pub(super) fn used_s(&self) -> f64 {
+        self.notes.series.cpu_s - self.earlier_s
     }
 
     /// Saves the run of `found` below the failed run in `dir`. The cause holds without it.
@@ -150,8 +144,8 @@ impl<'a> Bench<'a> {
             cause: found.cause.clone(),
             dir: dir.join(Cause::DIR).into(),
         };
-        if let Ok((is_saved, cpu_s)) = self.executor.run(job, &found.plan) {
-            (self.runs, self.cpu_s) = (self.runs + 1, self.cpu_s + cpu_s);
+        if let Ok(is_saved) = self.notes.series.count(self.executor.run(job, &found.plan)) {
+            self.notes.runs += 1;
             found.cause.is_saved = is_saved;
             self.charge(&mut found.cause);
         }
@@ -167,22 +161,27 @@ impl<'a> Bench<'a> {
                 .count()
         };
         let closest = self
+            .notes
             .passing
             .iter()
             .max_by_key(shared)
             .filter(|_| pack.runs_binaries())?;
-        let (templates, cpu_s) = self.executor.run(OutputJob, closest).ok()?;
-        (self.runs, self.cpu_s) = (self.runs + 1, self.cpu_s + cpu_s);
+        let templates = self
+            .notes
+            .series
+            .count(self.executor.run(OutputJob, closest))
+            .ok()?;
+        self.notes.runs += 1;
         templates
     }
 
     /// Notes the cost so far in `cause`.
     pub(super) fn charge(&self, cause: &mut Cause) {
-        (cause.runs, cause.cpu_s) = (self.runs, round_cpu_s(self.cpu_s));
+        (cause.runs, cause.cpu_s) = (self.notes.runs, round_cpu_s(self.notes.series.cpu_s));
     }
 
-    /// Returns the error that stopped the experiments, if it was not a limit.
+    /// Returns the first error of an experiment.
     pub(super) fn finish(self) -> Result<(), Error> {
-        self.error.map_or(Ok(()), Err)
+        self.notes.series.error.take().map_or(Ok(()), Err)
     }
 }

@@ -5,11 +5,14 @@
 //! been left out under as many timings as the plan's failure rate calls for.
 
 use super::{
-    bench::{Bench, Stopped, under},
+    bench::{Bench, under},
     jobs::Observed,
     signature::{class_of, is_on_ladder, rank, replaced, weakened, without},
 };
-use crate::lab::experiment::{Experiment, Tally, Timings};
+use crate::lab::{
+    experiment::{Experiment, Tally, Timings},
+    series::Halt,
+};
 use squall_collections::internal::Collect;
 use squall_history::{SimTime, calls::Period};
 use squall_report::internal::{Cause, NeededFault, Trials};
@@ -18,7 +21,7 @@ use squall_scenario::{
     internal::need::{KILL, LOAD, POWER_LOSS},
     shrink::cut_off,
 };
-use std::{collections::BTreeMap, rc::Rc, time::Duration};
+use std::{collections::BTreeMap, sync::Arc, time::Duration};
 
 /// The time for which a shortened plan runs after its violation.
 const MARGIN: Duration = Duration::from_millis(50);
@@ -55,7 +58,7 @@ struct Evidence {
 pub(super) struct Inquiry {
     pub(super) plan: Plan,
     /// The plan's run under its own timing.
-    pub(super) run: Rc<Observed>,
+    pub(super) run: Arc<Observed>,
     /// The ids of the faults that took effect in the original run.
     original: Vec<String>,
     had_power_loss: bool,
@@ -73,7 +76,7 @@ fn id_of(fault: &ScheduledFault) -> &str {
 }
 
 /// Returns the failure rate of `plan` under other timings, and the numbers of those that fail.
-pub(super) fn control(bench: &mut Bench<'_>, plan: &Plan) -> Result<(Tally, Vec<u64>), Stopped> {
+pub(super) fn control(bench: &mut Bench<'_>, plan: &Plan) -> Result<(Tally, Vec<u64>), Halt> {
     let (mut tally, mut failing) = (Tally::default(), Vec::new());
     for number in 1..=CONTROL_TIMINGS {
         let fails = bench.fails(under(plan, number))?;
@@ -99,7 +102,7 @@ pub(super) fn ending_after(plan: &Plan, at: SimTime) -> Option<Plan> {
 
 impl Inquiry {
     /// Returns `None` if `plan` does not fail.
-    pub(super) fn start(bench: &mut Bench<'_>, plan: &Plan) -> Result<Option<Inquiry>, Stopped> {
+    pub(super) fn start(bench: &mut Bench<'_>, plan: &Plan) -> Result<Option<Inquiry>, Halt> {
         let plan = crate::scenario::without_regression(plan.clone());
         bench.skip_overtime(&plan, true);
         if !bench.fails(plan.clone())? {
@@ -129,7 +132,7 @@ impl Inquiry {
 
     /// Finds the classes of faults that are needed, and removes the faults that one run shows to be
     /// harmless.
-    pub(super) fn find_classes(&mut self, bench: &mut Bench<'_>) -> Result<(), Stopped> {
+    pub(super) fn find_classes(&mut self, bench: &mut Bench<'_>) -> Result<(), Halt> {
         let shorter = self
             .run
             .violated_at
@@ -178,7 +181,7 @@ impl Inquiry {
     }
 
     /// Tests each remaining fault, and looks for the function in which a stall matters.
-    pub(super) fn refine(&mut self, bench: &mut Bench<'_>) -> Result<(), Stopped> {
+    pub(super) fn refine(&mut self, bench: &mut Bench<'_>) -> Result<(), Halt> {
         self.shorten_schedules(bench)?;
         self.find_function(bench)?;
         if self.fired().any(|it| class_of(it) == LOAD) {
@@ -220,7 +223,7 @@ impl Inquiry {
         all.map(|it| id_of(it).to_string()).collect()
     }
 
-    fn remove_in_chunks(&mut self, bench: &mut Bench<'_>) -> Result<(), Stopped> {
+    fn remove_in_chunks(&mut self, bench: &mut Bench<'_>) -> Result<(), Halt> {
         let mut size = self.redundant().len() / 2;
         // Single faults of a long list are left to `refine`, because the signature does not need them.
         while size > self.redundant().len() / CHUNKS_MAX {
@@ -238,7 +241,7 @@ impl Inquiry {
     }
 
     /// Removes and simplifies the holds that faults list, for as long as the failure remains.
-    fn shorten_schedules(&mut self, bench: &mut Bench<'_>) -> Result<(), Stopped> {
+    fn shorten_schedules(&mut self, bench: &mut Bench<'_>) -> Result<(), Halt> {
         let holds = |it: &ScheduledFault| it.fault.planned()?.preemption()?.holds().map(<[_]>::len);
         let simpler = |it: &ScheduledFault, index: usize| {
             holds(it).and_then(|_| it.fault.leaner().into_iter().nth(index))
@@ -258,7 +261,7 @@ impl Inquiry {
     }
 
     /// Looks for one function whose stalls are enough.
-    fn find_function(&mut self, bench: &mut Bench<'_>) -> Result<(), Stopped> {
+    fn find_function(&mut self, bench: &mut Bench<'_>) -> Result<(), Halt> {
         for name in self.run.stalled.clone() {
             let Some(limited) = replaced(&self.plan, |it| it.fault.in_function(&name)) else {
                 break;
@@ -320,7 +323,7 @@ impl Inquiry {
     }
 
     /// Adopts `candidate` if it fails, and returns whether it did.
-    fn offer(&mut self, bench: &mut Bench<'_>, candidate: Option<Plan>) -> Result<bool, Stopped> {
+    fn offer(&mut self, bench: &mut Bench<'_>, candidate: Option<Plan>) -> Result<bool, Halt> {
         let Some(plan) = candidate else {
             return Ok(false);
         };
@@ -339,7 +342,7 @@ impl Inquiry {
         bench: &mut Bench<'_>,
         candidate: Option<Plan>,
         limit: u64,
-    ) -> Result<Option<Evidence>, Stopped> {
+    ) -> Result<Option<Evidence>, Halt> {
         // Another fault refers to one that was removed.
         let Some(candidate) = candidate else {
             let (runs, is_certain) = (0, false);
@@ -373,7 +376,7 @@ impl Inquiry {
         &mut self,
         bench: &mut Bench<'_>,
         candidate: Option<Plan>,
-    ) -> Result<Option<Evidence>, Stopped> {
+    ) -> Result<Option<Evidence>, Halt> {
         let evidence = self.search(bench, candidate.clone(), TIMINGS_MAX)?;
         let (
             Some(Evidence {
@@ -426,7 +429,7 @@ impl Inquiry {
         &mut self,
         bench: &mut Bench<'_>,
         candidate: Option<Plan>,
-    ) -> Result<bool, Stopped> {
+    ) -> Result<bool, Halt> {
         if !self.offer(bench, candidate)? {
             return Ok(false);
         }

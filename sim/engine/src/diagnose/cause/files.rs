@@ -1,17 +1,20 @@
 //! Finds the lost file operations that cure a failure by surviving, and the disk model that it needs.
 
 use super::{
-    bench::{Bench, Stopped, under},
+    bench::{Bench, under},
     faults::{Inquiry, control},
     signature::without,
 };
-use crate::lab::experiment::{Experiment, Timings};
+use crate::lab::{
+    experiment::{Experiment, Timings},
+    series::Halt,
+};
 use squall_collections::internal::{Collect, DynSort};
 use squall_history::{
     LostOperation, SimTime,
     calls::{CallFilter, CallPoint, Callers, Side, site_pattern},
 };
-use squall_report::internal::{Cause, Ext4Test, FileSite};
+use squall_report::internal::{Cause, Ext4Test, FileSite, Trials};
 use squall_scenario::{
     Plan, Span, Trigger, When,
     internal::{WhatIf, with_what_if},
@@ -27,7 +30,7 @@ const LISTED_MAX: usize = 4;
 
 /// The number of failing runs that the ext4 model must pass, and the most draws to find them.
 const EXT4_FAILURES: u32 = 6;
-const EXT4_DRAWS: u64 = 12;
+const EXT4_DRAWS: u32 = 12;
 
 /// Returns `plan`, in which the changes at `sites` survive every power loss.
 pub(super) fn surviving<'s>(plan: &Plan, sites: impl IntoIterator<Item = &'s FileSite>) -> Plan {
@@ -49,7 +52,7 @@ pub(super) fn resolve_doubts(
     bench: &mut Bench<'_>,
     inquiry: &mut Inquiry,
     cause: &mut Cause,
-) -> Result<(), Stopped> {
+) -> Result<(), Halt> {
     let Some(lost) = cause.lost.first().filter(|_| inquiry.has_doubts()) else {
         return Ok(());
     };
@@ -72,7 +75,7 @@ pub(super) fn find_cure(
     bench: &mut Bench<'_>,
     inquiry: &Inquiry,
     cause: &mut Cause,
-) -> Result<(), Stopped> {
+) -> Result<(), Halt> {
     if !inquiry.has_power_loss() {
         return Ok(());
     }
@@ -107,7 +110,7 @@ fn smallest_cure(
     bench: &mut Bench<'_>,
     plans: &[Plan],
     sites: &[FileSite],
-) -> Result<Vec<FileSite>, Stopped> {
+) -> Result<Vec<FileSite>, Halt> {
     let mut curable = Vec::new();
     for plan in plans {
         match bench.fails(surviving(plan, sites))? {
@@ -131,7 +134,7 @@ pub(super) fn guilty_in(
     bench: &mut Bench<'_>,
     plan: &Plan,
     sites: &BTreeSet<FileSite>,
-) -> Result<Option<Vec<LostOperation>>, Stopped> {
+) -> Result<Option<Vec<LostOperation>>, Halt> {
     if sites.is_empty() {
         return Ok(Some(vec![]));
     }
@@ -155,8 +158,8 @@ pub(super) fn guilty_in(
 fn smallest<T: Clone>(
     given: &[T],
     candidates: &[T],
-    cures: &mut impl FnMut(&[T]) -> Result<bool, Stopped>,
-) -> Result<Vec<T>, Stopped> {
+    cures: &mut impl FnMut(&[T]) -> Result<bool, Halt>,
+) -> Result<Vec<T>, Halt> {
     if candidates.len() <= 1 {
         return Ok(candidates.to_vec());
     }
@@ -206,7 +209,7 @@ pub(super) fn test_ext4(
     bench: &mut Bench<'_>,
     plan: &Plan,
     lost: &[LostOperation],
-) -> Result<Option<Ext4Test>, Stopped> {
+) -> Result<Option<Ext4Test>, Halt> {
     let Some(from) = lost.iter().map(|it| it.power_loss).min() else {
         return Ok(None);
     };
@@ -220,13 +223,19 @@ pub(super) fn test_ext4(
         ext4: Default::default(),
         own: Default::default(),
     };
-    for number in 0..EXT4_DRAWS {
-        for (trials, experiment) in [(&mut test.own, &own), (&mut test.ext4, &ext4)] {
-            trials.failed += u32::from(bench.fails(experiment.under(timings, number))?);
+    // Consecutive runs on one model can share their start.
+    while test.ext4.failed == 0 && test.own.failed < EXT4_FAILURES && test.own.runs < EXT4_DRAWS {
+        let mut draw = |trials: &mut Trials, experiment: &Experiment| {
+            trials.failed += u32::from(bench.fails(experiment.under(timings, trials.runs.into()))?);
             trials.runs += 1;
+            Ok(())
+        };
+        let end = EXT4_DRAWS.min(test.own.runs + EXT4_FAILURES - test.own.failed);
+        while test.ext4.failed == 0 && test.ext4.runs < end {
+            draw(&mut test.ext4, &ext4)?;
         }
-        if test.ext4.failed > 0 || test.own.failed == EXT4_FAILURES {
-            break;
+        while test.own.runs < test.ext4.runs {
+            draw(&mut test.own, &own)?;
         }
     }
     Ok(Some(test))

@@ -6,6 +6,7 @@ use crate::{
     lab::{
         executor::{Job, job_cpu_s},
         overrides_def::OverridesDef,
+        simulate::require_finished,
     },
     run::{Recording, run_with_overrides},
     violation::Target,
@@ -95,6 +96,9 @@ impl Job for ObserveJob {
             let is_alike = result.violations().any(|it| it.manifestation() == alike);
             let own = self.target.find(&checked).map(|it| it.at);
             observed.violated_at = own.or(is_alike.then_some(SimTime::MAX));
+            if !observed.fails() {
+                require_finished(&checked.run)?;
+            }
         } else if let Some((failure, history)) =
             self.target.detect(plan, self.overrides, systems)?
         {

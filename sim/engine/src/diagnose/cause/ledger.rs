@@ -1,12 +1,21 @@
 //! Gives the failures of a sweep their causes, within the sweep's budget for experiments.
 
 use super::{
-    bench::Bench,
+    allowance::{Claim, FINISH_S, Stage, TimeBudget},
+    bench::{Bench, Notes},
     faults::ending_after,
     inquire, is_enabled,
     repeat::{has_signature, order, restricted},
 };
-use crate::{Error, clock::unix_ms, lab::executor::Executor, violation::Target};
+use crate::{
+    Error,
+    clock::unix_ms,
+    lab::{
+        account::{Account, Purpose},
+        executor::Executor,
+    },
+    violation::Target,
+};
 use serde::{Deserialize, Serialize};
 use squall_collections::internal::{Collect, DynSort};
 use squall_history::SimTime;
@@ -20,13 +29,6 @@ use std::{
     path::Path,
     sync::{Mutex, MutexGuard, PoisonError},
 };
-
-/// The CPU-seconds that a sweep without a time budget may use for each manifestation, however short
-/// it is. This also limits the experiments that decide whether one run has a known failure.
-const FLOOR_S: f64 = 60.0;
-
-/// The most manifestations that get this minimum.
-const FLOORS_MAX: usize = 5;
 
 /// The number of runs with one appearance that are saved even if repeats are cheap.
 const SAVED_MIN: usize = 3;
@@ -44,23 +46,24 @@ pub(crate) struct CauseOptions {
     pub(crate) cheap_repeats: bool,
 }
 
-/// The budget of which experiments get a share.
-#[derive(Clone, Copy, Default)]
-pub(crate) struct SweepSize {
-    /// The number of scheduled runs.
-    pub(crate) runs: usize,
-    /// The time budget for all jobs together, in seconds.
-    pub(crate) budget_s: Option<f64>,
-    /// Its end, in milliseconds since the Unix epoch.
-    pub(crate) deadline: Option<u64>,
+/// The experiments on one failed run, which can pause and continue.
+#[derive(Default)]
+pub(crate) struct Case {
+    /// With `None`, they only test whether the failure is known.
+    pub(crate) stage: Option<Stage>,
+    /// True if the budget has stopped them.
+    pub(crate) is_paused: bool,
+    /// True once the failure has proved not to be a repeat.
+    pub(crate) is_new: bool,
+    repeats: Notes,
+    inquiry: Notes,
 }
 
 #[derive(Default)]
 struct State {
-    runs: usize,
-    runs_s: f64,
-    /// The CPU-seconds of the experiments on each manifestation.
-    spent_s: BTreeMap<String, f64>,
+    account: Account,
+    /// For each manifestation, the number of earlier ones and the CPU-seconds of its experiments.
+    symptoms: BTreeMap<String, (usize, f64)>,
     /// The part of those that went into possible repeats.
     repeats_s: f64,
     bugs: BTreeSet<BugKey>,
@@ -73,7 +76,7 @@ struct State {
 #[derive(Default)]
 pub(crate) struct Ledger {
     options: CauseOptions,
-    size: SweepSize,
+    budget: Option<TimeBudget>,
     state: Mutex<State>,
 }
 
@@ -95,11 +98,11 @@ fn signatures<'b>(bugs: impl IntoIterator<Item = &'b BugKey>, of: &RunFinding) -
 }
 
 impl Ledger {
-    pub(crate) fn new(mut options: CauseOptions, size: SweepSize) -> Ledger {
+    pub(crate) fn new(mut options: CauseOptions, budget: Option<TimeBudget>) -> Ledger {
         options.percent *= u64::from(is_enabled());
         Ledger {
             options,
-            size,
+            budget,
             state: Mutex::default(),
         }
     }
@@ -108,59 +111,75 @@ impl Ledger {
         self.state.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    fn share(&self) -> f64 {
-        self.options.percent as f64 / 100.0
+    /// Returns whether the experiments on `finding` may continue once they have used a further `own_s`.
+    pub(crate) fn allows(
+        &self,
+        finding: &RunFinding,
+        (stage, is_new): (Option<Stage>, bool),
+        own_s: f64,
+    ) -> bool {
+        let (is_first, state) = (self.is_first(finding), self.state());
+        let mut account = state.account;
+        account.charge(Purpose::Causes, own_s);
+        let spent = state.symptoms.get(finding.manifestation());
+        let (rank, spent_s) = spent.copied().unwrap_or((state.symptoms.len(), 0.0));
+        let budget_s = self.budget.map(|it| {
+            let seconds = |ms: u64| ms as f64 / 1e3 * it.jobs as f64;
+            (
+                seconds(it.length_ms),
+                seconds(it.deadline.saturating_sub(unix_ms())),
+            )
+        });
+        let claim = |stage| Claim {
+            stage,
+            account,
+            share: self.options.percent as f64 / 100.0,
+            budget_s,
+            is_first,
+            rank,
+            symptom_s: spent_s + own_s,
+            repeats_s: (!is_first && !is_new).then_some(state.repeats_s),
+        };
+        stage.is_some_and(|it| claim(it).is_granted())
     }
 
-    /// Returns the share of the budget in CPU-seconds.
-    fn share_s(&self, state: &State) -> f64 {
-        let estimate_s = state.runs_s / state.runs.max(1) as f64 * self.size.runs as f64;
-        self.share() * self.size.budget_s.unwrap_or(estimate_s)
+    /// Returns whether no failure with the symptom of `finding` has a cause yet.
+    pub(crate) fn is_first(&self, finding: &RunFinding) -> bool {
+        self.state()
+            .bugs
+            .iter()
+            .all(|it| it.manifestation != finding.manifestation())
     }
 
-    /// Returns whether experiments on `manifestation` that have used `own_s` may continue.
-    fn has_budget(&self, manifestation: &str, own_s: f64) -> bool {
-        let state = self.state();
-        let spent_s = state.spent_s.get(manifestation);
-        let has_floor = self.size.budget_s.is_none()
-            && (spent_s.is_some() || state.spent_s.len() < FLOORS_MAX)
-            && spent_s.unwrap_or(&0.0) + own_s < FLOOR_S;
-        self.options.percent > 0
-            && self.size.deadline.is_none_or(|end| unix_ms() < end)
-            && (has_floor || state.spent_s.values().sum::<f64>() + own_s < self.share_s(&state))
+    pub(crate) fn charge(&self, purpose: Purpose, cpu_s: f64) {
+        self.state().account.charge(purpose, cpu_s);
     }
 
-    /// Repeats get half of the share, spread over the sweep, so that a later bug is still tested.
-    fn has_budget_for_repeats(&self) -> bool {
-        let state = self.state();
-        let start_s = self
-            .size
-            .budget_s
-            .map_or(FLOOR_S, |_| FLOOR_S.min(self.share_s(&state) / 2.0));
-        state.repeats_s < (start_s + self.share() * state.runs_s) / 2.0
+    pub(crate) fn account(&self) -> Account {
+        self.state().account
     }
 
-    fn charge(&self, manifestation: &str, cpu_s: f64) {
-        *self
-            .state()
-            .spent_s
-            .entry(manifestation.to_string())
-            .or_default() += cpu_s;
-    }
-
-    /// Counts the cost of a run without its experiments.
-    pub(crate) fn count_run(&self, result: &RunResult) {
-        let mut state = self.state();
-        (state.runs, state.runs_s) = (state.runs + 1, state.runs_s + result.cpu_s);
+    fn charge_symptom(&self, finding: &RunFinding, cpu_s: f64) {
+        let symptoms = &mut self.state().symptoms;
+        let rank = symptoms.len();
+        symptoms
+            .entry(finding.manifestation().to_string())
+            .or_insert((rank, 0.0))
+            .1 += cpu_s;
     }
 
     /// Notes the bug of a finished run, which may be one from before the sweep was resumed.
-    pub(crate) fn note(&self, result: &RunResult) {
-        let mut state = self.state();
+    pub(crate) fn note_bugs(&self, result: &RunResult) {
         let tested = result.findings.iter().map(RunFinding::bug);
-        state
+        self.state()
             .bugs
             .extend(tested.filter(|it| it.signature.is_some()));
+    }
+
+    /// Like [`Ledger::note_bugs`], and counts the run if it is saved.
+    pub(crate) fn note(&self, result: &RunResult) {
+        self.note_bugs(result);
+        let mut state = self.state();
         if result.kept.is_some() {
             let saved = state.saved.entry(Ledger::appearance(result)).or_default();
             *saved = (saved.0 + 1, saved.1 + result.cpu_s);
@@ -184,11 +203,16 @@ impl Ledger {
         all.map(|(name, _)| name.clone()).collect()
     }
 
-    /// Returns whether experiments could change anything about `result`.
-    pub(crate) fn may_test(&self, result: &RunResult, known: &KnownFailures) -> bool {
+    /// Returns whether `result` has a new violation whose cause should be tested at some time.
+    pub(crate) fn is_open(&self, result: &RunResult, known: &KnownFailures) -> bool {
+        self.options.percent > 0 && open_finding(result, known).is_some()
+    }
+
+    /// Returns whether experiments could change anything about `result` now.
+    pub(crate) fn may_test(&self, result: &RunResult, known: &KnownFailures, case: &Case) -> bool {
         open_finding(result, known).is_some_and(|index| {
             let finding = &result.findings[index];
-            self.has_budget(finding.manifestation(), 0.0)
+            self.allows(finding, (case.stage, true), 0.0)
                 || !signatures(&known.bugs(), finding).is_empty()
         })
     }
@@ -198,7 +222,7 @@ impl Ledger {
     pub(crate) fn match_repeats(
         &self,
         (executor, known): (&Executor<'_>, &KnownFailures),
-        plan: &Plan,
+        (plan, case): (&Plan, &mut Case),
         result: &mut RunResult,
     ) -> Result<bool, Error> {
         while let Some(index) = open_finding(result, known) {
@@ -206,16 +230,16 @@ impl Ledger {
             let listed = signatures(&known.bugs(), finding);
             let mut found = signatures(&self.state().bugs, finding);
             found.retain(|it| !listed.contains(it) && restricted(plan, it).is_some());
+            let (manifestation, terms) = (
+                finding.manifestation().to_string(),
+                (case.stage, case.is_new),
+            );
             // A known failure decides the verdict, so its test does not depend on the budget.
-            if listed.is_empty() && !found.is_empty() && !self.has_budget_for_repeats() {
-                return Ok(false);
-            }
-            let manifestation = finding.manifestation().to_string();
             let may_run = |own_s| {
-                self.has_budget(&manifestation, own_s) || (!listed.is_empty() && own_s < FLOOR_S)
+                self.allows(finding, terms, own_s) || (!listed.is_empty() && own_s < FINISH_S)
             };
             let target = Target::of_finding(finding);
-            let mut bench = Bench::new(executor, &target, &may_run);
+            let mut bench = Bench::new(executor, &target, &may_run, &mut case.repeats);
             // Nothing may hide behind a known failure, so its whole run is tested with all checkers.
             bench.alike = (!listed.is_empty()).then(|| manifestation.clone());
             let recovery_s = (plan.duration + plan.liveness.within).as_secs_f64();
@@ -225,16 +249,21 @@ impl Ledger {
             let plan = shorter.as_ref().unwrap_or(plan);
             let mut all = listed.iter().chain(&found);
             let matched = all.find(|it| has_signature(&mut bench, plan, it).unwrap_or(false));
-            if listed.is_empty() {
-                self.charge(&manifestation, bench.cpu_s);
-                self.state().repeats_s += bench.cpu_s;
+            self.charge(Purpose::Causes, bench.used_s());
+            if listed.is_empty() && !found.is_empty() {
+                self.charge_symptom(finding, bench.used_s());
+                self.state().repeats_s += bench.used_s();
             }
             let Some(signature) = matched else {
-                return bench.finish().map(|()| self.may_test(result, known));
+                case.is_paused = bench.is_paused && listed.is_empty();
+                case.is_new |= !case.is_paused;
+                return bench.finish().map(|()| !case.is_paused);
             };
             let mut cause = Cause::new(signature.clone(), Extent::Repeat);
             bench.charge(&mut cause);
-            result.findings[index].cause = Some(cause.into());
+            let outcome = bench.finish();
+            (result.findings[index].cause, case.repeats) = (Some(cause.into()), Notes::default());
+            outcome?;
         }
         Ok(false)
     }
@@ -244,31 +273,35 @@ impl Ledger {
     pub(crate) fn investigate(
         &self,
         (executor, known): (&Executor<'_>, &KnownFailures),
-        plan: &Plan,
+        (plan, case): (&Plan, &mut Case),
         result: &mut RunResult,
     ) -> Result<(), Error> {
         let Some(index) = open_finding(result, known) else {
             return Ok(());
         };
-        let may_be_known = !signatures(&known.bugs(), &result.findings[index]).is_empty();
-        let manifestation = result.findings[index].manifestation().to_string();
-        let may_run =
-            |own_s| self.has_budget(&manifestation, own_s) || (may_be_known && own_s < FLOOR_S);
-        let target = Target::of_finding(&result.findings[index]);
-        let mut bench = Bench::new(executor, &target, &may_run);
-        let is_new =
-            |it: &Signature| !signatures(&self.state().bugs, &result.findings[index]).contains(it);
-        if let Some(mut found) = inquire(&mut bench, plan, is_new) {
+        let (finding, stage) = (&result.findings[index].clone(), case.stage);
+        let may_be_known = !signatures(&known.bugs(), finding).is_empty();
+        let may_run = |own_s| {
+            self.allows(finding, (stage, true), own_s) || (may_be_known && own_s < FINISH_S)
+        };
+        let target = Target::of_finding(finding);
+        let mut bench = Bench::new(executor, &target, &may_run, &mut case.inquiry);
+        let is_new = |it: &Signature| !signatures(&self.state().bugs, finding).contains(it);
+        let found = inquire(&mut bench, plan, is_new);
+        case.is_paused = bench.is_paused;
+        if let Some(mut found) = found {
             let is_complete = found.cause.extent == Extent::Complete;
+            let is_final = is_complete && !(case.is_paused && stage == Some(Stage::Searching));
             if is_complete && !is_new(&found.cause.signature) {
                 found.cause = Cause::new(found.cause.signature, Extent::Repeat);
                 bench.charge(&mut found.cause);
-            } else if let Some(dir) = result.kept.as_ref().filter(|_| is_complete) {
+            } else if let Some(dir) = result.kept.as_ref().filter(|_| is_final) {
                 bench.save(&mut found, Path::new(dir));
             }
             result.findings[index].cause = Some(found.cause.into());
+            self.charge_symptom(finding, bench.used_s());
         }
-        self.charge(&manifestation, bench.cpu_s);
+        self.charge(Purpose::Causes, bench.used_s());
         bench.finish()
     }
 
@@ -278,9 +311,11 @@ impl Ledger {
         plan: &Plan,
         result: &mut RunResult,
     ) -> Result<(), Error> {
-        let ledger = Ledger::default();
-        if ledger.may_test(result, context.1) && ledger.match_repeats(context, plan, result)? {
-            ledger.investigate(context, plan, result)?;
+        let (ledger, case) = (Ledger::default(), &mut Case::default());
+        if ledger.may_test(result, context.1, case)
+            && ledger.match_repeats(context, (plan, case), result)?
+        {
+            ledger.investigate(context, (plan, case), result)?;
         }
         Ok(())
     }

@@ -1,10 +1,11 @@
 //! Tests whether a failure has a given signature, with far fewer runs than finding its cause takes.
 
 use super::{
-    bench::{Bench, Stopped, under},
+    bench::{Bench, under},
     files::surviving,
     signature::{RESTART, class_of, is_on_ladder, rank, weakened, without},
 };
+use crate::lab::series::Halt;
 use squall_report::internal::Signature;
 use squall_scenario::{
     Plan, ScheduledFault,
@@ -39,7 +40,7 @@ pub(super) fn has_signature(
     bench: &mut Bench<'_>,
     plan: &Plan,
     signature: &Signature,
-) -> Result<bool, Stopped> {
+) -> Result<bool, Halt> {
     let Some(mut failing) = restricted(plan, signature) else {
         return Ok(false);
     };

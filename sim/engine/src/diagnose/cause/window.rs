@@ -1,9 +1,7 @@
 //! Finds the file operation that opens the window in which a kill does harm.
 
-use super::{
-    bench::{Bench, Stopped},
-    faults::Inquiry,
-};
+use super::{bench::Bench, faults::Inquiry};
+use crate::lab::series::Halt;
 use squall_history::calls::{CallPoint, Side};
 use squall_scenario::{Plan, When, internal::need::KILL};
 
@@ -15,7 +13,7 @@ const STEPS_MAX: u32 = 8;
 pub(super) fn latest_harmless(
     bench: &mut Bench<'_>,
     inquiry: &Inquiry,
-) -> Result<Option<String>, Stopped> {
+) -> Result<Option<String>, Halt> {
     let [kill] = &inquiry.plan.faults[..] else {
         return Ok(None);
     };

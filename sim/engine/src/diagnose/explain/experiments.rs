@@ -57,6 +57,7 @@ pub(super) fn find_cause(
     };
     runner.lab.runs += found.cause.runs as usize;
     let mut lines = Vec::from_iter(found.cause.lines().iter().map(ToString::to_string));
+    lines.extend(found.warning.iter().map(|it| format!("Warning: {it}")));
     let run = dir
         .filter(|_| found.cause.is_saved)
         .map(|dir| dir.join(Cause::DIR));

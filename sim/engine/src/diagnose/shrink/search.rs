@@ -10,16 +10,16 @@ use crate::{
     lab::{
         budget::Budget,
         executor::{Executor, Job},
-        experiment::{find_failure, timing_seed},
+        experiment::{Lab, find_failure, timing_seed},
     },
-    violation::{Failure, Selection, Target},
+    violation::{Failure, Selection, Target, single_line},
 };
 use serde::{Deserialize, Serialize};
 use squall_history::History;
 use squall_run::Overrides;
 use squall_scenario::{
     Plan,
-    shrink::{FailingRun, Oracle, is_expensive, shrink_run},
+    shrink::{FailingRun, Oracle, cheapen, is_expensive},
 };
 use std::{collections::VecDeque, sync::Mutex};
 
@@ -40,6 +40,7 @@ pub(super) struct Found {
 pub(super) fn search(
     executor: &Executor<'_>,
     origin: Origin,
+    shrinker: fn(&Plan, &FailingRun, &mut dyn Oracle) -> Plan,
     budget: Budget<'_>,
     on_progress: &(dyn Fn(ShrinkProgress) + Sync),
 ) -> Found {
@@ -99,7 +100,7 @@ pub(super) fn search(
     (oracle.recall, oracle.rerun, oracle.on_progress) = (&recall, &rerun, on_progress);
     let mut run = failing_run(&failure, history, is_expensive);
     run.is_stored = is_stored;
-    let shrunk = shrink_run(&plan, &run, &mut oracle);
+    let shrunk = shrinker(&plan, &run, &mut oracle);
     let stopped_early = oracle.is_spent();
     let is_confirmed = !is_stored || oracle.has_failed(&shrunk);
     let plan = is_confirmed.then(|| shrunk.with_world_seed(oracle.failing_seed(&shrunk)));
@@ -111,6 +112,29 @@ pub(super) fn search(
         stopped_early,
         errors,
     }
+}
+
+/// Returns a plan whose runs cost less than those of `plan`, and that has its violation `target`.
+pub(crate) fn cheaper(
+    lab: &mut Lab<'_>,
+    plan: &Plan,
+    target: &Target,
+    budget: Budget<'_>,
+) -> Result<Option<Plan>, Error> {
+    lab.runs += 1;
+    let Some(origin) = Origin::fresh(lab.executor, plan, Selection::Matching(target.clone()))?
+    else {
+        return Ok(None);
+    };
+    let found = search(lab.executor, origin, cheapen, budget, &|_| {});
+    lab.runs += found.progress.runs as usize;
+    lab.warnings.extend(
+        found
+            .errors
+            .first()
+            .map(|it| single_line(&format!("a smaller plan could not be checked: {it}"))),
+    );
+    Ok(found.plan)
 }
 
 /// Describes a failure for the shrinker. The hosts are those that the witness's summary names.

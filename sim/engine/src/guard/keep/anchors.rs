@@ -10,7 +10,9 @@ use squall_history::{
     calls::{CallFilter, CallPoint, Callers, FileCall, Period, Side, site_pattern},
 };
 use squall_scenario::{
-    Plan, PlannedStart, Span, Trigger, When, faults::Family, internal::selects_messages,
+    Plan, PlannedStart, Span, Trigger, When,
+    faults::Family,
+    internal::{need::POWER_LOSS, selects_messages},
 };
 use std::time::Duration;
 
@@ -217,6 +219,13 @@ impl Before<'_> {
     }
 }
 
+/// Returns whether the [`proposals`] for `plan` depend on the operations that it loses.
+pub(super) fn needs_losses(plan: &Plan) -> bool {
+    groups(plan)
+        .concat()
+        .iter()
+        .any(|(index, _)| plan.faults[*index].fault.need() == POWER_LOSS)
+}
 #[cfg(test)]
 mod tests {
     use super::*;

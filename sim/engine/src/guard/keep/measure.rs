@@ -11,14 +11,18 @@ use crate::{
     violation::Target,
 };
 use squall_collections::internal::DynSort;
-use squall_report::internal::Cause;
-use squall_scenario::{ATTEMPTS_MAX, Plan, shrink::with_faults};
+use squall_history::LostOperation;
+use squall_scenario::{ATTEMPTS_MAX, Plan};
 
-/// A measurement is complete when it has this many timings, and [`FAILURES_MIN`] failures.
-const TIMINGS_MIN: usize = 20;
+/// The first look at a plan ends after this many timings, or [`FIRST_FAILURES`] failures.
+const FIRST_TIMINGS: u64 = 12;
+const FIRST_FAILURES: usize = 4;
 
-/// The number of failures that gives a useful estimate of the failure rate.
-const FAILURES_MIN: usize = 10;
+/// The failure rate from which a search for a better plan would cost more runs than it saves.
+const GOOD_RATE: f64 = 0.3;
+
+/// The number of failures that completes a measurement. The attempts allow for its uncertainty.
+const FAILURES_MIN: usize = 7;
 
 /// The largest number of runs in one measurement, and in the search.
 const RUNS_MAX: u64 = 500;
@@ -27,20 +31,14 @@ const RUNS_MAX: u64 = 500;
 /// measured with other timings.
 const SEARCH_START: u64 = ATTEMPTS_MAX;
 
-/// The share of the budget after which the first look at the given plan ends.
-const FIRST_LOOK_SHARE: f64 = 0.25;
-
 /// The share of the budget after which the search ends.
-const SEARCH_SHARE: f64 = 0.6;
-
-/// The share of the budget by which the winner of the search must have proved better.
-const CONFIRMATION_SHARE: f64 = 0.8;
+const SEARCH_SHARE: f64 = 0.75;
 
 /// The share of the budget after which no more triggers are tried.
-const TRIGGERS_SHARE: f64 = 0.85;
+const TRIGGERS_SHARE: f64 = 0.8;
 
 /// The fewest and the most timings under which a trigger is tried. A rare failure needs more.
-const TRIGGER_TIMINGS: (usize, usize) = (8, 40);
+const TRIGGER_TIMINGS: (usize, usize) = (5, 20);
 
 /// The share of its failure rate that a plan must retain when it gets triggers.
 const RETAINED: f64 = 0.6;
@@ -58,6 +56,9 @@ pub enum KeptPlan {
     Original,
     /// The given plan with one change, such as a role instead of a named node.
     Variation,
+    /// The given plan without the faults and the work that its failure does not need.
+    #[doc(hidden)]
+    Reduced,
 }
 
 /// A plan that may become the regression.
@@ -75,74 +76,80 @@ pub(super) struct Measurement<'a, 'l> {
 }
 
 impl Measurement<'_, '_> {
-    /// Measures `given`. If it fails under fewer than half of the timings, also tries `alternatives`,
-    /// and returns the measurement of one that fails more often, if any.
-    pub(super) fn find_better(
+    /// Measures `start`, or returns the measurement of a better plan: one with triggers in place of
+    /// fixed times or, if the failure is rare, one of the `alternatives`. Also returns the kept plan
+    /// as it was without those triggers. If `lost` is `None`, no plan gets any.
+    pub(super) fn aim(
         &mut self,
-        given: &mut Candidate,
+        start: &mut Candidate,
         alternatives: Vec<Candidate>,
-    ) -> Result<Option<Candidate>, Error> {
-        let first_look = self.measure(given, TIMINGS_MIN as u64, FIRST_LOOK_SHARE)?;
+        lost: Option<&[LostOperation]>,
+    ) -> Result<(Option<Candidate>, Plan), Error> {
+        let (mut best, mut timed) = (self.anchor(start, lost)?, start.plan.clone());
+        let tally = self.first_look(best.as_mut().unwrap_or(start))?;
         // If runs are so slow that the first look was brief, a search would find nothing.
-        if first_look.estimate() < 0.5
-            && first_look.total >= TIMINGS_MIN / 2
-            && let Some((tally, mut best)) = self.search(alternatives)?
-            && tally.is_better_than(first_look)
-            && self
-                .measure(&mut best, RUNS_MAX, CONFIRMATION_SHARE)?
-                .is_better_than(first_look)
+        if tally.estimate() < GOOD_RATE
+            && tally.total as u64 >= FIRST_TIMINGS
+            && let Some((found, mut other)) = self.search(
+                alternatives,
+                (FAILURES_MIN * tally.total).checked_div(tally.failed),
+            )?
+            && found.is_better_than(tally)
+            && self.first_look(&mut other)?.is_better_than(tally)
         {
-            self.measure(&mut best, RUNS_MAX, 1.0)?;
-            return Ok(Some(best));
+            timed = other.plan.clone();
+            best = self.anchor(&mut other, lost)?.or(Some(other));
         }
-        self.measure(given, RUNS_MAX, 1.0)?;
-        Ok(None)
+        let kept = best.as_mut().unwrap_or(start);
+        let is_complete = |tally: Tally| tally.failed >= FAILURES_MIN;
+        self.lab.measure(
+            self.target,
+            (&kept.plan, &mut kept.sample),
+            RUNS_MAX,
+            self.budget,
+            is_complete,
+        )?;
+        Ok((best, timed))
     }
 
-    /// Returns the measurement of `kept` with triggers in place of fixed times, if that fails about
-    /// as often. Otherwise, completes the measurement of `kept`.
-    pub(super) fn find_triggers(
+    /// Returns `timed` with triggers in place of fixed times, if that fails about as often.
+    fn anchor(
         &mut self,
-        kept: &mut Candidate,
-        cause: Option<&Cause>,
+        timed: &mut Candidate,
+        lost: Option<&[LostOperation]>,
     ) -> Result<Option<Candidate>, Error> {
-        let rate = kept.sample.tally(self.target).estimate();
-        let finds_later = kept.sample.has_later_violations;
-        if let Some(plan) = self.with_triggers(&kept.plan, cause, rate, finds_later)? {
-            let mut it = Candidate {
-                sample: Sample::new(&plan, Timings::Whole, finds_later),
-                plan,
-                origin: kept.origin,
-            };
-            let tally = self.measure(&mut it, RUNS_MAX, 1.0)?;
-            let needed = |tally: Tally| tally.attempts_needed().unwrap_or(u64::MAX);
-            if tally.failed > 0
-                && tally.estimate() >= RETAINED * rate
-                && needed(tally) / 3 <= needed(kept.sample.tally(self.target))
-            {
-                return Ok(Some(it));
-            }
-        }
-        self.measure(kept, RUNS_MAX, 1.0)?;
-        Ok(None)
+        let Some(lost) = lost.filter(|_| !anchors::groups(&timed.plan).is_empty()) else {
+            return Ok(None);
+        };
+        let (rate, finds_later) = (
+            self.first_look(timed)?.estimate(),
+            timed.sample.has_later_violations,
+        );
+        let Some(plan) = self.with_triggers(&timed.plan, lost, rate, finds_later)? else {
+            return Ok(None);
+        };
+        let mut it = Candidate {
+            sample: Sample::new(&plan, Timings::Whole, finds_later),
+            plan,
+            origin: timed.origin,
+        };
+        let tally = self.first_look(&mut it)?;
+        Ok((tally.failed > 0 && tally.estimate() >= RETAINED * rate).then_some(it))
     }
 
-    /// Gives triggers to the needed faults of `plan`, whose failure rate is `rate`. It starts with the
+    /// Gives triggers to the faults of `plan`, whose failure rate is `rate`. It starts with the
     /// last ones, so that a slower service cannot reverse their order.
     fn with_triggers(
         &mut self,
         plan: &Plan,
-        cause: Option<&Cause>,
+        lost: &[LostOperation],
         rate: f64,
         finds_later: bool,
     ) -> Result<Option<Plan>, Error> {
         let budget = self.budget.share(TRIGGERS_SHARE);
-        let (lost, harmless) =
-            cause.map_or((&[][..], &[][..]), |it| (&it.lost[..], &it.harmless[..]));
-        let is_needed = |index: usize| !harmless.contains(&plan.planned_faults()[index].id);
-        let needed = with_faults(plan, is_needed).unwrap_or_else(|| plan.clone());
-        let survey = (!budget.is_spent()).then(|| Survey::of(&needed, self.lab));
-        let (Some(survey), Some(base)) = (survey.flatten(), anchors::with_slack(&needed)) else {
+
+        let survey = (!budget.is_spent()).then(|| Survey::of(plan, self.lab));
+        let (Some(survey), Some(base)) = (survey.flatten(), anchors::with_slack(plan)) else {
             return Ok(None);
         };
         let count = ((4.0 / rate) as usize).clamp(TRIGGER_TIMINGS.0, TRIGGER_TIMINGS.1);
@@ -175,21 +182,31 @@ impl Measurement<'_, '_> {
         Ok(best)
     }
 
-    /// Continues a measurement until it is complete, has `limit` runs or has used `share` of the budget.
-    fn measure(&mut self, it: &mut Candidate, limit: u64, share: f64) -> Result<Tally, Error> {
-        let is_complete = |tally: Tally| tally.failed >= FAILURES_MIN && tally.total >= TIMINGS_MIN;
-        let (measured, budget) = ((&it.plan, &mut it.sample), self.budget.share(share));
-        self.lab
-            .measure(self.target, measured, limit, budget, is_complete)
+    /// Starts the measurement of a candidate.
+    fn first_look(&mut self, it: &mut Candidate) -> Result<Tally, Error> {
+        let is_enough = |tally: Tally| tally.failed >= FIRST_FAILURES;
+        self.lab.measure(
+            self.target,
+            (&it.plan, &mut it.sample),
+            FIRST_TIMINGS,
+            self.budget,
+            is_enough,
+        )
     }
 
     /// Repeatedly runs the candidates with the highest estimated failure rate, and returns the one that
-    /// needs the fewest attempts. Its plan has a timing seed with which it fails.
-    fn search(&mut self, candidates: Vec<Candidate>) -> Result<Option<(Tally, Candidate)>, Error> {
+    /// needs the fewest attempts. Its plan has a timing seed with which it fails. The search has at most
+    /// as many `runs` as the measurement that it may save.
+    fn search(
+        &mut self,
+        candidates: Vec<Candidate>,
+        runs: Option<usize>,
+    ) -> Result<Option<(Tally, Candidate)>, Error> {
         let mut all = Vec::from_iter(candidates.into_iter().map(|it| (Tally::default(), it)));
         let (budget, jobs) = (self.budget.share(SEARCH_SHARE), self.lab.executor.jobs());
-        let mut numbers = SEARCH_START..SEARCH_START + RUNS_MAX;
-        while !budget.is_spent() && all.iter().all(|(tally, _)| tally.failed < FAILURES_MIN) {
+        let mut numbers =
+            SEARCH_START..SEARCH_START + runs.map_or(RUNS_MAX, |it| RUNS_MAX.min(it as u64));
+        while !budget.is_spent() && all.iter().all(|(tally, _)| tally.failed < FIRST_FAILURES) {
             all.dyn_sort_by(|(a, _), (b, _)| b.estimate().total_cmp(&a.estimate()));
             let leaders = all.iter().take(jobs).zip(&mut numbers);
             let round = Vec::from_iter(leaders.map(|((_, leader), number)| {

@@ -23,7 +23,8 @@ pub struct KeepReport {
     pub regression: Regression,
     /// Which plan was kept.
     pub origin: KeptPlan,
-    /// The number of timings under which the given plan failed, and the number that were tried.
+    /// The number of timings under which the given plan, or its reduced form, failed, and the number
+    /// that were tried.
     pub given_rate: (u64, u64),
     /// The fingerprints of the timings that failed without the regression's violation.
     pub other_failures: BTreeSet<String>,
@@ -42,6 +43,8 @@ pub struct KeepReport {
     pub(crate) triggers: Vec<String>,
     /// The number of variations in each sweep.
     pub(crate) variations: u64,
+    /// The errors of experiments.
+    pub(crate) warnings: BTreeSet<String>,
 }
 
 impl KeepReport {
@@ -92,6 +95,13 @@ impl fmt::Display for KeepReport {
         )?;
         let replacement = match self.origin {
             KeptPlan::Given => None,
+            KeptPlan::Reduced => {
+                writeln!(
+                    f,
+                    "plan        reduced to the faults and the work that the failure needs"
+                )?;
+                None
+            }
             KeptPlan::Original => Some("the original, because the shrunk plan"),
             KeptPlan::Variation => Some("a variation, because the given plan"),
         };
@@ -116,6 +126,9 @@ impl fmt::Display for KeepReport {
         )?;
         for other in &self.other_failures {
             writeln!(f, "also fails  {other}")?;
+        }
+        for warning in &self.warnings {
+            writeln!(f, "warning     {warning}")?;
         }
         let attempts = self.regression.attempts;
         let (variations, runs) = (self.variations, attempts + nearby::COST * self.variations);

@@ -63,6 +63,10 @@ pub(crate) fn settings(source: &str) -> Regression {
     regression
 }
 
+/// Returns true if `shrink` or `keep` wrote the plan.
+pub(crate) fn is_reduced(source: &str) -> bool {
+    is_kept(source) || comments(source).any(|line| line.starts_with(SHRUNK))
+}
 #[cfg(test)]
 mod tests {
     use super::*;

@@ -2,7 +2,7 @@
 
 use crate::{
     Error, Systems,
-    lab::{executor::Job, experiment::Lab},
+    lab::{executor::Job, experiment::Lab, simulate},
 };
 use serde::{Deserialize, Serialize};
 use squall_history::{
@@ -70,7 +70,9 @@ pub(crate) struct Survey {
 impl Survey {
     /// Runs `plan`. Returns `None` if the run could not be completed.
     pub(crate) fn of(plan: &Plan, lab: &mut Lab<'_>) -> Option<Survey> {
-        lab.run(SurveyJob, plan).ok()
+        lab.run(SurveyJob, plan)
+            .inspect_err(|error| lab.warn(error))
+            .ok()
     }
 
     /// Returns the calls that followed the first acknowledged write.
@@ -119,7 +121,7 @@ impl Job for SurveyJob {
     fn execute(self, plan: &Plan, systems: &Systems) -> Result<Survey, Error> {
         let (calls, mut options) = (Arc::new(CallSurvey::default()), RunOptions::default());
         (options.calls, options.until) = (Some(calls.clone()), Some(SimTime(0) + plan.duration));
-        let (run, _) = squall_run::run_with(plan, systems.get(&plan.system)?, options)?;
+        let (run, _) = simulate::from_start(plan, systems.get(&plan.system)?, options)?;
         let (mut survey, mut writes) = (Survey::default(), BTreeSet::new());
         for entry in after_warm_up(&run.history) {
             let at = entry.t.since(SimTime(0));

@@ -24,10 +24,12 @@ impl Evidence {
     /// Returns whether the remaining timings are left out, now that this share of the budget is `spent`.
     pub(super) fn suffices(&self, options: &VerifyOptions, spent: f64) -> bool {
         let has_survived = self.survived >= self.needed;
-        let is_decided = has_survived || self.has_bug || self.has_failure;
+        let is_decided =
+            has_survived || self.has_bug || (self.has_failure && self.runs as u64 >= self.needed);
         let is_clear = self.runs >= TIMINGS_IF_FAILING && (self.survived == 0 || self.has_bug);
-        (options.is_budget_flexible && spent >= 1.0 && is_decided)
-            || (options.timings.is_none() && (is_clear || (has_survived && spent >= TIMINGS_SHARE)))
+        let is_spent = options.is_budget_flexible && spent >= 1.0 && is_decided;
+        options.timings.is_none()
+            && (is_spent || is_clear || (has_survived && spent >= TIMINGS_SHARE))
     }
 }
 
@@ -46,7 +48,7 @@ mod tests {
             (None, 20, 2, true, 0.1, true),
             (None, 20, 0, false, 0.1, true),
             (Some(99), 30, 30, false, 0.5, false),
-            (Some(99), 30, 30, false, 1.0, true),
+            (Some(99), 30, 30, false, 1.0, false),
         ] {
             let options = VerifyOptions {
                 timings,

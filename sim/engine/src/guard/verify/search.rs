@@ -11,7 +11,8 @@ use crate::{
         experiment::{Experiment, Lab},
     },
 };
-use squall_report::internal::RunResult;
+use squall_history::IncidentKind;
+use squall_report::{RunStatus, internal::RunResult};
 use squall_scenario::{Plan, Regression, shrink::with_faults};
 use std::{cell::RefCell, collections::VecDeque};
 
@@ -95,8 +96,11 @@ impl Search<'_, '_> {
                 }
             });
             let optional = self.optional;
-            outcome.found = self.find(plans, 1.0, |_| {
-                outcome.variations += 1;
+            outcome.found = self.find(plans, 1.0, |result| {
+                // A run that was cut short may not have reached the bug.
+                let is_aborted = result.checkers.contains_key(IncidentKind::Aborted.name());
+                outcome.variations +=
+                    u64::from(result.verdict <= RunStatus::Invalid && !is_aborted);
                 outcome.variations >= nearby::ROUND && optional.is_spent()
             })?;
         }

@@ -7,13 +7,16 @@
 mod checkpoint;
 mod child;
 mod parent;
+mod prefix;
 mod template;
+mod trials;
 
-pub(crate) use checkpoint::Checkpoint;
 pub(crate) use parent::within;
+pub(crate) use trials::Checkpoints;
 
 use crate::lab::budget::note_idle_programs;
 use parent::Failure;
+use prefix::SharedPrefix;
 use squall_run::{Branch, Pack, Run, setup_key};
 use std::{
     sync::{Arc, Condvar, Mutex, MutexGuard, OnceLock, PoisonError},
@@ -40,6 +43,7 @@ const FAILURES_MAX: u32 = 3;
 pub(crate) struct Clones {
     pool: Mutex<Pool>,
     returned: Condvar,
+    pub(crate) prefix: SharedPrefix,
     why_disabled: OnceLock<String>,
     pub(crate) on_disabled: OnceLock<fn(&str)>,
 }
@@ -89,6 +93,9 @@ impl Clones {
     /// Runs `branch` in a clone. Returns the run and its programs' memory in bytes, or `None` if the
     /// caller must run the plan from scratch.
     pub(crate) fn run(&self, branch: Branch, pack: &Arc<dyn Pack>) -> Option<(Run, u64)> {
+        if branch.overrides.drawn_anew.is_none() {
+            self.prefix.clear();
+        }
         let key = setup_key(&branch.plan).filter(|_| self.is_enabled())?;
         if !pack.may_share_process() {
             self.disable("the clients run inside Squall's process");

@@ -33,6 +33,8 @@ pub(super) struct Meter {
     limits: Limits,
     /// The run's process, once it is known.
     pub(super) pid: Option<u32>,
+    /// The time by which the run may exceed its limit.
+    pub(super) grace: Duration,
     checked_ms: u64,
     waited: Duration,
     programs: Vec<u32>,
@@ -63,10 +65,9 @@ impl Meter {
             self.cpu = total.saturating_sub(*self.cpu_at_start.get_or_insert(total));
         }
         let (status, reason) = match (self.limits.wall_time, self.limits.memory) {
-            (Some(limit), _) if self.waited >= limit => (
-                RunStatus::TimedOut,
-                format!("the run took longer than {limit:?}"),
-            ),
+            (Some(limit), _) if self.waited >= limit.saturating_add(self.grace) => {
+                (RunStatus::TimedOut, timeout_reason(limit))
+            }
             (_, Some(limit)) if self.exceeds_memory(limit) => (
                 RunStatus::OutOfMemory,
                 format!("the run used more than {} MiB", limit >> 20),
@@ -124,4 +125,8 @@ impl Watchdog {
         }
         Watchdog { _stop }
     }
+}
+
+pub(crate) fn timeout_reason(limit: Duration) -> String {
+    format!("the run took longer than {limit:?}")
 }

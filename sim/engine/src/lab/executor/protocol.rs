@@ -23,6 +23,11 @@ pub(crate) trait Task: Serialize + DeserializeOwned + Send + 'static {
     /// Executes the task in the current process.
     fn execute(self, systems: &Systems) -> Result<Self::Output, Error>;
 
+    /// Returns the time that the task gets after its limit, because it stops its own run there.
+    fn grace(&self) -> Duration {
+        Duration::ZERO
+    }
+
     /// Returns false if a run with this output may have left state in its process.
     fn is_clean(_output: &Self::Output) -> bool {
         true

@@ -142,6 +142,7 @@ impl Worker {
             self.retire(options);
         }
         let (mut meter, runs) = (Meter::start(options.limits), std::mem::take(&mut self.runs));
+        meter.grace = task.grace();
         self.stderr_tail.clear();
         let mut message = to_line(&(terms, task))
             .and_then(|json| self.send(&format!("{} {json}", T::NAME), &mut meter, options))

@@ -60,6 +60,9 @@ pub enum SweepEvent<'a> {
     CauseFailed(&'a Record, &'a Error),
     /// A run has failed, and not only in known ways.
     RunFailed(&'a Record),
+    /// The CPU time so far and its division, as text.
+    #[doc(hidden)]
+    Costs(&'a str),
     /// A run has been recorded.
     Progress {
         /// The number of recorded runs.

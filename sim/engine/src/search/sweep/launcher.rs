@@ -2,19 +2,19 @@
 
 use super::{
     event::{OnEvent, SweepEvent},
-    schedule::ScenarioEntry,
-    seed::{ParamChoice, Save, SeedRun, SeedTask, Source, calls_path, set_system},
-    selection::seed_from_text,
+    request::Request,
+    seed::{Save, SeedRun, calls_path, set_system},
 };
 use crate::{
     Error,
     artifacts::save_plan,
     build_info,
     clock::unix_ms,
-    diagnose::cause::Ledger,
+    diagnose::cause::{Case, Ledger, Stage},
     history::first_difference,
     inputs::InputLog,
     lab::{
+        account::Purpose,
         budget::round_cpu_s,
         executor::{Executor, Isolation},
     },
@@ -23,7 +23,6 @@ use crate::{
         differs_from_clone,
         recording::{compare_calls, describe_divergence, open_calls},
     },
-    scenario::LoadedScenario,
 };
 use squall_history::{Codec, read_jsonl};
 use squall_machine::internal::platform::process_exists;
@@ -31,10 +30,6 @@ use squall_report::{
     CanaryResult, KnownFailures, Provenance, RunStatus, TestResult, internal::RunResult,
 };
 use squall_run::CallDifference;
-use squall_scenario::{
-    Plan,
-    probe::{FailedProbe, Measurements},
-};
 use std::{
     collections::BTreeSet,
     fs::{self, File},
@@ -47,113 +42,21 @@ use std::{
     time::Duration,
 };
 
-/// A task, and the names that its record needs even if the task gives no result.
-#[derive(Clone)]
-pub(crate) struct Request {
-    pub(crate) task: SeedTask,
-    scenario: String,
-    seed: String,
-    /// The checker that the scenario expects to fail, if any.
-    canary: Option<String>,
-    /// The name of the scenario's system.
-    system: String,
-    /// The wall-clock time after which the first execution is abandoned.
-    pub(crate) cutoff: Option<Duration>,
-}
-
-impl Request {
-    /// Returns the request for a seed of `entry`. A plan ignores the seed.
-    pub(crate) fn of(
-        entry: &ScenarioEntry,
-        seed: u64,
-        bugs: &[String],
-        param: Option<ParamChoice>,
-    ) -> Request {
-        let (path, bugs) = (entry.path.clone(), bugs.to_vec());
-        let measurements = entry.measurements.as_ref().map(|all| all.for_seed(seed));
-        Request {
-            task: SeedTask::new(
-                Source::File {
-                    path,
-                    seed,
-                    bugs,
-                    param,
-                },
-                measurements,
-            ),
-            scenario: entry.expected.scenario.clone(),
-            seed: entry.plan.clone().unwrap_or_else(|| seed.to_string()),
-            canary: entry.expected.canary.clone(),
-            cutoff: None,
-            system: entry.system.clone(),
-        }
-    }
-
-    /// Returns the request that repeats a probe of `entry`.
-    pub(crate) fn of_probe(entry: &ScenarioEntry, probe: &FailedProbe) -> Request {
-        let source = Source::Planned {
-            plan: probe.plan.clone(),
-            scenario: probe.plan.clone(),
-        };
-        Request {
-            task: SeedTask::new(source, None),
-            scenario: entry.expected.scenario.clone(),
-            seed: probe.seed.clone(),
-            canary: None,
-            cutoff: None,
-            system: entry.system.clone(),
-        }
-    }
-
-    /// Returns the request for a seed of a scenario that need not have a file.
-    pub(crate) fn of_loaded(
-        loaded: &LoadedScenario,
-        measurements: Option<&Measurements>,
-        seed: u64,
-    ) -> Request {
-        let measurements = measurements.map(|all| all.for_seed(seed));
-        Request::of_plan(&loaded.plan(seed), loaded.source.clone(), measurements)
-    }
-
-    /// Returns the request for a plan that was made from the YAML in `scenario`.
-    pub(crate) fn of_plan(
-        plan: &Plan,
-        scenario: String,
-        measurements: Option<Measurements>,
-    ) -> Request {
-        let source = Source::Planned {
-            plan: plan.to_yaml_text(),
-            scenario,
-        };
-        Request {
-            task: SeedTask::new(source, measurements),
-            scenario: plan.name.clone(),
-            seed: plan.seed.clone().unwrap_or_default(),
-            canary: plan.expect.checker().map(String::from),
-            system: plan.system.clone(),
-            cutoff: None,
-        }
-    }
-
-    /// Returns whether this run is among the `percent` that run twice. Choosing by a hash covers all
-    /// scenarios evenly. The first run of a sweep is always among them.
-    pub(crate) fn is_rechecked(&self, is_first: bool, percent: u64) -> bool {
-        let hash = seed_from_text(&format!("recheck {} {}", self.scenario, self.seed));
-        percent > 0 && (is_first || hash % 100 < percent)
-    }
-}
-
 /// Turns requests into records whose failures have been confirmed.
 pub(crate) struct Launcher<'a> {
     pub(crate) executor: Executor<'a>,
     pub(crate) known: KnownFailures,
     pub(crate) causes: Ledger,
+    /// The terms on which a run's cause is tested before its record is returned. With `None`, that
+    /// happens only if the failure may be known.
+    pub(super) stage: Option<Stage>,
     pub(crate) on_event: OnEvent<'a>,
     /// The log for what the runs observe of the host, if their records are stored.
     pub(crate) inputs: Option<InputLog>,
-    /// The directory for the histories that are compared.
+
     /// The part of a request's cutoff that is meant for the start of a worker and its template.
     pub(crate) startup: Duration,
+    /// The directory for the histories that are compared.
     dir: PathBuf,
     /// The fingerprints of the failures that have been confirmed from scratch.
     confirmed: Mutex<BTreeSet<Option<String>>>,
@@ -166,6 +69,7 @@ impl<'a> Launcher<'a> {
             executor,
             known,
             causes: Ledger::default(),
+            stage: None,
             on_event: &|_| {},
             inputs: None,
             startup: Duration::ZERO,
@@ -210,6 +114,26 @@ impl<'a> Launcher<'a> {
         Ok(run)
     }
 
+    /// Repeats a failure that was taken for a repeat, in order to save it. Returns its directory.
+    pub(super) fn save(
+        &self,
+        request: &Request,
+        first: &RunResult,
+    ) -> Result<Option<String>, Error> {
+        let again = self.execute(request, None, true)?.record;
+        match first.digest.is_empty() || again.digest.is_empty() || again.digest == first.digest {
+            true => Ok(again.kept),
+            false => Err(Error::NonDeterminism(differs_from_clone(&request.seed))),
+        }
+    }
+
+    /// Reports the error of an experiment on `result`.
+    pub(super) fn warn(&self, result: &RunResult, error: &Error) {
+        if !matches!(error, Error::Interrupted) {
+            (self.on_event)(SweepEvent::CauseFailed(&result.to_record(), error));
+        }
+    }
+
     /// Reports the inputs that have changed since the first run.
     pub(super) fn check_inputs(&self) -> Result<(), Error> {
         let changes = self
@@ -244,20 +168,23 @@ impl<'a> Launcher<'a> {
             first_try.task.saved_enough = self.causes.saved_enough();
         }
         let mut first = self.execute(&first_try, recheck.then_some(&files[0]), false)?;
-        self.causes.count_run(&first.record);
+
         if first.is_cut_off {
             return Ok(first);
         }
         let context = (&self.executor, &self.known);
-        let may_test = self.causes.may_test(&first.record, &self.known);
+        let case = &mut Case::default();
+        case.stage = self.stage;
+        let may_test = self.causes.may_test(&first.record, &self.known, case);
         let plan = may_test.then(|| request.task.load(self.executor.systems()).ok());
         let plan = plan.flatten().map(|(_, plan)| plan);
-        let warn = |result: &RunResult, error: Error| {
-            (self.on_event)(SweepEvent::CauseFailed(&result.to_record(), &error));
-        };
+
         let unexplained = plan.filter(|it| {
-            let is_new = self.causes.match_repeats(context, it, &mut first.record);
-            is_new.map_err(|error| warn(&first.record, error)) != Ok(false)
+            let is_new = self
+                .causes
+                .match_repeats(context, (it, case), &mut first.record);
+            is_new.map_err(|error| self.warn(&first.record, &error)) != Ok(false)
+                && self.causes.may_test(&first.record, &self.known, case)
         });
         let (is_unsaved, tested) = (
             first_try.task.is_probable_repeat(&first.record),
@@ -279,8 +206,11 @@ impl<'a> Launcher<'a> {
         }
         if let Some(plan) = unexplained {
             (self.on_event)(SweepEvent::FindingCause(&run.record.to_record()));
-            if let Err(error) = self.causes.investigate(context, &plan, &mut run.record) {
-                warn(&run.record, error);
+            if let Err(error) = self
+                .causes
+                .investigate(context, (&plan, case), &mut run.record)
+            {
+                self.warn(&run.record, &error);
             }
         }
         self.causes.note(&run.record);
@@ -309,11 +239,16 @@ impl<'a> Launcher<'a> {
         };
         let cutoff = request.cutoff.filter(|_| !is_repeated);
         task.clone_limit = cutoff.and_then(|it| it.checked_sub(self.startup));
+        task.time_limit = self
+            .executor
+            .limits()
+            .wall_time
+            .filter(|_| cutoff.is_none() && !task.fail_fast);
         let result = self.executor.call_within(task, isolation, cutoff);
         self.inputs
             .iter()
             .try_for_each(|it| it.update(&self.executor))?;
-        result.or_else(|error| {
+        let run = result.or_else(|error| {
             let record = error.to_result(&request.scenario, &request.seed);
             let is_cut_off = cutoff.is_some()
                 && matches!(
@@ -329,17 +264,25 @@ impl<'a> Launcher<'a> {
                     ..it.into()
                 })
                 .ok_or(error)
-        })
+        })?;
+        let purpose = match request.task.attempt {
+            Some(_) => Purpose::Regressions,
+            None if is_repeated => Purpose::Rechecks,
+            None => Purpose::Search,
+        };
+        self.causes.charge(purpose, run.record.cpu_s);
+        Ok(run)
     }
 
-    /// Returns true for a failure that is not known, and for the first instance of a known one.
+    /// Returns true for a failure that is not known, and for the first instance of a known one or a timeout.
     fn is_new_failure(&self, record: &RunResult) -> bool {
         let mut confirmed = self
             .confirmed
             .lock()
             .unwrap_or_else(PoisonError::into_inner);
         record.test_result() != TestResult::Met
-            && (confirmed.insert(record.fingerprint.clone()) || !record.is_known(&self.known))
+            && (confirmed.insert(record.fingerprint.clone())
+                || !(record.is_known(&self.known) || record.verdict == RunStatus::TimedOut))
     }
 
     /// Repeats the run of a clone from scratch, which also saves a failure. If the two differ, a
@@ -352,7 +295,15 @@ impl<'a> Launcher<'a> {
     ) -> Result<SeedRun, Error> {
         let mut run = self.execute(request, Some(&histories[0]), true)?;
         run.record.cpu_s = round_cpu_s(run.record.cpu_s + cloned.cpu_s);
-        if run.record.digest == cloned.digest || run.record.digest.is_empty() {
+        // From scratch, the time limit may come before the clone's violation.
+        if run.record.verdict == RunStatus::TimedOut && cloned.verdict == RunStatus::Invalid {
+            let repeated = std::mem::replace(&mut run.record, cloned.clone());
+            (run.record.kept, run.record.cpu_s) = (repeated.kept, repeated.cpu_s);
+        }
+        if run.record.digest == cloned.digest
+            || run.record.digest.is_empty()
+            || cloned.digest.is_empty()
+        {
             return Ok(run);
         }
         let clones = self.executor.systems().clones();

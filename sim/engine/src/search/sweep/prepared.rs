@@ -21,10 +21,11 @@ use crate::{
     Error, Systems,
     artifacts::create_report_dir,
     clock::unix_ms,
-    diagnose::cause::{CauseOptions, Ledger, SweepSize},
+    diagnose::cause::{CauseOptions, Ledger},
     guard::known::KnownSources,
     inputs::{Changes, Host, InputLog, Scope},
     lab::{
+        account::Purpose,
         budget::process_cpu_s,
         executor::{Executor, spawn},
     },
@@ -57,6 +58,8 @@ pub struct PreparedSweep {
     lines: Option<String>,
     /// The names that have changed since the earlier runs of a resumed sweep, which only listed them.
     listings: Changes,
+    /// The CPU-seconds of the probes.
+    calibration_s: f64,
 }
 
 impl PreparedSweep {
@@ -115,6 +118,7 @@ impl PreparedSweep {
         (manifest.ended, manifest.ended_after, manifest.merged) = (None, None, vec![]);
         let files = manifest.files.iter().map(|(path, _)| path.as_path());
         let (mut scenarios, environment) = load_entries(files, &manifest.bugs, systems)?;
+        let start_s = process_cpu_s();
         for (index, entry) in scenarios.iter_mut().enumerate() {
             if let Some(stored) = manifest.scenarios.get_mut(index) {
                 (entry.measurements, entry.seed_count) =
@@ -127,6 +131,7 @@ impl PreparedSweep {
             }
         }
         manifest.scenarios = scenarios;
+        let calibration_s = process_cpu_s() - start_s;
         let mut listings = Changes::default();
         if let Some(dir) = resumed_dir.clone() {
             let observed = InputLog::read(&dir)?;
@@ -160,6 +165,7 @@ impl PreparedSweep {
             is_budget_spent,
             lines: None,
             listings,
+            calibration_s,
         })
     }
 
@@ -403,17 +409,12 @@ impl PreparedSweep {
         let lines_dir = lines::lines_dir(dir);
         let executor = executor.measuring_lines(lines_dir.as_deref());
         let mut launcher = Launcher::new(executor, log.sweep.known_failures().clone(), dir);
-        let size = SweepSize {
-            runs: runs.len(),
-            budget_s: self.settings.budget_s(),
-            deadline,
-        };
-        launcher.causes = Ledger::new(self.settings.causes, size);
+        launcher.causes = Ledger::new(self.settings.causes, self.settings.budget(deadline));
+        launcher
+            .causes
+            .charge(Purpose::Calibration, self.calibration_s);
         (launcher.on_event, launcher.inputs) = (on_event, Some(log.input_log(dir)));
-        for failure in log.sweep.failures() {
-            let result = log.sweep.failed_result(&failure.scenario, &failure.seed);
-            result.inspect(|it| launcher.causes.note(it));
-        }
+
         let runner = Runner {
             runs: &runs,
             launcher: &launcher,

@@ -4,6 +4,8 @@
 //! most the last line is incomplete, and that run counts as not done. Several processes can share
 //! a sweep, because each also reads the files of the others.
 
+mod amendments;
+
 use super::{
     event::{OnEvent, SweepEvent},
     legacy,
@@ -15,6 +17,7 @@ use crate::{
     Error, guard::known::KnownSources, inputs::InputLog, project::relocate,
     search::feedback::Feedback, violation::save_target,
 };
+use amendments::{Amendment, Amendments};
 use squall_collections::internal::DynSort;
 use squall_report::{
     AddResult, KnownFailures, RECORD_FORMAT, Sweep,
@@ -24,6 +27,7 @@ use std::{
     collections::BTreeMap,
     fs::{self, File},
     io::{ErrorKind, Read, Seek, SeekFrom, Write},
+    os::unix::fs::MetadataExt,
     path::{Path, PathBuf},
 };
 
@@ -90,8 +94,10 @@ pub(crate) fn read_sweep(
 pub(crate) struct RecordLog {
     file: File,
     path: PathBuf,
-    /// The number of bytes read so far from each record file that another process writes.
-    read_offsets: BTreeMap<PathBuf, u64>,
+    /// The inode of each record file that another process writes, and the bytes read from it so far.
+    read_offsets: BTreeMap<PathBuf, (u64, u64)>,
+    /// The causes that the files still lack.
+    amendments: Amendments,
     pub(crate) sweep: Sweep,
     pub(super) usage: Usage,
     /// The state of each scenario's search, if feedback chooses its seeds.
@@ -119,10 +125,13 @@ impl RecordLog {
                 created => break (created.map_err(Error::io(&path))?, path),
             }
         };
+        // On a file system without locks, no other process can get one either.
+        _ = file.lock();
         let mut log = RecordLog {
             file,
             path,
             read_offsets: BTreeMap::new(),
+            amendments: Amendments::new(),
             sweep: Sweep::with_known_failures(known),
             usage: Usage::default(),
             feedback,
@@ -144,9 +153,13 @@ impl RecordLog {
         // Oldest first: records.jsonl, records-2.jsonl, and so on.
         paths.dyn_sort_by_key(|path| path.as_os_str().len());
         for path in paths {
-            let offset = self.read_offsets.entry(path.clone()).or_default();
+            let (inode, offset) = self.read_offsets.entry(path.clone()).or_default();
             let mut file = File::open(&path).map_err(Error::io(&path))?;
-            if file.metadata().map_err(Error::io(&path))?.len() == *offset {
+            let metadata = file.metadata().map_err(Error::io(&path))?;
+            if std::mem::replace(inode, metadata.ino()) != *inode {
+                *offset = 0;
+            }
+            if metadata.len() == *offset {
                 continue;
             }
             let mut appended = vec![];
@@ -199,6 +212,35 @@ impl RecordLog {
         }
         self.note_usage(&record);
         add_new_result(&mut self.sweep, record)
+    }
+
+    /// Adopts the cause and the saved run of a recorded failure, whose first finding has been `tested`.
+    pub(super) fn add_cause(&mut self, tested: &RunResult) {
+        if let Some(amendment) = Amendment::of(tested) {
+            self.sweep
+                .amend(&tested.scenario, &tested.seed, &|it| amendment.apply(it));
+            self.amendments
+                .insert((tested.scenario.clone(), tested.seed.clone()), amendment);
+        }
+    }
+
+    /// Writes those causes to the record files.
+    pub(super) fn store_causes(&mut self) -> Result<(), Error> {
+        let all = std::mem::take(&mut self.amendments);
+        if all.is_empty() {
+            return Ok(());
+        }
+        for path in self.read_offsets.keys() {
+            let file = File::open(path).map_err(Error::io(path))?;
+            if file.try_lock().is_ok() {
+                amendments::rewrite(path, &all).map_err(Error::io(path))?;
+            }
+        }
+        let reopened = amendments::rewrite(&self.path, &all)
+            .and_then(|()| File::options().append(true).open(&self.path));
+        self.file = reopened.map_err(Error::io(&self.path))?;
+        _ = self.file.try_lock();
+        Ok(())
     }
 
     /// Returns the seed with which to start `run`, or 0 if it needs none.

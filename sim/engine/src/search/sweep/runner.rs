@@ -1,19 +1,27 @@
-//! Executes a sweep's schedule until it is done or a limit is reached.
+//! Executes a sweep's schedule until it is done or a limit is reached, and tests the causes of its
+//! failures in the time that the search can spare.
 
 use super::{
+    backlog::{Backlog, Pending},
     event::{OnEvent, SweepEvent},
-    launcher::{Launcher, Request, without_leading_dash},
+    launcher::{Launcher, without_leading_dash},
     records::{RecordLog, is_done},
+    request::Request,
     schedule::ScheduledRun,
     seed::Save,
     settings::Settings,
     shrinking::reserved_ms,
     usage::Usage,
 };
-use crate::{Error, clock::unix_ms, guard::regression, scenario};
-use squall_report::{TestResult, internal::RunResult};
+use crate::{
+    Error, artifacts::SavedRun, clock::unix_ms, diagnose::cause::Stage, guard::regression, scenario,
+};
+use squall_report::{
+    TestResult,
+    internal::{Extent, RunResult, SweepResults},
+};
 use squall_scenario::{Plan, Regression};
-use std::path::Path;
+use std::{ops::Range, path::Path};
 
 /// The key of the notes in a record that reports show with its failure.
 const NOTE_SOURCE: &str = "harness";
@@ -62,6 +70,21 @@ impl Execution {
     }
 }
 
+/// The work of one job.
+enum Work {
+    /// The run with this index in the schedule, and its seed.
+    Run(usize, u64),
+    Cause(Box<Pending>),
+}
+
+/// The result of some [`Work`], and what is needed to test its cause further.
+enum Done {
+    Run(RunResult, Box<Request>),
+    Cause(RunResult, Box<Pending>),
+    /// The time budget ended between the attempts of a regression.
+    OutOfTime,
+}
+
 /// The settings and state that all runs of a sweep share.
 pub(super) struct Runner<'a> {
     pub(super) runs: &'a [ScheduledRun<'a>],
@@ -91,48 +114,94 @@ impl Runner<'_> {
         }
         let (total, executor) = (self.runs.len(), &self.launcher.executor);
         (self.on_event)(SweepEvent::Started { total });
-        let mut indexes = 0..total;
-        let next = |state: &mut Execution| loop {
+        let (mut indexes, ledger) = (0..total, &self.launcher.causes);
+        let next = |(state, backlog): &mut (Execution, Backlog)| {
             if executor.is_cancelled() {
                 state.stop.get_or_insert(StopReason::Cancelled);
             }
-            let index = indexes.next().filter(|_| state.stop.is_none())?;
-            match self.is_needed(&mut state.log, &self.runs[index]) {
-                Ok(false) => {}
-                Ok(true) => {
-                    state.stop = self.limit_reached(&state.log, &self.runs[index], index);
-                    let may_start = state.stop.is_none();
-                    return may_start.then(|| (index, state.log.seed_for(&self.runs[index])));
-                }
+            (!executor.is_cancelled() && state.error.is_none()).then_some(())?;
+            let mut cause = |stage| Some(Work::Cause(backlog.take(ledger, stage)?.into()));
+            let is_searching = state.stop.is_none() && !indexes.is_empty();
+            (is_searching.then(|| cause(Stage::Searching)).flatten())
+                .or_else(|| self.next_run(state, &mut indexes))
+                .or_else(|| cause(Stage::Finishing))
+        };
+        let execute = |work| match work {
+            Work::Run(index, seed) => self.run(index, seed),
+            Work::Cause(mut pending) => Ok(Done::Cause(pending.test(self.launcher), pending)),
+        };
+        let done =
+            |(state, backlog): &mut (Execution, Backlog), result: Result<Done, Error>| match result
+                .and_then(|it| self.record(state, backlog, it))
+            {
+                Ok(()) | Err(Error::Interrupted) => {}
                 Err(error) => state.fail(error),
-            }
-        };
-        let done = |state: &mut Execution, result| match result {
-            Ok(Some(record)) => {
-                (self.record(&mut state.log, record)).unwrap_or_else(|it| state.fail(it))
-            }
-            Ok(None) => _ = state.stop.get_or_insert(StopReason::TimeBudget),
-            Err(Error::Interrupted) => {}
-            Err(error) => state.fail(error),
-        };
-        let mut state = Execution {
-            log,
-            stop: None,
-            error: None,
-        };
-        executor.pool().drive(
-            &mut state,
-            next,
-            |(index, seed)| self.run(index, seed),
-            done,
+            };
+        let backlog = self.earlier_backlog(&log);
+        let mut both = (
+            Execution {
+                log,
+                stop: None,
+                error: None,
+            },
+            backlog,
         );
+        executor.pool().drive(&mut both, next, execute, done);
+        let (mut state, _) = both;
+        state.log.store_causes().unwrap_or_else(|it| state.fail(it));
         (self.on_event)(SweepEvent::RunsEnded);
         state
     }
 
-    /// Executes the run at `index`, twice if it is chosen for a determinism check. Returns `None` if
-    /// the time budget ended between the attempts of a regression.
-    fn run(&self, index: usize, seed: u64) -> Result<Option<RunResult>, Error> {
+    /// Returns the saved failures whose causes an earlier process has not finished.
+    fn earlier_backlog(&self, log: &RecordLog) -> Backlog {
+        let (mut backlog, launcher) = (Backlog::default(), self.launcher);
+        let failures = log.sweep.failures().into_iter();
+        for mut result in
+            failures.filter_map(|it| log.sweep.failed_result(&it.scenario, &it.seed).cloned())
+        {
+            launcher.causes.note(&result);
+            for finding in &mut result.findings {
+                finding.cause.take_if(|it| it.extent == Extent::Partial);
+            }
+            let saved = result
+                .kept
+                .as_ref()
+                .filter(|_| launcher.causes.is_open(&result, &launcher.known));
+            match saved.map(|dir| SavedRun::new(dir).load_plan(launcher.executor.systems())) {
+                Some(Ok(plan)) => backlog.add(
+                    launcher,
+                    Request::of_plan(&plan, String::new(), None),
+                    result,
+                ),
+                Some(Err(error)) => launcher.warn(&result, &error),
+                None => {}
+            }
+        }
+        backlog
+    }
+
+    /// Returns the next of the runs with these `indexes`, unless the search has ended.
+    fn next_run(&self, state: &mut Execution, indexes: &mut Range<usize>) -> Option<Work> {
+        loop {
+            let index = indexes.next().filter(|_| state.stop.is_none())?;
+            let run = &self.runs[index];
+            match self.is_needed(&mut state.log, run) {
+                Ok(false) => {}
+                Ok(true) => {
+                    state.stop = self.limit_reached(&state.log, run, index);
+                    return state
+                        .stop
+                        .is_none()
+                        .then(|| Work::Run(index, state.log.seed_for(run)));
+                }
+                Err(error) => state.fail(error),
+            }
+        }
+    }
+
+    /// Executes the run at `index`, twice if it is chosen for a determinism check.
+    fn run(&self, index: usize, seed: u64) -> Result<Done, Error> {
         let run = &self.runs[index];
         let mut request = match run.probe {
             Some(probe) => Request::of_probe(run.entry, probe),
@@ -149,16 +218,19 @@ impl Runner<'_> {
                 let note = record.notes.entry(NOTE_SOURCE.to_string());
                 note.or_insert_with(|| probe.about.clone());
             }
-            return Ok(Some(record));
+            return Ok(Done::Run(record, request.into()));
         };
-        regression::sweep_attempts((&plan, &settings), &self.launcher.known, |number| {
-            if number > 0 && self.deadline.is_some_and(|deadline| unix_ms() >= deadline) {
-                return Ok(None);
-            }
-            request.task.attempt = Some(number);
-            let run = self.launcher.run(&request, recheck && number == 0)?;
-            Ok(Some(run.record))
-        })
+        let record =
+            regression::sweep_attempts((&plan, &settings), &self.launcher.known, |number| {
+                if number > 0 && self.deadline.is_some_and(|deadline| unix_ms() >= deadline) {
+                    return Ok(None);
+                }
+                request.task.attempt = Some(number);
+                let run = self.launcher.run(&request, recheck && number == 0)?;
+                Ok(Some(run.record))
+            })?;
+        // A new failure is that of the last attempt.
+        Ok(record.map_or(Done::OutOfTime, |it| Done::Run(it, request.into())))
     }
 
     /// Returns the plan and the settings of `run` if it is a regression. An error in the file is
@@ -211,8 +283,31 @@ impl Runner<'_> {
             .then_some(StopReason::Quiet)
     }
 
-    fn record(&self, log: &mut RecordLog, record: RunResult) -> Result<(), Error> {
+    fn record(
+        &self,
+        state: &mut Execution,
+        backlog: &mut Backlog,
+        done: Done,
+    ) -> Result<(), Error> {
+        let (log, ledger) = (&mut state.log, &self.launcher.causes);
+        (self.on_event)(SweepEvent::Costs(&ledger.account().to_string()));
+        let (record, request) = match done {
+            Done::Run(record, request) => (record, request),
+            Done::Cause(result, pending) => {
+                backlog.put_back(ledger, *pending, &result);
+                log.add_cause(&result);
+                return Ok(());
+            }
+            Done::OutOfTime => {
+                state.stop.get_or_insert(StopReason::TimeBudget);
+                return Ok(());
+            }
+        };
+        let (scenario, seed) = (record.scenario.clone(), record.seed.clone());
         log.report(record, self.on_event)?;
+        if let Some(failure) = log.sweep.failed_result(&scenario, &seed) {
+            backlog.add(self.launcher, *request, failure.clone());
+        }
         (self.on_event)(SweepEvent::Progress {
             done: log.sweep.runs(),
             total: self.runs.len(),

@@ -9,7 +9,7 @@ use crate::{
     history,
     lab::{
         budget::round_cpu_s,
-        executor::{Executor, Task, job_cpu_s},
+        executor::{Executor, Task, deadline, job_cpu_s, limits::timeout_reason},
         experiment::attempt_result,
     },
     later::{BRIEF, THOROUGH, add_later_violations},
@@ -27,6 +27,7 @@ use std::{
     ffi::OsString,
     path::{Path, PathBuf},
     sync::atomic::AtomicBool,
+    time::Duration,
 };
 
 /// The values of a system file's parameter for one run.
@@ -76,7 +77,9 @@ pub(crate) struct SeedTask {
     /// If true, a failed run is searched thoroughly for violations behind known ones.
     pub(super) has_known_failures: bool,
     /// The real time after which a clone is cut off.
-    pub(super) clone_limit: Option<std::time::Duration>,
+    pub(super) clone_limit: Option<Duration>,
+    /// The real time after which the run stops, and its history so far is checked.
+    pub(super) time_limit: Option<Duration>,
     /// The file to write the history to, for comparison with a second run.
     pub(super) history: Option<OsString>,
     /// The [appearances](Ledger::appearance) with which a failed run is probably a repeat, and is not saved.
@@ -140,6 +143,7 @@ impl SeedTask {
             fail_fast: false,
             has_known_failures: false,
             clone_limit: None,
+            time_limit: None,
             history: None,
             saved_enough: vec![],
             may_clone: true,
@@ -211,6 +215,27 @@ impl SeedTask {
         }
     }
 
+    /// Saves a run that had no violation when it reached its time `limit`, and returns its result.
+    fn timed_out(&self, limit: Duration, plan: &Plan, recording: &Recording) -> RunResult {
+        let seed = plan.seed.as_deref().unwrap_or_default();
+        let mut record = RunResult::without_verdict(
+            &plan.name,
+            seed,
+            RunStatus::TimedOut,
+            timeout_reason(limit),
+        );
+        match self
+            .dir(plan)
+            .map(|dir| save_aborted(plan, recording, &dir?))
+        {
+            Some(Ok(saved)) => record.kept = Some(saved.dir().display().to_string()),
+            Some(Err(error)) => record.note_unsaved(error),
+            None => {}
+        }
+        record.cpu_s = round_cpu_s(job_cpu_s(0.0));
+        record
+    }
+
     /// Returns the result of a run of `plan`, which was made from `scenario`.
     fn record(&self, scenario: &Scenario, plan: &Plan, checked: &CheckedRun) -> RunResult {
         let record = match self.attempt {
@@ -268,7 +293,10 @@ pub fn sweep_of_run(
     let mut result = result_of_run(scenario, plan, checked, has_known);
     let cancel = AtomicBool::new(false);
     let executor = Executor::new(systems, 1, &cancel);
-    Ledger::recognize((&executor, sweep.known_failures()), plan, &mut result)?;
+    if let Err(error) = Ledger::recognize((&executor, sweep.known_failures()), plan, &mut result) {
+        let note = format!("cannot test whether this failure is known: {error}");
+        result.notes.insert("harness".to_string(), note);
+    }
     sweep.add_result(result);
     Ok(sweep)
 }
@@ -287,6 +315,7 @@ impl Task for SeedTask {
 
     fn execute(self, systems: &Systems) -> Result<SeedRun, Error> {
         let (loaded, plan) = self.load(systems)?;
+        deadline::set(self.time_limit);
         let stop_at = self.fail_fast.then(|| StopAt::first_violation(&plan));
         let clone = || run_in_clone(&plan, Default::default(), stop_at.clone(), systems);
         let clone = || {
@@ -316,17 +345,39 @@ impl Task for SeedTask {
         };
         let cloned = cloned.or_else(|| is_light.then(light)?);
         let (is_cloned, recording) = (cloned.is_some(), Recording::new(&plan, systems)?);
-        let checked = match cloned.map_or_else(|| recording.run_until(&plan, stop_at, systems), Ok)
-        {
+        let result = cloned.map_or_else(|| recording.run_until(&plan, stop_at, systems), Ok);
+        deadline::set(None);
+        let checked = match result {
             Err(Error::Aborted(aborted)) => return Ok(self.aborted(aborted, &plan, &recording)),
             result => result?,
         };
+        let exceeded = self.time_limit.filter(|_| checked.run.stopped);
+        if let Some(limit) = exceeded.filter(|_| checked.report.violated().is_empty()) {
+            return Ok(SeedRun {
+                is_cloned,
+                ..self
+                    .timed_out(
+                        limit,
+                        &plan,
+                        &if is_cloned {
+                            Recording::default()
+                        } else {
+                            recording
+                        },
+                    )
+                    .into()
+            });
+        }
         if let Some(path) = self.history.as_ref().filter(|_| !is_cloned).map(Path::new) {
             history::write_file(&checked.run.history, path).map_err(Error::io(path))?;
             let calls = calls_path(path);
             recording.write_calls(&calls).map_err(Error::io(&calls))?;
         }
         let (mut record, mut notice) = (self.record(&loaded.scenario, &plan, &checked), None);
+        if exceeded.is_some() {
+            // Another execution would stop elsewhere.
+            record.digest.clear();
+        }
         // This saves failures, and also the run that catches a canary.
         if !is_cloned
             && record.test_result() != TestResult::Met
@@ -360,6 +411,10 @@ impl Task for SeedTask {
             notice,
             ..record.into()
         })
+    }
+
+    fn grace(&self) -> Duration {
+        self.time_limit.map_or(Duration::ZERO, deadline::grace)
     }
 
     fn is_clean(run: &SeedRun) -> bool {

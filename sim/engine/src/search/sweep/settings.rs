@@ -1,6 +1,9 @@
 //! The options of a sweep, and their stored form.
 
-use crate::{diagnose::cause::CauseOptions, lab::executor::Limits};
+use crate::{
+    diagnose::cause::{CauseOptions, TimeBudget},
+    lab::executor::Limits,
+};
 use serde::{Deserialize, Serialize};
 use std::{path::PathBuf, time::Duration};
 
@@ -114,9 +117,13 @@ impl Settings {
         self.jobs.map_or_else(cores, |jobs| jobs as usize)
     }
 
-    /// Returns the time budget of all jobs together, in seconds.
-    pub(super) fn budget_s(&self) -> Option<f64> {
-        (self.time_budget_ms).map(|ms| ms as f64 / 1e3 * self.jobs() as f64)
+    /// Returns the time budget, which ends at `deadline`.
+    pub(super) fn budget(&self, deadline: Option<u64>) -> Option<TimeBudget> {
+        Some(TimeBudget {
+            length_ms: self.time_budget_ms?,
+            deadline: deadline.unwrap_or(u64::MAX),
+            jobs: self.jobs(),
+        })
     }
 
     /// Returns the time and memory limits for one run.

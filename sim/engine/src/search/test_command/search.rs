@@ -12,8 +12,8 @@ use crate::{
     decide::undisturbed::{Finding, UNDISTURBED_RUNS, Undisturbed},
     scenario::LoadedScenario,
     search::sweep::{
-        PreparedSweep, Selection, SweepEvent, SweepOutcome, launcher::Request,
-        prepared::open::OpenSweep, records::RecordLog, runner::StopReason, seed::SeedRun,
+        PreparedSweep, Selection, SweepEvent, SweepOutcome, prepared::open::OpenSweep,
+        records::RecordLog, request::Request, runner::StopReason, seed::SeedRun,
         selection::entry_of,
     },
 };

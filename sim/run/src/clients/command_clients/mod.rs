@@ -14,6 +14,7 @@ use crate::{
     context::RunContext,
     faults::load_factor::LoadFactor,
     pack::Pack,
+    thresholds::{RECOVERY_ATTEMPTS_MIN, RECOVERY_PASSES, RECOVERY_REQUESTS_MIN},
     trial::frozen_periods,
 };
 use executor::{Ending, Executor};
@@ -38,16 +39,6 @@ pub(crate) use executor::STOP_FAULTS;
 
 /// The first pause before a command that met an outage is repeated. It doubles six times.
 const RETRY_PAUSE: Duration = Duration::from_millis(250);
-
-/// The attempts that a command gets even after the deadline. The first may find a stale connection.
-const ATTEMPTS_MIN: u32 = 3;
-
-/// After faults, a repeated command must pass until it has sent this many requests, so that errors
-/// which remain only on some nodes, or only now and then, are noticed.
-const REQUESTS_MIN: u32 = 12;
-
-/// The most passes that this requires, and the number once the command has failed again after one.
-const PASSES: [u32; 2] = [4, 12];
 
 /// The event recorded if a run's unseen restarts have shown nothing about durability.
 const UNSEEN_UNTESTED: Event = Event::custom(&EventKind {
@@ -313,15 +304,15 @@ impl CommandClients {
         let (mut failures, mut doubts) = (0, 0);
         let (mut passes, mut errors, mut has_relapsed) = (0, Errors::default(), false);
         loop {
-            let is_last = failures + 1 >= ATTEMPTS_MIN && self.context.now() >= deadline();
+            let is_last = failures + 1 >= RECOVERY_ATTEMPTS_MIN && self.context.now() >= deadline();
             match self.executor.run(client, command, is_last, pending()).await {
                 Ending::Passed => {
                     let sent = self.executor.take_requests(command);
                     errors.add_once_served(&sent, self.context.plan.nodes());
                     passes += 1;
-                    let is_enough = passes >= PASSES[usize::from(has_relapsed)]
+                    let is_enough = passes >= RECOVERY_PASSES[usize::from(has_relapsed)]
                         || (!has_relapsed
-                            && (sent.is_empty() || errors.count.requests >= REQUESTS_MIN));
+                            && (sent.is_empty() || errors.count.requests >= RECOVERY_REQUESTS_MIN));
                     if must_repeat && is_enough {
                         self.note_errors(command, errors.count);
                     }
@@ -331,7 +322,9 @@ impl CommandClients {
                     continue;
                 }
                 Ending::Unserved => has_relapsed |= passes > 0,
-                Ending::Doubtful if doubts + 1 < ATTEMPTS_MIN && self.executor.has_seen_fault() => {
+                Ending::Doubtful
+                    if doubts + 1 < RECOVERY_ATTEMPTS_MIN && self.executor.has_seen_fault() =>
+                {
                     doubts += 1;
                 }
                 Ending::Killed => return self.update(|it| it.was_any_killed = true),

@@ -1,16 +1,19 @@
 //! Builds and runs the trials of an inquiry, and reads the test's result from each.
 
 use super::Inquiry;
-use crate::decide::pairs::{
-    lab::{Halt, Outcome},
-    moments::{LEAD, Moment, Next, cuts, is_one_reset},
+use crate::{
+    decide::pairs::{
+        moments::{LEAD, Moment, Next, cuts, is_one_reset},
+        reruns::Outcome,
+    },
+    lab::series::Halt,
 };
 use squall_history::{
     SimTime,
     internal::{ExecutionRecord, Period, Reply, Variation},
 };
 use squall_run::internal::{Cut, CutKind, Freeze, Stop, Trial};
-use std::{ops::Range, rc::Rc, time::Duration};
+use std::{ops::Range, sync::Arc, time::Duration};
 
 /// The extra time of a cut when it is repeated under another timing.
 pub(super) const LONGER_CUT: Duration = Duration::from_millis(3);
@@ -26,7 +29,7 @@ pub(super) struct Observed {
     /// `None` if the execution did not end, or if it is not known whether the test ran.
     pub(super) has_failed: Option<bool>,
     pub(super) record: Option<ExecutionRecord>,
-    pub(super) outcome: Rc<Outcome>,
+    pub(super) outcome: Arc<Outcome>,
 }
 
 impl Observed {
@@ -62,14 +65,14 @@ impl Inquiry<'_, '_> {
         mut trial: Trial,
     ) -> Result<Observed, Halt> {
         (trial.stop).get_or_insert(Stop::After(self.case.execution.op));
-        let outcome = self.case.lab.run(&trial)?;
+        let outcome = self.case.reruns.run(&trial)?;
         let observed = self.read(outcome);
         self.case
             .note(variation, Some(moment.at), !observed.passes());
         Ok(observed)
     }
 
-    pub(super) fn read(&self, outcome: Rc<Outcome>) -> Observed {
+    pub(super) fn read(&self, outcome: Arc<Outcome>) -> Observed {
         let mut all = outcome.executions.iter();
         let record = all.find(|it| it.op == self.case.execution.op).cloned();
         Observed {
@@ -88,7 +91,7 @@ impl Inquiry<'_, '_> {
                 && it.cuts.is_empty()
                 && it.faults_end > Some(moment.spared)
         };
-        let shared = (self.case.lab.known())
+        let shared = (self.case.reruns.series.results())
             .filter(|(other, _)| is_alike(other))
             .map(|(_, outcome)| self.read(outcome.clone()))
             .find(Observed::passes);
@@ -121,7 +124,7 @@ impl Inquiry<'_, '_> {
             from: until,
             count: SUCCESSORS,
         };
-        let outcome = self.case.lab.run(&Trial {
+        let outcome = self.case.reruns.run(&Trial {
             cuts: vec![cut],
             stop: Some(stop),
             ..hiding(moment)
@@ -203,7 +206,7 @@ impl Inquiry<'_, '_> {
         };
         // A brief reset misses a request whose connection is not open yet.
         let length = moment.period.until.since(moment.period.from);
-        let outcome = self.case.lab.run(&trial(extra))?;
+        let outcome = self.case.reruns.run(&trial(extra))?;
         if self.read(outcome).outages().next().is_some() {
             return self.observe(variation, moment, trial(extra));
         }
@@ -223,7 +226,7 @@ impl Inquiry<'_, '_> {
     ) -> Result<Duration, Halt> {
         let (mut short, mut long, mut length) = (lengths.start, lengths.end, lengths.end);
         for _ in 0..BISECTIONS_MAX {
-            let outcome = self.case.lab.run(&trial(length))?;
+            let outcome = self.case.reruns.run(&trial(length))?;
             let observed = self.read(outcome);
             match observed.outages().next() {
                 None => short = length,

@@ -1,4 +1,4 @@
-//! A paused run, which forks a clone for each trial and can then advance to a later time.
+//! A paused run, which forks a clone for each experiment and can then advance to a later time.
 
 use super::{
     child,
@@ -7,7 +7,7 @@ use super::{
 use squall_history::SimTime;
 use squall_run::{
     Branch, Pack, Run,
-    internal::{Resumption, Trial, run_with_pauses},
+    internal::{Resumption, run_with_pauses},
 };
 use std::{
     ops::Range,
@@ -22,7 +22,8 @@ use std::{
 
 enum Request {
     Advance(Range<SimTime>),
-    Fork(Trial, UnixStream),
+    /// The flag is true if the run is monitored.
+    Fork(Box<Branch>, bool, UnixStream),
     Stop,
 }
 
@@ -55,7 +56,7 @@ impl Checkpoint {
         let on_pause = move |now| {
             let resumption = (channels.as_ref())
                 .and_then(|(inbox, outbox)| serve(now, inbox, outbox, &clone_pack));
-            if let Some(Resumption::Trial(..)) = resumption {
+            if let Some(Resumption::Branch(..)) = resumption {
                 // This is a clone, in which the channels' locks may be held.
                 std::mem::forget(channels.take());
             }
@@ -86,13 +87,17 @@ impl Checkpoint {
         }
     }
 
-    /// Performs `trial` in a clone. Returns `None` if the trial starts too early, or the clone fails.
-    pub(crate) fn run(&mut self, trial: &Trial) -> Option<Run> {
-        self.time.filter(|now| *now < trial.start())?;
+    /// Continues a clone as `branch`, whose first change is at the time `from`. Returns `None` if that
+    /// is too early, or the clone fails.
+    pub(crate) fn run(&mut self, mut branch: Branch, from: SimTime) -> Option<Run> {
+        self.time.filter(|now| *now < from)?;
+        let monitor = branch.should_continue.take();
         let (own_end, socket) = socket_pair().ok()?;
-        _ = self.requests.send(Request::Fork(trial.clone(), socket));
+        _ = self
+            .requests
+            .send(Request::Fork(branch.into(), monitor.is_some(), socket));
         let pid = self.await_status()?;
-        let result = follow(&*self.pack, pid, own_end, None);
+        let result = follow(&*self.pack, pid, own_end, monitor);
         self.await_status();
         result.ok().map(|(run, _)| run)
     }
@@ -132,9 +137,9 @@ fn serve(
     let mut snapshot = None;
     loop {
         _ = statuses.send(Status::Paused(now));
-        let (trial, socket) = match requests.recv().ok()? {
+        let (branch, is_monitored, socket) = match requests.recv().ok()? {
             Request::Advance(period) => return Some(Resumption::Pause(period)),
-            Request::Fork(trial, socket) => (trial, socket),
+            Request::Fork(branch, is_monitored, socket) => (branch, is_monitored, socket),
             Request::Stop => return None,
         };
         // A snapshot that cannot be taken, for example during a `vfork`, leaves the run as it was.
@@ -143,8 +148,8 @@ fn serve(
         };
         let is_clone = fork(&|pid| _ = statuses.send(Status::Forked(pid)));
         if let Ok(true) = is_clone {
-            let end = child::report_end(Arc::new(socket), pack.clone());
-            return Some(Resumption::Trial(trial, end));
+            let (branch, end) = child::connect(*branch, is_monitored, socket, pack.clone());
+            return Some(Resumption::Branch(branch.into(), end));
         }
         _ = socket.shutdown(std::net::Shutdown::Write);
         is_clone.ok()?;

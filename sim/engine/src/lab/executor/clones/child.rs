@@ -69,7 +69,7 @@ pub(super) fn connect(
 }
 
 /// Returns the function that sends the finished run to `socket`, and ends the clone.
-pub(super) fn report_end(socket: Arc<UnixStream>, pack: Arc<dyn Pack>) -> BranchEnd {
+fn report_end(socket: Arc<UnixStream>, pack: Arc<dyn Pack>) -> BranchEnd {
     let guard = ExitOnDrop;
     inputs::enter_clone();
     let end = move |run: Run, memory: u64| {

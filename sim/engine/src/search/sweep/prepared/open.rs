@@ -4,7 +4,7 @@ use super::PreparedSweep;
 use crate::{
     Error, Systems,
     artifacts::create_report_dir,
-    diagnose::cause::{Ledger, SweepSize},
+    diagnose::cause::{Ledger, Stage},
     inputs,
     lab::executor::{Executor, spawn},
     search::sweep::{
@@ -64,6 +64,7 @@ impl PreparedSweep {
             is_budget_spent: false,
             lines: None,
             listings: Default::default(),
+            calibration_s: 0.0,
         })
     }
 
@@ -85,12 +86,12 @@ impl PreparedSweep {
         let executor = Executor::new(systems, settings.jobs(), cancel).contained(settings.limits());
         let mut launcher = Launcher::new(executor, known, &dir);
         launcher.inputs = Some(log.input_log(&dir));
-        let size = SweepSize {
-            runs: manifest.seeds.1.saturating_sub(manifest.seeds.0) as usize,
-            budget_s: settings.budget_s(),
-            deadline,
-        };
-        (launcher.causes, launcher.on_event) = (Ledger::new(settings.causes, size), on_event);
+        // The search of a test ends with its first failure.
+        launcher.stage = Some(Stage::Finishing);
+        (launcher.causes, launcher.on_event) = (
+            Ledger::new(settings.causes, settings.budget(deadline)),
+            on_event,
+        );
         let runner = Runner {
             runs: &Vec::from_iter(manifest.runs(manifest.shard)),
             launcher: &launcher,

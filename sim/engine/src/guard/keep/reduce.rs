@@ -1,0 +1,81 @@
+//! Reduces a plan before it is measured, because every attempt and variation repeats its cost.
+
+use crate::{
+    Error,
+    artifacts::SavedRun,
+    diagnose::{cause, shrink::cheaper},
+    input,
+    lab::{budget::Budget, experiment::Lab},
+    violation::Target,
+};
+use squall_history::LostOperation;
+use squall_report::{FailureSummary, internal::Cause};
+use squall_scenario::Plan;
+use std::path::Path;
+
+/// The share of the budget for reducing after which the experiments on the cause end.
+const CAUSE_SHARE: f64 = 0.7;
+
+#[derive(Default)]
+pub(super) struct Reduction {
+    /// Plans that fail under their own timing. Each is cheaper than the one before.
+    pub(super) plans: Vec<Plan>,
+    /// The file operations whose loss causes the failure.
+    pub(super) lost: Vec<LostOperation>,
+}
+
+/// Removes the faults and the work that the failure of `plan`, which is in `file`, does not need.
+pub(super) fn reduce(
+    lab: &mut Lab<'_>,
+    (plan, file): (&Plan, &Path),
+    target: &Target,
+    budget: Budget<'_>,
+) -> Result<Reduction, Error> {
+    // A stored cause applies only if its plan still fails.
+    if let Some((needed, cause)) = stored_cause(lab, plan, file).filter(|_| !budget.is_spent())
+        && let Some(cheap) = cheaper(lab, &needed, target, budget)?
+    {
+        return Ok(Reduction {
+            plans: vec![needed, cheap],
+            lost: cause.lost,
+        });
+    }
+    let mut found = find_cause(lab, plan, target, budget.share(CAUSE_SHARE))?;
+    if !budget.is_spent() {
+        let cheap = cheaper(lab, found.plans.last().unwrap_or(plan), target, budget)?;
+        found.plans.extend(cheap);
+    }
+    Ok(found)
+}
+
+/// Tests the cause of the plan's failure, as far as `budget` allows.
+pub(super) fn find_cause(
+    lab: &mut Lab<'_>,
+    plan: &Plan,
+    target: &Target,
+    budget: Budget<'_>,
+) -> Result<Reduction, Error> {
+    let found = cause::is_enabled().then(|| cause::investigate(lab.executor, plan, target, budget));
+    let Some(found) = found.transpose()?.flatten() else {
+        return Ok(Reduction::default());
+    };
+    lab.runs += found.cause.runs as usize;
+    lab.warnings.extend(found.warning);
+    Ok(Reduction {
+        plans: vec![found.plan],
+        lost: found.cause.lost,
+    })
+}
+
+/// Reads the plan with only the needed faults, and their cause, from the saved run of `file`.
+fn stored_cause(lab: &Lab<'_>, plan: &Plan, file: &Path) -> Option<(Plan, Cause)> {
+    let saved = SavedRun::new(SavedRun::of_plan(file)?.dir().join(Cause::DIR));
+    let summary = FailureSummary::from_json(&input::read(&saved.summary_path()).ok()?).ok()?;
+    let needed = saved.load_plan(lab.executor.systems()).ok()?;
+    // The user may have edited the run's plan.
+    (needed.params() == plan.params()
+        && needed.bugs == plan.bugs
+        && needed.cluster == plan.cluster)
+        .then_some(())?;
+    Some((needed, summary.tested_cause()?.clone()))
+}

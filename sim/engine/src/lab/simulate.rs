@@ -1,0 +1,118 @@
+//! Simulates a plan in this process, from the latest state that it shares with an earlier run.
+
+use crate::{Error, Systems};
+use squall_history::SimTime;
+use squall_machine::StackLog;
+use squall_report::RunStatus;
+use squall_run::{
+    Branch, ContinueFn, Overrides, Pack, Run, RunOptions, RunSnapshot,
+    internal::{
+        PacketCapture, Traffic, Trial, WORK_LIMIT_REASON, has_reached_work_limit, run_with_traffic,
+    },
+};
+use squall_scenario::Plan;
+use std::sync::Arc;
+
+/// Runs `plan` without a clone, as a final result or a recording needs.
+pub(crate) fn from_start(
+    plan: &Plan,
+    pack: Arc<dyn Pack>,
+    options: RunOptions,
+) -> Result<(Run, Traffic), Error> {
+    Ok(run_with_traffic(plan, pack, options)?)
+}
+
+/// Like [`from_start`], and returns the state at the time `at`.
+pub(crate) fn up_to(
+    plan: &Plan,
+    pack: Arc<dyn Pack>,
+    at: SimTime,
+    stacks: Option<Arc<StackLog>>,
+) -> Result<(Run, Option<RunSnapshot>), Error> {
+    Ok(squall_run::run_to_with_stacks(plan, pack, at, stacks)?)
+}
+
+/// Like [`from_start`], and returns all packets.
+pub(crate) fn captured(plan: &Plan, pack: Arc<dyn Pack>) -> Result<(Run, PacketCapture), Error> {
+    Ok(squall_run::run_captured(plan, pack)?)
+}
+
+/// Runs `plan` in a clone of its setup phase, if that is possible. Also returns the bytes that its
+/// programs used.
+pub(crate) fn after_setup(
+    plan: &Plan,
+    (overrides, should_continue): (Overrides, Option<ContinueFn>),
+    pack: &Arc<dyn Pack>,
+    systems: &Systems,
+) -> Option<(Run, u64)> {
+    let mut branch = Branch::new(plan.clone());
+    (branch.overrides, branch.should_continue) = (overrides, should_continue);
+    systems.clones().run(branch, pack)
+}
+
+/// Runs an experiment until a function from `monitor` stops it. See [`Branch::by_phases`].
+pub(crate) fn monitored(
+    plan: &Plan,
+    overrides: Overrides,
+    (monitor, by_phases): (&dyn Fn() -> ContinueFn, bool),
+    systems: &Systems,
+) -> Result<Run, Error> {
+    let (pack, clones) = (systems.get(&plan.system)?, systems.clones());
+    let branch = || {
+        let mut branch = Branch::new(plan.clone());
+        (branch.overrides, branch.should_continue, branch.by_phases) =
+            (overrides, Some(monitor()), by_phases);
+        branch
+    };
+    let whole = || match plan
+        .has_setup_phase()
+        .then(|| clones.run(branch(), &pack))
+        .flatten()
+    {
+        Some((run, _)) => Ok(run),
+        None if by_phases => Ok(squall_run::run_by_phases(plan, pack.clone(), monitor())?),
+        None => {
+            let mut options = RunOptions::default();
+            (options.overrides, options.should_continue) = (overrides, Some(monitor()));
+            Ok(from_start(plan, pack.clone(), options)?.0)
+        }
+    };
+    let can_pause = pack.runs_binaries() && pack.may_share_process() && clones.is_enabled();
+    match overrides.drawn_anew.filter(|_| can_pause) {
+        Some((at, _)) => clones
+            .prefix
+            .run(branch(), (at, clones.last_boot()), &pack, &whole),
+        None => whole(),
+    }
+}
+
+/// Runs an experiment whose history is not checked. Fails if it reaches the limit on work.
+pub(crate) fn unchecked(
+    plan: &Plan,
+    overrides: Overrides,
+    trial: Trial,
+    systems: &Systems,
+) -> Result<Run, Error> {
+    let pack = systems.get(&plan.system)?;
+    let (mut branch, mut options) = (Branch::new(plan.clone()), RunOptions::default());
+    (branch.overrides, options.overrides) = (overrides, overrides);
+    branch.set_trial(trial.clone());
+    options.set_trial(trial);
+    let run = match systems.clones().run(branch, &pack) {
+        Some((run, _)) => run,
+        None => from_start(plan, pack, options)?.0,
+    };
+    require_finished(&run).map(|()| run)
+}
+
+/// Fails if the limit on work has ended `run`, which then cannot show that anything is absent.
+pub(crate) fn require_finished(run: &Run) -> Result<(), Error> {
+    match has_reached_work_limit(&run.history) {
+        true => Err(Error::Unfinished {
+            status: RunStatus::TimedOut,
+            reason: WORK_LIMIT_REASON.to_string(),
+            cpu_s: run.cpu.as_secs_f64(),
+        }),
+        false => Ok(()),
+    }
+}

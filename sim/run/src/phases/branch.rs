@@ -1,0 +1,38 @@
+//! The run that a simulation, or a copy of it, continues with.
+
+use crate::{overrides::Overrides, record::recorder::ContinueFn, trial::Trial};
+use squall_scenario::Plan;
+
+/// The part of a run that follows its setup phase, or the whole run if it has none.
+#[non_exhaustive]
+pub struct Branch {
+    /// The plan to run.
+    pub plan: Plan,
+    /// Changes to the run, such as exempting a host from faults.
+    pub overrides: Overrides,
+    /// A function that can stop the run early, as in [`run_while`](crate::run_while).
+    pub should_continue: Option<ContinueFn>,
+    /// If true, that function is called as in [`run_by_phases`](crate::run_by_phases).
+    pub by_phases: bool,
+    /// The changes that an experiment makes to the run.
+    pub(crate) trial: Trial,
+}
+
+impl Branch {
+    /// Makes the run an experiment.
+    #[doc(hidden)]
+    pub fn set_trial(&mut self, trial: Trial) {
+        self.trial = trial;
+    }
+
+    /// Describes an ordinary run of `plan`.
+    pub fn new(plan: Plan) -> Branch {
+        Branch {
+            plan,
+            overrides: Overrides::default(),
+            should_continue: None,
+            by_phases: false,
+            trial: Trial::default(),
+        }
+    }
+}

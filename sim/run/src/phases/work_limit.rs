@@ -1,0 +1,86 @@
+//! Limits the work that a run may do without progress. Work is counted, so a replay ends at the same point.
+
+mod meter;
+
+use crate::record::recorder::Recorder;
+use meter::{Meter, State};
+use squall_history::{Entry, EntryKind, Event, EventKind};
+use squall_machine::{Machine, internal::Work};
+use std::{
+    sync::{Arc, Mutex, MutexGuard, OnceLock},
+    time::Duration,
+};
+use tokio::sync::Notify;
+
+/// The event with which a service loses the rest of its overtime.
+pub(crate) const BUSY: Event = Event::custom(&EventKind {
+    name: "busy-without-progress",
+    subject: None,
+    about: "the nodes stayed busy after `liveness.within`, but did not serve their clients",
+});
+
+/// The event with which a run reaches its limit.
+pub(crate) const EXHAUSTED: Event = Event::custom(&EventKind {
+    name: "work-limit-reached",
+    subject: None,
+    about: "the run did too much work without a successful operation",
+});
+
+/// The reason for the verdict on such a run.
+pub const WORK_LIMIT_REASON: &str = "the run reached its limit on work without a successful operation. \
+    If the service really needs more, raise SQUALL_WATCHDOG (default: 5)";
+
+static IS_OUT_OF_TIME: OnceLock<fn() -> bool> = OnceLock::new();
+
+/// Makes the runs of this process stop once `is_out_of_time` returns true. It is called inside the
+/// simulation, and must not affect it.
+pub fn stop_runs_when(is_out_of_time: fn() -> bool) {
+    _ = IS_OUT_OF_TIME.set(is_out_of_time);
+}
+
+/// Returns whether the limit on work has ended this history.
+pub fn has_reached_work_limit(history: &[Entry]) -> bool {
+    // The summary of the assertions and the abort follow the event.
+    let mut last = history.iter().rev().take(3);
+    last.any(|it| matches!(it.what, EntryKind::Event { event, .. } if event == EXHAUSTED))
+}
+
+/// The limits of one run.
+#[derive(Default)]
+pub(crate) struct WorkLimit {
+    meter: Mutex<Meter>,
+    busy: Notify,
+    pub(crate) exhausted: Notify,
+    pub(crate) out_of_time: Notify,
+}
+
+impl WorkLimit {
+    pub(crate) fn start(self: &Arc<Self>, machine: &Machine, recorder: Arc<Recorder>, nodes: u32) {
+        *self.meter() = Meter::new(nodes, machine.limit_factor());
+        let limit = self.clone();
+        machine.observe_work(Box::new(move |work| limit.observe(work, &recorder)));
+    }
+
+    fn meter(&self) -> MutexGuard<'_, Meter> {
+        self.meter.lock().expect("this mutex is never poisoned")
+    }
+
+    fn observe(&self, work: Work, recorder: &Recorder) {
+        let state = self.meter().advance(work, recorder.take_success());
+        match state {
+            State::Normal => {}
+            State::Busy => self.busy.notify_one(),
+            State::Exhausted => self.exhausted.notify_one(),
+        }
+        if IS_OUT_OF_TIME.get().is_some_and(|it| it()) {
+            self.out_of_time.notify_one();
+        }
+    }
+
+    /// Completes once the nodes have stayed busy for too long, counting from `delay` after this call.
+    pub(crate) async fn busy_after(&self, machine: &Machine, delay: Duration) {
+        let due = machine.elapsed() + delay;
+        self.meter().expect_recovery(due);
+        self.busy.notified().await;
+    }
+}

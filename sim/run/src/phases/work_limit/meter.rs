@@ -1,0 +1,126 @@
+//! Decides from a run's work and its successes whether it is busy without progress.
+
+use crate::thresholds::{BUSY_RATE_FACTOR, BUSY_WORK_MAX, IDLE_WORK_PER_SECOND, STALLED_WORK_MAX};
+use squall_history::SimTime;
+use squall_machine::internal::Work;
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum State {
+    Normal,
+    /// The nodes have done far more work since their recovery was due than they need when they serve.
+    Busy,
+    /// The run must end.
+    Exhausted,
+}
+
+/// The work beyond a steady rate.
+#[derive(Default)]
+struct Excess {
+    amount: f64,
+    per_second: f64,
+    limit: f64,
+}
+
+impl Excess {
+    /// Returns true once the limit is exceeded.
+    fn add(&mut self, work: u64, seconds: f64) -> bool {
+        self.amount = (self.amount + work as f64 - self.per_second * seconds).max(0.0);
+        self.amount > self.limit
+    }
+}
+
+#[derive(Default)]
+pub(super) struct Meter {
+    factor: f64,
+    latest: Work,
+    /// The work at the last success.
+    served: Work,
+    stalled: Excess,
+    /// The time at which the recovery is due, and the nodes' work since.
+    late: Option<(SimTime, Excess)>,
+}
+
+impl Meter {
+    /// `factor` scales the limits.
+    pub(super) fn new(nodes: u32, factor: f64) -> Meter {
+        let stalled = Excess {
+            amount: 0.0,
+            per_second: IDLE_WORK_PER_SECOND * f64::from(nodes),
+            limit: STALLED_WORK_MAX * factor,
+        };
+        Meter {
+            factor,
+            stalled,
+            ..Meter::default()
+        }
+    }
+
+    pub(super) fn expect_recovery(&mut self, due: SimTime) {
+        let seconds = self.served.elapsed.since(SimTime(0)).as_secs_f64();
+        let usual = self.served.of_nodes as f64 / seconds.max(1.0);
+        let excess = Excess {
+            amount: 0.0,
+            per_second: self.stalled.per_second.max(usual * BUSY_RATE_FACTOR),
+            limit: BUSY_WORK_MAX * self.factor + self.served.of_nodes as f64,
+        };
+        self.late = Some((due, excess));
+    }
+
+    /// `has_served` is true if an operation has succeeded since the last call.
+    pub(super) fn advance(&mut self, work: Work, has_served: bool) -> State {
+        let before = std::mem::replace(&mut self.latest, work);
+        let seconds = work.elapsed.since(before.elapsed).as_secs_f64();
+        // The first report includes the setup phase.
+        if has_served || before.total == 0 {
+            (self.served, self.stalled.amount) = (work, 0.0);
+        } else if self.stalled.add(work.total - before.total, seconds) {
+            return State::Exhausted;
+        }
+        let late = self.late.as_mut().filter(|(due, _)| before.elapsed >= *due);
+        match late.is_some_and(|(_, it)| it.add(work.of_nodes - before.of_nodes, seconds)) {
+            true => State::Busy,
+            false => State::Normal,
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::{State::*, *};
+
+    #[test]
+    fn only_work_without_progress_reaches_a_limit() {
+        const SECOND: u64 = 1_000_000_000;
+        // One node serves for 10 s, and then not for some seconds. Its recovery is due after 10.
+        for (case, serving, of_node, of_clients, seconds, expected) in [
+            ("slow", 5_000, 500, 0, 3_600, Normal),
+            ("always restless", 50_000, 50_000, 0, 190, Normal),
+            ("a heavy recovery in time", 5_000, 500_000, 0, 10, Normal),
+            (
+                "a late recovery that redoes all work",
+                100_000,
+                500_000,
+                0,
+                14,
+                Normal,
+            ),
+            ("busy clients", 5_000, 500, 40_000, 190, Normal),
+            ("a livelock", 5_000, 40_000, 0, 30, Busy),
+            ("a spinning client", 5_000, 500, 500_000, 21, Exhausted),
+            ("a long run that serves", 5_000_000, 0, 0, 1, Normal),
+        ] {
+            let (mut meter, mut work, mut state) = (Meter::new(1, 1.0), Work::default(), Normal);
+            for second in 0..10 + seconds {
+                if second == 10 {
+                    meter.expect_recovery(SimTime(20 * SECOND));
+                }
+                let own = if second < 10 { serving } else { of_node };
+                work.of_nodes += own;
+                work.total += own + of_clients;
+                work.elapsed.0 += SECOND;
+                state = meter.advance(work, second < 10);
+            }
+            assert_eq!(state, expected, "{case}");
+        }
+    }
+}
