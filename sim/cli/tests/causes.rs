@@ -2,7 +2,7 @@
 
 use crate::{
     empty_runs::Project,
-    support::{expect_exit, squall},
+    support::{expect_exit, squall, text},
 };
 use serde_json::{Value, json};
 use std::fs;
@@ -150,4 +150,39 @@ fn a_fault_that_waits_for_a_removed_one_does_not_end_the_experiments() {
     fs::write(dir.path().join("s.yaml"), scenario).unwrap();
     let report = expect_exit(&squall(dir.path(), &["sweep", "s.yaml", "--count=1"]), 1);
     assert!(report.contains("cause:  needs a kill"), "{report}");
+}
+
+#[test]
+fn failures_are_reported_before_any_cause_and_a_resumed_sweep_finishes_those() {
+    let project = project(&[("a", "k2", POWER_LOSS), ("b", "k2", POWER_LOSS)]);
+    let sweep = |line: &str| text(&squall(project.path(), &Vec::from_iter(line.split(' '))).stderr);
+    // The recheck of the first run has taken more than this share.
+    let progress = sweep(&format!("{SWEEP} --cause-share 1%"));
+    let [saved, tested] =
+        ["b seed 0: invalid", "testing its cause"].map(|it| progress.find(it).expect(&progress));
+    assert!(saved < tested, "{progress}");
+
+    sweep(&format!("{SWEEP} --cause-share 0%"));
+    assert_eq!(causes(&project, "reports"), [Value::Null, Value::Null]);
+    sweep("sweep --resume reports/latest --system system.yaml --cause-share 25%");
+    let files = Vec::from_iter(
+        causes(&project, "reports")
+            .iter()
+            .map(|it| it["files"].clone()),
+    );
+    assert_eq!(files, vec![json!(["contents of k*"]); 2]);
+}
+
+#[test]
+#[ignore = "slow; CI runs it"]
+fn a_kept_plan_has_only_the_needed_fault_and_a_trigger() {
+    let project = project(&[("a", "k2", &format!("{HARMLESS}, {POWER_LOSS}"))]);
+    project.expect(SWEEP, 1, &[]);
+    project.expect(
+        "keep reports/latest/a/0 --system system.yaml",
+        0,
+        &["reduced", "`cut` waits for"],
+    );
+    let kept = fs::read_to_string(project.path().join("scenarios/regressions/a-0.yaml")).unwrap();
+    assert!(!kept.contains("nap") && !kept.contains("skew"), "{kept}");
 }

@@ -137,3 +137,32 @@ fn a_failure_is_confirmed_from_scratch_and_shrinks_in_clones() {
     );
     assert!(setups <= 3, "{setups}");
 }
+
+#[test]
+#[ignore = "slow; CI runs it"]
+fn experiments_on_later_timings_share_the_start_of_their_run() {
+    let project = project(&format!(
+        "{LOSSY}- {{ at: 10ms, action: {{ name: look, target: n1 }} }}\n"
+    ));
+    let dir = project.path().join("shared").display().to_string();
+    project.system(&format!(
+        "mounts: {{ /shared: '{dir}' }}\nactions: {{ look: {{ run: [cat, /shared/counted] }} }}"
+    ));
+    opens(&project, "run s.yaml", "0", 1);
+    let line = "SQUALL_CAUSES=0 explain reports/latest/s/0 --jobs 1";
+    let [(whole, expected), (shared, found)] = ["0", "1"].map(|clones| {
+        _ = fs::remove_file(project.path().join("reports/latest/s/0/plan.samples.json"));
+        let (opens, output) = opens_and_output(project.path(), line, clones, 0);
+        (
+            opens,
+            Vec::from_iter(
+                output
+                    .lines()
+                    .filter(|it| !it.contains("CPU-s"))
+                    .map(String::from),
+            ),
+        )
+    });
+    assert_eq!(found, expected);
+    assert!(shared < whole, "{shared} of {whole}: {found:#?}");
+}

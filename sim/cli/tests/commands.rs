@@ -104,3 +104,4 @@ mod violation_kinds;
 #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
 mod warm_up;
 mod watchdog;
+mod work_limits;

@@ -8,13 +8,13 @@ const SYSTEM: &str = "format: 1\nname: r\nbinary: ./register\nports: { client: 8
     protocol: http\nhttp:\n  \
     register: { read: 'GET /{key}', write: { method: PUT, path: '/{key}={value}', body: '' } }\n  \
     queue: { enqueue: { method: PUT, path: '/push={value}', body: '' }, dequeue: 'POST /pop' }\n";
-const REGISTER: &str = "workloads: [register: { clients: 2, keys: 2, think: 100ms }]\n";
+pub(crate) const REGISTER: &str = "workloads: [register: { clients: 2, keys: 2, think: 100ms }]\n";
 const ROTATING: &str =
     "workloads: [register: { clients: 1, keys: 1, think: 50ms, rotate_after: 8 }]\n";
 const STATED: &str = "liveness: { within: 2s }\n";
 
 /// Returns a project with one node for each mode. The fault restarts `target`.
-fn project(modes: &[&str], target: &str, keys: &[&str]) -> Project {
+pub(crate) fn project(modes: &[&str], target: &str, keys: &[&str]) -> Project {
     let project = Project::with_program(include_str!("recovery/server.c"));
     let role = |(index, mode)| format!("r{index}: {{ count: 1, args: [{mode}] }}");
     let roles = Vec::from_iter(modes.iter().enumerate().map(role)).join(", ");

@@ -6,8 +6,8 @@ pub use crate::{
     early_faults::{EarlyFaults, find_early_faults},
     finding::Finding,
     liveness::{
-        DELIVERED_LATE, FINAL_READ_FAILED, OVERLOADED, RECOVERED_LATE, is_rejection,
-        unreadable::FAULT_FREE,
+        BUSY_WITHOUT_PROGRESS, DELIVERED_LATE, FINAL_READ_FAILED, OVERLOADED, RECOVERED_LATE,
+        is_rejection, unreadable::FAULT_FREE,
     },
     no_panic::{NO_PANIC, finding_of, findings, program_findings, row_of, rows, rule_of},
     sink::Sink,

@@ -208,7 +208,9 @@ pub fn check_each<'a>(
         }
         Verdict::Valid if !ended => Verdict::Unknown("the history is truncated".to_string()),
         // The missing entries might have satisfied a checker that needs the whole history.
-        Verdict::Invalid(_) if !ended && !checker.prefix => {
+        Verdict::Invalid(it)
+            if !ended && !checker.prefix && !liveness::is_final(checker.name, &it, view) =>
+        {
             Verdict::Unknown("the history is truncated".to_string())
         }
         verdict => verdict,

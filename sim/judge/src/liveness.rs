@@ -56,6 +56,13 @@ pub const FINAL_READ_FAILED: Event = Event::custom(&EventKind {
     about: "every attempt of a final read failed",
 });
 
+/// The event with which a service loses the rest of its overtime.
+pub const BUSY_WITHOUT_PROGRESS: Event = Event::custom(&EventKind {
+    name: "busy-without-progress",
+    subject: None,
+    about: "the nodes stayed busy after `liveness.within`, but did not serve their clients",
+});
+
 pub(crate) const CHECKER: Checker = Checker {
     name: "liveness",
     client_side: false,
@@ -82,8 +89,34 @@ fn check(view: &View<'_>) -> Verdict {
                 witness.summary
             ))
         }
+        Verdict::Invalid(mut witness)
+            if busy_since(view).is_some() && is_missed_deadline(&witness) =>
+        {
+            witness.summary +=
+                ". The nodes stayed busy without progress, so the overtime ended early";
+            Verdict::Invalid(witness)
+        }
         verdict => verdict,
     }
+}
+
+fn busy_since(view: &View<'_>) -> Option<SimTime> {
+    let is_busy = |it: &EntryKind| matches!(it, EntryKind::Event { event, .. } if *event == BUSY_WITHOUT_PROGRESS);
+    view.entries()
+        .find_map(|(_, it)| is_busy(&it.what).then_some(it.t))
+}
+
+fn is_missed_deadline(witness: &Witness) -> bool {
+    ["not-served", "no-writes"].contains(&witness.kind)
+}
+
+/// Returns whether a violation of `checker` holds however the truncated history would continue.
+pub(crate) fn is_final(checker: &str, witness: &Witness, view: &View<'_>) -> bool {
+    // An overload is recorded just after the deadline.
+    let known_at = witness.at + Duration::from_millis(10);
+    checker == CHECKER.name
+        && is_missed_deadline(witness)
+        && view.entries().any(|(_, it)| it.t > known_at)
 }
 
 fn check_recovery(view: &View<'_>) -> Verdict {
@@ -100,6 +133,7 @@ fn check_recovery(view: &View<'_>) -> Verdict {
         );
     };
     let last = last_disturbance(view, healed);
+    let within = busy_since(view).map_or(within, |at| within.min(at.since(last)));
     let deadline = last + within;
     let ops = view.ops();
     if let Some(verdict) = unserved_command(view, last, within) {

@@ -8,7 +8,7 @@ mod aimed;
 mod chains;
 mod conditions;
 pub(crate) mod crash_points;
-mod pace;
+pub(crate) mod pace;
 mod picked;
 mod rotation;
 mod settings;

@@ -39,6 +39,8 @@ int main(int argc, char **argv) {
     int restarted = count("boots", 1), on = 1, directory = open(".", O_RDONLY);
     time_t start = time(NULL);
     if (AGAIN("slow")) sleep(15);
+    // After a restart, this mode damages its data, serves a few requests and then stays busy.
+    if (AGAIN("wrong-then-busy")) store("k1", "77"), store("k2", "77");
     signal(SIGPIPE, SIG_IGN);
     struct sockaddr_in address = {.sin_family = AF_INET, .sin_port = htons(80)};
     int listener = socket(AF_INET, SOCK_STREAM, 0);
@@ -46,6 +48,10 @@ int main(int argc, char **argv) {
     if (argc < 2 || bind(listener, (void *)&address, sizeof address) || listen(listener, 16)) return 1;
     for (int requests = 1;; requests++) {
         char request[512] = "", method[8] = "", key[32] = "", value[32] = "";
+        while (AGAIN("busy") || (AGAIN("wrong-then-busy") && requests > 8)) {
+            for (int calls = 0; calls < 100; calls++) access("missing", F_OK);
+            usleep(1000);
+        }
         int peer = accept(listener, NULL, NULL), length = 0, got, status = 200;
         while (!strstr(request, "\r\n\r\n") && (got = read(peer, request + length, 511 - length)) > 0) length += got;
         sscanf(request, "%7s /%31[^= ]=%31s", method, key, value);

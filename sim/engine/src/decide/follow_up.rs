@@ -30,6 +30,9 @@ pub(crate) fn follow_up(
     let matters = |name: &str| kind.is_none_or(|kind| kind == name);
     // A rerun that is cut short could lead to a wrong conclusion.
     deadline::set(None);
+    if run.stopped || has_reached_work_limit(&run.history) {
+        return Ok(());
+    }
     let mut results = vec![(
         "the level of errors",
         error_control::decide(plan, run, systems),
@@ -40,7 +43,7 @@ pub(crate) fn follow_up(
             loss_control::decide(plan, overrides, run, systems),
         ));
     }
-    if matters(IncidentKind::FailedCommand.name()) && !has_reached_work_limit(&run.history) {
+    if matters(IncidentKind::FailedCommand.name()) {
         results.push((
             "a failed command",
             pairs::decide(plan, overrides, run, systems),

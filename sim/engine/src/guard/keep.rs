@@ -187,10 +187,13 @@ pub fn keep_measured(
     // The periods of `never` would not move with the faults.
     let may_edit = !limits.exact && may_vary && stored.never.is_empty();
     let is_small = stored.runs_test() || header::is_reduced(&source);
+    // A stored cause is not that of an edited plan, or of changed code.
+    let unchanged = SavedRun::of_plan(&file)
+        .filter(|it| it.digest().is_some_and(|it| it.digest == own.result.digest));
     let reduction = match may_edit {
         true if !is_small => reduce::reduce(
             &mut lab,
-            (&given.plan, &file),
+            (&given.plan, unchanged),
             &target,
             budget.share(REDUCTION_SHARE),
         ),
@@ -236,7 +239,10 @@ pub fn keep_measured(
     let start = better.as_mut().unwrap_or(&mut given);
     let (aimed, timed) = measurement.aim(start, alternatives, may_edit.then_some(&lost))?;
     let given_rate = start.sample.tally(&target).rate().unwrap_or_default();
-    let better = aimed.or(better);
+    // A plan that no other timing is known to fail is no improvement.
+    let better = aimed
+        .or(better)
+        .filter(|it| it.sample.tally(&target).failed > 0);
     store.save(&stored, Some(&own), &given.sample, systems);
 
     let (kept, own_run) = (

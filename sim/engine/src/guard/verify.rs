@@ -279,6 +279,7 @@ pub fn verify(
             survived,
             needed: enough.max(before.attempts.min(count)),
             has_bug: results.iter().any(has_bug),
+            lacks_rate: earlier.failed == 0,
             has_failure: results.iter().any(is_new),
         };
         evidence.suffices(options, budget.used_s() / budget.limit_s)

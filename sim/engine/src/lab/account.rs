@@ -8,7 +8,7 @@ pub(crate) enum Purpose {
     Search,
     Calibration,
     Regressions,
-    /// The executions that confirm and save a failure, or check determinism.
+    /// The executions that save a failure, test whether it is known, or check determinism.
     Rechecks,
     Causes,
 }

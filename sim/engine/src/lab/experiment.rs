@@ -223,7 +223,7 @@ impl<'a> Lab<'a> {
                     return ControlFlow::Break(());
                 }
                 // The change keeps the service from running, and so prevents this failure.
-                Err(Error::Aborted(_)) => tally.add(false),
+                Err(Error::Aborted(aborted)) if aborted.is_startup => tally.add(false),
                 Err(error) => {
                     self.uncounted += 1;
                     self.warn(&error);

@@ -157,10 +157,17 @@ impl Sweep {
     /// violation, such as one that timed out, always counts.
     #[doc(hidden)]
     pub fn distinct_failures(&self) -> usize {
-        let mut bugs = BTreeSet::new();
         let results = self.failed_runs().map(|run| &run.result);
-        results
-            .filter(|it| it.filed_violation().is_none() || bugs.insert(it.bug()))
-            .count()
+        let (violations, others): (Vec<_>, Vec<_>) =
+            results.partition(|it| it.filed_violation().is_some());
+        let bugs = BTreeSet::from_iter(violations.iter().map(|it| it.bug()));
+        // A failure that waits for its test is probably a repeat.
+        let is_repeat = |bug: &&BugKey| {
+            bug.signature.is_none()
+                && bugs
+                    .iter()
+                    .any(|it| it != *bug && it.manifestation == bug.manifestation)
+        };
+        others.len() + bugs.len() - bugs.iter().filter(is_repeat).count()
     }
 }

@@ -261,7 +261,7 @@ impl Director {
             tokio::select! {
                 biased;
                 () = self.wait(&driver, deadline, || driver.has_recovered()) => {}
-                () = healer.end_overtime_if_busy(healed) => deadline = context.now(),
+                () = healer.end_overtime_if_busy(healed, || true) => deadline = context.now(),
             }
             // A node that had to be restarted after the heal gets the full recovery time again.
             let later = healer.recovery_deadline(healed);
@@ -283,7 +283,8 @@ impl Director {
         }
         if let Some(commands) = self.commands() {
             let since = context.now().max(healer.recovery_due(healed));
-            commands.recover(&|| healer.recovery_deadline(healed)).await;
+            let busy = healer.end_overtime_if_busy(healed, || self.has_failed_since(since));
+            with_background(commands.recover(&|| healer.recovery_deadline(healed)), busy).await;
             if self.has_failed_since(since) {
                 healer.note_if_late(healed, since);
             }

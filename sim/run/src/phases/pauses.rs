@@ -1,9 +1,6 @@
 //! Pauses a run, so that copies of its OS process can continue with experiments.
 
-use crate::{
-    context::RunContext, finished::BranchEnd, phases::branch::Branch,
-    record::recorder::MonitorSchedule, trial::Trial,
-};
+use crate::{context::RunContext, finished::BranchEnd, phases::branch::Branch, trial::Trial};
 use squall_history::SimTime;
 use squall_machine::internal::Pauses;
 use std::{
@@ -71,11 +68,7 @@ fn adopt(run: &RunContext, branch: Branch) {
         run.machine.reseed_at(at, seed);
     }
     if let Some(should_continue) = branch.should_continue {
-        run.recorder.monitor(
-            should_continue,
-            MonitorSchedule::Often,
-            run.plan.command_host().is_some(),
-        );
+        run.recorder.replace_monitor(should_continue);
     }
     if branch.trial != Trial::default() {
         branch

@@ -12,13 +12,6 @@ use std::{
 };
 use tokio::sync::Notify;
 
-/// The event with which a service loses the rest of its overtime.
-pub(crate) const BUSY: Event = Event::custom(&EventKind {
-    name: "busy-without-progress",
-    subject: None,
-    about: "the nodes stayed busy after `liveness.within`, but did not serve their clients",
-});
-
 /// The event with which a run reaches its limit.
 pub(crate) const EXHAUSTED: Event = Event::custom(&EventKind {
     name: "work-limit-reached",
@@ -69,7 +62,7 @@ impl WorkLimit {
         let state = self.meter().advance(work, recorder.take_success());
         match state {
             State::Normal => {}
-            State::Busy => self.busy.notify_one(),
+            State::Busy => self.busy.notify_waiters(),
             State::Exhausted => self.exhausted.notify_one(),
         }
         if IS_OUT_OF_TIME.get().is_some_and(|it| it()) {

@@ -28,7 +28,6 @@ use std::{
     future::{Future, poll_fn},
     sync::{Arc, Mutex, MutexGuard},
     task::{Poll, Waker},
-    time::Duration,
 };
 
 /// The maximum number of entries in a history. Later entries are dropped, and
@@ -278,15 +277,6 @@ impl Recorder {
         std::mem::take(&mut self.lock().has_success)
     }
 
-    /// Replaces the time that the history allows for the recovery.
-    pub(crate) fn limit_recovery(&self, time: Duration) {
-        for entry in &mut self.lock().history {
-            if let EntryKind::Healed { within, .. } = &mut entry.what {
-                *within = time.as_nanos() as u64;
-            }
-        }
-    }
-
     /// Returns whether any fault has fired so far.
     pub(crate) fn has_had_faults(&self) -> bool {
         let heal = squall_history::FaultRef::heal();
@@ -463,6 +453,13 @@ impl Recorder {
             next: 2 * step,
             step,
         });
+    }
+
+    /// Passes the whole history to another callback, which is called when the present one would be.
+    pub(crate) fn replace_monitor(&self, should_continue: ContinueFn) {
+        if let Some(monitor) = &mut self.lock().monitor {
+            (monitor.should_continue, monitor.seen) = (should_continue, 0);
+        }
     }
 
     /// Stops the run, and ignores all further entries.

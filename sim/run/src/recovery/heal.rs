@@ -5,7 +5,6 @@
 
 use crate::{
     faults::interpreter::Interpreter,
-    phases::work_limit::BUSY,
     recovery::{
         disk_error_restarts::{nodes_needing_restart, restart},
         load_meter::{LoadMeter, were_clients_congested},
@@ -173,7 +172,11 @@ impl<'r> Healer<'r> {
 
     /// Ends the overtime, and completes, once the nodes have stayed busy in it for too long. Waiting is
     /// cheap only for a service that waits too.
-    pub(crate) async fn end_overtime_if_busy(&self, healed: SimTime) {
+    pub(crate) async fn end_overtime_if_busy(
+        &self,
+        healed: SimTime,
+        is_failing: impl Fn() -> bool,
+    ) {
         let context = &self.interpreter.context;
         loop {
             let due = self.recovery_due(healed);
@@ -182,17 +185,12 @@ impl<'r> Healer<'r> {
                 .busy_after(&context.machine, due.since(context.now()))
                 .await;
             // A node that has exited because of an injected error gets the full time again.
-            if due == self.recovery_due(healed) {
+            if due == self.recovery_due(healed) && is_failing() {
                 _ = self
                     .shortened
                     .set(context.now().since(due).min(self.overtime()));
-                context
-                    .recorder
-                    .limit_recovery(self.within() + self.overtime());
-                return context.record(EntryKind::Event {
-                    event: BUSY,
-                    node: None,
-                });
+                let event = squall_judge::internal::BUSY_WITHOUT_PROGRESS;
+                return context.record(EntryKind::Event { event, node: None });
             }
         }
     }

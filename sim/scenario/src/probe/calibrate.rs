@@ -16,6 +16,7 @@ use crate::{
         build::{self, CrashState, Direction, INSTANT},
     },
     model::RoleName,
+    strategy::pace::is_suite,
     workloads::SharedArgument::Think,
 };
 use squall_collections::internal::DynSort;
@@ -57,7 +58,9 @@ pub(super) fn calibrate(scenario: &Scenario, run: &mut Runner<'_>) -> (Calibrati
         notes: Vec::new(),
     };
     if probes.start().is_some() {
-        probes.load();
+        if !probes.is_suite_on_stack() {
+            probes.load();
+        }
         if scenario.cluster.smallest() > 1 && !probes.lacks_peers() {
             probes.failover();
             if !probes.values.sites.is_empty() {
@@ -103,6 +106,12 @@ impl Probes<'_, '_> {
 
     fn lacks_peers(&self) -> bool {
         self.values.is_stack_without_replicas() && !self.scenario.profile.capabilities.leaders
+    }
+
+    /// Such a search aims at the calls between services, and a few more executions would reach no
+    /// further file site. The first probe is then enough.
+    fn is_suite_on_stack(&self) -> bool {
+        self.lacks_peers() && is_suite(&self.base.0, self.values.calls_per_operation)
     }
 
     fn nodes_of<'n>(&self, roles: impl Iterator<Item = &'n RoleName>) -> Vec<NodeId> {
@@ -225,6 +234,14 @@ impl Probes<'_, '_> {
         let nodes = u64::from(self.base.0.cluster.smallest());
         self.values.calls_per_restart = run.calls_between(at, at + outage.max(SECOND / 10)) / nodes;
         run.stack.store(&mut self.values);
+        if self.is_suite_on_stack() {
+            sites::add_load(
+                &mut self.values.sites,
+                &run,
+                run.acknowledged(latencies.len())?,
+                0,
+            );
+        }
         let stores = self.stores();
         sites::add(&mut self.values.sites, &run, SiteCause::Recovery, |it| {
             it.in_recovery && !stores.contains(&it.node)

@@ -129,8 +129,7 @@ impl Pace {
             pace.operation_cost = measured.calls_per_operation;
             pace.second_cost = measured.idle_calls_per_second;
             pace.restart_cost = measured.calls_per_restart;
-            pace.is_suite = pace.operation_cost >= SUITE_COST
-                && plan.command_clients().len() == plan.clients() as usize;
+            pace.is_suite = is_suite(plan, pace.operation_cost);
         }
         pace
     }
@@ -159,6 +158,11 @@ impl Pace {
             .or(longest.filter(|writes| *writes > 10))
             .unwrap_or(DEFAULT_CYCLE)
     }
+}
+
+/// Returns whether the only load is a suite, given the cost of one operation.
+pub(crate) fn is_suite(plan: &Scenario, operation_cost: u64) -> bool {
+    operation_cost >= SUITE_COST && plan.command_clients().len() == plan.clients() as usize
 }
 
 pub(super) fn mean(span: Span) -> Duration {

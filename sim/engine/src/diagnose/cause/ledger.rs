@@ -62,6 +62,8 @@ pub(crate) struct Case {
 #[derive(Default)]
 struct State {
     account: Account,
+    /// The end of the time budget that other work needs, in milliseconds.
+    reserved_ms: u64,
     /// For each manifestation, the number of earlier ones and the CPU-seconds of its experiments.
     symptoms: BTreeMap<String, (usize, f64)>,
     /// The part of those that went into possible repeats.
@@ -127,7 +129,7 @@ impl Ledger {
             let seconds = |ms: u64| ms as f64 / 1e3 * it.jobs as f64;
             (
                 seconds(it.length_ms),
-                seconds(it.deadline.saturating_sub(unix_ms())),
+                seconds(it.deadline.saturating_sub(unix_ms() + state.reserved_ms)),
             )
         });
         let claim = |stage| Claim {
@@ -138,7 +140,7 @@ impl Ledger {
             is_first,
             rank,
             symptom_s: spent_s + own_s,
-            repeats_s: (!is_first && !is_new).then_some(state.repeats_s),
+            repeats_s: (!is_first && !is_new).then_some(state.repeats_s + own_s),
         };
         stage.is_some_and(|it| claim(it).is_granted())
     }
@@ -155,11 +157,17 @@ impl Ledger {
         self.state().account.charge(purpose, cpu_s);
     }
 
+    /// Keeps the experiments out of the last milliseconds of the time budget.
+    pub(crate) fn reserve(&self, ms: u64) {
+        self.state().reserved_ms = ms;
+    }
+
     pub(crate) fn account(&self) -> Account {
         self.state().account
     }
 
     fn charge_symptom(&self, finding: &RunFinding, cpu_s: f64) {
+        self.charge(Purpose::Causes, cpu_s);
         let symptoms = &mut self.state().symptoms;
         let rank = symptoms.len();
         symptoms
@@ -249,8 +257,9 @@ impl Ledger {
             let plan = shorter.as_ref().unwrap_or(plan);
             let mut all = listed.iter().chain(&found);
             let matched = all.find(|it| has_signature(&mut bench, plan, it).unwrap_or(false));
-            self.charge(Purpose::Causes, bench.used_s());
-            if listed.is_empty() && !found.is_empty() {
+            if !listed.is_empty() {
+                self.charge(Purpose::Rechecks, bench.used_s());
+            } else if !found.is_empty() {
                 self.charge_symptom(finding, bench.used_s());
                 self.state().repeats_s += bench.used_s();
             }
@@ -299,9 +308,8 @@ impl Ledger {
                 bench.save(&mut found, Path::new(dir));
             }
             result.findings[index].cause = Some(found.cause.into());
-            self.charge_symptom(finding, bench.used_s());
         }
-        self.charge(Purpose::Causes, bench.used_s());
+        self.charge_symptom(finding, bench.used_s());
         bench.finish()
     }
 

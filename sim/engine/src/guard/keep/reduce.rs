@@ -11,7 +11,6 @@ use crate::{
 use squall_history::LostOperation;
 use squall_report::{FailureSummary, internal::Cause};
 use squall_scenario::Plan;
-use std::path::Path;
 
 /// The share of the budget for reducing after which the experiments on the cause end.
 const CAUSE_SHARE: f64 = 0.7;
@@ -24,15 +23,17 @@ pub(super) struct Reduction {
     pub(super) lost: Vec<LostOperation>,
 }
 
-/// Removes the faults and the work that the failure of `plan`, which is in `file`, does not need.
+/// Removes the faults and the work that the failure of `plan` does not need. `saved` is its run.
 pub(super) fn reduce(
     lab: &mut Lab<'_>,
-    (plan, file): (&Plan, &Path),
+    (plan, saved): (&Plan, Option<SavedRun>),
     target: &Target,
     budget: Budget<'_>,
 ) -> Result<Reduction, Error> {
     // A stored cause applies only if its plan still fails.
-    if let Some((needed, cause)) = stored_cause(lab, plan, file).filter(|_| !budget.is_spent())
+    if let Some((needed, cause)) = saved
+        .and_then(|it| stored_cause(lab, &it))
+        .filter(|_| !budget.is_spent())
         && let Some(cheap) = cheaper(lab, &needed, target, budget)?
     {
         return Ok(Reduction {
@@ -67,15 +68,11 @@ pub(super) fn find_cause(
     })
 }
 
-/// Reads the plan with only the needed faults, and their cause, from the saved run of `file`.
-fn stored_cause(lab: &Lab<'_>, plan: &Plan, file: &Path) -> Option<(Plan, Cause)> {
-    let saved = SavedRun::new(SavedRun::of_plan(file)?.dir().join(Cause::DIR));
+/// Reads the plan with only the needed faults, and their cause, from a saved run.
+fn stored_cause(lab: &Lab<'_>, run: &SavedRun) -> Option<(Plan, Cause)> {
+    let saved = SavedRun::new(run.dir().join(Cause::DIR));
     let summary = FailureSummary::from_json(&input::read(&saved.summary_path()).ok()?).ok()?;
     let needed = saved.load_plan(lab.executor.systems()).ok()?;
-    // The user may have edited the run's plan.
-    (needed.params() == plan.params()
-        && needed.bugs == plan.bugs
-        && needed.cluster == plan.cluster)
-        .then_some(())?;
+
     Some((needed, summary.tested_cause()?.clone()))
 }

@@ -103,7 +103,7 @@ impl fmt::Display for KeepReport {
                 None
             }
             KeptPlan::Original => Some("the original, because the shrunk plan"),
-            KeptPlan::Variation => Some("a variation, because the given plan"),
+            KeptPlan::Variation => Some("a variation, because the first plan"),
         };
         if let Some(reason) = replacement {
             let (failed, timings) = self.given_rate;

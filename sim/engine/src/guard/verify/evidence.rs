@@ -16,6 +16,8 @@ pub(super) struct Evidence {
     /// The number of such runs that FIXED needs.
     pub(super) needed: u64,
     pub(super) has_bug: bool,
+    /// True if the rate of the bug is not known, so that these timings must measure it.
+    pub(super) lacks_rate: bool,
     /// True after any run that rules out FIXED.
     pub(super) has_failure: bool,
 }
@@ -27,7 +29,10 @@ impl Evidence {
         let is_decided =
             has_survived || self.has_bug || (self.has_failure && self.runs as u64 >= self.needed);
         let is_clear = self.runs >= TIMINGS_IF_FAILING && (self.survived == 0 || self.has_bug);
-        let is_spent = options.is_budget_flexible && spent >= 1.0 && is_decided;
+        let is_spent = options.is_budget_flexible
+            && spent >= 1.0
+            && is_decided
+            && !(self.has_bug && self.lacks_rate);
         options.timings.is_none()
             && (is_spent || is_clear || (has_survived && spent >= TIMINGS_SHARE))
     }
@@ -61,6 +66,7 @@ mod tests {
                 needed: 10,
                 has_bug,
                 has_failure: has_bug,
+                lacks_rate: false,
             };
             assert_eq!(evidence.suffices(&options, spent), suffices, "{row:?}");
         }

@@ -50,7 +50,11 @@ impl Pending {
     fn try_test(&mut self, launcher: &Launcher<'_>, result: &mut RunResult) -> Result<(), Error> {
         let (context, ledger) = ((&launcher.executor, &launcher.known), &launcher.causes);
         let (_, plan) = self.request.task.load(launcher.executor.systems())?;
-        if !ledger.match_repeats(context, (&plan, &mut self.case), result)? {
+        let is_new = ledger.match_repeats(context, (&plan, &mut self.case), result);
+        if is_new.map_err(|error| launcher.warn(result, &error)) == Ok(false)
+            || self.case.is_paused
+            || launcher.executor.is_cancelled()
+        {
             return Ok(());
         }
         if !std::mem::replace(&mut self.is_announced, true) {
@@ -77,6 +81,8 @@ pub(super) struct Backlog {
     groups: BTreeMap<String, Group>,
     /// The symptoms of the failures that are being tested.
     busy: BTreeSet<String>,
+    /// The CPU-seconds of the sweep when experiments last paused. They continue only after other work.
+    paused_at_s: f64,
 }
 
 impl Backlog {
@@ -109,7 +115,8 @@ impl Backlog {
     pub(super) fn take(&mut self, ledger: &Ledger, stage: Stage) -> Option<Pending> {
         let is_searching = stage == Stage::Searching;
         // Parallel experiments would each count on the same unspent time.
-        (!is_searching || self.busy.is_empty()).then_some(())?;
+        (!is_searching || (self.busy.is_empty() && ledger.account().total_s() > self.paused_at_s))
+            .then_some(())?;
         let candidates = self.groups.values_mut().filter_map(|group| {
             let (next, tested) = (group.waiting.first()?, group.tested);
             let finding = next.finding();
@@ -134,6 +141,7 @@ impl Backlog {
     pub(super) fn put_back(&mut self, ledger: &Ledger, pending: Pending, result: &RunResult) {
         self.busy.remove(pending.finding().manifestation());
         if pending.case.is_paused && pending.case.stage == Some(Stage::Searching) {
+            self.paused_at_s = ledger.account().total_s();
             self.insert(pending);
         } else {
             self.group(&pending).tested += 1;

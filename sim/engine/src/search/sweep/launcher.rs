@@ -3,11 +3,11 @@
 use super::{
     event::{OnEvent, SweepEvent},
     request::Request,
-    seed::{Save, SeedRun, calls_path, set_system},
+    seed::{Notice, Save, SeedRun, calls_path, set_system},
 };
 use crate::{
-    Error,
-    artifacts::save_plan,
+    Error, Exit,
+    artifacts::{SavedRun, save_plan},
     build_info,
     clock::unix_ms,
     diagnose::cause::{Case, Ledger, Stage},
@@ -123,7 +123,11 @@ impl<'a> Launcher<'a> {
         let again = self.execute(request, None, true)?.record;
         match first.digest.is_empty() || again.digest.is_empty() || again.digest == first.digest {
             true => Ok(again.kept),
-            false => Err(Error::NonDeterminism(differs_from_clone(&request.seed))),
+            false => {
+                let reason = differs_from_clone(&request.seed);
+                self.executor.systems().clones().disable(&reason);
+                Err(Error::NonDeterminism(reason))
+            }
         }
     }
 
@@ -299,6 +303,20 @@ impl<'a> Launcher<'a> {
         if run.record.verdict == RunStatus::TimedOut && cloned.verdict == RunStatus::Invalid {
             let repeated = std::mem::replace(&mut run.record, cloned.clone());
             (run.record.kept, run.record.cpu_s) = (repeated.kept, repeated.cpu_s);
+            let replay = run
+                .record
+                .kept
+                .as_ref()
+                .map(|dir| SavedRun::new(dir).replay_command().to_string());
+            run.notice = Some(Notice {
+                exit: if cloned.test_result() == TestResult::Caught {
+                    Exit::Ok
+                } else {
+                    Exit::Violation
+                },
+                verdict: format!("{} ({})", cloned.verdict.as_str(), cloned.group()),
+                replay: replay.unwrap_or_else(|| "not saved".to_string()),
+            });
         }
         if run.record.digest == cloned.digest
             || run.record.digest.is_empty()

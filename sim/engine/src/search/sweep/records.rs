@@ -230,16 +230,17 @@ impl RecordLog {
         if all.is_empty() {
             return Ok(());
         }
+
+        let reopened = amendments::rewrite(&self.path, &all)
+            .and_then(|()| File::options().append(true).open(&self.path));
+        self.file = reopened.map_err(Error::io(&self.path))?;
+        _ = self.file.try_lock();
         for path in self.read_offsets.keys() {
             let file = File::open(path).map_err(Error::io(path))?;
             if file.try_lock().is_ok() {
                 amendments::rewrite(path, &all).map_err(Error::io(path))?;
             }
         }
-        let reopened = amendments::rewrite(&self.path, &all)
-            .and_then(|()| File::options().append(true).open(&self.path));
-        self.file = reopened.map_err(Error::io(&self.path))?;
-        _ = self.file.try_lock();
         Ok(())
     }
 

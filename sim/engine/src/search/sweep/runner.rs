@@ -160,10 +160,12 @@ impl Runner<'_> {
         for mut result in
             failures.filter_map(|it| log.sweep.failed_result(&it.scenario, &it.seed).cloned())
         {
-            launcher.causes.note(&result);
             for finding in &mut result.findings {
-                finding.cause.take_if(|it| it.extent == Extent::Partial);
+                finding
+                    .cause
+                    .take_if(|it| it.extent != Extent::Repeat && !it.is_saved);
             }
+            launcher.causes.note(&result);
             let saved = result
                 .kept
                 .as_ref()
@@ -307,6 +309,7 @@ impl Runner<'_> {
         log.report(record, self.on_event)?;
         if let Some(failure) = log.sweep.failed_result(&scenario, &seed) {
             backlog.add(self.launcher, *request, failure.clone());
+            ledger.reserve(reserved_ms(&log.sweep, self.settings));
         }
         (self.on_event)(SweepEvent::Progress {
             done: log.sweep.runs(),

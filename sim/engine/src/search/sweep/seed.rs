@@ -17,6 +17,8 @@ use crate::{
     scenario::{self, LoadedScenario},
 };
 use serde::{Deserialize, Serialize};
+use squall_history::IncidentKind;
+use squall_judge::Verdict;
 use squall_report::{
     RunStatus, Sweep, TestResult,
     internal::{RunFinding, RunResult, SweepResults},
@@ -249,6 +251,21 @@ impl SeedTask {
     }
 }
 
+/// Notes that a run with a violation has reached its time `limit`, which no known failure excuses.
+fn mark_timed_out(checked: &mut CheckedRun, limit: Duration) {
+    let (verdicts, unknown) = (
+        &mut checked.report.verdicts,
+        Verdict::Unknown(timeout_reason(limit)),
+    );
+    for (_, verdict) in verdicts
+        .iter_mut()
+        .filter(|it| matches!(it.1, Verdict::Unknown(_)))
+    {
+        verdict.clone_from(&unknown);
+    }
+    verdicts.push((IncidentKind::Aborted.name(), unknown));
+}
+
 fn with_coverage(scenario: &Scenario, plan: &Plan, checked: &CheckedRun) -> RunResult {
     let mut record = RunResult::of(&checked.report, &checked.run.history);
     note_coverage(&mut record, scenario, plan, &checked.run.history);
@@ -315,6 +332,7 @@ impl Task for SeedTask {
 
     fn execute(self, systems: &Systems) -> Result<SeedRun, Error> {
         let (loaded, plan) = self.load(systems)?;
+        let recording = Recording::new(&plan, systems)?;
         deadline::set(self.time_limit);
         let stop_at = self.fail_fast.then(|| StopAt::first_violation(&plan));
         let clone = || run_in_clone(&plan, Default::default(), stop_at.clone(), systems);
@@ -344,10 +362,10 @@ impl Task for SeedTask {
                 .ok()
         };
         let cloned = cloned.or_else(|| is_light.then(light)?);
-        let (is_cloned, recording) = (cloned.is_some(), Recording::new(&plan, systems)?);
+        let is_cloned = cloned.is_some();
         let result = cloned.map_or_else(|| recording.run_until(&plan, stop_at, systems), Ok);
         deadline::set(None);
-        let checked = match result {
+        let mut checked = match result {
             Err(Error::Aborted(aborted)) => return Ok(self.aborted(aborted, &plan, &recording)),
             result => result?,
         };
@@ -367,6 +385,9 @@ impl Task for SeedTask {
                     )
                     .into()
             });
+        }
+        if let Some(limit) = exceeded {
+            mark_timed_out(&mut checked, limit);
         }
         if let Some(path) = self.history.as_ref().filter(|_| !is_cloned).map(Path::new) {
             history::write_file(&checked.run.history, path).map_err(Error::io(path))?;

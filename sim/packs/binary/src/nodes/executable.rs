@@ -159,7 +159,7 @@ fn is_executable(path: &Path) -> bool {
 
 #[cfg(test)]
 pub(crate) mod tests {
-    use crate::*;
+    use super::*;
     use std::{fs, os::unix::fs::PermissionsExt};
 
     /// Creates the files in a temporary directory. Those not named `data` are executable.

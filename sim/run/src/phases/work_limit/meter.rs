@@ -31,7 +31,6 @@ impl Excess {
 
 #[derive(Default)]
 pub(super) struct Meter {
-    factor: f64,
     latest: Work,
     /// The work at the last success.
     served: Work,
@@ -41,7 +40,7 @@ pub(super) struct Meter {
 }
 
 impl Meter {
-    /// `factor` scales the limits.
+    /// `factor` scales the limit at which the run ends.
     pub(super) fn new(nodes: u32, factor: f64) -> Meter {
         let stalled = Excess {
             amount: 0.0,
@@ -49,7 +48,6 @@ impl Meter {
             limit: STALLED_WORK_MAX * factor,
         };
         Meter {
-            factor,
             stalled,
             ..Meter::default()
         }
@@ -61,7 +59,7 @@ impl Meter {
         let excess = Excess {
             amount: 0.0,
             per_second: self.stalled.per_second.max(usual * BUSY_RATE_FACTOR),
-            limit: BUSY_WORK_MAX * self.factor + self.served.of_nodes as f64,
+            limit: BUSY_WORK_MAX + self.served.of_nodes as f64,
         };
         self.late = Some((due, excess));
     }

@@ -4,7 +4,7 @@
 //! cost as much as that.
 
 use super::checkpoint::Checkpoint;
-use crate::Error;
+use crate::{Error, lab::budget::note_idle_programs};
 use squall_history::SimTime;
 use squall_run::{Branch, Overrides, Pack, Run};
 use std::{
@@ -33,7 +33,9 @@ impl SharedPrefix {
 
     /// Frees the memory of the checkpoint.
     pub(crate) fn clear(&self) {
-        self.slot().take();
+        if self.slot().take().is_some() {
+            note_idle_programs();
+        }
     }
 
     /// Runs `branch`, which is reseeded at the time `at`, in a clone or else with `whole`. `boot` is
@@ -50,6 +52,8 @@ impl SharedPrefix {
             drawn_anew: None,
             ..branch.overrides
         };
+        // Clones must be checked at the same points as a whole run.
+        trunk.should_continue = Some(Box::new(|_| true));
         let key = format!(
             "{} {:?} {}",
             at.0,
@@ -76,6 +80,7 @@ impl SharedPrefix {
                 .mul_f64(shared.len() as f64 / after_setup.len() as f64);
         }
         *self.slot() = Some(prefix);
+        note_idle_programs();
         Ok(run)
     }
 }

@@ -2,6 +2,7 @@
 //!
 //! A file is only appended to while its process searches, and that process holds a lock on it.
 
+use crate::process::hostname;
 use squall_report::internal::{Cause, RunResult};
 use std::{
     collections::BTreeMap,
@@ -39,14 +40,24 @@ impl Amendment {
     }
 }
 
-/// Replaces the record file at `path` with an amended copy. No other process may append to it.
+/// Replaces the record file at `path` with an amended copy, if this machine wrote it. No other
+/// process may append to it.
 pub(super) fn rewrite(path: &Path, all: &Amendments) -> io::Result<()> {
     let file = File::open(path)?;
     let mut copy = tempfile::NamedTempFile::new_in(path.parent().unwrap_or(Path::new(".")))?;
     let (mut out, mut is_changed) = (BufWriter::new(&mut copy), false);
     for line in BufReader::new(&file).split(b'\n') {
         let mut line = line?;
-        if let Ok(mut result) = RunResult::from_line(&line)
+        let result = RunResult::from_line(&line).ok();
+        // A shared file system may not show the lock of another machine.
+        if result
+            .iter()
+            .flat_map(|it| &it.made)
+            .any(|it| it.machine != hostname())
+        {
+            return Ok(());
+        }
+        if let Some(mut result) = result
             && let Some(amendment) = all.get(&(result.scenario.clone(), result.seed.clone()))
         {
             amendment.apply(&mut result);
