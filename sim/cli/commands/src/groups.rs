@@ -95,9 +95,9 @@ pub(crate) struct Search {
     #[arg(long, value_name = "PERCENT", value_parser = parse_percent)]
     #[arg(num_args = 0..=1, default_missing_value = "100%")]
     recheck: Option<u64>,
-    /// The share of --budget, or else of the cost of all runs, that experiments may use to find the
-    /// causes of failures. Without --budget, each of the first five symptoms gets at least
-    /// a CPU-minute [default: 25%]
+    /// The share of the CPU time so far that experiments may use to find the causes of failures.
+    /// Without --budget, each of the first five symptoms then gets up to a CPU-minute after the
+    /// search [default: 25%]
     #[arg(long, value_name = "PERCENT", value_parser = parse_percent)]
     pub(crate) cause_share: Option<u64>,
     /// For each bug, shrink the failing run that used the least CPU time

@@ -216,3 +216,44 @@ fn the_keys_of_an_unseen_restart_are_checked() {
         assert!(error.contains(expected), "{error}");
     }
 }
+
+#[test]
+#[ignore = "slow; CI runs it"]
+fn a_suite_runs_a_few_times_for_each_fault() {
+    let counter = Counter::new();
+    let system = system(
+        &counter.0.path().join("counter").to_string_lossy(),
+        "memory",
+    );
+    let executions_per_fault = |calls: u32| {
+        let text = format!(
+            "format: 1\nname: x\nduration: 1m\ncluster: {{ nodes: 1 }}\nworkloads: all\n\
+             swarm: {{ chains: [crash-after-reply] }}\n\
+             calibration: {{ startup: 10ms, latency: 10ms, restart: 100ms, calls_per_operation: {calls} }}"
+        );
+        let scenario = parse(&system, &text).unwrap_or_else(|e| panic!("{e}"));
+        let (mut executions, mut faults) = (0, 0);
+        for plan in (0..4).map(|seed| plan(&scenario, seed)) {
+            faults += plan
+                .faults
+                .iter()
+                .filter(|it| !it.fault.kind().starts_with("load"))
+                .count();
+            let history = squall_run::run(&plan, Arc::new(pack(&system)))
+                .unwrap()
+                .history;
+            let load = history
+                .iter()
+                .take_while(|it| !matches!(it.what, EntryKind::Healed { .. }));
+            executions += load
+                .filter(|it| matches!(it.what, EntryKind::Invoke { .. }))
+                .count();
+        }
+        executions / faults
+    };
+    let [request, suite] = [500, 5_000].map(executions_per_fault);
+    assert!(
+        (1..=6).contains(&suite) && suite < request,
+        "{suite}, and {request} single requests"
+    );
+}
