@@ -60,7 +60,7 @@ fn a_kept_regression_follows_the_lost_write() {
     }
     // The fix counts even if the plan itself no longer reaches a checkpoint.
     build(&project, "13, 0, 0, 1");
-    project.expect(VERIFY, 0, &["FIXED", "none of 20 variations"]);
+    project.expect(VERIFY, 0, &["FIXED", "none of 24 variations"]);
     project.expect(SWEEP, 0, &[]);
     build(&project, "0, 0, 0, 0");
     project.expect(VERIFY, 4, &["UNKNOWN", "`cut` had no effect"]);

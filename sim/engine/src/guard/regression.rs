@@ -24,7 +24,7 @@ use crate::{
 };
 use squall_judge::current_fingerprint;
 use squall_report::{KnownFailures, Record, RunReport, TestResult, internal::RunResult};
-use squall_scenario::{CommandPhase, Plan, PlannedStart, Regression};
+use squall_scenario::{CommandPhase, Plan, PlannedStart, Regression, format_duration};
 use std::{fs, path::Path, sync::atomic::AtomicBool, time::Duration};
 
 /// The default number of variations in a sweep.
@@ -87,7 +87,12 @@ pub(crate) fn describe_trigger(plan: &Plan, id: &str) -> Option<String> {
         return None;
     };
     let (event, count) = (single_line(trigger.event.name()), trigger.count);
-    Some(format!("`{id}` waits for number {count} of {event}"))
+    let delay = (!trigger.after.is_zero())
+        .then(|| format!(", and then {}", format_duration(trigger.after)));
+    Some(format!(
+        "`{id}` waits for number {count} of {event}{}",
+        delay.unwrap_or_default()
+    ))
 }
 
 /// Returns the record of an attempt. Unlike that of other runs, its `named` field also has the

@@ -42,10 +42,8 @@ use std::{
 /// The default number of timings, unless the bug is so rare that it needs more.
 const DEFAULT_TIMINGS: u64 = 60;
 
-/// With a flexible budget, the CPU time within which runs are made that the conclusion does not need,
-/// and the limit on those that it does need.
-const OPTIONAL: Duration = Duration::from_secs(5);
-const NEEDED_MAX: Duration = Duration::from_secs(20 * 60);
+/// The multiple of a flexible budget that the runs which the conclusion needs may take.
+const OVERRUN_MAX: f64 = 10.0;
 
 /// Options for [`verify`].
 #[derive(Clone, Debug)]
@@ -66,10 +64,10 @@ pub struct VerifyOptions {
 }
 
 impl VerifyOptions {
-    /// Replaces `budget` with the time that the conclusion needs.
+    /// Makes few more runs than the conclusion needs, and lets the needed ones exceed `budget`.
     #[doc(hidden)]
     pub fn make_budget_flexible(&mut self) {
-        (self.budget, self.is_budget_flexible) = (OPTIONAL, true);
+        self.is_budget_flexible = true;
     }
 }
 
@@ -233,7 +231,7 @@ pub fn verify(
 ) -> Result<Verification, Error> {
     let budget = Budget::start(options.budget, cancel);
     let limit = match options.is_budget_flexible {
-        true => Budget::start(NEEDED_MAX, cancel),
+        true => budget.share(OVERRUN_MAX),
         false => budget,
     };
     let opened = RunInput::open(path)?;
@@ -249,7 +247,11 @@ pub fn verify(
     let known = options.known.load(vec![])?;
 
     let needed = earlier.attempts_needed().unwrap_or(0).max(before.attempts);
-    let count = options.timings.unwrap_or(needed.max(DEFAULT_TIMINGS));
+    let least = match options.is_budget_flexible {
+        true => TIMINGS_IF_FAILING as u64,
+        false => DEFAULT_TIMINGS,
+    };
+    let count = options.timings.unwrap_or(needed.max(least));
     let enough = earlier.attempts_needed().unwrap_or(1).min(count);
     let has_survived = |run: &RunResult| {
         let is_excused =
@@ -277,9 +279,9 @@ pub fn verify(
         let evidence = Evidence {
             runs: results.len(),
             survived,
-            needed: enough.max(before.attempts.min(count)),
+            needed: enough,
             has_bug: results.iter().any(has_bug),
-            lacks_rate: earlier.failed == 0,
+
             has_failure: results.iter().any(is_new),
         };
         evidence.suffices(options, budget.used_s() / budget.limit_s)
@@ -312,9 +314,9 @@ pub fn verify(
     let mut search = Search {
         lab: &mut lab,
         plan: &plan,
-        budget: limit,
-        optional: if options.timings.is_some() {
-            limit
+        budget: if example.is_some() { budget } else { limit },
+        optional: if options.is_budget_flexible && options.timings.is_none() {
+            budget.share(0.0)
         } else {
             budget
         },

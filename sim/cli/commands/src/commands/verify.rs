@@ -18,8 +18,7 @@ pub(crate) struct Args {
     /// The plan that failed: a regression, a plan file, an exported zip, or a saved run's directory
     /// (uses the regression that `keep` made of it, or else plan.min.yaml, or else plan.yaml)
     pub(crate) plan: PathBuf,
-    /// The number of timing seeds to run [default: 60, more for a rare failure, or 20 if one of
-    /// those fails]
+    /// The number of timing seeds to run [default: 20, or 60 with --budget, and more for a rare failure]
     #[arg(long, alias = "timings", value_name = "N")]
     #[arg(value_parser = clap::value_parser!(u64).range(1..=ATTEMPTS_MAX))]
     count: Option<u64>,

@@ -190,7 +190,8 @@ impl Before<'_> {
         };
         let last = self.calls_of(node).next_back();
         let choices = [
-            (last.filter(is_rare), Side::After),
+            // A delay would not follow a change of the service's speed.
+            (self.calls_of(node).rfind(is_rare), Side::After),
             (self.calls_of(node).rfind(is_rare), Side::Before),
             (last, Side::After),
             (last, Side::Before),

@@ -96,10 +96,7 @@ impl fmt::Display for KeepReport {
         let replacement = match self.origin {
             KeptPlan::Given => None,
             KeptPlan::Reduced => {
-                writeln!(
-                    f,
-                    "plan        reduced to the faults and the work that the failure needs"
-                )?;
+                writeln!(f, "plan        reduced to fewer faults or less work")?;
                 None
             }
             KeptPlan::Original => Some("the original, because the shrunk plan"),

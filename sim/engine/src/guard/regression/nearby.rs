@@ -40,6 +40,8 @@ const DURATION_MAX: Duration = Duration::from_secs(3600);
 enum Kind {
     /// Faults come a little later.
     Delay,
+    /// Faults follow their triggers sooner, as they must if the service has become faster.
+    Hasten,
     /// Everything starts some seconds later.
     Postpone,
     /// More work precedes the faults, which keep their distances.
@@ -50,14 +52,16 @@ enum Kind {
     Pace(u64),
     /// Triggers wait for other numbers of events.
     Recount,
-    /// A crash follows this call.
+    /// A crash follows this call, usually after a reply.
     Crash(FileCall),
+    /// A crash follows this call before any other.
+    CrashAtOnce(FileCall),
     /// A crash follows this call, or else a reply after a change to a file. It comes when a reply has
     /// had time to arrive, but a sync has not had time to complete.
     CrashInSync(Option<FileCall>),
 }
 
-const KINDS: [Kind; 20] = [
+const KINDS: [Kind; 24] = [
     Kind::Delay,
     Kind::Stretch(200),
     Kind::Crash(FileCall::Rename),
@@ -78,6 +82,10 @@ const KINDS: [Kind; 20] = [
     Kind::Crash(FileCall::Create),
     Kind::CrashInSync(Some(FileCall::Write)),
     Kind::CrashInSync(None),
+    Kind::Hasten,
+    Kind::CrashAtOnce(FileCall::Rename),
+    Kind::CrashAtOnce(FileCall::Truncate),
+    Kind::CrashAtOnce(FileCall::Remove),
 ];
 
 /// A plan that is near another one.
@@ -92,7 +100,7 @@ pub(crate) struct Variation {
 pub(crate) fn keeps_triggers(index: u64) -> bool {
     !matches!(
         KINDS[(index % ROUND) as usize],
-        Kind::Crash(_) | Kind::CrashInSync(_)
+        Kind::Crash(_) | Kind::CrashInSync(_) | Kind::CrashAtOnce(_)
     )
 }
 
@@ -113,6 +121,12 @@ pub(crate) fn variation(plan: &Plan, index: u64) -> Variation {
             delay(&mut it, Duration::from_millis(millis));
             "a later fault".to_string()
         }
+        Kind::Hasten => {
+            hasten(&mut it, if is_first { 0 } else { rng.in_range(10..=70) });
+            "an earlier fault".to_string()
+        }
+        Kind::CrashAtOnce(call) => move_crash(&mut it, (Some(call), Duration::ZERO), is_first, rng)
+            .unwrap_or_else(|| pace(&mut it, rng.in_range(25..=90))),
         Kind::Postpone => {
             let by = Duration::from_secs(if is_first { 5 } else { 1 << rng.below(5) });
             edit_scripts(&mut it, |_, ops| ops.iter_mut().for_each(|op| op.at += by));
@@ -257,6 +271,25 @@ fn delay(plan: &mut Scenario, by: Duration) {
         Some(When::Between(_) | When::Every { .. }) | None => {}
     }
     plan.duration += 2 * by;
+}
+
+/// Shortens the delay of the last trigger to `percent`. The fault still follows the trigger's call.
+fn hasten(plan: &mut Scenario, percent: u64) {
+    let Some(fault) = last_fault(plan).map(|index| &mut plan.faults[index]) else {
+        return;
+    };
+    let filter = fault.when.call_filter().cloned();
+    if let When::On(trigger) = &mut fault.when
+        && !trigger.after.min.is_zero()
+    {
+        trigger.after = Span::fixed(scaled(trigger.after.min, percent));
+        if let Some(mut filter) = filter
+            && let CallPoint::File(side, _) = &mut filter.point
+        {
+            *side = Side::After;
+            trigger.event = filter.into_event();
+        }
+    }
 }
 
 fn prepend(plan: &mut Scenario, percent: u64) -> String {

@@ -16,8 +16,6 @@ pub(super) struct Evidence {
     /// The number of such runs that FIXED needs.
     pub(super) needed: u64,
     pub(super) has_bug: bool,
-    /// True if the rate of the bug is not known, so that these timings must measure it.
-    pub(super) lacks_rate: bool,
     /// True after any run that rules out FIXED.
     pub(super) has_failure: bool,
 }
@@ -26,15 +24,10 @@ impl Evidence {
     /// Returns whether the remaining timings are left out, now that this share of the budget is `spent`.
     pub(super) fn suffices(&self, options: &VerifyOptions, spent: f64) -> bool {
         let has_survived = self.survived >= self.needed;
-        let is_decided =
-            has_survived || self.has_bug || (self.has_failure && self.runs as u64 >= self.needed);
+        let is_decided = has_survived || self.has_bug || self.has_failure;
         let is_clear = self.runs >= TIMINGS_IF_FAILING && (self.survived == 0 || self.has_bug);
-        let is_spent = options.is_budget_flexible
-            && spent >= 1.0
-            && is_decided
-            && !(self.has_bug && self.lacks_rate);
-        options.timings.is_none()
-            && (is_spent || is_clear || (has_survived && spent >= TIMINGS_SHARE))
+        (options.is_budget_flexible && spent >= 1.0 && is_decided)
+            || (options.timings.is_none() && (is_clear || (has_survived && spent >= TIMINGS_SHARE)))
     }
 }
 
@@ -53,7 +46,7 @@ mod tests {
             (None, 20, 2, true, 0.1, true),
             (None, 20, 0, false, 0.1, true),
             (Some(99), 30, 30, false, 0.5, false),
-            (Some(99), 30, 30, false, 1.0, false),
+            (Some(99), 30, 30, false, 1.0, true),
         ] {
             let options = VerifyOptions {
                 timings,
@@ -66,7 +59,6 @@ mod tests {
                 needed: 10,
                 has_bug,
                 has_failure: has_bug,
-                lacks_rate: false,
             };
             assert_eq!(evidence.suffices(&options, spent), suffices, "{row:?}");
         }
