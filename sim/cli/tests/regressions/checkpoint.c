@@ -1,5 +1,6 @@
 // An HTTP server for one register, with a journal and a checkpoint that it does not sync.
 // Arguments: writes between checkpoints, ms to start, ms for a request, and 1 to add the sync.
+// With 2, it has the sync, but truncates the journal too early.
 #include <fcntl.h>
 #include <netinet/in.h>
 #include <signal.h>
@@ -35,6 +36,7 @@ int main(int argc, char **argv) {
         if (sscanf(request, "PUT /%*[^=]=%30s", value) == 1) {
             pwrite(journal, value, sizeof value, 0), fsync(journal);
             if (every && ++writes % every == 0) {
+                if (atoi(argv[4]) == 2) ftruncate(journal, 0);
                 int table = open("table.tmp", O_WRONLY | O_CREAT | O_TRUNC, 0644);
                 write(table, value, sizeof value);
                 if (atoi(argv[4])) fsync(table);

@@ -67,3 +67,20 @@ fn a_kept_regression_follows_the_lost_write() {
     project.write("bug.yaml", &kept.replace("faults: [cut]", "faults: []"));
     project.expect(VERIFY, 4, &["no longer gets as far as `rename`"]);
 }
+
+#[test]
+#[ignore = "slow; CI runs it"]
+fn a_window_that_has_become_shorter_than_the_delay_is_no_fix() {
+    let project = project(
+        "bug.yaml",
+        "regression: { attempts: 1, violation: linearizable/no-order, failed: 20, timings: 20 }",
+    );
+    let plan = fs::read_to_string(project.path().join("bug.yaml")).unwrap();
+    let late = "when: { event: before-truncate, path: journal, after: 50ms }, kill: { target: n1 }";
+    project.write(
+        "bug.yaml",
+        &plan.replace("at: 850ms, disk: { lose-unsynced: { target: n1 } }", late),
+    );
+    build(&project, "8, 0, 0, 2");
+    project.expect(VERIFY, 1, &["NOT FIXED", "0 of 5 now", "an earlier fault"]);
+}
