@@ -76,7 +76,7 @@ fn a_cancelled_keep_saves_the_measurement_so_far() {
         dir: dir.path().into(),
     };
     let mut limits = MeasureOptions::default();
-    limits.budget = Duration::MAX;
+    (limits.budget, limits.exact) = (Duration::MAX, true);
     let report = keep_measured(&path, &options, &limits, &systems, &cancel, &|progress| {
         cancel.store(progress.runs > 2, Ordering::Relaxed)
     })

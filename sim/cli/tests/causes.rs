@@ -161,6 +161,7 @@ fn failures_are_reported_before_any_cause_and_a_resumed_sweep_finishes_those() {
     let [saved, tested] =
         ["b seed 0: invalid", "testing its cause"].map(|it| progress.find(it).expect(&progress));
     assert!(saved < tested, "{progress}");
+    assert!(progress.contains("needs a power loss"), "{progress}");
 
     sweep(&format!("{SWEEP} --cause-share 0%"));
     assert_eq!(causes(&project, "reports"), [Value::Null, Value::Null]);

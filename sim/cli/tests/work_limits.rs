@@ -45,5 +45,8 @@ fn a_run_is_checked_and_saved_at_its_time_limit() {
         &["harness/timed-out"],
     );
     assert_has_stacks(&busy);
-    project(&["wrong-then-busy"], "n1", &[REGISTER]).expect(&sweep, 1, &["77", "longer than 4s"]);
+    let wrong = project(&["wrong-then-busy"], "n1", &[REGISTER]);
+    wrong.expect(&sweep, 1, &["found 77"]);
+    let records = fs::read_to_string(wrong.path().join("reports/latest/records.jsonl")).unwrap();
+    assert!(records.contains("longer than 4s"), "{records}");
 }

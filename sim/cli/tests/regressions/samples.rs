@@ -38,19 +38,16 @@ fn each_command_continues_from_the_samples_of_the_last() {
     assert_eq!(explained["faults"][0]["role"], "needed-and-sufficient");
     assert_eq!(explained["system"], "primary-backup");
     let kept = object(dir, "keep run --name a --exact", 0);
-    assert_eq!((&kept["runs"], &kept["reused"]), (&json!(13), &json!(8)));
-    assert_eq!(kept["rate"], rate(20, 20));
+    assert_eq!((&kept["runs"], &kept["reused"]), (&json!(1), &json!(8)));
+    assert_eq!(kept["rate"], rate(8, 8));
     assert_has(
         &command(dir, "keep run --name b --exact", 0),
-        "(1 run, 20 reused, ",
+        "(1 run, 8 reused, ",
     );
 
     // An archive has the samples too.
     command(dir, "export run --out run.zip", 0);
-    assert_eq!(
-        object(dir, "keep run.zip --name c --exact", 0)["reused"],
-        20
-    );
+    assert_eq!(object(dir, "keep run.zip --name c --exact", 0)["reused"], 8);
 
     // Only the regression that `keep` last made of the directory has this name.
     let mut verified = object(dir, "verify run --count 2 --junit out/junit.xml", 1);
@@ -62,7 +59,7 @@ fn each_command_continues_from_the_samples_of_the_last() {
     let expected = json!({
         "format": 1, "command": "verify", "system": "primary-backup", "runs": 2, "interrupted": false,
         "name": "b", "conclusion": "not-fixed", "reason": null, "violation": violation,
-        "before": rate(20, 20), "now": rate(2, 2), "failures": { violation: 2 }, "known": 0, "saved": null,
+        "before": rate(8, 8), "now": rate(2, 2), "failures": { violation: 2 }, "known": 0, "saved": null,
         "survived": 0, "variations": 0,
     });
     assert_eq!(verified, expected);
@@ -73,7 +70,7 @@ fn each_command_continues_from_the_samples_of_the_last() {
     edit(dir, "run/regression.yaml", |plan| {
         plan.replace("for: 2s", "for: 1ms")
     });
-    for (count, code, counts) in [(2, 0, "errors=\"0\""), (1, 4, "errors=\"1\"")] {
+    for (count, code, counts) in [(3, 0, "errors=\"0\""), (1, 4, "errors=\"1\"")] {
         command(
             dir,
             &format!("verify run --count {count} --junit out/junit.xml"),
@@ -92,7 +89,7 @@ fn each_command_continues_from_the_samples_of_the_last() {
     // Samples that cannot be written are no error.
     fs::remove_file(dir.join("run/plan.samples.json")).unwrap();
     fs::create_dir(dir.join("run/plan.samples.json")).unwrap();
-    assert_eq!(object(dir, "keep run --name d", 0)["rate"], rate(20, 20));
+    assert_eq!(object(dir, "keep run --name d", 0)["rate"], rate(7, 7));
 }
 
 #[test]
@@ -157,20 +154,20 @@ mod binaries {
     }
 
     #[test]
-    #[ignore = "makes sixty runs of a program; CI runs it"]
+    #[ignore = "makes thirty runs of a program; CI runs it"]
     fn no_sample_survives_an_edit_that_neither_hashes_nor_the_history_show() {
         let project = failing_run();
         let reused = |name: &str| {
-            let line = format!("keep run --name {name} --system system.yaml");
+            let line = format!("keep run --name {name} --exact --system system.yaml");
             object(project.path(), &line, 0)["reused"].take()
         };
-        assert_eq!([reused("a"), reused("b")], [0, 20]);
+        assert_eq!([reused("a"), reused("b")], [0, 7]);
         project.write("helper.sh", "exit 1 # b\n");
         let replayed = command(project.path(), "replay run --system system.yaml", 1);
         let saved = fs::read_to_string(project.path().join("run/run.json")).unwrap();
         let saved: Value = serde_json::from_str(&saved).unwrap();
         assert_has(&replayed, saved["digest"].as_str().unwrap());
-        assert_eq!([reused("c"), reused("d")], [0, 20]);
+        assert_eq!([reused("c"), reused("d")], [0, 7]);
         project.system(&format!("{SYSTEM}\nenv: {{ A: b }}"));
         assert_eq!(reused("e"), 0);
     }

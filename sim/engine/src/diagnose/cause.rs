@@ -21,14 +21,14 @@ pub(crate) use ledger::{Case, CauseOptions, Ledger};
 
 use crate::{
     Error,
-    lab::{budget::Budget, executor::Executor},
+    lab::{budget::Budget, experiment::Lab},
     violation::{Target, single_line},
 };
 use bench::{Bench, Notes};
 use faults::Inquiry;
 use squall_report::internal::{Cause, Extent, Signature};
 use squall_scenario::{Plan, internal::need::POWER_LOSS};
-use std::path::Path;
+use std::{cell::Cell, path::Path};
 
 /// The result of the experiments on one violation.
 pub(crate) struct Investigation {
@@ -47,26 +47,30 @@ pub(crate) fn is_enabled() -> bool {
 /// Finds the cause of the violation `target` in `plan`, as far as `budget` allows. Returns `None` if
 /// the plan does not have the violation, or if the budget allows no run.
 pub(crate) fn investigate(
-    executor: &Executor<'_>,
+    lab: &Lab<'_>,
     plan: &Plan,
     target: &Target,
     budget: Budget<'_>,
 ) -> Result<Option<Investigation>, Error> {
-    investigate_and_save(executor, plan, target, budget, None)
+    investigate_and_save(lab, plan, target, budget, None)
 }
 
 /// Like [`investigate`]. If the failed run is saved in `dir`, the run with only the needed faults is
 /// saved below it.
 pub(crate) fn investigate_and_save(
-    executor: &Executor<'_>,
+    lab: &Lab<'_>,
     plan: &Plan,
     target: &Target,
     budget: Budget<'_>,
     dir: Option<&Path>,
 ) -> Result<Option<Investigation>, Error> {
-    let may_run = |_| !budget.is_spent();
+    let runs = Cell::new(0);
+    let may_run = |_| {
+        lab.show_progress(runs.replace(runs.get() + 1), budget);
+        !budget.is_spent()
+    };
     let mut notes = Notes::default();
-    let mut bench = Bench::new(executor, target, &may_run, &mut notes);
+    let mut bench = Bench::new(lab.executor, target, &may_run, &mut notes);
     let mut found = inquire(&mut bench, plan, |_| true);
     if let (Some(found), Some(dir)) = (&mut found, dir) {
         bench.save(found, dir);

@@ -236,6 +236,7 @@ pub fn keep_measured(
         budget,
     };
 
+    let reused = if better.is_some() { 0 } else { reused };
     let start = better.as_mut().unwrap_or(&mut given);
     let (aimed, timed) = measurement.aim(start, alternatives, may_edit.then_some(&lost))?;
     let given_rate = start.sample.tally(&target).rate().unwrap_or_default();

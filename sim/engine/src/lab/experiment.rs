@@ -289,7 +289,12 @@ impl<'a> Lab<'a> {
 
     fn count_run(&mut self, budget: Budget<'_>) {
         self.runs += 1;
-        let (runs, cpu_s) = (self.runs, budget.used_s());
+        self.show_progress(0, budget);
+    }
+
+    /// Reports the progress, including some `uncounted` runs of a procedure that has not ended.
+    pub(crate) fn show_progress(&self, uncounted: usize, budget: Budget<'_>) {
+        let (runs, cpu_s) = (self.runs + uncounted, budget.used_s());
         (self.on_progress)(AttemptProgress { runs, cpu_s });
     }
 

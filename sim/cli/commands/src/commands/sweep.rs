@@ -233,6 +233,9 @@ impl<'a> EventPrinter<'a> {
                 self.bar.set_draw_target(ProgressDrawTarget::stderr());
             }
             SweepEvent::FindingCause(record) => self.bar.suspend(|| print_finding_cause(record)),
+            SweepEvent::CauseFound(record, cause) => self.bar.suspend(|| {
+                eprintln!("{} seed {}: {}", record.scenario, record.seed, cause.trim())
+            }),
             SweepEvent::RunFailed(record) => self.bar.suspend(|| {
                 let (scenario, seed) = (&record.scenario, &record.seed);
                 let fingerprint = record.fingerprint.as_deref().unwrap_or("-");

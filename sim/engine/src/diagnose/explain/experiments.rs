@@ -50,9 +50,9 @@ pub(super) fn find_cause(
     if !cause::is_enabled() || runner.is_stopped() {
         return Ok(None);
     }
-    let (executor, budget) = (runner.lab.executor, runner.budget.share(CAUSE_SHARE));
+    let (lab, budget) = (&runner.lab, runner.budget.share(CAUSE_SHARE));
     let dir = saved.as_ref().map(SavedRun::dir);
-    let Some(found) = cause::investigate_and_save(executor, plan, target, budget, dir)? else {
+    let Some(found) = cause::investigate_and_save(lab, plan, target, budget, dir)? else {
         return Ok(None);
     };
     runner.lab.runs += found.cause.runs as usize;

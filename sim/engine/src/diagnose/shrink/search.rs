@@ -126,7 +126,9 @@ pub(crate) fn cheaper(
     else {
         return Ok(None);
     };
-    let found = search(lab.executor, origin, cheapen, budget, &|_| {});
+    let found = search(lab.executor, origin, cheapen, budget, &|it| {
+        lab.show_progress(it.runs as usize, budget)
+    });
     lab.runs += found.progress.runs as usize;
     lab.warnings.extend(
         found

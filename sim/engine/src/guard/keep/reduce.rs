@@ -12,8 +12,8 @@ use squall_history::LostOperation;
 use squall_report::{FailureSummary, internal::Cause};
 use squall_scenario::Plan;
 
-/// The share of the budget for reducing after which the experiments on the cause end.
-const CAUSE_SHARE: f64 = 0.7;
+/// The share of the budget for reducing after which the experiments on the cause begin.
+const CHEAPER_SHARE: f64 = 0.6;
 
 #[derive(Default)]
 pub(super) struct Reduction {
@@ -41,11 +41,12 @@ pub(super) fn reduce(
             lost: cause.lost,
         });
     }
-    let mut found = find_cause(lab, plan, target, budget.share(CAUSE_SHARE))?;
-    if !budget.is_spent() {
-        let cheap = cheaper(lab, found.plans.last().unwrap_or(plan), target, budget)?;
-        found.plans.extend(cheap);
-    }
+    // The cause takes more runs, so it is tested on the cheaper plan.
+    let cheap =
+        (!budget.is_spent()).then(|| cheaper(lab, plan, target, budget.share(CHEAPER_SHARE)));
+    let cheap = cheap.transpose()?.flatten();
+    let mut found = find_cause(lab, cheap.as_ref().unwrap_or(plan), target, budget)?;
+    found.plans.splice(..0, cheap);
     Ok(found)
 }
 
@@ -56,7 +57,7 @@ pub(super) fn find_cause(
     target: &Target,
     budget: Budget<'_>,
 ) -> Result<Reduction, Error> {
-    let found = cause::is_enabled().then(|| cause::investigate(lab.executor, plan, target, budget));
+    let found = cause::is_enabled().then(|| cause::investigate(lab, plan, target, budget));
     let Some(found) = found.transpose()?.flatten() else {
         return Ok(Reduction::default());
     };

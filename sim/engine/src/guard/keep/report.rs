@@ -57,6 +57,9 @@ impl KeepReport {
     /// Returns a warning, with advice, if [`KeepReport::detection`] is below 99%.
     pub fn warning(&self) -> Option<String> {
         let advice = match Tally::of_rate(self.regression.rate).attempts_needed() {
+            _ if self.cancelled => {
+                "The measurement was interrupted: remove the file and repeat the command".into()
+            }
             Some(needed) => format!(
                 "That takes {needed} attempts: raise --max-cost to {:.0}s, or raise --budget for a \
                  better estimate",

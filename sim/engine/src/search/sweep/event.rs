@@ -55,6 +55,9 @@ pub enum SweepEvent<'a> {
     },
     /// Experiments are about to look for the cause of this failure.
     FindingCause(&'a Record),
+    /// The experiments on this failure have found a new bug. The text is its cause.
+    #[doc(hidden)]
+    CauseFound(&'a Record, &'a str),
     /// An experiment on this failure has ended with an error. The failure itself still counts.
     #[doc(hidden)]
     CauseFailed(&'a Record, &'a Error),

@@ -298,6 +298,17 @@ impl Runner<'_> {
             Done::Cause(result, pending) => {
                 backlog.put_back(ledger, *pending, &result);
                 log.add_cause(&result);
+                let causes = result.findings.iter().take(1).flat_map(|it| &it.cause);
+                if let Some(line) = causes
+                    .filter(|it| it.is_saved)
+                    .flat_map(|it| it.lines())
+                    .next()
+                {
+                    (self.on_event)(SweepEvent::CauseFound(
+                        &result.to_record(),
+                        &line.to_string(),
+                    ));
+                }
                 return Ok(());
             }
             Done::OutOfTime => {
