@@ -38,7 +38,7 @@ def has_cause(saved: Path) -> bool:
 
 
 class Failures:
-    """Looks for a bug among the saved runs of a project. A sweep saves a failure before it tests the cause, but records it afterwards."""
+    """Looks for a bug among the saved runs of a project. Release 75e0ba9b records a failure only after testing its cause."""
 
     def __init__(self, project: Path, signature: Signature) -> None:
         self.project, self.signature = project, signature
