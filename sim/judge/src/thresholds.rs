@@ -20,7 +20,7 @@ pub(crate) const FAILURES_PER_SUCCESS: usize = 5;
 pub(crate) const UNWRITABLE_FAILURES_MIN: usize = 3;
 
 /// The time within which a failure must arrive to count as a rejection rather than an outage, if
-/// its code implies neither. A rejection is no evidence that the service cannot write.
+/// its code implies neither. A rejection does not show that the service cannot write.
 pub(crate) const REJECTED_WITHIN: Duration = Duration::from_millis(200);
 
 /// The highest probability with which one comparison of error levels may raise a false alarm. A run

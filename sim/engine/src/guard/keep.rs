@@ -240,7 +240,7 @@ pub fn keep_measured(
     let start = better.as_mut().unwrap_or(&mut given);
     let (aimed, timed) = measurement.aim(start, alternatives, may_edit.then_some(&lost))?;
     let given_rate = start.sample.tally(&target).rate().unwrap_or_default();
-    // A plan that no other timing is known to fail is no improvement.
+    // A replacement must have failed under at least one other timing.
     let better = aimed
         .or(better)
         .filter(|it| it.sample.tally(&target).failed > 0);
