@@ -182,9 +182,9 @@ impl Process {
     /// Does finite `work` whose CPU time does not count towards the watchdog's limit.
     pub fn unwatched<T>(&self, work: impl FnOnce() -> T) -> T {
         let is_unwatched = &self.machine().progress.is_unwatched;
-        is_unwatched.store(true, Ordering::Relaxed);
+        let outer = is_unwatched.swap(true, Ordering::Relaxed);
         let result = work();
-        is_unwatched.store(false, Ordering::Relaxed);
+        is_unwatched.store(outer, Ordering::Relaxed);
         result
     }
 

@@ -146,6 +146,19 @@ CASE(spin_on_flag) {
     printf("released at %ld\n", nanos(CLOCK_MONOTONIC));
 }
 
+// Reserves as much memory as a sanitizer. It counts in that memory alone, and then spins.
+CASE(spin_with_shadow) {
+    int flags = MAP_PRIVATE | MAP_ANONYMOUS | MAP_NORESERVE;
+    long *shadow = mmap(NULL, 1L << 44, PROT_READ | PROT_WRITE, flags, -1, 0);
+    if (shadow == MAP_FAILED) exit(1);
+    long *count = shadow + (1L << 30);
+    spawn(release, 0);
+    asm volatile("1: incq (%0); cmpq $100000000, (%0); setb %%al; test %%al, %%al; jnz 1b" : : "r"(count) : "rax", "memory", "cc");
+    printf("released during the count: %ld\n", flag);
+    while (!flag) _mm_pause();
+    printf("released at %ld\n", nanos(CLOCK_MONOTONIC));
+}
+
 // Prints the number of iterations that fit into 5 seconds of polling the clock.
 CASE(poll_clock) {
     long count = 0, end = nanos(CLOCK_MONOTONIC) + 5000000000;

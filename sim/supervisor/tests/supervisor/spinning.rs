@@ -71,6 +71,13 @@ fn spinning_thread_is_parked_at_a_repeatable_point() {
 }
 
 #[test]
+fn loops_are_checked_in_a_program_with_terabytes_of_memory() {
+    let output = run_twice(1, &program("isolation", "spin_with_shadow"));
+    assert_eq!(output.lines[0], "released during the count: 0");
+    assert!(output.lines[1].starts_with("released at"), "{output:?}");
+}
+
+#[test]
 fn check_for_spinning_does_not_affect_a_computation() {
     let output = run_twice(1, &program("isolation", "compute"));
     assert_eq!(output.lines[1], "SIGTRAP is blocked = 1");

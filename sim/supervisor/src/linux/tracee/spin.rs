@@ -22,6 +22,7 @@ use crate::linux::{
     },
 };
 use std::{
+    collections::BTreeSet,
     fs::File,
     hash::{DefaultHasher, Hash, Hasher},
     io,
@@ -30,6 +31,9 @@ use std::{
 
 /// The longest loop that is recognized, in instructions.
 pub(super) const LOOP_MAX: usize = 2_000;
+
+/// The size above which listing a region's pages takes too long. A sanitizer reserves terabytes.
+const LISTED_BYTES_MAX: u64 = 64 << 30;
 
 const TRAP_FLAG: u64 = 0x100;
 
@@ -68,8 +72,17 @@ fn period(states: &[Registers]) -> Option<usize> {
     (1..=states.len() / 2).find(|shift| states.starts_with(&states[*shift..]))
 }
 
-/// Returns a hash of the thread's vector registers and of the writable pages that are in use.
-fn hash_state(tracee: &Tracee, thread: &TracedThread) -> io::Result<u64> {
+/// Returns the pages to which the registers in `states` point, and their neighbours.
+fn pages_near(states: &[Registers]) -> BTreeSet<u64> {
+    let pages = states.iter().flatten().map(|address| address / PAGE);
+    pages
+        .flat_map(|page| page.saturating_sub(1)..=page + 1)
+        .collect()
+}
+
+/// Returns a hash of the thread's vector registers and of the writable pages that are in use. Of a
+/// region above [`LISTED_BYTES_MAX`], it includes only the `near` pages.
+fn hash_state(tracee: &Tracee, thread: &TracedThread, near: &BTreeSet<u64>) -> io::Result<u64> {
     const PRESENT_OR_SWAPPED: u64 = 0b11 << 62;
     const BATCH: u64 = 4096;
     let mut hasher = DefaultHasher::new();
@@ -77,24 +90,27 @@ fn hash_state(tracee: &Tracee, thread: &TracedThread) -> io::Result<u64> {
     let memory = Inspector::of(thread).open_memory()?;
     let mut bytes = [0; PAGE as usize];
     let page_map = File::open(format!("/proc/{}/pagemap", tracee.pid))?;
-    for region in tracee
-        .memory
-        .regions()?
-        .iter()
-        .filter(|region| region.is_writable())
-    {
-        let pages = region.start / PAGE..region.end / PAGE;
-        for first in pages.clone().step_by(BATCH as usize) {
-            let mut entries = vec![0; 8 * BATCH.min(pages.end - first) as usize];
-            page_map.read_exact_at(&mut entries, 8 * first)?;
-            for (page, entry) in (first..).zip(entries.as_chunks().0) {
-                // A guard page counts as swapped, but nothing can access it.
-                if u64::from_le_bytes(*entry) & PRESENT_OR_SWAPPED != 0
-                    && memory.read_exact_at(&mut bytes, page * PAGE).is_ok()
-                {
-                    (page, &bytes).hash(&mut hasher);
-                }
+    let mut add = |first: u64, count: u64| -> io::Result<()> {
+        let mut entries = vec![0; 8 * count as usize];
+        page_map.read_exact_at(&mut entries, 8 * first)?;
+        for (page, entry) in (first..).zip(entries.as_chunks().0) {
+            // A guard page counts as swapped, but nothing can access it.
+            if u64::from_le_bytes(*entry) & PRESENT_OR_SWAPPED != 0
+                && memory.read_exact_at(&mut bytes, page * PAGE).is_ok()
+            {
+                (page, &bytes).hash(&mut hasher);
             }
+        }
+        Ok(())
+    };
+    let regions = tracee.memory.regions()?;
+    for region in regions.iter().filter(|region| region.is_writable()) {
+        let pages = region.start / PAGE..region.end / PAGE;
+        if region.end - region.start > LISTED_BYTES_MAX {
+            near.range(pages).try_for_each(|page| add(*page, 1))?;
+        } else {
+            let mut batches = pages.clone().step_by(BATCH as usize);
+            batches.try_for_each(|first| add(first, BATCH.min(pages.end - first)))?;
         }
     }
     Ok(hasher.finish())
@@ -116,8 +132,9 @@ impl Stepper<'_> {
         ]
     }
 
-    fn state(&self) -> Result<(Registers, u64), End> {
-        let hash = hash_state(self.tracee, self.thread).map_err(End::failed("inspect a loop"))?;
+    fn state(&self, near: &BTreeSet<u64>) -> Result<(Registers, u64), End> {
+        let hash = hash_state(self.tracee, self.thread, near);
+        let hash = hash.map_err(End::failed("inspect a loop"))?;
         Ok((self.registers(), hash))
     }
 
@@ -154,10 +171,11 @@ impl Stepper<'_> {
 
     /// Parks the thread if its next `len` instructions change nothing.
     fn park_in_cycle(&mut self, len: usize) -> Result<bool, Interruption> {
-        let before = self.state()?;
+        let near = pages_near(&self.steps(len)?);
+        let before = self.state(&near)?;
         let mut cycle = self.steps(len)?;
         // The registers must identify the smallest state.
-        if period(&cycle.repeat(2)) != Some(len) || self.state()? != before {
+        if period(&cycle.repeat(2)) != Some(len) || self.state(&near)? != before {
             return Ok(false);
         }
         cycle.rotate_right(1);
