@@ -62,6 +62,7 @@ impl<E: Env> Session<E> {
         // A blocking operation did not succeed, and nothing has shown since whether it was waiting
         // its turn or the service is down.
         let mut in_doubt = false;
+        let mut failed_writes = 0;
         loop {
             let next = lock().peek();
             let (pace, op) = match next {
@@ -83,6 +84,7 @@ impl<E: Env> Session<E> {
                 }
             };
             let (times, load_changed) = self.shared.load_factor.current();
+            let times = (self.shared.load_factor).after_failures(times, failed_writes);
             let mut until = due(faster(pace, times), begun, started, ended);
             if in_doubt || self.is_waited_for() || self.shared.lock().awaits_write() {
                 until = until.min(ended + PROBE_INTERVAL);
@@ -138,6 +140,9 @@ impl<E: Env> Session<E> {
             lock().advance();
             let answer = self.perform(&mut *client, &op).await;
             last_failed = answer.is_none();
+            if op.may_write() {
+                failed_writes = if last_failed { failed_writes + 1 } else { 0 };
+            }
             in_doubt = last_failed
                 && !op.max_duration().is_zero()
                 && self.shared.lock().probes_after_waits;

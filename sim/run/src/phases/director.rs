@@ -75,7 +75,7 @@ impl Director {
             membership,
             damage,
             clients,
-            load_factor: Arc::new(LoadFactor::default()),
+            load_factor: Arc::new(LoadFactor::of(&context.plan)),
             quorum: QuorumMonitor::default(),
         };
         Director {

@@ -20,6 +20,9 @@ const BYTES_PER_CALL: u64 = 400;
 /// The number of operations from which a mix often omits some, which could hide the others' bugs.
 const RICH_MIX: usize = 6;
 
+/// The most operations on one key. The cost of a set that is never replaced grows with their square.
+const OPERATIONS_PER_KEY_MAX: u32 = 500;
+
 /// The load of one run.
 struct Load {
     clients: u32,
@@ -239,7 +242,7 @@ impl Load {
             rotate_after: match value_size {
                 _ if has_readers => 0,
                 0 if matches!(chain, Race | Stall) => *rng.pick(&[30, 100]),
-                0 => *rng.pick(&[0, 0, 30, 200]),
+                0 => *rng.pick(&[OPERATIONS_PER_KEY_MAX, OPERATIONS_PER_KEY_MAX, 30, 200]),
                 _ => *rng.pick(&[10, 30]),
             },
             value_size: value_size.min(largest),
