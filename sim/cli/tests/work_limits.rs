@@ -1,12 +1,14 @@
-//! Tests that a run which reaches a limit is checked and saved.
+//! Tests that a run which reaches a limit is checked and saved, and that no error of a rerun is lost.
 
 use crate::{
     empty_runs::Project,
     recovery::{REGISTER, project},
-    support::{binary, command, expect_exit},
+    support::{binary, command, expect_exit, squall, text},
 };
+use squall_engine::Exit;
 use std::fs;
 
+const RUN: &str = "run s.yaml --system system.yaml";
 const SWEEP: &str = "sweep s.yaml --system system.yaml --count 1 --cause-share 0%";
 
 #[track_caller]
@@ -34,19 +36,81 @@ fn a_busy_service_loses_its_overtime_and_its_run_ends() {
     assert_has_stacks(&project);
 }
 
+/// Requires `command` to save a run at its limit, and to report the violation of another.
+#[track_caller]
+fn assert_is_checked(command: &str, mode: &str, reason: &str) {
+    let busy = project(&[&format!("busy, {mode}")], "n1", &[REGISTER]);
+    busy.expect(command, Exit::Harness as i32, &["replay "]);
+    assert_has_stacks(&busy);
+    let wrong = project(&[&format!("wrong-then-busy, {mode}")], "n1", &[REGISTER]);
+    wrong.expect(command, 1, &["found 77"]);
+    let report = fs::read_to_string(wrong.path().join("reports/latest/s/0/report.txt")).unwrap();
+    assert!(report.contains(reason), "{report}");
+}
+
 #[test]
 #[ignore = "slow; CI runs it"]
 fn a_run_is_checked_and_saved_at_its_time_limit() {
-    let sweep = format!("{SWEEP} --run-timeout 4s");
-    let busy = project(&["busy"], "n1", &[REGISTER]);
-    busy.expect(
-        &sweep,
-        squall_engine::Exit::Harness as i32,
-        &["harness/timed-out"],
-    );
-    assert_has_stacks(&busy);
-    let wrong = project(&["wrong-then-busy"], "n1", &[REGISTER]);
-    wrong.expect(&sweep, 1, &["found 77"]);
-    let records = fs::read_to_string(wrong.path().join("reports/latest/records.jsonl")).unwrap();
-    assert!(records.contains("longer than 4s"), "{records}");
+    for command in [SWEEP, &format!("{RUN} --recheck")] {
+        let command = format!("{command} --run-timeout 4s");
+        assert_is_checked(&command, "only", "longer than 4s");
+    }
+}
+
+#[test]
+#[ignore = "slow; CI runs it"]
+fn a_run_is_checked_and_saved_at_its_memory_limit() {
+    for command in [SWEEP, RUN] {
+        let command = format!("{command} --memory-limit 160MiB");
+        assert_is_checked(&command, "grows", "more than 160 MiB");
+    }
+}
+
+#[test]
+fn a_swarm_replaces_its_sets() {
+    let project = project(&["plain"], "n1", &[]);
+    let system = "format: 1\nname: r\nbinary: ./register\nports: { client: 80 }\n\
+        protocol: http\nhttp: { set: { read: 'GET /{key}', add: 'POST /{key}' } }\n";
+    project.write("system.yaml", system);
+    let swarm = "workloads: all\ncluster: { nodes: 1 }\nswarm: { chains: all }\n";
+    project.scenario(600, &[swarm]);
+    for seed in 0..12 {
+        let line = format!("plan s.yaml --system system.yaml --seed {seed}");
+        project.expect(&line, 0, &["rotate_after"]);
+    }
+}
+
+#[test]
+#[ignore = "slow; CI runs it"]
+fn only_a_generated_spike_yields_to_a_service_that_rejects_all_writes() {
+    let project = project(&["follower"], "n1", &[]);
+    let operations = |is_generated: bool| {
+        let plan = format!(
+            "seed: '0'\nworld_seed: 1\nrepeat_early_faults: {is_generated}\ncluster: {{ nodes: 1 }}\n\
+             liveness: {{ within: 100ms }}\nfaults: [{{ id: a, at: 0s, load: {{ spike: {{ times: 100, for: 5s }} }} }}]\n\
+             workloads: [register: {{ clients: 1, think: 100ms, seed: 1 }}]"
+        );
+        project.scenario(5, &[&plan]);
+        let line = format!("{RUN} --history h.jsonl");
+        squall(project.path(), &Vec::from_iter(line.split(' ')));
+        let history = fs::read_to_string(project.path().join("h.jsonl")).unwrap();
+        history.matches("\"invoke\"").count()
+    };
+    let (generated, stated) = (operations(true), operations(false));
+    assert!(generated * 2 < stated, "{generated} and {stated}");
+}
+
+#[test]
+#[ignore = "slow; CI runs it"]
+fn the_error_of_a_rerun_is_reported() {
+    let stated = "liveness: { within: 2s }\n";
+    let control = project(&["tenth, aborts"], "n1", &[REGISTER, stated]);
+    control.expect(RUN, 1, &["the rerun that tests the level of errors failed"]);
+
+    let cause = project(&["wrong, aborts"], "n1", &[REGISTER]);
+    let sweep = ["sweep", "s.yaml", "--system=system.yaml", "--count=1"];
+    let output = squall(cause.path(), &sweep);
+    assert!(expect_exit(&output, 1).contains("found 77"));
+    let warnings = text(&output.stderr);
+    assert!(warnings.contains("9999"), "{warnings}");
 }

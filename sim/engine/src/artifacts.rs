@@ -20,7 +20,7 @@
 
 mod directory;
 mod saved_run;
-mod writer;
+pub(crate) mod writer;
 
 pub(crate) use directory::{create_report_dir, link_latest, run_dir};
 pub use saved_run::{
@@ -30,4 +30,4 @@ pub use writer::{
     render, render_recorded, replay_hint, save, save_if_aborted, save_plan_if_aborted,
     save_recorded, save_recorded_to, save_to,
 };
-pub(crate) use writer::{save_aborted, save_plan};
+pub(crate) use writer::{save_aborted, save_plan, trace_window};

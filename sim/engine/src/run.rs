@@ -37,5 +37,5 @@ pub(crate) use rerun::RerunJob;
 pub use rerun::{isolated_history, recheck};
 pub use seeds::{SeedFinding, SeedsEvent, SeedsOptions, SeedsOutcome, run_seeds};
 pub use single::{CheckedRun, run_once, run_traced, run_until};
-pub(crate) use single::{differs_from_clone, run_in_clone, run_with_overrides};
+pub(crate) use single::{differs_from_clone, run_changed, run_in_clone};
 pub use squall_machine::Heartbeat;

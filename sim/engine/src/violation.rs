@@ -2,9 +2,9 @@
 
 use crate::{
     Error, Systems, input,
-    lab::simulate::require_finished,
+    lab::{change::Change, simulate::require_finished},
     later::find_violation,
-    run::{CheckedRun, first_violation, run_with_overrides},
+    run::{CheckedRun, first_violation, run_changed},
 };
 use serde::{Deserialize, Serialize};
 use squall_history::{History, OpId, SimTime};
@@ -20,7 +20,6 @@ use squall_report::{
         run::{cause_of, family_of},
     },
 };
-use squall_run::Overrides;
 use squall_scenario::{Plan, Regression};
 use std::{fmt, path::Path};
 
@@ -176,13 +175,13 @@ impl Target {
     pub(crate) fn detect(
         &self,
         plan: &Plan,
-        overrides: Overrides,
+        change: &Change,
         systems: &Systems,
     ) -> Result<Option<(Failure, History)>, Error> {
         let Violation { checker, kind } = &self.violation;
         // A known failure is recognized by its summary, which minimization can change.
         if !self.is_later && self.known_witnesses.is_empty() {
-            match first_violation(plan, overrides, (checker, kind), systems)? {
+            match first_violation(plan, change, (checker, kind), systems)? {
                 Some((first, history)) if self.is(&first) => {
                     return Ok(Some((Failure::new(self.clone(), &first), history)));
                 }
@@ -190,7 +189,7 @@ impl Target {
                 _ => return Ok(None),
             }
         }
-        let checked = run_with_overrides(plan, overrides, None, systems)?;
+        let checked = run_changed(plan, change, systems)?;
         let failure = Selection::Matching(self.clone()).choose(plan, &checked);
         if failure.is_none() {
             require_finished(&checked.run)?;

@@ -10,7 +10,7 @@ use std::sync::{
 pub(crate) const POLLS_PER_CALL: u64 = 16;
 
 /// The work between two reports to the observer.
-const INTERVAL: u64 = 1024;
+const INTERVAL: u64 = 128;
 
 /// The work so far, including that of the setup phase. The unit is one system call.
 #[derive(Clone, Copy, Debug, Default)]

@@ -195,3 +195,7 @@ pub(crate) const BUSY_WORK_MAX: f64 = 500_000.0;
 /// The system calls without a successful operation after which a run ends. They take several
 /// CPU-minutes, as long as a sweep's default `--run-timeout`.
 pub(crate) const STALLED_WORK_MAX: f64 = 10_000_000.0;
+
+/// The system calls that a run which makes progress gets in addition, for each second of its plan's
+/// duration. That is about 3,000 writes to a single node.
+pub(crate) const SERVING_WORK_PER_SECOND: f64 = 50_000.0;

@@ -19,6 +19,7 @@ impl From<LimitOptions> for Limits {
     fn from(options: LimitOptions) -> Limits {
         Limits {
             wall_time: options.run_timeout,
+            ignores_load: false,
             memory: options.memory_limit,
         }
     }

@@ -1,5 +1,5 @@
 // An HTTP server for registers and a queue, which it keeps in files. Its argument selects what goes
-// wrong. Most modes apply only after a restart.
+// wrong. Most modes apply only after a restart. A second argument, `grows` or `aborts`, adds to that.
 #include <fcntl.h>
 #include <netinet/in.h>
 #include <signal.h>
@@ -11,6 +11,13 @@
 
 #define IS(mode) (!strcmp(argv[1], mode))
 #define AGAIN(mode) (restarted && IS(mode))
+#define ALSO(mode) (argc > 2 && !strcmp(argv[2], mode))
+
+static long millis(void) {
+    struct timespec now;
+    clock_gettime(CLOCK_MONOTONIC, &now);
+    return now.tv_sec * 1000 + now.tv_nsec / 1000000;
+}
 
 // Reads a file into `value`, and returns the HTTP status.
 static int load(const char *name, char value[32]) {
@@ -38,9 +45,10 @@ static int count(const char *name, int change) {
 int main(int argc, char **argv) {
     int restarted = count("boots", 1), on = 1, directory = open(".", O_RDONLY);
     time_t start = time(NULL);
+    long first = ALSO("aborts") ? millis() : 0;
     if (AGAIN("slow")) sleep(15);
     // After a restart, this mode damages its data, serves a few requests and then stays busy.
-    if (AGAIN("wrong-then-busy")) store("k1", "77"), store("k2", "77");
+    if (AGAIN("wrong-then-busy") || AGAIN("wrong")) store("k1", "77"), store("k2", "77");
     signal(SIGPIPE, SIG_IGN);
     struct sockaddr_in address = {.sin_family = AF_INET, .sin_port = htons(80)};
     int listener = socket(AF_INET, SOCK_STREAM, 0);
@@ -50,10 +58,13 @@ int main(int argc, char **argv) {
         char request[512] = "", method[8] = "", key[32] = "", value[32] = "";
         while (AGAIN("busy") || (AGAIN("wrong-then-busy") && requests > 8)) {
             for (int calls = 0; calls < 100; calls++) access("missing", F_OK);
+            if (ALSO("grows")) memset(malloc(1 << 17), 1, 1 << 17);
             usleep(1000);
         }
         int peer = accept(listener, NULL, NULL), length = 0, got, status = 200;
         while (!strstr(request, "\r\n\r\n") && (got = read(peer, request + length, 511 - length)) > 0) length += got;
+        // A run without the restart at 1 s gets no verdict.
+        if (ALSO("aborts") && !restarted && millis() > first + 1010) syscall(9999);
         sscanf(request, "%7s /%31[^= ]=%31s", method, key, value);
         int is_write = !strcmp(method, "PUT"), is_old = !strcmp(key, "k1"), age = time(NULL) - start;
         if (AGAIN("old-hangs") && is_old && !is_write) continue;

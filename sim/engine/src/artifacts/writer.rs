@@ -7,20 +7,23 @@ use super::{
 use crate::{
     Error, build_info, history,
     inputs::Host,
-    lab::{executor::has_time_for_rerun, simulate},
+    lab::{
+        executor::{has_time_for_rerun, stop},
+        simulate,
+    },
     process::hostname,
     project::from_current_dir,
     run::{CheckedRun, Recording},
 };
 use serde_json::{Value, json};
-use squall_history::stacks::StackDump;
+use squall_history::{NodeId, Party, SimTime, stacks::StackDump};
 use squall_input::internal::atomic;
 use squall_report::{
     BinaryDetails, FailureSummary, Format, RunReport, StackLimits, format_stacks,
     internal::run::{FailingOperations, add_new_lines, story_text},
     node_log_files, saved_run_files_detailed,
 };
-use squall_run::{Run, RunOptions};
+use squall_run::{Destination, RunOptions, TraceEvent, internal::Traffic};
 use squall_scenario::Plan;
 use std::{fs, io, path::Path};
 
@@ -48,7 +51,7 @@ pub fn render_recorded(
     let summary = summarize(checked, recording);
     let mut details = details(plan, checked, recording, &summary);
     let is_page = format.name == Format::HTML.name;
-    let traced = is_page.then(|| with_trace(plan, checked, &summary, &mut details));
+    let traced = is_page.then(|| with_trace(plan, (checked, recording), &summary, &mut details).0);
     let report = traced.as_ref().unwrap_or(&checked.report);
     Ok(format.run_detailed(report, &checked.run.history, &|| summary.clone(), &details)?)
 }
@@ -135,10 +138,11 @@ pub fn save_recorded_to(
     let summary = summarize(checked, recording);
     let mut details = details(plan, checked, recording, &summary);
     let replay = checked.report.replay.clone();
+    let (report, trace_error) = with_trace(plan, (checked, recording), &summary, &mut details);
     let report = RunReport {
         replay: Some(replay.unwrap_or_else(|| saved.replay_command().to_string())),
         columns: None,
-        ..with_trace(plan, checked, &summary, &mut details)
+        ..report
     };
     let write = || -> io::Result<()> {
         if staging.dir().exists() {
@@ -160,6 +164,9 @@ pub fn save_recorded_to(
         // The log is by far the largest file, and the run can be replayed without it.
         if let Err(error) = recording.save_calls(&staging.calls_path()) {
             provenance["calls_not_saved"] = error.to_string().into();
+        }
+        if let Some(error) = &trace_error {
+            provenance["messages_not_saved"] = error.to_string().into();
         }
         fs::write(staging.provenance_path(), format!("{provenance:#}\n"))?;
         let stored = summary.clone().with_hints(&details);
@@ -247,11 +254,16 @@ pub fn save_if_aborted(
     reports: &Path,
 ) -> Error {
     if let Error::Aborted(aborted) = &mut error {
-        let saved = create_report_dir(reports)
-            .and_then(|dir| save_aborted(plan, recording, &run_dir(&dir, plan)));
-        aborted.replay = Some(replay_hint(&saved));
+        aborted.replay = Some(save_unfinished(plan, recording, reports));
     }
     error
+}
+
+/// Saves the plan, the output and the stacks of a run without a verdict below `reports`. Returns a
+/// [`replay_hint`].
+pub fn save_unfinished(plan: &Plan, recording: &Recording, reports: &Path) -> String {
+    let dir = create_report_dir(reports);
+    replay_hint(&dir.and_then(|dir| save_aborted(plan, recording, &run_dir(&dir, plan))))
 }
 
 /// Returns the command that replays a saved run, or the reason why saving failed.
@@ -285,38 +297,72 @@ fn provenance(plan: &Plan, checked: &CheckedRun) -> Value {
     })
 }
 
+/// Returns the period whose messages the reports of `checked` show, if it has a violation.
+pub(crate) fn trace_window(plan: &Plan, checked: &CheckedRun) -> Option<(SimTime, SimTime)> {
+    let (summary, recording) = (checked.failure_summary(), Recording::default());
+    let details = details(plan, checked, &recording, &summary);
+    FailingOperations::of(&checked.report, &checked.run.history, &summary, &details)
+        .trace_window(&summary)
+}
+
 /// Returns the run's report with the log lines and messages around the violation, and adds the
-/// messages of the failing operations to `details`. If the run was not traced, this simulates the
-/// plan again up to the violation to obtain them.
+/// messages of the failing operations to `details`. If they were not recorded, this simulates the plan
+/// again. The error of that run is returned too, and takes the place of the messages.
 fn with_trace(
     plan: &Plan,
-    checked: &CheckedRun,
+    (checked, recording): (&CheckedRun, &Recording),
     summary: &FailureSummary,
     details: &mut BinaryDetails,
-) -> RunReport {
-    let mut report = checked.report.clone();
-    let failing = FailingOperations::of(&report, &checked.run.history, summary, details);
-    let is_affordable =
-        report.cpu_s <= MAX_RETRACE_CPU_S || (!failing.is_empty() && has_time_for_rerun());
+) -> (RunReport, Option<Error>) {
+    let (mut report, history) = (checked.report.clone(), &checked.run.history);
+    let failing = FailingOperations::of(&report, history, summary, details);
     let window = failing.trace_window(summary);
-    let Some((from, to)) = window.filter(|_| report.told.is_empty() && is_affordable) else {
-        return report;
+    let Some(window) = window.filter(|_| report.told.is_empty()) else {
+        return (report, None);
     };
-    // The messages of a run that went differently would mislead.
-    let matches_original = |rerun: &Run| {
-        let pairs = rerun.history.iter().zip(&checked.run.history);
-        pairs
-            .take_while(|(_, original)| original.t < to)
-            .all(|(a, b)| a.what == b.what && a.t.0.abs_diff(b.t.0) <= MAX_RETRACE_SHIFT_NS)
-    };
+    let is_affordable = !stop::was_requested()
+        && (report.cpu_s <= MAX_RETRACE_CPU_S || (!failing.is_empty() && has_time_for_rerun()));
+    let recorded = recording.traffic_in(window).cloned().map(Ok);
+    match recorded.or_else(|| is_affordable.then(|| retrace(plan, checked, window))) {
+        Some(Ok(traffic)) => failing.add_messages(traffic, history, summary, &mut report, details),
+        Some(Err(error)) => {
+            report.told = vec![missing_messages(window.1, &error)];
+            return (report, Some(error));
+        }
+        None => {}
+    }
+    (report, None)
+}
+
+/// Simulates the plan of `checked` again, and returns the messages between two times.
+fn retrace(
+    plan: &Plan,
+    checked: &CheckedRun,
+    (from, to): (SimTime, SimTime),
+) -> Result<Traffic, Error> {
     let mut options = RunOptions::default();
     (options.trace, options.until) = (Some((from, to)), Some(to));
-    if let Ok((rerun, traffic)) = simulate::from_start(plan, checked.pack.clone(), options)
-        && matches_original(&rerun)
-    {
-        failing.add_messages(traffic, &checked.run.history, summary, &mut report, details);
+    let (rerun, traffic) = simulate::from_start(plan, checked.pack.clone(), options)?;
+    // The messages of a run that went differently would mislead.
+    let is_same = (rerun.history.iter().zip(&checked.run.history))
+        .take_while(|(_, original)| original.t < to)
+        .all(|(a, b)| a.what == b.what && a.t.0.abs_diff(b.t.0) <= MAX_RETRACE_SHIFT_NS);
+    let differs = || Error::NonDeterminism("it differed from the first run".to_string());
+    is_same.then_some(traffic).ok_or_else(differs)
+}
+
+/// Returns a log line for the page of a run whose messages could not be traced.
+fn missing_messages(at: SimTime, error: &Error) -> TraceEvent {
+    TraceEvent {
+        at,
+        from: Party::Node(NodeId(1)),
+        to: Destination::Log,
+        arrived: None,
+        held_up: false,
+        about: "squall".to_string(),
+        text: format!("no messages are shown, because the rerun that traces them failed: {error}"),
+        because: None,
     }
-    report
 }
 
 /// Replaces the directory of `target` with the directory `staging`. If another process saves the

@@ -2,14 +2,14 @@
 
 use crate::{
     Error, Systems,
-    lab::{executor::Job, further_runs, simulate},
+    lab::{change::Change, executor::Job, further_runs, simulate},
 };
 use serde::{Deserialize, Serialize};
 use squall_history::{
     Entry,
     internal::{ErrorLevel, Notice},
 };
-use squall_run::{Overrides, Run, internal::Trial};
+use squall_run::Run;
 use squall_scenario::Plan;
 use std::time::Duration;
 
@@ -25,7 +25,7 @@ impl Job for ErrorControlJob {
     fn execute(self, plan: &Plan, systems: &Systems) -> Result<Self::Output, Error> {
         let control = plan.clone().into_scenario().into_control(self.0);
         let plan = Plan::try_from(control).expect("a plan without its faults is a plan");
-        let run = simulate::unchecked(&plan, Overrides::default(), Trial::default(), systems)?;
+        let run = simulate::unchecked(&plan, &Change::default(), systems)?;
         Ok((level_of(&run.history).map(|(_, level)| level), run.cpu))
     }
 }

@@ -8,13 +8,14 @@ use crate::{
         loss_control::{self, LossJob},
     },
     lab::{
-        executor::{Job, deadline},
+        change::Change,
+        executor::{Job, stop},
         further_runs::{append, malformed},
     },
 };
 use squall_history::{Incident, IncidentKind, NodeId, Party, internal::Notice};
 use squall_judge::internal::LOST_TOLERANCE;
-use squall_run::{Overrides, Run, internal::has_reached_work_limit};
+use squall_run::{Run, internal::has_reached_work_limit};
 use squall_scenario::Plan;
 
 /// Adds the results of the further runs to the history of `run`, and their CPU time to its own. This
@@ -22,14 +23,14 @@ use squall_scenario::Plan;
 /// only other kinds are left out. The error of a further run keeps `run` from being valid.
 pub(crate) fn follow_up(
     plan: &Plan,
-    overrides: Overrides,
+    change: &Change,
     kind: Option<&str>,
     run: &mut Run,
     systems: &Systems,
 ) -> Result<(), Error> {
     let matters = |name: &str| kind.is_none_or(|kind| kind == name);
     // A rerun that is cut short could lead to a wrong conclusion.
-    deadline::set(None);
+    stop::ignore_requests();
     if run.stopped || has_reached_work_limit(&run.history) {
         return Ok(());
     }
@@ -40,13 +41,13 @@ pub(crate) fn follow_up(
     if matters(LOST_TOLERANCE) {
         results.push((
             "the loss of a node",
-            loss_control::decide(plan, overrides, run, systems),
+            loss_control::decide(plan, change, run, systems),
         ));
     }
     if matters(IncidentKind::FailedCommand.name()) {
         results.push((
             "a failed command",
-            pairs::decide(plan, overrides, run, systems),
+            pairs::decide(plan, change, run, systems),
         ));
     }
     let mut reasons = Vec::new();

@@ -6,14 +6,14 @@
 
 use crate::{
     Error, Systems,
-    lab::{executor::Job, further_runs, overrides_def::OverridesDef, simulate},
+    lab::{change::Change, executor::Job, further_runs, simulate},
 };
 use serde::{Deserialize, Serialize};
 use squall_history::{
     Entry, EntryKind,
     internal::{Loss, LossRun, LossStep, Notice},
 };
-use squall_run::{Overrides, Run, internal::Trial};
+use squall_run::Run;
 use squall_scenario::Plan;
 use std::time::Duration;
 
@@ -25,8 +25,7 @@ const CONTROL_LOAD: Duration = Duration::from_secs(1);
 pub(crate) struct LossJob {
     run: LossRun,
     duration: Duration,
-    #[serde(with = "OverridesDef")]
-    overrides: Overrides,
+    change: Change,
 }
 
 impl Job for LossJob {
@@ -35,7 +34,7 @@ impl Job for LossJob {
 
     fn execute(self, plan: &Plan, systems: &Systems) -> Result<Self::Output, Error> {
         let plan = plan.for_loss_run(self.run.clone(), self.duration);
-        let run = simulate::unchecked(&plan, self.overrides, Trial::default(), systems)?;
+        let run = simulate::unchecked(&plan, &self.change, systems)?;
         let last = steps(&run.history)
             .last()
             .filter(|(loss, _)| match &self.run {
@@ -59,7 +58,7 @@ fn steps(history: &[Entry]) -> impl Iterator<Item = (Loss, LossStep)> {
 /// undecided if one of its further runs cannot finish.
 pub(crate) fn decide(
     plan: &Plan,
-    overrides: Overrides,
+    change: &Change,
     run: &mut Run,
     systems: &Systems,
 ) -> Result<(), Error> {
@@ -76,14 +75,14 @@ pub(crate) fn decide(
             continue;
         }
         let further = |run, duration| -> Result<Option<LossStep>, Error> {
-            let overrides = match run {
-                LossRun::Control(_) => Overrides::default(),
-                LossRun::Extended(_) | LossRun::Postponed(_) => overrides,
+            let change = match run {
+                LossRun::Control(_) => Change::default(),
+                LossRun::Extended(_) | LossRun::Postponed(_) => change.clone(),
             };
             let job = LossJob {
                 run,
                 duration,
-                overrides,
+                change,
             };
             let (step, time) = further_runs::launch(job, plan, systems)?;
             cpu += time;

@@ -25,7 +25,7 @@ pub(crate) use reruns::TrialJob;
 
 use crate::{
     Error, Systems,
-    lab::{executor::clones::Checkpoints, further_runs},
+    lab::{change::Change, executor::clones::Checkpoints, further_runs},
 };
 use facts::Facts;
 use inquiry::{Finding, Inquiry};
@@ -35,7 +35,7 @@ use squall_history::{
     Party,
     internal::{ExecutionRecord, ExecutionStatus, Notice, Ruling},
 };
-use squall_run::{Overrides, Run};
+use squall_run::Run;
 use squall_scenario::Plan;
 use std::{collections::BTreeMap, time::Duration};
 
@@ -58,7 +58,7 @@ struct Tally {
 /// the error of an experiment, the history still has all conclusions.
 pub(crate) fn decide(
     plan: &Plan,
-    overrides: Overrides,
+    change: &Change,
     run: &mut Run,
     systems: &Systems,
 ) -> Result<(), Error> {
@@ -66,7 +66,7 @@ pub(crate) fn decide(
         return Ok(());
     }
     let facts = Facts::of(plan, &run.history);
-    let mut reruns = Reruns::new(plan, overrides, systems);
+    let mut reruns = Reruns::new(plan, change, systems);
     let (mut tallies, mut notices) = (BTreeMap::<&str, Tally>::new(), Vec::new());
     let is_undecided = |it: &&ExecutionRecord| it.status == ExecutionStatus::Undecided;
     let undecided = || facts.executions.iter().filter(is_undecided);
@@ -76,7 +76,7 @@ pub(crate) fn decide(
         let before = systems.clones().last_boot().div_duration_f64(run.cpu) as u32;
         reruns.checkpoints = Some(Checkpoints::new(
             plan,
-            overrides,
+            change,
             pack,
             periods.collect(),
             before,

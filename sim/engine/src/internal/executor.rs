@@ -1,6 +1,7 @@
 //! The limits of runs, and what the command line needs of runs beyond the public API.
 
 pub use crate::{
+    artifacts::writer::save_unfinished,
     lab::executor::limits::{Limits, Watchdog},
     run::seeds::SeedSearch,
     search::{

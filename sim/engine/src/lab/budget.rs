@@ -30,16 +30,11 @@ pub(crate) fn add_worker_cpu_s(cpu_s: f64) {
     WORKERS_US.fetch_add((cpu_s * 1e6) as i64, Ordering::Relaxed);
 }
 
-/// Returns the CPU time of the children that a process has not waited for.
-pub(crate) fn children_cpu_time(pid: u32) -> Duration {
-    let platform = platform::current();
-    let children = platform.children(pid).into_iter();
-    children.filter_map(|child| platform.cpu_time(child)).sum()
-}
-
 /// Updates the CPU time of the programs that are kept for cloning.
 pub(crate) fn note_idle_programs() {
-    let total = children_cpu_time(std::process::id());
+    let platform = platform::current();
+    let children = platform.children(std::process::id()).into_iter();
+    let total: Duration = children.filter_map(|child| platform.cpu_time(child)).sum();
     IDLE_PROGRAMS_MS.store(total.as_millis() as u64, Ordering::Relaxed);
 }
 

@@ -5,13 +5,13 @@
 //! all speak one [`protocol`]. In both places, a run may use a clone of a booted cluster.
 
 pub(crate) mod clones;
-pub(crate) mod deadline;
 pub(crate) mod entry;
 pub(crate) mod limits;
 mod pool;
 mod protocol;
 mod serve;
 pub(crate) mod spawn;
+pub(crate) mod stop;
 mod worker;
 
 pub(crate) use limits::Limits;
@@ -147,10 +147,6 @@ impl<'a> Executor<'a> {
         self.systems
     }
 
-    pub(crate) fn limits(&self) -> Limits {
-        self.options.limits
-    }
-
     pub(crate) fn pool(&self) -> Pool {
         self.pool
     }
@@ -222,17 +218,19 @@ impl<'a> Executor<'a> {
         let (clones, mut options) = (self.systems.clones(), self.options);
         let time_limit = options.limits.wall_time;
         options.limits.wall_time = cutoff.or(time_limit);
+        options.limits.ignores_load &= cutoff.is_none();
+        // The CPU-seconds of a forked process that has exceeded the memory limit.
+        let mut abandoned_s = None;
         if self.stays_here(may_share) {
             let systems = self.systems.clone();
             return on_thread(move || task.execute(&systems), options.cancel);
         }
+        let system = self.systems.binary_system();
+        let may_clone = system.is_some_and(|it| it.setup_wait.is_some() || it.starts_test_early)
+            && clones.is_enabled();
         if let Isolation::Pooled { .. } = isolation
             && let Some(mut worker) = self.forking_worker()?
         {
-            let system = self.systems.binary_system();
-            let may_clone = system
-                .is_some_and(|it| it.setup_wait.is_some() || it.starts_test_early)
-                && clones.is_enabled();
             let terms = Terms {
                 may_share,
                 may_clone,
@@ -243,13 +241,14 @@ impl<'a> Executor<'a> {
             self.idle().extend(worker.is_alive().then_some(worker));
             // A forked process retains freed memory, including that of earlier runs. Only a new
             // process shows whether this run exceeds the limit.
-            let is_too_large = matches!(&result, Some(Err(Error::Unfinished { status, .. }))
-                if *status == RunStatus::OutOfMemory);
-            if is_too_large && may_clone {
-                clones.disable("a clone and its original together exceed --memory-limit");
-            }
-            if let Some(result) = result.filter(|_| !is_too_large) {
-                return result;
+            match result {
+                Some(Err(Error::Unfinished {
+                    status: RunStatus::OutOfMemory,
+                    cpu_s,
+                    ..
+                })) => abandoned_s = Some(cpu_s),
+                Some(result) => return result,
+                None => {}
             }
         }
         let terms = Terms {
@@ -258,9 +257,20 @@ impl<'a> Executor<'a> {
             is_contained: options.is_contained,
             time_limit,
         };
-        let result =
-            Worker::start(false, options)?.run(&task, terms, (clones, &self.observed), options);
-        result.expect("a worker that does not fork is the process of its run")
+        let mut worker = Worker::start(false, options)?;
+        let result = worker.run(&task, terms, (clones, &self.observed), options);
+        let mut result = result.expect("a worker that does not fork is the process of its run");
+        if let Some(abandoned_s) = abandoned_s {
+            if may_clone && !worker.is_out_of_memory {
+                clones.disable("a clone and its original together exceed --memory-limit");
+            }
+            match &mut result {
+                Ok(output) => T::add_cost(output, abandoned_s),
+                Err(Error::Unfinished { cpu_s, .. }) => *cpu_s += abandoned_s,
+                Err(_) => {}
+            }
+        }
+        result
     }
 
     /// Ends the idle workers, so that later runs cannot use a setup phase that earlier ones paid for.

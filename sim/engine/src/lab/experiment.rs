@@ -21,6 +21,7 @@ use crate::{
     Aborted, Error, Systems,
     lab::{
         budget::Budget,
+        change::Change,
         executor::{Executor, Job},
     },
     plural::plural,
@@ -33,7 +34,6 @@ use squall_report::{
     RunStatus,
     internal::{RunResult, run::system_label},
 };
-use squall_run::Overrides;
 use squall_scenario::Plan;
 use std::{collections::BTreeSet, fmt, ops::ControlFlow};
 
@@ -65,20 +65,20 @@ pub(crate) enum Timings {
 #[derive(Clone)]
 pub(crate) struct Experiment {
     pub(crate) plan: Plan,
-    pub(crate) overrides: Overrides,
+    pub(crate) change: Change,
 }
 
 impl From<Plan> for Experiment {
     fn from(plan: Plan) -> Experiment {
-        let overrides = Overrides::default();
-        Experiment { plan, overrides }
+        let change = Change::default();
+        Experiment { plan, change }
     }
 }
 
 impl Experiment {
     /// Returns this experiment under the timing `number`.
     pub(crate) fn under(&self, timings: Timings, number: u64) -> Experiment {
-        let (seed, mut overrides) = (timing_seed(number), self.overrides);
+        let (seed, mut change) = (timing_seed(number), self.change.clone());
         let plan = match timings {
             _ if number == 0 => self.plan.clone(),
             Timings::Whole => {
@@ -91,11 +91,11 @@ impl Experiment {
             }
             Timings::AfterSetup => self.plan.with_world_seed(seed),
             Timings::After(at) => {
-                overrides.drawn_anew = Some((at, seed));
+                change.reseed = Some((at, seed));
                 self.plan.clone()
             }
         };
-        Experiment { plan, overrides }
+        Experiment { plan, change }
     }
 }
 
@@ -244,9 +244,9 @@ impl<'a> Lab<'a> {
         mut each: impl FnMut(RunResult) -> bool,
     ) -> Result<(), Error> {
         let (executor, mut outcome) = (self.executor, Ok(()));
-        let work = |Experiment { plan, overrides }| {
-            let job = ResultJob::new(overrides, finds_later);
-            (executor.run(job, &plan), job, plan)
+        let work = |Experiment { plan, change }| {
+            let job = ResultJob::new(change, finds_later);
+            (executor.run(job.clone(), &plan), job, plan)
         };
         executor.stream(budget, experiments, work, |(run, job, plan)| {
             let result = run.and_then(|run| self.confirm(run.result, job, &plan));

@@ -1,13 +1,14 @@
 //! Simulates a plan in this process, from the latest state that it shares with an earlier run.
 
+use super::change::Change;
 use crate::{Error, Systems};
 use squall_history::SimTime;
 use squall_machine::StackLog;
 use squall_report::RunStatus;
 use squall_run::{
-    Branch, ContinueFn, Overrides, Pack, Run, RunOptions, RunSnapshot,
+    ContinueFn, Pack, Run, RunOptions, RunSnapshot,
     internal::{
-        PacketCapture, Traffic, Trial, WORK_LIMIT_REASON, has_reached_work_limit, run_with_traffic,
+        PacketCapture, Traffic, WORK_LIMIT_REASON, has_reached_work_limit, run_with_traffic,
     },
 };
 use squall_scenario::Plan;
@@ -41,27 +42,26 @@ pub(crate) fn captured(plan: &Plan, pack: Arc<dyn Pack>) -> Result<(Run, PacketC
 /// programs used.
 pub(crate) fn after_setup(
     plan: &Plan,
-    (overrides, should_continue): (Overrides, Option<ContinueFn>),
+    (change, should_continue): (&Change, Option<ContinueFn>),
     pack: &Arc<dyn Pack>,
     systems: &Systems,
 ) -> Option<(Run, u64)> {
-    let mut branch = Branch::new(plan.clone());
-    (branch.overrides, branch.should_continue) = (overrides, should_continue);
+    let mut branch = change.branch(plan);
+    branch.should_continue = should_continue;
     systems.clones().run(branch, pack)
 }
 
-/// Runs an experiment until a function from `monitor` stops it. See [`Branch::by_phases`].
+/// Runs an experiment until a function from `monitor` stops it. See [`squall_run::Branch::by_phases`].
 pub(crate) fn monitored(
     plan: &Plan,
-    overrides: Overrides,
+    change: &Change,
     (monitor, by_phases): (&dyn Fn() -> ContinueFn, bool),
     systems: &Systems,
 ) -> Result<Run, Error> {
     let (pack, clones) = (systems.get(&plan.system)?, systems.clones());
     let branch = || {
-        let mut branch = Branch::new(plan.clone());
-        (branch.overrides, branch.should_continue, branch.by_phases) =
-            (overrides, Some(monitor()), by_phases);
+        let mut branch = change.branch(plan);
+        (branch.should_continue, branch.by_phases) = (Some(monitor()), by_phases);
         branch
     };
     let whole = || match plan
@@ -72,13 +72,13 @@ pub(crate) fn monitored(
         Some((run, _)) => Ok(run),
         None if by_phases => Ok(squall_run::run_by_phases(plan, pack.clone(), monitor())?),
         None => {
-            let mut options = RunOptions::default();
-            (options.overrides, options.should_continue) = (overrides, Some(monitor()));
+            let mut options = change.options();
+            options.should_continue = Some(monitor());
             Ok(from_start(plan, pack.clone(), options)?.0)
         }
     };
     let can_pause = pack.runs_binaries() && pack.may_share_process() && clones.is_enabled();
-    match overrides.drawn_anew.filter(|_| can_pause) {
+    match change.reseed.filter(|_| can_pause) {
         Some((at, _)) => clones
             .prefix
             .run(branch(), (at, clones.last_boot()), &pack, &whole),
@@ -87,20 +87,11 @@ pub(crate) fn monitored(
 }
 
 /// Runs an experiment whose history is not checked. Fails if it reaches the limit on work.
-pub(crate) fn unchecked(
-    plan: &Plan,
-    overrides: Overrides,
-    trial: Trial,
-    systems: &Systems,
-) -> Result<Run, Error> {
+pub(crate) fn unchecked(plan: &Plan, change: &Change, systems: &Systems) -> Result<Run, Error> {
     let pack = systems.get(&plan.system)?;
-    let (mut branch, mut options) = (Branch::new(plan.clone()), RunOptions::default());
-    (branch.overrides, options.overrides) = (overrides, overrides);
-    branch.set_trial(trial.clone());
-    options.set_trial(trial);
-    let run = match systems.clones().run(branch, &pack) {
+    let run = match systems.clones().run(change.branch(plan), &pack) {
         Some((run, _)) => run,
-        None => from_start(plan, pack, options)?.0,
+        None => from_start(plan, pack, change.options())?.0,
     };
     require_finished(&run).map(|()| run)
 }

@@ -1,14 +1,18 @@
 //! Runs a plan for the verdict of one checker, at the least cost.
 
 use super::monitor::{Monitor, StopAt};
-use crate::{Error, Systems, decide::follow_up::follow_up, lab::simulate};
+use crate::{
+    Error, Systems,
+    decide::follow_up::follow_up,
+    lab::{change::Change, simulate},
+};
 use squall_history::{Entry, EntryKind, History, View};
 use squall_judge::{
     Verdict, check_all,
     internal::{Finding, finding_of},
     without_minimization,
 };
-use squall_run::{ContinueFn, Overrides};
+use squall_run::ContinueFn;
 use squall_scenario::Plan;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 
@@ -16,13 +20,13 @@ use std::panic::{AssertUnwindSafe, catch_unwind};
 /// checker runs, the witness is not minimized, and the run ends early if the violation has this `kind`.
 pub(crate) fn first_violation(
     plan: &Plan,
-    overrides: Overrides,
+    change: &Change,
     (checker, kind): (&str, &str),
     systems: &Systems,
 ) -> Result<Option<(Finding, History)>, Error> {
     let pack = systems.get(&plan.system)?;
     let (pack_checkers, selected) = (pack.checkers(), [checker.to_string()]);
-    let by_phases = overrides == Overrides::default();
+    let by_phases = change.is_empty();
     let monitor = || -> ContinueFn {
         let (_, mut should_continue) =
             Monitor::start(StopAt::violation(checker, kind), pack_checkers);
@@ -35,8 +39,8 @@ pub(crate) fn first_violation(
             _ => should_continue(entries),
         })
     };
-    let mut run = simulate::monitored(plan, overrides, (&monitor, by_phases), systems)?;
-    follow_up(plan, overrides, Some(kind), &mut run, systems)?;
+    let mut run = simulate::monitored(plan, change, (&monitor, by_phases), systems)?;
+    follow_up(plan, change, Some(kind), &mut run, systems)?;
     let check = || {
         let view = View::new(&run.history);
         let verdicts = without_minimization(|| check_all(&view, &selected, pack_checkers));

@@ -12,10 +12,17 @@ use squall_report::{
 };
 use squall_run::{
     BinaryRecorder, CallDifference, CallLog, DiskSurvey, RunOptions, TraceEvent,
-    internal::redact_calls,
+    internal::{Traffic, redact_calls},
 };
 use squall_scenario::Plan;
-use std::{collections::BTreeSet, fs::File, io, ops::RangeInclusive, path::Path, sync::Arc};
+use std::{
+    collections::BTreeSet,
+    fs::File,
+    io,
+    ops::RangeInclusive,
+    path::Path,
+    sync::{Arc, OnceLock},
+};
 
 /// The file operations that the nodes lost in one run and, if they are unmodified binaries, their
 /// output and system calls. The default value records only the lost operations.
@@ -40,6 +47,9 @@ pub struct Recording {
     pub(crate) passing_output: Option<LogTemplates>,
     /// A checker, and the tested cause of its violation.
     pub(crate) cause: Option<(String, Cause)>,
+    /// The period whose messages the reports will need, if an earlier run has shown it.
+    pub(crate) window: Option<(SimTime, SimTime)>,
+    traffic: OnceLock<Traffic>,
 }
 
 impl Recording {
@@ -79,8 +89,17 @@ impl Recording {
     pub(crate) fn options(&self) -> RunOptions {
         let mut options = RunOptions::default();
         options.binaries.clone_from(&self.binaries);
-        options.disks = Some(self.disks.clone());
+        (options.disks, options.trace) = (Some(self.disks.clone()), self.window);
         options
+    }
+
+    pub(super) fn keep_traffic(&self, traffic: Traffic) {
+        _ = self.traffic.set(traffic);
+    }
+
+    /// Returns the messages of the period `window`, if they were recorded.
+    pub(crate) fn traffic_in(&self, window: (SimTime, SimTime)) -> Option<&Traffic> {
+        self.traffic.get().filter(|_| self.window == Some(window))
     }
 
     pub(crate) fn lost_operations(&self) -> Vec<LostOperation> {

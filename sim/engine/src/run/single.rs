@@ -6,19 +6,26 @@ use super::{
     rules::rule,
 };
 use crate::{
-    Error, Exit, Systems, decide::follow_up::follow_up, lab::simulate, process::peak_rss_mb,
+    Error, Exit, Systems,
+    decide::follow_up::follow_up,
+    lab::{
+        change::Change,
+        executor::stop::{self, Exceeded},
+        simulate,
+    },
+    process::peak_rss_mb,
 };
 use squall_history::{
-    Entry, EntryKind, Event, SimTime,
+    Entry, EntryKind, Event, IncidentKind, SimTime,
     assertions::{ASSERTION_EVALUATED, Facts},
     internal::assertions,
 };
-use squall_judge::check_history;
+use squall_judge::{Verdict, check_history};
 use squall_report::{
     BinaryDetails, FailureSummary, Format, PlanInfo, RunReport, RunStatus, TestResult,
     internal::run::set_system,
 };
-use squall_run::{Overrides, Pack, Run, RunOptions};
+use squall_run::{Pack, Run, RunOptions, internal::Traffic};
 use squall_scenario::Plan;
 use std::{
     collections::BTreeSet,
@@ -81,6 +88,24 @@ impl CheckedRun {
         details
     }
 
+    /// Notes that a run with a violation has exceeded a `limit`, which no known failure excuses.
+    pub(crate) fn mark_exceeded(&mut self, limit: &Exceeded) {
+        let unknown = Verdict::Unknown(limit.reason.clone());
+        for (_, verdict) in &mut self.report.verdicts {
+            if let (Verdict::Unknown(_), true) = (&verdict, self.run.stopped) {
+                verdict.clone_from(&unknown);
+            }
+        }
+        (self.report.verdicts).push((IncidentKind::Aborted.name(), unknown));
+    }
+
+    /// Returns whether a limit on time or memory has stopped the run, so that it cannot be repeated.
+    #[doc(hidden)]
+    pub fn is_cut_short(&self) -> bool {
+        let mut names = self.report.verdicts.iter().map(|it| it.0);
+        self.run.stopped && names.any(|it| it == IncidentKind::Aborted.name())
+    }
+
     /// Returns a summary with, for each violation, the violated rule, the likely triggers and the
     /// events that led to it.
     pub fn failure_summary(&self) -> FailureSummary {
@@ -102,29 +127,31 @@ pub fn run_until(
     stop_at: Option<StopAt>,
     systems: &Systems,
 ) -> Result<CheckedRun, Error> {
-    run_with(plan, RunOptions::default(), stop_at, systems)
+    run_with(
+        plan,
+        (&Change::default(), RunOptions::default()),
+        stop_at,
+        systems,
+    )
+    .map(|it| it.0)
 }
 
-/// Runs a plan until `stop_at` is met or the plan ends, and checks the history. `overrides` alters
-/// the run, for example by exempting a host from faults. It uses a clone if it can.
-pub(crate) fn run_with_overrides(
+/// Runs a plan with a `change`, in a clone if it can, and checks the history.
+pub(crate) fn run_changed(
     plan: &Plan,
-    overrides: Overrides,
-    stop_at: Option<StopAt>,
+    change: &Change,
     systems: &Systems,
 ) -> Result<CheckedRun, Error> {
-    if let Some(checked) = run_in_clone(plan, overrides, stop_at.clone(), systems) {
-        return Ok(checked);
+    match run_in_clone(plan, change, None, systems) {
+        Some(checked) => Ok(checked),
+        None => run_with(plan, (change, change.options()), None, systems).map(|it| it.0),
     }
-    let mut options = RunOptions::default();
-    options.overrides = overrides;
-    run_with(plan, options, stop_at, systems)
 }
 
-/// Like [`run_with_overrides`], but returns `None` if the plan must run from scratch.
+/// Like [`run_changed`], but returns `None` if the plan must run from scratch.
 pub(crate) fn run_in_clone(
     plan: &Plan,
-    overrides: Overrides,
+    change: &Change,
     stop_at: Option<StopAt>,
     systems: &Systems,
 ) -> Option<CheckedRun> {
@@ -135,10 +162,9 @@ pub(crate) fn run_in_clone(
     let (monitor, should_continue) = stop_at
         .map(|stop_at| Monitor::start(stop_at, pack.checkers()))
         .unzip();
-    let (mut run, memory) =
-        simulate::after_setup(plan, (overrides, should_continue), &pack, systems)?;
+    let (mut run, memory) = simulate::after_setup(plan, (change, should_continue), &pack, systems)?;
     let monitor_cpu = monitor.map_or(Duration::ZERO, Monitor::join);
-    follow_up(plan, overrides, None, &mut run, systems).ok()?;
+    follow_up(plan, change, None, &mut run, systems).ok()?;
     catch_unwind(AssertUnwindSafe(|| {
         check(plan, run, monitor_cpu, memory, pack)
     }))
@@ -158,7 +184,30 @@ impl Recording {
         stop_at: Option<StopAt>,
         systems: &Systems,
     ) -> Result<CheckedRun, Error> {
-        run_with(plan, self.options(), stop_at, systems).map_err(|it| self.explain(it))
+        let ran = run_with(plan, (&Change::default(), self.options()), stop_at, systems);
+        let (checked, traffic) = ran.map_err(|it| self.explain(it))?;
+        self.keep_traffic(traffic);
+        Ok(checked)
+    }
+
+    /// Like [`Recording::run_until`], but a [`Watchdog`](crate::internal::executor::Watchdog) stops
+    /// the run at a limit. It then fails, unless its history so far has a violation.
+    #[doc(hidden)]
+    pub fn run_within_limits(
+        &self,
+        plan: &Plan,
+        stop_at: Option<StopAt>,
+        systems: &Systems,
+    ) -> Result<CheckedRun, Error> {
+        let (result, exceeded) = stop::accepting(|| self.run_until(plan, stop_at, systems));
+        let mut checked = result?;
+        if let Some(limit) = exceeded {
+            if checked.report.violated().is_empty() {
+                return Err(limit.into_error(checked.report.cpu_s));
+            }
+            checked.mark_exceeded(&limit);
+        }
+        Ok(checked)
     }
 
     /// Like [`run_traced`], but also stores the nodes' output and system calls in this recording.
@@ -170,30 +219,31 @@ impl Recording {
     ) -> Result<CheckedRun, Error> {
         let mut options = self.options();
         options.trace = Some(window);
-        run_with(plan, options, None, systems).map_err(|it| self.explain(it))
+        let ran = run_with(plan, (&Change::default(), options), None, systems);
+        let (mut checked, traffic) = ran.map_err(|it| self.explain(it))?;
+        checked.report.told = traffic.events;
+        Ok(checked)
     }
 }
 
+/// Runs `plan` from the start with `options`, which must apply `change`. Also returns its trace.
 fn run_with(
     plan: &Plan,
-    mut options: RunOptions,
+    (change, mut options): (&Change, RunOptions),
     stop_at: Option<StopAt>,
     systems: &Systems,
-) -> Result<CheckedRun, Error> {
-    let run_and_check = || -> Result<CheckedRun, Error> {
+) -> Result<(CheckedRun, Traffic), Error> {
+    let run_and_check = || {
         let pack = systems.get(&plan.system)?;
         let (monitor, should_continue) = stop_at
             .map(|stop_at| Monitor::start(stop_at, pack.checkers()))
             .unzip();
         options.should_continue = should_continue;
-        let overrides = options.overrides;
         let (mut run, trace) = simulate::from_start(plan, pack.clone(), options)?;
         let monitor_cpu = monitor.map_or(Duration::ZERO, Monitor::join);
         let memory = squall_machine::take_program_memory();
-        follow_up(plan, overrides, None, &mut run, systems)?;
-        let mut checked = check(plan, run, monitor_cpu, memory, pack);
-        checked.report.told = trace.events;
-        Ok(checked)
+        follow_up(plan, change, None, &mut run, systems)?;
+        Ok((check(plan, run, monitor_cpu, memory, pack), trace))
     };
     catch_unwind(AssertUnwindSafe(run_and_check))
         .unwrap_or_else(|_| Err(Error::harness("a checker or a report panicked")))

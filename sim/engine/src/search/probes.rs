@@ -30,6 +30,7 @@ const QUIET_CPU_S: f64 = 8.0;
 /// a plan.
 const LIMITS: Limits = Limits {
     wall_time: Some(Duration::from_secs(300)),
+    ignores_load: true,
     memory: Some(16 << 30),
 };
 

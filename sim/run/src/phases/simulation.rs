@@ -360,7 +360,7 @@ impl Simulation {
             recorder.monitor(should_continue, schedule, plan.command_host().is_some());
         }
         let work = &self.context.work;
-        work.start(machine, recorder.clone(), config.nodes);
+        work.start(machine, recorder.clone(), plan);
         let mut whole = std::pin::pin!(recorder.unless_stopped(with_background(
             director.direct(branch.overrides.clients_leave),
             perform_trial(&self.context, &self.membership),
@@ -370,7 +370,7 @@ impl Simulation {
             () = &mut whole => false,
             () = machine.sleep_until(until.unwrap_or(SimTime::MAX)), if until.is_some() => true,
             () = work.exhausted.notified() => return self.end_exhausted(),
-            () = work.out_of_time.notified() => return self.end_out_of_time(),
+            () = work.stop_requested.notified() => return self.end_on_request(),
         };
         if is_cut {
             StackLog::capture(DumpReason::Requested, &|_| true);
@@ -392,7 +392,7 @@ impl Simulation {
     }
 
     /// Stops the run without another entry, so that its history is the start of a replay's.
-    fn end_out_of_time(&self) -> Ending {
+    fn end_on_request(&self) -> Ending {
         StackLog::capture(DumpReason::Aborted, &|_| true);
         self.context.recorder.drop_monitor();
         self.context.stop_run();

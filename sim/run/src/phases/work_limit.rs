@@ -1,11 +1,12 @@
-//! Limits the work that a run may do without progress. Work is counted, so a replay ends at the same point.
+//! Limits the work that a run may do. Work is counted, so a replay ends at the same point.
 
 mod meter;
 
-use crate::record::recorder::Recorder;
+use crate::{membership::node_hosts, record::recorder::Recorder};
 use meter::{Meter, State};
 use squall_history::{Entry, EntryKind, Event, EventKind};
 use squall_machine::{Machine, internal::Work};
+use squall_scenario::Plan;
 use std::{
     sync::{Arc, Mutex, MutexGuard, OnceLock},
     time::Duration,
@@ -16,19 +17,19 @@ use tokio::sync::Notify;
 pub(crate) const EXHAUSTED: Event = Event::custom(&EventKind {
     name: "work-limit-reached",
     subject: None,
-    about: "the run did too much work without a successful operation",
+    about: "the run reached its limit on work",
 });
 
 /// The reason for the verdict on such a run.
-pub const WORK_LIMIT_REASON: &str = "the run reached its limit on work without a successful operation. \
+pub const WORK_LIMIT_REASON: &str = "the run reached its limit on work. \
     If the service really needs more, raise SQUALL_WATCHDOG (default: 5)";
 
-static IS_OUT_OF_TIME: OnceLock<fn() -> bool> = OnceLock::new();
+static MUST_STOP: OnceLock<fn() -> bool> = OnceLock::new();
 
-/// Makes the runs of this process stop once `is_out_of_time` returns true. It is called inside the
+/// Makes the runs of this process stop once `must_stop` returns true. It is called inside the
 /// simulation, and must not affect it.
-pub fn stop_runs_when(is_out_of_time: fn() -> bool) {
-    _ = IS_OUT_OF_TIME.set(is_out_of_time);
+pub fn stop_runs_when(must_stop: fn() -> bool) {
+    _ = MUST_STOP.set(must_stop);
 }
 
 /// Returns whether the limit on work has ended this history.
@@ -44,12 +45,12 @@ pub(crate) struct WorkLimit {
     meter: Mutex<Meter>,
     busy: Notify,
     pub(crate) exhausted: Notify,
-    pub(crate) out_of_time: Notify,
+    pub(crate) stop_requested: Notify,
 }
 
 impl WorkLimit {
-    pub(crate) fn start(self: &Arc<Self>, machine: &Machine, recorder: Arc<Recorder>, nodes: u32) {
-        *self.meter() = Meter::new(nodes, machine.limit_factor());
+    pub(crate) fn start(self: &Arc<Self>, machine: &Machine, recorder: Arc<Recorder>, plan: &Plan) {
+        *self.meter() = Meter::new(node_hosts(plan), plan.duration, machine.limit_factor());
         let limit = self.clone();
         machine.observe_work(Box::new(move |work| limit.observe(work, &recorder)));
     }
@@ -65,8 +66,8 @@ impl WorkLimit {
             State::Busy => self.busy.notify_waiters(),
             State::Exhausted => self.exhausted.notify_one(),
         }
-        if IS_OUT_OF_TIME.get().is_some_and(|it| it()) {
-            self.out_of_time.notify_one();
+        if MUST_STOP.get().is_some_and(|it| it()) {
+            self.stop_requested.notify_one();
         }
     }
 

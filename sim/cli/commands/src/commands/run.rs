@@ -7,7 +7,9 @@ use crate::{
 };
 use squall_engine::{
     Error, Exit, Systems, artifacts, history,
-    internal::executor::{SeedSearch, Watchdog, limits, result_of_run, sweep_of_run},
+    internal::executor::{
+        SeedSearch, Watchdog, limits, result_of_run, save_unfinished, sweep_of_run,
+    },
     interrupt,
     known::KnownSources,
     regression,
@@ -114,7 +116,7 @@ impl Output {
         let (_progress, _limits) = (show_run_progress("running"), enforce_limits(systems));
         if !self.format().needs_messages {
             let stop_at = self.fail_fast.then(|| StopAt::first_violation(plan));
-            return recording.run_until(plan, stop_at, systems);
+            return recording.run_within_limits(plan, stop_at, systems);
         }
         if self.fail_fast {
             return Err(Error::Usage(format!(
@@ -364,6 +366,11 @@ pub(crate) fn run_and_print(
     let (source, is_replay) = (loaded.map(|it| it.source.as_str()), replay.is_some());
     let recording = Recording::new(plan, systems)?;
     let mut checked = match output.run(plan, &recording, systems) {
+        Err(error @ Error::Unfinished { .. }) if !is_replay => {
+            let hint = save_unfinished(plan, &recording, &output.reports);
+            output.print_note(&format!("replay      {hint}"));
+            return Err(error);
+        }
         Err(error) if !is_replay => {
             return Err(artifacts::save_if_aborted(
                 error,
@@ -421,7 +428,7 @@ pub(crate) fn run_and_print(
              checker. `replay` exits with 1 for any violation, even an expected one"
         );
     }
-    if output.recheck > Some(0) {
+    if output.recheck > Some(0) && !checked.is_cut_short() {
         let progress = show_run_progress("running again");
         recording.recheck(plan, &checked, output.fail_fast, systems)?;
         drop(progress);

@@ -195,6 +195,7 @@ fn search(args: &Args, builtin: &Systems) -> Result<SuiteOutcome, Error> {
         known: args.known.sources(),
         shard: args.search.shard,
         fills_budget: args.fills_budget(),
+        has_default_budget: args.search.options().time_budget.is_none(),
         cause_percent: args.search.cause_share,
     };
     let load = |files: &TestFiles| {

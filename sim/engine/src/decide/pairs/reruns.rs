@@ -3,9 +3,9 @@
 use crate::{
     Error, Systems,
     lab::{
+        change::Change,
         executor::{Job, clones::Checkpoints},
         further_runs,
-        overrides_def::OverridesDef,
         series::{Halt, Series},
         simulate,
     },
@@ -16,7 +16,7 @@ use squall_history::{
     internal::{ExecutionRecord, executions},
 };
 use squall_run::{
-    Overrides, Run,
+    Run,
     internal::{Trial, frozen_periods},
 };
 use squall_scenario::Plan;
@@ -45,24 +45,20 @@ impl Outcome {
 
 /// A rerun with the changes of a trial.
 #[derive(Serialize, Deserialize)]
-pub(crate) struct TrialJob {
-    trial: Trial,
-    #[serde(with = "OverridesDef")]
-    overrides: Overrides,
-}
+pub(crate) struct TrialJob(Change);
 
 impl Job for TrialJob {
     const NAME: &'static str = "trial";
     type Output = Outcome;
 
     fn execute(self, plan: &Plan, systems: &Systems) -> Result<Outcome, Error> {
-        simulate::unchecked(plan, self.overrides, self.trial, systems).map(Outcome::of)
+        simulate::unchecked(plan, &self.0, systems).map(Outcome::of)
     }
 }
 
 pub(super) struct Reruns<'l> {
     plan: &'l Plan,
-    overrides: Overrides,
+    change: &'l Change,
     systems: &'l Systems,
     pub(super) series: Series<Trial, Outcome>,
     /// This is `None` if the run cannot be cloned.
@@ -72,10 +68,10 @@ pub(super) struct Reruns<'l> {
 }
 
 impl<'l> Reruns<'l> {
-    pub(super) fn new(plan: &'l Plan, overrides: Overrides, systems: &'l Systems) -> Reruns<'l> {
+    pub(super) fn new(plan: &'l Plan, change: &'l Change, systems: &'l Systems) -> Reruns<'l> {
         Reruns {
             plan,
-            overrides,
+            change,
             systems,
             series: Series::default(),
             checkpoints: None,
@@ -85,10 +81,7 @@ impl<'l> Reruns<'l> {
 
     pub(super) fn run(&mut self, trial: &Trial) -> Result<Arc<Outcome>, Halt> {
         let execute = || {
-            let job = TrialJob {
-                trial: trial.clone(),
-                overrides: self.overrides,
-            };
+            let job = TrialJob(self.change.with_trial(trial.clone()));
             let outcome = match self.checkpoints.as_mut().and_then(|it| it.run(trial)) {
                 Some(run) => simulate::require_finished(&run).map(|()| Outcome::of(run))?,
                 None => further_runs::launch(job, self.plan, self.systems)?,

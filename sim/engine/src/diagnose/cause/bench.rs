@@ -103,7 +103,7 @@ impl<'a> Bench<'a> {
         let key = format!(
             "{lists_losses} {} {:?} {}",
             self.is_broad,
-            it.overrides,
+            it.change,
             it.plan.to_yaml_text()
         );
         let job = ObserveJob {
@@ -111,7 +111,7 @@ impl<'a> Bench<'a> {
                 true => self.target.violation.clone().into(),
                 false => self.target.clone(),
             },
-            overrides: it.overrides,
+            change: it.change.clone(),
             lists_losses,
             alike: self.alike.clone(),
         };
@@ -122,7 +122,7 @@ impl<'a> Bench<'a> {
         };
         notes.series.run(key, may_start, || {
             let observed = self.executor.run(job, &it.plan)?;
-            if !observed.fails() && !lists_losses && it.overrides == Default::default() {
+            if !observed.fails() && !lists_losses && it.change.is_empty() {
                 notes.passing.push(it.plan);
             }
             notes.runs += 1;

@@ -4,11 +4,11 @@ use crate::{
     Error, Systems,
     artifacts::save_recorded_to,
     lab::{
+        change::Change,
         executor::{Job, job_cpu_s},
-        overrides_def::OverridesDef,
         simulate::require_finished,
     },
-    run::{Recording, run_with_overrides},
+    run::{Recording, run_changed},
     violation::Target,
 };
 use serde::{Deserialize, Serialize};
@@ -17,7 +17,6 @@ use squall_history::{Entry, EntryKind, LostOperation, SimTime, calls::site_patte
 use squall_report::internal::{
     Cause, FileSite, FiredFault, LogTemplates, RunResult, fired_faults, stalled_functions,
 };
-use squall_run::Overrides;
 use squall_scenario::Plan;
 use std::{collections::BTreeSet, ffi::OsString, path::Path};
 
@@ -69,9 +68,8 @@ fn site_of(lost: &LostOperation, keys: &BTreeSet<String>) -> FileSite {
 #[derive(Serialize, Deserialize)]
 pub(crate) struct ObserveJob {
     pub(super) target: Target,
-    #[serde(with = "OverridesDef")]
-    pub(super) overrides: Overrides,
-    /// If true, the run only lists its faults and lost operations. That needs a run from scratch, without overrides.
+    pub(super) change: Change,
+    /// If true, the run only lists its faults and lost operations. That needs a run from scratch, without a change.
     pub(super) lists_losses: bool,
     /// A manifestation with which the violation of any checker counts too.
     pub(super) alike: Option<String>,
@@ -91,7 +89,7 @@ impl Job for ObserveJob {
             let lost = recording.lost_operations().into_iter();
             observed.lost = lost.map(|it| (site_of(&it, &keys), it)).collect();
         } else if let Some(alike) = &self.alike {
-            let checked = run_with_overrides(plan, self.overrides, None, systems)?;
+            let checked = run_changed(plan, &self.change, systems)?;
             let result = RunResult::of(&checked.report, &checked.run.history);
             let is_alike = result.violations().any(|it| it.manifestation() == alike);
             let own = self.target.find(&checked).map(|it| it.at);
@@ -99,9 +97,7 @@ impl Job for ObserveJob {
             if !observed.fails() {
                 require_finished(&checked.run)?;
             }
-        } else if let Some((failure, history)) =
-            self.target.detect(plan, self.overrides, systems)?
-        {
+        } else if let Some((failure, history)) = self.target.detect(plan, &self.change, systems)? {
             observed.violated_at = Some(failure.at);
             observed.fired = fired_faults(&history);
             observed.stalled = stalled_functions(&history, failure.at, failure.ops);

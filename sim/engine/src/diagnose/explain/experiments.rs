@@ -10,13 +10,16 @@ use crate::{
     Error,
     artifacts::SavedRun,
     diagnose::cause,
-    lab::experiment::{Experiment, Sample, Store, Tally, Timings},
+    lab::{
+        change::Change,
+        experiment::{Experiment, Sample, Store, Tally, Timings},
+    },
     violation::Target,
 };
 use squall_history::{EffectChange, EffectResult, Entry, EntryKind, SimTime};
 use squall_judge::all_checkers;
 use squall_report::{CommandLine, RunStatus, internal::Cause};
-use squall_run::{Exemption, Overrides};
+use squall_run::Exemption;
 use squall_scenario::{
     Plan, PlannedStart, format_duration,
     shrink::{cut_off, with_faults},
@@ -148,7 +151,7 @@ pub(super) fn test_targets(runner: &mut Runner<'_>, plan: &Plan, history: &[Entr
     let (mut needed, mut is_complete) = (affected.clone(), true);
     needed.retain(|target| {
         let mut experiment = Experiment::from(plan.clone());
-        experiment.overrides.spared = Some(*target);
+        experiment.change.spared = Some(*target);
         let tally = runner.tally(Some(experiment), (Timings::Whole, OWN_TIMING), |_| false);
         is_complete &= tally.total > 0;
         tally.none_failed()
@@ -192,7 +195,7 @@ pub(super) fn test_timing(
 ) -> Option<(SimTime, SimTime)> {
     let end = (violated_at + OBSERVATION_MARGIN).min(SimTime(0) + plan.duration);
     runner.report(Finding::Search(Search::EndEarly));
-    let ending_early = |at| ending_at(plan, at, Overrides::default());
+    let ending_early = |at| ending_at(plan, at, Change::default());
     let inevitable = match runner.verify_and_search((SimTime(0), end), (&ending_early, OWN_TIMING))
     {
         // A threshold this close to 0 cannot be distinguished from the start of the run.
@@ -220,11 +223,11 @@ pub(super) fn test_timing(
     damage
 }
 
-/// Returns `plan`, shortened to end at `at`, with `overrides`. Returns `None` if the shortened plan
+/// Returns `plan`, shortened to end at `at`, with `change`. Returns `None` if the shortened plan
 /// is not valid.
-fn ending_at(plan: &Plan, at: SimTime, overrides: Overrides) -> Option<Experiment> {
+fn ending_at(plan: &Plan, at: SimTime, change: Change) -> Option<Experiment> {
     let duration = at.since(SimTime(0)).min(plan.duration).max(MIN_DURATION);
-    cut_off(plan, duration).map(|plan| Experiment { plan, overrides })
+    cut_off(plan, duration).map(|plan| Experiment { plan, change })
 }
 
 /// Returns the interval in which the system does the damage that causes the violation.
@@ -240,11 +243,11 @@ fn find_damage(
     violated_at: SimTime,
 ) -> Option<(SimTime, SimTime)> {
     let without_clients = |at: SimTime| {
-        let overrides = Overrides {
+        let change = Change {
             clients_leave: Some(at),
             ..Default::default()
         };
-        ending_at(plan, at, overrides)
+        ending_at(plan, at, change)
     };
     // A checker that also observes nodes could mistake stopped clients for unserved ones.
     let pack = runner.lab.executor.systems().get(&plan.system).ok()?;

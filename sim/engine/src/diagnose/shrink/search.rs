@@ -16,7 +16,6 @@ use crate::{
 };
 use serde::{Deserialize, Serialize};
 use squall_history::History;
-use squall_run::Overrides;
 use squall_scenario::{
     Plan,
     shrink::{FailingRun, Oracle, cheapen, is_expensive},
@@ -162,7 +161,7 @@ impl Job for CandidateJob {
 
     fn execute(self, plan: &Plan, systems: &Systems) -> Result<Self::Output, Error> {
         let CandidateJob(target, wants_history) = self;
-        let found = target.detect(plan, Overrides::default(), systems)?;
+        let found = target.detect(plan, &Default::default(), systems)?;
         Ok(found.map(|(failure, history)| match wants_history {
             true => (failure, history::encode(&history)),
             false => (failure, String::new()),

@@ -1,6 +1,7 @@
 //! Measures a process against the limits of its run.
 
-use crate::{Error, clock::unix_ms, lab::budget::children_cpu_time};
+use super::stop::{self, Exceeded};
+use crate::{Error, clock::unix_ms};
 use squall_machine::internal::platform;
 use squall_report::RunStatus;
 use std::{
@@ -18,13 +19,52 @@ const LIST_INTERVAL: Duration = Duration::from_millis(100);
 /// suspended, or that the clock was set.
 const GAP_MAX: Duration = Duration::from_millis(100);
 
+/// The most time that a stopped run gets for checking and saving its history.
+const GRACE_MAX: Duration = Duration::from_secs(30);
+
+/// It may also exceed its memory limit by this fraction.
+const MEMORY_GRACE_DIVISOR: u64 = 4;
+
+/// A run is blocked if it gets less than the first duration of CPU time within the second.
+const BLOCKED: (Duration, Duration) = (Duration::from_millis(100), Duration::from_secs(10));
+
 /// The limits of one run. `None` means no limit.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Limits {
     /// The limit on wall-clock time.
     pub wall_time: Option<Duration>,
+    /// If true, a run that is not blocked continues until its CPU time has reached that limit too.
+    pub ignores_load: bool,
     /// The limit on resident memory in bytes, including that of the run's programs.
     pub memory: Option<u64>,
+}
+
+/// The time that a run has taken.
+#[derive(Clone, Copy, Default)]
+struct Times {
+    wall: Duration,
+    cpu: Duration,
+}
+
+/// Decides when a run has reached its time limit.
+#[derive(Default)]
+struct Clock {
+    /// The times at which the run last proved not to be blocked.
+    active: Times,
+}
+
+impl Clock {
+    fn check(&mut self, limits: Limits, now: Times) -> Option<Exceeded> {
+        if now.cpu >= self.active.cpu + BLOCKED.0 {
+            self.active = now;
+        }
+        let limit = limits.wall_time.filter(|it| now.wall >= *it)?;
+        let is_blocked = now.wall >= self.active.wall + BLOCKED.1;
+        (!limits.ignores_load || is_blocked || now.cpu >= limit).then(|| Exceeded {
+            status: RunStatus::TimedOut,
+            reason: format!("the run took longer than {limit:?}"),
+        })
+    }
 }
 
 /// The resources that one run has used so far.
@@ -33,15 +73,16 @@ pub(super) struct Meter {
     limits: Limits,
     /// The run's process, once it is known.
     pub(super) pid: Option<u32>,
-    /// The time by which the run may exceed its limit.
-    pub(super) grace: Duration,
     checked_ms: u64,
     waited: Duration,
+    clock: Clock,
     programs: Vec<u32>,
     listed_at: Duration,
     /// A reused process has already spent CPU time on earlier runs.
     cpu_at_start: Option<Duration>,
     cpu: Duration,
+    /// The limit that the run has exceeded, and the value of `waited` at which it is killed.
+    exceeded: Option<(Exceeded, Duration)>,
 }
 
 impl Meter {
@@ -53,8 +94,9 @@ impl Meter {
         }
     }
 
-    /// Fails with [`Error::Unfinished`] if the run exceeds a limit.
-    pub(super) fn check(&mut self) -> Result<(), Error> {
+    /// Fails with [`Error::Unfinished`] if the run must be killed. At a limit, it first calls `stop`,
+    /// which returns whether the run will end by itself.
+    pub(super) fn check(&mut self, stop: impl FnOnce(&Exceeded) -> bool) -> Result<(), Error> {
         let (now, platform) = (unix_ms(), platform::current());
         let gap = Duration::from_millis(now.abs_diff(self.checked_ms));
         if gap < CHECK_INTERVAL {
@@ -64,37 +106,65 @@ impl Meter {
         if let Some(total) = self.pid.and_then(|pid| platform.cpu_time(pid)) {
             self.cpu = total.saturating_sub(*self.cpu_at_start.get_or_insert(total));
         }
-        let (status, reason) = match (self.limits.wall_time, self.limits.memory) {
-            (Some(limit), _) if self.waited >= limit.saturating_add(self.grace) => {
-                (RunStatus::TimedOut, timeout_reason(limit))
-            }
-            (_, Some(limit)) if self.exceeds_memory(limit) => (
-                RunStatus::OutOfMemory,
-                format!("the run used more than {} MiB", limit >> 20),
-            ),
-            _ => return Ok(()),
+        if let Some(pid) = self.pid.filter(|_| self.limits != Limits::default())
+            && self.waited >= self.listed_at + LIST_INTERVAL
+        {
+            (self.programs, self.listed_at) = (platform.descendants(pid), self.waited);
+        }
+        if self.exceeded.is_none()
+            && let Some((limit, grace)) = self.find_exceeded()
+        {
+            let grace = if stop(&limit) { grace } else { Duration::ZERO };
+            self.exceeded = Some((limit, self.waited + grace));
+        }
+        let Some((limit, end)) = &self.exceeded else {
+            return Ok(());
         };
-        self.cpu += self.pid.map(children_cpu_time).unwrap_or_default();
-        Err(self.unfinished(status, reason))
+        let most = (self.limits.memory).map(|it| it.saturating_add(it / MEMORY_GRACE_DIVISOR));
+        match self.waited >= *end || most.is_some_and(|it| self.exceeds_memory(it)) {
+            true => Err(limit.clone().into_error(self.total_cpu().as_secs_f64())),
+            false => Ok(()),
+        }
     }
 
-    /// Returns the error of a run that has ended without a result.
-    pub(super) fn unfinished(&self, status: RunStatus, reason: String) -> Error {
-        Error::Unfinished {
-            status,
-            reason,
-            cpu_s: self.cpu.as_secs_f64(),
+    /// Returns a limit that the run has exceeded, and the time that it gets to end.
+    fn find_exceeded(&mut self) -> Option<(Exceeded, Duration)> {
+        if let Some(limit) = self.limits.wall_time.filter(|it| self.waited >= *it) {
+            let (wall, cpu) = (self.waited, self.total_cpu());
+            if let Some(exceeded) = self.clock.check(self.limits, Times { wall, cpu }) {
+                return Some((exceeded, GRACE_MAX.min(limit / 2)));
+            }
         }
+        let limit = self.limits.memory.filter(|it| self.exceeds_memory(*it))?;
+        let exceeded = Exceeded {
+            status: RunStatus::OutOfMemory,
+            reason: format!("the run used more than {} MiB", limit >> 20),
+        };
+        Some((exceeded, GRACE_MAX))
+    }
+
+    /// Returns whether the run has exceeded its memory limit.
+    pub(super) fn is_out_of_memory(&self) -> bool {
+        (self.exceeded.iter()).any(|(it, _)| it.status == RunStatus::OutOfMemory)
+    }
+
+    /// Returns the CPU time of the process, and of its programs and clones.
+    fn total_cpu(&self) -> Duration {
+        let programs = self.programs.iter();
+        self.cpu + (programs.filter_map(|it| platform::current().cpu_time(*it))).sum::<Duration>()
+    }
+
+    /// Returns the error of a run whose process has died.
+    pub(super) fn crashed(&self, reason: String) -> Error {
+        let status = RunStatus::Crashed;
+        Exceeded { status, reason }.into_error(self.cpu.as_secs_f64())
     }
 
     /// Returns whether the process and its programs together use more than `limit` bytes.
-    fn exceeds_memory(&mut self, limit: u64) -> bool {
+    fn exceeds_memory(&self, limit: u64) -> bool {
         let (Some(pid), platform) = (self.pid, platform::current()) else {
             return false;
         };
-        if self.waited >= self.listed_at + LIST_INTERVAL {
-            (self.programs, self.listed_at) = (platform.descendants(pid), self.waited);
-        }
         let own = platform.resident_bytes(pid).unwrap_or(0);
         let total = |measure: &dyn Fn(u32) -> Option<u64>| {
             own + (self.programs.iter().copied().filter_map(measure)).sum::<u64>()
@@ -110,8 +180,8 @@ pub struct Watchdog {
 }
 
 impl Watchdog {
-    /// Calls `on_exceeded` on another thread if this process exceeds `limits`. A run in progress
-    /// cannot be stopped, so that function must end the process.
+    /// Calls `on_exceeded` on another thread if this process exceeds `limits`, and its run does not
+    /// stop by itself. That function must end the process.
     pub fn start(limits: Limits, on_exceeded: fn(&Error) -> !) -> Watchdog {
         let (_stop, stopped) = mpsc::channel();
         if limits != Limits::default() {
@@ -119,7 +189,8 @@ impl Watchdog {
             meter.pid = Some(std::process::id());
             std::thread::spawn(move || {
                 while stopped.recv_timeout(CHECK_INTERVAL) == Err(RecvTimeoutError::Timeout) {
-                    meter.check().unwrap_or_else(|error| on_exceeded(&error));
+                    let checked = meter.check(stop::request);
+                    checked.unwrap_or_else(|error| on_exceeded(&error));
                 }
             });
         }
@@ -127,6 +198,32 @@ impl Watchdog {
     }
 }
 
-pub(crate) fn timeout_reason(limit: Duration) -> String {
-    format!("the run took longer than {limit:?}")
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_default_time_limit_does_not_count_the_wait_for_a_processor() {
+        // The limit is 100 s. The run gets a share of a processor until it blocks.
+        for (case, ignores_load, share, blocks_at, expected) in [
+            ("an idle machine", true, 1.0, 1_000, 100),
+            ("a loaded machine", true, 0.25, 1_000, 400),
+            ("an explicit limit", false, 0.25, 1_000, 100),
+            ("a deadlock", true, 1.0, 5, 110),
+            ("a late deadlock", true, 0.25, 200, 210),
+        ] {
+            let limits = Limits {
+                wall_time: Some(Duration::from_secs(100)),
+                ignores_load,
+                memory: None,
+            };
+            let mut clock = Clock::default();
+            let end = (100..1_000).find(|second: &u64| {
+                let wall = Duration::from_secs(*second);
+                let cpu = wall.min(Duration::from_secs(blocks_at)).mul_f64(share);
+                clock.check(limits, Times { wall, cpu }).is_some()
+            });
+            assert_eq!(end, Some(expected), "{case}");
+        }
+    }
 }

@@ -3,7 +3,8 @@
 //! A worker's standard input is a socket that carries lines in both directions, so a service's own
 //! output cannot disturb them. A request is a task's name, a space, and the JSON of its [`Terms`] and
 //! the task. The worker responds with [`Message::Started`] and [`Message::Done`], and waits for the
-//! next request. An empty line makes it exit.
+//! next request. An empty line makes it exit. The only line that it can receive during a task is a
+//! request to [stop](super::stop).
 //!
 //! A *forking* worker is a fork server, as in AFL. It prepares what all runs share, sends
 //! [`Message::Ready`], and then forks a child to act as above. When that child has exited, it sends
@@ -23,10 +24,13 @@ pub(crate) trait Task: Serialize + DeserializeOwned + Send + 'static {
     /// Executes the task in the current process.
     fn execute(self, systems: &Systems) -> Result<Self::Output, Error>;
 
-    /// Returns the time that the task gets after its limit, because it stops its own run there.
-    fn grace(&self) -> Duration {
-        Duration::ZERO
+    /// Returns true if the task [stops](super::stop) its run at a limit, and need not be killed.
+    fn can_stop(&self) -> bool {
+        false
     }
+
+    /// Adds the CPU-seconds of an abandoned execution to the cost in `output`, if that has one.
+    fn add_cost(_output: &mut Self::Output, _cpu_s: f64) {}
 
     /// Returns false if a run with this output may have left state in its process.
     fn is_clean(_output: &Self::Output) -> bool {

@@ -1,6 +1,9 @@
 //! The worker's side of the [`protocol`](super::protocol).
 
-use super::protocol::{Failure, Message, Reply, Task, Terms, to_line};
+use super::{
+    protocol::{Failure, Message, Reply, Task, Terms, to_line},
+    stop,
+};
 use crate::{Error, Systems, clock::unix_ms, lab::budget::process_cpu_s, process::die_with_parent};
 use rustix::process::{Pid, WaitOptions, getpid, getppid, waitpid};
 use squall_machine::internal::{inputs, platform};
@@ -60,6 +63,7 @@ fn respond<T: Task>(json: &str, systems: &Systems) -> Result<String, Error> {
     let third_ms = (terms.time_limit).and_then(|it| u64::try_from(it.as_millis() / 3).ok());
     let deadline = unix_ms().saturating_add(third_ms.unwrap_or(u64::MAX));
     RERUN_DEADLINE_MS.store(deadline, Ordering::Relaxed);
+    stop::begin_task();
     let clones = systems.clones();
     if !terms.may_clone {
         clones.disable("the command does not allow it");
@@ -89,11 +93,15 @@ fn respond<T: Task>(json: &str, systems: &Systems) -> Result<String, Error> {
 struct Socket(BufReader<File>);
 
 impl Socket {
-    /// Reads a request, or returns `None` if the process should exit. The command sends a line only
+    /// Reads a request, or returns `None` if the process should exit. The command sends one only
     /// after a response, so the buffer never holds input that is meant for another process.
     fn receive(&mut self) -> Result<Option<String>, Error> {
         let mut line = String::new();
         self.0.read_line(&mut line).map_err(socket_error)?;
+        // The task for which this line was meant has ended.
+        if line.starts_with(stop::PREFIX) {
+            return self.receive();
+        }
         Ok(Some(line).filter(|line| !line.trim().is_empty()))
     }
 

@@ -5,6 +5,7 @@ use super::{
     limits::{CHECK_INTERVAL, Limits, Meter},
     protocol::{Message, Task, Terms, to_line},
     spawn::{FORKING_MODE, FRESH_MODE, worker_command},
+    stop::{self, Exceeded},
 };
 use crate::{Error, lab::budget::add_worker_cpu_s, process::write_unlocked};
 use rustix::process::{Pid, Signal, kill_process_group};
@@ -71,6 +72,10 @@ pub(super) struct Worker {
     runs: u32,
     /// The CPU-seconds that the worker has reported.
     cpu_s: f64,
+    /// True while a task is running that stops on request.
+    can_stop: bool,
+    /// True if the latest task has exceeded the memory limit.
+    pub(super) is_out_of_memory: bool,
     /// Keeps the thread that started the process alive.
     _parent: mpsc::Sender<()>,
 }
@@ -114,6 +119,8 @@ impl Worker {
             stderr_tail: Vec::new(),
             runs: 0,
             cpu_s: 0.0,
+            can_stop: false,
+            is_out_of_memory: false,
             _parent,
         })
     }
@@ -142,14 +149,14 @@ impl Worker {
             self.retire(options);
         }
         let (mut meter, runs) = (Meter::start(options.limits), std::mem::take(&mut self.runs));
-        meter.grace = task.grace();
         self.stderr_tail.clear();
         let mut message = to_line(&(terms, task))
             .and_then(|json| self.send(&format!("{} {json}", T::NAME), &mut meter, options))
             .and_then(|()| self.receive(&mut meter, options));
         if let Ok(Message::Started(pid)) = message {
-            meter.pid = Some(pid);
+            (meter.pid, self.can_stop) = (Some(pid), task.can_stop());
             message = self.receive(&mut meter, options);
+            (self.can_stop, self.is_out_of_memory) = (false, meter.is_out_of_memory());
         }
         let ending = match message {
             Ok(Message::Done(reply)) => {
@@ -175,7 +182,13 @@ impl Worker {
                 }
                 return Some(reply.result.map_err(|failure| failure.into_error()));
             }
-            Err(error) => return Some(Err(error)),
+            Err(error) => {
+                // The kernel's totals omit a forked process that was killed with its parent.
+                if let (Error::Unfinished { cpu_s, .. }, true) = (&error, self.forks) {
+                    add_worker_cpu_s(*cpu_s);
+                }
+                return Some(Err(error));
+            }
             // Without a process id, this is the death of the idle process.
             _ if self.forks && !(self.is_alive() && meter.pid.is_some()) => {
                 self.reap();
@@ -190,7 +203,7 @@ impl Worker {
         let mut stderr = String::from_utf8_lossy(tail).into_owned();
         stderr.extend((runs > 0).then(|| format!("(it was run {} of that process)", runs + 1)));
         let reason = format!("its process {ending}: {}", stderr.trim());
-        Some(Err(meter.unfinished(RunStatus::Crashed, reason)))
+        Some(Err(meter.crashed(reason)))
     }
 
     /// Makes the process that waits for another request exit, if there is one.
@@ -200,7 +213,7 @@ impl Worker {
         }
         let mut meter = Meter::start(Limits {
             wall_time: Some(EXIT_TIMEOUT),
-            memory: None,
+            ..Limits::default()
         });
         let options = WorkerOptions {
             cancel: &AtomicBool::new(false),
@@ -251,7 +264,7 @@ impl Worker {
             Err(error) if line.ends_with(b"\n") => {
                 self.reap();
                 let reason = format!("its process printed no valid record: {error}");
-                return Err(meter.unfinished(RunStatus::Crashed, reason));
+                return Err(meter.crashed(reason));
             }
             Err(_) => Message::Exited(self.reap()),
         };
@@ -272,7 +285,7 @@ impl Worker {
     ) -> Result<(), Error> {
         let checked = match options.cancel.load(Ordering::Relaxed) {
             true => Err(Error::Interrupted),
-            false => meter.check(),
+            false => meter.check(|limit| self.request_stop(limit)),
         };
         checked.inspect_err(|_| _ = self.reap())?;
         let stderr = self.stderr.as_ref().map_or(-1, AsRawFd::as_raw_fd);
@@ -294,6 +307,16 @@ impl Worker {
             self.read_stderr(options);
         }
         Ok(())
+    }
+
+    /// Requests that the task stop its run. Returns false if it must be killed instead.
+    fn request_stop(&mut self, limit: &Exceeded) -> bool {
+        // Only a new process shows whether the run itself needs too much memory.
+        let is_conclusive = !self.forks || limit.status != RunStatus::OutOfMemory;
+        let line = to_line(limit).map(|json| format!("{}{json}", stop::PREFIX));
+        self.can_stop
+            && is_conclusive
+            && line.is_ok_and(|it| self.socket.get_mut().write_all(it.as_bytes()).is_ok())
     }
 
     /// Reads what the pipe of standard error holds now.

@@ -4,11 +4,11 @@ use super::Experiment;
 use crate::{
     Error, Systems, build_info, history, inputs,
     lab::{
+        change::Change,
         executor::{Executor, Job, job_cpu_s},
-        overrides_def::OverridesDef,
     },
     later::{THOROUGH, add_later_violations},
-    run::{CheckedRun, Recording, run_with_overrides},
+    run::{CheckedRun, Recording, run_changed},
     violation::{Failure, Selection, Target},
 };
 use serde::{Deserialize, Serialize};
@@ -16,7 +16,6 @@ use sha2::{Digest, Sha256};
 use squall_history::History;
 use squall_judge::{EARLY_FAULTS, check_fault_times, without_minimization};
 use squall_report::internal::RunResult;
-use squall_run::Overrides;
 use squall_scenario::Plan;
 use std::{fs, io};
 
@@ -26,21 +25,21 @@ pub(crate) fn occurs(
     target: &Target,
     experiment: &Experiment,
 ) -> Result<bool, Error> {
-    let job = DetectJob(target.clone(), experiment.overrides);
+    let job = DetectJob(target.clone(), experiment.change.clone());
     executor.run(job, &experiment.plan)
 }
 
 /// The job of [`occurs`]. It ends the run as soon as the answer is known.
 #[derive(Serialize, Deserialize)]
-pub(crate) struct DetectJob(Target, #[serde(with = "OverridesDef")] Overrides);
+pub(crate) struct DetectJob(Target, Change);
 
 impl Job for DetectJob {
     const NAME: &'static str = "detect";
     type Output = bool;
 
     fn execute(self, plan: &Plan, systems: &Systems) -> Result<bool, Error> {
-        let DetectJob(target, overrides) = self;
-        Ok(target.detect(plan, overrides, systems)?.is_some())
+        let DetectJob(target, change) = self;
+        Ok(target.detect(plan, &change, systems)?.is_some())
     }
 }
 
@@ -69,7 +68,7 @@ pub(crate) struct FindFailureJob(Selection);
 
 impl FindFailureJob {
     fn find(self, plan: &Plan, systems: &Systems) -> Result<Option<(Failure, History)>, Error> {
-        let checked = run_with_overrides(plan, Overrides::default(), None, systems)?;
+        let checked = run_changed(plan, &Change::default(), systems)?;
         let failure = self.0.choose(plan, &checked);
         Ok(failure.map(|failure| (failure, checked.run.history)))
     }
@@ -153,10 +152,9 @@ impl OwnRun {
 
 /// A job that runs a plan to its end with all of its checkers. If all faults were early, the
 /// result's events include [`EARLY_FAULTS`].
-#[derive(Clone, Copy, Serialize, Deserialize)]
+#[derive(Clone, Serialize, Deserialize)]
 pub(crate) struct ResultJob {
-    #[serde(with = "OverridesDef")]
-    overrides: Overrides,
+    change: Change,
     /// If true, the result also has the violations that follow the first one of each checker.
     finds_later: bool,
     start: Start,
@@ -166,31 +164,33 @@ pub(crate) struct ResultJob {
 enum Start {
     /// In a clone, if possible.
     Clone,
-    /// From scratch, without overrides.
+    /// From scratch, without a change.
     Scratch,
     /// Like [`Start::Scratch`], with a [`Recording`].
     Recorded,
 }
 
 impl ResultJob {
-    pub(super) fn new(overrides: Overrides, finds_later: bool) -> ResultJob {
+    pub(super) fn new(change: Change, finds_later: bool) -> ResultJob {
         ResultJob {
-            overrides,
+            change,
             finds_later,
             start: Start::Clone,
         }
     }
 
-    /// Returns the same job without a clone, unless it has overrides.
+    /// Returns the same job without a clone, unless it has a change.
     pub(super) fn without_clone(self) -> Option<ResultJob> {
         let start = Start::Scratch;
-        (self.overrides == Overrides::default()).then_some(ResultJob { start, ..self })
+        self.change
+            .is_empty()
+            .then_some(ResultJob { start, ..self })
     }
 
     pub(super) fn recorded(finds_later: bool) -> ResultJob {
         ResultJob {
             start: Start::Recorded,
-            ..ResultJob::new(Overrides::default(), finds_later)
+            ..ResultJob::new(Change::default(), finds_later)
         }
     }
 }
@@ -205,7 +205,7 @@ impl Job for ResultJob {
             Start::Clone | Start::Scratch => Recording::default(),
         };
         let run = || match self.start {
-            Start::Clone => run_with_overrides(plan, self.overrides, None, systems),
+            Start::Clone => run_changed(plan, &self.change, systems),
             Start::Scratch | Start::Recorded => recording.run_until(plan, None, systems),
         };
         // A known failure is recognized by its summary, which minimization can change.

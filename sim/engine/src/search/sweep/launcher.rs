@@ -176,7 +176,9 @@ impl<'a> Launcher<'a> {
         if first.is_cut_off {
             return Ok(first);
         }
-        let context = (&self.executor, &self.known);
+        let mut request = request.clone();
+        request.task.trace = first.trace;
+        let (request, context) = (&request, (&self.executor, &self.known));
         let case = &mut Case::default();
         case.stage = self.stage;
         let may_test = self.causes.may_test(&first.record, &self.known, case);
@@ -243,11 +245,7 @@ impl<'a> Launcher<'a> {
         };
         let cutoff = request.cutoff.filter(|_| !is_repeated);
         task.clone_limit = cutoff.and_then(|it| it.checked_sub(self.startup));
-        task.time_limit = self
-            .executor
-            .limits()
-            .wall_time
-            .filter(|_| cutoff.is_none() && !task.fail_fast);
+        task.stops_at_limits = cutoff.is_none();
         let result = self.executor.call_within(task, isolation, cutoff);
         self.inputs
             .iter()
@@ -299,8 +297,12 @@ impl<'a> Launcher<'a> {
     ) -> Result<SeedRun, Error> {
         let mut run = self.execute(request, Some(&histories[0]), true)?;
         run.record.cpu_s = round_cpu_s(run.record.cpu_s + cloned.cpu_s);
-        // From scratch, the time limit may come before the clone's violation.
-        if run.record.verdict == RunStatus::TimedOut && cloned.verdict == RunStatus::Invalid {
+        // From scratch, a limit may come before the clone's violation.
+        let is_at_limit = matches!(
+            run.record.verdict,
+            RunStatus::TimedOut | RunStatus::OutOfMemory
+        );
+        if is_at_limit && cloned.verdict == RunStatus::Invalid {
             let repeated = std::mem::replace(&mut run.record, cloned.clone());
             (run.record.kept, run.record.cpu_s) = (repeated.kept, repeated.cpu_s);
             let replay = run

@@ -8,7 +8,7 @@ use super::{
     records::{RecordLog, is_done},
     request::Request,
     schedule::ScheduledRun,
-    seed::Save,
+    seed::{Save, SeedRun},
     settings::Settings,
     shrinking::reserved_ms,
     usage::Usage,
@@ -212,7 +212,10 @@ impl Runner<'_> {
         request.task.save = Save::In(without_leading_dash(self.dir).into());
         let recheck = request.is_rechecked(index == 0, self.settings.recheck_percent);
         let Some((plan, settings)) = self.regression(run) else {
-            let mut record = self.launcher.run(&request, recheck)?.record;
+            let SeedRun {
+                mut record, trace, ..
+            } = self.launcher.run(&request, recheck)?;
+            request.task.trace = trace;
             if let Some(probe) = run
                 .probe
                 .filter(|_| record.test_result() == TestResult::Failed)

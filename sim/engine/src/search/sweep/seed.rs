@@ -3,13 +3,19 @@
 use super::{goals::note_coverage, test_facts::TestFacts};
 use crate::{
     Aborted, Error, Exit, Systems,
-    artifacts::{create_report_dir, replay_hint, run_dir, save_aborted, save_recorded_to},
+    artifacts::{
+        create_report_dir, replay_hint, run_dir, save_aborted, save_recorded_to, trace_window,
+    },
     diagnose::cause::Ledger,
     guard::{known::KnownSources, regression::attempt_plan},
     history,
     lab::{
         budget::round_cpu_s,
-        executor::{Executor, Task, deadline, job_cpu_s, limits::timeout_reason},
+        change::Change,
+        executor::{
+            Executor, Task, clones, job_cpu_s,
+            stop::{self, Exceeded},
+        },
         experiment::attempt_result,
     },
     later::{BRIEF, THOROUGH, add_later_violations},
@@ -17,8 +23,7 @@ use crate::{
     scenario::{self, LoadedScenario},
 };
 use serde::{Deserialize, Serialize};
-use squall_history::IncidentKind;
-use squall_judge::Verdict;
+use squall_history::SimTime;
 use squall_report::{
     RunStatus, Sweep, TestResult,
     internal::{RunFinding, RunResult, SweepResults},
@@ -80,8 +85,10 @@ pub(crate) struct SeedTask {
     pub(super) has_known_failures: bool,
     /// The real time after which a clone is cut off.
     pub(super) clone_limit: Option<Duration>,
-    /// The real time after which the run stops, and its history so far is checked.
-    pub(super) time_limit: Option<Duration>,
+    /// If true, the run stops at a limit, and its history so far is checked.
+    pub(super) stops_at_limits: bool,
+    /// The period whose messages a saved run needs, if a clone has shown it.
+    pub(super) trace: Option<(SimTime, SimTime)>,
     /// The file to write the history to, for comparison with a second run.
     pub(super) history: Option<OsString>,
     /// The [appearances](Ledger::appearance) with which a failed run is probably a repeat, and is not saved.
@@ -104,6 +111,8 @@ pub(crate) struct SeedRun {
     /// True if the run was ended at the cutoff of its request.
     pub(crate) is_cut_off: bool,
     pub(crate) test: TestFacts,
+    /// The [`SeedTask::trace`] with which to repeat a failure that has not been saved.
+    pub(super) trace: Option<(SimTime, SimTime)>,
 }
 
 /// The details that `run` prints about a run that it stops at.
@@ -125,6 +134,7 @@ impl From<RunResult> for SeedRun {
             aborted: None,
             is_cut_off: false,
             test: TestFacts::default(),
+            trace: None,
         }
     }
 }
@@ -145,7 +155,8 @@ impl SeedTask {
             fail_fast: false,
             has_known_failures: false,
             clone_limit: None,
-            time_limit: None,
+            stops_at_limits: false,
+            trace: None,
             history: None,
             saved_enough: vec![],
             may_clone: true,
@@ -217,15 +228,10 @@ impl SeedTask {
         }
     }
 
-    /// Saves a run that had no violation when it reached its time `limit`, and returns its result.
-    fn timed_out(&self, limit: Duration, plan: &Plan, recording: &Recording) -> RunResult {
+    /// Saves a run that had no violation when it reached a `limit`, and returns its result.
+    fn unfinished(&self, limit: Exceeded, plan: &Plan, recording: &Recording) -> RunResult {
         let seed = plan.seed.as_deref().unwrap_or_default();
-        let mut record = RunResult::without_verdict(
-            &plan.name,
-            seed,
-            RunStatus::TimedOut,
-            timeout_reason(limit),
-        );
+        let mut record = RunResult::without_verdict(&plan.name, seed, limit.status, limit.reason);
         match self
             .dir(plan)
             .map(|dir| save_aborted(plan, recording, &dir?))
@@ -236,6 +242,27 @@ impl SeedTask {
         }
         record.cpu_s = round_cpu_s(job_cpu_s(0.0));
         record
+    }
+
+    /// Runs and checks `plan`, in a clone if possible. The flag is true if `recording` was not used.
+    /// Returns `None` if the clone was cut off.
+    fn simulate(
+        &self,
+        plan: &Plan,
+        recording: &Recording,
+        systems: &Systems,
+    ) -> Option<(Result<CheckedRun, Error>, bool)> {
+        let stop_at = self.fail_fast.then(|| StopAt::first_violation(plan));
+        let may_clone = self.may_clone && !self.returns_output;
+        let clone = || run_in_clone(plan, &Change::default(), stop_at.clone(), systems);
+        let cloned = clones::within(self.clone_limit, || may_clone.then(clone)?)?;
+        // Recording is a large part of a test's cost. As with a clone, a failure is repeated for it.
+        let is_light = plan.runs_test() && may_clone && self.history.is_none();
+        let light = || Recording::default().run_until(plan, stop_at.clone(), systems);
+        Some(match cloned.or_else(|| is_light.then(light)?.ok()) {
+            Some(checked) => (Ok(checked), true),
+            None => (recording.run_until(plan, stop_at, systems), false),
+        })
     }
 
     /// Returns the result of a run of `plan`, which was made from `scenario`.
@@ -249,21 +276,6 @@ impl SeedTask {
             (has_known, _) => with_later_violations(record, checked, has_known),
         }
     }
-}
-
-/// Notes that a run with a violation has reached its time `limit`, which no known failure excuses.
-fn mark_timed_out(checked: &mut CheckedRun, limit: Duration) {
-    let (verdicts, unknown) = (
-        &mut checked.report.verdicts,
-        Verdict::Unknown(timeout_reason(limit)),
-    );
-    for (_, verdict) in verdicts
-        .iter_mut()
-        .filter(|it| matches!(it.1, Verdict::Unknown(_)))
-    {
-        verdict.clone_from(&unknown);
-    }
-    verdicts.push((IncidentKind::Aborted.name(), unknown));
 }
 
 fn with_coverage(scenario: &Scenario, plan: &Plan, checked: &CheckedRun) -> RunResult {
@@ -332,16 +344,10 @@ impl Task for SeedTask {
 
     fn execute(self, systems: &Systems) -> Result<SeedRun, Error> {
         let (loaded, plan) = self.load(systems)?;
-        let recording = Recording::new(&plan, systems)?;
-        deadline::set(self.time_limit);
-        let stop_at = self.fail_fast.then(|| StopAt::first_violation(&plan));
-        let clone = || run_in_clone(&plan, Default::default(), stop_at.clone(), systems);
-        let clone = || {
-            (self.may_clone && !self.returns_output)
-                .then(clone)
-                .flatten()
-        };
-        let Some(cloned) = crate::lab::executor::clones::within(self.clone_limit, clone) else {
+        let mut recording = Recording::new(&plan, systems)?;
+        recording.window = self.trace.filter(|_| !matches!(self.save, Save::Nowhere));
+        let (ran, exceeded) = stop::accepting(|| self.simulate(&plan, &recording, systems));
+        let Some((result, is_cloned)) = ran else {
             let (seed, reason) = (
                 plan.seed.as_deref().unwrap_or_default(),
                 "the run was cut off".to_string(),
@@ -353,41 +359,24 @@ impl Task for SeedTask {
                 ..record.into()
             });
         };
-        // Recording is a large part of a test's cost. As with a clone, a failure is repeated for it.
-        let is_light =
-            plan.runs_test() && self.may_clone && !self.returns_output && self.history.is_none();
-        let light = || {
-            Recording::default()
-                .run_until(&plan, stop_at.clone(), systems)
-                .ok()
-        };
-        let cloned = cloned.or_else(|| is_light.then(light)?);
-        let is_cloned = cloned.is_some();
-        let result = cloned.map_or_else(|| recording.run_until(&plan, stop_at, systems), Ok);
-        deadline::set(None);
         let mut checked = match result {
             Err(Error::Aborted(aborted)) => return Ok(self.aborted(aborted, &plan, &recording)),
             result => result?,
         };
-        let exceeded = self.time_limit.filter(|_| checked.run.stopped);
-        if let Some(limit) = exceeded.filter(|_| checked.report.violated().is_empty()) {
-            return Ok(SeedRun {
-                is_cloned,
-                ..self
-                    .timed_out(
-                        limit,
-                        &plan,
-                        &if is_cloned {
-                            Recording::default()
-                        } else {
-                            recording
-                        },
-                    )
-                    .into()
-            });
-        }
-        if let Some(limit) = exceeded {
-            mark_timed_out(&mut checked, limit);
+        if let Some(limit) = &exceeded {
+            if checked.report.violated().is_empty() {
+                let recording = if is_cloned {
+                    Recording::default()
+                } else {
+                    recording
+                };
+                let record = self.unfinished(limit.clone(), &plan, &recording);
+                return Ok(SeedRun {
+                    is_cloned,
+                    ..record.into()
+                });
+            }
+            checked.mark_exceeded(limit);
         }
         if let Some(path) = self.history.as_ref().filter(|_| !is_cloned).map(Path::new) {
             history::write_file(&checked.run.history, path).map_err(Error::io(path))?;
@@ -421,6 +410,10 @@ impl Task for SeedTask {
                 replay: replay_hint(&saved),
             });
         }
+        let may_be_repeated = record.kept.is_none()
+            && record.verdict == RunStatus::Invalid
+            && !matches!(self.save, Save::Nowhere);
+        let trace = may_be_repeated.then(|| trace_window(&plan, &checked));
         record.cpu_s = round_cpu_s(job_cpu_s(record.cpu_s));
         let output = self.returns_output.then_some(&recording);
         let test = plan
@@ -430,12 +423,17 @@ impl Task for SeedTask {
             is_cloned,
             test: test.unwrap_or_default(),
             notice,
+            trace: trace.flatten(),
             ..record.into()
         })
     }
 
-    fn grace(&self) -> Duration {
-        self.time_limit.map_or(Duration::ZERO, deadline::grace)
+    fn can_stop(&self) -> bool {
+        self.stops_at_limits
+    }
+
+    fn add_cost(run: &mut SeedRun, cpu_s: f64) {
+        run.record.cpu_s = round_cpu_s(run.record.cpu_s + cpu_s);
     }
 
     fn is_clean(run: &SeedRun) -> bool {

@@ -27,7 +27,8 @@ pub struct SweepOptions {
     pub max_fail: Option<u64>,
     /// The percentage of seeds that run twice to detect nondeterminism. The default is 5.
     pub recheck_percent: Option<u64>,
-    /// The wall-clock limit for one run. The default is five minutes.
+    /// The wall-clock limit for one run. The default is five minutes, not counting the time for
+    /// which the run waits for a processor.
     pub timeout: Option<Duration>,
     /// The memory limit for one run, in bytes. The default is 2 GiB.
     pub memory_limit: Option<u64>,
@@ -69,6 +70,9 @@ pub(crate) struct Settings {
     pub(crate) max_fail: u64,
     pub(super) recheck_percent: u64,
     pub(super) timeout_ms: u64,
+    /// True unless the user has chosen that limit. It is false in the files of earlier releases.
+    #[serde(default)]
+    timeout_ignores_load: bool,
     pub(super) memory_limit: u64,
     pub(super) shrink: bool,
     pub(super) strict: bool,
@@ -85,6 +89,7 @@ impl Default for Settings {
             max_fail: 20,
             recheck_percent: 5,
             timeout_ms: 300_000,
+            timeout_ignores_load: true,
             memory_limit: 2 << 30,
             causes: CauseOptions::default(),
             shrink: false,
@@ -104,6 +109,7 @@ impl Settings {
             max_fail: options.max_fail.unwrap_or(self.max_fail),
             recheck_percent: options.recheck_percent.unwrap_or(self.recheck_percent),
             timeout_ms: options.timeout.map_or(self.timeout_ms, millis),
+            timeout_ignores_load: self.timeout_ignores_load && options.timeout.is_none(),
             memory_limit: options.memory_limit.unwrap_or(self.memory_limit),
             shrink: options.shrink || self.shrink,
             strict: options.strict || self.strict,
@@ -130,6 +136,7 @@ impl Settings {
     pub(crate) fn limits(&self) -> Limits {
         Limits {
             wall_time: Some(Duration::from_millis(self.timeout_ms)),
+            ignores_load: self.timeout_ignores_load,
             memory: Some(self.memory_limit),
         }
     }

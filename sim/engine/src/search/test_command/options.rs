@@ -73,6 +73,8 @@ pub struct TestRun {
     pub shard: Option<Shard>,
     /// True if only the budget limits the number of seeds.
     pub fills_budget: bool,
+    /// True if the user has not chosen the budget, which a loaded machine then extends.
+    pub has_default_budget: bool,
     /// The percentage of the budget for finding the causes of failures, if it is not the default.
     pub cause_percent: Option<u64>,
 }

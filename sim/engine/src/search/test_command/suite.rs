@@ -16,6 +16,7 @@ use super::{
 use crate::{
     Error, Systems,
     clock::unix_ms,
+    lab::budget::process_cpu_s,
     search::sweep::{SweepEvent, SweepOptions, settings::Settings},
 };
 use std::sync::atomic::AtomicBool;
@@ -68,6 +69,7 @@ impl TestRun {
             options,
             settings: Settings::default().with(options),
             deadline: budget_ms.map(|it| unix_ms().saturating_add(it)),
+            start_cpu_s: process_cpu_s(),
             has_one_program: programs.len() == 1,
             cancel,
             on_event,

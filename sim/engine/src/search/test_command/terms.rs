@@ -4,6 +4,7 @@ use super::{files::TestFiles, options::TestRun};
 use crate::{
     Systems,
     clock::unix_ms,
+    lab::budget::process_cpu_s,
     search::sweep::{SweepOptions, event::OnEvent, runner::StopReason, settings::Settings},
 };
 use std::{
@@ -15,6 +16,9 @@ use std::{
 
 /// The milliseconds by which a run may outlast the budget.
 const GRACE_MS: u64 = 1_000;
+
+/// The most milliseconds by which a loaded machine extends the default budget.
+const EXTENSION_MAX_MS: u64 = 600_000;
 
 /// A program whose system file has been loaded.
 pub(super) struct Loaded<'a> {
@@ -49,6 +53,8 @@ pub(super) struct Terms<'a> {
     pub(super) settings: Settings,
     /// The end of the budget, in milliseconds since the Unix epoch.
     pub(super) deadline: Option<u64>,
+    /// The CPU-seconds of the command at the start of the budget.
+    pub(super) start_cpu_s: f64,
     pub(super) has_one_program: bool,
     pub(super) cancel: &'a AtomicBool,
     pub(super) on_event: OnEvent<'a>,
@@ -61,9 +67,18 @@ impl Terms<'_> {
         self.failures.set(self.failures.get() + count as u64);
     }
 
+    /// The default budget also lasts until the runs have had as much CPU time.
     pub(super) fn remaining_ms(&self) -> u64 {
-        self.deadline
-            .map_or(u64::MAX, |it| it.saturating_sub(unix_ms()))
+        let (Some(deadline), Some(budget)) = (self.deadline, self.options.time_budget) else {
+            return u64::MAX;
+        };
+        let until = |end: u64| end.saturating_sub(unix_ms());
+        if !self.run.has_default_budget {
+            return until(deadline);
+        }
+        let cpu_s = budget.as_secs_f64() - (process_cpu_s() - self.start_cpu_s);
+        let owed_ms = (cpu_s * 1e3) as u64 / self.settings.jobs() as u64;
+        until(deadline).max(owed_ms.min(until(deadline + EXTENSION_MAX_MS)))
     }
 
     /// Returns the reason why no further run may start, if there is one.

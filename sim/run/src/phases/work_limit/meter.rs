@@ -1,8 +1,12 @@
-//! Decides from a run's work and its successes whether it is busy without progress.
+//! Decides from a run's work and its successes whether it has reached a limit.
 
-use crate::thresholds::{BUSY_RATE_FACTOR, BUSY_WORK_MAX, IDLE_WORK_PER_SECOND, STALLED_WORK_MAX};
+use crate::thresholds::{
+    BUSY_RATE_FACTOR, BUSY_WORK_MAX, IDLE_WORK_PER_SECOND, SERVING_WORK_PER_SECOND,
+    STALLED_WORK_MAX,
+};
 use squall_history::SimTime;
 use squall_machine::internal::Work;
+use std::time::Duration;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum State {
@@ -34,21 +38,25 @@ pub(super) struct Meter {
     latest: Work,
     /// The work at the last success.
     served: Work,
+    /// The work since then.
     stalled: Excess,
+    /// The work since the setup phase.
+    whole: Excess,
     /// The time at which the recovery is due, and the nodes' work since.
     late: Option<(SimTime, Excess)>,
 }
 
 impl Meter {
-    /// `factor` scales the limit at which the run ends.
-    pub(super) fn new(nodes: u32, factor: f64) -> Meter {
-        let stalled = Excess {
+    /// `duration` is that of the plan, and `factor` scales the limits at which the run ends.
+    pub(super) fn new(nodes: u32, duration: Duration, factor: f64) -> Meter {
+        let up_to = |limit: f64| Excess {
             amount: 0.0,
             per_second: IDLE_WORK_PER_SECOND * f64::from(nodes),
-            limit: STALLED_WORK_MAX * factor,
+            limit: limit * factor,
         };
         Meter {
-            stalled,
+            stalled: up_to(STALLED_WORK_MAX),
+            whole: up_to(STALLED_WORK_MAX + SERVING_WORK_PER_SECOND * duration.as_secs_f64()),
             ..Meter::default()
         }
     }
@@ -69,7 +77,9 @@ impl Meter {
         let before = std::mem::replace(&mut self.latest, work);
         let seconds = work.elapsed.since(before.elapsed).as_secs_f64();
         // The first report includes the setup phase.
-        if has_served || before.total == 0 {
+        if before.total > 0 && self.whole.add(work.total - before.total, seconds) {
+            return State::Exhausted;
+        } else if has_served || before.total == 0 {
             (self.served, self.stalled.amount) = (work, 0.0);
         } else if self.stalled.add(work.total - before.total, seconds) {
             return State::Exhausted;
@@ -87,7 +97,7 @@ mod tests {
     use super::{State::*, *};
 
     #[test]
-    fn only_work_without_progress_reaches_a_limit() {
+    fn a_run_that_serves_gets_more_work_than_one_that_does_not() {
         const SECOND: u64 = 1_000_000_000;
         // One node serves for 10 s, and then not for some seconds. Its recovery is due after 10.
         for (case, serving, of_node, of_clients, seconds, expected) in [
@@ -105,9 +115,11 @@ mod tests {
             ("busy clients", 5_000, 500, 40_000, 190, Normal),
             ("a livelock", 5_000, 40_000, 0, 30, Busy),
             ("a spinning client", 5_000, 500, 500_000, 21, Exhausted),
-            ("a long run that serves", 5_000_000, 0, 0, 1, Normal),
+            ("a heavy run that serves", 1_500_000, 0, 0, 1, Normal),
+            ("an excessive one", 5_000_000, 0, 0, 0, Exhausted),
         ] {
-            let (mut meter, mut work, mut state) = (Meter::new(1, 1.0), Work::default(), Normal);
+            let mut meter = Meter::new(1, Duration::from_secs(100), 1.0);
+            let (mut work, mut state) = (Work::default(), Normal);
             for second in 0..10 + seconds {
                 if second == 10 {
                     meter.expect_recovery(SimTime(20 * SECOND));

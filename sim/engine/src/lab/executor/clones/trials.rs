@@ -4,14 +4,15 @@
 //! that pause. Their results are the same as those of reruns from the start.
 
 use super::checkpoint::Checkpoint;
+use crate::lab::change::Change;
 use squall_history::SimTime;
-use squall_run::{Branch, Overrides, Pack, Run, internal::Trial};
+use squall_run::{Pack, Run, internal::Trial};
 use squall_scenario::Plan;
 use std::{ops::Range, sync::Arc, time::Duration};
 
 pub(crate) struct Checkpoints<'c> {
     plan: &'c Plan,
-    overrides: Overrides,
+    change: &'c Change,
     pack: Arc<dyn Pack>,
     /// The periods of the executions that remain to be examined, with the current one last.
     periods: Vec<Range<SimTime>>,
@@ -25,7 +26,7 @@ impl<'c> Checkpoints<'c> {
     /// checkpoint repeats the setup phase, which costs as much as this number of `reruns`.
     pub(crate) fn new(
         plan: &'c Plan,
-        overrides: Overrides,
+        change: &'c Change,
         pack: Arc<dyn Pack>,
         mut periods: Vec<Range<SimTime>>,
         reruns: u32,
@@ -33,7 +34,7 @@ impl<'c> Checkpoints<'c> {
         periods.reverse();
         Checkpoints {
             plan,
-            overrides,
+            change,
             pack,
             reruns,
             periods,
@@ -54,14 +55,15 @@ impl<'c> Checkpoints<'c> {
                 Some(checkpoint) => checkpoint.advance(period),
                 None if self.reruns > 0 => self.reruns -= 1,
                 None => {
-                    let mut branch = Branch::new(self.plan.clone());
-                    branch.overrides = self.overrides;
+                    let branch = self.change.branch(self.plan);
                     self.checkpoint = Some(Checkpoint::start(branch, self.pack.clone(), period));
                 }
             }
         }
-        let mut branch = Branch::new(self.plan.clone());
-        branch.set_trial(trial.clone());
+        // The paused run already has the rest of the change.
+        let branch = Change::default()
+            .with_trial(trial.clone())
+            .branch(self.plan);
         self.checkpoint.as_mut()?.run(branch, trial.start())
     }
 
