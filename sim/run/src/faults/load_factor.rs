@@ -1,7 +1,6 @@
 //! The factor by which faults scale the clients' request rate.
 
 use squall_history::SimTime;
-use squall_scenario::Plan;
 use std::{
     sync::{Arc, Mutex, MutexGuard},
     time::Duration,
@@ -10,10 +9,6 @@ use tokio::sync::Notify;
 
 /// The factor of a burst, which also shortens the pauses that are in progress.
 pub(crate) const BURST: u32 = 100;
-
-/// The number of a client's writes that must fail in a row before a swarm's spikes no longer apply to
-/// it. Errors return much sooner than writes, so they would multiply the cost that the plan expects.
-const FAILED_WRITES_MAX: u32 = 64;
 
 /// A multiplier for the request rate of all workloads. The default is 1, and the factors of
 /// overlapping faults are multiplied.
@@ -24,26 +19,9 @@ pub struct LoadFactor {
     bursts: Notify,
     /// The timeouts that spikes have set, each with the time at which it ends.
     timeouts: Mutex<Vec<(Duration, SimTime)>>,
-    /// True if a swarm has chosen the spikes, in order to reach a number of writes.
-    is_generated: bool,
 }
 
 impl LoadFactor {
-    pub(crate) fn of(plan: &Plan) -> LoadFactor {
-        LoadFactor {
-            is_generated: plan.repeats_early_faults(),
-            ..LoadFactor::default()
-        }
-    }
-
-    /// Returns the part of the factor `times` that applies to a client whose last writes have failed.
-    pub(crate) fn after_failures(&self, times: u32, failed_writes: u32) -> u32 {
-        match self.is_generated && failed_writes >= FAILED_WRITES_MAX {
-            true => times.min(1),
-            false => times,
-        }
-    }
-
     fn lock(&self) -> MutexGuard<'_, Vec<u32>> {
         self.times.lock().expect("this mutex is never poisoned")
     }

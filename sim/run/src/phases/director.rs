@@ -75,7 +75,7 @@ impl Director {
             membership,
             damage,
             clients,
-            load_factor: Arc::new(LoadFactor::of(&context.plan)),
+            load_factor: Arc::new(LoadFactor::default()),
             quorum: QuorumMonitor::default(),
         };
         Director {

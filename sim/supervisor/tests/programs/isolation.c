@@ -153,7 +153,7 @@ CASE(spin_with_shadow) {
     if (shadow == MAP_FAILED) exit(1);
     long *count = shadow + (1L << 30);
     spawn(release, 0);
-    asm volatile("1: incq (%0); cmpq $100000000, (%0); setb %%al; test %%al, %%al; jnz 1b" : : "r"(count) : "rax", "memory", "cc");
+    asm volatile("1: incq 0x7fff8000(%0); cmpq $100000000, 0x7fff8000(%0); setb %%al; test %%al, %%al; jnz 1b" : : "r"(count) : "rax", "memory", "cc");
     printf("released during the count: %ld\n", flag);
     while (!flag) _mm_pause();
     printf("released at %ld\n", nanos(CLOCK_MONOTONIC));

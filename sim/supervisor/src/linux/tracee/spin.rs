@@ -6,9 +6,12 @@
 //! It is parked at the cycle's smallest state, which is the same wherever it was interrupted. In
 //! every other case it continues, and stepping has had no effect.
 //!
+//! In a region that is too large to list, only the pages that the loop addresses are compared.
+//!
 //! Whether a loop is recognized does not depend on the place of the interruption either.
 
 use super::{
+    code::Operand,
     inspect::{Inspector, Step},
     process::Tracee,
     thread::{TracedThread, next_event},
@@ -21,6 +24,7 @@ use crate::linux::{
         trace::{self, Event, Resume},
     },
 };
+use iced_x86::{Decoder, DecoderOptions};
 use std::{
     collections::BTreeSet,
     fs::File,
@@ -70,14 +74,6 @@ type Registers = [u64; 20];
 /// Returns the shortest period of `states`, if they cover it at least twice.
 fn period(states: &[Registers]) -> Option<usize> {
     (1..=states.len() / 2).find(|shift| states.starts_with(&states[*shift..]))
-}
-
-/// Returns the pages to which the registers in `states` point, and their neighbours.
-fn pages_near(states: &[Registers]) -> BTreeSet<u64> {
-    let pages = states.iter().flatten().map(|address| address / PAGE);
-    pages
-        .flat_map(|page| page.saturating_sub(1)..=page + 1)
-        .collect()
 }
 
 /// Returns a hash of the thread's vector registers and of the writable pages that are in use. Of a
@@ -169,9 +165,33 @@ impl Stepper<'_> {
         (0..count).map(|_| self.step()).collect()
     }
 
+    /// Executes `count` instructions, and returns the pages that they may have accessed.
+    fn pages_of_steps(&mut self, count: usize) -> Result<BTreeSet<u64>, Interruption> {
+        let mut pages = BTreeSet::new();
+        for _ in 0..count {
+            let r = &self.thread.regs;
+            let general = [
+                r.rax, r.rcx, r.rdx, r.rbx, r.rsp, r.rbp, r.rsi, r.rdi, r.r8, r.r9, r.r10, r.r11,
+                r.r12, r.r13, r.r14, r.r15,
+            ];
+            // The next page may not be mapped.
+            let read = |len: u64| self.tracee.memory.read(r.rip, len as usize);
+            let code = read(16).or_else(|_| read(PAGE - r.rip % PAGE));
+            let code = code.unwrap_or_default();
+            let instruction = Decoder::with_ip(64, &code, r.rip, DecoderOptions::NONE).decode();
+            let operand = Operand::of(&instruction).memory(r.rip, |number| general[number]);
+            // Some instructions, such as `push` and `stos`, take their address from a register.
+            for address in general.into_iter().chain(operand.map(|it| it.0)) {
+                pages.extend((address / PAGE).saturating_sub(1)..=address / PAGE + 1);
+            }
+            self.step()?;
+        }
+        Ok(pages)
+    }
+
     /// Parks the thread if its next `len` instructions change nothing.
     fn park_in_cycle(&mut self, len: usize) -> Result<bool, Interruption> {
-        let near = pages_near(&self.steps(len)?);
+        let near = self.pages_of_steps(len)?;
         let before = self.state(&near)?;
         let mut cycle = self.steps(len)?;
         // The registers must identify the smallest state.

@@ -73,7 +73,7 @@ fn number_of(register: Register) -> Option<usize> {
 }
 
 impl Operand {
-    pub(super) fn of(it: &Instruction) -> Operand {
+    pub(crate) fn of(it: &Instruction) -> Operand {
         let (base, index) = (it.memory_base(), it.memory_index());
         let origin = if base == Register::RIP { it.ip() } else { 0 };
         let offset = i32::try_from(it.memory_displacement64().wrapping_sub(origin) as i64);
