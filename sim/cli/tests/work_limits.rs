@@ -82,22 +82,23 @@ fn a_swarm_replaces_its_sets() {
 
 #[test]
 #[ignore = "slow; CI runs it"]
-fn only_a_generated_spike_yields_to_a_service_that_rejects_all_writes() {
-    let project = project(&["follower"], "n1", &[]);
-    let operations = |is_generated: bool| {
-        let plan = format!(
-            "seed: '0'\nworld_seed: 1\nrepeat_early_faults: {is_generated}\ncluster: {{ nodes: 1 }}\n\
-             liveness: {{ within: 100ms }}\nfaults: [{{ id: a, at: 0s, load: {{ spike: {{ times: 100, for: 5s }} }} }}]\n\
-             workloads: [register: {{ clients: 1, think: 100ms, seed: 1 }}]"
+fn a_client_leaves_a_spike_only_after_its_limit_on_failed_writes() {
+    let operations = |mode: &str, limit: &str| {
+        let project = project(&[mode], "n1", &[]);
+        let spike = format!(
+            "faults: [{{ at: 0s, load: {{ spike: {{ times: 100, {limit} for: 2s }} }} }}]\n"
         );
-        project.scenario(5, &[&plan]);
+        project.scenario(2, &[&spike, REGISTER, "liveness: { within: 100ms }"]);
         let line = format!("{RUN} --history h.jsonl");
         squall(project.path(), &Vec::from_iter(line.split(' ')));
         let history = fs::read_to_string(project.path().join("h.jsonl")).unwrap();
         history.matches("\"invoke\"").count()
     };
-    let (generated, stated) = (operations(true), operations(false));
-    assert!(generated * 2 < stated, "{generated} and {stated}");
+    let left = operations("follower", "max_failed_writes: 3,");
+    for (mode, limit) in [("follower", ""), ("plain", "max_failed_writes: 3,")] {
+        let all = operations(mode, limit);
+        assert!(left * 2 < all, "{mode}: {left} and {all}");
+    }
 }
 
 #[test]
@@ -105,7 +106,7 @@ fn only_a_generated_spike_yields_to_a_service_that_rejects_all_writes() {
 fn the_error_of_a_rerun_is_reported() {
     let stated = "liveness: { within: 2s }\n";
     let control = project(&["tenth, aborts"], "n1", &[REGISTER, stated]);
-    control.expect(RUN, 1, &["the rerun that tests the level of errors failed"]);
+    control.expect(RUN, 4, &["the rerun that tests the level of errors failed"]);
 
     let cause = project(&["wrong, aborts"], "n1", &[REGISTER]);
     let sweep = ["sweep", "s.yaml", "--system=system.yaml", "--count=1"];

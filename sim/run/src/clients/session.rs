@@ -83,8 +83,11 @@ impl<E: Env> Session<E> {
                     (OpTiming::AfterLast(PROBE_INTERVAL), lock().source.probe())
                 }
             };
-            let (times, load_changed) = self.shared.load_factor.current();
-            let times = (self.shared.load_factor).after_failures(times, failed_writes);
+            let load = &self.shared.load_factor;
+            let (mut times, load_changed) = load.current();
+            if failed_writes > 0 {
+                times = load.after_failures(times, failed_writes, self.shared.history.now());
+            }
             let mut until = due(faster(pace, times), begun, started, ended);
             if in_doubt || self.is_waited_for() || self.shared.lock().awaits_write() {
                 until = until.min(ended + PROBE_INTERVAL);

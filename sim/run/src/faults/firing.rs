@@ -582,6 +582,10 @@ impl<'r> Faults<'r> {
             let end = context.now() + fault.fault.max_duration();
             self.interpreter.load_factor.limit_timeout(timeout, end);
         }
+        if let Some((failed_writes, times)) = fault.fault.leavable_spike() {
+            let end = context.now() + fault.fault.max_duration();
+            (self.interpreter.load_factor).allow_leaving(failed_writes, times, end);
+        }
         if let Some(name) = fault.fault.action() {
             return self
                 .interpreter

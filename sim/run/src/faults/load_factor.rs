@@ -19,6 +19,8 @@ pub struct LoadFactor {
     bursts: Notify,
     /// The timeouts that spikes have set, each with the time at which it ends.
     timeouts: Mutex<Vec<(Duration, SimTime)>>,
+    /// The spikes that clients leave: the number of failed writes, the factor and the end of each.
+    leavable: Mutex<Vec<(u32, u32, SimTime)>>,
 }
 
 impl LoadFactor {
@@ -51,6 +53,23 @@ impl LoadFactor {
         all.iter().map(|(timeout, _)| *timeout).min()
     }
 
+    fn leavable(&self) -> MutexGuard<'_, Vec<(u32, u32, SimTime)>> {
+        self.leavable.lock().expect("this mutex is never poisoned")
+    }
+
+    /// Lets a client leave a spike of this factor, which lasts until `end`, after so many failed writes.
+    pub(crate) fn allow_leaving(&self, failed_writes: u32, times: u32, end: SimTime) {
+        self.leavable().push((failed_writes, times, end));
+    }
+
+    /// Returns the factor `times` without the spikes that a client with these failed writes has left.
+    pub(crate) fn after_failures(&self, times: u32, failed_writes: u32, now: SimTime) -> u32 {
+        let mut all = self.leavable();
+        all.retain(|(.., end)| now < *end);
+        let left = all.iter().filter(|it| failed_writes >= it.0);
+        left.fold(times, |times, it| times.div_ceil(it.1))
+    }
+
     /// Waits for the start of the next burst.
     pub(crate) async fn next_burst(&self) {
         self.bursts.notified().await;
@@ -70,6 +89,7 @@ impl LoadFactor {
     pub(crate) fn reset(&self) {
         self.lock().clear();
         self.timeouts().clear();
+        self.leavable().clear();
         self.changes.notify_waiters();
     }
 

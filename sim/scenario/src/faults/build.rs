@@ -178,6 +178,17 @@ pub(crate) fn flood(timeout: Duration, length: Duration) -> Built {
     Box::new(Spike {
         times: Number(100),
         timeout: Some(timeout),
+        max_failed_writes: None,
+        duration: Span::fixed(length),
+    })
+}
+
+/// Multiplies the rate of each client by `times`, unless its last `failed_writes` writes have failed.
+pub(crate) fn rush(times: u32, failed_writes: u64, length: Duration) -> Built {
+    Box::new(Spike {
+        times: Number(times.into()),
+        timeout: None,
+        max_failed_writes: Some(Number(failed_writes)),
         duration: Span::fixed(length),
     })
 }

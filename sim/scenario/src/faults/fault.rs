@@ -221,6 +221,13 @@ pub trait PlannedAction: Debug + Send + Sync {
         None
     }
 
+    /// If clients leave this spike of load, returns the number of failed writes after which they do, and
+    /// its factor.
+    #[doc(hidden)]
+    fn leavable_spike(&self) -> Option<(u32, u32)> {
+        None
+    }
+
     /// Converts the planned fault back into a scenario fault that has no random choices.
     fn written(&self) -> Box<dyn Fault>;
 

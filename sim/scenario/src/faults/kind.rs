@@ -193,6 +193,12 @@ pub(crate) trait PlannedEffects {
         None
     }
 
+    /// If clients leave this spike of load, returns the number of failed writes after which they do, and
+    /// its factor.
+    fn leavable_spike(&self) -> Option<(u32, u32)> {
+        None
+    }
+
     /// Returns the implicit target of a fault that has no target argument.
     fn target(&self) -> Option<PlannedTarget> {
         None
@@ -406,6 +412,10 @@ impl<K: Kind> PlannedAction for Planned<K> {
 
     fn client_timeout(&self) -> Option<Duration> {
         self.0.client_timeout()
+    }
+
+    fn leavable_spike(&self) -> Option<(u32, u32)> {
+        self.0.leavable_spike()
     }
 
     fn destroys(&self) -> bool {

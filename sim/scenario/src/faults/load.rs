@@ -18,6 +18,9 @@ arguments! {
         /// a shorter timeout for the operations that start during the spike, except commands. A
         /// client then stays with a silent node, which collects abandoned requests
         timeout: Option<Duration>,
+        /// a client returns to its usual rate while this many of its writes in a row have failed.
+        /// Commands do not
+        max_failed_writes: Option<Number<1, 1_000_000>>,
         /// the duration of the spike
         duration ["for"]: Span,
     }
@@ -46,6 +49,7 @@ impl Kind for Spike {
         Spike {
             times: Number(*rng.pick(&[2, 10, 50])),
             timeout: None,
+            max_failed_writes: None,
             duration: Span::millis(500, 3_000),
         }
     }
@@ -73,6 +77,7 @@ pub(super) fn of_phase(times: u32, duration: Duration) -> Box<dyn Fault> {
         times => Box::new(Spike {
             times: Number(times.into()),
             timeout: None,
+            max_failed_writes: None,
             duration,
         }),
     }
@@ -97,6 +102,10 @@ impl PlannedEffects for PlannedSpike {
 
     fn client_timeout(&self) -> Option<Duration> {
         self.timeout
+    }
+
+    fn leavable_spike(&self) -> Option<(u32, u32)> {
+        Some((self.max_failed_writes?.to_u32(), self.times.to_u32()))
     }
 }
 

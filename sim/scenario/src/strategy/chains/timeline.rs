@@ -24,6 +24,9 @@ use std::{
 /// The factor by which a burst shortens the clients' pauses.
 const BURST: u32 = 100;
 
+/// The number of failed writes in a row after which a client leaves a long burst.
+const FAILED_WRITES_MAX: u32 = 64;
+
 /// The most executions of a suite in one burst.
 const SUITE_BURST: u32 = 3;
 
@@ -297,7 +300,15 @@ impl<'p> Timeline<'p> {
         if self.pace.is_suite {
             length = length.min(self.pace.operation * SUITE_BURST);
         }
-        self.add(start, faults::load(BURST, length));
+        // A program's errors return much sooner than its writes, and would multiply the cost.
+        let is_costly = self.plan.system_file().is_some()
+            && self.plan.command_clients().is_empty()
+            && length >= self.pace.operation * FAILED_WRITES_MAX;
+        let spike = match is_costly {
+            true => build::rush(BURST, FAILED_WRITES_MAX.into(), length),
+            false => faults::load(BURST, length),
+        };
+        self.add(start, spike);
         self.charge(length, self.burst_think());
     }
 
