@@ -259,7 +259,12 @@ pub fn verify(
         has_situation(&plan, &before, run) && (run.verdict == RunStatus::Valid || is_excused())
     };
     let experiment = Experiment::from(plan.clone());
-    let experiments = (0..count).map(|number| experiment.under(Timings::Whole, number));
+    // Without a search, only further timings can replace those that lack the situation.
+    let most = match options.timings.is_none() && !may_vary(&plan, target.as_ref()) {
+        true => count.max(DEFAULT_TIMINGS),
+        false => count,
+    };
+    let experiments = (0..most).map(|number| experiment.under(Timings::Whole, number));
     let finds_later = !known.is_empty() || target.iter().any(Target::is_narrow);
     let (executor, mut results) = (Executor::new(systems, options.jobs, cancel), Vec::new());
     let (mut lab, mut survived) = (Lab::new(&executor, on_progress), 0);
@@ -281,10 +286,11 @@ pub fn verify(
             survived,
             needed: enough,
             has_bug: results.iter().any(has_bug),
-
             has_failure: results.iter().any(is_new),
         };
-        evidence.suffices(options, budget.used_s() / budget.limit_s)
+        let is_decided = survived >= enough || evidence.has_failure;
+        (results.len() as u64 >= count && is_decided)
+            || evidence.suffices(options, budget.used_s() / budget.limit_s)
     })?;
 
     let (excused, failed): (Vec<_>, Vec<_>) = (0..)
@@ -321,6 +327,7 @@ pub fn verify(
             budget
         },
         finds_later,
+        checker: target.as_ref().map(|it| &*it.violation.checker),
         has_bug: &has_bug,
         has_survived: &has_survived,
     };
@@ -345,6 +352,7 @@ pub fn verify(
             .or_else(|| near.missing_call.clone())
             .or_else(|| rare_situation(near.survived, enough, results.len() + near.longer.len()))
             .or_else(|| weak_evidence(earlier, near.survived))
+            .or_else(|| near.undecided.clone())
             .or_else(|| short_search(near.variations).filter(|_| needs_search))
             .map_or(Conclusion::Fixed, Conclusion::Unknown),
     };

@@ -2,14 +2,12 @@
 
 use super::change::Change;
 use crate::{Error, Systems};
-use squall_history::SimTime;
+use squall_history::{IncidentKind, SimTime, internal::incidents};
 use squall_machine::StackLog;
 use squall_report::RunStatus;
 use squall_run::{
     ContinueFn, Pack, Run, RunOptions, RunSnapshot,
-    internal::{
-        PacketCapture, Traffic, WORK_LIMIT_REASON, has_reached_work_limit, run_with_traffic,
-    },
+    internal::{PacketCapture, Traffic, run_with_traffic},
 };
 use squall_scenario::Plan;
 use std::sync::Arc;
@@ -86,7 +84,7 @@ pub(crate) fn monitored(
     }
 }
 
-/// Runs an experiment whose history is not checked. Fails if it reaches the limit on work.
+/// Runs an experiment whose history is not checked. Fails if it does not finish.
 pub(crate) fn unchecked(plan: &Plan, change: &Change, systems: &Systems) -> Result<Run, Error> {
     let pack = systems.get(&plan.system)?;
     let run = match systems.clones().run(change.branch(plan), &pack) {
@@ -96,14 +94,51 @@ pub(crate) fn unchecked(plan: &Plan, change: &Change, systems: &Systems) -> Resu
     require_finished(&run).map(|()| run)
 }
 
-/// Fails if the limit on work has ended `run`, which then cannot show that anything is absent.
+/// Fails if `run`, or a rerun that its verdict needs, was cut short or aborted. It then cannot show
+/// that anything is absent.
 pub(crate) fn require_finished(run: &Run) -> Result<(), Error> {
-    match has_reached_work_limit(&run.history) {
-        true => Err(Error::Unfinished {
-            status: RunStatus::TimedOut,
-            reason: WORK_LIMIT_REASON.to_string(),
-            cpu_s: run.cpu.as_secs_f64(),
-        }),
-        false => Ok(()),
+    // Only the summary of the assertions and the end can follow an abort.
+    let mut last = incidents(run.history.iter().rev().take(3)).map(|it| it.2);
+    let reason = match last.find(|it| it.kind == IncidentKind::Aborted) {
+        Some(abort) => abort.message,
+        None if run.overflowed => "its history was too long".to_string(),
+        None => return Ok(()),
+    };
+    Err(Error::Unfinished {
+        status: RunStatus::Unknown,
+        reason,
+        cpu_s: run.cpu.as_secs_f64(),
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use squall_history::{Entry, EntryKind, Incident, NodeId, Party, internal::Notice};
+
+    #[test]
+    fn an_aborted_or_truncated_run_shows_no_absence() {
+        let incident = |kind| {
+            let incident = Incident::new(kind, "why".to_string(), vec![]);
+            let host = Party::Node(NodeId(1));
+            Notice::Incident { host, incident }.into_entry()
+        };
+        for (what, overflowed, is_finished) in [
+            (EntryKind::End, false, true),
+            (incident(IncidentKind::FailedCommand), false, true),
+            (incident(IncidentKind::Aborted), false, false),
+            (EntryKind::End, true, false),
+        ] {
+            let t = SimTime(0);
+            let run = Run {
+                history: vec![Entry { t, what }],
+                digest: String::new(),
+                sim: Default::default(),
+                cpu: Default::default(),
+                overflowed,
+                stopped: false,
+            };
+            assert_eq!(require_finished(&run).is_ok(), is_finished, "{run:?}");
+        }
     }
 }

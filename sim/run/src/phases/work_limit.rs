@@ -21,7 +21,7 @@ pub(crate) const EXHAUSTED: Event = Event::custom(&EventKind {
 });
 
 /// The reason for the verdict on such a run.
-pub const WORK_LIMIT_REASON: &str = "the run reached its limit on work. \
+pub(crate) const WORK_LIMIT_REASON: &str = "the run reached its limit on work. \
     If the service really needs more, raise SQUALL_WATCHDOG (default: 5)";
 
 static MUST_STOP: OnceLock<fn() -> bool> = OnceLock::new();

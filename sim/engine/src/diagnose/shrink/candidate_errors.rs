@@ -17,7 +17,7 @@ pub(super) struct CandidateErrors(Mutex<BTreeMap<String, String>>);
 
 impl CandidateErrors {
     /// Returns the value of `result`, which comes from running `candidate`. If it is an error,
-    /// returns `None`, and records the error unless a node failed to start or the run exceeded a limit.
+    /// returns `None`, and records the error unless a node failed to start or the run was cut short.
     pub(super) fn record<T>(&self, candidate: &Plan, result: Result<T, Error>) -> Option<T> {
         let message = match result {
             Ok(value) => return Some(value),

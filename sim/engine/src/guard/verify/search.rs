@@ -10,17 +10,52 @@ use crate::{
         budget::Budget,
         experiment::{Experiment, Lab},
     },
+    violation::single_line,
 };
 use squall_history::IncidentKind;
 use squall_report::{RunStatus, internal::RunResult};
 use squall_scenario::{Plan, Regression, shrink::with_faults};
-use std::{cell::RefCell, collections::VecDeque};
+use std::{
+    cell::RefCell,
+    collections::{BTreeMap, BTreeSet, VecDeque},
+};
 
 /// The multiples of a plan's work in which its situation may arise.
 const FACTORS: [u64; 5] = [1, 2, 4, 8, 16];
 
 /// The number of runs in a row without the situation after which more work is tried.
 const MISSES_MAX: u64 = 4;
+
+/// The number of further variations of a kind whose runs have had no verdict.
+const RETRIES: u64 = 2;
+
+/// The kinds of variation that have run. One that could not show the bug does not replace another.
+#[derive(Default)]
+struct Kinds {
+    decided: BTreeSet<u64>,
+    /// The reason for each of the other kinds.
+    undecided: BTreeMap<u64, String>,
+}
+
+impl Kinds {
+    /// Notes the result of the variation `index`, and returns whether `checker` reached a verdict.
+    fn add(&mut self, index: u64, result: &RunResult, checker: Option<&str>) -> bool {
+        let is_unknown = |name: &str| result.checkers.get(name) == Some(&RunStatus::Unknown);
+        let is_decided = result.verdict <= RunStatus::Invalid
+            && !is_unknown(IncidentKind::Aborted.name())
+            && !is_unknown("history")
+            && (result.is_empty_run() || !checker.is_some_and(is_unknown));
+        let kind = index % nearby::ROUND;
+        if is_decided {
+            self.decided.insert(kind);
+            self.undecided.remove(&kind);
+        } else if !self.decided.contains(&kind) {
+            self.undecided
+                .insert(kind, single_line(result.main_reason()));
+        }
+        is_decided
+    }
+}
 
 /// The search for one bug, and its results so far.
 pub(super) struct Search<'a, 'l> {
@@ -30,6 +65,8 @@ pub(super) struct Search<'a, 'l> {
     /// The part of `budget` after which only the variations that the conclusion needs are run.
     pub(super) optional: Budget<'a>,
     pub(super) finds_later: bool,
+    /// The checker that reported the bug, if that is known.
+    pub(super) checker: Option<&'a str>,
     pub(super) has_bug: &'a dyn Fn(&RunResult) -> bool,
     /// Returns true if the bug's situation arose in a run, and the service survived it.
     pub(super) has_survived: &'a dyn Fn(&RunResult) -> bool,
@@ -44,8 +81,10 @@ pub(super) struct Outcome {
     pub(super) longer: Vec<RunResult>,
     /// The reason why the situation did not arise, if the service no longer makes a call.
     pub(super) missing_call: Option<String>,
-    /// The number of variations that ran.
+    /// The number of variations that reached a verdict.
     pub(super) variations: u64,
+    /// The reason why some kind of variation never did.
+    pub(super) undecided: Option<String>,
     /// The run that has the bug.
     pub(super) found: Option<(Variation, RunResult)>,
 }
@@ -86,25 +125,46 @@ impl Search<'_, '_> {
             })?;
         }
         if outcome.found.is_none() {
-            let plans = (0..count).map(|index| match work {
-                1 => nearby::variation(plan, index),
-                _ => {
-                    let base = nearby::longer(plan, work, index / nearby::ROUND);
-                    let mut varied = nearby::variation(&base.plan, index);
-                    varied.about = format!("{}, and then {}", base.about, varied.about);
-                    varied
-                }
-            });
-            let optional = self.optional;
-            outcome.found = self.find(plans, 1.0, |result| {
-                // A run that was cut short may not have reached the bug.
-                let is_aborted = result.checkers.contains_key(IncidentKind::Aborted.name());
-                outcome.variations +=
-                    u64::from(result.verdict <= RunStatus::Invalid && !is_aborted);
-                outcome.variations >= nearby::ROUND && optional.is_spent()
-            })?;
+            self.vary(work, count, &mut outcome)?;
         }
         Ok(outcome)
+    }
+
+    /// Runs up to `count` variations of the plan with `work` times its work, and then more of the
+    /// kinds that had no verdict.
+    fn vary(&mut self, work: u64, count: u64, outcome: &mut Outcome) -> Result<(), Error> {
+        let (plan, optional, checker) = (self.plan, self.optional, self.checker);
+        let variation = |index: u64| match work {
+            1 => nearby::variation(plan, index),
+            _ => {
+                let base = nearby::longer(plan, work, index / nearby::ROUND);
+                let mut varied = nearby::variation(&base.plan, index);
+                varied.about = format!("{}, and then {}", base.about, varied.about);
+                varied
+            }
+        };
+        let (mut kinds, mut indexes) = (Kinds::default(), Vec::from_iter(0..count));
+        for retry in 0..=RETRIES {
+            let mut done = 0;
+            let plans = indexes.iter().map(|it| variation(*it));
+            outcome.found = self.find(plans, 1.0, |result| {
+                outcome.variations += u64::from(kinds.add(indexes[done], &result, checker));
+                done += 1;
+                done as u64 >= nearby::ROUND && optional.is_spent()
+            })?;
+            let round = count.div_ceil(nearby::ROUND) + retry;
+            indexes = Vec::from_iter(kinds.undecided.keys().map(|it| round * nearby::ROUND + it));
+            if outcome.found.is_some() || indexes.is_empty() {
+                break;
+            }
+        }
+        outcome.undecided = kinds.undecided.pop_first().map(|(kind, reason)| {
+            let about = variation(kind).about;
+            format!(
+                "the bug may have moved, because the plan has no verdict with {about}: {reason}"
+            )
+        });
+        Ok(())
     }
 
     /// Returns the multiple of the plan's work with which the service makes the regression's calls,
@@ -165,5 +225,30 @@ impl Search<'_, '_> {
                 is_done(result) || found.is_some()
             })?;
         Ok(found)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::{RunStatus::*, *};
+
+    #[test]
+    fn a_variation_without_a_verdict_is_replaced_only_by_one_of_its_kind() {
+        let mut kinds = Kinds::default();
+        for (index, verdict, unknown, undecided) in [
+            (0, Valid, "", vec![]),
+            (1, TimedOut, "", vec![1]),
+            (2, Unknown, "durable", vec![1, 2]),
+            (3, Unknown, "liveness", vec![1, 2]),
+            (4, Invalid, "aborted", vec![1, 2, 4]),
+            (5, Unknown, "history", vec![1, 2, 4, 5]),
+            (nearby::ROUND, Crashed, "", vec![1, 2, 4, 5]),
+            (nearby::ROUND + 2, Valid, "", vec![1, 4, 5]),
+        ] {
+            let mut result = RunResult::without_verdict("s", "0", verdict, String::new());
+            result.checkers.insert(unknown.to_string(), Unknown);
+            kinds.add(index, &result, Some("durable"));
+            assert_eq!(Vec::from_iter(kinds.undecided.keys().copied()), undecided);
+        }
     }
 }
