@@ -230,14 +230,11 @@ impl RecordLog {
         if all.is_empty() {
             return Ok(());
         }
-
-        let reopened = amendments::rewrite(&self.path, &all)
-            .and_then(|()| File::options().append(true).open(&self.path));
-        self.file = reopened.map_err(Error::io(&self.path))?;
-        _ = self.file.try_lock();
+        if let Some(copy) = amendments::rewrite(&self.path, &all).map_err(Error::io(&self.path))? {
+            self.file = copy;
+        }
         for path in self.read_offsets.keys() {
-            let file = File::open(path).map_err(Error::io(path))?;
-            if file.try_lock().is_ok() {
+            if let Some(_lock) = amendments::lock_finished(path).map_err(Error::io(path))? {
                 amendments::rewrite(path, &all).map_err(Error::io(path))?;
             }
         }

@@ -307,6 +307,8 @@ impl Runner<'_> {
                     .flat_map(|it| it.lines())
                     .next()
                 {
+                    // A new bug must outlast a kill of the sweep.
+                    log.store_causes()?;
                     (self.on_event)(SweepEvent::CauseFound(
                         &result.to_record(),
                         &line.to_string(),

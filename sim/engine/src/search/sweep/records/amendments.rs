@@ -1,6 +1,6 @@
 //! Adds the causes that were found after their runs had been recorded to the record files.
 //!
-//! A file is only appended to while its process searches, and that process holds a lock on it.
+//! A process holds a lock on its file, and replaces only a file whose lock it has.
 
 use crate::process::hostname;
 use squall_report::internal::{Cause, RunResult};
@@ -8,6 +8,7 @@ use std::{
     collections::BTreeMap,
     fs::File,
     io::{self, BufRead, BufReader, BufWriter, Write},
+    os::unix::fs::MetadataExt,
     path::Path,
 };
 
@@ -40,26 +41,32 @@ impl Amendment {
     }
 }
 
+/// Returns the file at `path` with its lock, unless its process is still running.
+pub(super) fn lock_finished(path: &Path) -> io::Result<Option<File>> {
+    let file = File::open(path)?;
+    // That process may have replaced the file since it was opened.
+    let is_locked = file.try_lock().is_ok() && file.metadata()?.ino() == path.metadata()?.ino();
+    Ok(is_locked.then_some(file))
+}
+
 /// Replaces the record file at `path` with an amended copy, if this machine wrote it. No other
-/// process may append to it.
-pub(super) fn rewrite(path: &Path, all: &Amendments) -> io::Result<()> {
+/// process may append to it. Returns the copy, which is locked and ready for further records.
+pub(super) fn rewrite(path: &Path, all: &Amendments) -> io::Result<Option<File>> {
     let file = File::open(path)?;
     let mut copy = tempfile::NamedTempFile::new_in(path.parent().unwrap_or(Path::new(".")))?;
     let (mut out, mut is_changed) = (BufWriter::new(&mut copy), false);
     for line in BufReader::new(&file).split(b'\n') {
         let mut line = line?;
-        let result = RunResult::from_line(&line).ok();
-        // A shared file system may not show the lock of another machine.
-        if result
-            .iter()
-            .flat_map(|it| &it.made)
-            .any(|it| it.machine != hostname())
-        {
-            return Ok(());
-        }
-        if let Some(mut result) = result
+        // Most runs pass, and parsing their records would take long.
+        let may_have_failed = str::from_utf8(&line).is_ok_and(|it| it.contains("\"invalid\""));
+        if may_have_failed
+            && let Ok(mut result) = RunResult::from_line(&line)
             && let Some(amendment) = all.get(&(result.scenario.clone(), result.seed.clone()))
         {
+            // A shared file system may not show the lock of another machine.
+            if result.made.iter().any(|it| it.machine != hostname()) {
+                return Ok(None);
+            }
             amendment.apply(&mut result);
             (line, is_changed) = (result.to_line().into_bytes(), true);
         }
@@ -67,11 +74,12 @@ pub(super) fn rewrite(path: &Path, all: &Amendments) -> io::Result<()> {
         out.write_all(&line)?;
     }
     out.into_inner()?;
-    if is_changed {
-        copy.as_file()
-            .set_permissions(file.metadata()?.permissions())?;
-        copy.as_file().sync_all()?;
-        copy.persist(path)?;
+    if !is_changed {
+        return Ok(None);
     }
-    Ok(())
+    copy.as_file()
+        .set_permissions(file.metadata()?.permissions())?;
+    copy.as_file().sync_all()?;
+    _ = copy.as_file().try_lock();
+    Ok(Some(copy.persist(path)?))
 }
