@@ -54,6 +54,8 @@ pub(super) struct WorkerOptions<'a> {
     /// If false, a worker's output appears as that of this process.
     pub(super) is_contained: bool,
     pub(super) runs_tests: bool,
+    /// True if a worker lasts for as long as it has a booted cluster, however large its runs are.
+    pub(super) holds_clusters: bool,
     pub(super) cancel: &'a AtomicBool,
     /// The directory in which the supervisor records the lines that programs reach.
     pub(super) lines_dir: Option<&'a Path>,
@@ -87,7 +89,7 @@ impl Worker {
         let (stderr, its_stderr) = io::pipe().map_err(failed)?;
         socket.set_nonblocking(true).map_err(failed)?;
         rustix::io::ioctl_fionbio(&stderr, true).map_err(|error| failed(error.into()))?;
-        let is_contained = options.is_contained;
+        let (is_contained, is_short_lived) = (options.is_contained, !options.holds_clusters);
         let lines_dir = options.lines_dir.map(Path::to_path_buf);
         let spawn = move || {
             let mut command = worker_command(if forks { FORKING_MODE } else { FRESH_MODE })?;
@@ -101,7 +103,7 @@ impl Worker {
                 // The worker ignores these. They appear in `ps` and in a saved `run.json`.
                 command.arg("--").args(std::env::args_os().skip(1));
             }
-            if forks {
+            if forks && is_short_lived {
                 // Returning freed memory to the kernel between runs would cost about 5% of a run.
                 command.env("MIMALLOC_PURGE_DELAY", "-1");
             }
@@ -355,6 +357,7 @@ impl Drop for Worker {
             limits: Limits::default(),
             is_contained: true,
             runs_tests: false,
+            holds_clusters: false,
             cancel: &AtomicBool::new(false),
             lines_dir: None,
         });

@@ -13,12 +13,16 @@ use std::{
     time::Duration,
 };
 
+/// The number of entries in each part of a history. Encoding it whole would multiply a run's memory.
+const PART_ENTRIES: usize = 512;
+
 #[derive(Serialize, Deserialize)]
 pub(super) enum Message {
     /// The new entries of the history. The reply is one byte, which is 0 if the run should stop.
     Entries(String),
+    /// The next part of the finished history.
+    Part(String),
     Finished {
-        history: String,
         digest: String,
         sim: Duration,
         cpu: Duration,
@@ -73,10 +77,17 @@ fn report_end(socket: Arc<UnixStream>, pack: Arc<dyn Pack>) -> BranchEnd {
     let guard = ExitOnDrop;
     inputs::enter_clone();
     let end = move |run: Run, memory: u64| {
-        let (_guard, lines) = (guard, history::encode(&run.history));
-        let message = match history::decode(&lines, &*pack) {
-            Ok(decoded) if decoded == run.history => Message::Finished {
-                history: lines,
+        let _guard = guard;
+        let is_readable = run.history.chunks(PART_ENTRIES).all(|part| {
+            let lines = history::encode(part);
+            let is_same = history::decode(&lines, &*pack).is_ok_and(|it| it == part);
+            if is_same {
+                send(&socket, &Message::Part(lines));
+            }
+            is_same
+        });
+        let message = match is_readable {
+            true => Message::Finished {
                 digest: run.digest,
                 sim: run.sim,
                 cpu: run.cpu + squall_machine::internal::platform::own_cpu_time(),
@@ -85,7 +96,7 @@ fn report_end(socket: Arc<UnixStream>, pack: Arc<dyn Pack>) -> BranchEnd {
                 memory,
                 inputs: inputs::take_new(),
             },
-            _ => Message::Unreadable,
+            false => Message::Unreadable,
         };
         send(&socket, &message);
         exit(0)

@@ -72,7 +72,7 @@ fn read_run(
     mut socket: &UnixStream,
     mut should_continue: Option<ContinueFn>,
 ) -> Result<(Run, u64), Failure> {
-    let mut reader = BufReader::new(socket);
+    let (mut reader, mut history) = (BufReader::new(socket), Vec::new());
     let decode = |lines: &str| history::decode(lines, pack).map_err(impossible);
     loop {
         match receive(pid, &mut reader)? {
@@ -81,8 +81,8 @@ fn read_run(
                 let proceed = should_continue.as_mut().is_none_or(|check| check(&entries));
                 _ = socket.write_all(&[u8::from(proceed)]);
             }
+            Message::Part(lines) => history.extend(decode(&lines)?),
             Message::Finished {
-                history,
                 digest,
                 sim,
                 cpu,
@@ -92,7 +92,6 @@ fn read_run(
                 inputs,
             } => {
                 squall_machine::internal::inputs::extend(inputs);
-                let history = decode(&history)?;
                 return Ok((
                     Run {
                         history,
