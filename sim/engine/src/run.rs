@@ -26,7 +26,7 @@ pub(crate) mod recording;
 mod rerun;
 mod rules;
 pub(crate) mod seeds;
-mod single;
+pub(crate) mod single;
 mod stacks;
 
 pub(crate) use crate::decide::pairs::TrialJob;

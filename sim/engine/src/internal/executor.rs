@@ -3,7 +3,7 @@
 pub use crate::{
     artifacts::writer::save_unfinished,
     lab::executor::limits::{Limits, Watchdog},
-    run::seeds::SeedSearch,
+    run::{seeds::SeedSearch, single::run_within_limits},
     search::{
         sweep::{
             lines::LCOV_FILE,

@@ -121,6 +121,9 @@ impl<'a> Executor<'a> {
                 runs_tests: systems
                     .binary_system()
                     .is_some_and(|it| it.test_stall.is_some()),
+                holds_clusters: systems
+                    .binary_system()
+                    .is_some_and(|it| it.setup_wait.is_some() && it.test_stall.is_none()),
                 cancel,
                 lines_dir: None,
             },
@@ -207,18 +210,19 @@ impl<'a> Executor<'a> {
     }
 
     /// Like [`Executor::call`], but a `cutoff` replaces the worker's limit on wall-clock time. The task
-    /// does not know of it, so its result does not depend on it.
+    /// does not know of it, so its result does not depend on it. Its flag is [`Limits::ignores_load`].
     pub(crate) fn call_within<T: Task>(
         &self,
         task: T,
         isolation: Isolation,
-        cutoff: Option<Duration>,
+        cutoff: Option<(Duration, bool)>,
     ) -> Result<T::Output, Error> {
         let (Isolation::Pooled { may_share } | Isolation::Fresh { may_share }) = isolation;
         let (clones, mut options) = (self.systems.clones(), self.options);
         let time_limit = options.limits.wall_time;
-        options.limits.wall_time = cutoff.or(time_limit);
-        options.limits.ignores_load &= cutoff.is_none();
+        if let Some((limit, ignores_load)) = cutoff {
+            (options.limits.wall_time, options.limits.ignores_load) = (Some(limit), ignores_load);
+        }
         // The CPU-seconds of a forked process that has exceeded the memory limit.
         let mut abandoned_s = None;
         if self.stays_here(may_share) {

@@ -171,6 +171,22 @@ pub(crate) fn run_in_clone(
     .ok()
 }
 
+/// Calls `run`, which a [`Watchdog`](crate::internal::executor::Watchdog) stops at a limit. It then
+/// fails, unless its history so far has a violation.
+pub fn run_within_limits(
+    run: impl FnOnce() -> Result<CheckedRun, Error>,
+) -> Result<CheckedRun, Error> {
+    let (result, exceeded) = stop::accepting(run);
+    let mut checked = result?;
+    if let Some(limit) = exceeded {
+        if checked.report.violated().is_empty() {
+            return Err(limit.into_error(checked.report.cpu_s));
+        }
+        checked.mark_exceeded(&limit);
+    }
+    Ok(checked)
+}
+
 /// Returns the reason to stop cloning after the run of `seed` went differently from scratch.
 pub(crate) fn differs_from_clone(seed: &str) -> String {
     format!("a clone of seed {seed} differed from the same run from scratch")
@@ -187,26 +203,6 @@ impl Recording {
         let ran = run_with(plan, (&Change::default(), self.options()), stop_at, systems);
         let (checked, traffic) = ran.map_err(|it| self.explain(it))?;
         self.keep_traffic(traffic);
-        Ok(checked)
-    }
-
-    /// Like [`Recording::run_until`], but a [`Watchdog`](crate::internal::executor::Watchdog) stops
-    /// the run at a limit. It then fails, unless its history so far has a violation.
-    #[doc(hidden)]
-    pub fn run_within_limits(
-        &self,
-        plan: &Plan,
-        stop_at: Option<StopAt>,
-        systems: &Systems,
-    ) -> Result<CheckedRun, Error> {
-        let (result, exceeded) = stop::accepting(|| self.run_until(plan, stop_at, systems));
-        let mut checked = result?;
-        if let Some(limit) = exceeded {
-            if checked.report.violated().is_empty() {
-                return Err(limit.into_error(checked.report.cpu_s));
-            }
-            checked.mark_exceeded(&limit);
-        }
         Ok(checked)
     }
 

@@ -8,7 +8,8 @@ use crate::{
 use squall_engine::{
     Error, Exit, Systems, artifacts, history,
     internal::executor::{
-        SeedSearch, Watchdog, limits, result_of_run, save_unfinished, sweep_of_run,
+        SeedSearch, Watchdog, limits, result_of_run, run_within_limits, save_unfinished,
+        sweep_of_run,
     },
     interrupt,
     known::KnownSources,
@@ -116,7 +117,7 @@ impl Output {
         let (_progress, _limits) = (show_run_progress("running"), enforce_limits(systems));
         if !self.format().needs_messages {
             let stop_at = self.fail_fast.then(|| StopAt::first_violation(plan));
-            return recording.run_within_limits(plan, stop_at, systems);
+            return run_within_limits(|| recording.run_until(plan, stop_at, systems));
         }
         if self.fail_fast {
             return Err(Error::Usage(format!(
@@ -124,7 +125,7 @@ impl Output {
                 self.format().name
             )));
         }
-        recording.run_traced(plan, (SimTime(0), SimTime::MAX), systems)
+        run_within_limits(|| recording.run_traced(plan, (SimTime(0), SimTime::MAX), systems))
     }
 }
 

@@ -42,7 +42,7 @@ pub(crate) struct Args {
     /// Number of parallel searches [default: the number of cores]
     #[arg(long, value_parser = value_parser!(u64).range(1..=256))]
     jobs: Option<u64>,
-    /// Wall-clock limit for one run [default: 5m of CPU time]
+    /// Wall-clock limit for one run [default: 5m, or longer on a loaded machine]
     #[arg(long, alias = "timeout", value_name = "TIME", value_parser = units::time_limit)]
     run_timeout: Option<Duration>,
     /// Memory limit for one run [default: 2GiB]

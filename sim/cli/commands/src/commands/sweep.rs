@@ -33,7 +33,7 @@ pub(crate) struct Args {
     /// the sweep
     #[arg(long, value_name = "RUNS", value_parser = value_parser!(u64).range(1..))]
     until_quiet: Option<u64>,
-    /// Wall-clock limit for one run [default: 5m of CPU time]
+    /// Wall-clock limit for one run [default: 5m, or longer on a loaded machine]
     #[arg(long, alias = "timeout", value_name = "TIME", value_parser = units::time_limit)]
     run_timeout: Option<Duration>,
     /// Memory limit for one run [default: 2GiB]

@@ -64,6 +64,8 @@ struct State {
     account: Account,
     /// The end of the time budget that other work needs, in milliseconds.
     reserved_ms: u64,
+    /// A later end of that budget, in milliseconds since the Unix epoch.
+    postponed_end: u64,
     /// For each manifestation, the number of earlier ones and the CPU-seconds of its experiments.
     symptoms: BTreeMap<String, (usize, f64)>,
     /// The part of those that went into possible repeats.
@@ -127,9 +129,10 @@ impl Ledger {
         let (rank, spent_s) = spent.copied().unwrap_or((state.symptoms.len(), 0.0));
         let budget_s = self.budget.map(|it| {
             let seconds = |ms: u64| ms as f64 / 1e3 * it.jobs as f64;
+            let end = it.deadline.max(state.postponed_end);
             (
                 seconds(it.length_ms),
-                seconds(it.deadline.saturating_sub(unix_ms() + state.reserved_ms)),
+                seconds(end.saturating_sub(unix_ms() + state.reserved_ms)),
             )
         });
         let claim = |stage| Claim {
@@ -160,6 +163,11 @@ impl Ledger {
     /// Keeps the experiments out of the last milliseconds of the time budget.
     pub(crate) fn reserve(&self, ms: u64) {
         self.state().reserved_ms = ms;
+    }
+
+    /// Lets the time budget last until `end`, if that is later.
+    pub(crate) fn postpone_end(&self, end: Option<u64>) {
+        self.state().postponed_end = end.unwrap_or(0);
     }
 
     pub(crate) fn account(&self) -> Account {

@@ -28,6 +28,9 @@ const MEMORY_GRACE_DIVISOR: u64 = 4;
 /// A run is blocked if it gets less than the first duration of CPU time within the second.
 const BLOCKED: (Duration, Duration) = (Duration::from_millis(100), Duration::from_secs(10));
 
+/// The most by which a loaded machine multiplies a time limit.
+const SLOWDOWN_MAX: u32 = 20;
+
 /// The limits of one run. `None` means no limit.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Limits {
@@ -59,7 +62,8 @@ impl Clock {
             self.active = now;
         }
         let limit = limits.wall_time.filter(|it| now.wall >= *it)?;
-        let is_blocked = now.wall >= self.active.wall + BLOCKED.1;
+        let is_blocked =
+            now.wall >= self.active.wall + BLOCKED.1 || now.wall / SLOWDOWN_MAX >= limit;
         (!limits.ignores_load || is_blocked || now.cpu >= limit).then(|| Exceeded {
             status: RunStatus::TimedOut,
             reason: format!("the run took longer than {limit:?}"),
@@ -81,6 +85,8 @@ pub(super) struct Meter {
     /// A reused process has already spent CPU time on earlier runs.
     cpu_at_start: Option<Duration>,
     cpu: Duration,
+    /// The CPU time of the programs that it had kept from those runs.
+    programs_cpu_at_start: Option<Duration>,
     /// The limit that the run has exceeded, and the value of `waited` at which it is killed.
     exceeded: Option<(Exceeded, Duration)>,
 }
@@ -110,6 +116,9 @@ impl Meter {
             && self.waited >= self.listed_at + LIST_INTERVAL
         {
             (self.programs, self.listed_at) = (platform.descendants(pid), self.waited);
+            if self.programs_cpu_at_start.is_none() {
+                self.programs_cpu_at_start = Some(self.programs_cpu());
+            }
         }
         if self.exceeded.is_none()
             && let Some((limit, grace)) = self.find_exceeded()
@@ -148,10 +157,15 @@ impl Meter {
         (self.exceeded.iter()).any(|(it, _)| it.status == RunStatus::OutOfMemory)
     }
 
-    /// Returns the CPU time of the process, and of its programs and clones.
+    fn programs_cpu(&self) -> Duration {
+        let cpu_time = |pid: &u32| platform::current().cpu_time(*pid);
+        self.programs.iter().filter_map(cpu_time).sum()
+    }
+
+    /// Returns the CPU time of the run in its process, its programs and its clones.
     fn total_cpu(&self) -> Duration {
-        let programs = self.programs.iter();
-        self.cpu + (programs.filter_map(|it| platform::current().cpu_time(*it))).sum::<Duration>()
+        let earlier = self.programs_cpu_at_start.unwrap_or_default();
+        (self.cpu + self.programs_cpu()).saturating_sub(earlier)
     }
 
     /// Returns the error of a run whose process has died.
@@ -211,6 +225,7 @@ mod tests {
             ("an explicit limit", false, 0.25, 1_000, 100),
             ("a deadlock", true, 1.0, 5, 110),
             ("a late deadlock", true, 0.25, 200, 210),
+            ("a hang that polls", true, 0.02, 9_000, 2_000),
         ] {
             let limits = Limits {
                 wall_time: Some(Duration::from_secs(100)),
@@ -218,7 +233,7 @@ mod tests {
                 memory: None,
             };
             let mut clock = Clock::default();
-            let end = (100..1_000).find(|second: &u64| {
+            let end = (100..9_000).find(|second: &u64| {
                 let wall = Duration::from_secs(*second);
                 let cpu = wall.min(Duration::from_secs(blocks_at)).mul_f64(share);
                 clock.check(limits, Times { wall, cpu }).is_some()

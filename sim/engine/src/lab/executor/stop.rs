@@ -35,6 +35,9 @@ impl Exceeded {
 /// True while a request stops the runs of this process.
 static IS_ACCEPTING: AtomicBool = AtomicBool::new(false);
 
+/// True while the result of a run that has exceeded a limit is still of use.
+static IS_AWAITED: AtomicBool = AtomicBool::new(false);
+
 /// True if requests arrive on standard input.
 static IS_WORKER: AtomicBool = AtomicBool::new(false);
 
@@ -51,11 +54,11 @@ pub(super) fn begin_task() {
     IS_REQUESTED.store(false, Relaxed);
 }
 
-/// Stops the current run of this process. Returns false if none accepts that.
+/// Stops the current run of this process. Returns false outside [`accepting`].
 pub(super) fn request(limit: &Exceeded) -> bool {
     *slot() = Some(limit.clone());
     IS_REQUESTED.store(true, Relaxed);
-    IS_ACCEPTING.load(Relaxed)
+    IS_AWAITED.load(Relaxed)
 }
 
 /// Calls `run`, whose simulation stops on request. Also returns the limit that was exceeded meanwhile.
@@ -65,8 +68,10 @@ pub(crate) fn accepting<T>(run: impl FnOnce() -> T) -> (T, Option<Exceeded>) {
     });
     IS_REQUESTED.store(false, Relaxed);
     IS_ACCEPTING.store(true, Relaxed);
+    IS_AWAITED.store(true, Relaxed);
     let result = run();
     ignore_requests();
+    IS_AWAITED.store(false, Relaxed);
     if let Some(limit) = has_input().then(read_request).flatten() {
         request(&limit);
     }

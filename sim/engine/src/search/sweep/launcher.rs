@@ -56,6 +56,9 @@ pub(crate) struct Launcher<'a> {
 
     /// The part of a request's cutoff that is meant for the start of a worker and its template.
     pub(crate) startup: Duration,
+    /// The end of a default budget, in milliseconds since the Unix epoch. A cutoff after it stands
+    /// for that budget, and so does not depend on the machine's load either.
+    pub(crate) default_deadline: Option<u64>,
     /// The directory for the histories that are compared.
     dir: PathBuf,
     /// The fingerprints of the failures that have been confirmed from scratch.
@@ -73,6 +76,7 @@ impl<'a> Launcher<'a> {
             on_event: &|_| {},
             inputs: None,
             startup: Duration::ZERO,
+            default_deadline: None,
             dir: dir.to_path_buf(),
             confirmed: Mutex::default(),
             launched: AtomicU64::new(0),
@@ -244,7 +248,12 @@ impl<'a> Launcher<'a> {
             false => Isolation::Pooled { may_share },
         };
         let cutoff = request.cutoff.filter(|_| !is_repeated);
-        task.clone_limit = cutoff.and_then(|it| it.checked_sub(self.startup));
+        let cutoff = cutoff.map(|limit| {
+            let end = unix_ms().saturating_add(limit.as_millis() as u64);
+            (limit, self.default_deadline.is_some_and(|it| end >= it))
+        });
+        let strict = cutoff.filter(|(_, ignores_load)| !ignores_load);
+        task.clone_limit = strict.and_then(|(limit, _)| limit.checked_sub(self.startup));
         task.stops_at_limits = cutoff.is_none();
         let result = self.executor.call_within(task, isolation, cutoff);
         self.inputs
@@ -276,7 +285,8 @@ impl<'a> Launcher<'a> {
         Ok(run)
     }
 
-    /// Returns true for a failure that is not known, and for the first instance of a known one or a timeout.
+    /// Returns true for a failure that is not known, and for the first instance of a known one or of
+    /// one at a limit.
     fn is_new_failure(&self, record: &RunResult) -> bool {
         let mut confirmed = self
             .confirmed
@@ -284,7 +294,7 @@ impl<'a> Launcher<'a> {
             .unwrap_or_else(PoisonError::into_inner);
         record.test_result() != TestResult::Met
             && (confirmed.insert(record.fingerprint.clone())
-                || !(record.is_known(&self.known) || record.verdict == RunStatus::TimedOut))
+                || !(record.is_known(&self.known) || is_at_limit(record)))
     }
 
     /// Repeats the run of a clone from scratch, which also saves a failure. If the two differ, a
@@ -298,11 +308,7 @@ impl<'a> Launcher<'a> {
         let mut run = self.execute(request, Some(&histories[0]), true)?;
         run.record.cpu_s = round_cpu_s(run.record.cpu_s + cloned.cpu_s);
         // From scratch, a limit may come before the clone's violation.
-        let is_at_limit = matches!(
-            run.record.verdict,
-            RunStatus::TimedOut | RunStatus::OutOfMemory
-        );
-        if is_at_limit && cloned.verdict == RunStatus::Invalid {
+        if is_at_limit(&run.record) && cloned.verdict == RunStatus::Invalid {
             let repeated = std::mem::replace(&mut run.record, cloned.clone());
             (run.record.kept, run.record.cpu_s) = (repeated.kept, repeated.cpu_s);
             let replay = run
@@ -402,6 +408,10 @@ impl<'a> Launcher<'a> {
         record.kept = Some(dir.display().to_string());
         record
     }
+}
+
+fn is_at_limit(record: &RunResult) -> bool {
+    matches!(record.verdict, RunStatus::TimedOut | RunStatus::OutOfMemory)
 }
 
 /// Removes the temporary histories in `dir` that a killed process left behind.

@@ -85,10 +85,11 @@ impl<'a> Search<'a> {
             shard: run.shard,
             ..Selection::default()
         };
-        let sweep = PreparedSweep::of_regressions(&selection, terms.options, systems)?
+        let mut sweep = PreparedSweep::of_regressions(&selection, terms.options, systems)?
             .with_known_failures(&run.known)?
             .with_causes(run.cause_percent, false)
             .open(terms.deadline, systems, terms.cancel, terms.on_event)?;
+        sweep.launcher.default_deadline = terms.deadline.filter(|_| run.has_default_budget);
         terms.count_failures(sweep.log.sweep.failures().len());
         let regressions = sweep
             .log
@@ -189,7 +190,10 @@ impl<'a> Search<'a> {
         let mut state = (&mut self.tests, None);
         launcher.executor.pool().drive(
             &mut state,
-            |(tests, error)| error.is_none().then(|| tests.next(turn))?,
+            |(tests, error)| {
+                launcher.causes.postpone_end(tests.terms.current_deadline());
+                error.is_none().then(|| tests.next(turn))?
+            },
             |(index, work, cutoff)| {
                 let (start, result) = (unix_ms(), execute(work, cutoff));
                 (index, result, unix_ms().saturating_sub(start).max(1))
@@ -214,7 +218,7 @@ impl<'a> Search<'a> {
 
     /// Ends the search, and shrinks its failures if that was requested.
     pub(super) fn close(
-        self,
+        mut self,
         stop: Option<StopReason>,
     ) -> Result<(Tests<'a>, SweepOutcome), Error> {
         let (program, units) = (self.tests.program, &self.tests.units);
@@ -228,6 +232,7 @@ impl<'a> Search<'a> {
                 .then(|| seed_count(program.files));
             Some(entry)
         });
+        self.sweep.deadline = self.tests.terms.current_deadline();
         let outcome = self
             .sweep
             .close(entries.collect(), stop, self.tests.terms.cancel)?;

@@ -67,8 +67,19 @@ impl Terms<'_> {
         self.failures.set(self.failures.get() + count as u64);
     }
 
-    /// The default budget also lasts until the runs have had as much CPU time.
     pub(super) fn remaining_ms(&self) -> u64 {
+        self.remaining_for(self.settings.jobs() as u64)
+    }
+
+    /// Returns the end of the budget as it stands, in milliseconds since the Unix epoch.
+    pub(super) fn current_deadline(&self) -> Option<u64> {
+        self.deadline
+            .map(|_| unix_ms().saturating_add(self.remaining_ms()))
+    }
+
+    /// Returns the remaining milliseconds for this many parallel `runs`. The default budget also lasts
+    /// until the command has had as much CPU time.
+    fn remaining_for(&self, runs: u64) -> u64 {
         let (Some(deadline), Some(budget)) = (self.deadline, self.options.time_budget) else {
             return u64::MAX;
         };
@@ -76,8 +87,8 @@ impl Terms<'_> {
         if !self.run.has_default_budget {
             return until(deadline);
         }
-        let cpu_s = budget.as_secs_f64() - (process_cpu_s() - self.start_cpu_s);
-        let owed_ms = (cpu_s * 1e3) as u64 / self.settings.jobs() as u64;
+        let owed_s = budget.as_secs_f64() - (process_cpu_s() - self.start_cpu_s);
+        let owed_ms = (owed_s * 1e3) as u64 / runs;
         until(deadline).max(owed_ms.min(until(deadline + EXTENSION_MAX_MS)))
     }
 
@@ -103,7 +114,7 @@ impl Terms<'_> {
     /// reach `--run-timeout` first.
     pub(super) fn cutoff(&self, limit_ms: u64) -> Option<Duration> {
         let limit =
-            Duration::from_millis(limit_ms.min(self.remaining_ms().saturating_add(GRACE_MS)));
+            Duration::from_millis(limit_ms.min(self.remaining_for(1).saturating_add(GRACE_MS)));
         Some(limit).filter(|it| Some(*it) < self.settings.limits().wall_time)
     }
 }

@@ -26,7 +26,7 @@ use std::{collections::BTreeMap, path::PathBuf, sync::atomic::AtomicBool};
 pub(crate) struct OpenSweep<'a> {
     prepared: PreparedSweep,
     dir: PathBuf,
-    deadline: Option<u64>,
+    pub(crate) deadline: Option<u64>,
     pub(crate) launcher: Launcher<'a>,
     pub(crate) log: RecordLog,
 }
