@@ -5,7 +5,7 @@ use crate::{
     Error,
     diagnose::cause::{Case, Ledger, Stage},
 };
-use squall_collections::internal::DynSort;
+use squall_collections::internal::{Collect, DynSort};
 use squall_report::internal::{RunFinding, RunResult};
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -109,6 +109,13 @@ impl Backlog {
         waiting.push(pending);
         waiting.dyn_sort_by_key(Pending::order);
         waiting.truncate(WAITING_MAX);
+    }
+
+    /// Returns the number of symptoms without a cause whose failures wait to be tested.
+    pub(super) fn waiting_symptoms(&self, ledger: &Ledger) -> usize {
+        let next = self.groups.values().filter_map(|it| it.waiting.first());
+        let new = next.map(Pending::finding).filter(|it| ledger.is_first(it));
+        new.map(RunFinding::manifestation).collect_set().len()
     }
 
     /// Takes the most urgent failure that the sweep can afford to test now.

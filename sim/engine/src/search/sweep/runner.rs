@@ -14,7 +14,8 @@ use super::{
     usage::Usage,
 };
 use crate::{
-    Error, artifacts::SavedRun, clock::unix_ms, diagnose::cause::Stage, guard::regression, scenario,
+    Error, artifacts::SavedRun, clock::unix_ms, diagnose::cause::Stage, guard::regression,
+    plural::plural, scenario,
 };
 use squall_report::{
     TestResult,
@@ -295,7 +296,11 @@ impl Runner<'_> {
         done: Done,
     ) -> Result<(), Error> {
         let (log, ledger) = (&mut state.log, &self.launcher.causes);
-        (self.on_event)(SweepEvent::Costs(&ledger.account().to_string()));
+        let costs = match backlog.waiting_symptoms(ledger) {
+            0 => ledger.account().to_string(),
+            count => format!("{}; {} to find", ledger.account(), plural(count, "cause")),
+        };
+        (self.on_event)(SweepEvent::Costs(&costs));
         let (record, request) = match done {
             Done::Run(record, request) => (record, request),
             Done::Cause(result, pending) => {
