@@ -178,6 +178,10 @@ pub(crate) const RECOVERY_REQUESTS_MIN: u32 = 12;
 /// The most passes that this requires, and the number once the command has failed again after one.
 pub(crate) const RECOVERY_PASSES: [u32; 2] = [4, 12];
 
+/// The number of final reads in a row that may fail after the deadline, if the service has not
+/// recovered. That run cannot be valid, and each further key would repeat all retries.
+pub(crate) const UNSERVED_FINAL_READS_MAX: u32 = 32;
+
 /// Final reads that still make progress may multiply a run's operations by at most this factor.
 pub(crate) const FINAL_OPS_FACTOR: u64 = 16;
 

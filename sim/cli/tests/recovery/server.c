@@ -72,6 +72,7 @@ int main(int argc, char **argv) {
         if ((AGAIN("tenth") || IS("always-tenth")) && requests % 10 == 0) status = 500;
         else if ((AGAIN("read-only") || IS("follower")) && is_write) status = 503;
         else if (IS("second-read-only") && restarted == 1 && is_write) status = 503;
+        else if (AGAIN("refuses")) status = 503;
         else if (IS("lacks-a-key") && !strcmp(key, "k4")) status = 500;
         else if (IS("promoted") && !restarted && is_write) status = 503;
         else if (AGAIN("warms-up") && age < 40 && requests % 3 == 0) status = 503;

@@ -12,7 +12,7 @@ use crate::{
     record::history_sink::HistorySink,
     recovery::{timeouts::thinned, write_recovery::WriteRecovery},
     service_events::{FinalReadPlan, FinalReads, Repetition},
-    thresholds::WARM_UP_FAILURES_MAX,
+    thresholds::{UNSERVED_FINAL_READS_MAX, WARM_UP_FAILURES_MAX},
 };
 use squall_env::Env;
 use squall_history::{ClientId, Entry, EntryKind, NodeId, Op, OpId, OpResponse, SimTime};
@@ -338,6 +338,10 @@ impl<E: Env> Driver<E> {
     ) -> impl Future<Output = Option<StartedProgram>> + Send + use<E> {
         let session = Session::<E>::new(&self.shared, self.first_client());
         let grace = self.read_grace();
+        let is_unserved = {
+            let progress = self.shared.lock();
+            progress.healed.is_some() && !progress.all_served()
+        };
         async move {
             let history = session.shared.history.clone();
             let mut client = session.connect();
@@ -346,7 +350,11 @@ impl<E: Env> Driver<E> {
             };
             let (mut untried, mut deadline) = (nodes_total, deadline);
             let note = |event| history.write(EntryKind::Event { event, node: None });
+            let mut failures = 0;
             for read in plan.reads {
+                if is_unserved && failures == UNSERVED_FINAL_READS_MAX {
+                    break;
+                }
                 let mut first_failure: Option<SimTime> = None;
                 loop {
                     if let Some(response) = session.perform(&mut *client, &read).await {
@@ -362,10 +370,12 @@ impl<E: Env> Driver<E> {
                         if repeats(&read, &response) {
                             continue;
                         }
+                        failures = 0;
                         break;
                     }
                     if history.now() >= deadline && untried == 0 {
                         note(FINAL_READ_FAILED);
+                        failures += 1;
                         break;
                     }
                     untried = untried.saturating_sub(1);
