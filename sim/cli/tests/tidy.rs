@@ -369,7 +369,7 @@ const MAY_WRITE_DIRECTLY: &[(&str, usize, &str)] = &[
     ),
     (
         "engine/src/search/sweep/records.rs",
-        2,
+        1,
         "readers skip a torn line",
     ),
     (
