@@ -360,7 +360,7 @@ impl Simulation {
             recorder.monitor(should_continue, schedule, plan.command_host().is_some());
         }
         let work = &self.context.work;
-        work.start(machine, recorder.clone(), plan);
+        work.start(machine, recorder.clone(), config.nodes, plan.duration);
         let mut whole = std::pin::pin!(recorder.unless_stopped(with_background(
             director.direct(branch.overrides.clients_leave),
             perform_trial(&self.context, &self.membership),

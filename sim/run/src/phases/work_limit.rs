@@ -2,11 +2,10 @@
 
 mod meter;
 
-use crate::{membership::node_hosts, record::recorder::Recorder};
+use crate::record::recorder::Recorder;
 use meter::{Meter, State};
 use squall_history::{Entry, EntryKind, Event, EventKind};
 use squall_machine::{Machine, internal::Work};
-use squall_scenario::Plan;
 use std::{
     sync::{Arc, Mutex, MutexGuard, OnceLock},
     time::Duration,
@@ -49,8 +48,14 @@ pub(crate) struct WorkLimit {
 }
 
 impl WorkLimit {
-    pub(crate) fn start(self: &Arc<Self>, machine: &Machine, recorder: Arc<Recorder>, plan: &Plan) {
-        *self.meter() = Meter::new(node_hosts(plan), plan.duration, machine.limit_factor());
+    pub(crate) fn start(
+        self: &Arc<Self>,
+        machine: &Machine,
+        recorder: Arc<Recorder>,
+        nodes: u32,
+        duration: Duration,
+    ) {
+        *self.meter() = Meter::new(nodes, duration, machine.limit_factor());
         let limit = self.clone();
         machine.observe_work(Box::new(move |work| limit.observe(work, &recorder)));
     }
