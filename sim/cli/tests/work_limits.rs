@@ -70,7 +70,7 @@ fn a_run_is_checked_and_saved_at_its_memory_limit() {
 #[ignore = "slow; CI runs it"]
 fn the_final_reads_of_a_dead_service_do_not_try_every_key() {
     let load = "workloads: [register: { clients: 4, write_once: true, think: 5ms }]\n";
-    let project = project(&["refuses"], "n1", &[load, "liveness: { within: 100ms }"]);
+    let project = project(&["refuses"], "n1", &[load, "liveness: { within: 2s }"]);
     project.expect(&format!("{RUN} --history h.jsonl"), 1, &["not-served"]);
     let history = fs::read_to_string(project.path().join("h.jsonl")).unwrap();
     assert_eq!(history.matches("final-read-failed").count(), 32);
