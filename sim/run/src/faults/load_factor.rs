@@ -57,7 +57,7 @@ impl LoadFactor {
         self.leavable.lock().expect("this mutex is never poisoned")
     }
 
-    /// Lets a client leave a spike of this factor, which lasts until `end`, after so many failed writes.
+    /// Exempts a client from the spike `times`, which lasts until `end`, after `failed_writes` in a row.
     pub(crate) fn allow_leaving(&self, failed_writes: u32, times: u32, end: SimTime) {
         self.leavable().push((failed_writes, times, end));
     }

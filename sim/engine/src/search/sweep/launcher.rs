@@ -56,8 +56,8 @@ pub(crate) struct Launcher<'a> {
 
     /// The part of a request's cutoff that is meant for the start of a worker and its template.
     pub(crate) startup: Duration,
-    /// The end of a default budget, in milliseconds since the Unix epoch. A cutoff after it stands
-    /// for that budget, and so does not depend on the machine's load either.
+    /// The end of a default budget, in milliseconds since the Unix epoch. A later cutoff comes
+    /// from that budget, and so does not depend on the machine's load either.
     pub(crate) default_deadline: Option<u64>,
     /// The directory for the histories that are compared.
     dir: PathBuf,

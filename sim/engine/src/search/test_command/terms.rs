@@ -71,7 +71,7 @@ impl Terms<'_> {
         self.remaining_for(self.settings.jobs() as u64)
     }
 
-    /// Returns the end of the budget as it stands, in milliseconds since the Unix epoch.
+    /// Returns the current end of the budget, in milliseconds since the Unix epoch.
     pub(super) fn current_deadline(&self) -> Option<u64> {
         self.deadline
             .map(|_| unix_ms().saturating_add(self.remaining_ms()))
