@@ -65,6 +65,11 @@ fn examine(
     let mut entries = view.entries();
     let marker = entries.find(|(_, entry)| matches!(entry.what, EntryKind::FinalReads));
     let final_reads = FinalReads::After(marker.map_or(usize::MAX, |(position, _)| position));
+    let contacted = view.entries().filter_map(|(_, entry)| match entry.what {
+        EntryKind::Asks { node, .. } => Some(node),
+        _ => None,
+    });
+    let is_replicated = contacted.collect_set().len() > 1;
     let keys = ops.iter().flat_map(|op| op.ask.named_keys()).collect_set();
     // Only the keys of a range read can be too many, and a counterexample names the likeliest.
     let cited = ops.iter().filter(|op| preferred.contains(&op.id.0));
@@ -87,6 +92,7 @@ fn examine(
             steps: steps.collect(),
             initial: Initial::Empty,
             final_reads,
+            is_replicated,
             preferred,
             key: (!is_evident(key)).then(|| show(key)),
             describe: &describe,

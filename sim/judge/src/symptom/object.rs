@@ -86,6 +86,8 @@ pub(super) struct Object<'o, V> {
     pub(super) steps: Vec<Step<V>>,
     pub(super) initial: Initial<V>,
     pub(super) final_reads: FinalReads,
+    /// Whether clients contact several nodes, of which one may be outdated.
+    pub(super) is_replicated: bool,
     /// The operations to cite if there is a choice.
     pub(super) preferred: &'o [u64],
     /// The key's name, if the description of the wrong operation does not identify it.

@@ -52,6 +52,7 @@ pub fn symptom_of_model(
             keys.iter().find_map(|key| {
                 let is_evident = keys.len() == 1 && suspect.key.is_none();
                 let object = Object {
+                    is_replicated: false,
                     steps: reader.steps(history, key),
                     initial: reader.initial(initial, key.as_ref()),
                     final_reads: match model {

@@ -248,7 +248,12 @@ impl<'s, V: Clone + Ord> Register<'s, V> {
     fn lost(&self, miss: &Miss<'s, V>) -> Option<Proof> {
         let (object, read) = (self.object, miss.read);
         let last = object.steps.iter().rfind(|it| is_read(it))?;
-        let is_final = |step: &Step<V>| step.op.id == last.op.id && object.is_final(last, read);
+        // One read shows only what one replica had.
+        let confirms = |it: &Step<V>| it.access == read.access && object.is_later(it, read);
+        let is_confirmed = !object.is_replicated || object.steps.iter().any(confirms);
+        let is_final = |step: &Step<V>| {
+            step.op.id == last.op.id && object.is_final(last, read) && is_confirmed
+        };
         let overwrites = |step: &Step<V>| {
             let first = object
                 .steps
