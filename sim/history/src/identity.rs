@@ -24,7 +24,7 @@ pub enum Subject {
     Error(String),
 }
 
-/// The identity of a failure. Its fingerprint depends on nothing else but its kind.
+/// The identity of a failure. Its fingerprint depends only on its kind, `subject`, `cause` and `function`.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[non_exhaustive]
 pub struct Identity {
@@ -37,15 +37,22 @@ pub struct Identity {
     /// The function that crashed.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub function: Option<String>,
+    /// The error that began a crash, if the subject may be unrelated output: a failed assertion, or
+    /// else the signal.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub first_error: Option<String>,
+    /// The first test of a command that failed.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub test: Option<String>,
 }
 
 impl Identity {
     /// Creates the identity of an error message.
     pub fn error(message: String, cause: Option<String>, function: Option<String>) -> Identity {
         Identity {
-            subject: Subject::Error(message),
             cause,
             function,
+            ..Subject::Error(message).into()
         }
     }
 }
@@ -56,6 +63,8 @@ impl From<Subject> for Identity {
             subject,
             cause: None,
             function: None,
+            first_error: None,
+            test: None,
         }
     }
 }

@@ -152,6 +152,14 @@ pub fn named_incident(
     }
 }
 
+/// Names the test of a command whose failure `incident` reports, if it is known.
+pub fn in_test(mut incident: Incident, test: Option<String>) -> Incident {
+    if let Some(identity) = &mut incident.identity {
+        identity.test = test;
+    }
+    incident
+}
+
 /// Makes `incident` the record of a decision about a failed execution.
 pub fn concluded(incident: Incident, conclusion: Conclusion) -> Incident {
     Incident {

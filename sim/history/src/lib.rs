@@ -42,6 +42,7 @@ mod entry;
 mod error_level;
 mod event;
 mod execution;
+mod file_calls;
 mod identity;
 mod ids;
 mod incident;

@@ -1,6 +1,6 @@
 //! File operations that a power loss undid. They accompany a history, and do not affect its digest.
 
-use crate::{NodeId, SimTime};
+use crate::{NodeId, SimTime, calls::FileCall, file_calls::FileCallRecord};
 use serde::{Deserialize, Serialize};
 
 /// A kind of change to a file or directory.
@@ -91,6 +91,21 @@ pub struct LostOperation {
 }
 
 impl LostOperation {
+    /// Returns whether `call`, in a run of the same plan, is the first of these operations.
+    #[doc(hidden)]
+    pub fn is_made_by(&self, call: &FileCallRecord) -> bool {
+        let kind = match self.call {
+            FileChange::Write => FileCall::Write,
+            FileChange::Truncate | FileChange::Extend => FileCall::Truncate,
+            FileChange::Create => FileCall::Create,
+            FileChange::Rename => FileCall::Rename,
+            FileChange::Remove => FileCall::Remove,
+            FileChange::Store => return false,
+        };
+        (self.node, self.at, Some(kind)) == (call.node, call.at, call.call)
+            && self.path.trim_end_matches('/') == call.path
+    }
+
     /// Describes one operation that was never synced. The node and the power loss are left at 0.
     pub fn new(at: SimTime, call: FileChange, path: String) -> LostOperation {
         LostOperation {

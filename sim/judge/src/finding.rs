@@ -23,6 +23,10 @@ pub struct Finding {
     pub cause: Option<String>,
     /// The function that crashed.
     pub function: Option<String>,
+    /// See [`Identity::first_error`].
+    pub first_error: Option<String>,
+    /// See [`Identity::test`].
+    pub test: Option<String>,
     /// The way in which a result is wrong, if that can be proved.
     pub symptom: Option<Symptom>,
     /// The evidence that reports show.
@@ -39,18 +43,22 @@ impl Finding {
             subject: None,
             cause: None,
             function: None,
+            first_error: None,
+            test: None,
             symptom: Symptom::stated(checker, &witness),
             witness,
         }
     }
 
-    /// Sets the subject, the cause and the function.
+    /// Sets the subject, and the other parts of `identity`.
     #[must_use]
     pub fn with_identity(self, identity: Identity) -> Finding {
         Finding {
             subject: Some(identity.subject),
             cause: identity.cause,
             function: identity.function,
+            first_error: identity.first_error,
+            test: identity.test,
             ..self
         }
     }

@@ -19,7 +19,7 @@ use crate::Witness;
 use object::{Object, Proof, Step};
 use serde::{Deserialize, Serialize};
 use squall_collections::internal::DynSort;
-use squall_history::{OpId, internal::Access};
+use squall_history::{OpId, Party, internal::Access};
 
 pub use native::{symptom_of, symptom_of_operation};
 pub use raw::symptom_of_model;
@@ -45,6 +45,8 @@ pub enum SymptomKind {
     UnwrittenValue,
     /// Two clients held one lock.
     TwoHolders,
+    /// A program crashed, and its first error is known.
+    Crash,
     /// A symptom that a later release has stored.
     #[serde(other)]
     Other,
@@ -62,6 +64,7 @@ impl SymptomKind {
             SymptomKind::DeliveredTwice => "value delivered twice",
             SymptomKind::UnwrittenValue => "unwritten value",
             SymptomKind::TwoHolders => "two holders of a lock",
+            SymptomKind::Crash => "crash",
             SymptomKind::Other => "other",
         }
     }
@@ -102,6 +105,16 @@ impl Symptom {
             _ => return None,
         };
         Some(Symptom::in_words_of(kind, witness))
+    }
+
+    /// Returns the symptom of a crash that began with `error`.
+    pub(crate) fn of_crash(host: Party, function: Option<&str>, error: &str) -> Symptom {
+        let place = function.map_or(String::new(), |it| format!(" in {it}"));
+        Symptom::new(
+            SymptomKind::Crash,
+            format!("{host} crashed{place}: {error}"),
+            vec![],
+        )
     }
 
     fn in_words_of(kind: SymptomKind, witness: &Witness) -> Symptom {

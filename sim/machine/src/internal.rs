@@ -8,6 +8,7 @@ pub use crate::{
         Adoption, AnyOrigin, FIRST_ADOPTED_ID, LayerLookup, ROOT_LAYER, Store, VOLUMES_DIR,
         adopted_id, is_in_root_layer,
     },
+    file_call_log::FileCallLog,
     net::{CutOff, CutOffKind, MessageSelector, SentMessage},
     pause::Pauses,
     work::{Work, WorkObserver},

@@ -73,6 +73,7 @@ mod external;
 mod failpoint;
 mod failpoint_state;
 mod faults;
+mod file_call_log;
 mod freeze;
 mod guests;
 mod heartbeat;

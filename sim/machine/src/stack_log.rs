@@ -1,10 +1,10 @@
 //! Collects the stacks of external programs during a run.
 
-use crate::process::Process;
+use crate::{file_call_log::FileCallLog, process::Process};
 use squall_history::stacks::{DumpReason, Stack, StackDump};
 use std::{
     cell::{Cell, RefCell},
-    sync::{Arc, LazyLock, Mutex, MutexGuard, PoisonError},
+    sync::{Arc, LazyLock, Mutex, MutexGuard, OnceLock, PoisonError},
 };
 
 /// The most dumps that are stored. Beyond that, those in the middle of the run are dropped.
@@ -26,7 +26,10 @@ thread_local! {
 /// The stacks that were captured in one run. Debug information is read only for those that are
 /// requested afterwards.
 #[derive(Default)]
-pub struct StackLog(Mutex<Vec<(StackDump, LazyStacks)>>);
+pub struct StackLog {
+    dumps: Mutex<Vec<(StackDump, LazyStacks)>>,
+    file_calls: OnceLock<Arc<FileCallLog>>,
+}
 
 impl StackLog {
     /// Returns the log of the run on this thread, if it has one.
@@ -37,7 +40,14 @@ impl StackLog {
     /// Empties the log, and makes it that of the run on this thread.
     pub fn begin(self: Arc<Self>) {
         self.lock().clear();
+        FileCallLog::begin(self.file_calls.get().cloned());
         CURRENT.set(Some(self));
+    }
+
+    /// Makes the run also fill `log`. Only the first call has an effect.
+    #[doc(hidden)]
+    pub fn follow_files(&self, log: Arc<FileCallLog>) {
+        _ = self.file_calls.set(log);
     }
 
     /// Sets the function behind [`StackLog::capture`] for the run on this thread.
@@ -59,7 +69,7 @@ impl StackLog {
     }
 
     fn lock(&self) -> MutexGuard<'_, Vec<(StackDump, LazyStacks)>> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+        self.dumps.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     /// Adds a dump at the current time. `stacks` may be called after the run has ended.

@@ -18,4 +18,7 @@ pub use crate::trial::{
     frozen_periods,
 };
 
-pub use squall_wire::{PacketCapture, internal::Traffic};
+pub use squall_wire::{
+    PacketCapture,
+    internal::{Traffic, TurnKind},
+};

@@ -188,6 +188,14 @@ pub enum ProcessEvent<'a> {
         /// True if the call failed because the port was in use.
         is_in_use: bool,
     },
+    /// The process has bound a TCP socket to a port, or tries to connect to one of localhost.
+    #[doc(hidden)]
+    LocalPort {
+        /// The port.
+        port: u16,
+        /// True if the process has bound it.
+        is_bound: bool,
+    },
     /// A fault sent this signal to the process alone.
     Signalled(i32),
     /// The process ended.

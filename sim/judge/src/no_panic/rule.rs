@@ -1,6 +1,6 @@
 //! The interface of a rule about programs, and the evidence that rules read.
 
-use crate::{Witness, finding::Finding};
+use crate::{Witness, finding::Finding, symptom::Symptom};
 use squall_collections::internal::DynSort;
 use squall_history::{
     Incident, IncidentKind, Party, SimTime, View,
@@ -60,6 +60,9 @@ impl Unexpected {
 pub(super) fn finding(host: Party, identity: Identity, witness: Witness) -> Finding {
     let mut finding = Finding::new(NO_PANIC, witness).with_identity(identity);
     finding.host = Some(host);
+    if let Some(error) = &finding.first_error {
+        finding.symptom = Some(Symptom::of_crash(host, finding.function.as_deref(), error));
+    }
     finding
 }
 

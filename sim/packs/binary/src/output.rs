@@ -2,6 +2,7 @@
 
 pub(crate) mod dead_thread;
 pub(crate) mod exception;
+mod first_error;
 pub(crate) mod root_cause;
 pub(crate) mod sanitizer;
 pub(crate) mod test_output;
@@ -10,7 +11,7 @@ pub(crate) mod test_results;
 use crate::{
     events,
     file::{NodeKind, Pattern},
-    output::{exception::Exceptions, root_cause::Tail},
+    output::{exception::Exceptions, first_error::FailedAssertion, root_cause::Tail},
 };
 use regex_lite::Regex;
 use squall_history::{Observation, Role};
@@ -23,8 +24,14 @@ const LINES_SHOWN: usize = 3;
 /// The maximum number of characters that errors show of one line.
 const LINE_MAX: usize = 400;
 
-/// The signals with which a program crashes by itself: SIGILL, SIGABRT, SIGBUS, SIGFPE and SIGSEGV.
-const CRASH_SIGNALS: [i32; 5] = [4, 6, 7, 8, 11];
+/// The signals with which a program crashes by itself.
+const CRASH_SIGNALS: [(i32, &str); 5] = [
+    (4, "SIGILL"),
+    (6, "SIGABRT"),
+    (7, "SIGBUS"),
+    (8, "SIGFPE"),
+    (11, "SIGSEGV"),
+];
 
 /// The text that differs between occurrences of one error: timestamps, addresses and long ids.
 static VARIABLE_TEXT: LazyLock<Regex> = LazyLock::new(|| {
@@ -67,6 +74,7 @@ pub(crate) struct OutputSummary {
     fatal: Option<String>,
     exceptions: Exceptions,
     tail: Tail,
+    assertion: FailedAssertion,
 }
 
 impl OutputSummary {
@@ -81,6 +89,7 @@ impl OutputSummary {
         }
         self.exceptions.push(line);
         self.tail.push(line);
+        self.assertion.push(line);
         if self.panic.is_none() {
             self.panic = self.panic_message(line);
         }
@@ -165,6 +174,29 @@ impl OutputSummary {
             .map(str::to_string)
     }
 
+    /// Returns the error that began a crash, if the last line of output may be unrelated: a crash
+    /// handler prints more, and a bad access prints nothing. `has_function` is true if the crashed
+    /// function is known.
+    pub(crate) fn first_error(&self, exit: Exit, has_function: bool) -> Option<String> {
+        let signal = match exit {
+            Exit::Signal(signal) => signal,
+            Exit::Code(code) => code - 128,
+        };
+        let name = CRASH_SIGNALS
+            .iter()
+            .find(|it| it.0 == signal)
+            .map(|it| it.1);
+        if self.is_described() || (name.is_none() && !has_function) {
+            return None;
+        }
+        // Before `abort`, the last line is usually the reason.
+        let silent = name.filter(|it| has_function && *it != "SIGABRT");
+        self.assertion
+            .text()
+            .map(generalize)
+            .or(silent.map(str::to_string))
+    }
+
     /// Returns the reason for `exit`, without the text that differs between occurrences.
     pub(crate) fn cause(&self, exit: Exit) -> Cause {
         if let Some(message) = &self.panic {
@@ -186,12 +218,11 @@ impl OutputSummary {
             }
             (None, None) => format!("the program {exit}"),
         };
+        let is_crash = |signal| CRASH_SIGNALS.iter().any(|it| it.0 == signal);
         match exit {
-            Exit::Signal(signal) if CRASH_SIGNALS.contains(&signal) => Cause::Panic(message),
+            Exit::Signal(signal) if is_crash(signal) => Cause::Panic(message),
             // A shell reports the signal that ended its command as 128 plus the signal's number.
-            Exit::Code(code @ 128..) if CRASH_SIGNALS.contains(&(code - 128)) => {
-                Cause::Panic(message)
-            }
+            Exit::Code(code @ 128..) if is_crash(code - 128) => Cause::Panic(message),
             _ => Cause::Error(message),
         }
     }

@@ -382,6 +382,7 @@ impl Scheduler {
                 .expect("writing to a string cannot fail");
             kernel.process.log_system_call(line);
         }
+        kernel.conclude_file_call(result.unwrap_or(0));
         kernel.timing.note_result(number, result.unwrap_or(0));
         let thread = kernel.thread();
         (thread.call, thread.last_call) = (None, Some(number));

@@ -161,7 +161,13 @@ impl ErrorLog {
         }
         let has_cause = nature != Nature::ErrorExit || end.ends_program;
         let cause = self.summary.root_cause(&message).filter(|_| has_cause);
-        let identity = Identity::error(message, cause, self.summary.failing_function(end.function));
+        let mut identity =
+            Identity::error(message, cause, self.summary.failing_function(end.function));
+        // Unlike a node's, this message never has unrelated output.
+        identity.first_error = self
+            .summary
+            .first_error(end.exit, false)
+            .filter(|_| matches!(end.exit, Exit::Signal(_)));
         let output = self.lines.iter().map(|line| generalize(line)).collect();
         Some(Crash {
             nature,

@@ -7,7 +7,7 @@ use crate::{
         crash::{Crash, ErrorLog, Nature, STOP_SIGNALS, is_bug},
         disruption::Disruption,
         sdk::Sender,
-        startup::{note_line, unavailable_note},
+        startup::{LocalPorts, note_line, unavailable_note},
         stuck,
     },
     output::{
@@ -56,6 +56,7 @@ pub(crate) struct Monitor {
     disruption: Mutex<Disruption>,
     /// The port that the last `bind` without `SO_REUSEADDR` found in use, or 0.
     busy_port: AtomicU16,
+    local_ports: Mutex<LocalPorts>,
     /// The current operation of a client, or the time since its last one.
     period: Mutex<Period>,
     last_crash: Mutex<Option<CrashSite>>,
@@ -120,6 +121,7 @@ impl Monitor {
             recorded: Mutex::default(),
             disruption: Mutex::default(),
             busy_port: AtomicU16::new(0),
+            local_ports: Mutex::default(),
             period: Mutex::default(),
             last_crash: Mutex::default(),
             recent: Mutex::default(),
@@ -150,6 +152,12 @@ impl Monitor {
 
     fn last_crash(&self) -> MutexGuard<'_, Option<CrashSite>> {
         self.last_crash
+            .lock()
+            .expect("this mutex is never poisoned")
+    }
+
+    pub(crate) fn local_ports(&self) -> MutexGuard<'_, LocalPorts> {
+        self.local_ports
             .lock()
             .expect("this mutex is never poisoned")
     }
@@ -305,6 +313,9 @@ impl Monitor {
                 is_spinning,
             } if monitor.forbids_loop(is_spinning) => {
                 monitor.record(stuck::endless_loop(function, is_spinning))
+            }
+            ProcessEvent::LocalPort { port, is_bound } if !monitor.ready.is_set() => {
+                monitor.local_ports().note(port, is_bound)
             }
             ProcessEvent::ExclusiveBind { port, is_in_use } => {
                 let busy = if is_in_use { port } else { 0 };

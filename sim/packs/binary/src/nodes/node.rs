@@ -547,7 +547,8 @@ async fn finish(
     };
     let root_cause = progress.output().root_cause(&message);
     let function = progress.output().failing_function(function.as_deref());
-    let identity = Identity::error(message, root_cause, function);
+    let mut identity = Identity::error(message, root_cause, function);
+    identity.first_error = (progress.output()).first_error(exit, identity.function.is_some());
     let incident = |kind| {
         let output = vec![generalize(&progress.output().excerpt())];
         error_incident(kind, identity.clone(), output)
@@ -589,7 +590,8 @@ async fn finish(
     let notes = || startup::notes(program, &progress.unavailable, &printed);
     // Records the parts of the exit, if it has any besides the message that this returns.
     let announce = |notes: Vec<String>| {
-        if identity.cause.is_some() || identity.function.is_some() || !notes.is_empty() {
+        let parts = [&identity.cause, &identity.function, &identity.first_error];
+        if parts.iter().any(|it| it.is_some()) || !notes.is_empty() {
             let details = ExitDetails::new(identity.clone(), notes);
             progress.reporter.report(details.into_observation());
         }
@@ -629,7 +631,7 @@ async fn finish(
         Conclusion::JoinFailure | Conclusion::Fatal => Err(announce(notes())),
         Conclusion::StartFailure if progress.monitor.has_failed() => Err(announce(vec![])),
         Conclusion::StartFailure => {
-            let excerpt = describe_unavailable(&progress.unavailable) + &printed[0];
+            let excerpt = printed[0].clone() + &describe_unavailable(&progress.unavailable);
             let check = match (exit, &kind.role) {
                 (Exit::Code(0), Some(_)) => JOB_ADVICE,
                 _ => "Check `args` and `env` in the system file.",
@@ -637,6 +639,12 @@ async fn finish(
             let hint = startup::cpu_note(program, &printed)
                 .map(|note| format!("Note that {note}."))
                 .or_else(hint)
+                .or_else(|| {
+                    progress
+                        .monitor
+                        .local_ports()
+                        .missing_service(kind.ports.client())
+                })
                 .unwrap_or_else(|| check.to_string());
             let program = describe(kind);
             let problem = if kind.is_job {

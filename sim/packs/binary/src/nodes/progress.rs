@@ -152,6 +152,8 @@ impl Progress {
     fn set_symptom(&self, kind: &NodeKind, symptom: String) {
         let (program, output) = (describe(kind), self.output.clone());
         let unavailable = self.unavailable.clone();
+        // The monitor refers to the node's state, which holds the function below.
+        let (monitor, port) = (Arc::downgrade(&self.monitor), kind.ports.client());
         let has_exited = !self.lifecycle.is_first_boot() && !self.lifecycle.has_had_faults();
         let symptom = match has_exited && kind.ready.is_none() && !kind.is_job {
             true => "it exited and was restarted".to_string(),
@@ -159,8 +161,12 @@ impl Progress {
         };
         self.lifecycle.set_starting(move || {
             let output = output.lock().expect("this mutex is never poisoned");
-            let excerpt = describe_unavailable(&unavailable) + &output.excerpt();
-            format!("{program} never became ready: {symptom}. Check the system file. {excerpt}")
+            let advice = monitor
+                .upgrade()
+                .and_then(|it| it.local_ports().missing_service(port));
+            let advice = advice.as_deref().unwrap_or("Check the system file.");
+            let excerpt = output.excerpt() + &describe_unavailable(&unavailable);
+            format!("{program} never became ready: {symptom}. {advice} {excerpt}")
         });
     }
 }
@@ -176,7 +182,7 @@ pub(crate) fn describe(kind: &NodeKind) -> String {
 
 /// Returns text that lists the unavailable calls, or nothing if there were none.
 pub(crate) fn describe_unavailable(calls: &UnavailableCalls) -> String {
-    let describe = |list| format!("It tried system calls that Squall does not provide: {list}. ");
+    let describe = |list| format!(". It tried system calls that Squall does not provide: {list}");
     calls.summary().map(describe).unwrap_or_default()
 }
 

@@ -4,7 +4,7 @@ use crate::nodes::interpreter::is_system_path;
 use regex_lite::Regex;
 use squall_run::SimDisk;
 use squall_supervisor::{CpuModel, Program, UnavailableCalls, host};
-use std::{path::Path, sync::LazyLock};
+use std::{collections::BTreeSet, path::Path, sync::LazyLock};
 
 /// The directories that the simulation provides itself.
 const SIMULATED_DIRS: [&str; 6] = ["/data", "/dev", "/opt/service", "/proc", "/sys", "/tmp"];
@@ -18,6 +18,35 @@ static NEEDS_NEWER_CPU: LazyLock<Regex> = LazyLock::new(|| {
 
 const CPU_HINT: &str = "the simulated CPU is x86-64-v2. For a newer one, set `cpu_model: x86-64-v3` \
     in the system file, or pass `--cpu-model x86-64-v3` to `squall test`";
+
+/// The TCP ports of localhost that a starting program has used.
+#[derive(Default)]
+pub(crate) struct LocalPorts {
+    bound: BTreeSet<u16>,
+    /// The ports to which it has tried to connect, in order.
+    wanted: Vec<u16>,
+}
+
+impl LocalPorts {
+    pub(crate) fn note(&mut self, port: u16, is_bound: bool) {
+        if is_bound {
+            self.bound.insert(port);
+        } else if !self.wanted.contains(&port) {
+            self.wanted.push(port);
+        }
+    }
+
+    /// Returns a hint if the program has tried to reach a service that its node does not have. `own`
+    /// is the port on which it should serve.
+    pub(crate) fn missing_service(&self, own: u16) -> Option<String> {
+        let port = (self.wanted.iter()).find(|it| **it != own && !self.bound.contains(it))?;
+        Some(format!(
+            "It tried to connect to port {port} of localhost, where nothing listens. If it needs a \
+             database or another service, give that a role under `nodes` in the system file, or start from \
+             `squall init --compose`."
+        ))
+    }
+}
 
 /// Lists the calls that failed because Squall lacks them, if there were any.
 pub(crate) fn unavailable_note(calls: &UnavailableCalls) -> Option<String> {

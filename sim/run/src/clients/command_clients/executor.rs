@@ -23,7 +23,8 @@ use squall_history::{
     ClientId, CommandExit, CommandOp, EntryKind, Event, EventKind, Incident, IncidentKind, Op,
     OpId, Output, Party, Schedule, SimTime,
     internal::{
-        ErrorCount, ExecutionRecord, ExecutionStatus, Notice, Period, Subject, named_incident,
+        ErrorCount, ExecutionRecord, ExecutionStatus, Notice, Period, Subject, in_test,
+        named_incident,
     },
 };
 use squall_machine::{AbortKind, Process, SimEnv};
@@ -454,7 +455,7 @@ impl Executor {
             let has_sign = evidence.requests.iter().any(|it| it.reply.is_outage());
             let hint = hint(failure.has_hung, has_sign, is_disturbed, is_strict);
             failure.output.extend(hint.map(String::from));
-            self.note_failure(attempt, why, failure.output, false);
+            self.note_failure(record, why, failure.output, false);
             return Ending::Failed;
         }
         // Errors followed by ordinary responses may be those that the tests provoke.
@@ -480,7 +481,7 @@ impl Executor {
                 && record.periods.iter().all(Period::is_outage));
         if is_explained {
             record.status = ExecutionStatus::Explained;
-            self.note_failure(attempt, why, failure.output, true);
+            self.note_failure(record, why, failure.output, true);
         } else {
             record.status = ExecutionStatus::Undecided;
             let count = self.results(command, |it| {
@@ -515,12 +516,12 @@ impl Executor {
 
     fn note_failure(
         &self,
-        attempt: &Attempt<'_>,
+        record: &ExecutionRecord,
         message: String,
         mut output: Vec<String>,
         is_excused: bool,
     ) {
-        let count = self.results(attempt.command, |results| {
+        let count = self.results(&record.command, |results| {
             let count = &mut results.incidents[usize::from(is_excused)];
             *count += 1;
             *count
@@ -528,13 +529,14 @@ impl Executor {
         if count <= INCIDENTS_MAX {
             output.push(format!(
                 "This was {}. Its whole output is in the log of {}.",
-                attempt.op, self.id
+                record.op, self.id
             ));
-            let subject = Subject::Command(attempt.command.name.to_string());
+            let subject = Subject::Command(record.command.name.to_string());
             let mut incident =
                 named_incident(IncidentKind::FailedCommand, subject, message, output);
             incident.is_expected = is_excused;
-            self.record(attempt.client, incident);
+            let test = record.failed.first().and_then(|it| it.name.clone());
+            self.record(record.client, in_test(incident, test));
         }
     }
 

@@ -133,7 +133,20 @@ pub(super) fn bind(k: &mut Kernel, fd: i32, address: Ptr<sockaddr>, len: i32) ->
         Address::Ip(ip) if socket.is_stream() && !reuses => Some(ip.port()),
         _ => None,
     };
+    let bound = match address {
+        Address::Ip(ip) if socket.is_stream() => Some(ip.port()),
+        _ => None,
+    };
     let result = socket.transport.bind(address, pid);
+    if let Some(port) = bound.filter(|_| result.is_ok()) {
+        k.output.observe(
+            pid,
+            ProcessEvent::LocalPort {
+                port,
+                is_bound: true,
+            },
+        );
+    }
     if let (Some(port), Some(observer)) = (port, &mut k.output.observer) {
         let is_in_use = result == Err(Errno::EADDRINUSE);
         observer(pid, ProcessEvent::ExclusiveBind { port, is_in_use });
@@ -195,6 +208,19 @@ pub(super) fn connect(k: &mut Kernel, fd: i32, address: Ptr<sockaddr>, len: i32)
         *counts
             .entry("connect(another host or DNS)".into())
             .or_default() += 1;
+    }
+    if let Address::Ip(to) = &address
+        && to.ip().is_loopback()
+        && socket_of(k, fd)?.is_stream()
+    {
+        let (pid, port) = (k.pid(), to.port());
+        k.output.observe(
+            pid,
+            ProcessEvent::LocalPort {
+                port,
+                is_bound: false,
+            },
+        );
     }
     let errno = match socket_of(k, fd)?.transport.connect(address, caller) {
         Ok(()) => return Ok(0),

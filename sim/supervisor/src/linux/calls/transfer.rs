@@ -191,6 +191,10 @@ fn read_at(k: &mut Kernel, fd: i32, offset: u64, len: usize) -> Reply<Vec<u8>> {
 
 fn read_file(k: &mut Kernel, request: &Request) -> Reply {
     let offset = request.offset.unwrap_or(k.file(request.fd)?.offset);
+    if let Object::DataFile(file) = &k.file(request.fd)?.object {
+        let file = file.clone();
+        k.note_read(&file, offset, request.buffers.len());
+    }
     let bytes = read_at(k, request.fd, offset, request.buffers.len())?;
     if !bytes.is_empty() {
         request.check_alignment(k, offset)?;
@@ -328,6 +332,7 @@ fn write_file(k: &mut Kernel, request: &Request, file: DataFile) -> Reply {
             _ => k.find_messages(id, &bytes),
         }
         k.find_error_report(id, &bytes);
+        k.note_write(offset, bytes.len());
         let len = write_data(k, &file, offset, &bytes)?;
         k.call().written = offset..offset + len as u64;
         report_descriptor(k, request.fd, libc::IN_MODIFY);

@@ -79,14 +79,34 @@ impl Kernel {
         }
     }
 
+    /// Logs the stack at which the last thread began to unwind. Returns false if it has not panicked.
+    fn log_panic(&self) -> bool {
+        let Some((thread, panic)) = self
+            .last_thread()
+            .and_then(|it| Some((it, it.vitals.panic.as_ref()?)))
+        else {
+            return false;
+        };
+        if let Some(log) = StackLog::current() {
+            let sample = Sample {
+                thread: Some(thread.describe("panicked".to_string())),
+                trace: panic.stack.clone(),
+                is_culprit: true,
+            };
+            log.add(
+                &self.process,
+                DumpReason::Crash,
+                Box::new(|| resolve(vec![sample])),
+            );
+        }
+        true
+    }
+
     /// Logs the stack if the current process ends with a crash. Returns the failing function, and
     /// whether a panic has caused the exit code.
     pub(crate) fn examine_exit(&mut self, exit: Exit) -> (Option<String>, bool) {
         let Some(sample) = self.failing_thread(exit) else {
-            let has_unwound = self
-                .last_thread()
-                .is_some_and(|it| it.vitals.panic.is_some());
-            return (None, has_unwound && exit == Exit::Code(RUST_PANIC));
+            return (None, exit == Exit::Code(RUST_PANIC) && self.log_panic());
         };
         // A signal from another process arrives in an arbitrary function.
         let sent = self.own_process().signals.from_others;

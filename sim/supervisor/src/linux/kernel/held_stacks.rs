@@ -4,7 +4,7 @@
 use super::state::Kernel;
 use crate::linux::tracee::{Sample, Unwinder, resolve};
 use squall_history::{Stall, stacks::DumpReason};
-use squall_machine::StackLog;
+use squall_machine::{StackLog, internal::FileCallLog};
 use std::sync::{Arc, Mutex};
 
 /// The number of holds at one place whose stacks are captured.
@@ -13,7 +13,7 @@ const CAPTURES_MAX: u32 = 3;
 const INTACT: &str = "this mutex is never poisoned";
 
 impl Kernel {
-    fn sample_thread(&self, index: usize, state: &str) -> Sample {
+    pub(super) fn sample_thread(&self, index: usize, state: &str) -> Sample {
         let thread = &self.threads[index];
         let process = &self.processes[&thread.pid];
         let unwind = || Unwinder::new(&process.tracee, &process.executable).thread(&thread.traced);
@@ -26,7 +26,12 @@ impl Kernel {
 
     /// Notes that the current thread is held. `is_split` is true between a load and its store.
     pub(super) fn note_hold(&mut self, stall: &Stall, is_split: bool) {
-        let (Some(log), Some(place)) = (StackLog::current(), &stall.place) else {
+        let Some(log) = StackLog::current() else {
+            return;
+        };
+        // The stalls at random places are too many to capture, unless a report is about them.
+        let is_followed = FileCallLog::current().is_some();
+        let Some(place) = (stall.place.as_ref()).or(is_followed.then_some(&stall.position)) else {
             return;
         };
         let count = self

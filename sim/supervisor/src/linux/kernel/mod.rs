@@ -15,6 +15,7 @@ mod delivery;
 mod edge_names;
 mod family;
 mod faults;
+mod file_calls;
 mod held_stacks;
 mod holds;
 mod init;

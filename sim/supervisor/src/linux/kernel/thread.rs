@@ -96,6 +96,8 @@ pub(crate) struct Call {
     pub(crate) sync: Option<BoxFuture<'static, io::Result<()>>>,
     /// The bytes written to a file, whose number the call returns once its sync has succeeded.
     pub(crate) written: Range<u64>,
+    /// The call's latest step on a file, if the run follows such calls.
+    pub(super) on_file: Option<Box<squall_history::internal::FileCallRecord>>,
     /// The end of a named pipe that waits for the other end to be opened.
     pub(crate) pipe: Option<Pipe>,
     /// The signal mask that applies while the call waits, if it is not the thread's own.

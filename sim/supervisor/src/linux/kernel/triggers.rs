@@ -14,6 +14,7 @@ use crate::linux::{
 };
 use crate::program::OutputStream;
 use squall_history::calls::{FileCall, NodeCall, Side};
+use squall_machine::internal::FileCallLog;
 
 impl Kernel {
     /// Reports the start of the call that `describe` returns, unless an earlier attempt has. This
@@ -25,9 +26,16 @@ impl Kernel {
         let counts = self.process.reports_calls()
             && !self.commands.is_program_a_command
             && self.own_process().command.is_none();
-        let Some(call) = counts.then(|| describe(self)).flatten() else {
+        let log = FileCallLog::current();
+        let Some(call) = (counts || log.is_some()).then(|| describe(self)).flatten() else {
             return Ok(());
         };
+        if let Some(log) = log {
+            self.note_file_call(&log, &call);
+        }
+        if !counts {
+            return Ok(());
+        }
         if let Some(previous) = self.call().announced.take_if(|it| *it != call) {
             self.process.report_call(Side::After, &previous);
         }
