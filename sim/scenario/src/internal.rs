@@ -15,10 +15,13 @@ use std::{fmt, str::FromStr};
 pub use crate::faults::{build::with_total_loss, fault::Unseen};
 /// The names that [`Fault::need`](crate::faults::Fault::need) shares between kinds.
 pub mod need {
-    pub use crate::faults::need::{KILL, LOAD, OUTAGE, POWER_LOSS, RESET, STALL, STOP};
+    pub use crate::faults::need::{
+        DISK_ERROR, FAILED_READ, FAILED_SYNC, FAILED_WRITE, KILL, LOAD, OUTAGE, POWER_LOSS, RESET,
+        STALL, STOP,
+    };
 }
 
-pub use crate::faults::message::selects_messages;
+pub use crate::faults::message::{on_messages, selects_messages};
 pub use crate::faults::message_rule::{MessageAction, MessageRule};
 pub use crate::model::{Aim, CANDIDATES_PER_RUN, Capacity, FAULTS_EXTENDED, NODES_MAX, WhatIf};
 pub use crate::model::{LIST_TESTS, PlannedWarmUp, WARM_UP_CLIENT, WARMED_UP, after_warm_up};

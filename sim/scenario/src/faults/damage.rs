@@ -176,6 +176,14 @@ impl Kind for BitFlip {
             restart_after: RESTART_AFTER,
         }
     }
+
+    /// The damage may matter only because of the power loss that precedes it.
+    fn weaker(&self) -> Option<Box<dyn super::Fault>> {
+        Some(super::kill::with_power_loss(
+            &self.target.0,
+            Some(self.restart_after?),
+        ))
+    }
 }
 
 impl Kind for Truncate {
@@ -195,6 +203,14 @@ impl Kind for Truncate {
             bytes: *rng.pick(&[Bytes(64), DEFAULT_TRUNCATION, Bytes(64 << 10)]),
             restart_after: RESTART_AFTER,
         }
+    }
+
+    /// The damage may matter only because of the power loss that precedes it.
+    fn weaker(&self) -> Option<Box<dyn super::Fault>> {
+        Some(super::kill::with_power_loss(
+            &self.target.0,
+            Some(self.restart_after?),
+        ))
     }
 }
 
@@ -216,6 +232,13 @@ impl Kind for Wipe {
             target: NodeTarget(rng.pick(&[Target::One, Target::LEADER]).clone()),
             restart_after: RESTART_AFTER,
         }
+    }
+
+    fn weaker(&self) -> Option<Box<dyn super::Fault>> {
+        Some(super::kill::with_power_loss(
+            &self.target.0,
+            self.restart_after,
+        ))
     }
 }
 

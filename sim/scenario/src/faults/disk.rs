@@ -161,6 +161,15 @@ impl Kind for Full {
     fn need(&self) -> &'static str {
         super::need::FAILED_WRITE
     }
+
+    /// A full disk may matter only because the node falls behind.
+    fn weaker(&self) -> Option<Box<dyn super::Fault>> {
+        Some(Box::new(super::pause::Pause {
+            target: self.target.0.clone(),
+            process: None,
+            duration: Some(self.duration).filter(|it| !it.min.is_zero())?,
+        }))
+    }
 }
 
 impl Kind for IoError {
@@ -193,10 +202,10 @@ impl Kind for IoError {
 
     fn need(&self) -> &'static str {
         match self.fails.0[..] {
-            [DiskAccess::Sync] => "failed-sync",
+            [DiskAccess::Sync] => super::need::FAILED_SYNC,
             [DiskAccess::Write] => super::need::FAILED_WRITE,
-            [DiskAccess::Read] => "failed-read",
-            _ => "disk-error",
+            [DiskAccess::Read] => super::need::FAILED_READ,
+            _ => super::need::DISK_ERROR,
         }
     }
 
@@ -226,6 +235,13 @@ impl Kind for Misdirect {
             duration: SWARM_DURATION,
             restart_after: RESTART_AFTER,
         }
+    }
+
+    fn weaker(&self) -> Option<Box<dyn super::Fault>> {
+        Some(super::kill::with_power_loss(
+            &self.target.0,
+            Some(self.restart_after?),
+        ))
     }
 }
 

@@ -208,14 +208,30 @@ impl Kind for FailpointFault {
         }
     }
 
+    fn need(&self) -> &'static str {
+        match self.action {
+            Action::Kill => super::need::KILL,
+            Action::PowerLoss => super::need::POWER_LOSS,
+            Action::Pause | Action::Delay => super::need::OUTAGE,
+            Action::Error => super::need::DISK_ERROR,
+        }
+    }
+
     fn weaker(&self) -> Option<Box<dyn super::Fault>> {
-        let action = Action::Kill;
-        (self.action == Action::PowerLoss).then(|| {
-            Box::new(FailpointFault {
-                action,
-                ..self.clone()
-            }) as _
-        })
+        let mut weaker = FailpointFault {
+            action: Action::Kill,
+            errno: None,
+            ..self.clone()
+        };
+        match self.action {
+            Action::PowerLoss | Action::Error => {}
+            Action::Kill => {
+                let downtime = weaker.restart_after.take().filter(|it| !it.min.is_zero())?;
+                (weaker.action, weaker.by) = (Action::Pause, Some(downtime));
+            }
+            Action::Pause | Action::Delay => return None,
+        }
+        Some(Box::new(weaker))
     }
 
     fn aim(rng: &mut SeededStream, context: &AimContext<'_>, target: &Target) -> Option<Strike> {

@@ -57,6 +57,20 @@ pub(super) fn plain(target: &Target, restart_after: Option<Span>) -> Box<dyn sup
     })
 }
 
+/// Returns a kill that may lose unsynced data.
+pub(super) fn with_power_loss(
+    target: &Target,
+    restart_after: Option<Span>,
+) -> Box<dyn super::Fault> {
+    Box::new(Kill {
+        target: target.clone(),
+        process: None,
+        signal: ProcessSignal::Kill,
+        power_loss: true,
+        restart_after,
+    })
+}
+
 impl Kind for Kill {
     const NAME: &'static str = "kill";
     const FAMILY: Family = Family::Process;

@@ -81,6 +81,31 @@ pub fn selects_messages(fault: &dyn super::Fault) -> bool {
     super::find(fault.kind()).is_some_and(|kind| kind.requires(Requirement::Messages))
 }
 
+/// Returns a fault that holds back the messages that `filter` selects between these hosts, or all of
+/// them without a filter. If `drops` is true, it loses them instead.
+pub fn on_messages(
+    (from, to): (Vec<Party>, Vec<Party>),
+    filter: Option<&MessageFilter>,
+    duration: Duration,
+    drops: bool,
+) -> Box<dyn super::Fault> {
+    let named = |hosts| Some(Target::Chosen(PlannedTarget::Named(hosts)));
+    let selector = Selector {
+        messages: Messages::of(filter),
+        from: named(from),
+        to: named(to),
+        port: None,
+        skip: Number(0),
+        count: None,
+        until: None,
+        duration: Span::fixed(duration),
+    };
+    match drops {
+        true => Box::new(DropMessages { selector }),
+        false => Box::new(HoldMessages { selector }),
+    }
+}
+
 impl Selector {
     /// Draws a selection of the messages that `target` sends or receives.
     fn draw(

@@ -17,6 +17,12 @@ pub const KILL: &str = "kill";
 pub const POWER_LOSS: &str = "power-loss";
 /// A write that fails, because of an error or a full disk.
 pub const FAILED_WRITE: &str = "failed-write";
+/// A sync that fails.
+pub const FAILED_SYNC: &str = "failed-sync";
+/// A read that fails.
+pub const FAILED_READ: &str = "failed-read";
+/// Errors of several kinds of disk operation.
+pub const DISK_ERROR: &str = "disk-error";
 
 /// Returns the need for a crash.
 pub(super) fn of_crash(power_loss: bool) -> &'static str {

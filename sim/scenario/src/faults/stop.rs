@@ -65,6 +65,20 @@ impl Kind for Stop {
     fn stays_down(&self) -> bool {
         self.restart_after.is_none() && self.process.is_none()
     }
+
+    fn weaker(&self) -> Option<Box<dyn super::Fault>> {
+        let after = |it: Span| Span {
+            min: it.min + self.grace.min,
+            max: it.max + self.grace.max,
+        };
+        Some(Box::new(Kill {
+            target: self.target.0.clone(),
+            process: self.process.clone(),
+            signal: ProcessSignal::Kill,
+            power_loss: false,
+            restart_after: self.restart_after.map(after),
+        }))
+    }
 }
 
 impl PlannedEffects for PlannedStop {

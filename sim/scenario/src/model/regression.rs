@@ -23,6 +23,8 @@ arguments! {
         violation: Option<Prose>,
         /// for a crash, the last part of its fingerprint
         cause: Option<Prose>,
+        /// the place of the bug, as in a known failure. For a failure elsewhere, `verify` reports FAILS DIFFERENTLY
+        place: Option<UniqueList<Prose>>,
         /// texts that mark a violation of that kind as a different, known bug
         except: Option<UniqueList<Prose>>,
         /// the number of `timings` that had the violation
@@ -108,6 +110,9 @@ pub struct Regression {
     pub violation: Option<String>,
     /// For a crash, the last part of its fingerprint.
     pub cause: Option<String>,
+    /// The parts of the place that identifies the bug. It is empty if none is known.
+    #[doc(hidden)]
+    pub place: Vec<String>,
     /// Texts that mark a violation of that kind as a different, known bug.
     pub except: Vec<String>,
     /// The number of other timing seeds that had the violation, and the number that were tried.
@@ -133,6 +138,7 @@ impl Regression {
             attempts,
             violation: None,
             cause: None,
+            place: vec![],
             except: vec![],
             rate: None,
             faults: None,
@@ -152,6 +158,12 @@ impl From<RegressionSection> for Regression {
             attempts: section.attempts.0,
             violation: section.violation.map(|text| text.0),
             cause: section.cause.map(|text| text.0),
+            place: section
+                .place
+                .into_iter()
+                .flat_map(|list| list.0)
+                .map(|text| text.0)
+                .collect(),
             except: section
                 .except
                 .into_iter()
@@ -170,6 +182,7 @@ impl From<RegressionSection> for Regression {
 impl From<Regression> for RegressionSection {
     fn from(regression: Regression) -> RegressionSection {
         let list = |ids: Vec<String>| UniqueList(ids.into_iter().map(Name).collect());
+        let place = Vec::from_iter(regression.place.into_iter().map(Prose));
         let except: Vec<Prose> = regression.except.into_iter().map(Prose).collect();
         let call = |(call, path, count)| NeededCall {
             call,
@@ -181,6 +194,7 @@ impl From<Regression> for RegressionSection {
             attempts: Number(regression.attempts),
             violation: regression.violation.map(Prose),
             cause: regression.cause.map(Prose),
+            place: (!place.is_empty()).then_some(UniqueList(place)),
             except: (!except.is_empty()).then_some(UniqueList(except)),
             failed: regression.rate.map(|(failed, _)| Number(failed)),
             timings: regression.rate.map(|(_, timings)| Number(timings)),
