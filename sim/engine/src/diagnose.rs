@@ -2,4 +2,6 @@
 
 pub(crate) mod cause;
 pub mod explain;
+pub(crate) mod reduce;
+mod response;
 pub mod shrink;

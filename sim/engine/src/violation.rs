@@ -11,16 +11,16 @@ use squall_history::{History, OpId, SimTime};
 use squall_input::internal::atomic;
 use squall_judge::{
     Verdict, Witness,
-    internal::{Finding, finding_of},
+    internal::{Finding, SymptomKind, finding_of},
 };
 use squall_report::{
     KnownFailures, RunStatus, fingerprint,
     internal::{
         RunFinding, RunResult,
-        run::{cause_of, family_of},
+        run::{cause_of, family_of, stable_cause_of, without_line},
     },
 };
-use squall_scenario::{Plan, Regression};
+use squall_scenario::{Plan, Regression, shrink::FailingRun};
 use std::{fmt, path::Path};
 
 /// The identity of a violation. Two runs fail in the same way if both fields are equal.
@@ -55,6 +55,9 @@ pub(crate) struct Target {
     /// The [family](RunFinding::family) to which the symptom must belong.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     family: Option<String>,
+    /// The test that failed in the original run. Another one may fail instead.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) test: Option<String>,
     /// True if the checker reported another violation first.
     #[serde(default)]
     is_later: bool,
@@ -67,6 +70,7 @@ impl From<Violation> for Target {
             known_witnesses: vec![],
             cause: None,
             family: None,
+            test: None,
             is_later: false,
         }
     }
@@ -84,6 +88,7 @@ impl Target {
             known_witnesses: regression.except.clone(),
             cause: regression.cause.clone(),
             family: None,
+            test: None,
             is_later: true,
         })
     }
@@ -100,11 +105,17 @@ impl Target {
     pub(crate) fn of_finding(finding: &RunFinding) -> Target {
         let (checker, kind) = (finding.checker.clone(), finding.kind.clone());
         Target {
-            cause: cause_in(finding).map(str::to_string),
+            cause: causes_in(finding)[0].map(str::to_string),
+            test: finding.test.clone(),
             family: finding.family().map(str::to_string),
             is_later: finding.is_later,
             ..Target::from(Violation { checker, kind })
         }
+    }
+
+    /// Returns the family to which the symptom must belong.
+    pub(crate) fn family(&self) -> Option<&str> {
+        self.family.as_deref()
     }
 
     /// Returns true if the first violation of the checker decides a run.
@@ -118,16 +129,19 @@ impl Target {
     }
 
     /// Returns true if a violation of the right checker is this one. A stored cause may lack the last
-    /// parts of the current one.
+    /// parts of the current one. `causes` are its stable form and that of its fingerprint.
     fn matches(
         &self,
         kind: &str,
-        (cause, family): (Option<&str>, Option<&str>),
+        (causes, family): ([Option<&str>; 2], Option<&str>),
         mentions: impl Fn(&str) -> bool,
     ) -> bool {
         let has_cause = |wanted: &String| {
-            let rest = cause.and_then(|cause| cause.strip_prefix(wanted));
-            rest.is_some_and(|rest| rest.is_empty() || rest.starts_with('/'))
+            let wanted = without_line(wanted);
+            causes.into_iter().flatten().map(without_line).any(|cause| {
+                let rest = cause.strip_prefix(&wanted);
+                rest.is_some_and(|rest| rest.is_empty() || rest.starts_with('/'))
+            })
         };
         kind == self.violation.kind
             && self.cause.iter().all(has_cause)
@@ -139,21 +153,26 @@ impl Target {
     fn is(&self, finding: &Finding) -> bool {
         let stated = finding.symptom.as_ref().map_or("", |it| &it.summary);
         let mentions = |text: &str| finding.witness.summary.contains(text) || stated.contains(text);
-        let (cause, family) = (cause_of(finding), family_of(finding));
+        let causes = [stable_cause_of(finding), cause_of(finding)];
         self.matches(
             finding.kind,
-            (cause.as_deref(), family.as_deref()),
+            (causes.each_ref().map(Option::as_deref), family_of(finding)),
             mentions,
         )
     }
 
     /// Returns whether the result of a run has this violation.
     pub(crate) fn is_in(&self, result: &RunResult) -> bool {
+        self.finding_in(result).is_some()
+    }
+
+    /// Returns the first finding of a run that is this violation.
+    pub(crate) fn finding_in<'r>(&self, result: &'r RunResult) -> Option<&'r RunFinding> {
         let mut own = result
             .violations()
             .filter(|it| it.checker == self.violation.checker);
-        own.any(|it| {
-            self.matches(&it.kind, (cause_in(it), it.family()), |text| {
+        own.find(|it| {
+            self.matches(&it.kind, (causes_in(it), it.family()), |text| {
                 it.mentions(text)
             })
         })
@@ -185,7 +204,8 @@ impl Target {
                 Some((first, history)) if self.is(&first) => {
                     return Ok(Some((Failure::new(self.clone(), &first), history)));
                 }
-                Some(_) if !self.is_plain() => {}
+                // The whole run, with a minimized witness, may have another symptom.
+                Some((first, _)) if !self.is_plain() || first.kind == kind => {}
                 _ => return Ok(None),
             }
         }
@@ -203,9 +223,10 @@ pub(crate) fn has_bug(target: Option<&Target>, result: &RunResult) -> bool {
     target.map_or(result.verdict == RunStatus::Invalid, |it| it.is_in(result))
 }
 
-/// Returns the part of a fingerprint that follows `CHECKER/KIND`.
-fn cause_in(finding: &RunFinding) -> Option<&str> {
-    finding.fingerprint.splitn(3, '/').nth(2)
+/// Returns the part that follows `CHECKER/KIND` in the stable name of a finding, and in its fingerprint.
+fn causes_in(finding: &RunFinding) -> [Option<&str>; 2] {
+    let stable = finding.stable_name.as_ref().unwrap_or(&finding.fingerprint);
+    [stable, &finding.fingerprint].map(|it| it.splitn(3, '/').nth(2))
 }
 
 /// Replaces control characters with spaces, so that `text` is one line and safe for a terminal.
@@ -324,23 +345,42 @@ pub(crate) struct Failure {
     pub(crate) summary: String,
     /// The operations that the checker gave as evidence of the violation.
     pub(crate) ops: Vec<OpId>,
+    /// True if its symptom is a lost write.
+    #[serde(default)]
+    pub(crate) is_loss: bool,
     /// The operations that prove its symptom, if it has one.
     pub(crate) proof: Vec<OpId>,
 }
 
 impl Failure {
+    /// Describes this failure for the shrinker. The hosts are those that the summary names. The witness
+    /// of an expensive run may not be minimized, so the proof of its symptom replaces it.
+    pub(crate) fn to_run(&self, history: History, is_expensive: bool) -> FailingRun {
+        let mut run = FailingRun::new(history, self.at);
+        run.ops = match is_expensive && !self.proof.is_empty() {
+            true => self.proof.clone(),
+            false => self.ops.clone(),
+        };
+        run.hosts = squall_judge::internal::named_hosts(&self.summary).collect();
+        run
+    }
+
     fn new(target: Target, finding: &Finding) -> Failure {
         let (witness, symptom) = (&finding.witness, &finding.symptom);
         Failure {
             exact: Target {
-                cause: cause_of(finding),
-                family: family_of(finding),
+                cause: stable_cause_of(finding),
+                family: family_of(finding).map(str::to_string),
+                test: finding.test.clone(),
                 ..target.clone()
             },
             target,
             at: witness.at,
             summary: single_line(symptom.as_ref().map_or(&witness.summary, |it| &it.summary)),
             ops: witness.ops.clone(),
+            is_loss: symptom
+                .as_ref()
+                .is_some_and(|it| it.kind == SymptomKind::LostWrite),
             proof: symptom
                 .iter()
                 .flat_map(|it| &it.ops)
@@ -375,7 +415,7 @@ mod tests {
             ]
             .map(|symptom| {
                 let other = wrong_read(symptom);
-                target.matches(&other.kind, (None, other.family()), |_| false)
+                target.matches(&other.kind, ([None; 2], other.family()), |_| false)
             })
         };
         let lost = Target::of_finding(&wrong_read(Some("lost-write")));

@@ -32,6 +32,8 @@ pub struct BinaryDetails {
     pub(crate) system: Option<(String, Option<String>)>,
     /// The additions to the story, except for the names, which follow from `roles`.
     pub(crate) hints: Hints,
+    /// If true, the text report omits hashes, counts of events, idle threads and idle checkers.
+    pub(crate) is_brief: bool,
 }
 
 /// The systems that a user's harness has defined in this program.

@@ -1,17 +1,20 @@
-//! Groups the failed runs of a sweep into bugs, by their symptoms and their tested causes.
+//! Groups the failed runs of a sweep into bugs, by their symptoms and their places in the program.
 
 mod cause;
-mod family;
+mod code;
 mod fired;
 mod key;
 mod list;
+mod place;
+pub(crate) mod screen;
 #[cfg(test)]
 mod tests;
 mod wording;
 
 pub use cause::{Cause, Ext4Test, Extent, FileSite, NeededFault, Signature, Trials};
-pub use family::family_of;
+pub use code::CodePlace;
 pub use fired::{FiredFault, fired_faults, stalled_functions};
-pub use key::BugKey;
+pub use key::{BugKey, family_of};
 pub use list::Bug;
+pub use place::{Place, RAFT};
 pub use wording::CauseLine;

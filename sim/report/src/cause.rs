@@ -87,6 +87,23 @@ pub fn cause_of(finding: &Finding) -> Option<String> {
     Some(of_parts(subject, &finding.cause, &finding.function))
 }
 
+/// Like [`cause_of`], but without the parts that an unrelated edit or unrelated output changes.
+pub fn stable_cause_of(finding: &Finding) -> Option<String> {
+    let cause = match &finding.first_error {
+        Some(error) => of_parts(&Subject::Error(error.clone()), &None, &finding.function),
+        None => cause_of(finding)?,
+    };
+    Some(without_line(&cause))
+}
+
+/// Removes the line number of a panic from the cause part of a fingerprint.
+pub fn without_line(cause: &str) -> String {
+    let parts = cause
+        .split('/')
+        .map(|part| location(part).map_or(part, |(file, _)| file));
+    Vec::from_iter(parts).join("/")
+}
+
 /// Like [`cause_of`], for a record that stores only the summary of a violation.
 pub(crate) fn of_summary(summary: &str) -> String {
     let identity = Identity::from_stored_summary(summary);

@@ -3,7 +3,7 @@
 
 use crate::{
     CommandLine, Sweep,
-    bugs::{Bug, CauseLine},
+    bugs::{Bug, CauseLine, CodePlace, Extent},
     failure::Violation,
     hints::Hints,
     plain::count,
@@ -38,22 +38,70 @@ pub(crate) struct Diagnosis<'s> {
     pub(crate) hints: Hints,
     /// The cause or, if that was not tested, the faults and the losses that precede the violation.
     pub(crate) lines: Vec<CauseLine>,
+    /// The most important of those statements, the least important last.
+    pub(crate) brief: Vec<CauseLine>,
     /// The directory of the smallest saved run.
     pub(crate) smallest: Option<String>,
     /// The commands that reproduce the bug, starting with that of the smallest run.
     pub(crate) commands: Vec<CommandLine>,
 }
 
-/// Returns `lines` with the names of roles, followed by the unusual lines of the logs.
-fn with_hints(mut lines: Vec<CauseLine>, hints: &Hints) -> Vec<CauseLine> {
+/// Returns `lines` with the names of roles.
+fn with_names(mut lines: Vec<CauseLine>, hints: &Hints) -> Vec<CauseLine> {
     for line in &mut lines {
         for text in std::iter::once(&mut line.text).chain(&mut line.items) {
             *text = hints.names.apply(text);
         }
     }
-    let logs = hints.new_lines.iter();
-    lines.extend(logs.map(|it| CauseLine::list("log", it.title(), it.rows(&hints.names))));
     lines
+}
+
+/// Returns the lines that say where the bug is, or that this is not known.
+fn where_lines(bug: &Bug<'_>, stacks: &[StackDump]) -> Vec<CauseLine> {
+    let seen = CodePlace::of_stacks(stacks, None);
+    let mut lines = match bug.cause() {
+        Some(cause) => cause.where_lines(seen),
+        None => seen.iter().map(CodePlace::line).collect(),
+    };
+    lines.extend(bug.may_mix().then(|| match lines.is_empty() {
+        true => CauseLine::new(
+            "where",
+            "no place in the program is known, so this group may mix bugs",
+        ),
+        false => CauseLine::new(
+            "note",
+            "this names no code that all runs share, so the group may mix bugs",
+        ),
+    }));
+    lines
+}
+
+/// Returns the line on the runs that look like those of `bug`, if there are any.
+fn untested_line(bug: &Bug<'_>) -> Option<CauseLine> {
+    let others = bug.untested.as_ref()?;
+    let (runs, example) = (count(others.count(), "more run"), others.example);
+    let verb = if others.count() == 1 { "was" } else { "were" };
+    let text = format!(
+        "{runs} with this symptom {verb} not tested, such as {} seed {}",
+        example.scenario, example.seed
+    );
+    Some(CauseLine::new("more", text))
+}
+
+/// Returns the short form of the cause or, if that was not tested, of the faults.
+fn brief_cause(bug: &Bug<'_>, violation: Option<&Violation>, origin: Origin) -> Vec<CauseLine> {
+    match bug.cause() {
+        Some(cause) => cause.brief_lines(),
+        None if bug.example.filed_violation().is_none() => vec![],
+        None => {
+            let faults = violation.map(|it| it.fault_line(origin == Origin::Shrunk));
+            let faults = faults.map(|it| CauseLine::new(it.label, it.joined()));
+            [CauseLine::not_tested()]
+                .into_iter()
+                .chain(faults)
+                .collect()
+        }
+    }
 }
 
 impl Sweep {
@@ -88,15 +136,44 @@ impl Sweep {
         let replay = replayed.or(cause_dir.clone()).map(CommandLine::replay);
         let replay = replay.map(|it| self.with_system(it));
         let smaller = plan.map(|_| shrunk_dir).or(cause_dir);
+        let stacks = stacks.or_else(|| Some(summary(kept)?.stacks(fingerprint)));
+        let stacks = stacks.unwrap_or_default();
+        let places = where_lines(bug, &stacks);
+        let [mut lines, mut brief] = [
+            self.lines_of(bug, violation, origin),
+            brief_cause(bug, violation, origin),
+        ]
+        .map(|mut lines| {
+            if bug.cause().is_some_and(|it| it.extent == Extent::Partial) {
+                lines[0].text += "; `squall explain` tests the rest";
+            }
+            lines.extend(places.iter().cloned().chain(untested_line(bug)));
+            with_names(lines, &hints)
+        });
+        let reason = tested.map_or(record.main_reason(), Violation::reason);
+        let retries = hints.retry_rows().into_iter();
+        let retries = Vec::from_iter(retries.map(|it| CauseLine::new("retry", it)));
+        lines.extend(retries.clone());
+        brief.extend(retries);
+        if let Some(logs) = &hints.new_lines {
+            lines.push(CauseLine::list(
+                "log",
+                logs.title(),
+                logs.rows(&hints.names),
+            ));
+            let is_new =
+                |row: &String| row.split_once("| ").is_none_or(|it| !reason.contains(it.1));
+            let error = logs.first_error(&hints.names).filter(is_new);
+            brief.extend(error.map(|it| CauseLine::new("log", it)));
+        }
         Diagnosis {
             violation,
             origin,
-            reason: tested.map_or(record.main_reason(), Violation::reason),
+            reason,
             plan,
-            stacks: stacks
-                .or_else(|| Some(summary(kept)?.stacks(fingerprint)))
-                .unwrap_or_default(),
-            lines: with_hints(self.lines_of(bug, violation, origin), &hints),
+            stacks,
+            lines,
+            brief,
             hints,
             smallest: smaller.or(record.kept.clone()),
             commands: replay.into_iter().chain(self.commands(record)).collect(),
@@ -111,7 +188,7 @@ impl Sweep {
     ) -> Vec<CauseLine> {
         let mut lines = vec![];
         if let Some(cause) = bug.cause() {
-            lines = cause.lines();
+            lines = cause.experiment_lines();
             lines.extend(violation.and_then(|it| it.stall_line(cause)));
         } else if bug.example.filed_violation().is_some() {
             lines.push(CauseLine::not_tested());
@@ -124,17 +201,10 @@ impl Sweep {
         }
         let abort = violation.and_then(|it| it.aborted_journal.clone());
         lines.extend(abort.map(|text| CauseLine::new("disk", text)));
-        let correlation = self.correlation(bug).filter(|_| !bug.is_tested());
+        let correlation = self
+            .correlation(bug)
+            .filter(|_| !bug.is_tested() || bug.cause().is_none());
         lines.extend(correlation.map(|it| CauseLine::new("note", it.to_string())));
-        if let Some(others) = &bug.untested {
-            let (runs, example) = (count(others.count(), "more run"), others.example);
-            let verb = if others.count() == 1 { "was" } else { "were" };
-            let text = format!(
-                "{runs} with this symptom {verb} not tested, such as {} seed {}",
-                example.scenario, example.seed
-            );
-            lines.push(CauseLine::new("more", text));
-        }
         lines
     }
 }

@@ -149,13 +149,21 @@ impl FailingOperations {
     ) {
         let ops = Vec::from_iter(self.ops.iter().map(|(op, end)| (op, *end)));
         let path = (!ops.is_empty()).then(|| MessagePath::of(&traffic, &ops));
-        let (events, mut lines) = path.map(|it| (it.events, it.lines)).unwrap_or_default();
+        let MessagePath {
+            events,
+            mut lines,
+            retry,
+        } = path.unwrap_or_default();
+        let is_earlier = |line: &StoryLine| Some(SimTime(line.at_ns)) <= summary.violation_time();
+        if retry.iter().all(is_earlier) {
+            details.hints.retry = retry;
+        }
         // A tested cause already puts the needed faults in the story.
         if summary.tested_violation().is_none() {
             let messages = Vec::from_iter(events.iter().map(|it| &traffic.events[*it]));
             lines.extend(interruptions(history, &messages));
         }
-        lines.retain(|line| Some(SimTime(line.at_ns)) <= summary.violation_time());
+        lines.retain(is_earlier);
         details.hints.messages = lines;
         report.told = excerpt_with(traffic.events, &events);
     }

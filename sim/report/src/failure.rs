@@ -294,12 +294,11 @@ impl FailureSummary {
         }
     }
 
-    /// Returns the cause that experiments have shown, if any.
+    /// Returns the checker whose violation was tested, and the cause that experiments have shown.
     #[doc(hidden)]
-    pub fn tested_cause(&self) -> Option<&Cause> {
-        self.violations
-            .iter()
-            .find_map(|it| Some(&it.tested_cause.as_ref()?.0))
+    pub fn tested_cause(&self) -> Option<(&str, &Cause)> {
+        let mut all = self.violations.iter();
+        all.find_map(|it| Some((it.checker.as_str(), &it.tested_cause.as_ref()?.0)))
     }
 
     /// Returns the sections of a run's text report with the cause of the main violation, or else with
@@ -372,7 +371,8 @@ impl FailureSummary {
     }
 
     /// Returns the stacks that may explain the failure with this fingerprint.
-    pub(crate) fn stacks(&self, fingerprint: &str) -> Vec<StackDump> {
+    #[doc(hidden)]
+    pub fn stacks(&self, fingerprint: &str) -> Vec<StackDump> {
         let reason = match fingerprint.split('/').next() {
             _ if fingerprint.starts_with("no-panic/hung-test") => DumpReason::Stuck,
             Some("no-panic")

@@ -157,6 +157,11 @@ impl Sweep {
     /// Returns the warnings that are shown whether or not the sweep passed, each with the number of
     /// affected runs.
     pub(crate) fn warnings(&self) -> Vec<String> {
+        [self.general_warnings(), self.missed_goals()].concat()
+    }
+
+    /// Returns the warnings that do not concern one scenario's goals.
+    pub(crate) fn general_warnings(&self) -> Vec<String> {
         let warning = |(event, text): (&str, &str)| {
             let runs: u64 = self
                 .tallies()
@@ -172,14 +177,19 @@ impl Sweep {
                 "the canary {name} was not caught, which is known: {link} (until {day})"
             )))
         });
+        let general = WARNINGS.into_iter().filter_map(warning);
+        general.chain(known_misses).collect()
+    }
+
+    /// Returns the warnings about goals that no run reached.
+    pub(crate) fn missed_goals(&self) -> Vec<String> {
         let mut missed = self.goals();
         missed.retain(|it| it.standing == Standing::Warning);
         missed.dyn_sort_by_key(|it| it.goal);
-        let missed = missed
+        missed
             .iter()
-            .map(|it| flat(&format!("{}: {}", it.scenario, it.message)));
-        let general = WARNINGS.into_iter().filter_map(warning);
-        general.chain(known_misses).chain(missed).collect()
+            .map(|it| flat(&format!("{}: {}", it.scenario, it.message)))
+            .collect()
     }
 }
 

@@ -3,10 +3,11 @@
 
 use crate::{
     names::NodeNames,
-    narrative::{LineKind, StoryLine},
+    narrative::{LineKind, StoryLine, seconds},
     new_lines::NewLines,
 };
 use serde::{Deserialize, Serialize};
+use squall_history::SimTime;
 
 /// The additions to the story of a run's main violation.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -18,11 +19,23 @@ pub(crate) struct Hints {
     /// interrupted them.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub(crate) messages: Vec<StoryLine>,
+    /// A request between nodes that got no response, and its repetition.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub(crate) retry: Vec<StoryLine>,
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) new_lines: Option<NewLines>,
 }
 
 impl Hints {
+    /// Returns a row for each attempt of the repeated request.
+    pub(crate) fn retry_rows(&self) -> Vec<String> {
+        let row = |it: &StoryLine| {
+            let (route, at) = (self.names.apply(&it.actor), seconds(SimTime(it.at_ns)));
+            format!("{route} at {at}: {}", it.text)
+        };
+        self.retry.iter().map(row).collect()
+    }
+
     /// Returns `story` as people read it.
     pub(crate) fn story(&self, story: &[StoryLine]) -> Vec<StoryLine> {
         let own = story.iter().map(|line| StoryLine {

@@ -89,7 +89,7 @@ fn kind_of(change: &EffectChange) -> Option<ImpactKind> {
     })
 }
 
-fn links_of(change: &EffectChange) -> Option<&[(Party, Party)]> {
+pub(crate) fn links_of(change: &EffectChange) -> Option<&[(Party, Party)]> {
     let (EffectChange::Cut { links }
     | EffectChange::Shape { links, .. }
     | EffectChange::ResetConnections { links, .. }) = change

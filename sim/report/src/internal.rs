@@ -7,7 +7,8 @@ pub use crate::bugs::{FiredFault, fired_faults, stalled_functions};
 pub use crate::thresholds::UNGUIDED_EVERY;
 pub use crate::{
     bugs::{
-        Bug, BugKey, Cause, CauseLine, Ext4Test, Extent, FileSite, NeededFault, Signature, Trials,
+        Bug, BugKey, Cause, CauseLine, CodePlace, Ext4Test, Extent, FileSite, NeededFault, Place,
+        RAFT, Signature, Trials,
     },
     coverage::{Coverage, GoalKind},
     known::FailureRate,

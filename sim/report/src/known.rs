@@ -59,11 +59,13 @@ impl RunResult {
     /// Returns the `witness` texts that distinguish known failures from the main finding, which has
     /// the same fingerprint.
     pub fn other_witnesses(&self, known: &KnownFailures) -> Vec<String> {
-        let main = self.findings.first().map_or("", RunFinding::manifestation);
+        let Some(main) = self.findings.first() else {
+            return vec![];
+        };
         let texts = (known.entries.iter())
-            .filter(|entry| entry.resembles(&self.scenario, self.group(), main))
+            .filter(|entry| entry.resembles(&self.scenario, main))
             .flat_map(|entry| &entry.witnesses)
-            .filter(|text| !self.findings.first().is_some_and(|it| it.mentions(text)));
+            .filter(|text| !main.mentions(text));
         Vec::from_iter(texts.cloned().collect_set())
     }
 }
@@ -147,9 +149,9 @@ impl KnownFailure {
     }
 
     /// Like [`KnownFailure::names`], but the entry's bug must also show itself in this way.
-    fn resembles(&self, scenario: &str, fingerprint: &str, manifestation: &str) -> bool {
-        self.names(scenario, fingerprint)
-            && self.bug.iter().all(|it| it.manifestation == manifestation)
+    fn resembles(&self, scenario: &str, finding: &RunFinding) -> bool {
+        self.names(scenario, &finding.fingerprint)
+            && self.bug.iter().all(|it| finding.resembles(it))
     }
 
     /// Returns true if the entry has a condition that only the details of a run can decide.
@@ -275,9 +277,7 @@ impl KnownFailures {
         record: &RunResult,
     ) -> Option<String> {
         let found = &symptom.finding;
-        let entry = (self.entries.iter()).find(|entry| {
-            entry.resembles(&record.scenario, &found.fingerprint, found.manifestation())
-        })?;
+        let entry = (self.entries.iter()).find(|entry| entry.resembles(&record.scenario, found))?;
         let reason = match entry.unmet_key(symptom, all, record)? {
             "cause" if symptom.bugs.is_empty() => {
                 "looks the same, but has a `cause`, and the cause of this run was not tested".into()
@@ -320,7 +320,15 @@ impl KnownFailures {
             let found = &symptom.finding;
             let fits = |entry: &KnownFailure| entry.matches(symptom, &all, record);
             let applies = |entry: &KnownFailure| entry.until >= self.now && fits(entry);
-            let Some(entry) = self.entries.iter().position(applies) else {
+            // A run counts towards the rate of its own bug, if that is known too.
+            let is_own = |entry: &KnownFailure| {
+                entry
+                    .bug
+                    .iter()
+                    .all(|bug| found.identities().any(|it| it == *bug))
+            };
+            let own = self.entries.iter().position(|it| applies(it) && is_own(it));
+            let Some(entry) = own.or_else(|| self.entries.iter().position(applies)) else {
                 let expired = self.entries.iter().filter(|entry| fits(entry));
                 let note = note(found, expired.max_by_key(|entry| entry.until), &matches)
                     .or_else(|| self.near_miss(symptom, &all, record));

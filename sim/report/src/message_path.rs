@@ -2,6 +2,8 @@
 //!
 //! `docs/internals/message-paths.md` describes the rules. They only choose what a report shows.
 
+mod retry;
+
 use crate::{
     narrative::{LineKind, StoryLine},
     values::{find, shorten, written},
@@ -331,11 +333,14 @@ impl<'t> Graph<'t> {
 }
 
 /// The messages that belong to some operations.
+#[derive(Default)]
 pub(crate) struct MessagePath {
     /// The indexes of their events.
     pub(crate) events: BTreeSet<usize>,
     /// A line for each of the most important exchanges between nodes.
     pub(crate) lines: Vec<StoryLine>,
+    /// The last request between nodes that was interrupted and then repeated, and its repetition.
+    pub(crate) retry: Vec<StoryLine>,
 }
 
 impl MessagePath {
@@ -375,6 +380,11 @@ impl MessagePath {
         lines.truncate(LINES_MAX);
         let mut lines = Vec::from_iter(lines.into_iter().map(|(_, line)| line));
         lines.dyn_sort_by_key(|line| line.at_ns);
-        MessagePath { events, lines }
+        let retry = graph.last_retry();
+        MessagePath {
+            events,
+            lines,
+            retry,
+        }
     }
 }

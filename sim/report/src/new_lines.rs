@@ -112,7 +112,20 @@ pub(crate) struct NewLines {
     pub(crate) omitted: usize,
 }
 
+fn is_alarming(line: &NewLine) -> bool {
+    // An indented line is usually a frame of a backtrace.
+    let text = line.text.to_lowercase();
+    !text.starts_with(' ') && ALARMING.iter().any(|word| text.contains(word))
+}
+
 impl NewLines {
+    /// Returns the row of the earliest line that reads like an error.
+    pub(crate) fn first_error(&self, names: &NodeNames) -> Option<String> {
+        self.rows(names)
+            .into_iter()
+            .nth(self.lines.iter().position(is_alarming)?)
+    }
+
     /// Selects from the lines of `output` whose templates are not `known`. Returns `None` if there
     /// is none.
     pub(crate) fn find(
@@ -136,11 +149,6 @@ impl NewLines {
             let entry = found.entry(template).or_insert_with(|| (first(), index, 0));
             (entry.0.count, entry.2) = (entry.0.count + 1, index);
         }
-        let is_alarming = |line: &NewLine| {
-            // An indented line is usually a frame of a backtrace.
-            let text = line.text.to_lowercase();
-            !text.starts_with(' ') && ALARMING.iter().any(|word| text.contains(word))
-        };
         let mut all = Vec::from_iter(found.into_values());
         all.sort_by_cached_key(|(line, _, last)| (!is_alarming(line), Reverse(*last)));
         let alarming = all.iter().filter(|it| is_alarming(&it.0)).count();

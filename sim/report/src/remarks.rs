@@ -69,6 +69,8 @@ pub(crate) struct Remark {
     pub(crate) label: &'static str,
     pub(crate) text: String,
     pub(crate) details: Vec<String>,
+    /// True if it says that something was not tested, or not required.
+    pub(crate) is_limit: bool,
 }
 
 /// The runs in which one thing was late.
@@ -163,6 +165,7 @@ impl Basis {
         (self.runs > 0).then(|| Remark {
             label: "tests",
             text,
+            is_limit: passed == 0,
             details: self.tests.iter().filter_map(example).collect(),
         })
     }
@@ -181,6 +184,7 @@ impl Basis {
             label: "unchecked",
             text: parts.join("; "),
             details: vec![],
+            is_limit: true,
         })
     }
 
@@ -196,6 +200,7 @@ impl Basis {
                 label: if is_single_run { "late" } else { late.label() },
                 text: one_line(&format!("{text} ({DEADLINE_ADVICE})"), 2 * EXAMPLE_MAX),
                 details: vec![],
+                is_limit: true,
             }
         });
         let tests = self.test_remark(is_single_run);
@@ -207,6 +212,7 @@ impl Basis {
                 list_nodes(lost)
             ),
             details: vec![],
+            is_limit: true,
         });
         let all = tests.into_iter().chain(late).chain(tolerance);
         all.chain(self.skip_remark(is_single_run)).collect()

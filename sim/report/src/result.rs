@@ -66,6 +66,12 @@ pub struct RunFinding {
     /// The function that crashed.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub function: Option<String>,
+    /// The test of a command that failed.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub test: Option<String>,
+    /// The fingerprint without line numbers and unrelated output, if it has any.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub stable_name: Option<String>,
     /// The key that groups findings with the same probable cause.
     #[serde(deserialize_with = "renamed::deserialize")]
     pub fingerprint: String,
@@ -101,6 +107,8 @@ impl RunFinding {
             kind: kind.to_string(),
             subject: None,
             function: None,
+            test: None,
+            stable_name: None,
             fingerprint: format!("{checker}/{kind}"),
             label: checker.to_string(),
             summary,
@@ -123,6 +131,10 @@ impl RunFinding {
             .extend(cause::cause_of(found).map(|cause| format!("/{cause}")));
         (finding.subject, finding.function) = (found.subject.clone(), found.function.clone());
         finding.symptom.clone_from(&found.symptom);
+        finding.test.clone_from(&found.test);
+        let stable =
+            cause::stable_cause_of(found).map(|it| format!("{}/{it}", finding.violation()));
+        finding.stable_name = stable.filter(|it| *it != finding.fingerprint);
         finding
     }
 

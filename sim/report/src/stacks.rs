@@ -14,6 +14,8 @@ pub struct StackLimits {
     stacks: usize,
     threads: usize,
     frames: usize,
+    /// If false, idle threads are only counted.
+    lists_idle: bool,
 }
 
 impl StackLimits {
@@ -23,6 +25,7 @@ impl StackLimits {
         stacks: usize::MAX,
         threads: usize::MAX,
         frames: usize::MAX,
+        lists_idle: true,
     };
     /// The limits for the report of one run in a terminal.
     pub const RUN: StackLimits = StackLimits {
@@ -30,12 +33,21 @@ impl StackLimits {
         stacks: 8,
         threads: 3,
         frames: 12,
+        lists_idle: true,
+    };
+    /// Like [`StackLimits::RUN`], without idle threads.
+    #[doc(hidden)]
+    pub const BRIEF: StackLimits = StackLimits {
+        stacks: 3,
+        lists_idle: false,
+        ..StackLimits::RUN
     };
     pub(crate) const SWEEP: StackLimits = StackLimits {
         programs: 1,
         stacks: 2,
         threads: 2,
         frames: 6,
+        lists_idle: true,
     };
 }
 
@@ -58,15 +70,23 @@ pub(crate) fn format_named_stacks(
             hidden += dump.stacks.len();
             continue;
         }
-        lines.push(format!("{}:", title(dump, names)));
-        let folds = limits != StackLimits::NONE && dump.reason != DumpReason::Aborted;
+        // A program that never starts may wait for the wrong thing.
+        let folds = limits != StackLimits::NONE
+            && (dump.reason != DumpReason::Aborted || !limits.lists_idle);
         let (idle, active): (Vec<_>, Vec<_>) =
             dump.stacks.iter().partition(|it| folds && is_idle(it));
+        if limits.lists_idle || !active.is_empty() {
+            lines.push(format!("{}:", title(dump, names)));
+        }
         for stack in active.iter().take(limits.stacks) {
             lines.extend(owners(stack, limits.threads));
             lines.extend(frames(stack, limits.frames));
         }
-        lines.extend(idle.iter().take(limits.stacks).map(|it| folded(it)));
+        let listed = idle
+            .iter()
+            .take(limits.stacks)
+            .filter(|_| limits.lists_idle);
+        lines.extend(listed.map(|it| folded(it)));
         hidden += active.len().saturating_sub(limits.stacks) + idle.len();
         if dump.omitted > 0 {
             lines.push(format!(
@@ -102,7 +122,7 @@ const IDLE_CALLS: [&str; 9] = [
 
 /// Returns whether the threads wait for a connection, an event, a signal or a child, or are a pool
 /// that waits on a condition variable.
-fn is_idle(stack: &Stack) -> bool {
+pub(crate) fn is_idle(stack: &Stack) -> bool {
     let runtime = stack.frames.iter().take(stack.focus.max(1));
     let mut calls = runtime.filter_map(|it| Some(it.function.as_ref()?.to_lowercase()));
     let waits = |name: String| {
@@ -169,6 +189,37 @@ fn frames(stack: &Stack, limit: usize) -> Vec<String> {
         lines.push("    ...".to_string());
     }
     lines
+}
+
+/// Returns the innermost calls of the program itself that have names.
+pub(crate) fn own_frames(stack: &Stack) -> Vec<String> {
+    const FRAMES_MAX: usize = 12;
+    let describe = |frame: &Frame| {
+        let name = frame.function.as_ref().filter(|it| !it.starts_with("__"))?;
+        let Some((file, line)) = frame.file.as_ref().zip(frame.line) else {
+            return Some(name.clone());
+        };
+        // The start of a path outside the project is that of another computer.
+        let start = file
+            .rmatch_indices('/')
+            .nth(1)
+            .filter(|_| file.starts_with(['/', '.']));
+        Some(format!(
+            "{name} ({}:{line})",
+            &file[start.map_or(0, |it| it.0 + 1)..]
+        ))
+    };
+    let own = stack.frames.iter().skip(stack.focus);
+    let is_start = |it: &Frame| {
+        matches!(
+            it.function.as_deref(),
+            Some("start_thread" | "_start" | "runtime.goexit")
+        )
+    };
+    own.take_while(|it| !is_start(it))
+        .filter_map(describe)
+        .take(FRAMES_MAX)
+        .collect()
 }
 
 fn frame(frame: &Frame) -> String {

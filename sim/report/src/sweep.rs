@@ -59,6 +59,9 @@ pub struct Sweep {
     pub cut_short: Option<String>,
     /// Whether the text report includes the coverage counts and the recovery times.
     pub show_coverage: bool,
+    /// Whether the text report has only the result, the bugs and one line on what was not tested.
+    #[doc(hidden)]
+    pub is_brief: bool,
     /// The summary of each saved failure, keyed by the directory `DIR` in which it was saved. The
     /// summary of its shrunk run has the key `DIR/small`, and that of the run with only the needed
     /// faults `DIR/cause`.

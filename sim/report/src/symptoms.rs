@@ -5,7 +5,7 @@ use squall_collections::internal::DynSort;
 use squall_history::Entry;
 use squall_judge::{
     Verdict,
-    internal::{Symptom, SymptomKind, symptom_of},
+    internal::{Symptom, SymptomKind, finding_of},
 };
 use std::{cmp::Reverse, collections::BTreeMap};
 
@@ -14,8 +14,11 @@ pub type Symptoms = BTreeMap<String, Symptom>;
 
 /// Returns the symptoms of the violations among the `verdicts` on `history`.
 pub fn symptoms_of(verdicts: &[(&'static str, Verdict)], history: &[Entry]) -> Symptoms {
-    let symptom = |(checker, verdict): &(&str, Verdict)| match verdict {
-        Verdict::Invalid(it) => Some((checker.to_string(), symptom_of(checker, it, history)?)),
+    let symptom = |(checker, verdict): &(&'static str, Verdict)| match verdict {
+        Verdict::Invalid(it) => Some((
+            checker.to_string(),
+            finding_of(checker, it, history).symptom?,
+        )),
         Verdict::Valid | Verdict::Unknown(_) => None,
     };
     verdicts.iter().filter_map(symptom).collect()

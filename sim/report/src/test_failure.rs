@@ -2,20 +2,21 @@
 
 use crate::{
     FailureGroup, Sweep,
-    bugs::Bug,
+    bugs::{Bug, CauseLine, screen},
     lost_operations::{action, fate},
     plain::{count, flat},
     result::RunResult,
     schedule::schedule_lines,
-    stacks::{StackLimits, format_stacks},
     stalls::suspect_stalls,
     sweep::SweepResults,
 };
 use squall_history::{
     Entry, Incident, IncidentKind, SimTime, View, calls::parse_trigger, internal::incidents,
-    stacks::DumpReason,
 };
 use squall_judge::Verdict;
+
+/// The lines of a failure besides its heading, its id, its page and its command.
+const BODY_LINES: usize = screen::LINES_MAX - 4;
 
 fn field(label: &str, lines: impl IntoIterator<Item = String>) -> String {
     let labels = std::iter::once(label).chain(std::iter::repeat(""));
@@ -23,6 +24,12 @@ fn field(label: &str, lines: impl IntoIterator<Item = String>) -> String {
         .zip(lines)
         .map(|(label, line)| format!("  {label:<8}{}\n", flat(&line)))
         .collect()
+}
+
+/// Returns a statement whose first line is the first of `lines`, if there are any.
+fn list(label: &'static str, lines: impl IntoIterator<Item = String>) -> Option<CauseLine> {
+    let mut lines = lines.into_iter();
+    Some(CauseLine::list(label, lines.next()?, lines))
 }
 
 fn headline(incident: &Incident) -> String {
@@ -78,44 +85,49 @@ impl Sweep {
         let (id, runs) = (bug.key.id(), count(bug.count(), "run"));
         out += &field("bug", [format!("{id}: {runs}, {}", bug.title())]);
         let holds = schedule_lines(&diagnosis.stacks);
-        if let Some((at, _, incident)) = incident {
-            out += &field(
-                "output",
-                incident.output.iter().map(|line| format!("| {line}")),
-            );
-            if holds.is_empty() {
-                out += &field("stalls", stalls(history, at));
-            }
-        }
-        out += &field("holds", holds);
-        let mut stacks = diagnosis.stacks.clone();
-        stacks.retain(|it| it.reason != DumpReason::Held);
-        out += &field(
-            "stacks",
-            format_stacks(&stacks, StackLimits::RUN)
-                .lines()
-                .map(String::from),
-        );
         let call = view.observations().find_map(|(.., it)| parse_trigger(it));
-        out += &field(
-            "crash",
-            crash
-                .map(|it| format!("{it}, {}", call.map_or("after the exit", |it| it.1)))
-                .or(call.map(|it| it.1.to_string())),
-        );
+        let crash = crash.map(|it| format!("{it}, {}", call.map_or("after the exit", |it| it.1)));
+        let mut lines = Vec::from_iter(list("holds", holds.clone()));
+        if let Some((at, ..)) = incident.as_ref().filter(|_| holds.is_empty()) {
+            lines.extend(list("stalls", stalls(history, *at)));
+        }
+        lines.extend(list("crash", crash.or(call.map(|it| it.1.to_string()))));
         if bug.cause().is_some() {
-            for line in &diagnosis.lines {
-                let text = std::iter::once(&line.text).chain(&line.items);
-                out += &field(line.label, text.cloned());
+            lines.extend(
+                diagnosis
+                    .brief
+                    .iter()
+                    .filter(|it| !holds.contains(&it.text))
+                    .cloned(),
+            );
+        } else {
+            let lost = (diagnosis.violation).and_then(|it| it.lost_file_operations.as_ref());
+            if let Some(lost) = lost {
+                lines.extend(list(
+                    "lost",
+                    lost.listed
+                        .iter()
+                        .map(|it| format!("{}: {}", action(it), fate(it))),
+                ));
+                lines.push(CauseLine::new("cause", lost.standing()));
             }
-        } else if let Some(lost) =
-            (diagnosis.violation).and_then(|it| it.lost_file_operations.as_ref())
-        {
-            let listed = lost.listed.iter();
-            let listed = listed.map(|it| format!("{}: {}", action(it), fate(it)));
-            let more = (lost.omitted > 0).then(|| format!("and {} more", lost.omitted));
-            out += &field("lost", listed.chain(more));
-            out += &field("cause", [lost.standing().to_string()]);
+            let places = diagnosis.brief.iter().filter(|it| it.label == "where");
+            lines.extend(places.filter(|it| !holds.contains(&it.text)).cloned());
+        }
+        let output = incident.iter().flat_map(|it| &it.2.output);
+        let output = Vec::from_iter(output.map(|line| format!("| {line}")));
+        // A test runner states the failure last.
+        let used = lines
+            .iter()
+            .map(|it| 1 + it.items.len().min(2))
+            .sum::<usize>();
+        let shown = BODY_LINES.saturating_sub(used).max(2);
+        lines.extend(list(
+            "output",
+            output[output.len().saturating_sub(shown)..].to_vec(),
+        ));
+        for line in screen::fit(lines, BODY_LINES) {
+            out += &field(line.label, std::iter::once(line.text).chain(line.items));
         }
         let page = diagnosis.smallest.iter();
         out += &field("page", page.map(|dir| format!("{dir}/report.html")));

@@ -40,7 +40,10 @@ pub(crate) struct Output {
     /// Also print GitHub annotations and append to the job summary [default on GitHub Actions]
     #[arg(long)]
     github: bool,
-    /// Also print the number of runs in which each fault and event occurred, and recovery times
+    /// Print the whole report: reach, coverage gaps, hashes, stacks and the results of experiments
+    #[arg(long)]
+    verbose: bool,
+    /// Like --verbose, with the number of runs in which each fault and event occurred, and recovery times
     #[arg(long)]
     coverage: bool,
     /// Exit with code 4 if there is a coverage gap: a `sometimes` event that never happened, a
@@ -59,6 +62,7 @@ impl Output {
         reports.format = self.chosen_format().map(|format| format.name.to_string());
         reports.junit.clone_from(&self.junit.junit);
         (reports.github, reports.coverage) = (self.github, self.coverage);
+        reports.verbose = self.verbose;
         reports
     }
 
@@ -72,6 +76,7 @@ impl Output {
             },
             github: reports.github,
             coverage: reports.coverage,
+            verbose: reports.verbose,
             ..self.clone()
         }
     }
@@ -98,6 +103,7 @@ impl Output {
             return Ok(Exit::Ok);
         }
         (outcome.sweep.columns, outcome.sweep.show_coverage) = (columns(), self.coverage);
+        outcome.sweep.is_brief = !self.verbose && !self.coverage;
         let exit = outcome.exit();
         match self.write_reports(&outcome) {
             Err(error) if exit == Exit::Ok => return outcome.into_result().and(Err(error)),

@@ -45,7 +45,7 @@ pub(crate) fn print_error(error: &Error) {
         Error::Worker { exit, message } if *exit == Exit::Scenario => message.clone(),
         Error::Aborted(aborted) => {
             let stacks =
-                squall_report::format_stacks(&aborted.stacks, squall_report::StackLimits::RUN);
+                squall_report::format_stacks(&aborted.stacks, squall_report::StackLimits::BRIEF);
             let replay = aborted
                 .replay
                 .as_ref()

@@ -20,7 +20,7 @@ use squall_history::{NodeId, Party, SimTime, stacks::StackDump};
 use squall_input::internal::atomic;
 use squall_report::{
     BinaryDetails, FailureSummary, Format, RunReport, StackLimits, format_stacks,
-    internal::run::{FailingOperations, add_new_lines, story_text},
+    internal::run::{FailingOperations, add_new_lines, set_brief, story_text},
     node_log_files, saved_run_files_detailed,
 };
 use squall_run::{Destination, RunOptions, TraceEvent, internal::Traffic};
@@ -50,6 +50,9 @@ pub fn render_recorded(
 ) -> Result<String, Error> {
     let summary = summarize(checked, recording);
     let mut details = details(plan, checked, recording, &summary);
+    if recording.is_brief {
+        set_brief(&mut details);
+    }
     let is_page = format.name == Format::HTML.name;
     let traced = is_page.then(|| with_trace(plan, (checked, recording), &summary, &mut details).0);
     let report = traced.as_ref().unwrap_or(&checked.report);

@@ -1,9 +1,10 @@
-//! Finds the cause of a violation by experiment.
+//! The reducer, which finds the cause of a violation by experiment.
 //!
-//! [`investigate`] removes and weakens faults until each one that remains is needed (`faults`), lets
-//! lost file operations survive until one cures the failure, and repeats the loss on the ext4 model
-//! (`files`). A sweep first tests whether a failure merely repeats a bug that it has (`repeat`), and
-//! limits the cost of all this (`ledger`).
+//! [`investigate`] removes the work that a failure does not need (`work`), and removes and weakens
+//! faults until each one that remains is needed (`faults`). It lets lost file operations survive until
+//! one cures the failure (`files`), finds the place that identifies the bug (`place`), and narrows an
+//! outage to its messages (`messages`). A sweep first tests whether a failure merely repeats a bug that
+//! it has (`repeat`), and limits the cost of all this (`ledger`).
 
 mod allowance;
 mod bench;
@@ -11,22 +12,28 @@ mod faults;
 mod files;
 mod jobs;
 mod ledger;
+mod messages;
+mod place;
 mod repeat;
 mod signature;
 mod window;
+mod work;
 
 pub(crate) use allowance::{Stage, TimeBudget};
 pub(crate) use jobs::{ObserveJob, OutputJob, SaveCauseJob};
 pub(crate) use ledger::{Case, CauseOptions, Ledger};
+pub(crate) use work::may_vary;
 
 use crate::{
     Error,
     lab::{budget::Budget, experiment::Lab},
-    violation::{Target, single_line},
+    scenario::without_regression,
+    violation::Target,
 };
 use bench::{Bench, Notes};
 use faults::Inquiry;
-use squall_report::internal::{Cause, Extent, Signature};
+use sha2::{Digest, Sha256};
+use squall_report::internal::{Cause, Extent, Place, Signature};
 use squall_scenario::{Plan, internal::need::POWER_LOSS};
 use std::{cell::Cell, path::Path};
 
@@ -35,8 +42,6 @@ pub(crate) struct Investigation {
     pub(crate) cause: Cause,
     /// The plan with only the needed faults. It fails under its own timing.
     pub(crate) plan: Plan,
-    /// The reason why an experiment had no verdict, if one had none.
-    pub(crate) warning: Option<String>,
 }
 
 /// Returns false if the user has turned the experiments off for all commands.
@@ -44,26 +49,20 @@ pub(crate) fn is_enabled() -> bool {
     std::env::var_os("SQUALL_CAUSES").is_none_or(|it| it != "0")
 }
 
-/// Finds the cause of the violation `target` in `plan`, as far as `budget` allows. Returns `None` if
-/// the plan does not have the violation, or if the budget allows no run.
-pub(crate) fn investigate(
-    lab: &Lab<'_>,
-    plan: &Plan,
-    target: &Target,
-    budget: Budget<'_>,
-) -> Result<Option<Investigation>, Error> {
-    investigate_and_save(lab, plan, target, budget, None)
+/// Returns the hash by which a stored cause names the plan that was reduced.
+pub(super) fn plan_hash(plan: &Plan) -> String {
+    hex::encode(Sha256::digest(
+        without_regression(plan.clone()).to_yaml_text(),
+    ))
 }
 
-/// Like [`investigate`]. If the failed run is saved in `dir`, the run with only the needed faults is
-/// saved below it.
-pub(crate) fn investigate_and_save(
-    lab: &Lab<'_>,
-    plan: &Plan,
+/// Runs `procedure` on a new bench, as far as `budget` allows. The error of a single run becomes a warning.
+fn on_bench<T>(
+    lab: &mut Lab<'_>,
     target: &Target,
     budget: Budget<'_>,
-    dir: Option<&Path>,
-) -> Result<Option<Investigation>, Error> {
+    procedure: impl FnOnce(&mut Bench<'_>) -> T,
+) -> Result<T, Error> {
     let runs = Cell::new(0);
     let may_run = |_| {
         lab.show_progress(runs.replace(runs.get() + 1), budget);
@@ -71,22 +70,72 @@ pub(crate) fn investigate_and_save(
     };
     let mut notes = Notes::default();
     let mut bench = Bench::new(lab.executor, target, &may_run, &mut notes);
-    let mut found = inquire(&mut bench, plan, |_| true);
-    if let (Some(found), Some(dir)) = (&mut found, dir) {
-        bench.save(found, dir);
-    }
-    match (bench.finish(), &mut found) {
-        (Err(Error::Aborted(aborted)), _) if aborted.lacks_file => {
-            return Err(Error::Aborted(aborted));
-        }
-        (Err(error @ (Error::Aborted(_) | Error::Unfinished { .. })), Some(found)) => {
-            found.warning = Some(single_line(&format!(
-                "an experiment on the cause failed: {error}"
-            )));
-        }
-        (result, _) => result?,
+    let found = procedure(&mut bench);
+    let outcome = bench.finish();
+    lab.runs += notes.runs as usize;
+    match outcome {
+        Err(Error::Aborted(aborted)) if aborted.lacks_file => return Err(Error::Aborted(aborted)),
+        Err(error @ (Error::Aborted(_) | Error::Unfinished { .. })) => lab.warn(&error),
+        other => other?,
     }
     Ok(found)
+}
+
+/// Finds the cause of the violation `target` in `plan`, as far as `budget` allows. `adjust` may change
+/// it before its run is saved below the failed run in `dir`. Returns `None` if the plan does not have
+/// the violation, or if the budget allows no run.
+pub(super) fn investigate(
+    lab: &mut Lab<'_>,
+    (plan, target): (&Plan, &Target),
+    budget: Budget<'_>,
+    dir: Option<&Path>,
+    adjust: impl FnOnce(&mut Cause),
+) -> Result<Option<Investigation>, Error> {
+    on_bench(lab, target, budget, |bench| {
+        let mut found = inquire(bench, plan, |_| true)?;
+        adjust(&mut found.cause);
+        if !budget.is_cancelled() {
+            bench.conclude(&mut found, dir);
+        }
+        Some(found)
+    })
+}
+
+/// Returns `plan` with the weakest faults that give the violation `target`, if any is weaker or gone.
+pub(super) fn weaken(
+    lab: &mut Lab<'_>,
+    plan: &Plan,
+    target: &Target,
+    budget: Budget<'_>,
+) -> Result<Option<Plan>, Error> {
+    on_bench(lab, target, budget, |bench| {
+        let mut inquiry = Inquiry::start(bench, plan).ok()??;
+        bench.wants_history = false;
+        // Each step so far has left a plan that fails.
+        _ = inquiry.find_classes(bench);
+        Some(inquiry.plan).filter(|it| it.faults != plan.faults)
+    })
+}
+
+/// Returns whether the violation `target` of `plan` has any part of `place`, unless `budget` ends first.
+pub(crate) fn shares_place(
+    lab: &mut Lab<'_>,
+    (plan, target): (&Plan, &Target),
+    place: &[Place],
+    budget: Budget<'_>,
+) -> Result<Option<bool>, Error> {
+    let plan = without_regression(plan.clone());
+    on_bench(lab, target, budget, |bench| {
+        // Without this, any change would seem to cure the failure.
+        bench.fails(plan.clone()).ok().filter(|fails| *fails)?;
+        let sites = Signature::at(place.to_vec()).lost_sites();
+        let mut is_shared =
+            !sites.is_empty() && !bench.fails(files::surviving(&plan, &sites)).ok()?;
+        for part in place.iter().filter(|it| !matches!(it, Place::Lost(_))) {
+            is_shared = is_shared || place::has_part(bench, &plan, part).ok()?;
+        }
+        Some(is_shared)
+    })
 }
 
 /// Finds the signature, and then, if `is_new` accepts it, the details.
@@ -97,7 +146,8 @@ fn inquire(
 ) -> Option<Investigation> {
     let mut inquiry = Inquiry::start(bench, plan).ok()??;
     let mut cause = Cause::new(Signature::default(), Extent::Complete);
-    let found = inquiry.find_classes(bench);
+    cause.plan_sha256 = Some(plan_hash(plan));
+    let found = inquiry.reduce(bench);
     if found
         .and_then(|()| files::find_cure(bench, &inquiry, &mut cause))
         .is_err()
@@ -106,6 +156,16 @@ fn inquire(
     }
     if cause.extent == Extent::Complete {
         _ = files::resolve_doubts(bench, &mut inquiry, &mut cause);
+        // Experiments that were cut short must not give a bug the wrong place.
+        if bench.is_paused || place::find(bench, &mut inquiry, &mut cause).is_err() {
+            cause.extent = Extent::Partial;
+        }
+    }
+    if cause.extent == Extent::Partial {
+        cause
+            .signature
+            .place
+            .extend(place::evident(bench.target, &inquiry));
     }
     cause.signature.needs = signature::classes(inquiry.classes());
     if cause.extent == Extent::Complete && is_new(&cause.signature) {
@@ -118,8 +178,15 @@ fn inquire(
         if signature::classes(refined.classes()) == cause.signature.needs
             && let Ok(Some(lost)) = files::guilty_in(bench, &refined.plan, &cause.signature.files)
         {
-            (inquiry, cause.lost) = (refined, lost);
+            let mut details = Cause {
+                lost,
+                ..cause.clone()
+            };
+            if place::note_failed_calls(bench, &refined, &mut details).is_ok() {
+                (inquiry, cause) = (refined, details);
+            }
         }
+        cause.message = messages::needed(bench, &inquiry).ok().flatten();
         cause.earlier_kill = window::latest_harmless(bench, &inquiry).ok().flatten();
     }
     inquiry.describe_in(&mut cause);
@@ -130,9 +197,5 @@ fn inquire(
     }
     bench.charge(&mut cause);
     let plan = inquiry.plan;
-    Some(Investigation {
-        cause,
-        plan,
-        warning: None,
-    })
+    Some(Investigation { cause, plan })
 }

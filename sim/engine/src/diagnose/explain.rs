@@ -15,6 +15,10 @@ pub use faults::{FaultResult, FaultRole};
 pub use finding::{ExplainEvent, Finding, PlanOrigin, Search, Threshold};
 pub(crate) use response::TraceResponseJob;
 
+use super::{
+    reduce::{cause_run, reduce},
+    response::Response,
+};
 use crate::{
     Error, Exit, Systems,
     artifacts::{SavedRun, environment_mismatch, smallest_plan_path},
@@ -156,15 +160,15 @@ pub fn explain(
     let budget = Budget::start(options.budget, cancel);
     let input = RunInput::open(path)?;
     let path = smallest_plan_path(&input.path)?;
-    let name = input.display_name(&path);
-    let plan = without_regression(load_plan(&path, systems)?);
+    let mut name = input.display_name(&path);
+    let mut plan = without_regression(load_plan(&path, systems)?);
     if let Some(mismatch) = environment_mismatch(&path, systems) {
         on_event(ExplainEvent::EnvironmentMismatch(&mismatch));
     }
-    let store = Store::open(&path, &input::read(&path)?)?;
+    let mut store = Store::open(&path, &input::read(&path)?)?;
     let selection = saved_target(&path)?.map_or(Selection::Earliest, Selection::Matching);
     let executor = Executor::new(systems, options.jobs, cancel);
-    let Some((failure, history)) = find_failure(&executor, &plan, selection)? else {
+    let Some((mut failure, mut history)) = find_failure(&executor, &plan, selection)? else {
         let operation = "explain";
         return Err(Error::DoesNotFail { name, operation });
     };
@@ -175,12 +179,12 @@ pub fn explain(
         false if input.path.is_dir() => PlanOrigin::Original,
         false => PlanOrigin::File,
     };
-
     let on_progress =
         |AttemptProgress { runs, cpu_s }| on_event(ExplainEvent::Progress { runs, cpu_s });
+    let target = failure.target.clone();
     let mut runner = Runner {
         lab: Lab::new(&executor, &on_progress),
-        target: &failure.target,
+        target: &target,
         budget: budget.share(FAULT_BUDGET_SHARE),
         findings: Vec::new(),
         on_event,
@@ -188,20 +192,47 @@ pub fn explain(
     runner.lab.runs = 1;
     let system = SystemName::of(&plan, systems)?;
     on_event(ExplainEvent::System(&system.to_string()));
+    let saved = SavedRun::of_plan(&path).filter(|_| !is_unpacked);
+    let reduced = match reduce(
+        &mut runner.lab,
+        (&plan, saved.as_ref()),
+        &failure.exact,
+        runner.budget,
+    ) {
+        Err(Error::Interrupted) => None,
+        other => other?,
+    };
+    // The further experiments name times, so they need a plan that the user can replay.
+    let smaller = (reduced.as_ref().zip(saved)).filter(|(it, saved)| {
+        it.cause.is_saved && path == saved.plan_path() && !budget.is_cancelled()
+    });
+    let (mut shown, original) = (origin, plan.clone());
+    if let Some((reduced, saved)) = smaller
+        && let Some(found) = find_failure(
+            &executor,
+            &reduced.plan,
+            Selection::Matching(failure.exact.clone()),
+        )?
+    {
+        let file = cause_run(&saved).plan_path();
+        store = Store::open(&file, &input::read(&file)?)?;
+        (plan, (failure, history), name) =
+            (reduced.plan.clone(), found, file.display().to_string());
+        (shown, runner.lab.runs) = (PlanOrigin::File, runner.lab.runs + 1);
+    }
     runner.report(Finding::Plan {
         name: single_line(&name),
-        origin,
+        origin: shown,
     });
     runner.report(Finding::Violation {
-        violation: failure.target.violation.clone(),
+        violation: target.violation.clone(),
         at: failure.at,
         summary: failure.summary.clone(),
     });
-    response::trace_response(&mut runner, &plan, &history, &failure.ops)?;
-    let saved = SavedRun::of_plan(&path).filter(|_| !is_unpacked);
-    let cause = experiments::find_cause(&mut runner, &plan, &failure.exact, saved)?;
-    let (failing, reused) = experiments::find_failing_timings(&mut runner, &plan, store)?;
-    experiments::test_faults(&mut runner, &plan, &failing);
+    let cause = reduced.map(|it| it.cause);
+    response::trace_response(&mut runner, &plan, Response::of(&failure, &history))?;
+    experiments::report_cause(&mut runner, &original, cause.as_ref());
+    let reused = experiments::measure_rate(&mut runner, &plan, store)?;
     experiments::test_targets(&mut runner, &plan, &history);
     runner.budget = budget;
     let damage = experiments::test_timing(&mut runner, &plan, failure.at);

@@ -1,6 +1,7 @@
 //! Searches for the smallest plan that fails in the same way as a given plan.
 //!
-//! [`squall_scenario::shrink`] proposes candidate plans, and this module runs them. A candidate is
+//! It is the last stage of the [reducer](super::cause), and starts from the plan with only the needed
+//! faults if a saved run has one. [`squall_scenario::shrink`] proposes candidate plans, and this module runs them. A candidate is
 //! accepted if the same checker reports the same kind of witness, with the same family of symptoms
 //! or the same crash.
 //!
@@ -14,8 +15,9 @@ mod origin;
 mod search;
 
 pub use oracle::ShrinkProgress;
-pub(crate) use search::{CandidateJob, cheaper};
+pub(crate) use search::CandidateJob;
 
+use super::cause;
 use crate::{
     Error, Exit, Systems,
     artifacts::{SavedRun, plan_path, save_recorded_to},
@@ -37,10 +39,7 @@ use serde::{Deserialize, Serialize};
 use squall_history::SimTime;
 use squall_input::internal::atomic;
 use squall_report::CommandLine;
-use squall_scenario::{
-    Plan, format_duration,
-    shrink::{PlanSize, shrink_run},
-};
+use squall_scenario::{Plan, format_duration, shrink::PlanSize};
 use std::{
     ffi::OsString,
     fmt, fs,
@@ -59,6 +58,9 @@ const TRACE_WINDOW: Duration = Duration::from_secs(10);
 
 /// The maximum length, in characters, of the witness summary in the shrunk plan's header.
 const SUMMARY_MAX: usize = 300;
+
+/// The share of the budget after which the remaining faults are not weakened.
+const WEAKENING_SHARE: f64 = 0.9;
 
 /// Options for [`shrink`].
 #[derive(Clone, Debug)]
@@ -223,10 +225,11 @@ pub(crate) fn shrink_within(
     let mut origin = Origin::saved(&path, &plan, &selection, systems).map_or_else(fresh, Ok)?;
     let (mut failure, mut runs) = (origin.failure.clone(), u64::from(!origin.is_stored));
     let cause = origin.cause(&path, systems);
+    let has_weakest_faults = cause.is_some();
     let mut plan_of_cause = cause.as_ref().map(|it| it.plan.clone());
     origin = cause.unwrap_or(origin);
     let (
-        shrunk,
+        mut shrunk,
         Found {
             progress,
             stopped_early,
@@ -234,7 +237,7 @@ pub(crate) fn shrink_within(
             ..
         },
     ) = loop {
-        let mut found = search(&executor, origin, shrink_run, budget, on_progress);
+        let mut found = search(&executor, origin, budget, on_progress);
         if let Some(shrunk) = found.plan.take() {
             break (shrunk, found);
         }
@@ -267,6 +270,14 @@ pub(crate) fn shrink_within(
         })
     };
     let mut lab = Lab::new(&executor, &on_progress);
+    let may_weaken = shrunk.faults.iter().any(|it| it.fault.weaker().is_some());
+    if !has_weakest_faults && may_weaken && cause::is_enabled() {
+        match cause::weaken(&mut lab, &shrunk, &target, budget.share(WEAKENING_SHARE)) {
+            Ok(Some(weaker)) => shrunk = weaker,
+            Ok(None) | Err(Error::Interrupted) => {}
+            Err(error) => return Err(error),
+        }
+    }
     let run_dir = options.out.is_none().then(|| saved.shrunk_run());
     let mut store = Store::create(&out, &shrunk.to_yaml_text());
     let own = run_from_scratch(&mut lab, &shrunk, &target, run_dir, budget);

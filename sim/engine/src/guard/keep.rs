@@ -2,7 +2,6 @@
 
 mod anchors;
 mod measure;
-mod reduce;
 mod report;
 
 pub use measure::KeptPlan;
@@ -13,6 +12,7 @@ use crate::{
     artifacts::{SavedRun, plan_path, smallest_plan_path},
     build_info,
     bundle::RunInput,
+    diagnose::{cause, reduce},
     guard::regression::{self, header, nearby, survey::Survey},
     input,
     lab::{
@@ -25,7 +25,6 @@ use crate::{
     violation::{Target, saved_target, single_line},
 };
 use measure::{Candidate, Measurement};
-use reduce::Reduction;
 use squall_input::internal::atomic;
 use squall_judge::EARLY_FAULTS;
 use squall_report::internal::RunResult;
@@ -187,46 +186,45 @@ pub fn keep_measured(
     // The periods of `never` would not move with the faults.
     let may_edit = !limits.exact && may_vary && stored.never.is_empty();
     let is_small = stored.runs_test() || header::is_reduced(&source);
-    // A stored cause is not that of an edited plan, or of changed code.
-    let unchanged = SavedRun::of_plan(&file)
-        .filter(|it| it.digest().is_some_and(|it| it.digest == own.result.digest));
-    let reduction = match may_edit {
-        true if !is_small => reduce::reduce(
+    let run = SavedRun::of_plan(&file);
+    let needs_reduction =
+        may_edit && (!is_small || anchors::needs_losses(&stored)) && cause::is_enabled();
+    let reduce = || {
+        reduce::reduce(
             &mut lab,
-            (&given.plan, unchanged),
+            (&given.plan, run.as_ref()),
             &target,
             budget.share(REDUCTION_SHARE),
-        ),
-        true if anchors::needs_losses(&stored) => reduce::find_cause(
-            &mut lab,
-            &given.plan,
-            &target,
-            budget.share(REDUCTION_SHARE),
-        ),
-        _ => Ok(Reduction::default()),
+        )
     };
-    let Reduction { mut plans, lost } = match reduction {
-        Err(Error::Interrupted) => Reduction::default(),
-        other => other?,
+    let reduced = match needs_reduction.then(reduce).transpose() {
+        Err(Error::Interrupted) => None,
+        other => other?.flatten(),
     };
-    plans.dedup_by(|a, b| is_same_load(a, b));
-    plans.retain(|it| !is_small && !is_same_load(it, &given.plan));
-    let mut alternatives =
-        Vec::from_iter(plans.into_iter().map(|it| candidate(it, KeptPlan::Reduced)));
-    let mut better = alternatives.pop();
+    let lost = reduced.as_ref().map_or(vec![], |it| it.cause.lost.clone());
+    let smaller = reduced.as_ref().map(|it| it.plan.clone());
+    let smaller = smaller.filter(|it| !is_small && !is_same_load(it, &given.plan));
+    let mut better = smaller.map(|it| candidate(it, KeptPlan::Reduced));
+    let cause = reduced
+        .or_else(|| reduce::stored(run.as_ref()?, &target, systems))
+        .map(|it| it.cause);
+    let harmless = cause.as_ref().map_or(&[][..], |it| &it.harmless);
+    let mut alternatives = Vec::new();
     if !limits.exact {
         let original = plan_path(&opened.path);
         if original != file && original.exists() {
+            let plan = load_plan(&original, systems)?;
             alternatives.push(candidate(
-                load_plan(&original, systems)?,
+                without_faults(&plan, harmless),
                 KeptPlan::Original,
             ));
         }
-        alternatives.extend(
-            better
-                .iter()
-                .map(|_| candidate(given.plan.clone(), KeptPlan::Given)),
-        );
+        if better.is_some() {
+            alternatives.push(candidate(
+                without_faults(&given.plan, harmless),
+                KeptPlan::Given,
+            ));
+        }
         let changed = variations(&better.as_ref().unwrap_or(&given).plan).into_iter();
         alternatives.extend(changed.map(|plan| candidate(plan, KeptPlan::Variation)));
     }
@@ -255,6 +253,11 @@ pub fn keep_measured(
     let (failing, others): (Vec<_>, Vec<_>) = runs.into_iter().partition(|run| target.is_in(run));
     let affordable = (limits.max_cost.as_secs_f64() / attempt_cpu_s) as u64;
     let mut regression = settings(kept, &target, &failing, affordable);
+    let place = cause
+        .iter()
+        .flat_map(|it| &it.signature.place)
+        .filter(|it| it.is_testable());
+    regression.place = place.map(ToString::to_string).collect();
     if may_vary && timed.profile().binary.is_some() && !timed.runs_test() && !budget.is_cancelled()
     {
         // Without faults, the calls depend only on the amount of work.
@@ -278,7 +281,12 @@ pub fn keep_measured(
         .map(|(index, _)| &timed.planned_faults()[index].id);
     let triggers =
         Vec::from_iter(ids.filter_map(|id| regression::describe_trigger(&kept.plan, id)));
-    let fingerprints = others.iter().filter_map(|run| run.fingerprint.as_deref());
+    // The regression does not distinguish the symptoms of one violation.
+    let recorded = Target::of_regression(&regression);
+    let others = others
+        .iter()
+        .filter(|run| !recorded.iter().any(|it| it.is_in(run)));
+    let fingerprints = others.filter_map(|run| run.fingerprint.as_deref());
     let variations = regression::variations(&kept.plan, &regression).map_or(0, |it| it.1);
     Ok(KeepReport {
         path: out,
@@ -296,6 +304,12 @@ pub fn keep_measured(
         variations,
         warnings: lab.warnings,
     })
+}
+
+/// Returns `plan` without the faults that have these `ids`, unless others refer to them.
+fn without_faults(plan: &Plan, ids: &[String]) -> Plan {
+    let is_kept = |index: usize| !ids.contains(&plan.planned_faults()[index].id);
+    with_faults(plan, is_kept).unwrap_or_else(|| plan.clone())
 }
 
 /// Returns whether two plans have the same faults and work.
@@ -384,7 +398,7 @@ fn comments(source: &str, kept: &Candidate) -> String {
         |line: &&str| kept.origin != KeptPlan::Original && !line.starts_with(header::RATE);
     let earlier = header::comments(source).filter(applies);
     format!(
-        "{}{}{}`, seed {}, found at commit {}.\n",
+        "{}{}{}`, seed {}, found with Squall at commit {}.\n",
         earlier.map(|line| format!("{line}\n")).collect::<String>(),
         header::KEPT,
         kept.plan.name,

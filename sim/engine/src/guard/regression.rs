@@ -8,6 +8,7 @@ pub(crate) mod header;
 pub(crate) mod nearby;
 pub(crate) mod survey;
 
+pub(crate) use crate::diagnose::cause::may_vary;
 pub use crate::lab::experiment::{AttemptProgress, may_test_startup};
 
 use crate::{
@@ -48,15 +49,6 @@ pub fn describe_attempt(plan: &Plan, regression: &Regression, number: u64) -> St
             nearby::variation(plan, index).about
         ),
         None => format!("attempt {} of {}", number + 1, regression.attempts),
-    }
-}
-
-/// Returns false if the violation is that of a limit which the author chose for the plan's own
-/// faults and times. A correct service may exceed it under others.
-pub(crate) fn may_vary(plan: &Plan, target: Option<&Target>) -> bool {
-    match target {
-        Some(target) => !["available", "never"].contains(&&*target.violation.checker),
-        None => plan.available.is_none() && plan.never.is_empty(),
     }
 }
 

@@ -3,6 +3,7 @@
 //! arose count, and a search near the plan must find nothing.
 
 mod evidence;
+mod moved;
 mod search;
 
 use crate::{
@@ -93,7 +94,7 @@ pub enum Conclusion {
     Fixed,
     /// A timing or a variation had the violation, or had any violation if the original one is not recorded.
     NotFixed,
-    /// No timing had the original violation, but one had another.
+    /// No timing had the original bug, but one had another violation, or the same one at another place.
     FailsDifferently,
     /// No timing had a violation, but that proves too little, for the given reason.
     Unknown(String),
@@ -129,6 +130,8 @@ pub struct Verification {
     pub(crate) variations: u64,
     /// A description of the variation that has the bug.
     nearby: Option<String>,
+    /// The description of the cause that the same violation has now, if that is at another place.
+    pub(crate) other_cause: Option<String>,
     warnings: BTreeSet<String>,
     /// One result that stands for all timings, and passes only if the bug is fixed.
     pub(crate) result: RunResult,
@@ -180,6 +183,14 @@ impl fmt::Display for Verification {
                 f,
                 "\nnow         {fingerprint} in {}",
                 plural(*count, "timing")
+            )?;
+        }
+        if let Some(cause) = &self.other_cause {
+            let place = single_line(&self.before.place.join(", "));
+            write!(
+                f,
+                "\nold cause   {place}\nnew cause   {}",
+                single_line(cause)
             )?;
         }
         if self.known > 0 {
@@ -272,7 +283,9 @@ pub fn verify(
     lab.results(experiments, finds_later, limit, |mut result| {
         if !has_bug(&result) {
             let attempt = attempt_plan(&plan, results.len() as u64);
-            if let Err(error) = Ledger::recognize((&executor, &known), &attempt, &mut result) {
+            if let Err(error) =
+                Ledger::default().recognize((&executor, &known), &attempt, &mut result)
+            {
                 warnings.insert(format!("cannot test whether a failure is known: {error}"));
             }
         }
@@ -339,7 +352,17 @@ pub fn verify(
             ..Outcome::default()
         },
     };
+    let failing = (0..).zip(&results);
+    let failing = failing
+        .filter(|(_, run)| has_bug(run))
+        .map(|(number, run)| (attempt_plan(&plan, number), run));
+    let failing = failing.chain(near.found.iter().map(|(it, run)| (it.plan.clone(), run)));
+    let other_cause = match moved::other_cause(&mut lab, &before, failing, limit) {
+        Err(Error::Interrupted) => None,
+        other => other?,
+    };
     let conclusion = match example {
+        _ if other_cause.is_some() => Conclusion::FailsDifferently,
         _ if near.found.is_some() => Conclusion::NotFixed,
         Some((_, run)) if has_bug(run) => Conclusion::NotFixed,
         Some((_, run)) if run.verdict == RunStatus::Invalid => Conclusion::FailsDifferently,
@@ -368,6 +391,7 @@ pub fn verify(
         for_next.rate = now.rate();
         store.save(&plan, None, &sample, systems);
     }
+    for_next.place.retain(|_| other_cause.is_none());
     let mut example = example.map(|(number, run)| (attempt_plan(&plan, number), run));
     let mut nearby = None;
     if let Some((variation, run)) = &near.found {
@@ -413,6 +437,7 @@ pub fn verify(
         survived: near.survived,
         variations: near.variations,
         nearby,
+        other_cause,
         warnings: &warnings | &lab.warnings,
         result,
     })

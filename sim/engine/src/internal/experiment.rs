@@ -221,6 +221,7 @@ pub fn verify_json(verification: &Verification) -> String {
         "conclusion": conclusion,
         "reason": reason,
         "violation": verification.before.violation,
+        "other_cause": verification.other_cause,
         "before": rate(Tally::of_rate(verification.before.rate)),
         "now": rate(Tally::of_rate(Some(verification.rate))),
         "failures": verification.failures,

@@ -4,8 +4,9 @@ use super::stacks::explaining;
 use crate::{Error, Systems, project::from_current_dir};
 use squall_history::{
     LostOperation, SimTime,
-    stacks::{DumpReason, StackDump},
+    stacks::{DumpReason, Stack, StackDump},
 };
+use squall_machine::internal::FileCallLog;
 use squall_report::{
     RunReport,
     internal::{Cause, LogTemplates},
@@ -49,6 +50,7 @@ pub struct Recording {
     pub(crate) cause: Option<(String, Cause)>,
     /// The period whose messages the reports will need, if an earlier run has shown it.
     pub(crate) window: Option<(SimTime, SimTime)>,
+    pub(crate) is_brief: bool,
     traffic: OnceLock<Traffic>,
 }
 
@@ -78,6 +80,21 @@ impl Recording {
             binaries: Some(Arc::new(recorder)),
             ..Recording::default()
         })
+    }
+
+    /// Makes the run log the calls on files that fail, and those that make the operations `lost`.
+    pub(crate) fn follow_files(&self, lost: Vec<LostOperation>) -> Arc<FileCallLog> {
+        let log = Arc::new(FileCallLog::new(lost));
+        self.binaries
+            .iter()
+            .for_each(|it| it.stacks().follow_files(log.clone()));
+        log
+    }
+
+    /// Makes the text report of this run omit hashes, counts of events, idle threads and idle checkers.
+    #[doc(hidden)]
+    pub fn set_brief(&mut self, is_brief: bool) {
+        self.is_brief = is_brief;
     }
 
     /// Returns true if the nodes are binaries, so that there are calls to record.
@@ -184,12 +201,22 @@ fn write_log(log: &mut dyn io::Read, path: &Path) -> io::Result<()> {
 
 /// Makes the source files below the current directory relative to it.
 fn with_relative_paths(mut dumps: Vec<StackDump>) -> Vec<StackDump> {
-    let stacks = dumps.iter_mut().flat_map(|dump| &mut dump.stacks);
-    let frames = stacks.flat_map(|stack| &mut stack.frames);
-    for file in frames.filter_map(|frame| frame.file.as_mut()) {
+    dumps
+        .iter_mut()
+        .flat_map(|dump| &mut dump.stacks)
+        .for_each(make_relative);
+    dumps
+}
+
+/// Like [`with_relative_paths`], for one stack.
+pub(crate) fn make_relative(stack: &mut Stack) {
+    for file in stack
+        .frames
+        .iter_mut()
+        .filter_map(|frame| frame.file.as_mut())
+    {
         *file = from_current_dir(file.as_ref()).display().to_string();
     }
-    dumps
 }
 
 /// Opens the call log at `path`, if that file exists.

@@ -1,10 +1,11 @@
 //! The cause of a violation, as far as experiments have shown it.
 
+use super::{CodePlace, Place};
 use serde::{Deserialize, Serialize};
-use squall_history::{FileChange, LostOperation, calls::site_pattern};
+use squall_history::{FileChange, LostOperation, calls::site_pattern, internal::FileCallRecord};
 use std::collections::BTreeSet;
 
-/// The part of a cause that all runs with one bug share.
+/// The place of a bug, and what it needs. Release 75e0ba9b had no places, and identified a bug by the rest.
 #[derive(Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub struct Signature {
     /// The [needs](NeededFault::need) of the faults that trigger the bug. It is empty if the
@@ -13,6 +14,28 @@ pub struct Signature {
     /// The changes to files that cure the failure by surviving the power loss.
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
     pub files: BTreeSet<FileSite>,
+    /// The place that identifies the bug. It is empty if the experiments ended before they found it.
+    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    pub place: BTreeSet<Place>,
+}
+
+impl Signature {
+    /// Returns the signature that consists of `place` alone.
+    pub fn at(place: impl IntoIterator<Item = Place>) -> Signature {
+        Signature {
+            place: place.into_iter().collect(),
+            ..Signature::default()
+        }
+    }
+
+    /// Returns the sites at which data must be lost.
+    pub fn lost_sites(&self) -> BTreeSet<FileSite> {
+        let placed = self.place.iter().filter_map(|it| match it {
+            Place::Lost(site) => Some(site),
+            _ => None,
+        });
+        placed.chain(&self.files).cloned().collect()
+    }
 }
 
 /// A kind of change to all files that have one purpose. It is stored as text, such as
@@ -113,7 +136,7 @@ pub struct Ext4Test {
 /// The cause of one violation. Everything in it was tested.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct Cause {
-    /// The part by which runs are grouped into bugs.
+    /// The place and the needs. A repeat has only the needs that its place implies.
     #[serde(flatten)]
     pub signature: Signature,
     /// The extent of the experiments.
@@ -140,6 +163,21 @@ pub struct Cause {
     /// The lost operations at the signature's files, the one closest to the violation first.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub lost: Vec<LostOperation>,
+    /// The calls that a needed disk fault made fail or cut short.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub failed_calls: Vec<FileCallRecord>,
+    /// A statement on the messages whose delay or loss is enough, in place of a needed fault on links.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub message: Option<String>,
+    /// The events in the program that the run with only the needed faults shows.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub code: Vec<CodePlace>,
+    /// True if the plan has a graceful stop, but a kill in its place was enough.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub any_restart: bool,
+    /// The hash of the plan that was reduced, by which a later command can continue from the result.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub plan_sha256: Option<String>,
     /// The test of the disk model, if the failure needs a loss of data.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub disk_model: Option<Ext4Test>,
@@ -169,6 +207,11 @@ impl Cause {
             has_shortest_schedule: false,
             earlier_kill: None,
             lost: vec![],
+            failed_calls: vec![],
+            message: None,
+            code: vec![],
+            any_restart: false,
+            plan_sha256: None,
             disk_model: None,
             is_saved: false,
             runs: 0,

@@ -1,9 +1,9 @@
 //! Decides which failed runs have the same bug.
 
-use super::{Extent, Signature};
-use crate::result::{RunFinding, RunResult};
+use super::{Extent, Place, Signature};
+use crate::result::{FindingClass, RunFinding, RunResult};
 use sha2::{Digest, Sha256};
-use squall_judge::internal::SymptomKind;
+use squall_judge::internal::{Finding, SymptomKind};
 
 /// The identity of a bug. It depends on one run only, so that merged shards have the same bugs as
 /// one sweep.
@@ -11,11 +11,19 @@ use squall_judge::internal::SymptomKind;
 pub struct BugKey {
     /// See [`RunFinding::manifestation`].
     pub manifestation: String,
-    /// The tested cause, or `None` for the runs whose cause is not known.
+    /// The place alone, or the needs and the files for a bug of release 75e0ba9b. It is `None` for the
+    /// runs whose place has not been looked for.
     pub signature: Option<Signature>,
 }
 
 impl BugKey {
+    /// Returns whether this is an identity of release 75e0ba9b.
+    pub fn is_former(&self) -> bool {
+        self.signature
+            .as_ref()
+            .is_some_and(|it| it.place.is_empty())
+    }
+
     /// Returns a name that is the same in every sweep, such as `lost-write-3fa9c1`.
     pub fn id(&self) -> String {
         let name = self.manifestation.split('/').take(2).last();
@@ -25,33 +33,92 @@ impl BugKey {
     }
 }
 
-impl RunFinding {
-    /// Returns the way in which a bug shows itself: a family of symptoms, which several checkers can
-    /// find, or else the fingerprint.
-    pub fn manifestation(&self) -> &str {
-        match self.symptom.as_ref().map(|it| it.kind) {
-            // The later operations decide which of these a history can prove.
-            Some(SymptomKind::LostWrite | SymptomKind::StaleRead | SymptomKind::StaleOrLost) => {
-                "missed-write"
-            }
-            Some(SymptomKind::FailedWrite) => "failed-write",
-            Some(SymptomKind::AppliedTwice | SymptomKind::DeliveredTwice) => "duplicate",
-            Some(SymptomKind::UnwrittenValue) => "unwritten-value",
-            Some(SymptomKind::TwoHolders) => "two-holders",
-            _ => &self.fingerprint,
+/// Like [`RunFinding::family`], for a checker's finding.
+pub fn family_of(finding: &Finding) -> Option<&'static str> {
+    family(finding.symptom.as_ref()?.kind)
+}
+
+fn family(symptom: SymptomKind) -> Option<&'static str> {
+    Some(match symptom {
+        // The later operations decide which of these a history can prove.
+        SymptomKind::LostWrite | SymptomKind::StaleRead | SymptomKind::StaleOrLost => {
+            "missed-write"
         }
+        SymptomKind::FailedWrite => "failed-write",
+        SymptomKind::AppliedTwice | SymptomKind::DeliveredTwice => "duplicate",
+        SymptomKind::UnwrittenValue => "unwritten-value",
+        SymptomKind::TwoHolders => "two-holders",
+        _ => return None,
+    })
+}
+
+impl RunFinding {
+    /// Returns the family of the symptom, which several checkers can find.
+    pub fn family(&self) -> Option<&'static str> {
+        family(self.symptom.as_ref()?.kind)
+    }
+
+    /// Returns the way in which a bug shows itself: the family of its symptom, or else its fingerprint
+    /// without line numbers and unrelated output.
+    pub fn manifestation(&self) -> &str {
+        self.family()
+            .or(self.stable_name.as_deref())
+            .unwrap_or(&self.fingerprint)
+    }
+
+    fn former_manifestation(&self) -> &str {
+        self.family().unwrap_or(&self.fingerprint)
+    }
+
+    /// Returns whether `bug` shows itself as this finding does.
+    pub fn resembles(&self, bug: &BugKey) -> bool {
+        match bug.is_former() {
+            true => bug.manifestation == self.former_manifestation(),
+            false => bug.manifestation == self.manifestation(),
+        }
+    }
+
+    /// Returns whether the violated rule identifies the bug, without any experiment.
+    pub fn is_rule(&self) -> bool {
+        self.class == FindingClass::Violation && Place::is_rule(&self.checker, self.family())
     }
 
     /// Returns the identity of the bug behind this finding.
     pub fn bug(&self) -> BugKey {
-        let cause = self
-            .cause
-            .as_ref()
-            .filter(|it| it.extent != Extent::Partial);
-        BugKey {
-            manifestation: self.manifestation().to_string(),
-            signature: cause.map(|it| it.signature.clone()),
+        let found = self.cause.iter().flat_map(|it| it.signature.place.clone());
+        let signature = match self.is_rule() {
+            true => Signature::at([Place::Rule]),
+            false => Signature::at(found),
+        };
+        match self.former_bug() {
+            Some(former) if signature.place.is_empty() => former,
+            _ => BugKey {
+                manifestation: self.manifestation().to_string(),
+                signature: Some(signature).filter(|it| !it.place.is_empty()),
+            },
         }
+    }
+
+    /// Returns the identity that release 75e0ba9b gave the bug, if experiments have shown all its needs.
+    pub fn former_bug(&self) -> Option<BugKey> {
+        let cause = self.cause.as_ref().filter(|it| match it.extent {
+            Extent::Complete => true,
+            Extent::Partial => false,
+            Extent::Repeat => it.signature.place.is_empty(),
+        })?;
+        Some(BugKey {
+            manifestation: self.former_manifestation().to_string(),
+            signature: Some(Signature {
+                place: Default::default(),
+                ..cause.signature.clone()
+            }),
+        })
+    }
+
+    /// Returns each identity under which a stored file may name the bug.
+    pub(crate) fn identities(&self) -> impl Iterator<Item = BugKey> + use<> {
+        let current = Some(self.bug()).filter(|it| it.signature.is_some());
+        current.into_iter().chain(self.former_bug())
     }
 }
 

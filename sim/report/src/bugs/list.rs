@@ -1,6 +1,6 @@
 //! Lists the bugs of a sweep.
 
-use super::{BugKey, Cause, Extent};
+use super::{BugKey, Cause, Extent, Place, RAFT};
 use crate::{
     Record, Sweep,
     result::{RunFinding, RunResult},
@@ -13,7 +13,7 @@ use std::{
     collections::{BTreeMap, BTreeSet},
 };
 
-/// The failed runs of a sweep that have one manifestation and one cause.
+/// The failed runs of a sweep that have one manifestation and one place.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Bug<'s> {
     /// The identity. It has no signature if the cause was not tested.
@@ -45,6 +45,7 @@ fn rank(run: &RunResult) -> impl Ord {
     (
         run.kept.is_none(),
         cause.map_or(Extent::Repeat, |it| it.extent),
+        cause.is_none(),
         !cause.is_some_and(|it| it.is_saved),
         faults().any(|it| !it.is_certain),
         faults().count(),
@@ -83,9 +84,22 @@ impl<'s> Bug<'s> {
         self.runs.len() as u64
     }
 
-    /// Returns whether experiments have identified the bug. Otherwise its runs only look alike.
+    /// Returns whether the bug has an identity. Otherwise its runs only look alike.
     pub fn is_tested(&self) -> bool {
         self.key.signature.is_some()
+    }
+
+    /// Returns whether nothing in the identity points at the program, so that other bugs can share it.
+    pub(crate) fn may_mix(&self) -> bool {
+        let is_raft = self.finding().is_some_and(|it| it.checker == RAFT);
+        self.key
+            .signature
+            .iter()
+            .flat_map(|it| &it.place)
+            .any(|it| match it {
+                Place::Rule => !is_raft,
+                other => matches!(other, Place::Unknown | Place::LocalRead),
+            })
     }
 
     /// Returns the finding under which the example is filed.

@@ -31,6 +31,7 @@ fn unsynced_table(extent: Extent) -> Cause {
     let signature = Signature {
         needs: ["power-loss".to_string()].into(),
         files: [FileSite::of(&lost)].into(),
+        place: [Place::Lost(FileSite::of(&lost))].into(),
     };
     let mut cause = Cause::new(signature, extent);
     if extent == Extent::Complete {

@@ -1,6 +1,6 @@
 //! Describes a cause in lines that all formats share.
 
-use super::{Cause, Ext4Test, Extent, FileSite, NeededFault, Signature, Trials};
+use super::{Cause, Ext4Test, Extent, FileSite, NeededFault, Place, Signature, Trials, screen};
 use crate::{
     lost_operations::describe,
     narrative::seconds,
@@ -12,6 +12,8 @@ use std::fmt;
 
 /// The most lost operations that a cause shows.
 const LOST_MAX: usize = 3;
+/// The most faults that a short description names.
+const FAULTS_MAX: usize = 3;
 
 /// The most characters shown of a pattern of files.
 const PATTERN_MAX: usize = 100;
@@ -91,6 +93,10 @@ fn need_phrase(need: &str) -> String {
     match need {
         "stall" => "a stalled thread".to_string(),
         "restart" => "a kill or a stop".to_string(),
+        "any-restart" => "any restart".to_string(),
+        "disk-bitflip" => "a flipped bit on the disk".to_string(),
+        "disk-truncate" => "a file that has lost its end".to_string(),
+        "wipe" => "a replaced disk".to_string(),
         "stop" => "a graceful stop".to_string(),
         "clock" => "a clock fault".to_string(),
         "membership" => "a membership change".to_string(),
@@ -117,9 +123,42 @@ fn failed_runs(trials: Trials) -> String {
     format!("{} of {runs} failed", trials.failed)
 }
 
+impl Place {
+    /// Returns a statement that follows the bug's name.
+    pub(super) fn headline(&self) -> String {
+        let quoted = |text: &str| format!("`{}`", one_line(text, PATTERN_MAX));
+        match self {
+            Place::Failed(access, pattern) => {
+                let file = pattern.as_ref().map(|it| format!(" of {}", quoted(it)));
+                format!(
+                    "needs a failed {}{}",
+                    access.name(),
+                    file.unwrap_or_default()
+                )
+            }
+            Place::Lost(site) => {
+                format!("needs a power loss, and the loss of {}", site_phrase(site))
+            }
+            Place::Damage => "needs damage to stored data".to_string(),
+            Place::Race(function) => format!("a thread must be late in {}", quoted(function)),
+            Place::Test(name) => format!("the test {} fails", quoted(name)),
+            Place::LocalRead => {
+                "a node answered the read without contacting another node".to_string()
+            }
+            Place::Error => "identified by the program's own error".to_string(),
+            Place::Rule => "identified by the broken rule".to_string(),
+            Place::Unknown => "has no known place in the program".to_string(),
+        }
+    }
+}
+
 impl Signature {
-    /// Returns a phrase such as ``needs a power loss, and the loss of the unsynced contents of `log` ``.
+    /// Describes the place, or else returns a phrase such as ``needs a power loss, and the loss of the
+    /// unsynced contents of `log` ``.
     pub fn headline(&self) -> String {
+        if !self.place.is_empty() {
+            return Vec::from_iter(self.place.iter().map(Place::headline)).join("; ");
+        }
         if self.needs.is_empty() {
             return "needs no fault".to_string();
         }
@@ -153,16 +192,21 @@ impl Cause {
     /// Returns the cause as one phrase.
     pub fn headline(&self) -> String {
         let mut signature = self.signature.clone();
+        if self.extent != Extent::Repeat {
+            signature.place.clear();
+        }
         // The faults show which of the two it was.
         let needs = self.faults.iter().map(|it| &it.need);
         let restarts = needs
             .filter(|it| matches!(it.as_str(), "kill" | "stop"))
             .collect_set();
-        if restarts.len() == 1 && signature.needs.remove("restart") {
+        if self.any_restart && signature.needs.remove("restart") {
+            signature.needs.insert("any-restart".to_string());
+        } else if restarts.len() == 1 && signature.needs.remove("restart") {
             signature.needs.extend(restarts.into_iter().cloned());
         }
         match self.extent {
-            Extent::Partial => "only partly tested; `squall explain` tests the rest".to_string(),
+            Extent::Partial => "only partly tested".to_string(),
             // A signature omits the faults that only make a failure more likely.
             _ if self.signature.needs.is_empty() && !self.faults.is_empty() => {
                 "needs only a change of load or speed".to_string()
@@ -186,8 +230,50 @@ impl Cause {
         self.signature.needs.contains(class(fault)) && alike.all(|it| !it.is_certain)
     }
 
-    /// Returns the headline, then what the experiments have shown, and last what they left open.
+    /// Returns the headline, and the faults and the conditions that it stands for.
+    pub(crate) fn brief_lines(&self) -> Vec<CauseLine> {
+        let mut lines = vec![CauseLine::new("cause", self.headline())];
+        let describe = |it: &NeededFault| {
+            let doubt = if it.is_certain {
+                ""
+            } else {
+                " (possibly harmless)"
+            };
+            format!("at {}: {}{doubt}", seconds(SimTime(it.at_ns)), it.text)
+        };
+        let mut faults = Vec::from_iter(self.faults.iter().map(describe));
+        if faults.len() > FAULTS_MAX {
+            let earlier = faults.drain(..=faults.len() - FAULTS_MAX).count();
+            faults.insert(0, format!("{earlier} earlier faults"));
+        }
+        lines.extend(faults.into_iter().map(|it| CauseLine::new("needs", it)));
+        lines.extend(self.window_line());
+        let strict = self.disk_model.filter(|it| it.ext4.failed == 0);
+        lines.extend(strict.and_then(|test| self.disk_line(test)));
+        lines
+    }
+
+    /// Returns what the failure needs and where it is, as text of at most one screen.
+    pub fn brief_text(&self) -> String {
+        screen::fitted(
+            [self.brief_lines(), self.where_lines(vec![])].concat(),
+            screen::LINES_MAX - 3,
+        )
+    }
+
+    fn window_line(&self) -> Option<CauseLine> {
+        let kill = self.earlier_kill.as_ref()?;
+        let text = format!("the run passes with `{kill}`, and fails once that call is made");
+        Some(CauseLine::new("window", text))
+    }
+
+    /// Returns the results of the experiments, and then the places in the program.
     pub fn lines(&self) -> Vec<CauseLine> {
+        [self.experiment_lines(), self.where_lines(vec![])].concat()
+    }
+
+    /// Returns the headline, then what the experiments have shown, and last what they left open.
+    pub(crate) fn experiment_lines(&self) -> Vec<CauseLine> {
         let mut lines = vec![CauseLine::new("cause", self.headline())];
         let (certain, uncertain): (Vec<_>, Vec<_>) =
             self.faults.iter().partition(|it| it.is_certain);
@@ -197,10 +283,7 @@ impl Cause {
             let text = "a kill is enough: it also fails if no unsynced data is lost";
             lines.push(CauseLine::new("disk", text));
         }
-        lines.extend(self.earlier_kill.as_ref().map(|kill| {
-            let text = format!("the run passes with `{kill}`, and fails once that call is made");
-            CauseLine::new("window", text)
-        }));
+        lines.extend(self.window_line());
         lines.extend(self.lost_line());
         lines.extend(self.disk_model.and_then(|test| self.disk_line(test)));
         if !self.harmless.is_empty() {

@@ -1,15 +1,31 @@
 //! The description of one run: its system, and the fingerprints of its findings.
 
-use crate::BinaryDetails;
+use crate::{BinaryDetails, FailureSummary, hints::Hints, plain::flat};
 
 pub use crate::{
     binaries::{declare_own_system, system_label},
     bugs::family_of,
-    cause::{cause_of, fingerprint_of},
+    cause::{cause_of, fingerprint_of, stable_cause_of, without_line},
     evidence::{FailingOperations, add_new_lines, story_text},
 };
 
 /// Makes the reports that use `details` name this system. See [`system_label`].
 pub fn set_system(details: &mut BinaryDetails, system: &str, system_file: Option<&str>) {
     details.system = Some((system.to_string(), system_file.map(str::to_string)));
+}
+
+/// Makes the text report that uses `details` omit what most readers do not need.
+pub fn set_brief(details: &mut BinaryDetails) {
+    details.is_brief = true;
+}
+
+/// Describes both attempts of a request that a service repeated before the main violation.
+pub fn retry_rows(summary: &FailureSummary) -> Vec<String> {
+    let hints = summary.violations.first().map(|it| summary.hints_on(it));
+    Vec::from_iter(
+        hints
+            .iter()
+            .flat_map(Hints::retry_rows)
+            .map(|it| flat(&it).to_string()),
+    )
 }

@@ -1,11 +1,14 @@
 //! Attributes each finding of a run to the bugs that experiments have shown to cause it.
 
 use crate::{
-    bugs::BugKey,
+    bugs::{BugKey, RAFT},
     result::{FindingClass, RunFinding, RunResult},
 };
 use squall_collections::internal::Collect;
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
+
+/// The checkers whose violation means that the service's own state is corrupt, after which anything can go wrong.
+const STATE_CHECKERS: [&str; 3] = [RAFT, "replicas-equal", "shards"];
 
 /// A finding, and the tested bugs that explain it.
 pub(super) struct Attributed {
@@ -13,43 +16,74 @@ pub(super) struct Attributed {
     pub(super) bugs: BTreeSet<BugKey>,
 }
 
-/// Returns the findings of a run that no tested bug explains.
+/// Returns the findings of a run that no experiment has attributed to a bug.
 pub(crate) fn unexplained(result: &RunResult) -> Vec<RunFinding> {
     let all = attribute(result.findings.clone()).into_iter();
-    all.filter(|it| it.bugs.is_empty())
-        .map(|it| it.finding)
-        .collect()
+    let is_alone = |it: &Attributed| {
+        it.finding.cause.is_none() && it.bugs.iter().all(|bug| *bug == it.finding.bug())
+    };
+    let is_open = |it: &Attributed| it.bugs.is_empty() || is_alone(it);
+    all.filter(is_open).map(|it| it.finding).collect()
+}
+
+/// Returns whether `finding` counts as a consequence of the violation `origin` in the same run.
+fn follows(finding: &RunFinding, origin: &RunFinding) -> bool {
+    let is_violation = |it: &RunFinding| it.class == FindingClass::Violation;
+    let is_later = match finding.class {
+        FindingClass::Violation => origin.at_s.is_some() && finding.at_s >= origin.at_s,
+        FindingClass::Undecided => true,
+        FindingClass::EmptyRun | FindingClass::EarlyFaults | FindingClass::NoVerdict => false,
+    };
+    let is_corrupt = is_violation(origin) && STATE_CHECKERS.contains(&&*origin.checker);
+    (is_corrupt && is_later)
+        || (origin.is_rule() && finding.is_rule() && finding.checker == origin.checker)
 }
 
 /// Attributes the findings of one run. Besides its own bug, a violation has that of another one if:
 ///
 /// * It was not tested itself, and shows itself in the same way. The experiments removed both.
 /// * The same lost file changes cause both.
+/// * It [follows] that one, and that one's bug has a place.
 pub(super) fn attribute(findings: Vec<RunFinding>) -> Vec<Attributed> {
-    let tested = |finding: &RunFinding| Some(finding.bug()).filter(|it| it.signature.is_some());
-    // Each tested bug, with the fingerprints under which checkers report its manifestation.
+    // Each identified bug, with the fingerprints under which checkers report its manifestation.
     let with_fingerprints = |bug: BugKey| {
-        let same = (findings.iter()).filter(|it| it.manifestation() == bug.manifestation);
+        let same = findings.iter().filter(|it| it.resembles(&bug));
         let fingerprints = same.map(|it| it.fingerprint.clone()).collect_set();
         (bug, fingerprints)
     };
-    let all = Vec::from_iter(findings.iter().filter_map(tested).map(with_fingerprints));
+    let identified = findings
+        .iter()
+        .flat_map(RunFinding::identities)
+        .collect_set();
+    let all = Vec::from_iter(identified.into_iter().map(with_fingerprints));
+    // The first violation of each bug stands for all of them.
+    let mut origins = BTreeMap::new();
+    for finding in &findings {
+        let bug = finding.bug();
+        if bug.signature.is_some() && !bug.is_former() {
+            origins.entry(bug).or_insert_with(|| finding.clone());
+        }
+    }
     let attributed = |finding: RunFinding| {
-        let own = tested(&finding);
-        let explains = |(bug, fingerprints): &&(BugKey, BTreeSet<String>)| match &own {
-            Some(own) => {
-                let has_files = own.signature.iter().any(|it| !it.files.is_empty());
-                own == bug || (has_files && own.signature == bug.signature)
-            }
-            None if finding.class != FindingClass::Violation => false,
-            // After a checker's first violation, a symptom often cannot be proved.
-            None if finding.is_later && finding.symptom.is_none() => {
+        let own = Vec::from_iter(finding.identities());
+        let is_tested = finding.cause.is_some() && !own.is_empty();
+        let explains = |(bug, fingerprints): &&(BugKey, BTreeSet<String>)| {
+            let loses_data = bug.signature.iter().any(|it| !it.lost_sites().is_empty());
+            if is_tested {
+                own.iter()
+                    .any(|own| own == bug || (loses_data && own.signature == bug.signature))
+            } else if finding.class != FindingClass::Violation {
+                false
+            } else if finding.is_later && finding.symptom.is_none() {
+                // After a checker's first violation, a symptom often cannot be proved.
                 fingerprints.contains(&finding.fingerprint)
+            } else {
+                finding.resembles(bug)
             }
-            None => finding.manifestation() == bug.manifestation,
         };
         let bugs = all.iter().filter(explains).map(|(bug, _)| bug.clone());
-        let bugs = bugs.collect();
+        let followed = origins.iter().filter(|it| follows(&finding, it.1));
+        let bugs = bugs.chain(followed.map(|it| it.0.clone())).collect();
         Attributed { finding, bugs }
     };
     findings.into_iter().map(attributed).collect()

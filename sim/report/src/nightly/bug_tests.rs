@@ -3,7 +3,7 @@
 use super::*;
 use crate::{
     Format, RunStatus, SelectedScenario, Sweep,
-    bugs::{Cause, Extent, FileSite, Signature},
+    bugs::{Cause, Extent, FileSite, Place, Signature},
     result::{RunFinding, RunResult},
     sweep::SweepResults,
 };
@@ -15,6 +15,7 @@ fn violation(name: &str, file: &str) -> RunFinding {
     let signature = Signature {
         needs: ["power-loss".to_string()].into(),
         files: [FileSite::Contents(file.into())].into(),
+        place: [Place::Lost(FileSite::Contents(file.into()))].into(),
     };
     finding.cause = (!file.is_empty()).then(|| Cause::new(signature, Extent::Complete).into());
     finding

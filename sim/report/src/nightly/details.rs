@@ -51,7 +51,7 @@ pub struct FailureDetails {
         skip_serializing_if = "Option::is_none"
     )]
     pub bug: Option<BugKey>,
-    /// The ids under which the sweep listed the runs. Untested runs can have several.
+    /// The ids under which the sweep listed the runs, and those that release 75e0ba9b gave them.
     #[serde(rename = "bugs", skip_serializing_if = "BTreeSet::is_empty")]
     pub(super) ids: BTreeSet<String>,
     /// The results of the experiments, as a report prints them.

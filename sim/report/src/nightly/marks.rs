@@ -182,8 +182,8 @@ fn consequence_entry<'a>(
 
 impl NightlyHistory {
     /// Returns an entry for the undecided checks and the violations that have followed those of `cause`
-    /// in the same runs, if there were any besides crashes. It covers them only in those scenarios,
-    /// and with `cause`.
+    /// in the same runs, if there were any besides crashes. It covers them only together with `cause`. Unless
+    /// that is a tested bug, it is also limited to those scenarios and kinds of violation.
     pub fn consequences_of(&self, cause: &KnownFailure) -> Option<KnownFailure> {
         if cause.bug.is_none() {
             let followers = (self.consequences.iter())
@@ -201,7 +201,16 @@ impl NightlyHistory {
         let followers = own
             .iter()
             .flat_map(|it| (it.details.consequences.iter()).map(|kind| (&it.found.scenario, kind)));
-        consequence_entry(cause, with.into_iter().collect(), followers)
+        let mut entry = consequence_entry(cause, with.into_iter().collect(), followers)?;
+        // Other seeds and scenarios show the same harm as other kinds of violation.
+        let widened = entry.fingerprints.iter().map(|kind| {
+            let checker = kind.split('/').next().unwrap_or(kind);
+            let is_narrow = checker == "unknown" || entry.with.iter().any(|it| covers(checker, it));
+            if is_narrow { kind } else { checker }.to_string()
+        });
+        entry.fingerprints = widened.collect_set().into_iter().collect();
+        entry.scenarios.clone_from(&cause.scenarios);
+        Some(entry)
     }
 
     /// Returns the entries for the failure whose bug id or fingerprint is `name`, or `None` if it has

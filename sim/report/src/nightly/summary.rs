@@ -44,7 +44,8 @@ impl<'s> Groups<'s> {
         let name = if bug.is_some() { "" } else { fingerprint };
         let key = (run.result.scenario.as_str(), name, bug.clone());
         self.0.entry(key).or_insert_with(|| {
-            let tested = (run.result.findings.iter()).find(|it| Some(it.bug()) == bug);
+            let tested =
+                (run.result.findings.iter()).find(|it| it.identities().any(|it| Some(it) == bug));
             let lines = tested
                 .iter()
                 .flat_map(|it| &it.cause)
@@ -89,6 +90,8 @@ impl<'s> Groups<'s> {
             let group = self.slot(run, (result.group(), result.main_reason()), tested, None);
             group.count += 1;
             group.details.ids.insert(id);
+            let former = result.findings.first().and_then(RunFinding::former_bug);
+            group.details.ids.extend(former.as_ref().map(BugKey::id));
             if group.details.bug.is_some() {
                 let rest = consequences(result, unexplained(result));
                 group.details.consequences.extend(rest);

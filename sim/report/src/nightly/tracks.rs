@@ -1,13 +1,15 @@
 //! Follows each bug through the nightly runs, and derives its status.
 //!
 //! A failure whose cause was not tested, like each one of an earlier release, is followed by its
-//! fingerprint. The first bug that is found with that fingerprint continues its history.
+//! fingerprint. The first bug that is found with that fingerprint continues its history. A bug of
+//! release 75e0ba9b, which has no place, is continued in the same way.
 
 use super::{
     FailureDetails, Finding, FindingStatus, KnownIssue, NightlyFailure, NightlyHistory, NightlyRun,
     key,
 };
 use crate::{
+    bugs::{BugKey, Signature},
     cause::{NOT_CAUGHT, covers},
     thresholds::RESOLVED_SIGNIFICANCE,
 };
@@ -30,6 +32,21 @@ pub(super) struct Occurrence<'n> {
 impl Occurrence<'_> {
     pub(super) fn is_tested(&self) -> bool {
         self.details.bug.is_some()
+    }
+
+    /// Returns whether this bug has a place, and succeeds the bug of `earlier`, which has none. `all`
+    /// are the tested occurrences in their scenario.
+    fn continues(&self, earlier: &Occurrence<'_>, all: &[Occurrence<'_>]) -> bool {
+        let (Some(own), Some(former)) = (&self.details.bug, &earlier.details.bug) else {
+            return false;
+        };
+        let sites = |bug: &BugKey| bug.signature.as_ref().map(Signature::lost_sites);
+        let is_alike = own.manifestation == former.manifestation && sites(own) == sites(former);
+        former.is_former()
+            && !own.is_former()
+            && (is_alike || self.details.ids.contains(&former.id()))
+            // While a known failure has the former bug, sweeps still report it.
+            && all.iter().all(|it| it.night < self.night || it.details.bug != earlier.details.bug)
     }
 }
 
@@ -63,7 +80,10 @@ impl<'n> Track<'n> {
             all.iter().partition(|it| it.is_tested());
         let (mut bugs, mut tracks) = (BTreeMap::<_, Vec<_>>::new(), vec![]);
         for it in &tested {
-            bugs.entry(&it.details.bug).or_default().push(*it);
+            let heir = tested.iter().find(|other| other.continues(it, &tested));
+            bugs.entry(&heir.unwrap_or(it).details.bug)
+                .or_default()
+                .push(*it);
         }
         for fingerprint in untested
             .iter()

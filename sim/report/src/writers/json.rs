@@ -146,7 +146,7 @@ fn bug(sweep: &Sweep, bug: &Bug<'_>) -> Value {
     let mut all = json!({
         "id": bug.key.id(),
         "count": bug.count(),
-        "tested": bug.is_tested(),
+        "tested": bug.is_tested() && bug.cause().is_some(),
         "reason": diagnosis.reason,
         "cause": bug.cause(),
         "description": diagnosis.lines,

@@ -25,6 +25,9 @@ pub(crate) struct Args {
     /// Print the result as one JSON object
     #[arg(long)]
     json: bool,
+    /// Also print the role of each fault, the messages behind a wrong response, and each step
+    #[arg(long, conflicts_with = "json")]
+    verbose: bool,
 }
 
 pub(crate) fn run(args: &Args, systems: &Systems) -> Result<Exit, Error> {
@@ -39,12 +42,13 @@ pub(crate) fn run(args: &Args, systems: &Systems) -> Result<Exit, Error> {
             progress.update(|| format!("{runs} runs, {cpu_s:.0} of {budget_s:.0} CPU-seconds"))
         }
         ExplainEvent::System(name) => _ = system.set(name.to_string()),
-        ExplainEvent::Finding(finding) if !args.json => {
+        ExplainEvent::Finding(finding) if !args.json && (args.verbose || !finding.is_detail()) => {
             progress.clear();
             match (finding, system.get()) {
                 (Finding::Plan { .. }, Some(system)) => println!("{finding} on {system}"),
                 (Finding::Messages(table), _) => show(table),
-                _ => println!("{finding}"),
+                _ if args.verbose => println!("{finding}"),
+                _ => println!("{}", finding.to_string().trim_start_matches('\n')),
             }
         }
         ExplainEvent::EnvironmentMismatch(mismatch) => eprintln!("warning: {mismatch}"),

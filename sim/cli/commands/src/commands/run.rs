@@ -6,7 +6,9 @@ use crate::{
     terminal::{Progress, columns, print_error, show, show_run_progress},
 };
 use squall_engine::{
-    Error, Exit, Systems, artifacts, history,
+    Error, Exit, Systems,
+    artifacts::{self, SavedRun},
+    history,
     internal::executor::{
         SeedSearch, Watchdog, limits, result_of_run, run_within_limits, save_unfinished,
         sweep_of_run,
@@ -20,7 +22,9 @@ use squall_engine::{
 };
 use squall_history::SimTime;
 use squall_judge::{EARLY_FAULTS, VerdictKind};
-use squall_report::{CommandLine, Format, ReportKind, RunsWriter};
+use squall_report::{
+    CommandLine, FailureSummary, Format, ReportKind, RunsWriter, internal::run::retry_rows,
+};
 use squall_scenario::{Plan, Regression};
 use std::{
     ops::Range,
@@ -84,6 +88,9 @@ pub(crate) struct Output {
     /// `unknown`
     #[arg(long)]
     fail_fast: bool,
+    /// Also print the events, the cost, the digest, hashes, idle threads and checkers that do not apply
+    #[arg(long)]
+    verbose: bool,
 }
 
 impl Output {
@@ -365,7 +372,8 @@ pub(crate) fn run_and_print(
         Mode::Replay { command } => (None, Some(command)),
     };
     let (source, is_replay) = (loaded.map(|it| it.source.as_str()), replay.is_some());
-    let recording = Recording::new(plan, systems)?;
+    let mut recording = Recording::new(plan, systems)?;
+    recording.set_brief(!output.verbose);
     let mut checked = match output.run(plan, &recording, systems) {
         Err(error @ Error::Unfinished { .. }) if !is_replay => {
             let hint = save_unfinished(plan, &recording, &output.reports);
@@ -409,6 +417,13 @@ pub(crate) fn run_and_print(
         checked.report.replay = None;
         // The verdict has been printed, so an error while saving does not change the exit code.
         let saved = artifacts::save_recorded(plan, source, &checked, &recording, &output.reports);
+        // Only the saved reports have the messages.
+        let read = |saved: &SavedRun| std::fs::read_to_string(saved.summary_path()).ok();
+        let summary = saved.as_ref().ok().and_then(read);
+        let summary = summary.and_then(|it| FailureSummary::from_json(&it).ok());
+        for row in summary.iter().flat_map(retry_rows) {
+            output.print_note(&format!("retry       {row}"));
+        }
         output.print_note(&format!("replay      {}", artifacts::replay_hint(&saved)));
         if let Ok(saved) = &saved
             && checked.report.verdict() == VerdictKind::Invalid
@@ -505,7 +520,7 @@ fn run_seeds(
         ));
     }
     args.junit.write_sweep(&outcome.sweep)?;
-    outcome.sweep.columns = columns();
+    (outcome.sweep.columns, outcome.sweep.is_brief) = (columns(), !args.output.verbose);
     if let Some(RunsWriter::Together(write)) = writer {
         print!("{}", write(&outcome.sweep));
     }

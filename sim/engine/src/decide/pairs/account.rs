@@ -8,7 +8,7 @@ use squall_history::{
     Incident, IncidentKind, SimTime,
     internal::{
         Conclusion, ExecutionRecord, ExperimentResult, Period, Ruling, Subject, Variation,
-        concluded, named_incident,
+        concluded, in_test, named_incident,
     },
 };
 
@@ -59,7 +59,7 @@ pub(super) fn incident(execution: &ExecutionRecord, finding: &Finding, facts: &F
         experiments: finding.experiments.clone(),
     };
     let incident = named_incident(kind, Subject::Command(name.clone()), message, output);
-    concluded(incident, conclusion)
+    concluded(in_test(incident, finding.test.clone()), conclusion)
 }
 
 fn reason(finding: &Finding, execution: &ExecutionRecord) -> &'static str {

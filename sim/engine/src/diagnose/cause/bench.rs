@@ -2,7 +2,7 @@
 
 use super::{
     Investigation,
-    jobs::{ObserveJob, Observed, OutputJob, SaveCauseJob},
+    jobs::{ObserveJob, Observed, OutputJob, Question, SaveCauseJob},
 };
 use crate::{
     Error,
@@ -24,12 +24,14 @@ pub(super) struct Notes {
     series: Series<String, Observed>,
     /// The plans that did not have the violation.
     passing: Vec<Plan>,
-    runs: u32,
+    /// The plan with the least work and its run, once those experiments have ended.
+    pub(super) cheapest: Option<(Plan, Arc<Observed>)>,
+    pub(super) runs: u32,
 }
 
 pub(super) struct Bench<'a> {
-    executor: &'a Executor<'a>,
-    target: &'a Target,
+    pub(super) executor: &'a Executor<'a>,
+    pub(super) target: &'a Target,
     /// Given the CPU-seconds that this bench has used, returns whether another run may start.
     may_run: &'a dyn Fn(f64) -> bool,
     /// See [`ObserveJob::alike`].
@@ -38,7 +40,9 @@ pub(super) struct Bench<'a> {
     pub(super) is_broad: bool,
     /// If true, no run waits for a late recovery.
     skips_overtime: bool,
-    notes: &'a mut Notes,
+    /// If true, a failing run comes with its history.
+    pub(super) wants_history: bool,
+    pub(super) notes: &'a mut Notes,
     /// The CPU-seconds that `notes` had at the start.
     earlier_s: f64,
     /// True once `may_run` has prevented a run.
@@ -65,6 +69,7 @@ impl<'a> Bench<'a> {
             alike: None,
             is_broad: false,
             skips_overtime: false,
+            wants_history: false,
             earlier_s: notes.series.cpu_s,
             notes,
             is_paused: false,
@@ -84,24 +89,31 @@ impl<'a> Bench<'a> {
         &mut self,
         experiment: impl Into<Experiment>,
     ) -> Result<Arc<Observed>, Halt> {
-        self.execute(experiment.into(), false)
+        let question = if self.wants_history {
+            Question::History
+        } else {
+            Question::Fails
+        };
+        self.execute(experiment.into(), question)
     }
 
-    /// Like [`Bench::observe`], with the lost file operations.
-    pub(super) fn observe_losses(&mut self, plan: &Plan) -> Result<Arc<Observed>, Halt> {
-        self.execute(plan.clone().into(), true)
+    /// Runs `plan` from scratch for a question that is not whether it fails.
+    pub(super) fn query(&mut self, plan: &Plan, question: Question) -> Result<Arc<Observed>, Halt> {
+        self.execute(plan.clone().into(), question)
     }
 
     pub(super) fn fails(&mut self, experiment: impl Into<Experiment>) -> Result<bool, Halt> {
         Ok(self.observe(experiment)?.fails())
     }
 
-    fn execute(&mut self, mut it: Experiment, lists_losses: bool) -> Result<Arc<Observed>, Halt> {
+    fn execute(&mut self, mut it: Experiment, question: Question) -> Result<Arc<Observed>, Halt> {
         if self.skips_overtime {
             it.plan = it.plan.without_overtime();
         }
+        let is_check = matches!(question, Question::Fails | Question::History);
         let key = format!(
-            "{lists_losses} {} {:?} {}",
+            "{:?} {} {:?} {}",
+            (!is_check).then_some(&question),
             self.is_broad,
             it.change,
             it.plan.to_yaml_text()
@@ -112,7 +124,7 @@ impl<'a> Bench<'a> {
                 false => self.target.clone(),
             },
             change: it.change.clone(),
-            lists_losses,
+            question,
             alike: self.alike.clone(),
         };
         let (used_s, notes) = (self.used_s(), &mut *self.notes);
@@ -122,7 +134,7 @@ impl<'a> Bench<'a> {
         };
         notes.series.run(key, may_start, || {
             let observed = self.executor.run(job, &it.plan)?;
-            if !observed.fails() && !lists_losses && it.change.is_empty() {
+            if !observed.fails() && is_check && it.change.is_empty() {
                 notes.passing.push(it.plan);
             }
             notes.runs += 1;
@@ -136,17 +148,19 @@ impl<'a> Bench<'a> {
         self.notes.series.cpu_s - self.earlier_s
     }
 
-    /// Saves the run of `found` below the failed run in `dir`. The cause holds without it.
-    pub(super) fn save(&mut self, found: &mut Investigation, dir: &Path) {
+    /// Adds the code behind the failure to the cause of `found`, and saves its run below the failed run
+    /// in `dir`. The cause holds without either.
+    pub(super) fn conclude(&mut self, found: &mut Investigation, dir: Option<&Path>) {
         let job = SaveCauseJob {
             target: self.target.clone(),
-            passing_output: self.passing_output(&found.plan),
+            passing_output: dir.and_then(|_| self.passing_output(&found.plan)),
             cause: found.cause.clone(),
-            dir: dir.join(Cause::DIR).into(),
+            dir: dir.map(|it| it.join(Cause::DIR).into()),
         };
-        if let Ok(is_saved) = self.notes.series.count(self.executor.run(job, &found.plan)) {
+        if let Ok(code) = self.notes.series.count(self.executor.run(job, &found.plan)) {
             self.notes.runs += 1;
-            found.cause.is_saved = is_saved;
+            found.cause.is_saved = code.is_some() && dir.is_some();
+            found.cause.code = code.unwrap_or_default();
             self.charge(&mut found.cause);
         }
     }

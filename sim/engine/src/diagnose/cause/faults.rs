@@ -8,6 +8,7 @@ use super::{
     bench::{Bench, under},
     jobs::Observed,
     signature::{class_of, is_on_ladder, rank, replaced, weakened, without},
+    work,
 };
 use crate::lab::{
     experiment::{Experiment, Tally, Timings},
@@ -18,7 +19,7 @@ use squall_history::{SimTime, calls::Period};
 use squall_report::internal::{Cause, NeededFault, Trials};
 use squall_scenario::{
     Plan, ScheduledFault, When,
-    internal::need::{KILL, LOAD, POWER_LOSS},
+    internal::need::{KILL, LOAD, POWER_LOSS, STOP},
     shrink::cut_off,
 };
 use std::{collections::BTreeMap, sync::Arc, time::Duration};
@@ -67,11 +68,11 @@ pub(super) struct Inquiry {
     by_class: BTreeMap<&'static str, Evidence>,
     by_id: BTreeMap<String, Evidence>,
     /// The function whose stalls are enough.
-    function: Option<String>,
+    pub(super) function: Option<String>,
     has_shortest_schedule: bool,
 }
 
-fn id_of(fault: &ScheduledFault) -> &str {
+pub(super) fn id_of(fault: &ScheduledFault) -> &str {
     fault.id.as_deref().unwrap_or_default()
 }
 
@@ -105,6 +106,7 @@ impl Inquiry {
     pub(super) fn start(bench: &mut Bench<'_>, plan: &Plan) -> Result<Option<Inquiry>, Halt> {
         let plan = crate::scenario::without_regression(plan.clone());
         bench.skip_overtime(&plan, true);
+        bench.wants_history = !plan.runs_test();
         if !bench.fails(plan.clone())? {
             bench.skip_overtime(&plan, false);
         }
@@ -130,15 +132,28 @@ impl Inquiry {
         }))
     }
 
-    /// Finds the classes of faults that are needed, and removes the faults that one run shows to be
-    /// harmless.
-    pub(super) fn find_classes(&mut self, bench: &mut Bench<'_>) -> Result<(), Halt> {
+    /// Makes the plan cheap, and then [finds the classes](Inquiry::find_classes).
+    pub(super) fn reduce(&mut self, bench: &mut Bench<'_>) -> Result<(), Halt> {
+        self.try_shortcuts(bench)?;
+        let mut best = (self.plan.clone(), self.run.clone());
+        let reduced = work::reduce(bench, &mut best);
+        ((self.plan, self.run), bench.wants_history) = (best, false);
+        reduced.and_then(|()| self.find_classes(bench))
+    }
+
+    /// Tries the plan without what follows its violation, and without faults.
+    fn try_shortcuts(&mut self, bench: &mut Bench<'_>) -> Result<(), Halt> {
         let shorter = self
             .run
             .violated_at
             .and_then(|at| ending_after(&self.plan, at));
         self.offer(bench, shorter)?;
-        self.offer(bench, self.without(|_| true))?;
+        self.offer(bench, self.without(|_| true)).map(drop)
+    }
+
+    /// Finds the classes of faults that are needed, and removes the faults that one run shows to be
+    /// harmless.
+    pub(super) fn find_classes(&mut self, bench: &mut Bench<'_>) -> Result<(), Halt> {
         // The strongest class goes first, so that a bug is filed under the weakest that exposes it.
         let mut has_tried_rest = false;
         while let Some(class) = self.untested_class() {
@@ -184,6 +199,11 @@ impl Inquiry {
     pub(super) fn refine(&mut self, bench: &mut Bench<'_>) -> Result<(), Halt> {
         self.shorten_schedules(bench)?;
         self.find_function(bench)?;
+        let is_stop = |it: &ScheduledFault| it.fault.need() == STOP;
+        self.offer(
+            bench,
+            replaced(&self.plan, |it| it.fault.weaker().filter(|_| is_stop(it))),
+        )?;
         if self.fired().any(|it| class_of(it) == LOAD) {
             let evidence = self.insist(bench, self.without(|it| class_of(it) == LOAD))?;
             self.by_class.extend(evidence.map(|it| (LOAD, it)));
@@ -202,7 +222,7 @@ impl Inquiry {
     }
 
     /// Returns the faults that took effect, in the order in which they did.
-    fn fired(&self) -> impl DoubleEndedIterator<Item = &ScheduledFault> {
+    pub(super) fn fired(&self) -> impl DoubleEndedIterator<Item = &ScheduledFault> {
         let planned = |id: &str| self.plan.faults.iter().find(|it| id_of(it) == id);
         self.run.fired.iter().filter_map(move |it| planned(&it.id))
     }
@@ -261,8 +281,9 @@ impl Inquiry {
     }
 
     /// Looks for one function whose stalls are enough.
-    fn find_function(&mut self, bench: &mut Bench<'_>) -> Result<(), Halt> {
-        for name in self.run.stalled.clone() {
+    pub(super) fn find_function(&mut self, bench: &mut Bench<'_>) -> Result<(), Halt> {
+        let untried = self.function.is_none().then(|| self.run.stalled.clone());
+        for name in untried.unwrap_or_default() {
             let Some(limited) = replaced(&self.plan, |it| it.fault.in_function(&name)) else {
                 break;
             };
@@ -417,6 +438,12 @@ impl Inquiry {
         })
     }
 
+    /// Returns the remaining classes that the failure needs beyond doubt.
+    pub(super) fn certain_classes(&self) -> impl Iterator<Item = &'static str> {
+        self.classes()
+            .filter(|class| self.by_class.get(class).is_some_and(|it| it.is_certain))
+    }
+
     /// Returns whether a fault besides a power loss may be harmless, for all the timings have shown.
     pub(super) fn has_doubts(&self) -> bool {
         let is_doubtful = |class| self.by_class.get(class).is_some_and(|it| !it.is_certain);
@@ -435,6 +462,7 @@ impl Inquiry {
         }
         self.by_class
             .retain(|class, it| it.is_certain || *class == POWER_LOSS);
+        self.try_shortcuts(bench)?;
         self.find_classes(bench).map(|()| true)
     }
 
@@ -466,6 +494,7 @@ impl Inquiry {
                 .get(&fired.id)
                 .filter(|it| **it != fault.fault.need())
             {
+                let need = if *need == STOP { "graceful stop" } else { need };
                 text += &format!(", in place of the planned {}", need.replace('-', " "));
             }
             cause.faults.push(NeededFault {
@@ -481,6 +510,9 @@ impl Inquiry {
         cause.harmless = self.original.iter().filter(is_gone).cloned().collect();
         cause.has_shortest_schedule = self.has_shortest_schedule;
         let has_kill = cause.faults.iter().any(|it| it.need == KILL);
+        let was_stop =
+            |it: &NeededFault| it.need == KILL && self.planned.get(&it.id) == Some(&STOP);
+        cause.any_restart = cause.faults.iter().any(was_stop);
         cause.kill_is_enough = self.had_power_loss && has_kill && !self.has_power_loss();
     }
 }

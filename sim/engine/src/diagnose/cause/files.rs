@@ -3,6 +3,7 @@
 use super::{
     bench::{Bench, under},
     faults::{Inquiry, control},
+    jobs::Question,
     signature::without,
 };
 use crate::lab::{
@@ -79,7 +80,7 @@ pub(super) fn find_cure(
     if !inquiry.has_power_loss() {
         return Ok(());
     }
-    let (plan, run) = (&inquiry.plan, bench.observe_losses(&inquiry.plan)?);
+    let (plan, run) = (&inquiry.plan, bench.query(&inquiry.plan, Question::Files)?);
     let sites = Vec::from_iter(run.lost.iter().map(|it| it.0.clone()).collect_set());
     if sites.is_empty() {
         return Ok(());
@@ -141,7 +142,7 @@ pub(super) fn guilty_in(
     if bench.fails(surviving(plan, sites))? {
         return Ok(None);
     }
-    let run = bench.observe_losses(plan)?;
+    let run = bench.query(plan, Question::Files)?;
     let guilty = run.lost.iter().filter(|(site, _)| sites.contains(site));
     let mut lost = Vec::from_iter(guilty);
     lost.dyn_sort_by_key(|(_, it)| (Reverse(it.power_loss), it.at));

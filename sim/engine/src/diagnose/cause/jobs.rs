@@ -1,23 +1,31 @@
 //! The runs that the experiments on a cause consist of.
 
+use super::messages::request_names;
 use crate::{
     Error, Systems,
     artifacts::save_recorded_to,
+    diagnose::response::{Response, traffic},
+    history,
     lab::{
         change::Change,
         executor::{Job, job_cpu_s},
         simulate::require_finished,
     },
-    run::{Recording, run_changed},
-    violation::Target,
+    run::{CheckedRun, Recording, StopAt, recording::make_relative, run_changed},
+    violation::{Failure, Selection, Target},
 };
 use serde::{Deserialize, Serialize};
 use squall_collections::internal::Collect;
-use squall_history::{Entry, EntryKind, LostOperation, SimTime, calls::site_pattern};
-use squall_report::internal::{
-    Cause, FileSite, FiredFault, LogTemplates, RunResult, fired_faults, stalled_functions,
+use squall_history::{
+    Entry, EntryKind, LostOperation, Party, SimTime, View, calls::site_pattern,
+    internal::FileCallRecord, stacks::DumpReason,
 };
-use squall_scenario::Plan;
+use squall_judge::{Verdict, check_all};
+use squall_report::internal::{
+    Cause, CodePlace, FileSite, FiredFault, LogTemplates, Place, RAFT, RunResult, fired_faults,
+    stalled_functions,
+};
+use squall_scenario::{Plan, internal::need::STALL};
 use std::{collections::BTreeSet, ffi::OsString, path::Path};
 
 /// The result of one run of an experiment.
@@ -28,8 +36,17 @@ pub(crate) struct Observed {
     pub(super) fired: Vec<FiredFault>,
     /// The functions in which threads were stalled shortly before the violation.
     pub(super) stalled: Vec<String>,
-    /// The operations that power losses undid, if the job lists them.
+    /// The read that missed a write, unless that write is known to be lost.
+    pub(super) stale_read: Option<Response>,
+    /// The violation and the encoded history, for [`Question::History`].
+    pub(super) history: Option<(Failure, String)>,
+    /// The operations that power losses undid, and the calls that failed, for [`Question::Files`].
     pub(super) lost: Vec<(FileSite, LostOperation)>,
+    pub(super) failed_calls: Vec<FileCallRecord>,
+    /// The answer to [`Question::IsLocal`].
+    pub(super) is_local: bool,
+    /// The answer to [`Question::Requests`].
+    pub(super) requests: Vec<String>,
     pub(super) cpu_s: f64,
 }
 
@@ -64,15 +81,60 @@ fn site_of(lost: &LostOperation, keys: &BTreeSet<String>) -> FileSite {
     site
 }
 
-/// A job that runs a plan and looks for one violation.
+/// The purpose of a run. All but the first two need a run from scratch, without a change.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub(super) enum Question {
+    /// Whether the run has the violation.
+    Fails,
+    /// Like [`Question::Fails`], with the history of a failing run.
+    History,
+    /// Which faults fire, and which file operations fail or are lost.
+    Files,
+    /// Whether a node gives this response without contacting another.
+    IsLocal(Response),
+    /// Which requests are sent in this period, in either direction of these links.
+    Requests((SimTime, SimTime), Vec<(Party, Party)>),
+}
+
+/// A job that runs a plan for one experiment.
 #[derive(Serialize, Deserialize)]
 pub(crate) struct ObserveJob {
     pub(super) target: Target,
     pub(super) change: Change,
-    /// If true, the run only lists its faults and lost operations. That needs a run from scratch, without a change.
-    pub(super) lists_losses: bool,
+    pub(super) question: Question,
     /// A manifestation with which the violation of any checker counts too.
     pub(super) alike: Option<String>,
+}
+
+impl ObserveJob {
+    fn detect(&self, plan: &Plan, systems: &Systems) -> Result<Observed, Error> {
+        let mut observed = Observed::default();
+        let found = match &self.alike {
+            None => self.target.detect(plan, &self.change, systems)?,
+            Some(alike) => {
+                let checked = run_changed(plan, &self.change, systems)?;
+                let result = RunResult::of(&checked.report, &checked.run.history);
+                let is_alike = result.violations().any(|it| it.manifestation() == alike);
+                let own = Selection::Matching(self.target.clone()).choose(plan, &checked);
+                if own.is_none() && !is_alike {
+                    require_finished(&checked.run)?;
+                }
+                observed.violated_at = is_alike.then_some(SimTime::MAX);
+                own.map(|failure| (failure, checked.run.history))
+            }
+        };
+        if let Some((failure, history)) = found {
+            observed.violated_at = Some(failure.at);
+            observed.fired = fired_faults(&history);
+            observed.stalled = stalled_functions(&history, failure.at, failure.ops.clone());
+            if failure.exact.family() == Some("missed-write") && !failure.is_loss {
+                observed.stale_read = Response::of(&failure, &history).filter(|it| it.is_read);
+            }
+            let wants_history = matches!(self.question, Question::History);
+            observed.history = wants_history.then(|| (failure, history::encode(&history)));
+        }
+        Ok(observed)
+    }
 }
 
 impl Job for ObserveJob {
@@ -81,26 +143,23 @@ impl Job for ObserveJob {
 
     fn execute(self, plan: &Plan, systems: &Systems) -> Result<Observed, Error> {
         let mut observed = Observed::default();
-        if self.lists_losses {
-            let recording = Recording::default();
-            let history = recording.run_until(plan, None, systems)?.run.history;
-            let keys = key_patterns(&history);
-            observed.fired = fired_faults(&history);
-            let lost = recording.lost_operations().into_iter();
-            observed.lost = lost.map(|it| (site_of(&it, &keys), it)).collect();
-        } else if let Some(alike) = &self.alike {
-            let checked = run_changed(plan, &self.change, systems)?;
-            let result = RunResult::of(&checked.report, &checked.run.history);
-            let is_alike = result.violations().any(|it| it.manifestation() == alike);
-            let own = self.target.find(&checked).map(|it| it.at);
-            observed.violated_at = own.or(is_alike.then_some(SimTime::MAX));
-            if !observed.fails() {
-                require_finished(&checked.run)?;
+        match &self.question {
+            Question::Fails | Question::History => observed = self.detect(plan, systems)?,
+            Question::Files => {
+                let recording = Recording::of_output(plan, systems)?;
+                let calls = recording.follow_files(vec![]);
+                let history = recording.run_until(plan, None, systems)?.run.history;
+                let keys = key_patterns(&history);
+                (observed.fired, observed.failed_calls) = (fired_faults(&history), calls.failed());
+                let lost = recording.lost_operations().into_iter();
+                observed.lost = lost.map(|it| (site_of(&it, &keys), it)).collect();
             }
-        } else if let Some((failure, history)) = self.target.detect(plan, &self.change, systems)? {
-            observed.violated_at = Some(failure.at);
-            observed.fired = fired_faults(&history);
-            observed.stalled = stalled_functions(&history, failure.at, failure.ops);
+            Question::IsLocal(response) => {
+                observed.is_local = response.trace(plan, systems)?.is_local
+            }
+            Question::Requests(window, links) => {
+                observed.requests = request_names(&traffic(plan, *window, systems)?, links);
+            }
         }
         observed.cpu_s = job_cpu_s(0.0);
         Ok(observed)
@@ -127,29 +186,86 @@ impl Job for OutputJob {
     }
 }
 
-/// A job that runs a plan from scratch, and saves the run with its cause if it has the violation. It
-/// returns whether it did, and its CPU-seconds.
+/// Returns the history up to the first entry at the time `at` with which it breaks a rule of Raft.
+fn breaking_step(checked: &CheckedRun, at: SimTime) -> Option<&[Entry]> {
+    let (history, selected) = (&checked.run.history, [RAFT.to_string()]);
+    let holds = |last: &usize| {
+        let verdicts = check_all(
+            &View::new(&history[..=*last]),
+            &selected,
+            checked.pack.checkers(),
+        );
+        !verdicts
+            .iter()
+            .any(|it| it.0 == RAFT && matches!(it.1, Verdict::Invalid(_)))
+    };
+    let candidates = Vec::from_iter((0..history.len()).filter(|it| history[*it].t == at));
+    Some(&history[..=*candidates.get(candidates.partition_point(holds))?])
+}
+
+/// A job that runs a plan from scratch to find the code behind its cause, and saves the run in `dir`.
+/// It returns that code if the run has the violation, and its CPU-seconds.
 #[derive(Serialize, Deserialize)]
 pub(crate) struct SaveCauseJob {
     pub(super) target: Target,
     pub(super) cause: Cause,
     pub(super) passing_output: Option<LogTemplates>,
-    pub(super) dir: OsString,
+    pub(super) dir: Option<OsString>,
 }
 
 impl Job for SaveCauseJob {
     const NAME: &'static str = "save-cause";
-    type Output = (bool, f64);
+    type Output = (Option<Vec<CodePlace>>, f64);
 
-    fn execute(self, plan: &Plan, systems: &Systems) -> Result<(bool, f64), Error> {
-        let mut recording = Recording::new(plan, systems)?;
-        recording.passing_output = self.passing_output;
-        recording.cause = Some((self.target.violation.checker.clone(), self.cause));
-        let checked = recording.run_until(plan, None, systems)?;
-        let fails = self.target.find(&checked).is_some();
-        if fails {
-            save_recorded_to(plan, None, &checked, &recording, Path::new(&self.dir))?;
+    fn execute(self, plan: &Plan, systems: &Systems) -> Result<Self::Output, Error> {
+        let (mut cause, checker) = (self.cause, &self.target.violation.checker);
+        let run = |stop_at| {
+            let recording = Recording::new(plan, systems)?;
+            let calls = recording.follow_files(cause.lost.clone());
+            let checked = recording.run_until(plan, stop_at, systems)?;
+            Ok::<_, Error>((recording, calls, checked))
+        };
+        let mut whole = run(None)?;
+        // A checker may report the later harm in place of the violation.
+        if self.target.find(&whole.2).is_none() {
+            whole = run(Some(StopAt::violation(
+                checker,
+                &self.target.violation.kind,
+            )))?;
         }
-        Ok((fails, job_cpu_s(checked.report.cpu_s)))
+        let (mut recording, calls, checked) = whole;
+        let Some(witness) = self.target.find(&checked) else {
+            return Ok((None, job_cpu_s(checked.report.cpu_s)));
+        };
+        let step = (checker == RAFT).then(|| breaking_step(&checked, witness.at));
+        let files = cause.file_places(&|is_selected| {
+            let mut stack = calls.caller(is_selected)?;
+            make_relative(&mut stack);
+            Some(stack)
+        });
+        let stacks = recording.stacks(&checked.report, &checked.run.history);
+        let mut stacks = checked
+            .failure_summary()
+            .with_stacks(stacks)
+            .stacks(&self.target.violation.to_string());
+        let needs_stall = cause.faults.iter().any(|it| it.need == STALL);
+        stacks.retain(|it| it.reason != DumpReason::Held || (needs_stall && it.at <= witness.at));
+        let function = cause.signature.place.iter().find_map(|it| match it {
+            Place::Race(function) => Some(function.as_str()),
+            _ => None,
+        });
+        let code = [
+            Vec::from_iter(step.flatten().and_then(CodePlace::of_step)),
+            files,
+            CodePlace::of_stacks(&stacks, function),
+        ]
+        .concat();
+        if let Some(dir) = &self.dir {
+            cause.code.clone_from(&code);
+            (recording.passing_output, recording.cause) =
+                (self.passing_output, Some((checker.clone(), cause)));
+            save_recorded_to(plan, None, &checked, &recording, Path::new(dir))?;
+        }
+        Ok((Some(code), job_cpu_s(checked.report.cpu_s)))
     }
 }

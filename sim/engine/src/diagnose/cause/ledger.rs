@@ -4,7 +4,7 @@ use super::{
     allowance::{Claim, FINISH_S, Stage, TimeBudget},
     bench::{Bench, Notes},
     faults::ending_after,
-    inquire, is_enabled,
+    inquire, is_enabled, place,
     repeat::{has_signature, order, restricted},
 };
 use crate::{
@@ -21,7 +21,7 @@ use squall_collections::internal::{Collect, DynSort};
 use squall_history::SimTime;
 use squall_report::{
     KnownFailures, TestResult,
-    internal::{BugKey, Cause, Extent, FindingClass, RunFinding, RunResult, Signature},
+    internal::{BugKey, Cause, Extent, FindingClass, Place, RunFinding, RunResult, Signature},
 };
 use squall_scenario::Plan;
 use std::{
@@ -93,11 +93,26 @@ fn open_finding(result: &RunResult, known: &KnownFailures) -> Option<usize> {
 }
 
 fn signatures<'b>(bugs: impl IntoIterator<Item = &'b BugKey>, of: &RunFinding) -> Vec<Signature> {
-    let alike = bugs
-        .into_iter()
-        .filter(|it| it.manifestation == of.manifestation());
+    let alike = bugs.into_iter().filter(|it| of.resembles(it));
     let mut all = Vec::from_iter(alike.filter_map(|it| it.signature.clone()));
     all.dyn_sort_by_key(order);
+    all
+}
+
+/// Returns the cause of a failure that only repeats the bug with this signature.
+fn repeat_of(signature: &Signature) -> Cause {
+    let signature = match signature.place.is_empty() {
+        true => signature.clone(),
+        false => place::implied(&signature.place),
+    };
+    Cause::new(signature, Extent::Repeat)
+}
+
+/// Returns the signatures of the known failures that an experiment could show `finding` to have.
+fn listed(known: &KnownFailures, finding: &RunFinding) -> Vec<Signature> {
+    let mut all = signatures(&known.bugs(), finding);
+    // A rule needs no experiment, so another condition of such an entry is not met.
+    all.retain(|it| !it.place.contains(&Place::Rule));
     all
 }
 
@@ -150,10 +165,7 @@ impl Ledger {
 
     /// Returns whether no failure with the symptom of `finding` has a cause yet.
     pub(crate) fn is_first(&self, finding: &RunFinding) -> bool {
-        self.state()
-            .bugs
-            .iter()
-            .all(|it| it.manifestation != finding.manifestation())
+        self.state().bugs.iter().all(|it| !finding.resembles(it))
     }
 
     pub(crate) fn charge(&self, purpose: Purpose, cpu_s: f64) {
@@ -186,7 +198,8 @@ impl Ledger {
 
     /// Notes the bug of a finished run, which may be one from before the sweep was resumed.
     pub(crate) fn note_bugs(&self, result: &RunResult) {
-        let tested = result.findings.iter().map(RunFinding::bug);
+        let tested = result.findings.iter().filter(|it| it.cause.is_some());
+        let tested = tested.map(RunFinding::bug);
         self.state()
             .bugs
             .extend(tested.filter(|it| it.signature.is_some()));
@@ -228,8 +241,7 @@ impl Ledger {
     pub(crate) fn may_test(&self, result: &RunResult, known: &KnownFailures, case: &Case) -> bool {
         open_finding(result, known).is_some_and(|index| {
             let finding = &result.findings[index];
-            self.allows(finding, (case.stage, true), 0.0)
-                || !signatures(&known.bugs(), finding).is_empty()
+            self.allows(finding, (case.stage, true), 0.0) || !listed(known, finding).is_empty()
         })
     }
 
@@ -243,7 +255,7 @@ impl Ledger {
     ) -> Result<bool, Error> {
         while let Some(index) = open_finding(result, known) {
             let finding = &result.findings[index];
-            let listed = signatures(&known.bugs(), finding);
+            let listed = listed(known, finding);
             let mut found = signatures(&self.state().bugs, finding);
             found.retain(|it| !listed.contains(it) && restricted(plan, it).is_some());
             let (manifestation, terms) = (
@@ -276,7 +288,7 @@ impl Ledger {
                 case.is_new |= !case.is_paused;
                 return bench.finish().map(|()| !case.is_paused);
             };
-            let mut cause = Cause::new(signature.clone(), Extent::Repeat);
+            let mut cause = repeat_of(signature);
             bench.charge(&mut cause);
             let outcome = bench.finish();
             (result.findings[index].cause, case.repeats) = (Some(cause.into()), Notes::default());
@@ -297,41 +309,62 @@ impl Ledger {
             return Ok(());
         };
         let (finding, stage) = (&result.findings[index].clone(), case.stage);
-        let may_be_known = !signatures(&known.bugs(), finding).is_empty();
+        let may_be_known = !listed(known, finding).is_empty();
         let may_run = |own_s| {
             self.allows(finding, (stage, true), own_s) || (may_be_known && own_s < FINISH_S)
         };
         let target = Target::of_finding(finding);
         let mut bench = Bench::new(executor, &target, &may_run, &mut case.inquiry);
-        let is_new = |it: &Signature| !signatures(&self.state().bugs, finding).contains(it);
+        let is_new = |it: &Signature| {
+            !signatures(&self.state().bugs, finding).contains(&Signature::at(it.place.clone()))
+        };
         let found = inquire(&mut bench, plan, is_new);
         case.is_paused = bench.is_paused;
+        let is_lost = found.is_none() && !case.is_paused;
         if let Some(mut found) = found {
             let is_complete = found.cause.extent == Extent::Complete;
             let is_final = is_complete && !(case.is_paused && stage == Some(Stage::Searching));
             if is_complete && !is_new(&found.cause.signature) {
-                found.cause = Cause::new(found.cause.signature, Extent::Repeat);
+                // A stored entry may still name these needs.
+                if !may_be_known {
+                    found.cause = repeat_of(&found.cause.signature);
+                }
                 bench.charge(&mut found.cause);
             } else if let Some(dir) = result.kept.as_ref().filter(|_| is_final) {
-                bench.save(&mut found, Path::new(dir));
+                bench.conclude(&mut found, Some(Path::new(dir)));
             }
             result.findings[index].cause = Some(found.cause.into());
         }
         self.charge_symptom(finding, bench.used_s());
-        bench.finish()
+        bench.finish()?;
+        match is_lost && !executor.is_cancelled() {
+            true => Err(Error::NonDeterminism(
+                "a rerun of the plan did not fail in the same way".to_string(),
+            )),
+            false => Ok(()),
+        }
     }
 
     /// Does all that a sweep would do to find out whether the failures of a run are known.
     pub(crate) fn recognize(
+        &self,
         context: (&Executor<'_>, &KnownFailures),
         plan: &Plan,
         result: &mut RunResult,
     ) -> Result<(), Error> {
-        let (ledger, case) = (Ledger::default(), &mut Case::default());
-        if ledger.may_test(result, context.1, case)
-            && ledger.match_repeats(context, (plan, case), result)?
-        {
-            ledger.investigate(context, (plan, case), result)?;
+        // Once a violation has proved to be known, the next one needs its test.
+        for _ in 0..result.findings.len() {
+            let case = &mut Case::default();
+            if !self.may_test(result, context.1, case)
+                || !self.match_repeats(context, (plan, case), result)?
+                || !self.may_test(result, context.1, case)
+            {
+                break;
+            }
+            self.investigate(context, (plan, case), result)?;
+            if case.is_paused {
+                break;
+            }
         }
         Ok(())
     }

@@ -1,12 +1,14 @@
-//! Tests whether a failure has a given signature, with far fewer runs than finding its cause takes.
+//! Tests whether a failure has a given bug, with far fewer runs than finding its cause takes. A bug
+//! that release 75e0ba9b stored has no place, and is tested by its needs.
 
 use super::{
     bench::{Bench, under},
     files::surviving,
+    place,
     signature::{RESTART, class_of, is_on_ladder, rank, weakened, without},
 };
 use crate::lab::series::Halt;
-use squall_report::internal::Signature;
+use squall_report::internal::{Place, Signature};
 use squall_scenario::{
     Plan, ScheduledFault,
     internal::need::{LOAD, POWER_LOSS},
@@ -15,22 +17,42 @@ use squall_scenario::{
 /// The number of timings under which the run may fail with only the signature's faults.
 const TIMINGS: u64 = 3;
 
+/// The class that release 75e0ba9b gave all failpoints.
+const FAILPOINT: &str = "failpoint";
+
+fn is_of(fault: &ScheduledFault, class: &str) -> bool {
+    class_of(fault) == class || (class == FAILPOINT && fault.fault.kind() == FAILPOINT)
+}
+
+/// Returns `plan` with weaker faults in place of those of `class`, or else without them.
+fn lacking(plan: &Plan, class: &str) -> Option<Plan> {
+    let mut plan = plan.clone();
+    while let Some(weaker) = weakened(&plan, class).filter(|_| is_on_ladder(class)) {
+        plan = weaker;
+    }
+    without(&plan, |it| is_of(it, class))
+}
+
 /// Returns `plan` without the faults that would give it another signature, or `None` if it then
 /// lacks one that `signature` needs.
 pub(super) fn restricted(plan: &Plan, signature: &Signature) -> Option<Plan> {
+    if signature.place.contains(&Place::Rule) {
+        return Some(plan.clone());
+    } else if !signature.place.is_empty() {
+        return place::restricted(plan, &signature.place);
+    }
     let ladder = signature.needs.iter().filter(|it| is_on_ladder(it));
     let highest = ladder.map(|it| rank(it)).max().unwrap_or(rank(LOAD));
+    let is_listed = |it: &ScheduledFault| signature.needs.iter().any(|class| is_of(it, class));
     let mut plan = plan.clone();
     for class in [POWER_LOSS, RESTART] {
-        if rank(class) > highest {
+        if rank(class) > highest && !signature.needs.contains(FAILPOINT) {
             plan = weakened(&plan, class).unwrap_or(plan);
         }
     }
-    let is_foreign = |it: &ScheduledFault| {
-        rank(class_of(it)) > highest && !signature.needs.contains(class_of(it))
-    };
+    let is_foreign = |it: &ScheduledFault| rank(class_of(it)) > highest && !is_listed(it);
     let plan = without(&plan, is_foreign)?;
-    let has = |class: &String| plan.faults.iter().any(|it| class_of(it) == class);
+    let has = |class: &String| plan.faults.iter().any(|it| is_of(it, class));
     signature.needs.iter().all(has).then_some(plan)
 }
 
@@ -41,6 +63,9 @@ pub(super) fn has_signature(
     plan: &Plan,
     signature: &Signature,
 ) -> Result<bool, Halt> {
+    if !signature.place.is_empty() {
+        return place::has_place(bench, plan, &signature.place);
+    }
     let Some(mut failing) = restricted(plan, signature) else {
         return Ok(false);
     };
@@ -59,9 +84,7 @@ pub(super) fn has_signature(
     for class in &signature.needs {
         let cured = match class == POWER_LOSS && !signature.files.is_empty() {
             true => Some(surviving(plan, &signature.files)),
-            false => weakened(&failing, class)
-                .filter(|_| is_on_ladder(class))
-                .or_else(|| without(&failing, |it| class_of(it) == class)),
+            false => lacking(&failing, class),
         };
         if cured.map_or(Ok(true), |plan| bench.fails(plan))? {
             return Ok(false);
@@ -73,10 +96,10 @@ pub(super) fn has_signature(
 /// Returns the order in which signatures are tested. A cure by files takes one run, and excludes the
 /// others. Among those, a run is filed under the weakest.
 pub(super) fn order(signature: &Signature) -> impl Ord + use<> {
-    let ranks = signature.needs.iter().map(|it| rank(it));
-    (
-        signature.files.is_empty(),
-        ranks.sum::<usize>(),
-        signature.files.len(),
-    )
+    let (ranks, sites) = (
+        signature.needs.iter().map(|it| rank(it)),
+        signature.lost_sites(),
+    );
+    let parts = signature.place.iter().filter(|it| it.is_testable()).count();
+    (sites.is_empty(), ranks.sum::<usize>(), parts, sites.len())
 }

@@ -1,6 +1,6 @@
 //! Finds the file operation that opens the window in which a kill does harm.
 
-use super::{bench::Bench, faults::Inquiry};
+use super::{bench::Bench, faults::Inquiry, jobs::Question};
 use crate::lab::series::Halt;
 use squall_history::calls::{CallPoint, Side};
 use squall_scenario::{Plan, When, internal::need::KILL};
@@ -33,7 +33,7 @@ pub(super) fn latest_harmless(
             break;
         };
         if !bench.fails(earlier.clone())? {
-            let run = bench.observe_losses(&earlier)?;
+            let run = bench.query(&earlier, Question::Files)?;
             return Ok(run.fired.first().map(|it| it.text.clone()));
         }
     }

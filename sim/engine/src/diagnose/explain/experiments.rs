@@ -8,25 +8,19 @@ use super::{
 };
 use crate::{
     Error,
-    artifacts::SavedRun,
-    diagnose::cause,
     lab::{
         change::Change,
         experiment::{Experiment, Sample, Store, Tally, Timings},
     },
-    violation::Target,
 };
 use squall_history::{EffectChange, EffectResult, Entry, EntryKind, SimTime};
 use squall_judge::all_checkers;
-use squall_report::{CommandLine, RunStatus, internal::Cause};
+use squall_report::{RunStatus, internal::Cause};
 use squall_run::Exemption;
-use squall_scenario::{
-    Plan, PlannedStart, format_duration,
-    shrink::{cut_off, with_faults},
-};
+use squall_scenario::{Plan, PlannedFault, PlannedStart, format_duration, shrink::cut_off};
 use std::{collections::BTreeSet, time::Duration};
 
-/// The maximum number of timing seeds with which each fault is tested.
+/// The number of failures that completes the measurement of the rate.
 const FAILING_SEEDS_MAX: usize = 8;
 
 /// The maximum number of other timing seeds that are tried to find more failing runs of the plan.
@@ -39,48 +33,44 @@ const OBSERVATION_MARGIN: Duration = Duration::from_millis(50);
 /// The minimum duration of a shortened plan.
 const MIN_DURATION: Duration = Duration::from_millis(1);
 
-/// The share of the budget for faults that finding the cause may use.
-const CAUSE_SHARE: f64 = 0.7;
-
-/// Finds and reports the cause, as a sweep does. The run with only the needed faults is saved below
-/// `saved`.
-pub(super) fn find_cause(
-    runner: &mut Runner<'_>,
-    plan: &Plan,
-    target: &Target,
-    saved: Option<SavedRun>,
-) -> Result<Option<Cause>, Error> {
-    if !cause::is_enabled() || runner.is_stopped() {
-        return Ok(None);
+/// Reports `cause`, and the role of each fault that it implies. `original` is the plan that was reduced.
+pub(super) fn report_cause(runner: &mut Runner<'_>, original: &Plan, cause: Option<&Cause>) {
+    if let Some(cause) = cause {
+        runner.report(Finding::Cause(cause.brief_text().trim_end().to_string()));
     }
-    let (lab, budget) = (&runner.lab, runner.budget.share(CAUSE_SHARE));
-    let dir = saved.as_ref().map(SavedRun::dir);
-    let Some(found) = cause::investigate_and_save(lab, plan, target, budget, dir)? else {
-        return Ok(None);
+    let result = |fault: &PlannedFault| {
+        let needed = cause.and_then(|it| it.faults.iter().find(|it| it.id == fault.id));
+        let is_alone =
+            needed.is_some() && cause.is_some_and(|it| it.faults.len() + it.untested.len() == 1);
+        let is_untested = cause.is_none_or(|it| it.untested.contains(&fault.id));
+        FaultResult {
+            name: match &fault.start {
+                PlannedStart::At(at) => format!("{}, at {}", fault.id, format_duration(*at)),
+                PlannedStart::On(wait) => format!("{}, on {}", fault.id, wait.event.name()),
+            },
+            // The reduced plan is one failing run without every other fault.
+            without: match needed {
+                Some(it) => Tally {
+                    failed: it.without.failed as usize,
+                    total: it.without.runs as usize,
+                },
+                None => Tally::of((!is_untested).then_some(true)),
+            },
+            alone: Tally::of(is_alone.then_some(true)),
+        }
     };
-    runner.lab.runs += found.cause.runs as usize;
-    let mut lines = Vec::from_iter(found.cause.lines().iter().map(ToString::to_string));
-    lines.extend(found.warning.iter().map(|it| format!("Warning: {it}")));
-    let run = dir
-        .filter(|_| found.cause.is_saved)
-        .map(|dir| dir.join(Cause::DIR));
-    lines.extend(run.map(|dir| {
-        format!(
-            "To replay it with only these faults: {}",
-            CommandLine::replay(&dir)
-        )
-    }));
-    runner.report(Finding::Cause(lines.join("\n")));
-    Ok(Some(found.cause))
+    let mut results = Vec::from_iter(original.planned_faults().iter().map(result));
+    rank(&mut results);
+    runner.report(Finding::Faults(results));
 }
 
-/// Returns the numbers of timings under which the unchanged plan fails, starting with its own, and
-/// the number of results that came from `store`.
-pub(super) fn find_failing_timings(
+/// Reports how often the unchanged plan fails under other timings. Returns the number of results that
+/// came from `store`.
+pub(super) fn measure_rate(
     runner: &mut Runner<'_>,
     plan: &Plan,
     store: Store,
-) -> Result<(Vec<u64>, usize), Error> {
+) -> Result<usize, Error> {
     let (target, mut reused) = (runner.target, 0);
     let mut sample = Sample::new(plan, Timings::AfterSetup, !target.is_plain());
     if !runner.is_stopped() {
@@ -97,45 +87,14 @@ pub(super) fn find_failing_timings(
             .measure(target, measured, TRIED_SEEDS_MAX, runner.budget, is_enough)?;
         store.save(plan, own.as_ref(), &sample, systems);
     }
-    let (finished, unfinished): (Vec<_>, Vec<_>) = (1..)
-        .zip(&sample.results)
-        .partition(|(_, run)| run.verdict <= RunStatus::Invalid);
+    let (finished, unfinished): (Vec<_>, Vec<_>) = sample
+        .results
+        .iter()
+        .partition(|run| run.verdict <= RunStatus::Invalid);
     runner.lab.uncounted += unfinished.len();
-    let tally = Tally::of(finished.iter().map(|(_, run)| target.is_in(run)));
+    let tally = Tally::of(finished.iter().map(|run| target.is_in(run)));
     runner.report(Finding::Reproducibility(tally));
-    let failing = finished.iter().filter(|(_, run)| target.is_in(run));
-    let numbers = [0].into_iter().chain(failing.map(|(number, _)| *number));
-    Ok((numbers.take(FAILING_SEEDS_MAX).collect(), reused))
-}
-
-/// Runs the plan without each fault, and with each fault alone, under the timings `failing`.
-pub(super) fn test_faults(runner: &mut Runner<'_>, plan: &Plan, failing: &[u64]) {
-    let faults = plan.planned_faults();
-    let mut results = Vec::new();
-    for (index, fault) in faults.iter().enumerate() {
-        // A fault that other faults refer to cannot be removed on its own.
-        let mut tally_with = |keep: &dyn Fn(usize) -> bool| {
-            let changed = with_faults(plan, keep).map(Experiment::from);
-            runner.tally(changed, (Timings::AfterSetup, failing), |_| false)
-        };
-        let without = tally_with(&|other| other != index);
-        let alone = if faults.len() == 1 {
-            Tally::of(failing.iter().map(|_| true))
-        } else {
-            tally_with(&|other| other == index)
-        };
-        let name = match &fault.start {
-            PlannedStart::At(at) => format!("{}, at {}", fault.id, format_duration(*at)),
-            PlannedStart::On(wait) => format!("{}, on {}", fault.id, wait.event.name()),
-        };
-        results.push(FaultResult {
-            name,
-            without,
-            alone,
-        });
-    }
-    rank(&mut results);
-    runner.report(Finding::Faults(results));
+    Ok(reused)
 }
 
 /// Runs the plan once for each host and link that a fault affected, with that host or link exempt

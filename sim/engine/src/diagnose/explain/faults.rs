@@ -6,7 +6,7 @@ use squall_collections::internal::DynSort;
 
 /// The minimum number of runs that must support a conclusion. With fewer, it is reported as
 /// uncertain.
-pub(super) const MIN_RUNS_FOR_CONCLUSION: usize = 4;
+const MIN_RUNS_FOR_CONCLUSION: usize = 4;
 
 /// The importance of a fault for a failure. Variants are ordered from most to least important.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -53,11 +53,12 @@ impl FaultResult {
     fn conclusion(&self) -> String {
         let (without, alone) = (self.without.total, self.alone.total);
         let (text, runs) = match self.role() {
-            FaultRole::NeededAndSufficient => ("needed, and enough by itself", without.min(alone)),
+            FaultRole::NeededAndSufficient => ("needed, and enough by itself", without),
             FaultRole::Needed => ("needed", without),
             FaultRole::Sufficient => ("enough by itself", alone),
             FaultRole::Contributes => ("makes the failure more likely", without),
-            FaultRole::NotNeeded => ("not needed", without),
+            // One failing run proves this.
+            FaultRole::NotNeeded => return "not needed".to_string(),
             FaultRole::Untested => return String::new(),
         };
         match runs {

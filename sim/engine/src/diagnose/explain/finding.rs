@@ -1,6 +1,6 @@
 //! The findings and events that `explain` reports, and their text.
 
-use super::faults::{FaultResult, MIN_RUNS_FOR_CONCLUSION, table};
+use super::faults::{FaultResult, table};
 use crate::{lab::experiment::Tally, plural::plural, violation::Violation};
 use squall_history::{ClientId, SimTime};
 use squall_run::Exemption;
@@ -109,8 +109,8 @@ pub enum Finding {
     Cause(String),
     /// The results of running the unchanged plan with other timing seeds.
     Reproducibility(Tally),
-    /// The results of running the plan without each fault and with each fault alone. The most
-    /// important fault comes first.
+    /// The results of the runs that the search for the cause made without each fault, and with it alone.
+    /// The most important fault comes first.
     Faults(Vec<FaultResult>),
     /// The results of the experiments that each exempt one host or link from all faults.
     Targets {
@@ -148,6 +148,29 @@ pub enum Finding {
     },
 }
 
+impl Finding {
+    /// Returns whether this is a step or a detail, which a short report omits.
+    #[doc(hidden)]
+    pub fn is_detail(&self) -> bool {
+        match self {
+            Finding::Faults(_)
+            | Finding::Search(_)
+            | Finding::Step { .. }
+            | Finding::Targets { needed: None, .. } => true,
+            Finding::Response { .. } | Finding::Messages(_) | Finding::LocalResponse => true,
+            Finding::Inevitable(it) | Finding::TimingMatters(it) => {
+                matches!(it, Threshold::Never | Threshold::Unfinished(..))
+            }
+            Finding::Reproducibility(tally) => tally.total == 0,
+            Finding::Plan { .. }
+            | Finding::Violation { .. }
+            | Finding::Cause(_)
+            | Finding::Targets { .. }
+            | Finding::Damage { .. } => false,
+        }
+    }
+}
+
 const BUDGET_RAN_OUT: &str = "the CPU budget ran out before a more exact time was found";
 
 impl fmt::Display for Finding {
@@ -183,14 +206,6 @@ impl fmt::Display for Finding {
             }
             Finding::Reproducibility(tally) if tally.total == 0 => {
                 f.write_str("\nThe plan was not rerun with other timing seeds.")
-            }
-            // The faults are also ranked with the plan's own seed, which the tally does not count.
-            Finding::Reproducibility(tally) if tally.failed + 1 < MIN_RUNS_FOR_CONCLUSION => {
-                write!(
-                    f,
-                    "\nThe failure reproduces with {tally} other timing seeds. That is too few \
-                     to rank the faults reliably."
-                )
             }
             Finding::Reproducibility(tally) => {
                 write!(

@@ -37,15 +37,6 @@ impl CandidateErrors {
         None
     }
 
-    pub(super) fn first(&self) -> Option<String> {
-        self.0
-            .lock()
-            .expect("this mutex is never poisoned")
-            .values()
-            .next()
-            .cloned()
-    }
-
     /// Returns an error if any candidate plan could not be checked, after saving the shortest such
     /// plan at `path`.
     pub(super) fn check(&self, path: &Path) -> Result<(), Error> {

@@ -3,6 +3,10 @@
 use crate::{
     Error, Systems,
     artifacts::SavedRun,
+    diagnose::{
+        cause::plan_hash,
+        reduce::{cause_run, stored},
+    },
     input,
     inputs::Scope,
     lab::{executor::Executor, experiment::find_failure},
@@ -11,17 +15,14 @@ use crate::{
 };
 use squall_history::History;
 use squall_judge::check_history;
-use squall_report::{PlanInfo, RunReport, internal::Cause};
+use squall_report::{PlanInfo, RunReport};
 use squall_run::Run;
-use squall_scenario::{Plan, shrink::PlanSize};
+use squall_scenario::Plan;
 use std::{
     panic::{AssertUnwindSafe, catch_unwind},
     path::Path,
     time::Duration,
 };
-
-/// The number of faults that delta debugging examines quickly, unless the nodes are binaries.
-const FEW_FAULTS: usize = 3;
 
 /// A plan and a run in which it failed.
 pub(super) struct Origin {
@@ -63,12 +64,13 @@ impl Origin {
     /// Reads the run with only the needed faults, if a sweep saved one next to the plan at `path`,
     /// and it has the same violation.
     pub(super) fn cause(&self, path: &Path, systems: &Systems) -> Option<Origin> {
-        let is_worthwhile =
-            self.plan.system_file().is_some() || self.plan.faults.len() > FEW_FAULTS;
-        (is_worthwhile && path.ends_with("plan.yaml")).then_some(())?;
-        let saved = SavedRun::new(path.with_file_name(Cause::DIR));
-        let plan = saved.load_plan(systems).ok()?;
-        (PlanSize::of(&plan) < PlanSize::of(&self.plan)).then_some(())?;
+        let own = SavedRun::of_plan(path).filter(|it| it.plan_path() == path)?;
+        let found = stored(&own, &self.failure.exact, systems)?;
+        // Release 75e0ba9b stored no hash.
+        let hash = found.cause.plan_sha256;
+        hash.is_none_or(|it| it == plan_hash(&self.plan))
+            .then_some(())?;
+        let (saved, plan) = (cause_run(&own), found.plan);
         let selection = Selection::Matching(self.failure.exact.clone());
         Origin::read(&saved, plan, &selection, systems)
     }

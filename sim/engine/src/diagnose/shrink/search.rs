@@ -10,15 +10,14 @@ use crate::{
     lab::{
         budget::Budget,
         executor::{Executor, Job},
-        experiment::{Lab, find_failure, timing_seed},
+        experiment::{find_failure, timing_seed},
     },
-    violation::{Failure, Selection, Target, single_line},
+    violation::{Failure, Selection, Target},
 };
 use serde::{Deserialize, Serialize};
-use squall_history::History;
 use squall_scenario::{
     Plan,
-    shrink::{FailingRun, Oracle, cheapen, is_expensive},
+    shrink::{Oracle, is_expensive, shrink_run},
 };
 use std::{collections::VecDeque, sync::Mutex};
 
@@ -39,7 +38,6 @@ pub(super) struct Found {
 pub(super) fn search(
     executor: &Executor<'_>,
     origin: Origin,
-    shrinker: fn(&Plan, &FailingRun, &mut dyn Oracle) -> Plan,
     budget: Budget<'_>,
     on_progress: &(dyn Fn(ShrinkProgress) + Sync),
 ) -> Found {
@@ -69,11 +67,7 @@ pub(super) fn search(
     };
     let decode = |failure: &Failure, lines: &str| {
         let pack = executor.systems().get(&plan.system).ok()?;
-        Some(failing_run(
-            failure,
-            history::decode(lines, &*pack).ok()?,
-            true,
-        ))
+        Some(failure.to_run(history::decode(lines, &*pack).ok()?, true))
     };
     let recall = |plan: &Plan, seed: u64| {
         let (yaml, latest) = (plan.with_world_seed(seed).to_yaml_text(), latest());
@@ -90,16 +84,16 @@ pub(super) fn search(
         }
         let found = find_failure(executor, &plan, Selection::Matching(target.clone()));
         let (failure, history) = errors.record(&plan, found)??;
-        Some(failing_run(&failure, history, false))
+        Some(failure.to_run(history, false))
     };
     // The result is chosen for failing under these timings, so its rate is measured under others.
     let other_seeds = (1_001..).take(SEARCH_SEEDS - 1).map(timing_seed);
     let seeds = std::iter::once(plan.world_seed()).chain(other_seeds);
     let mut oracle = TrialOracle::new(&trial, seeds.collect(), budget, executor.pool());
     (oracle.recall, oracle.rerun, oracle.on_progress) = (&recall, &rerun, on_progress);
-    let mut run = failing_run(&failure, history, is_expensive);
+    let mut run = failure.to_run(history, is_expensive);
     run.is_stored = is_stored;
-    let shrunk = shrinker(&plan, &run, &mut oracle);
+    let shrunk = shrink_run(&plan, &run, &mut oracle);
     let stopped_early = oracle.is_spent();
     let is_confirmed = !is_stored || oracle.has_failed(&shrunk);
     let plan = is_confirmed.then(|| shrunk.with_world_seed(oracle.failing_seed(&shrunk)));
@@ -111,43 +105,6 @@ pub(super) fn search(
         stopped_early,
         errors,
     }
-}
-
-/// Returns a plan whose runs cost less than those of `plan`, and that has its violation `target`.
-pub(crate) fn cheaper(
-    lab: &mut Lab<'_>,
-    plan: &Plan,
-    target: &Target,
-    budget: Budget<'_>,
-) -> Result<Option<Plan>, Error> {
-    lab.runs += 1;
-    let Some(origin) = Origin::fresh(lab.executor, plan, Selection::Matching(target.clone()))?
-    else {
-        return Ok(None);
-    };
-    let found = search(lab.executor, origin, cheapen, budget, &|it| {
-        lab.show_progress(it.runs as usize, budget)
-    });
-    lab.runs += found.progress.runs as usize;
-    lab.warnings.extend(
-        found
-            .errors
-            .first()
-            .map(|it| single_line(&format!("a smaller plan could not be checked: {it}"))),
-    );
-    Ok(found.plan)
-}
-
-/// Describes a failure for the shrinker. The hosts are those that the witness's summary names.
-/// The witness of an expensive run may not be minimized, so the proof of its symptom replaces it.
-fn failing_run(failure: &Failure, history: History, is_expensive: bool) -> FailingRun {
-    let mut run = FailingRun::new(history, failure.at);
-    run.ops = match is_expensive && !failure.proof.is_empty() {
-        true => failure.proof.clone(),
-        false => failure.ops.clone(),
-    };
-    run.hosts = squall_judge::internal::named_hosts(&failure.summary).collect();
-    run
 }
 
 /// A job that returns the violation, if a candidate has it. If the flag is true, it also returns the

@@ -1,11 +1,11 @@
 //! The file format of a list of known failures.
 
-use super::values::{Date, Fingerprint, List, Site, Text, Values, parse_end_of_day};
+use super::values::{Date, Fingerprint, List, PlaceText, Site, Text, Values, parse_end_of_day};
 use crate::{Error, input};
 use squall_input::internal::atomic;
 use squall_report::{
     KnownFailure, escape_line,
-    internal::{BugKey, FailureRate, FileSite, Signature},
+    internal::{BugKey, FailureRate, FileSite, Place, Signature},
 };
 use squall_scenario::{Number, language::arguments, yaml::flow};
 use std::{collections::BTreeSet, fs, path::Path};
@@ -31,10 +31,18 @@ arguments! {
     struct Cause, "a cause" {
         /// the family of the bug's symptoms, or else its fingerprint
         manifestation: Fingerprint,
-        /// the kinds of fault that the bug needs, if any
+        /// the place in the program that identifies the bug
+        place: Values<PlaceText>,
+        /// without `place`, the kinds of fault that the bug needs, if any
         needs: Values<Text>,
-        /// the changes to files whose loss the bug needs
+        /// without `place`, the changes to files whose loss the bug needs
         files: Values<Site>,
+    }
+    check |cause, check| {
+        if !cause.place.0.is_empty() && (!cause.needs.0.is_empty() || !cause.files.0.is_empty()) {
+            check.error("place", "`place` cannot be combined with `needs` or `files`").help =
+                Some("remove them: the place alone identifies the bug".to_string());
+        }
     }
 }
 
@@ -96,9 +104,11 @@ arguments! {
 impl From<Cause> for BugKey {
     fn from(cause: Cause) -> BugKey {
         let site = |text| FileSite::try_from(text).expect("the site has been validated");
+        let place = |text| Place::try_from(text).expect("the place has been validated");
         let signature = Signature {
             needs: cause.needs.into_strings().into_iter().collect(),
             files: cause.files.into_strings().into_iter().map(site).collect(),
+            place: cause.place.into_strings().into_iter().map(place).collect(),
         };
         BugKey {
             manifestation: cause.manifestation.0,
@@ -237,9 +247,17 @@ fn render_key((key, values): (&str, &[String])) -> Option<String> {
 }
 
 fn render_cause(bug: &BugKey) -> String {
-    let Signature { needs, files } = bug.signature.clone().unwrap_or_default();
-    let keys: [(&str, &[String]); 3] = [
+    let Signature {
+        needs,
+        files,
+        place,
+    } = bug.signature.clone().unwrap_or_default();
+    let keys: [(&str, &[String]); 4] = [
         ("manifestation", std::slice::from_ref(&bug.manifestation)),
+        (
+            "place",
+            &Vec::from_iter(place.into_iter().map(String::from)),
+        ),
         ("needs", &Vec::from_iter(needs)),
         (
             "files",

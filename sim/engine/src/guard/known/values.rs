@@ -1,7 +1,7 @@
 //! The kinds of value in a list of known failures.
 
 use serde_json::{Value as Json, json};
-use squall_report::internal::FileSite;
+use squall_report::internal::{FileSite, Place};
 use squall_scenario::{
     Decoder, Vocabulary,
     language::{Value, as_text, as_written, serde_yaml::Value as Yaml},
@@ -35,6 +35,10 @@ fn is_site(text: &str) -> bool {
     FileSite::try_from(text.to_string()).is_ok()
 }
 
+fn is_place(text: &str) -> bool {
+    Place::try_from(text.to_string()).is_ok()
+}
+
 macro_rules! scalars {
     ($($name:ident, $is_valid:ident, $form:literal;)*) => {$(
         #[derive(Clone, Debug, PartialEq)]
@@ -60,6 +64,7 @@ scalars! {
     Fingerprint, is_fingerprint, "a fingerprint such as liveness/not-served, or its leading parts";
     Text, is_text, "text that is not empty";
     Site, is_site, "`contents of PATTERN` or `name of PATTERN`";
+    PlaceText, is_place, "a place such as `lost contents of PATTERN`, `failed write of PATTERN` or `rule`";
     Date, is_date, "a date such as 2027-01-31";
 }
 

@@ -216,10 +216,12 @@ impl<'a> Launcher<'a> {
         }
         if let Some(plan) = unexplained {
             (self.on_event)(SweepEvent::FindingCause(&run.record.to_record()));
-            if let Err(error) = self
-                .causes
-                .investigate(context, (&plan, case), &mut run.record)
-            {
+            let (causes, record) = (&self.causes, &mut run.record);
+            let mut outcome = causes.investigate(context, (&plan, case), record);
+            if outcome.is_ok() && !case.is_paused {
+                outcome = causes.recognize(context, &plan, record);
+            }
+            if let Err(error) = outcome {
                 self.warn(&run.record, &error);
             }
         }

@@ -22,6 +22,9 @@ pub struct ReportOptions {
     pub github: bool,
     /// Whether to print the coverage.
     pub coverage: bool,
+    /// Whether to print the whole text report.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub verbose: bool,
 }
 
 impl ReportOptions {
@@ -55,6 +58,7 @@ impl ReportOptions {
             junit: self.junit.or(recorded.junit),
             github: self.github || recorded.github,
             coverage: self.coverage || recorded.coverage,
+            verbose: self.verbose || recorded.verbose,
         })
     }
 }

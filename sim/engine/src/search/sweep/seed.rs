@@ -322,7 +322,9 @@ pub fn sweep_of_run(
     let mut result = result_of_run(scenario, plan, checked, has_known);
     let cancel = AtomicBool::new(false);
     let executor = Executor::new(systems, 1, &cancel);
-    if let Err(error) = Ledger::recognize((&executor, sweep.known_failures()), plan, &mut result) {
+    if let Err(error) =
+        Ledger::default().recognize((&executor, sweep.known_failures()), plan, &mut result)
+    {
         let note = format!("cannot test whether this failure is known: {error}");
         result.notes.insert("harness".to_string(), note);
     }

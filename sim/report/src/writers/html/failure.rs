@@ -142,7 +142,7 @@ pub(super) fn failure(sweep: &Sweep, position: usize, bug: &Bug<'_>) -> Markup {
                         dt { "Symptoms" } dd { (symptoms) }
                     }
                     @if !diagnosis.stacks.is_empty() {
-                        dt { "Where" }
+                        dt { "Stacks" }
                         dd { pre tabindex="0" { (format_stacks(&diagnosis.stacks, StackLimits::SWEEP)) } }
                     }
                     @if let Some(plan) = diagnosis.plan {

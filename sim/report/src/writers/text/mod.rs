@@ -1,6 +1,7 @@
 //! The `text` format: reports for a terminal.
 
 mod assertions;
+mod brief;
 mod check;
 mod sweep;
 
@@ -127,6 +128,52 @@ fn inferred_leaders(history: &[Entry]) -> String {
     }
 }
 
+/// Returns the lines on the events, the cost and the digest of a run.
+fn statistics(r: &RunReport) -> String {
+    let (mut out, infallible) = (String::new(), "writing to a String cannot fail");
+    let events: Vec<String> = r
+        .facts
+        .events
+        .iter()
+        .map(|(event, n)| format!("{} {n}", event.name()))
+        .collect();
+    writeln!(
+        out,
+        "events      {}",
+        if events.is_empty() {
+            "none".to_string()
+        } else {
+            events.join(", ")
+        }
+    )
+    .expect(infallible);
+    let silent: Vec<&str> = r
+        .sometimes
+        .iter()
+        .filter(|event| !r.facts.events.contains_key(event))
+        .map(|event| event.name())
+        .collect();
+    if !silent.is_empty() {
+        writeln!(
+            out,
+            "sometimes   expected events that did not occur in this run (a sweep of \
+             {SEEDS_FOR_SOMETIMES} or more runs must see each one): {}",
+            silent.join(", ")
+        )
+        .expect(infallible);
+    }
+    writeln!(
+        out,
+        "cost        {:.2} CPU-seconds ({:.0}x real time), {:.0} MB",
+        r.cpu_s,
+        r.facts.sim_s / r.cpu_s.max(1e-9),
+        r.rss_mb
+    )
+    .expect(infallible);
+    writeln!(out, "digest      {}", r.digest).expect(infallible);
+    out
+}
+
 pub(super) fn run_detailed(
     r: &RunReport,
     history: &[Entry],
@@ -207,10 +254,15 @@ pub(super) fn run_detailed(
         writeln!(out, "{output}").expect(infallible);
     }
     if !details.stacks.is_empty() {
-        let stacks = format_named_stacks(&details.stacks, StackLimits::RUN, &names);
+        let limits = if details.is_brief {
+            StackLimits::BRIEF
+        } else {
+            StackLimits::RUN
+        };
+        let stacks = format_named_stacks(&details.stacks, limits, &names);
         writeln!(out, "{stacks}").expect(infallible);
     }
-    if !r.not_applicable.is_empty() {
+    if !r.not_applicable.is_empty() && !details.is_brief {
         writeln!(
             out,
             "not applicable to this run: {}\n",
@@ -225,7 +277,7 @@ pub(super) fn run_detailed(
         r.facts.ops.ok, r.facts.ops.fail, r.facts.ops.info
     )
     .expect(infallible);
-    if !r.facts.answered_by.is_empty() {
+    if !r.facts.answered_by.is_empty() && !details.is_brief {
         let all: Vec<String> = r
             .facts
             .answered_by
@@ -264,51 +316,16 @@ pub(super) fn run_detailed(
     out += &remark_lines(r, history);
     out += &accepted_failures(history);
     out += &stall_lines(r, history);
-    let events: Vec<String> = r
-        .facts
-        .events
-        .iter()
-        .map(|(event, n)| format!("{} {n}", event.name()))
-        .collect();
-    writeln!(
-        out,
-        "events      {}",
-        if events.is_empty() {
-            "none".to_string()
-        } else {
-            events.join(", ")
-        }
-    )
-    .expect(infallible);
-    let silent: Vec<&str> = r
-        .sometimes
-        .iter()
-        .filter(|event| !r.facts.events.contains_key(event))
-        .map(|event| event.name())
-        .collect();
-    if !silent.is_empty() {
-        writeln!(
-            out,
-            "sometimes   expected events that did not occur in this run (a sweep of \
-             {SEEDS_FOR_SOMETIMES} or more runs must see each one): {}",
-            silent.join(", ")
-        )
-        .expect(infallible);
+    if !details.is_brief {
+        out += &statistics(r);
     }
-    writeln!(
-        out,
-        "cost        {:.2} CPU-seconds ({:.0}x real time), {:.0} MB",
-        r.cpu_s,
-        r.facts.sim_s / r.cpu_s.max(1e-9),
-        r.rss_mb
-    )
-    .expect(infallible);
-    writeln!(out, "digest      {}", r.digest).expect(infallible);
     if let Some(roles) = details.role_list() {
         writeln!(out, "roles       {roles}").expect(infallible);
     }
     out += &inferred_leaders(history);
-    out += &executable_lines(&details.environment);
+    if !details.is_brief {
+        out += &executable_lines(&details.environment);
+    }
     for (_, warning) in WARNINGS
         .iter()
         .filter(|(name, _)| r.facts.events.keys().any(|event| event.name() == *name))

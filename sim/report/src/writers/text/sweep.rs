@@ -1,10 +1,11 @@
 //! The text report of a sweep: a table and the coverage gaps, then the failures, and the result in
 //! the last line.
 
+use super::brief;
 use crate::{
     RunStatus, Sweep,
     binaries::executable_lines,
-    bugs::Bug,
+    bugs::{Bug, CauseLine, screen},
     diagnosis::Origin,
     plain::{count, flat, one_line},
     recovery::distributions,
@@ -44,26 +45,10 @@ pub(in super::super) fn sweep(sweep: &Sweep, wide: bool) -> String {
             ));
         }
     }
-    sections.push(executable_lines(&sweep.context.environment));
-    sections.push(crash_points(sweep));
-    sections.push(canaries(sweep));
-    sections.push(known_failures(sweep));
-    sections.push(unreached(sweep));
-    sections.extend(sweep.describe_assertions());
-    sections.push(remarks(sweep));
-    let gaps: String = sweep
-        .coverage_gaps()
-        .iter()
-        .map(|(scenario, gap)| format!("  {}: {}\n", flat(scenario), flat(gap)))
-        .collect();
-    sections.extend((!gaps.is_empty()).then(|| format!("coverage gaps:\n{gaps}")));
-    sections.push(
-        sweep
-            .warnings()
-            .iter()
-            .map(|warning| format!("warning: {warning}\n"))
-            .collect(),
-    );
+    sections.extend(match sweep.is_brief {
+        true => vec![canaries(sweep), known_failures(sweep), brief::limits(sweep)],
+        false => details(sweep),
+    });
     sections.extend(sweep.bugs().iter().map(|bug| failure(sweep, bug)));
     let mut problems = String::new();
     for problem in sweep.problems() {
@@ -80,6 +65,37 @@ pub(in super::super) fn sweep(sweep: &Sweep, wide: bool) -> String {
     sections.extend([problems, no_pass(sweep), flat(&sweep.headline()) + "\n"]);
     sections.retain(|section| !section.is_empty());
     sections.join("\n")
+}
+
+/// Returns all sections between the table and the bugs.
+fn details(sweep: &Sweep) -> Vec<String> {
+    let gaps = sweep.coverage_gaps().into_iter();
+    let gaps = String::from_iter(
+        gaps.map(|(scenario, gap)| format!("  {}: {}\n", flat(scenario), flat(&gap))),
+    );
+    vec![
+        executable_lines(&sweep.context.environment),
+        crash_points(sweep),
+        canaries(sweep),
+        known_failures(sweep),
+        unreached(sweep),
+        sweep.describe_assertions().unwrap_or_default(),
+        remarks(sweep),
+        if gaps.is_empty() {
+            gaps
+        } else {
+            format!("coverage gaps:\n{gaps}")
+        },
+        warnings(sweep),
+    ]
+}
+
+fn warnings(sweep: &Sweep) -> String {
+    sweep
+        .warnings()
+        .iter()
+        .map(|it| format!("warning: {it}\n"))
+        .collect()
 }
 
 fn no_pass(sweep: &Sweep) -> String {
@@ -171,6 +187,20 @@ fn failure(sweep: &Sweep, bug: &Bug<'_>) -> String {
         flat(&record.seed)
     );
     out += &field("bug", &bug.key.id());
+    if sweep.is_brief {
+        let rule = diagnosis.violation.and_then(|it| it.rule.as_ref());
+        let rule = rule.filter(|_| {
+            bug.finding()
+                .is_some_and(|it| it.symptom.is_none() && it.subject.is_none())
+        });
+        let mut lines = Vec::from_iter(rule.map(|it| CauseLine::new("rule", it)));
+        lines.push(brief::reason(record, diagnosis.reason));
+        lines.extend(sweep.notes_on(record).map(|it| CauseLine::new("note", it)));
+        lines.extend(diagnosis.brief);
+        out += &screen::fitted(lines, screen::LINES_MAX - 3);
+        out.extend(diagnosis.commands.first().map(|it| format!("  {it}\n")));
+        return out;
+    }
     out.extend(
         diagnosis
             .violation
@@ -189,7 +219,7 @@ fn failure(sweep: &Sweep, bug: &Bug<'_>) -> String {
     out.extend(sweep.notes_on(record).map(|note| field("note", note)));
     if !diagnosis.stacks.is_empty() {
         out += &field(
-            "where",
+            "stacks",
             &format_stacks(&diagnosis.stacks, StackLimits::SWEEP),
         );
     }
@@ -220,25 +250,26 @@ pub(super) fn runs(sweep: &Sweep) -> String {
         .map(|(event, n)| format!("{event} {n}"))
         .collect();
     let names: Vec<&str> = sweep.selected.iter().map(|s| s.scenario.as_str()).collect();
-    let warnings: String = sweep
-        .warnings()
-        .iter()
-        .map(|warning| format!("warning: {warning}\n"))
-        .collect();
+    let warnings = warnings(sweep);
     let points = crash_points(sweep) + &sweep.describe_assertions().unwrap_or_default();
     let remarks = remarks(sweep);
-    let executables = executable_lines(&sweep.context.environment);
+    let (executables, events) = match sweep.is_brief {
+        true => Default::default(),
+        false => (
+            executable_lines(&sweep.context.environment),
+            format!("; {}", flat(&coverage.join(", "))),
+        ),
+    };
     let bugs = String::from_iter(sweep.bugs().iter().map(|bug| failure(sweep, bug) + "\n"));
     let no_pass = no_pass(sweep);
     format!(
-        "{bugs}{warnings}{no_pass}{executables}{points}{remarks}{}: {}, {:.0} operations, {:.0} simulated seconds in {:.1} CPU-seconds{}; {}\n",
+        "{bugs}{warnings}{no_pass}{executables}{points}{remarks}{}: {}, {:.0} operations, {:.0} simulated seconds in {:.1} CPU-seconds{}{events}\n",
         flat(&names.join(", ")),
         count(sweep.runs() as u64, "run"),
         sum(&|tally| tally.ok as f64),
         sum(&|tally| tally.sim_ms as f64 / 1e3),
         sum(&Tally::cpu_s),
         sweep.on_systems(),
-        flat(&coverage.join(", "))
     )
 }
 

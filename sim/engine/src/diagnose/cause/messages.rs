@@ -1,0 +1,195 @@
+//! Finds the messages whose delay or loss is enough, in place of a needed fault on links or a pause.
+
+use super::{
+    bench::Bench,
+    faults::{Inquiry, id_of},
+    jobs::Question,
+    signature::{class_of, without},
+};
+use crate::lab::series::Halt;
+use squall_collections::internal::DynSort;
+use squall_history::{
+    NodeId, Party, SimTime,
+    calls::site_pattern,
+    internal::{ANY_METHOD, MessageFilter},
+};
+use squall_run::{
+    Destination,
+    internal::{Traffic, TurnKind},
+};
+use squall_scenario::{
+    Plan, ScheduledFault,
+    internal::{
+        need::{OUTAGE, RESET},
+        on_messages, selects_messages,
+    },
+};
+use std::{cmp::Reverse, collections::BTreeMap, time::Duration};
+
+/// The most kinds of request that are tested.
+const NAMES_MAX: usize = 3;
+/// The time before the fault from which requests count, because their responses may still be due.
+const LEAD: Duration = Duration::from_millis(500);
+/// The time for which messages are lost in place of a fault that has no duration.
+const BRIEF: Duration = Duration::from_millis(100);
+
+/// Some senders and their receivers.
+type Group = (Vec<Party>, Vec<Party>);
+
+/// Returns the names of the requests in either direction of `links`, the most frequent first.
+pub(super) fn request_names(traffic: &Traffic, links: &[(Party, Party)]) -> Vec<String> {
+    let mut counts = BTreeMap::<String, usize>::new();
+    for (event, turn) in traffic.events.iter().zip(&traffic.turns) {
+        let (Destination::Host(to), Some(turn)) = (event.to, turn) else {
+            continue;
+        };
+        let is_affected = links.contains(&(event.from, to)) || links.contains(&(to, event.from));
+        let mut words = turn.content.split([' ', '?']);
+        let name = match (event.about.as_str(), words.next(), words.next()) {
+            ("HTTP/1", Some(method), Some(path)) if path.starts_with('/') => {
+                format!("{method} {}", site_pattern(path))
+            }
+            (method, ..) if turn.call != 0 && !method.is_empty() => method.to_string(),
+            _ => continue,
+        };
+        if is_affected && turn.kind == TurnKind::Request {
+            *counts.entry(name).or_default() += 1;
+        }
+    }
+    let mut all = Vec::from_iter(counts);
+    all.dyn_sort_by_key(|it| Reverse(it.1));
+    all.into_iter().map(|it| it.0).collect()
+}
+
+/// Joins the senders that have the same receivers.
+fn groups(links: &[(Party, Party)]) -> Vec<Group> {
+    let (mut receivers, mut senders) = (BTreeMap::<_, Vec<_>>::new(), BTreeMap::<_, Vec<_>>::new());
+    for (from, to) in std::collections::BTreeSet::from_iter(links) {
+        receivers.entry(*from).or_default().push(*to);
+    }
+    for (from, to) in receivers {
+        senders.entry(to).or_default().push(from);
+    }
+    senders.into_iter().map(|(to, from)| (from, to)).collect()
+}
+
+/// A needed fault that faults on messages may replace.
+struct Outage<'i> {
+    plan: &'i Plan,
+    fault: &'i ScheduledFault,
+    duration: Duration,
+}
+
+impl Outage<'_> {
+    fn drops(&self) -> bool {
+        class_of(self.fault) == RESET
+    }
+
+    /// Returns whether the plan fails with a fault on only these messages in place of this one.
+    fn is_enough(
+        &self,
+        bench: &mut Bench<'_>,
+        groups: &[Group],
+        filter: Option<&MessageFilter>,
+    ) -> Result<bool, Halt> {
+        let Some(rest) = without(self.plan, |it| it.id == self.fault.id) else {
+            return Ok(false);
+        };
+        let mut scenario = rest.into_scenario();
+        scenario.faults.extend(
+            groups
+                .iter()
+                .zip(1..)
+                .map(|(group, number)| ScheduledFault {
+                    id: Some(format!("{}-messages-{number}", id_of(self.fault))),
+                    bind: None,
+                    when: self.fault.when,
+                    fault: on_messages(group.clone(), filter, self.duration, self.drops()),
+                }),
+        );
+        // The system may have no faults on messages.
+        match bench
+            .executor
+            .systems()
+            .parse_plan(&scenario.to_yaml_text())
+        {
+            Ok(plan) => bench.fails(plan),
+            Err(_) => Ok(false),
+        }
+    }
+}
+
+/// Describes the fewest messages that can replace the last needed outage of `inquiry`.
+pub(super) fn needed(bench: &mut Bench<'_>, inquiry: &Inquiry) -> Result<Option<String>, Halt> {
+    let (plan, mut faults) = (&inquiry.plan, inquiry.fired());
+    let is_needed = |class| inquiry.certain_classes().any(|it| it == class);
+    let fault =
+        faults.rfind(|it| [OUTAGE, RESET].contains(&class_of(it)) && is_needed(class_of(it)));
+    let fault = fault.filter(|it| plan.nodes() > 1 && !selects_messages(&*it.fault));
+    let Some((fault, fired)) = fault.and_then(|it| Some((it, inquiry.run.fault(id_of(it))?)))
+    else {
+        return Ok(None);
+    };
+    let nodes = || (1..=plan.nodes()).map(|it| Party::Node(NodeId(it)));
+    let of_pause =
+        |host: &Party| Vec::from_iter(nodes().filter(|it| it != host).map(|it| (*host, it)));
+    let mut links = fired.links.clone();
+    links.extend(fired.paused.iter().flat_map(of_pause));
+    if !fired.paused.is_empty() || class_of(fault) == RESET {
+        links.extend(links.clone().into_iter().map(|(a, b)| (b, a)));
+    }
+    links.retain(|it| matches!(it, (Party::Node(_), Party::Node(_))));
+    let (start, end) = (SimTime(fired.at_ns), SimTime(0) + plan.duration);
+    let length = fired.until_ns.map_or(end, SimTime).max(start).since(start);
+    let duration = Duration::from_millis(length.as_millis() as u64).max(BRIEF);
+    let (outage, all) = (
+        Outage {
+            plan,
+            fault,
+            duration,
+        },
+        groups(&links),
+    );
+    if all.is_empty() || !outage.is_enough(bench, &all, None)? {
+        return Ok(None);
+    }
+    let window = (
+        SimTime(start.0.saturating_sub(LEAD.as_nanos() as u64)),
+        start + duration,
+    );
+    let names = bench.query(plan, Question::Requests(window, links))?;
+    let names = names
+        .requests
+        .iter()
+        .take(NAMES_MAX)
+        .map(String::as_str)
+        .chain([ANY_METHOD]);
+    for (name, is_response) in names.flat_map(|it| [(it, false), (it, true)]) {
+        let filter = MessageFilter {
+            is_response,
+            patterns: vec![name.to_string()],
+        };
+        if !outage.is_enough(bench, &all, Some(&filter))? {
+            continue;
+        }
+        let mut fewest = &all[..];
+        for one in all.chunks(1).take(if all.len() == 2 { 2 } else { 0 }) {
+            if outage.is_enough(bench, one, Some(&filter))? {
+                fewest = one;
+                break;
+            }
+        }
+        let list = |hosts: &[Party]| Vec::from_iter(hosts.iter().map(Party::to_string)).join(", ");
+        let routes = fewest
+            .iter()
+            .map(|(from, to)| format!("from {} to {}", list(from), list(to)));
+        let (routes, verb) = (
+            Vec::from_iter(routes).join(" and "),
+            if outage.drops() { "lose" } else { "hold back" },
+        );
+        return Ok(Some(format!(
+            "it is enough to {verb} the {filter} {routes}"
+        )));
+    }
+    Ok(None)
+}

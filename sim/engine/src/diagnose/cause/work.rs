@@ -1,0 +1,134 @@
+//! Removes the work that a failure does not need, which makes all later experiments cheaper.
+
+use super::{bench::Bench, jobs::Observed};
+use crate::{
+    history,
+    lab::{experiment::timing_seed, series::Halt},
+    violation::Target,
+};
+use squall_scenario::{
+    Plan,
+    shrink::{FailingRun, Oracle, cheapen},
+};
+use std::sync::Arc;
+
+/// The number of timings under which a candidate can be tried, and the first of their seeds.
+const TIMINGS: usize = 16;
+const FIRST_SEED: u64 = 1_000;
+/// The most candidates that run.
+const CANDIDATES_MAX: usize = 30;
+
+/// Returns false if the violation is that of a limit which the author chose for the plan's own faults
+/// and times. A correct service may exceed it under others.
+pub(crate) fn may_vary(plan: &Plan, target: Option<&Target>) -> bool {
+    match target {
+        Some(target) => !["available", "never"].contains(&&*target.violation.checker),
+        None => plan.available.is_none() && plan.never.is_empty(),
+    }
+}
+
+/// Runs the shrinker's candidates on a bench, so that the search can pause.
+struct Candidates<'b, 'a> {
+    bench: &'b mut Bench<'a>,
+    /// The latest plan that failed, with its timing seed, and its run.
+    accepted: (Plan, Arc<Observed>),
+    runs: usize,
+    halt: Option<Halt>,
+}
+
+impl Candidates<'_, '_> {
+    /// Returns the run of `plan` if it fails. Timing 0 is that of the last accepted plan.
+    fn try_one(&mut self, plan: &Plan, timing: usize) -> Option<(Plan, Arc<Observed>)> {
+        (!self.is_spent()).then_some(())?;
+        let plan = plan.with_world_seed(match timing {
+            0 => self.accepted.0.world_seed(),
+            _ => timing_seed(FIRST_SEED + timing as u64),
+        });
+        self.runs += 1;
+        match self.bench.observe(plan.clone()) {
+            Ok(run) => run.fails().then_some((plan, run)),
+            // The bench reports the error. Another candidate may still do.
+            Err(Halt::Aborted) => None,
+            Err(halt) => self.halt.replace(halt).and(None),
+        }
+    }
+}
+
+impl Oracle for Candidates<'_, '_> {
+    fn first(&mut self, candidates: &[Plan]) -> Option<usize> {
+        self.first_once(&Vec::from_iter(candidates.iter().map(|it| (it.clone(), 0))))
+    }
+
+    fn first_once(&mut self, candidates: &[(Plan, usize)]) -> Option<usize> {
+        let mut all = candidates.iter().enumerate();
+        let (index, found) =
+            all.find_map(|(index, it)| Some((index, self.try_one(&it.0, it.1)?)))?;
+        self.accepted = found;
+        Some(index)
+    }
+
+    fn failing_run(&mut self, _accepted: &Plan) -> Option<FailingRun> {
+        let (plan, run) = &self.accepted;
+        let (failure, lines) = run.history.as_ref()?;
+        let pack = self.bench.executor.systems().get(&plan.system).ok()?;
+        Some(failure.to_run(history::decode(lines, &*pack).ok()?, true))
+    }
+
+    fn width(&self) -> usize {
+        1
+    }
+
+    fn is_spent(&self) -> bool {
+        self.halt.is_some() || self.runs >= CANDIDATES_MAX
+    }
+
+    fn trials(&self) -> usize {
+        TIMINGS
+    }
+
+    fn score(&mut self, plan: &Plan) -> usize {
+        (0..TIMINGS)
+            .filter(|it| self.try_one(plan, *it).is_some())
+            .count()
+    }
+
+    fn steadier(&mut self, than: &Plan, candidates: &[Plan]) -> Option<(usize, usize)> {
+        let least = self.score(than);
+        candidates
+            .iter()
+            .map(|it| self.score(it))
+            .enumerate()
+            .find(|it| it.1 > least)
+    }
+
+    // One failing run is always enough here: the experiments on faults measure the rate.
+    fn persist(&mut self, _persist: bool) {}
+
+    fn demand(&mut self, _score: usize) {}
+}
+
+/// Replaces `best`, a failing plan and its run with the history, with one that has fewer clients,
+/// operations, nodes or faults. After a halt, `best` is the cheapest so far.
+pub(super) fn reduce(bench: &mut Bench<'_>, best: &mut (Plan, Arc<Observed>)) -> Result<(), Halt> {
+    // The periods of `never` would not move with the faults.
+    if best.0.runs_test() || !best.0.never.is_empty() || !may_vary(&best.0, Some(bench.target)) {
+        return Ok(());
+    }
+    if let Some(cheapest) = &bench.notes.cheapest {
+        best.clone_from(cheapest);
+        return Ok(());
+    }
+    let mut candidates = Candidates {
+        bench,
+        accepted: best.clone(),
+        runs: 0,
+        halt: None,
+    };
+    if let Some(run) = candidates.failing_run(&best.0) {
+        cheapen(&best.0, &run, &mut candidates);
+    }
+    *best = candidates.accepted;
+    candidates.halt.map_or(Ok(()), Err)?;
+    bench.notes.cheapest = Some(best.clone());
+    Ok(())
+}

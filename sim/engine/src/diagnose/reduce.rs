@@ -1,0 +1,91 @@
+//! The one entry of `shrink`, `explain`, `keep` and `verify` to the [reducer](super::cause). It continues
+//! from the result that a sweep or an earlier command has stored with a saved run.
+
+use super::cause::{Investigation, investigate, plan_hash};
+use crate::{
+    Error, Systems,
+    artifacts::SavedRun,
+    input,
+    inputs::Scope,
+    lab::{
+        budget::Budget,
+        experiment::{Lab, occurs},
+    },
+    violation::Target,
+};
+use squall_report::{
+    FailureSummary,
+    internal::{Cause, Extent},
+};
+use squall_scenario::Plan;
+
+/// Returns the run with only the needed faults that belongs to `saved`.
+pub(crate) fn cause_run(saved: &SavedRun) -> SavedRun {
+    SavedRun::new(saved.dir().join(Cause::DIR))
+}
+
+/// Reads the result that is stored with `saved` for the checker of `target`, if there is one.
+pub(crate) fn stored(
+    saved: &SavedRun,
+    target: &Target,
+    systems: &Systems,
+) -> Option<Investigation> {
+    let run = cause_run(saved);
+    let summary = FailureSummary::from_json(&input::read(&run.summary_path()).ok()?).ok()?;
+    let (_, cause) = summary
+        .tested_cause()
+        .filter(|it| it.0 == target.violation.checker)?;
+    Some(Investigation {
+        cause: Cause {
+            is_saved: true,
+            ..cause.clone()
+        },
+        plan: run.load_plan(systems).ok()?,
+    })
+}
+
+/// Returns whether `run` was made with the present build and programs.
+fn is_current(run: &SavedRun, plan: &Plan, systems: &Systems) -> bool {
+    let has_same_programs = |pack: std::sync::Arc<_>| run.mismatch(&*pack, Scope::Exact).is_none();
+    matches!(run.build_mismatch(), Ok(None))
+        && systems.get(&plan.system).is_ok_and(has_same_programs)
+}
+
+/// Reduces `plan` to the work and the faults that its violation `target` needs, as far as `budget`
+/// allows. The result is stored with `saved`, the plan's run. Returns `None` if the plan does not fail,
+/// or if the budget allows no run.
+pub(crate) fn reduce(
+    lab: &mut Lab<'_>,
+    (plan, saved): (&Plan, Option<&SavedRun>),
+    target: &Target,
+    budget: Budget<'_>,
+) -> Result<Option<Investigation>, Error> {
+    let (systems, hash) = (lab.executor.systems(), Some(plan_hash(plan)));
+    let earlier = saved.and_then(|it| stored(it, target, systems));
+    let earlier = earlier.filter(|it| {
+        it.cause.plan_sha256 == hash && {
+            lab.runs += 1;
+            occurs(lab.executor, target, &it.plan.clone().into()).is_ok_and(|fails| fails)
+        }
+    });
+    let is_finished = |it: &Investigation| {
+        it.cause.extent == Extent::Complete
+            && it.cause.untested.is_empty()
+            && saved.is_some_and(|saved| is_current(&cause_run(saved), &it.plan, systems))
+    };
+    let (start, harmless) = match earlier {
+        Some(earlier) if is_finished(&earlier) => return Ok(Some(earlier)),
+        Some(earlier) => (earlier.plan, earlier.cause.harmless),
+        None => (plan.clone(), vec![]),
+    };
+    investigate(
+        lab,
+        (&start, target),
+        budget,
+        saved.map(SavedRun::dir),
+        |cause| {
+            cause.plan_sha256 = hash;
+            cause.harmless.splice(..0, harmless);
+        },
+    )
+}

@@ -1,0 +1,59 @@
+//! Tests whether the runs that have a regression's violation still fail at the place of its bug.
+
+use crate::{
+    Error,
+    diagnose::{cause, reduce::reduce},
+    lab::{budget::Budget, experiment::Lab},
+    violation::Target,
+};
+use squall_report::internal::{Extent, Place, RunResult};
+use squall_scenario::{Plan, Regression};
+
+/// The most failing runs that are tested.
+const RUNS_MAX: usize = 20;
+
+/// Describes the cause of the `failing` runs, if experiments show that none is at the recorded place.
+/// In any doubt, they count as the recorded bug.
+pub(super) fn other_cause<'r>(
+    lab: &mut Lab<'_>,
+    recorded: &Regression,
+    failing: impl Iterator<Item = (Plan, &'r RunResult)>,
+    budget: Budget<'_>,
+) -> Result<Option<String>, Error> {
+    let place = recorded.place.iter().map(|it| Place::try_from(it.clone()));
+    let place: Vec<Place> =
+        Result::from_iter(place).map_err(|it| Error::Usage(format!("`regression.place`: {it}")))?;
+    let Some(violation) =
+        Target::of_regression(recorded).filter(|_| !place.is_empty() && cause::is_enabled())
+    else {
+        return Ok(None);
+    };
+    let mut first = None;
+    for (index, (plan, run)) in failing.enumerate() {
+        let Some(target) = violation
+            .finding_in(run)
+            .filter(|_| index < RUNS_MAX)
+            .map(Target::of_finding)
+        else {
+            return Ok(None);
+        };
+        if cause::shares_place(lab, (&plan, &target), &place, budget)? != Some(false) {
+            return Ok(None);
+        }
+        first.get_or_insert((plan, target));
+    }
+    let Some((plan, target)) = first else {
+        return Ok(None);
+    };
+    let found = reduce(lab, (&plan, None), &target, budget)?.map(|it| it.cause);
+    Ok(match found.filter(|it| it.extent == Extent::Complete) {
+        Some(cause) if cause.signature.place.iter().any(|it| place.contains(it)) => None,
+        Some(cause) => {
+            let parts = cause.signature.place.iter().filter(|it| it.is_testable());
+            Some(
+                Vec::from_iter(parts.map(ToString::to_string).chain([cause.headline()])).join("; "),
+            )
+        }
+        None => Some("not found within the budget; `squall explain` finds it".to_string()),
+    })
+}

@@ -1,0 +1,155 @@
+//! Points at the code behind a failure: the operation, the crash, the race or the step, with its callers.
+
+use super::{Cause, CauseLine, Extent, Place};
+use crate::{
+    lost_operations::describe,
+    narrative::seconds,
+    node_log,
+    schedule::schedule_lines,
+    stacks::{is_idle, own_frames},
+};
+use serde::{Deserialize, Serialize};
+use squall_history::{
+    Entry, EntryKind, Observation,
+    internal::FileCallRecord,
+    stacks::{DumpReason, Stack, StackDump},
+};
+use std::time::Duration;
+
+/// The time after a restart in which a step probably depends on what the node has recovered.
+const RECOVERY: Duration = Duration::from_secs(1);
+
+/// The most lost operations, threads and holds that are named.
+const NAMED_MAX: usize = 2;
+
+/// A function that returns the stack of the first selected call.
+pub type Callers<'a> = &'a dyn Fn(&dyn Fn(&FileCallRecord) -> bool) -> Option<Stack>;
+
+/// One event in the program.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct CodePlace {
+    /// The event.
+    pub about: String,
+    /// The calls that led to it, innermost first, if the program has symbols.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub frames: Vec<String>,
+}
+
+impl CodePlace {
+    fn new(about: String, stack: Option<&Stack>) -> CodePlace {
+        CodePlace {
+            about,
+            frames: stack.map_or(vec![], own_frames),
+        }
+    }
+
+    /// Describes the last entry of `history`, a step of a node with which a rule was broken.
+    pub fn of_step(history: &[Entry]) -> Option<CodePlace> {
+        let entry = history.last()?;
+        let EntryKind::Node { node, saw } = &entry.what else {
+            return None;
+        };
+        let mut recent = history
+            .iter()
+            .rev()
+            .take_while(|it| entry.t <= it.t + RECOVERY);
+        let restart = recent.find(|it| {
+            matches!(it.what, EntryKind::Node { node: own, saw: Observation::Booted { incarnation: 2.., .. } } if own == *node)
+        });
+        let restart = restart.map_or(String::new(), |it| {
+            format!(", after its restart at {},", seconds(it.t))
+        });
+        let (at, step) = (seconds(entry.t), node_log::describe(saw));
+        Some(CodePlace::new(
+            format!("{node} broke the rule at {at}{restart} with this step: {step}"),
+            None,
+        ))
+    }
+
+    /// Describes the crashed or stuck threads in `dumps`, and the last threads that were held. With a
+    /// `function`, only the holds in it count.
+    pub fn of_stacks(dumps: &[StackDump], function: Option<&str>) -> Vec<CodePlace> {
+        let (mut held, others): (Vec<_>, Vec<_>) =
+            dumps.iter().partition(|it| it.reason == DumpReason::Held);
+        let threads = others.first().into_iter().flat_map(|dump| {
+            let mut shown = Vec::from_iter(
+                dump.stacks
+                    .iter()
+                    .filter(|it| it.is_suspect)
+                    .take(NAMED_MAX),
+            );
+            // Of several threads that wait, any may be innocent.
+            let busy = Vec::from_iter(dump.stacks.iter().filter(|it| !is_idle(it)));
+            if shown.is_empty() && busy.len() == 1 {
+                shown = busy;
+            }
+            shown.into_iter().map(|stack| {
+                let state = stack.threads.first().map_or("waits", |it| &it.state);
+                CodePlace::new(format!("a thread of {} {state}", dump.host), Some(stack))
+            })
+        });
+        let is_in = |dump: &StackDump, name| {
+            dump.stacks
+                .iter()
+                .take(1)
+                .flat_map(|it| &it.frames)
+                .any(|it| it.function.as_deref() == Some(name))
+        };
+        if let Some(name) = function.filter(|name| held.iter().any(|it| is_in(it, name))) {
+            held.retain(|it| is_in(it, name));
+        }
+        let holds = schedule_lines(&Vec::from_iter(held.into_iter().cloned()));
+        let holds = holds[holds.len().saturating_sub(NAMED_MAX)..].iter();
+        threads
+            .chain(holds.map(|it| CodePlace::new(it.clone(), None)))
+            .collect()
+    }
+
+    pub(crate) fn line(&self) -> CauseLine {
+        CauseLine::list("where", &self.about, self.frames.clone())
+    }
+}
+
+impl Cause {
+    /// Returns the failed and the lost file operations, each with its caller if `callers` has that.
+    pub fn file_places(&self, callers: Callers<'_>) -> Vec<CodePlace> {
+        let failed = self.failed_calls.iter().map(|call| {
+            let about = format!("{} at {}: the {call}", call.node, call.at);
+            CodePlace::new(about, callers(&|it| it == call).as_ref())
+        });
+        let losses = self.shown_losses();
+        let lost = losses.iter().enumerate().filter(|(index, it)| {
+            losses[..*index]
+                .iter()
+                .all(|other| (&other.path, other.call) != (&it.path, it.call))
+        });
+        let lost = lost.take(NAMED_MAX).map(|(_, lost)| {
+            CodePlace::new(describe(lost), callers(&|it| lost.is_made_by(it)).as_ref())
+        });
+        failed.chain(lost).collect()
+    }
+
+    /// Returns the lines that say where the bug is. `fallback` takes the place of a saved run's places.
+    pub(crate) fn where_lines(&self, fallback: Vec<CodePlace>) -> Vec<CauseLine> {
+        let code = match self.code.is_empty() {
+            true => [self.file_places(&|_| None), fallback].concat(),
+            false => self.code.clone(),
+        };
+        let named = self.signature.place.iter().filter_map(|place| match place {
+            Place::Test(_) | Place::LocalRead | Place::Race(_) => Some(place.headline()),
+            Place::Failed(..) | Place::Lost(_) if code.is_empty() => Some(place.headline()),
+            Place::Failed(..)
+            | Place::Lost(_)
+            | Place::Damage
+            | Place::Error
+            | Place::Rule
+            | Place::Unknown => None,
+        });
+        // The headline of a repeat is its place.
+        let named = named
+            .filter(|_| self.extent != Extent::Repeat)
+            .chain(self.message.clone())
+            .map(|it| CauseLine::new("where", it));
+        named.chain(code.iter().map(CodePlace::line)).collect()
+    }
+}

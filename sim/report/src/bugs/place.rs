@@ -1,0 +1,150 @@
+//! The places in a program by which bugs are identified. None has a line number or an address, so an
+//! unrelated edit or a rebuild changes none.
+
+use super::FileSite;
+use serde::{Deserialize, Serialize};
+use squall_history::internal::FileAccess;
+use std::fmt;
+
+/// The checker of Raft's own rules, whose violation is one step of the algorithm.
+pub const RAFT: &str = "raft";
+
+/// The checkers whose kinds of violation are each one narrow rule. Many faults can expose the same
+/// breach of such a rule, so the rule identifies the bug better than they do.
+const RULE_CHECKERS: [&str; 11] = [
+    "greeting",
+    "kv-api",
+    "lease",
+    "membership",
+    "metadata",
+    "mutual-exclusion",
+    RAFT,
+    "revisions",
+    "sessions",
+    "shards",
+    "watch",
+];
+
+/// One part of the place of a bug. It is stored as the text that it displays as.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[serde(into = "String", try_from = "String")]
+pub enum Place {
+    /// A call that a disk fault makes fail or cuts short, with the pattern of its file if that is known.
+    Failed(FileAccess, Option<String>),
+    /// Changes that a power loss must undo.
+    Lost(FileSite),
+    /// Durable data that a fault must destroy.
+    Damage,
+    /// The function in which a thread must stall.
+    Race(String),
+    /// The test of a command that fails.
+    Test(String),
+    /// A read that a node of a cluster answers without contacting another.
+    LocalRead,
+    /// The program's own error or assertion, which the manifestation names.
+    Error,
+    /// The rule that the manifestation names.
+    Rule,
+    /// No place is known.
+    Unknown,
+}
+
+impl Place {
+    /// Returns whether the rule alone identifies a violation of `checker` whose symptom has this `family`.
+    pub fn is_rule(checker: &str, family: Option<&str>) -> bool {
+        family.is_none() && RULE_CHECKERS.contains(&checker)
+    }
+
+    /// Returns whether this adds anything to the violation that an experiment can test.
+    pub fn is_testable(&self) -> bool {
+        match self {
+            Place::Failed(..)
+            | Place::Lost(_)
+            | Place::Damage
+            | Place::Race(_)
+            | Place::Test(_) => true,
+            Place::LocalRead | Place::Error | Place::Rule | Place::Unknown => false,
+        }
+    }
+}
+
+impl fmt::Display for Place {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Place::Failed(access, Some(pattern)) => {
+                write!(f, "failed {} of {pattern}", access.name())
+            }
+            Place::Failed(access, None) => write!(f, "failed {}", access.name()),
+            Place::Lost(site) => write!(f, "lost {}", String::from(site.clone())),
+            Place::Damage => f.write_str("damaged file"),
+            Place::Race(function) => write!(f, "race in {function}"),
+            Place::Test(name) => write!(f, "test {name}"),
+            Place::LocalRead => f.write_str("local read"),
+            Place::Error => f.write_str("error"),
+            Place::Rule => f.write_str("rule"),
+            Place::Unknown => f.write_str("unknown"),
+        }
+    }
+}
+
+impl From<Place> for String {
+    fn from(place: Place) -> String {
+        place.to_string()
+    }
+}
+
+impl TryFrom<String> for Place {
+    type Error = String;
+
+    fn try_from(text: String) -> Result<Place, String> {
+        let after = |prefix: &str| Some(text.strip_prefix(prefix)?.to_string());
+        let failed = |rest: String| {
+            let (name, pattern) = rest
+                .split_once(" of ")
+                .map_or((&*rest, None), |it| (it.0, Some(it.1)));
+            let access = FileAccess::ALL.into_iter().find(|it| it.name() == name)?;
+            Some(Place::Failed(access, pattern.map(str::to_string)))
+        };
+        let mut plain = [
+            Place::Damage,
+            Place::LocalRead,
+            Place::Error,
+            Place::Rule,
+            Place::Unknown,
+        ]
+        .into_iter();
+        (plain.find(|it| it.to_string() == text))
+            .or_else(|| failed(after("failed ")?))
+            .or_else(|| after("lost ")?.try_into().ok().map(Place::Lost))
+            .or_else(|| after("race in ").map(Place::Race))
+            .or_else(|| after("test ").map(Place::Test))
+            .ok_or_else(|| format!("expected a place such as `lost contents of PATTERN`, `failed write of PATTERN` or `rule`, found `{text}`"))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn each_place_is_read_back_from_its_text() {
+        let site = "a of b/*.log".to_string();
+        for place in [
+            Place::Failed(FileAccess::Write, Some(site.clone())),
+            Place::Failed(FileAccess::Sync, None),
+            Place::Lost(FileSite::Name(site)),
+            Place::Race("db::Log::append".into()),
+            Place::Test("test rule".into()),
+            Place::Damage,
+            Place::LocalRead,
+            Place::Error,
+            Place::Rule,
+            Place::Unknown,
+        ] {
+            assert_eq!(Place::try_from(place.to_string()), Ok(place));
+        }
+        for text in ["", "lost log", "failed open of log", "rules"] {
+            assert!(Place::try_from(text.to_string()).is_err(), "{text}");
+        }
+    }
+}

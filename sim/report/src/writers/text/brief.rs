@@ -1,0 +1,69 @@
+//! The parts of a sweep's text report that stand for longer ones, unless the user wants it whole.
+
+use crate::{
+    Record, RunStatus, Sweep,
+    bugs::CauseLine,
+    plain::{count, flat, one_line},
+};
+
+/// The most characters of the example of what was not tested.
+const EXAMPLE_MAX: usize = 200;
+
+/// Returns the statement of what happened in the run `record`.
+pub(super) fn reason(record: &Record, text: &str) -> CauseLine {
+    // A crash's reason is its standard error. In a checker's reason, a line break is part of a key
+    // or a value.
+    if matches!(record.verdict, RunStatus::Invalid | RunStatus::Unknown) {
+        return CauseLine::new("reason", text.replace('\n', "\\n"));
+    }
+    let mut lines = text.trim_end().lines().map(str::to_string);
+    CauseLine::list("reason", lines.next().unwrap_or_default(), lines)
+}
+
+/// Returns the counts of crash points, the doubts about all runs, and one line on what was not tested.
+pub(super) fn limits(sweep: &Sweep) -> String {
+    let mut out = String::from_iter(
+        sweep
+            .crash_sections()
+            .map(|(heading, _)| flat(&heading) + "\n"),
+    );
+    out.extend(
+        sweep
+            .general_warnings()
+            .iter()
+            .map(|it| format!("warning: {it}\n")),
+    );
+    let mut gaps = sweep.missed_goals();
+    let remarks = sweep.remarks().into_iter().filter(|(_, it)| it.is_limit);
+    gaps.extend(remarks.map(|(scenario, it)| it.heading(scenario)));
+    gaps.extend(
+        sweep
+            .assertion_gaps()
+            .into_iter()
+            .filter(|_| !sweep.context.strict),
+    );
+    gaps.extend(
+        sweep
+            .coverage_gaps()
+            .iter()
+            .map(|(scenario, gap)| format!("{scenario}: {gap}")),
+    );
+    for reach in sweep.unreached() {
+        gaps.extend(
+            reach
+                .lines()
+                .iter()
+                .skip(1)
+                .map(|it| format!("{}: {it}", reach.scenario)),
+        );
+    }
+    out.extend(gaps.first().map(|first| match gaps.len() as u64 {
+        1 => format!("not tested: {}\n", flat(first)),
+        all => format!(
+            "not tested: {}, which --verbose lists, such as {}\n",
+            count(all, "gap"),
+            one_line(first, EXAMPLE_MAX)
+        ),
+    }));
+    out
+}
