@@ -135,7 +135,7 @@ pub fn with_total_loss(profile: &Profile, fault: &dyn Fault) -> Option<Box<dyn F
 
 /// Returns `fault` with a kill in place of a power loss that is only one of its arguments.
 pub(crate) fn without_power_loss(mut fault: Built) -> Built {
-    if fault.kind() == FailpointFault::NAME {
+    if fault.kind() == FailpointFault::NAME && fault.need() == super::need::POWER_LOSS {
         return fault.weaker().unwrap_or(fault);
     }
     (*fault).parts(&mut |key, part| {

@@ -10,7 +10,7 @@ const REPORT_LINES_MAX: usize = 2_000;
 const HINTS: [&str; 6] = [
     "ssert",
     "SSERT",
-    "heck failed",
+    "Check failed",
     "(): ",
     "stack smashing",
     "double free",
@@ -18,7 +18,7 @@ const HINTS: [&str; 6] = [
 
 /// The messages of C's and other libraries' assertions, and of glibc's checks of the heap.
 static ASSERTION: LazyLock<Regex> = LazyLock::new(|| {
-    let pattern = r"(?i)\bassert(ion)?\b.*\bfail|\bfailed assert|\bcheck failed\b|^(free|malloc|realloc|munmap_chunk)\(\): |\*\*\* stack smashing|^double free";
+    let pattern = r"(?i)\bassert(ion)?\b.*\bfail|\bfailed assert|(?-i:\bCheck failed: )|^(free|malloc|realloc|munmap_chunk)\(\): |\*\*\* stack smashing|^double free";
     Regex::new(pattern).expect("the pattern is valid")
 });
 
@@ -78,7 +78,14 @@ mod tests {
         );
         assert_eq!(found(&[c], REPORT_LINES_MAX + 1), None);
         assert_eq!(
-            found(&["assertions are enabled", "open(): No such file"], 0),
+            found(
+                &[
+                    "assertions are enabled",
+                    "open(): No such file",
+                    "health check failed: down"
+                ],
+                0
+            ),
             None
         );
     }
