@@ -6,6 +6,7 @@ mod fired;
 mod key;
 mod list;
 mod place;
+mod printed;
 pub(crate) mod screen;
 #[cfg(test)]
 mod tests;

@@ -44,6 +44,8 @@ pub(crate) struct Diagnosis<'s> {
     pub(crate) smallest: Option<String>,
     /// The commands that reproduce the bug, starting with that of the smallest run.
     pub(crate) commands: Vec<CommandLine>,
+    /// The command that finishes the cause, or else the first of `commands`.
+    pub(crate) next: Option<CommandLine>,
 }
 
 /// Returns `lines` with the names of roles.
@@ -57,12 +59,13 @@ fn with_names(mut lines: Vec<CauseLine>, hints: &Hints) -> Vec<CauseLine> {
 }
 
 /// Returns the lines that say where the bug is, or that this is not known.
-fn where_lines(bug: &Bug<'_>, stacks: &[StackDump]) -> Vec<CauseLine> {
+fn where_lines(bug: &Bug<'_>, stacks: &[StackDump], hints: &Hints) -> Vec<CauseLine> {
     let seen = CodePlace::of_stacks(stacks, None);
     let mut lines = match bug.cause() {
         Some(cause) => cause.where_lines(seen),
         None => seen.iter().map(CodePlace::line).collect(),
     };
+    lines.extend(hints.printed.iter().map(CodePlace::line));
     lines.extend(bug.may_mix().then(|| match lines.is_empty() {
         true => CauseLine::new(
             "where",
@@ -70,7 +73,7 @@ fn where_lines(bug: &Bug<'_>, stacks: &[StackDump]) -> Vec<CauseLine> {
         ),
         false => CauseLine::new(
             "note",
-            "this names no code that all runs share, so the group may mix bugs",
+            "the runs may differ in the code that failed, so this group may mix bugs",
         ),
     }));
     lines
@@ -90,18 +93,40 @@ fn untested_line(bug: &Bug<'_>) -> Option<CauseLine> {
 
 /// Returns the short form of the cause or, if that was not tested, of the faults.
 fn brief_cause(bug: &Bug<'_>, violation: Option<&Violation>, origin: Origin) -> Vec<CauseLine> {
-    match bug.cause() {
+    let mut lines = match bug.cause() {
         Some(cause) => cause.brief_lines(),
-        None if bug.example.filed_violation().is_none() => vec![],
-        None => {
-            let faults = violation.map(|it| it.fault_line(origin == Origin::Shrunk));
-            let faults = faults.map(|it| CauseLine::new(it.label, it.joined()));
-            [CauseLine::not_tested()]
-                .into_iter()
-                .chain(faults)
-                .collect()
-        }
+        None => Vec::from_iter(
+            bug.example
+                .filed_violation()
+                .map(|_| CauseLine::not_tested()),
+        ),
+    };
+    let Some(violation) = violation.filter(|_| is_unfinished(bug)) else {
+        return lines;
+    };
+    if bug.cause().is_none_or(|it| it.faults.is_empty()) {
+        let faults = violation.fault_line(origin == Origin::Shrunk);
+        lines.push(CauseLine::new(faults.label, faults.joined()));
     }
+    if let Some(lost) = violation
+        .lost_file_operations
+        .as_ref()
+        .filter(|it| !it.tested)
+    {
+        let text = format!(
+            "not tested, but undone by {}: {}",
+            lost.origin(),
+            lost.names()
+        );
+        lines.push(CauseLine::new("lost", text));
+    }
+    lines
+}
+
+/// Returns whether `squall explain` can add to the cause of `bug`.
+fn is_unfinished(bug: &Bug<'_>) -> bool {
+    bug.example.filed_violation().is_some()
+        && bug.cause().is_none_or(|it| it.extent == Extent::Partial)
 }
 
 impl Sweep {
@@ -138,7 +163,7 @@ impl Sweep {
         let smaller = plan.map(|_| shrunk_dir).or(cause_dir);
         let stacks = stacks.or_else(|| Some(summary(kept)?.stacks(fingerprint)));
         let stacks = stacks.unwrap_or_default();
-        let places = where_lines(bug, &stacks);
+        let places = where_lines(bug, &stacks, &hints);
         let [mut lines, mut brief] = [
             self.lines_of(bug, violation, origin),
             brief_cause(bug, violation, origin),
@@ -166,6 +191,12 @@ impl Sweep {
             let error = logs.first_error(&hints.names).filter(is_new);
             brief.extend(error.map(|it| CauseLine::new("log", it)));
         }
+        let commands = Vec::from_iter(replay.into_iter().chain(self.commands(record)));
+        let explain = record
+            .kept
+            .as_ref()
+            .filter(|_| is_unfinished(bug) && plan.is_none());
+        let explain = explain.map(|dir| self.with_system(CommandLine::new("explain").path(dir)));
         Diagnosis {
             violation,
             origin,
@@ -176,7 +207,8 @@ impl Sweep {
             brief,
             hints,
             smallest: smaller.or(record.kept.clone()),
-            commands: replay.into_iter().chain(self.commands(record)).collect(),
+            next: explain.or(commands.first().cloned()),
+            commands,
         }
     }
 

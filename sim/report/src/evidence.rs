@@ -2,6 +2,8 @@
 
 use crate::{
     BinaryDetails, FailureSummary, RunReport,
+    bugs::CodePlace,
+    cause::NO_PANIC,
     chart::sorted_violations,
     excerpt::excerpt_with,
     impact::{ImpactKind, describe, impacts},
@@ -19,6 +21,9 @@ const OPS_MAX: usize = 4;
 
 /// The time after a message on a path in which a fault on one of its hosts may interrupt the path.
 const INTERRUPTION: Duration = Duration::from_millis(200);
+
+/// The time before a program's failure in which it prints its report.
+const REPORTING: Duration = Duration::from_millis(100);
 
 /// Returns a line for each fault that hit a host just after it took part in one of `messages`.
 fn interruptions(history: &[Entry], messages: &[&TraceEvent]) -> Vec<StoryLine> {
@@ -69,6 +74,21 @@ pub fn add_new_lines(
         return;
     };
     let output = &output[..output.partition_point(|line| line.at <= at)];
+    if summary
+        .violations
+        .first()
+        .is_some_and(|it| it.checker == NO_PANIC)
+    {
+        // A program's last line is followed by its failure.
+        let host = output
+            .iter()
+            .rfind(|it| it.about != "squall")
+            .map(|it| it.from);
+        let last = output
+            .iter()
+            .filter(|it| Some(it.from) == host && it.at + REPORTING >= at);
+        details.hints.printed = CodePlace::of_output(last.map(|it| it.text.as_str()));
+    }
     details.hints.new_lines = match passing {
         Some(known) => NewLines::find(output, known, Baseline::PassingRuns),
         None => {

@@ -2,6 +2,7 @@
 //! services, and unusual log lines.
 
 use crate::{
+    bugs::CodePlace,
     names::NodeNames,
     narrative::{LineKind, StoryLine, seconds},
     new_lines::NewLines,
@@ -19,6 +20,9 @@ pub(crate) struct Hints {
     /// interrupted them.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub(crate) messages: Vec<StoryLine>,
+    /// The stacks that a program printed as it failed.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub(crate) printed: Vec<CodePlace>,
     /// A request between nodes that got no response, and its repetition.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub(crate) retry: Vec<StoryLine>,

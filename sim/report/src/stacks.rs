@@ -191,6 +191,13 @@ fn frames(stack: &Stack, limit: usize) -> Vec<String> {
     lines
 }
 
+/// Returns the last two parts of a path outside the project, whose start is that of another computer.
+pub(crate) fn short_path(file: &str) -> &str {
+    let start = file.rmatch_indices('/').nth(1);
+    let start = start.filter(|_| file.starts_with(['/', '.']));
+    &file[start.map_or(0, |it| it.0 + 1)..]
+}
+
 /// Returns the innermost calls of the program itself that have names.
 pub(crate) fn own_frames(stack: &Stack) -> Vec<String> {
     const FRAMES_MAX: usize = 12;
@@ -199,15 +206,11 @@ pub(crate) fn own_frames(stack: &Stack) -> Vec<String> {
         let Some((file, line)) = frame.file.as_ref().zip(frame.line) else {
             return Some(name.clone());
         };
-        // The start of a path outside the project is that of another computer.
-        let start = file
-            .rmatch_indices('/')
-            .nth(1)
-            .filter(|_| file.starts_with(['/', '.']));
-        Some(format!(
-            "{name} ({}:{line})",
-            &file[start.map_or(0, |it| it.0 + 1)..]
-        ))
+        Some(format!("{name} ({}:{line})", short_path(file)))
+    };
+    let is_standard = |it: &&Frame| {
+        it.file.as_ref().is_some_and(|it| it.starts_with("/rustc/"))
+            || it.function.as_deref() == Some("runtime.main")
     };
     let own = stack.frames.iter().skip(stack.focus);
     let is_start = |it: &Frame| {
@@ -217,6 +220,7 @@ pub(crate) fn own_frames(stack: &Stack) -> Vec<String> {
         )
     };
     own.take_while(|it| !is_start(it))
+        .filter(|it| !is_standard(it))
         .filter_map(describe)
         .take(FRAMES_MAX)
         .collect()

@@ -18,6 +18,12 @@ use squall_judge::Verdict;
 /// The lines of a failure besides its heading, its id, its page and its command.
 const BODY_LINES: usize = screen::LINES_MAX - 4;
 
+/// The starts of the lines that follow a program's error, but say nothing about it.
+const ASIDES: [&str; 2] = [
+    "note: run with `RUST_BACKTRACE",
+    "[calls that Squall does not provide",
+];
+
 fn field(label: &str, lines: impl IntoIterator<Item = String>) -> String {
     let labels = std::iter::once(label).chain(std::iter::repeat(""));
     labels
@@ -97,7 +103,8 @@ impl Sweep {
                 diagnosis
                     .brief
                     .iter()
-                    .filter(|it| !holds.contains(&it.text))
+                    // The program's own output follows.
+                    .filter(|it| !holds.contains(&it.text) && it.label != "log")
                     .cloned(),
             );
         } else {
@@ -115,6 +122,8 @@ impl Sweep {
             lines.extend(places.filter(|it| !holds.contains(&it.text)).cloned());
         }
         let output = incident.iter().flat_map(|it| &it.2.output);
+        // These would take the place of the error in a short excerpt.
+        let output = output.filter(|it| !ASIDES.iter().any(|aside| it.starts_with(aside)));
         let output = Vec::from_iter(output.map(|line| format!("| {line}")));
         // A test runner states the failure last.
         let used = lines
@@ -131,7 +140,7 @@ impl Sweep {
         }
         let page = diagnosis.smallest.iter();
         out += &field("page", page.map(|dir| format!("{dir}/report.html")));
-        out.extend(diagnosis.commands.first().map(|it| format!("  {it}\n")));
+        out.extend(diagnosis.next.map(|it| format!("  {it}\n")));
         out
     }
 }

@@ -95,7 +95,11 @@ pub(super) fn investigate(
         let mut found = inquire(bench, plan, |_| true)?;
         adjust(&mut found.cause);
         if !budget.is_cancelled() {
-            bench.conclude(&mut found, dir);
+            // An archive or a shared directory may be read-only.
+            bench.conclude(
+                &mut found,
+                dir.filter(|it| tempfile::tempfile_in(it).is_ok()),
+            );
         }
         Some(found)
     })
@@ -131,7 +135,7 @@ pub(crate) fn shares_place(
         let sites = Signature::at(place.to_vec()).lost_sites();
         let mut is_shared =
             !sites.is_empty() && !bench.fails(files::surviving(&plan, &sites)).ok()?;
-        for part in place.iter().filter(|it| !matches!(it, Place::Lost(_))) {
+        for part in place {
             is_shared = is_shared || place::has_part(bench, &plan, part).ok()?;
         }
         Some(is_shared)

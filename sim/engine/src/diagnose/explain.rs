@@ -248,7 +248,7 @@ pub fn explain(
         cancelled: budget.is_cancelled(),
         cause,
         plan_name: name,
-        origin,
+        origin: shown,
         system,
         reused,
         uncounted: runner.lab.uncounted,

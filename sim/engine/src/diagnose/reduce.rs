@@ -1,7 +1,7 @@
 //! The one entry of `shrink`, `explain`, `keep` and `verify` to the [reducer](super::cause). It continues
 //! from the result that a sweep or an earlier command has stored with a saved run.
 
-use super::cause::{Investigation, investigate, plan_hash};
+use super::cause::{Investigation, investigate, is_enabled, plan_hash};
 use crate::{
     Error, Systems,
     artifacts::SavedRun,
@@ -51,6 +51,26 @@ fn is_current(run: &SavedRun, plan: &Plan, systems: &Systems) -> bool {
         && systems.get(&plan.system).is_ok_and(has_same_programs)
 }
 
+fn still_fails(lab: &mut Lab<'_>, found: &Investigation, target: &Target) -> bool {
+    lab.runs += 1;
+    occurs(lab.executor, target, &found.plan.clone().into()).is_ok_and(|fails| fails)
+}
+
+/// Returns the stored cause of `plan`, or of the plan of `saved` from which that was shrunk, if it is
+/// that of the present programs.
+pub(crate) fn confirmed(
+    lab: &mut Lab<'_>,
+    (plan, saved): (&Plan, &SavedRun),
+    target: &Target,
+) -> Option<Investigation> {
+    let systems = lab.executor.systems();
+    let found = stored(saved, target, systems)?;
+    let hashes = [plan_hash(plan), plan_hash(&saved.load_plan(systems).ok()?)];
+    let is_valid = hashes.contains(found.cause.plan_sha256.as_ref()?)
+        && is_current(&cause_run(saved), &found.plan, systems);
+    (is_valid && still_fails(lab, &found, target)).then_some(found)
+}
+
 /// Reduces `plan` to the work and the faults that its violation `target` needs, as far as `budget`
 /// allows. The result is stored with `saved`, the plan's run. Returns `None` if the plan does not fail,
 /// or if the budget allows no run.
@@ -60,19 +80,24 @@ pub(crate) fn reduce(
     target: &Target,
     budget: Budget<'_>,
 ) -> Result<Option<Investigation>, Error> {
+    if !is_enabled() {
+        return Ok(None);
+    }
     let (systems, hash) = (lab.executor.systems(), Some(plan_hash(plan)));
     let earlier = saved.and_then(|it| stored(it, target, systems));
-    let earlier = earlier.filter(|it| {
-        it.cause.plan_sha256 == hash && {
-            lab.runs += 1;
-            occurs(lab.executor, target, &it.plan.clone().into()).is_ok_and(|fails| fails)
-        }
-    });
     let is_finished = |it: &Investigation| {
         it.cause.extent == Extent::Complete
             && it.cause.untested.is_empty()
             && saved.is_some_and(|saved| is_current(&cause_run(saved), &it.plan, systems))
     };
+    // The result for a shrunk plan does not replace that for the original one.
+    let is_foreign = |it: &Investigation| it.cause.plan_sha256 != hash && is_finished(it);
+    let is_own = |it: &&SavedRun| {
+        it.load_plan(systems)
+            .is_ok_and(|it| Some(plan_hash(&it)) == hash)
+    };
+    let dir = saved.filter(|it| is_own(it) || !earlier.as_ref().is_some_and(is_foreign));
+    let earlier = earlier.filter(|it| it.cause.plan_sha256 == hash && still_fails(lab, it, target));
     let (start, harmless) = match earlier {
         Some(earlier) if is_finished(&earlier) => return Ok(Some(earlier)),
         Some(earlier) => (earlier.plan, earlier.cause.harmless),
@@ -82,7 +107,7 @@ pub(crate) fn reduce(
         lab,
         (&start, target),
         budget,
-        saved.map(SavedRun::dir),
+        dir.map(SavedRun::dir),
         |cause| {
             cause.plan_sha256 = hash;
             cause.harmless.splice(..0, harmless);

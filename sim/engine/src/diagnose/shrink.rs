@@ -224,8 +224,8 @@ pub(crate) fn shrink_within(
     };
     let mut origin = Origin::saved(&path, &plan, &selection, systems).map_or_else(fresh, Ok)?;
     let (mut failure, mut runs) = (origin.failure.clone(), u64::from(!origin.is_stored));
-    let cause = origin.cause(&path, systems);
-    let has_weakest_faults = cause.is_some();
+    let (cause, is_weakest) = origin.cause(&path, systems).unzip();
+    let mut has_weakest_faults = is_weakest == Some(true);
     let mut plan_of_cause = cause.as_ref().map(|it| it.plan.clone());
     origin = cause.unwrap_or(origin);
     let (
@@ -251,7 +251,7 @@ pub(crate) fn shrink_within(
             }
             runs += 1;
         }
-        origin = fresh()?;
+        (origin, has_weakest_faults) = (fresh()?, false);
         failure = origin.failure.clone();
     };
     let target = failure.exact.clone();

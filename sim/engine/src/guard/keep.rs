@@ -12,7 +12,7 @@ use crate::{
     artifacts::{SavedRun, plan_path, smallest_plan_path},
     build_info,
     bundle::RunInput,
-    diagnose::{cause, reduce},
+    diagnose::reduce,
     guard::regression::{self, header, nearby, survey::Survey},
     input,
     lab::{
@@ -187,8 +187,7 @@ pub fn keep_measured(
     let may_edit = !limits.exact && may_vary && stored.never.is_empty();
     let is_small = stored.runs_test() || header::is_reduced(&source);
     let run = SavedRun::of_plan(&file);
-    let needs_reduction =
-        may_edit && (!is_small || anchors::needs_losses(&stored)) && cause::is_enabled();
+    let needs_reduction = may_edit && (!is_small || anchors::needs_losses(&stored));
     let reduce = || {
         reduce::reduce(
             &mut lab,
@@ -206,7 +205,7 @@ pub fn keep_measured(
     let smaller = smaller.filter(|it| !is_small && !is_same_load(it, &given.plan));
     let mut better = smaller.map(|it| candidate(it, KeptPlan::Reduced));
     let cause = reduced
-        .or_else(|| reduce::stored(run.as_ref()?, &target, systems))
+        .or_else(|| reduce::confirmed(&mut lab, (&given.plan, run.as_ref()?), &target))
         .map(|it| it.cause);
     let harmless = cause.as_ref().map_or(&[][..], |it| &it.harmless);
     let mut alternatives = Vec::new();

@@ -253,6 +253,7 @@ pub fn verify(
     let (plan, source) = (load_plan(&file, systems)?, input::read(&file)?);
     let store = Store::open(&file, &source)?;
     let before = recorded(&plan, (&file, &source), &store)?;
+    moved::place_of(&before)?;
     let (target, earlier) = (Target::of_regression(&before), Tally::of_rate(before.rate));
     let has_bug = |result: &RunResult| has_bug(target.as_ref(), result);
     let known = options.known.load(vec![])?;

@@ -3,6 +3,7 @@
 use super::{BugKey, Cause, Extent, Place, RAFT};
 use crate::{
     Record, Sweep,
+    cause::without_line,
     result::{RunFinding, RunResult},
     seed::Seed,
     tally::FullRun,
@@ -91,6 +92,10 @@ impl<'s> Bug<'s> {
 
     /// Returns whether nothing in the identity points at the program, so that other bugs can share it.
     pub(crate) fn may_mix(&self) -> bool {
+        // Such a panic is identified by its source file.
+        let has_only_file = |it: &RunFinding| {
+            it.function.is_none() && without_line(&it.fingerprint) != it.fingerprint
+        };
         let is_raft = self.finding().is_some_and(|it| it.checker == RAFT);
         self.key
             .signature
@@ -98,6 +103,7 @@ impl<'s> Bug<'s> {
             .flat_map(|it| &it.place)
             .any(|it| match it {
                 Place::Rule => !is_raft,
+                Place::Error => self.finding().is_some_and(has_only_file),
                 other => matches!(other, Place::Unknown | Place::LocalRead),
             })
     }

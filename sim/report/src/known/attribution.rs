@@ -1,7 +1,7 @@
 //! Attributes each finding of a run to the bugs that experiments have shown to cause it.
 
 use crate::{
-    bugs::{BugKey, RAFT},
+    bugs::{BugKey, Place, RAFT},
     result::{FindingClass, RunFinding, RunResult},
 };
 use squall_collections::internal::Collect;
@@ -35,8 +35,15 @@ fn follows(finding: &RunFinding, origin: &RunFinding) -> bool {
         FindingClass::EmptyRun | FindingClass::EarlyFaults | FindingClass::NoVerdict => false,
     };
     let is_corrupt = is_violation(origin) && STATE_CHECKERS.contains(&&*origin.checker);
-    (is_corrupt && is_later)
-        || (origin.is_rule() && finding.is_rule() && finding.checker == origin.checker)
+    // A checker reports one violation first, under which runs are filed. It need not be the earliest.
+    let is_sibling = origin.is_rule() && !origin.is_later && finding.checker == origin.checker;
+    (is_corrupt && is_later) || (is_sibling && finding.is_rule())
+}
+
+/// Returns whether `bug` is that of a test which is not the one that failed in `finding`.
+fn is_other_test(finding: &RunFinding, bug: &BugKey) -> bool {
+    let mut places = bug.signature.iter().flat_map(|it| &it.place);
+    places.any(|it| matches!(it, Place::Test(name) if finding.test.as_ref() != Some(name)))
 }
 
 /// Attributes the findings of one run. Besides its own bug, a violation has that of another one if:
@@ -72,7 +79,7 @@ pub(super) fn attribute(findings: Vec<RunFinding>) -> Vec<Attributed> {
             if is_tested {
                 own.iter()
                     .any(|own| own == bug || (loses_data && own.signature == bug.signature))
-            } else if finding.class != FindingClass::Violation {
+            } else if finding.class != FindingClass::Violation || is_other_test(&finding, bug) {
                 false
             } else if finding.is_later && finding.symptom.is_none() {
                 // After a checker's first violation, a symptom often cannot be proved.

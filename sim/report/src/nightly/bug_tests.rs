@@ -101,9 +101,9 @@ impl Job {
             let bug = details_of(&self.0, it).bug.iter();
             let file = bug
                 .flat_map(|it| &it.signature)
-                .flat_map(|it| &it.files)
+                .flat_map(Signature::lost_sites)
                 .next();
-            let file = file.cloned().map_or("untested".into(), String::from);
+            let file = file.map_or("untested".into(), String::from);
             let (file, known) = (
                 file.trim_start_matches("contents of "),
                 it.known.map_or("", |_| " known"),
@@ -176,6 +176,62 @@ fn a_marked_bug_covers_only_the_findings_that_it_explains() {
     ] {
         assert_eq!(
             run(0, &findings).first_new_finding(&job.known()),
+            new,
+            "{findings:?}"
+        );
+    }
+}
+
+#[test]
+fn a_known_rule_covers_its_consequences_but_nothing_that_came_first() {
+    let at = |name, at_s, is_later| RunFinding {
+        at_s: Some(at_s),
+        is_later,
+        ..violation(name, "")
+    };
+    let mut known = KnownFailures::default();
+    for name in ["raft/vote", "watch/gap"] {
+        let mut entry = KnownFailure::default();
+        entry.set_bug(at(name, 1.0, false).bug());
+        known.entries.push(entry);
+    }
+    for (findings, new) in [
+        (
+            [
+                at("raft/vote", 1.0, false),
+                at("no-panic/panic", 2.0, false),
+            ],
+            None,
+        ),
+        (
+            [
+                at("raft/vote", 2.0, false),
+                at("no-panic/panic", 1.0, false),
+            ],
+            Some(1),
+        ),
+        (
+            [at("raft/log", 1.0, false), at("raft/vote", 2.0, true)],
+            Some(0),
+        ),
+        (
+            [at("watch/gap", 2.0, false), at("watch/order", 1.0, true)],
+            None,
+        ),
+        (
+            [
+                at("watch/gap", 1.0, false),
+                at("no-panic/panic", 2.0, false),
+            ],
+            Some(1),
+        ),
+        (
+            [at("watch/gap", 1.0, false), at("lease/early", 2.0, false)],
+            Some(1),
+        ),
+    ] {
+        assert_eq!(
+            run(0, &findings).first_new_finding(&known),
             new,
             "{findings:?}"
         );

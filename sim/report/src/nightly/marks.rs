@@ -3,7 +3,7 @@
 use super::{FindingStatus, NightlyHistory, NightlyRun, details::as_cause, tracks::Occurrence};
 use crate::{
     KnownFailure, KnownFailures,
-    bugs::BugKey,
+    bugs::{BugKey, Place},
     cause::{NOT_CAUGHT, covers},
     known::FailureRate,
     renamed,
@@ -202,10 +202,11 @@ impl NightlyHistory {
             .iter()
             .flat_map(|it| (it.details.consequences.iter()).map(|kind| (&it.found.scenario, kind)));
         let mut entry = consequence_entry(cause, with.into_iter().collect(), followers)?;
-        // Other seeds and scenarios show the same harm as other kinds of violation.
+        // Other seeds and scenarios show the same harm as a breach of another rule.
         let widened = entry.fingerprints.iter().map(|kind| {
             let checker = kind.split('/').next().unwrap_or(kind);
-            let is_narrow = checker == "unknown" || entry.with.iter().any(|it| covers(checker, it));
+            let is_narrow =
+                !Place::is_rule(checker, None) || entry.with.iter().any(|it| covers(checker, it));
             if is_narrow { kind } else { checker }.to_string()
         });
         entry.fingerprints = widened.collect_set().into_iter().collect();

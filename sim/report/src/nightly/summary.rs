@@ -122,10 +122,15 @@ impl<'s> Groups<'s> {
         // A known failure that occurs only with new ones has not been resolved.
         for run in sweep.failed_runs() {
             for it in first_violations(&run.result) {
-                let (scenario, bug) = (&run.result.scenario, it.bug());
-                let Some(entry) = sweep
-                    .known
-                    .covering_bug(scenario, &it.fingerprint, Some(&bug))
+                let covering = |bug| {
+                    sweep
+                        .known
+                        .covering_bug(&run.result.scenario, &it.fingerprint, Some(&bug))
+                };
+                let Some(entry) = [it.bug()]
+                    .into_iter()
+                    .chain(it.former_bug())
+                    .find_map(covering)
                 else {
                     continue;
                 };

@@ -9,7 +9,7 @@ use super::{
     key,
 };
 use crate::{
-    bugs::{BugKey, Signature},
+    bugs::{BugKey, Place, Signature},
     cause::{NOT_CAUGHT, covers},
     thresholds::RESOLVED_SIGNIFICANCE,
 };
@@ -42,6 +42,10 @@ impl Occurrence<'_> {
         };
         let sites = |bug: &BugKey| bug.signature.as_ref().map(Signature::lost_sites);
         let is_alike = own.manifestation == former.manifestation && sites(own) == sites(former);
+        // Release 75e0ba9b gave other places a need of their own, which the former id has.
+        let mut places = own.signature.iter().flat_map(|it| &it.place);
+        let is_alike = is_alike
+            && places.all(|it| !it.is_testable() || matches!(it, Place::Lost(_) | Place::Test(_)));
         former.is_former()
             && !own.is_former()
             && (is_alike || self.details.ids.contains(&former.id()))

@@ -145,6 +145,7 @@ fn bug(sweep: &Sweep, bug: &Bug<'_>) -> Value {
     let diagnosis = sweep.diagnosis(bug);
     let mut all = json!({
         "id": bug.key.id(),
+        "former_id": bug.finding().and_then(|it| Some(it.former_bug()?.id())),
         "count": bug.count(),
         "tested": bug.is_tested() && bug.cause().is_some(),
         "reason": diagnosis.reason,

@@ -123,7 +123,10 @@ impl ObserveJob {
                 own.map(|failure| (failure, checked.run.history))
             }
         };
-        if let Some((failure, history)) = found {
+        // Another test of the same command would be another bug.
+        let is_same =
+            |it: &(Failure, _)| self.target.test.is_none() || it.0.exact.test == self.target.test;
+        if let Some((failure, history)) = found.filter(is_same) {
             observed.violated_at = Some(failure.at);
             observed.fired = fired_faults(&history);
             observed.stalled = stalled_functions(&history, failure.at, failure.ops.clone());

@@ -257,6 +257,10 @@ impl Ledger {
             let finding = &result.findings[index];
             let listed = listed(known, finding);
             let mut found = signatures(&self.state().bugs, finding);
+            // Only an investigation finds the needs that an entry of release 75e0ba9b names.
+            if listed.iter().any(|it| it.place.is_empty()) {
+                found.clear();
+            }
             found.retain(|it| !listed.contains(it) && restricted(plan, it).is_some());
             let (manifestation, terms) = (
                 finding.manifestation().to_string(),

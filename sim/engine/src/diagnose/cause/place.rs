@@ -233,13 +233,14 @@ pub(super) fn has_part(bench: &mut Bench<'_>, plan: &Plan, part: &Place) -> Resu
         _ => Ok(false),
     };
     Ok(match part {
-        Place::Lost(site) => !bench.fails(surviving(plan, [site]))?,
-        Place::Failed(_, Some(_)) => {
-            is_needed(bench)?
-                && failed_calls(bench, plan, Some(SimTime::MAX))?
-                    .iter()
-                    .any(|it| place_of(it) == *part)
+        Place::Failed(access, Some(_)) if is_needed(bench)? => {
+            let until = bench.observe(plan.clone())?.violated_at;
+            let calls = failed_calls(bench, plan, until)?;
+            let first = calls.iter().find(|it| it.access() == *access);
+            first.is_some_and(|it| place_of(it) == *part)
         }
+        // The callers test all lost sites together.
+        Place::Failed(_, Some(_)) | Place::Lost(_) => false,
         Place::Failed(_, None) | Place::Damage => is_needed(bench)?,
         Place::Race(function) => match replaced(plan, |it| it.fault.in_function(function)) {
             Some(limited) => is_needed(bench)? && failing(bench, &limited)?.is_some(),

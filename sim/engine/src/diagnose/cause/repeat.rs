@@ -5,7 +5,7 @@ use super::{
     bench::{Bench, under},
     files::surviving,
     place,
-    signature::{RESTART, class_of, is_on_ladder, rank, weakened, without},
+    signature::{RESTART, class_of, is_on_ladder, rank, replaced, weakened, without},
 };
 use crate::lab::series::Halt;
 use squall_report::internal::{Place, Signature};
@@ -46,8 +46,13 @@ pub(super) fn restricted(plan: &Plan, signature: &Signature) -> Option<Plan> {
     let is_listed = |it: &ScheduledFault| signature.needs.iter().any(|class| is_of(it, class));
     let mut plan = plan.clone();
     for class in [POWER_LOSS, RESTART] {
-        if rank(class) > highest && !signature.needs.contains(FAILPOINT) {
-            plan = weakened(&plan, class).unwrap_or(plan);
+        if rank(class) > highest && (class != RESTART || plan.nodes() > 1) {
+            let weaker = |it: &ScheduledFault| {
+                it.fault
+                    .weaker()
+                    .filter(|_| class_of(it) == class && !is_listed(it))
+            };
+            plan = replaced(&plan, weaker).unwrap_or(plan);
         }
     }
     let is_foreign = |it: &ScheduledFault| rank(class_of(it)) > highest && !is_listed(it);

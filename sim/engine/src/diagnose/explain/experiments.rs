@@ -40,9 +40,12 @@ pub(super) fn report_cause(runner: &mut Runner<'_>, original: &Plan, cause: Opti
     }
     let result = |fault: &PlannedFault| {
         let needed = cause.and_then(|it| it.faults.iter().find(|it| it.id == fault.id));
+        // Runs that may have passed by chance support no role.
+        let is_doubtful = needed.is_some_and(|it| !it.is_certain);
+        let needed = needed.filter(|_| !is_doubtful);
         let is_alone =
             needed.is_some() && cause.is_some_and(|it| it.faults.len() + it.untested.len() == 1);
-        let is_untested = cause.is_none_or(|it| it.untested.contains(&fault.id));
+        let is_untested = is_doubtful || cause.is_none_or(|it| it.untested.contains(&fault.id));
         FaultResult {
             name: match &fault.start {
                 PlannedStart::At(at) => format!("{}, at {}", fault.id, format_duration(*at)),

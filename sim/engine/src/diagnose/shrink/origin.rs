@@ -15,7 +15,7 @@ use crate::{
 };
 use squall_history::History;
 use squall_judge::check_history;
-use squall_report::{PlanInfo, RunReport};
+use squall_report::{PlanInfo, RunReport, internal::Extent};
 use squall_run::Run;
 use squall_scenario::Plan;
 use std::{
@@ -62,17 +62,18 @@ impl Origin {
     }
 
     /// Reads the run with only the needed faults, if a sweep saved one next to the plan at `path`,
-    /// and it has the same violation.
-    pub(super) fn cause(&self, path: &Path, systems: &Systems) -> Option<Origin> {
+    /// and it has the same violation. Also returns whether its faults are the weakest that suffice.
+    pub(super) fn cause(&self, path: &Path, systems: &Systems) -> Option<(Origin, bool)> {
         let own = SavedRun::of_plan(path).filter(|it| it.plan_path() == path)?;
         let found = stored(&own, &self.failure.exact, systems)?;
         // Release 75e0ba9b stored no hash.
         let hash = found.cause.plan_sha256;
+        let is_weakest = hash.is_some() && found.cause.extent == Extent::Complete;
         hash.is_none_or(|it| it == plan_hash(&self.plan))
             .then_some(())?;
         let (saved, plan) = (cause_run(&own), found.plan);
         let selection = Selection::Matching(self.failure.exact.clone());
-        Origin::read(&saved, plan, &selection, systems)
+        Some((Origin::read(&saved, plan, &selection, systems)?, is_weakest))
     }
 
     /// Checks a stored history. Any problem with it only means that the plan must run again.

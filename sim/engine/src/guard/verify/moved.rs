@@ -6,11 +6,17 @@ use crate::{
     lab::{budget::Budget, experiment::Lab},
     violation::Target,
 };
-use squall_report::internal::{Extent, Place, RunResult};
+use squall_report::internal::{Cause, Extent, Place, RunResult};
 use squall_scenario::{Plan, Regression};
 
 /// The most failing runs that are tested.
 const RUNS_MAX: usize = 20;
+
+/// Returns the place that `keep` has recorded.
+pub(super) fn place_of(recorded: &Regression) -> Result<Vec<Place>, Error> {
+    let place = recorded.place.iter().map(|it| Place::try_from(it.clone()));
+    Result::from_iter(place).map_err(|it| Error::Usage(format!("`regression.place`: {it}")))
+}
 
 /// Describes the cause of the `failing` runs, if experiments show that none is at the recorded place.
 /// In any doubt, they count as the recorded bug.
@@ -20,9 +26,7 @@ pub(super) fn other_cause<'r>(
     failing: impl Iterator<Item = (Plan, &'r RunResult)>,
     budget: Budget<'_>,
 ) -> Result<Option<String>, Error> {
-    let place = recorded.place.iter().map(|it| Place::try_from(it.clone()));
-    let place: Vec<Place> =
-        Result::from_iter(place).map_err(|it| Error::Usage(format!("`regression.place`: {it}")))?;
+    let place = place_of(recorded)?;
     let Some(violation) =
         Target::of_regression(recorded).filter(|_| !place.is_empty() && cause::is_enabled())
     else {
@@ -46,14 +50,11 @@ pub(super) fn other_cause<'r>(
         return Ok(None);
     };
     let found = reduce(lab, (&plan, None), &target, budget)?.map(|it| it.cause);
-    Ok(match found.filter(|it| it.extent == Extent::Complete) {
-        Some(cause) if cause.signature.place.iter().any(|it| place.contains(it)) => None,
-        Some(cause) => {
-            let parts = cause.signature.place.iter().filter(|it| it.is_testable());
-            Some(
-                Vec::from_iter(parts.map(ToString::to_string).chain([cause.headline()])).join("; "),
-            )
-        }
-        None => Some("not found within the budget; `squall explain` finds it".to_string()),
-    })
+    let has_moved = |it: &Cause| {
+        it.extent == Extent::Complete && !it.signature.place.iter().any(|it| place.contains(it))
+    };
+    Ok(found.filter(has_moved).map(|cause| {
+        let parts = cause.signature.place.iter().filter(|it| it.is_testable());
+        Vec::from_iter(parts.map(ToString::to_string).chain([cause.headline()])).join("; ")
+    }))
 }

@@ -198,7 +198,7 @@ fn failure(sweep: &Sweep, bug: &Bug<'_>) -> String {
         lines.extend(sweep.notes_on(record).map(|it| CauseLine::new("note", it)));
         lines.extend(diagnosis.brief);
         out += &screen::fitted(lines, screen::LINES_MAX - 3);
-        out.extend(diagnosis.commands.first().map(|it| format!("  {it}\n")));
+        out.extend(diagnosis.next.map(|it| format!("  {it}\n")));
         return out;
     }
     out.extend(
