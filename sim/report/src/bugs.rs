@@ -7,15 +7,15 @@ mod key;
 mod list;
 mod place;
 mod printed;
+mod rules;
 pub(crate) mod screen;
 #[cfg(test)]
 mod tests;
 mod wording;
 
-pub use cause::{Cause, Ext4Test, Extent, FileSite, NeededFault, Signature, Trials};
-pub use code::CodePlace;
+pub use cause::{Cause, CodePlace, Ext4Test, Extent, NeededFault, Signature, Trials};
 pub use fired::{FiredFault, fired_faults, stalled_functions};
 pub use key::{BugKey, family_of};
 pub use list::Bug;
-pub use place::{Place, RAFT};
+pub use place::{FileSite, Place};
 pub use wording::CauseLine;

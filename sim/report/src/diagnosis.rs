@@ -120,6 +120,12 @@ fn brief_cause(bug: &Bug<'_>, violation: Option<&Violation>, origin: Origin) -> 
         );
         lines.push(CauseLine::new("lost", text));
     }
+    lines.extend(
+        violation
+            .aborted_journal
+            .iter()
+            .map(|it| CauseLine::new("disk", it)),
+    );
     lines
 }
 

@@ -8,7 +8,7 @@ pub use crate::thresholds::UNGUIDED_EVERY;
 pub use crate::{
     bugs::{
         Bug, BugKey, Cause, CauseLine, CodePlace, Ext4Test, Extent, FileSite, NeededFault, Place,
-        RAFT, Signature, Trials,
+        Signature, Trials,
     },
     coverage::{Coverage, GoalKind},
     known::FailureRate,

@@ -216,7 +216,7 @@ pub(crate) fn own_frames(stack: &Stack) -> Vec<String> {
     let is_start = |it: &Frame| {
         matches!(
             it.function.as_deref(),
-            Some("start_thread" | "_start" | "runtime.goexit")
+            Some("start_thread" | "clone" | "clone3" | "_start" | "runtime.goexit")
         )
     };
     own.take_while(|it| !is_start(it))

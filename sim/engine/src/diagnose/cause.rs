@@ -15,6 +15,7 @@ mod ledger;
 mod messages;
 mod place;
 mod repeat;
+mod requests;
 mod signature;
 mod window;
 mod work;

@@ -165,7 +165,7 @@ pub fn explain(
     if let Some(mismatch) = environment_mismatch(&path, systems) {
         on_event(ExplainEvent::EnvironmentMismatch(&mismatch));
     }
-    let mut store = Store::open(&path, &input::read(&path)?)?;
+    let store = Store::open(&path, &input::read(&path)?)?;
     let selection = saved_target(&path)?.map_or(Selection::Earliest, Selection::Matching);
     let executor = Executor::new(systems, options.jobs, cancel);
     let Some((mut failure, mut history)) = find_failure(&executor, &plan, selection)? else {
@@ -215,7 +215,6 @@ pub fn explain(
         )?
     {
         let file = cause_run(&saved).plan_path();
-        store = Store::open(&file, &input::read(&file)?)?;
         (plan, (failure, history), name) =
             (reduced.plan.clone(), found, file.display().to_string());
         (shown, runner.lab.runs) = (PlanOrigin::File, runner.lab.runs + 1);
@@ -232,7 +231,7 @@ pub fn explain(
     let cause = reduced.map(|it| it.cause);
     response::trace_response(&mut runner, &plan, Response::of(&failure, &history))?;
     experiments::report_cause(&mut runner, &original, cause.as_ref());
-    let reused = experiments::measure_rate(&mut runner, &plan, store)?;
+    let reused = experiments::measure_rate(&mut runner, &original, store)?;
     experiments::test_targets(&mut runner, &plan, &history);
     runner.budget = budget;
     let damage = experiments::test_timing(&mut runner, &plan, failure.at);

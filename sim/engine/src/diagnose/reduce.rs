@@ -59,16 +59,15 @@ fn still_fails(lab: &mut Lab<'_>, found: &Investigation, target: &Target) -> boo
 /// Returns the stored cause of `plan`, or of the plan of `saved` from which that was shrunk, if it is
 /// that of the present programs.
 pub(crate) fn confirmed(
-    lab: &mut Lab<'_>,
     (plan, saved): (&Plan, &SavedRun),
     target: &Target,
+    systems: &Systems,
 ) -> Option<Investigation> {
-    let systems = lab.executor.systems();
     let found = stored(saved, target, systems)?;
     let hashes = [plan_hash(plan), plan_hash(&saved.load_plan(systems).ok()?)];
     let is_valid = hashes.contains(found.cause.plan_sha256.as_ref()?)
         && is_current(&cause_run(saved), &found.plan, systems);
-    (is_valid && still_fails(lab, &found, target)).then_some(found)
+    is_valid.then_some(found)
 }
 
 /// Reduces `plan` to the work and the faults that its violation `target` needs, as far as `budget`

@@ -205,7 +205,7 @@ pub fn keep_measured(
     let smaller = smaller.filter(|it| !is_small && !is_same_load(it, &given.plan));
     let mut better = smaller.map(|it| candidate(it, KeptPlan::Reduced));
     let cause = reduced
-        .or_else(|| reduce::confirmed(&mut lab, (&given.plan, run.as_ref()?), &target))
+        .or_else(|| reduce::confirmed((&given.plan, run.as_ref()?), &target, systems))
         .map(|it| it.cause);
     let harmless = cause.as_ref().map_or(&[][..], |it| &it.harmless);
     let mut alternatives = Vec::new();

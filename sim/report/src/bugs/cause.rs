@@ -1,8 +1,8 @@
 //! The cause of a violation, as far as experiments have shown it.
 
-use super::{CodePlace, Place};
+use super::{FileSite, Place};
 use serde::{Deserialize, Serialize};
-use squall_history::{FileChange, LostOperation, calls::site_pattern, internal::FileCallRecord};
+use squall_history::{LostOperation, internal::FileCallRecord};
 use std::collections::BTreeSet;
 
 /// The place of a bug, and what it needs. Release 75e0ba9b had no places, and identified a bug by the rest.
@@ -28,6 +28,11 @@ impl Signature {
         }
     }
 
+    /// Returns whether the headline adds anything to the name of the violation.
+    pub fn is_informative(&self) -> bool {
+        !(self.place.iter()).any(|it| matches!(it, Place::Error | Place::Rule | Place::Unknown))
+    }
+
     /// Returns the sites at which data must be lost.
     pub fn lost_sites(&self) -> BTreeSet<FileSite> {
         let placed = self.place.iter().filter_map(|it| match it {
@@ -38,50 +43,14 @@ impl Signature {
     }
 }
 
-/// A kind of change to all files that have one purpose. It is stored as text, such as
-/// `contents of db/*.log` or `name of CURRENT`.
-#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
-#[serde(into = "String", try_from = "String")]
-pub enum FileSite {
-    /// The writes to the files with this pattern, and the changes to their lengths.
-    Contents(String),
-    /// The creation, renaming and removal of the paths with this pattern.
-    Name(String),
-}
-
-impl FileSite {
-    /// Returns the site to which a lost operation belongs.
-    pub fn of(lost: &LostOperation) -> FileSite {
-        let path = lost.renamed_to.as_ref().unwrap_or(&lost.path);
-        let pattern = site_pattern(path.trim_end_matches('/'));
-        match lost.call {
-            FileChange::Create | FileChange::Rename | FileChange::Remove => FileSite::Name(pattern),
-            _ => FileSite::Contents(pattern),
-        }
-    }
-}
-
-impl From<FileSite> for String {
-    fn from(site: FileSite) -> String {
-        match site {
-            FileSite::Contents(pattern) => format!("contents of {pattern}"),
-            FileSite::Name(pattern) => format!("name of {pattern}"),
-        }
-    }
-}
-
-impl TryFrom<String> for FileSite {
-    type Error = String;
-
-    fn try_from(text: String) -> Result<FileSite, String> {
-        match text.split_once(" of ") {
-            Some(("contents", pattern)) => Ok(FileSite::Contents(pattern.to_string())),
-            Some(("name", pattern)) => Ok(FileSite::Name(pattern.to_string())),
-            _ => Err(format!(
-                "expected `contents of PATTERN` or `name of PATTERN`, found `{text}`"
-            )),
-        }
-    }
+/// One event in the program.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct CodePlace {
+    /// The event.
+    pub about: String,
+    /// The calls that led to it, innermost first, if the program has symbols.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub frames: Vec<String>,
 }
 
 /// The results of one experiment under several timings.

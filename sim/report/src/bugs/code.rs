@@ -1,6 +1,6 @@
 //! Points at the code behind a failure: the operation, the crash, the race or the step, with its callers.
 
-use super::{Cause, CauseLine, Extent, Place};
+use super::{Cause, CauseLine, CodePlace, Extent, Place};
 use crate::{
     lost_operations::describe,
     narrative::seconds,
@@ -8,7 +8,6 @@ use crate::{
     schedule::schedule_lines,
     stacks::{is_idle, own_frames},
 };
-use serde::{Deserialize, Serialize};
 use squall_history::{
     Entry, EntryKind, Observation,
     internal::FileCallRecord,
@@ -24,16 +23,6 @@ const NAMED_MAX: usize = 2;
 
 /// A function that returns the stack of the first selected call.
 pub type Callers<'a> = &'a dyn Fn(&dyn Fn(&FileCallRecord) -> bool) -> Option<Stack>;
-
-/// One event in the program.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct CodePlace {
-    /// The event.
-    pub about: String,
-    /// The calls that led to it, innermost first, if the program has symbols.
-    #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    pub frames: Vec<String>,
-}
 
 impl CodePlace {
     fn new(about: String, stack: Option<&Stack>) -> CodePlace {
@@ -78,10 +67,8 @@ impl CodePlace {
                     .filter(|it| it.is_suspect)
                     .take(NAMED_MAX),
             );
-            // Of several threads that wait, any may be innocent.
-            let busy = Vec::from_iter(dump.stacks.iter().filter(|it| !is_idle(it)));
-            if shown.is_empty() && busy.len() == 1 {
-                shown = busy;
+            if shown.is_empty() {
+                shown.extend(dump.stacks.iter().filter(|it| !is_idle(it)).take(NAMED_MAX));
             }
             shown.into_iter().map(|stack| {
                 let state = stack.threads.first().map_or("waits", |it| &it.state);

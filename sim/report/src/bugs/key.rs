@@ -1,6 +1,6 @@
 //! Decides which failed runs have the same bug.
 
-use super::{Extent, Place, Signature};
+use super::{Extent, Place, Signature, rules::MISSED_WRITE};
 use crate::result::{FindingClass, RunFinding, RunResult};
 use sha2::{Digest, Sha256};
 use squall_judge::internal::{Finding, SymptomKind};
@@ -50,9 +50,7 @@ pub fn family_of(finding: &Finding) -> Option<&'static str> {
 fn family(symptom: SymptomKind) -> Option<&'static str> {
     Some(match symptom {
         // The later operations decide which of these a history can prove.
-        SymptomKind::LostWrite | SymptomKind::StaleRead | SymptomKind::StaleOrLost => {
-            "missed-write"
-        }
+        SymptomKind::LostWrite | SymptomKind::StaleRead | SymptomKind::StaleOrLost => MISSED_WRITE,
         SymptomKind::FailedWrite => "failed-write",
         SymptomKind::AppliedTwice | SymptomKind::DeliveredTwice => "duplicate",
         SymptomKind::UnwrittenValue => "unwritten-value",
@@ -75,6 +73,15 @@ impl RunFinding {
             .unwrap_or(&self.fingerprint)
     }
 
+    /// A wrong local read has missed a write, even if the history does not show which.
+    fn manifestation_at(&self, signature: Option<&Signature>) -> &str {
+        let is_local = signature.is_some_and(|it| it.place.contains(&Place::LocalRead));
+        match is_local && Place::may_be_local(&self.checker, self.family()) {
+            true => MISSED_WRITE,
+            false => self.manifestation(),
+        }
+    }
+
     fn former_manifestation(&self) -> &str {
         self.family().unwrap_or(&self.fingerprint)
     }
@@ -83,7 +90,7 @@ impl RunFinding {
     pub fn resembles(&self, bug: &BugKey) -> bool {
         match bug.is_former() {
             true => bug.manifestation == self.former_manifestation(),
-            false => bug.manifestation == self.manifestation(),
+            false => bug.manifestation == self.manifestation_at(bug.signature.as_ref()),
         }
     }
 
@@ -102,7 +109,7 @@ impl RunFinding {
         match self.former_bug() {
             Some(former) if signature.place.is_empty() => former,
             _ => BugKey {
-                manifestation: self.manifestation().to_string(),
+                manifestation: self.manifestation_at(Some(&signature)).to_string(),
                 signature: Some(signature).filter(|it| !it.place.is_empty()),
             },
         }

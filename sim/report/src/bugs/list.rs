@@ -1,6 +1,6 @@
 //! Lists the bugs of a sweep.
 
-use super::{BugKey, Cause, Extent, Place, RAFT};
+use super::{BugKey, Cause, Extent, Place};
 use crate::{
     Record, Sweep,
     cause::without_line,
@@ -96,13 +96,13 @@ impl<'s> Bug<'s> {
         let has_only_file = |it: &RunFinding| {
             it.function.is_none() && without_line(&it.fingerprint) != it.fingerprint
         };
-        let is_raft = self.finding().is_some_and(|it| it.checker == RAFT);
+        let is_step = self.finding().is_some_and(|it| Place::is_step(&it.checker));
         self.key
             .signature
             .iter()
             .flat_map(|it| &it.place)
             .any(|it| match it {
-                Place::Rule => !is_raft,
+                Place::Rule => !is_step,
                 Place::Error => self.finding().is_some_and(has_only_file),
                 other => matches!(other, Place::Unknown | Place::LocalRead),
             })

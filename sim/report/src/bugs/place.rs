@@ -1,29 +1,55 @@
 //! The places in a program by which bugs are identified. None has a line number or an address, so an
 //! unrelated edit or a rebuild changes none.
 
-use super::FileSite;
 use serde::{Deserialize, Serialize};
-use squall_history::internal::FileAccess;
+use squall_history::{FileChange, LostOperation, calls::site_pattern, internal::FileAccess};
 use std::fmt;
 
-/// The checker of Raft's own rules, whose violation is one step of the algorithm.
-pub const RAFT: &str = "raft";
+/// A kind of change to all files that have one purpose. It is stored as text, such as
+/// `contents of db/*.log` or `name of CURRENT`.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[serde(into = "String", try_from = "String")]
+pub enum FileSite {
+    /// The writes to the files with this pattern, and the changes to their lengths.
+    Contents(String),
+    /// The creation, renaming and removal of the paths with this pattern.
+    Name(String),
+}
 
-/// The checkers whose kinds of violation are each one narrow rule. Many faults can expose the same
-/// breach of such a rule, so the rule identifies the bug better than they do.
-const RULE_CHECKERS: [&str; 11] = [
-    "greeting",
-    "kv-api",
-    "lease",
-    "membership",
-    "metadata",
-    "mutual-exclusion",
-    RAFT,
-    "revisions",
-    "sessions",
-    "shards",
-    "watch",
-];
+impl FileSite {
+    /// Returns the site to which a lost operation belongs.
+    pub fn of(lost: &LostOperation) -> FileSite {
+        let path = lost.renamed_to.as_ref().unwrap_or(&lost.path);
+        let pattern = site_pattern(path.trim_end_matches('/'));
+        match lost.call {
+            FileChange::Create | FileChange::Rename | FileChange::Remove => FileSite::Name(pattern),
+            _ => FileSite::Contents(pattern),
+        }
+    }
+}
+
+impl From<FileSite> for String {
+    fn from(site: FileSite) -> String {
+        match site {
+            FileSite::Contents(pattern) => format!("contents of {pattern}"),
+            FileSite::Name(pattern) => format!("name of {pattern}"),
+        }
+    }
+}
+
+impl TryFrom<String> for FileSite {
+    type Error = String;
+
+    fn try_from(text: String) -> Result<FileSite, String> {
+        match text.split_once(" of ") {
+            Some(("contents", pattern)) => Ok(FileSite::Contents(pattern.to_string())),
+            Some(("name", pattern)) => Ok(FileSite::Name(pattern.to_string())),
+            _ => Err(format!(
+                "expected `contents of PATTERN` or `name of PATTERN`, found `{text}`"
+            )),
+        }
+    }
+}
 
 /// One part of the place of a bug. It is stored as the text that it displays as.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
@@ -50,11 +76,6 @@ pub enum Place {
 }
 
 impl Place {
-    /// Returns whether the rule alone identifies a violation of `checker` whose symptom has this `family`.
-    pub fn is_rule(checker: &str, family: Option<&str>) -> bool {
-        family.is_none() && RULE_CHECKERS.contains(&checker)
-    }
-
     /// Returns whether this adds anything to the violation that an experiment can test.
     pub fn is_testable(&self) -> bool {
         match self {

@@ -1,6 +1,6 @@
 //! Fits the description of a bug into one screen.
 
-use super::CauseLine;
+use super::{Cause, CauseLine};
 use crate::plain::one_line;
 
 /// The most lines that describe one bug, with its heading and its command.
@@ -55,6 +55,16 @@ pub fn fit(mut lines: Vec<CauseLine>, limit: usize) -> Vec<CauseLine> {
         }
     }
     lines
+}
+
+impl Cause {
+    /// Returns what the failure needs and where it is, as text of at most one screen.
+    pub fn brief_text(&self) -> String {
+        fitted(
+            [self.brief_lines(), self.where_lines(vec![])].concat(),
+            LINES_MAX - 3,
+        )
+    }
 }
 
 #[cfg(test)]

@@ -1,6 +1,6 @@
 //! Describes a cause in lines that all formats share.
 
-use super::{Cause, Ext4Test, Extent, FileSite, NeededFault, Place, Signature, Trials, screen};
+use super::{Cause, Ext4Test, Extent, FileSite, NeededFault, Place, Signature, Trials};
 use crate::{
     lost_operations::describe,
     narrative::seconds,
@@ -251,14 +251,6 @@ impl Cause {
         let strict = self.disk_model.filter(|it| it.ext4.failed == 0);
         lines.extend(strict.and_then(|test| self.disk_line(test)));
         lines
-    }
-
-    /// Returns what the failure needs and where it is, as text of at most one screen.
-    pub fn brief_text(&self) -> String {
-        screen::fitted(
-            [self.brief_lines(), self.where_lines(vec![])].concat(),
-            screen::LINES_MAX - 3,
-        )
     }
 
     fn window_line(&self) -> Option<CauseLine> {

@@ -1,14 +1,11 @@
 //! Attributes each finding of a run to the bugs that experiments have shown to cause it.
 
 use crate::{
-    bugs::{BugKey, Place, RAFT},
+    bugs::{BugKey, Place},
     result::{FindingClass, RunFinding, RunResult},
 };
 use squall_collections::internal::Collect;
 use std::collections::{BTreeMap, BTreeSet};
-
-/// The checkers whose violation means that the service's own state is corrupt, after which anything can go wrong.
-const STATE_CHECKERS: [&str; 3] = [RAFT, "replicas-equal", "shards"];
 
 /// A finding, and the tested bugs that explain it.
 pub(super) struct Attributed {
@@ -34,7 +31,7 @@ fn follows(finding: &RunFinding, origin: &RunFinding) -> bool {
         FindingClass::Undecided => true,
         FindingClass::EmptyRun | FindingClass::EarlyFaults | FindingClass::NoVerdict => false,
     };
-    let is_corrupt = is_violation(origin) && STATE_CHECKERS.contains(&&*origin.checker);
+    let is_corrupt = is_violation(origin) && Place::is_corruption(&origin.checker);
     // A checker reports one violation first, under which runs are filed. It need not be the earliest.
     let is_sibling = origin.is_rule() && !origin.is_later && finding.checker == origin.checker;
     (is_corrupt && is_later) || (is_sibling && finding.is_rule())

@@ -120,7 +120,8 @@ fn failure_case(
     let symptom = result.findings.first().and_then(|it| it.symptom.as_ref());
     let mut message = fingerprint.to_string();
     message.extend(symptom.map(|it| format!(": {}", it.kind.label())));
-    message.extend((key.signature.as_ref()).map(|it| format!("; {}", it.headline())));
+    let place = key.signature.as_ref().filter(|it| it.is_informative());
+    message.extend(place.map(|it| format!("; {}", it.headline())));
     case.status.set_message(one_line(&message, MESSAGE_MAX));
     if !commands.is_empty() {
         case.set_system_out(commands.join("\n"));

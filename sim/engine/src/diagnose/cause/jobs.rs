@@ -1,6 +1,6 @@
 //! The runs that the experiments on a cause consist of.
 
-use super::messages::request_names;
+use super::requests::request_names;
 use crate::{
     Error, Systems,
     artifacts::save_recorded_to,
@@ -22,7 +22,7 @@ use squall_history::{
 };
 use squall_judge::{Verdict, check_all};
 use squall_report::internal::{
-    Cause, CodePlace, FileSite, FiredFault, LogTemplates, Place, RAFT, RunResult, fired_faults,
+    Cause, CodePlace, FileSite, FiredFault, LogTemplates, Place, RunResult, fired_faults,
     stalled_functions,
 };
 use squall_scenario::{Plan, internal::need::STALL};
@@ -130,7 +130,9 @@ impl ObserveJob {
             observed.violated_at = Some(failure.at);
             observed.fired = fired_faults(&history);
             observed.stalled = stalled_functions(&history, failure.at, failure.ops.clone());
-            if failure.exact.family() == Some("missed-write") && !failure.is_loss {
+            if Place::may_be_local(&failure.exact.violation.checker, failure.exact.family())
+                && !failure.is_loss
+            {
                 observed.stale_read = Response::of(&failure, &history).filter(|it| it.is_read);
             }
             let wants_history = matches!(self.question, Question::History);
@@ -189,9 +191,9 @@ impl Job for OutputJob {
     }
 }
 
-/// Returns the history up to the first entry at the time `at` with which it breaks a rule of Raft.
-fn breaking_step(checked: &CheckedRun, at: SimTime) -> Option<&[Entry]> {
-    let (history, selected) = (&checked.run.history, [RAFT.to_string()]);
+/// Returns the history up to the first entry at the time `at` with which it breaks a rule of `checker`.
+fn breaking_step<'r>(checked: &'r CheckedRun, checker: &str, at: SimTime) -> Option<&'r [Entry]> {
+    let (history, selected) = (&checked.run.history, [checker.to_string()]);
     let holds = |last: &usize| {
         let verdicts = check_all(
             &View::new(&history[..=*last]),
@@ -200,7 +202,7 @@ fn breaking_step(checked: &CheckedRun, at: SimTime) -> Option<&[Entry]> {
         );
         !verdicts
             .iter()
-            .any(|it| it.0 == RAFT && matches!(it.1, Verdict::Invalid(_)))
+            .any(|it| it.0 == checker && matches!(it.1, Verdict::Invalid(_)))
     };
     let candidates = Vec::from_iter((0..history.len()).filter(|it| history[*it].t == at));
     Some(&history[..=*candidates.get(candidates.partition_point(holds))?])
@@ -240,7 +242,7 @@ impl Job for SaveCauseJob {
         let Some(witness) = self.target.find(&checked) else {
             return Ok((None, job_cpu_s(checked.report.cpu_s)));
         };
-        let step = (checker == RAFT).then(|| breaking_step(&checked, witness.at));
+        let step = Place::is_step(checker).then(|| breaking_step(&checked, checker, witness.at));
         let files = cause.file_places(&|is_selected| {
             let mut stack = calls.caller(is_selected)?;
             make_relative(&mut stack);

@@ -249,7 +249,7 @@ pub(super) fn has_part(bench: &mut Bench<'_>, plan: &Plan, part: &Place) -> Resu
         Place::Test(_) | Place::Error => own_place(bench.target).as_ref() == Some(part),
         Place::LocalRead | Place::Unknown if own_place(bench.target).is_some() => false,
         Place::LocalRead | Place::Unknown
-            if bench.target.family().is_some_and(|it| it != "missed-write")
+            if !Place::may_be_local(&bench.target.violation.checker, bench.target.family())
                 || plan.nodes() == 1 =>
         {
             *part == Place::Unknown

@@ -166,7 +166,9 @@ fn render_draft(
     };
     let system = system_of(history, finding).map(|it| format!(" on {}", escape_markdown(it)));
     let cause = details.bug.as_ref().and_then(|bug| bug.signature.as_ref());
-    let cause = cause.map(|it| format!(": {}", escape_markdown(&it.headline())));
+    let cause = cause
+        .filter(|it| it.is_informative())
+        .map(|it| format!(": {}", escape_markdown(&it.headline())));
     let mut text = format!(
         "# {} in {}{}{}\n\n{}\nThis failure occurred in {} of {runs} runs at commit {}. It has \
          occurred {count} times across all recorded sweeps. {origin}\n\n",
