@@ -19,14 +19,14 @@ echo "A run repeats on one core, in another directory, with another copy of the 
 cp -r reports/latest/binaries-smoke/0 "$work/saved"
 install -D "$SQUALL_ETCD_35/etcd" "$work/elsewhere/bin/etcd"
 last_core=$(taskset -cp $$ | grep -o '[0-9]*$')
-(cd "$work/elsewhere" && taskset -c "$last_core" squall replay ../saved --system ../user/systems/etcd.yaml --node-binary bin/etcd >replay.txt)
+(cd "$work/elsewhere" && taskset -c "$last_core" squall replay ../saved --system ../user/systems/etcd.yaml --node-binary bin/etcd --verbose >replay.txt)
 digest=$(grep -o '"digest": *"[0-9a-f]\{64\}"' "$work/saved/run.json" | grep -o '[0-9a-f]\{64\}')
 grep -qF "$digest" "$work/elsewhere/replay.txt" || fail "the replay does not have the digest $digest"
 
 echo "It also repeats under a container's seccomp profile"
 cc -o "$work/container" "$root/.ci/container.c"
 "$work/container" squall doctor
-expect_exit 0 "$work/container" squall replay "$work/saved" "${etcd[@]}"
+expect_exit 0 "$work/container" squall replay "$work/saved" "${etcd[@]}" --verbose
 expect_output "$digest"
 
 echo "A saved run starts nothing by itself"
@@ -35,7 +35,7 @@ expect_exit 2 squall replay "$work/saved"
 squall sweep scenarios/binaries/smoke.yaml --system systems/etcd.yaml --count 4
 
 echo "A rolling upgrade from 3.4 to 3.5"
-expect_exit 0 squall run scenarios/binaries/rolling-upgrade.yaml --system systems/etcd-upgrade.yaml --recheck \
+expect_exit 0 squall run scenarios/binaries/rolling-upgrade.yaml --system systems/etcd-upgrade.yaml --recheck --verbose \
   --node-binary "$SQUALL_ETCD_34/etcd" --upgrade-binary "$SQUALL_ETCD_35/etcd"
 # Each node starts the new version twice: for its upgrade, and after the power loss.
 expect_output 'node-upgraded 6'

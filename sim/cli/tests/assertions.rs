@@ -142,7 +142,9 @@ fn merged_shards_list_what_no_run_reached() {
     let project = Project::new(script, "setup: []", "");
     for shard in [1, 2] {
         project.expect(
-            &format!("sweep s.yaml --count 20 --strict --shard {shard}/2 --reports r{shard}"),
+            &format!(
+                "sweep s.yaml --count 20 --strict --shard {shard}/2 --reports r{shard} --verbose"
+            ),
             0,
             &["2 of 3 evaluated"],
         );

@@ -201,7 +201,7 @@ fn an_aborted_run_is_saved_with_its_output_and_calls() {
 fn commands_that_rerun_a_failure_warn_about_the_environment() {
     let project = Project::new();
     project.expect(
-        "MOCK_PANIC=1 sweep mock.yaml --count 1",
+        "MOCK_PANIC=1 sweep mock.yaml --count 1 --verbose",
         1,
         &["executable  sha256:v1"],
     );
@@ -224,7 +224,7 @@ fn sweeps_may_span_kernels_but_not_binaries() {
     project.expect("merge a c", 2, &parts);
     project.expect("MOCK_VERSION=v2 sweep --resume a/latest", 2, &parts);
     project.expect("MOCK_KERNEL=6.8 sweep --resume a/latest", 0, &[]);
-    project.expect("merge a b", 0, &["executable  sha256:v1"]);
+    project.expect("merge a b --verbose", 0, &["executable  sha256:v1"]);
 }
 
 #[test]

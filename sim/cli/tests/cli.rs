@@ -12,7 +12,11 @@ fn the_broken_store_fails_with_a_witness_and_replays() {
     let dir = tempfile::tempdir().unwrap();
     let out = squall(
         dir.path(),
-        &["run", &scenario("tutorial/00-broken-store.yaml")],
+        &[
+            "run",
+            &scenario("tutorial/00-broken-store.yaml"),
+            "--verbose",
+        ],
     );
     let shown = text(&out.stdout);
     assert_eq!(
@@ -37,7 +41,10 @@ fn the_broken_store_fails_with_a_witness_and_replays() {
             .unwrap()
             .to_string()
     };
-    let again = squall(dir.path(), &["replay", "reports/latest/00-broken-store/0"]);
+    let again = squall(
+        dir.path(),
+        &["replay", "reports/latest/00-broken-store/0", "--verbose"],
+    );
     assert_eq!(
         digest(&text(&again.stdout)),
         digest(&shown),
@@ -482,7 +489,13 @@ fn explain_finds_the_fault_that_a_failure_needs() {
     let shown = expect_exit(
         &squall(
             dir.path(),
-            &["explain", "reports/latest/two/0", "--budget", "60"],
+            &[
+                "explain",
+                "reports/latest/two/0",
+                "--budget",
+                "60",
+                "--verbose",
+            ],
         ),
         0,
     );
@@ -493,7 +506,7 @@ fn explain_finds_the_fault_that_a_failure_needs() {
             .unwrap_or_else(|| panic!("no {prefix:?}:\n{shown}"))
     };
     assert!(
-        shown.starts_with("Plan: reports/latest/two/0/plan.yaml (the original plan"),
+        shown.starts_with("Plan: reports/latest/two/0/cause/plan.yaml on"),
         "{shown}"
     );
     assert!(
@@ -501,12 +514,12 @@ fn explain_finds_the_fault_that_a_failure_needs() {
         "the necessary fault must be listed first: {shown}"
     );
     assert!(
-        line("partition-1, at 500ms").ends_with("enough by itself"),
+        line("partition-1, at 500ms").contains("needed, and enough by itself"),
         "{shown}"
     );
     assert!(line("pause-1, at 100ms").ends_with("not needed"), "{shown}");
     assert!(
-        line("Faults hit 1 host and ").contains("the failure needs the fault on"),
+        line("Faults hit 3 links").contains("the failure needs the fault on"),
         "{shown}"
     );
     assert!(shown.contains("Timing does not seem to matter"), "{shown}");

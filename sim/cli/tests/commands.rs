@@ -61,6 +61,8 @@ mod nightly;
 #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
 mod node_files;
 #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
+mod places;
+#[cfg(all(target_os = "linux", target_arch = "x86_64"))]
 mod portable;
 #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
 mod preemption;

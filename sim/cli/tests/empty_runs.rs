@@ -83,7 +83,8 @@ fn a_sweep_lists_the_triggers_that_never_fired() {
         "never fired: after-rename snap\n",
         "never observed: overlapping clients",
     ];
-    project.expect(SWEEP, 0, &parts);
+    project.expect(&format!("{SWEEP} --verbose"), 0, &parts);
+    project.expect(SWEEP, 0, &["not tested: 2 gaps", parts[0]]);
 }
 
 #[test]
@@ -493,7 +494,7 @@ fn quorum_properties_follow_tolerates() {
         let kill = format!("faults: [{{ at: 1s, kill: {{ target: {target} }} }}]\n");
         let load = LOAD.replace("clients: 1", "clients: 2, mix: { write: 1 }");
         project.scenario(10, &[&load, &kill, keys]);
-        project.expect(RUN, code, parts)
+        project.expect(&format!("{RUN} --verbose"), code, parts)
     };
     for (tolerates, restarts) in [("minority", 2), ("all-but-one", 1), ("2", 0)] {
         let out = run(

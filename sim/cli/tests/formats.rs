@@ -79,7 +79,7 @@ fn every_command_writes_supported_formats_and_rejects_the_others() {
             }
             let shown = expect_exit(&out, 0);
             let expect: &[&str] = match (format.name, kind) {
-                ("text", ReportKind::Run) => &["VALID  quick", "digest      "],
+                ("text", ReportKind::Run) => &["VALID  quick", "operations  "],
                 ("text", ReportKind::Runs) => &["quick: 3 runs, "],
                 ("text" | "wide", ReportKind::Sweep) => &["2/2", "records: "],
                 ("text", ReportKind::Check) => &["VALID  h.jsonl", " linearizable     valid"],
@@ -287,7 +287,7 @@ fn a_violation_is_written_in_every_format_with_hints_on_stderr() {
         let shown = expect_exit(
             &with_format(
                 dir.path(),
-                &["replay", "reports/latest/failing/0"],
+                &["replay", "reports/latest/failing/0", "--verbose"],
                 format.name,
             ),
             1,
@@ -412,7 +412,7 @@ fn one_run_accepts_one_job_and_explains_more() {
         crate::support::scenario("tutorial/00-broken-store.yaml"),
     );
     let run = |jobs| squall(dir.path(), &["run", &file, "--jobs", jobs]);
-    assert!(text(&run("1").stdout).contains("digest"));
+    assert!(text(&run("1").stdout).contains("operations"));
     let rejected = run("2");
     expect_exit(&rejected, 2);
     assert!(text(&rejected.stderr).contains("add --seeds A..B"));

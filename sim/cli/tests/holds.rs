@@ -114,7 +114,7 @@ fn busy_threads_take_turns_and_are_not_charged_as_polling() {
         cases.test(options, case, 0);
     }
     let report = cases.test("--simulated-timeout=1s --cause-share=0%", "spin", 1);
-    assert!(report.contains("spin at cases.c:"), "{report}");
+    assert!(report.contains("spin (cases.c:"), "{report}");
 }
 
 #[test]

@@ -117,7 +117,7 @@ fn expect(command: &mut Command, code: i32, part: &str) -> String {
 fn a_saved_run_depends_on_the_digest_and_on_no_location() {
     let project = Project::new();
     let old = project.save_image("images/app.tar", "crashes");
-    let report = project.expect("run x.yaml", 1, "counter.c:39");
+    let report = project.expect("run x.yaml --verbose", 1, "counter.c:39");
     assert!(
         report.contains(&old) && !report.contains("images-1"),
         "{report}"
@@ -206,7 +206,7 @@ fn a_tool_is_asked_once_for_each_command_and_exports_each_version_once() {
             0,
             "exporting the image app:1",
         );
-        project.expect("run x.yaml", 0, &digest);
+        project.expect("run x.yaml --verbose", 0, &digest);
         let inspect = format!("{tool} image inspect --format {{{{.Id}}}} app:1\n");
         assert_eq!(
             project.take("calls"),

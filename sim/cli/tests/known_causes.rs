@@ -67,6 +67,11 @@ fn errors_in_a_cause_or_a_rate_have_a_location() {
     for (keys, expected) in [
         ("about: x", "needs a `fingerprint` or a `cause`"),
         ("cause: { needs: kill }", "`manifestation`"),
+        ("cause: { manifestation: a, place: log }", "a place such as"),
+        (
+            "cause: { manifestation: a, place: rule, needs: kill }",
+            "cannot be combined",
+        ),
         (
             "cause: { manifestation: a, files: log }",
             "contents of PATTERN",

@@ -50,7 +50,7 @@ fn a_hold_ends_at_its_event() {
     let fault = "faults: [{ at: 1500ms, message: { hold: \
         { from: leader, to: followers, until: leader-changed, for: 60s } } }]";
     project.scenario(4, &[CLUSTER, fault]);
-    project.expect("run s.yaml --save", 0, &["leader-changed 1"]);
+    project.expect("run s.yaml --save --verbose", 0, &["leader-changed 1"]);
     let ends = count(&entries(&project, 1500..3900), &["message-hold", "stopped"]);
     assert_eq!(ends, 2);
 }
@@ -64,7 +64,7 @@ fn a_node_crashes_just_after_it_sends_a_vote() {
     within: 1s..4s
     kill: { target: subject, power_loss: true, restart_after: 100ms }";
     project.scenario(4, &[CLUSTER, faults]);
-    project.expect("run s.yaml --save", 0, &["node-restarted 1"]);
+    project.expect("run s.yaml --save --verbose", 0, &["node-restarted 1"]);
     assert!(saved(&project, "timeline.txt").contains("after sending a Raft/Vote response"));
 }
 
@@ -95,7 +95,11 @@ fn a_sweep_warns_of_a_fault_that_never_fired() {
   - { when: { event: leader-changed }, kill: { target: leader, restart_after: 500ms } }
   - { at: 500ms, pause: { target: one, for: 50ms } }";
     project.scenario(1, &[CLUSTER, faults]);
-    project.expect("sweep s.yaml --count 2", 0, &["`kill` never fired"]);
+    project.expect(
+        "sweep s.yaml --count 2 --verbose",
+        0,
+        &["`kill` never fired"],
+    );
 
     let plan = project.expect("plan s.yaml", 0, &[]);
     project.write(

@@ -138,11 +138,18 @@ fn every_report_names_the_lost_operations() {
     }
     let sweep = "sweep s.yaml --system system.yaml --count 1 --jobs 1";
     let cure = "lost:   the failure does not occur if this survives";
-    project.expect(sweep, 1, &[cure, "rename next to state"]);
+    project.expect(
+        &format!("{sweep} --verbose"),
+        1,
+        &[cure, "rename next to state"],
+    );
     project.expect(
         &format!("{sweep} --cause-share 0%"),
         1,
-        &["lost:   undone by a power loss: ", "rename next to state"],
+        &[
+            "lost:   not tested, but undone by a power loss: ",
+            "rename next to state",
+        ],
     );
 }
 

@@ -41,7 +41,14 @@ impl Counter {
         fs::write(self.0.path().join("system.yaml"), system).unwrap();
         fs::write(self.0.path().join("x.yaml"), scenario).unwrap();
         let mut squall = crate::support::command(crate::support::binary());
-        squall.args(["run", "x.yaml", "--system", "system.yaml", "--save"]);
+        squall.args([
+            "run",
+            "x.yaml",
+            "--system",
+            "system.yaml",
+            "--save",
+            "--verbose",
+        ]);
         squall.current_dir(&self.0).env("SQUALL_WATCHDOG", "1");
         squall.env("SQUALL_TIMER_STRESS", log);
         expect_exit(&squall.output().unwrap(), code)

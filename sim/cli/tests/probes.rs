@@ -90,7 +90,7 @@ fn a_slow_service_gets_longer_deadlines_whether_measured_or_pinned() {
             .contains("calibration")
     );
     project.scenario(rest);
-    project.expect("run s.yaml", 0, &["recovered-late"]);
+    project.expect("run s.yaml --verbose", 0, &["recovered-late"]);
     project.scenario(&format!("{rest}\nliveness: {{ within: 10s }}"));
     project.expect("run s.yaml", 1, &["liveness"]);
 }
@@ -124,7 +124,7 @@ fn a_burst_ends_the_clients_pauses() {
         - { when: { event: after-reply }, within: 2500ms..2800ms, pause: { target: n1, for: 1ms } }\n";
     for (times, has_fired) in [("100", true), ("99", false)] {
         project.write("s.yaml", &keys.replace("TIMES", times));
-        let report = project.expect("sweep s.yaml --count 1", 0, &[]);
+        let report = project.expect("sweep s.yaml --count 1 --verbose", 0, &[]);
         assert_eq!(
             report.contains("triggers that never fired"),
             !has_fired,

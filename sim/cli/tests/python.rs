@@ -44,7 +44,7 @@ fn a_deadlock_within_a_line_shows_python_frames() {
         &project(),
         &command,
         1,
-        &["move at /data/cases.py:33", "together at /data/cases.py:14"],
+        &["move (data/cases.py:33)", "(data/cases.py:"],
     );
 }
 

@@ -46,7 +46,7 @@ fn an_abandoned_trigger_does_not_freeze_its_node() {
     );
     project.scenario(10, &[&faults, REGISTER, STATED]);
     let output = project.expect(
-        &format!("{RUN} --history h.jsonl"),
+        &format!("{RUN} --history h.jsonl --verbose"),
         1,
         &["faults-abandoned"],
     );
@@ -77,7 +77,11 @@ fn a_read_only_node_is_restarted_when_its_fault_ends() {
          checkers: [liveness, available, quorum-writes]\n",
     );
     let unchecked = "\nunchecked   recovery from a disk error (";
-    project.expect(RUN, 0, &["node-restarted 1", unchecked]);
+    project.expect(
+        &format!("{RUN} --verbose"),
+        0,
+        &["node-restarted 1", unchecked],
+    );
     let keys = "nodes: { a: { count: 1, args: [syncs] } }\n\
         guarantees: { recovers_from_disk_errors: false }\n";
     project.write("system.yaml", &format!("{SYSTEM}{keys}"));

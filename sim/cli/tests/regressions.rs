@@ -63,7 +63,7 @@ fn a_regression_still_fails_when_its_own_timing_passes() {
 
     // This file has no `regression` section, like those of earlier releases.
     fs::copy(dir.join("plan.yaml"), dir.join(KEPT)).unwrap();
-    let shown = command(dir, "sweep scenarios/regressions", 1);
+    let shown = command(dir, "sweep scenarios/regressions --verbose", 1);
     assert_has(&shown, &format!("squall run {KEPT}"));
     command(dir, "replay reports/latest/rare/0", 1);
     assert_has(&command(dir, &format!("run {KEPT}"), 1), "this is attempt");

@@ -63,8 +63,9 @@ fn a_failed_sweep_names_the_rule_the_violation_and_the_fault() {
             "rule:   ",
             "reason: ",
             "cause:  needs a slow or unreachable node",
-            "needs:  partition-1 at 0.500s: n1 cut off from n2",
-            "others: 1 fault is harmless",
+            " cut off from ",
+            "where:  it is enough to hold back the Office/Replicate requests from n1 to n2",
+            "may mix bugs",
             "/store/0/cause\n",
         ],
     );
@@ -73,7 +74,7 @@ fn a_failed_sweep_names_the_rule_the_violation_and_the_fault() {
     let shown = sweep(
         dir.path(),
         &source,
-        &["--count", "1", "--cause-share", "0%"],
+        &["--count", "1", "--cause-share", "0%", "--verbose"],
         1,
     );
     assert_in_order(

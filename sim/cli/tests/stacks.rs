@@ -112,7 +112,7 @@ fn a_crash_has_its_stack_and_a_fingerprint_with_its_function() {
     let line = node.position("node.c", "*nowhere = 1");
     let parts = ["crashed with SIGSEGV", "store (inlined) at node.c:", &line];
     assert_has(
-        &node.run("segfault", "sweep x.yaml --count 1 --jobs 1", 1),
+        &node.run("segfault", "sweep x.yaml --count 1 --jobs 1 --verbose", 1),
         &parts,
     );
     for file in [
@@ -172,7 +172,7 @@ fn separate_debug_files_add_names_but_change_neither_digest_nor_fingerprint() {
 fn a_stuck_node_shows_what_each_thread_waits_for() {
     let node = Node::in_c("-g");
     let line = node.position("node.c", "from == NULL");
-    let report = node.run("deadlock", "run x.yaml", 1);
+    let report = node.run("deadlock", "run x.yaml --verbose", 1);
     let moment = node.run(
         "deadlock",
         &format!("replay {SAVED} --until 1s --stacks"),

@@ -1032,8 +1032,8 @@ fn merged_shards_equal_an_unsharded_sweep() {
             .for_each(|f| {
                 // Each shard investigates its first failure in full, and the others as repeats.
                 let cause = &mut f["findings"][0]["cause"];
-                *cause = cause["needs"].take();
-                assert_eq!(*cause, serde_json::json!(["outage"]));
+                *cause = cause["place"].take();
+                assert_eq!(*cause, serde_json::json!(["unknown"]));
                 ["cpu_s", "rss_mb", "made", "kept"]
                     .iter()
                     .for_each(|field| _ = f.as_object_mut().unwrap().remove(*field));

@@ -21,7 +21,7 @@ fn a_sweep_and_its_saved_runs_name_a_stale_read() {
                     workloads: [register: { clients: 4, keys: 1, think: 50ms }]\n";
     fs::write(dir.join("s.yaml"), scenario).unwrap();
     let sweep = "sweep s.yaml --bug stale-read --seeds";
-    let shown = output(dir, &format!("{sweep} 1..3 --junit junit.xml"), 1);
+    let shown = output(dir, &format!("{sweep} 1..3 --junit junit.xml --verbose"), 1);
     let read = |file: &str| fs::read_to_string(dir.join(file)).unwrap();
     let saved = |file: &str| read(&format!("reports/latest/s/2/{file}"));
 
@@ -41,7 +41,8 @@ fn a_sweep_and_its_saved_runs_name_a_stale_read() {
     );
     assert!(saved("report.html").contains("<strong>Stale read: "));
     assert!(
-        read("junit.xml").contains("message=\"linearizable/no-order: stale read; needs no fault\"")
+        read("junit.xml")
+            .contains("message=\"linearizable/no-order: stale read; a node answered the read")
     );
 
     let merged = parse(&output(dir, "merge reports/latest --json", 1));

@@ -523,6 +523,7 @@ const MAY_NAME_A_SERVICE: &[(&str, &str)] = &[
     ("sim/judge/src/renamed.rs", "translates stored fingerprints"),
     ("sim/report/src/cause.rs", "keeps stored causes valid"),
     ("sim/report/src/record.rs", "ranks checkers by name"),
+    ("sim/report/src/bugs/rules.rs", "ranks checkers by name"),
 ];
 
 /// The service-independent files that may use [`SERVICE_WORDS`] in comments only, as examples or as
@@ -602,6 +603,7 @@ const MAY_MATCH_MESSAGES: &[&str] = &[
     "sim/packs/binary/src/output/test_results/go.rs",
     "sim/packs/binary/src/output/test_results/libtest.rs",
     "sim/packs/binary/src/output/test_results/tap.rs",
+    "sim/report/src/bugs/printed.rs",
     "sim/packs/etcd/src/client/wait_queue.rs",
     "sim/packs/etcd/src/client/watch.rs",
     // These read text that is part of a stored file's format.

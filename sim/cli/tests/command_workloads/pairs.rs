@@ -121,7 +121,7 @@ fn experiments_continue_from_a_pause_and_agree_with_reruns() {
     set_up(&project, "forget", RESTART, &script, ("", mounts));
     let [(reruns, expected), (few, report)] = ["0", "1"].map(|clones| {
         let (opens, report) = opens_and_output(project.0.path(), RUN, clones, INVALID);
-        let lines = report.lines().take_while(|it| !it.starts_with("cost"));
+        let lines = report.lines().take_while(|it| !it.starts_with("replay"));
         (opens, Vec::from_iter(lines.map(String::from)))
     });
     assert_eq!(report, expected);

@@ -109,12 +109,22 @@ fn stored_causes_keep_their_details_and_bug_ids() {
 
 #[test]
 #[ignore = "finds two causes, with dozens of runs of a program"]
-fn a_new_sweep_gives_the_released_bug_ids() {
+fn released_bug_ids_and_known_failures_cover_their_bugs_in_a_new_sweep() {
     let dir = stored(FIFTH);
     compile_programs(&dir);
     let sweep = "sweep buffered.yaml unsynced.yaml --count 1 --jobs 1 --system files.yaml \
         --known-failures known/causes.yaml";
-    assert_only_the_marked_bug_is_known(&json(&dir, sweep, 1));
+    let expected = json!({
+        "known_failures": [{ "bug": "missed-write-34534d", "link": "TICKET-5" }],
+        "bugs": [{ "former_id": "missed-write-d95f76" }],
+    });
+    assert_contains(&json(&dir, sweep, 1), &expected, "sweep");
+    let mark = "night mark-known missed-write-d95f76 --link T-1 --until 2999-01-01 \
+        --known-failures known/causes.yaml";
+    stdout(&dir, mark, 0);
+    assert_eq!(json(&dir, sweep, 0)["known_runs"], 2);
+    let alone = "sweep unsynced.yaml --count 1 --system files.yaml --no-known-failures";
+    assert_eq!(json(&dir, alone, 1)["bugs"][0]["id"], "missed-write-34534d");
 }
 
 fn assert_only_the_marked_bug_is_known(sweep: &Value) {

@@ -30,7 +30,8 @@ fn a_test_that_fails_in_every_outage_has_checked_only_recovery() {
     let sweep = "sweep s.yaml --system system.yaml --count 2 --jobs 1";
     let total = format!("{summary} 2 failures (2 valid runs)\n  a: 2 explained, such as in seed 0");
     for line in [sweep, "merge reports/latest"] {
-        project.expect(line, 0, &[&total]);
+        project.expect(&format!("{line} --verbose"), 0, &[&total]);
+        project.expect(line, 0, &[summary]);
     }
 }
 

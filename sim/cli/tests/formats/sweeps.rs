@@ -291,8 +291,5 @@ fn a_stored_sweep_still_names_its_system() {
     );
     let draft = fs::read_to_string(&files_below(&dir.join("issues"))[0]).unwrap();
     let title = draft.lines().next().unwrap().replace('\\', "");
-    assert_eq!(
-        title,
-        format!("# tickets/no-order in s{on}: needs a slow or unreachable node")
-    );
+    assert_eq!(title, format!("# tickets/no-order in s{on}"));
 }

@@ -163,7 +163,11 @@ mod binaries {
         };
         assert_eq!([reused("a"), reused("b")], [0, 7]);
         project.write("helper.sh", "exit 1 # b\n");
-        let replayed = command(project.path(), "replay run --system system.yaml", 1);
+        let replayed = command(
+            project.path(),
+            "replay run --system system.yaml --verbose",
+            1,
+        );
         let saved = fs::read_to_string(project.path().join("run/run.json")).unwrap();
         let saved: Value = serde_json::from_str(&saved).unwrap();
         assert_has(&replayed, saved["digest"].as_str().unwrap());
