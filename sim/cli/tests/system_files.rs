@@ -233,7 +233,7 @@ mod supervised {
             &[],
         );
         let rerun = "squall sweep --system node.yaml small.yaml";
-        project.expect("merge reports/latest", UNSUPPORTED, &[rerun]);
+        project.expect("merge reports/latest --verbose", UNSUPPORTED, &[rerun]);
     }
 
     #[test]

@@ -140,7 +140,11 @@ impl Sweep {
         }
         let page = diagnosis.smallest.iter();
         out += &field("page", page.map(|dir| format!("{dir}/report.html")));
-        out.extend(diagnosis.next.map(|it| format!("  {it}\n")));
+        let next = bug.cause().and(diagnosis.next.as_ref());
+        out.extend(
+            next.or(diagnosis.commands.first())
+                .map(|it| format!("  {it}\n")),
+        );
         out
     }
 }

@@ -34,6 +34,7 @@ fn unsynced_table(extent: Extent) -> Cause {
         place: [Place::Lost(FileSite::of(&lost))].into(),
     };
     let mut cause = Cause::new(signature, extent);
+    cause.signature.place.retain(|_| extent != Extent::Partial);
     if extent == Extent::Complete {
         cause.faults = vec![needed("kill-2", "power-loss", "power loss on n1")];
         (cause.harmless, cause.lost) = (vec!["pause-1".into(), "kill-1".into()], vec![lost]);

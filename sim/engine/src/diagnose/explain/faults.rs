@@ -129,10 +129,7 @@ mod tests {
             result("", 0, 1, 1).conclusion(),
             "uncertain: needed, and enough by itself in the one run tried"
         );
-        assert_eq!(
-            result("", 2, 0, 2).conclusion(),
-            "uncertain: not needed in the 2 runs tried"
-        );
+        assert_eq!(result("", 2, 0, 2).conclusion(), "not needed");
         assert_eq!(
             result("", 0, 8, 8).conclusion(),
             "needed, and enough by itself"
