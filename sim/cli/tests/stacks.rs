@@ -199,7 +199,7 @@ fn a_stuck_node_shows_what_each_thread_waits_for() {
         &["never became ready", &line],
     );
     let line = node.position("node.c", "    fail();");
-    let summary = node.run("endless", "sweep x.yaml --count 1 --jobs 1", 1);
+    let summary = node.run("endless", "sweep x.yaml --count 1 --jobs 1 --verbose", 1);
     assert_has(&summary, &["computes without waiting", &line]);
 }
 

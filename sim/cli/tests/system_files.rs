@@ -164,7 +164,11 @@ mod supervised {
     fn only_the_option_starts_a_binary() {
         let project = Project::new("", "faults: [{ at: 2s, kill: { target: leader } }]\n");
         let parts = ["VALID", "replicas-equal", "leader-changed", "node-ready 4"];
-        project.expect("run small.yaml --system node.yaml --save", 0, &parts);
+        project.expect(
+            "run small.yaml --system node.yaml --save --verbose",
+            0,
+            &parts,
+        );
         project.expect(&format!("replay {SAVED} --system node.yaml"), 0, &[]);
         project.expect(
             &format!("check {SAVED}/history.jsonl --system etcd"),
@@ -268,7 +272,7 @@ mod supervised {
         );
         project.edit("small.yaml", "duration: 3s", "duration: 6s");
         let parts = ["VALID", "leader-changed", "member-added", "node-ready 5"];
-        project.expect("run small.yaml --system node.yaml", 0, &parts);
+        project.expect("run small.yaml --system node.yaml --verbose", 0, &parts);
     }
 
     #[test]
@@ -277,7 +281,11 @@ mod supervised {
         let faults = "faults:\n  - { at: 500ms, pause: { target: n1, for: 100ms } }\n  \
             - { at: 1s, rolling-restart: { upgrade: true, grace: 0.1s, down: 0.1s, gap: 0.1s } }\n";
         let project = Project::new("upgrade: { binary: ./server }\n", faults);
-        project.expect("run small.yaml --system node.yaml", 0, &["node-upgraded 3"]);
+        project.expect(
+            "run small.yaml --system node.yaml --verbose",
+            0,
+            &["node-upgraded 3"],
+        );
 
         // The new version rejects its arguments.
         project.edit(

@@ -60,7 +60,7 @@ fn each_command_continues_from_the_samples_of_the_last() {
         "format": 1, "command": "verify", "system": "primary-backup", "runs": 2, "interrupted": false,
         "name": "b", "conclusion": "not-fixed", "reason": null, "violation": violation,
         "before": rate(8, 8), "now": rate(2, 2), "failures": { violation: 2 }, "known": 0, "saved": null,
-        "survived": 0, "variations": 0,
+        "survived": 0, "variations": 0, "other_cause": null,
     });
     assert_eq!(verified, expected);
     let junit = || fs::read_to_string(dir.join("out/junit.xml")).unwrap();

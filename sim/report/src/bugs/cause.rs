@@ -28,6 +28,15 @@ impl Signature {
         }
     }
 
+    /// Adds the files and the need that the lost sites of the place imply.
+    pub(crate) fn with_losses(mut self) -> Signature {
+        if self.place.iter().any(|it| matches!(it, Place::Lost(_))) {
+            self.files = self.lost_sites();
+            self.needs.insert("power-loss".to_string());
+        }
+        self
+    }
+
     /// Returns whether the headline adds anything to the name of the violation.
     pub fn is_informative(&self) -> bool {
         !(self.place.iter()).any(|it| matches!(it, Place::Error | Place::Rule | Place::Unknown))

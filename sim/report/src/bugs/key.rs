@@ -27,15 +27,16 @@ impl BugKey {
     /// Returns a name that is the same in every sweep, such as `lost-write-3fa9c1`.
     pub fn id(&self) -> String {
         let name = self.manifestation.split('/').take(2).last();
-        let mut signature = self.signature.clone();
         // Lost files identified a bug in release 75e0ba9b too, so it keeps its id.
-        let is_loss = |it: &&mut Signature| {
-            !it.place.is_empty() && it.place.iter().all(|it| matches!(it, Place::Lost(_)))
-        };
-        if let Some(it) = signature.as_mut().filter(is_loss) {
-            (it.files, it.needs) = (it.lost_sites(), ["power-loss".to_string()].into());
-            it.place.clear();
-        }
+        let signature = self.signature.clone().map(|it| {
+            match it.place.iter().all(|it| matches!(it, Place::Lost(_))) {
+                true => Signature {
+                    place: Default::default(),
+                    ..it.with_losses()
+                },
+                false => it,
+            }
+        });
         let all = serde_json::json!([self.manifestation, signature]);
         let hash = hex::encode(&Sha256::digest(all.to_string())[..3]);
         format!("{}-{hash}", name.unwrap_or_default())

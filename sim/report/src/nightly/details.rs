@@ -18,13 +18,13 @@ struct StoredCause {
 
 /// A serde adapter that stores a tested bug like the `cause` of a known failure.
 pub(super) mod as_cause {
-    use super::{BugKey, StoredCause};
+    use super::{BugKey, Signature, StoredCause};
     use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
     pub(crate) fn serialize<S: Serializer>(bug: &Option<BugKey>, to: S) -> Result<S::Ok, S::Error> {
         let stored = bug.clone().map(|bug| StoredCause {
             manifestation: bug.manifestation,
-            signature: bug.signature.unwrap_or_default(),
+            signature: bug.signature.unwrap_or_default().with_losses(),
         });
         stored.serialize(to)
     }
@@ -35,7 +35,11 @@ pub(super) mod as_cause {
         let stored = Option::<StoredCause>::deserialize(from)?;
         Ok(stored.map(|it| BugKey {
             manifestation: it.manifestation,
-            signature: Some(it.signature),
+            // Beside a place, the needs and the files only describe the bug.
+            signature: Some(match it.signature.place.is_empty() {
+                true => it.signature,
+                false => Signature::at(it.signature.place),
+            }),
         }))
     }
 }
@@ -54,6 +58,9 @@ pub struct FailureDetails {
     /// The ids under which the sweep listed the runs, and those that release 75e0ba9b gave them.
     #[serde(rename = "bugs", skip_serializing_if = "BTreeSet::is_empty")]
     pub(super) ids: BTreeSet<String>,
+    /// The needs of the run that was tested most fully. They are stored in `cause`.
+    #[serde(skip)]
+    pub(super) needs: BTreeSet<String>,
     /// The results of the experiments, as a report prints them.
     #[serde(skip_serializing_if = "String::is_empty")]
     pub explanation: String,

@@ -52,6 +52,8 @@ impl<'s> Groups<'s> {
                 .flat_map(|it| it.lines());
             let details = FailureDetails {
                 ids: bug.iter().map(BugKey::id).collect(),
+                needs: (tested.and_then(|it| it.cause.as_ref()))
+                    .map_or_else(BTreeSet::new, |it| it.signature.needs.clone()),
                 explanation: lines.map(|line| line.to_string()).collect(),
                 bug,
                 ..FailureDetails::default()
@@ -238,6 +240,12 @@ impl NightlyHistory {
             let details = json!(group.map(|it| &it.details));
             for (key, value) in details.as_object().into_iter().flatten() {
                 stored[key] = value.clone();
+            }
+            if let Some(group) = group.filter(|it| {
+                it.details.bug.as_ref().is_some_and(|it| !it.is_former())
+                    && !it.details.needs.is_empty()
+            }) {
+                stored["cause"]["needs"] = json!(group.details.needs);
             }
             let canary = sweep.selected.iter().find(|it| it.scenario == *scenario);
             let (arguments, entry) = match group {
