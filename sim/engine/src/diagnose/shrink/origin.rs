@@ -24,6 +24,10 @@ use std::{
     time::Duration,
 };
 
+/// The number of faults that delta debugging examines quickly, unless the nodes are binaries. It then
+/// reaches fewer operations from the original run, which offers it more of them.
+const FEW_FAULTS: usize = 3;
+
 /// A plan and a run in which it failed.
 pub(super) struct Origin {
     pub(super) plan: Plan,
@@ -64,6 +68,9 @@ impl Origin {
     /// Reads the run with only the needed faults, if a sweep saved one next to the plan at `path`,
     /// and it has the same violation. Also returns whether its faults are the weakest that suffice.
     pub(super) fn cause(&self, path: &Path, systems: &Systems) -> Option<(Origin, bool)> {
+        let is_worthwhile =
+            self.plan.system_file().is_some() || self.plan.faults.len() > FEW_FAULTS;
+        is_worthwhile.then_some(())?;
         let own = SavedRun::of_plan(path).filter(|it| it.plan_path() == path)?;
         let found = stored(&own, &self.failure.exact, systems)?;
         // Release 75e0ba9b stored no hash.
