@@ -604,6 +604,7 @@ const MAY_MATCH_MESSAGES: &[&str] = &[
     "sim/packs/binary/src/output/test_results/libtest.rs",
     "sim/packs/binary/src/output/test_results/tap.rs",
     "sim/report/src/bugs/printed.rs",
+    "sim/report/src/test_failure.rs",
     "sim/packs/etcd/src/client/wait_queue.rs",
     "sim/packs/etcd/src/client/watch.rs",
     // These read text that is part of a stored file's format.

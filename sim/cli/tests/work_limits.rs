@@ -27,7 +27,7 @@ fn a_busy_service_loses_its_overtime_and_its_run_ends() {
     );
     let mut run = command(binary());
     // The limit on work then follows soon after the overtime.
-    run.args(["run", "s.yaml", "--system=system.yaml"])
+    run.args(["run", "s.yaml", "--system=system.yaml", "--verbose"])
         .env("SQUALL_WATCHDOG", "0.35");
     let output = expect_exit(&run.current_dir(project.path()).output().unwrap(), 1);
     for part in ["not-served", "busy-without-progress", "work-limit-reached"] {

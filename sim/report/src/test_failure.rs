@@ -18,11 +18,8 @@ use squall_judge::Verdict;
 /// The lines of a failure besides its heading, its id, its page and its command.
 const BODY_LINES: usize = screen::LINES_MAX - 4;
 
-/// The starts of the lines that follow a program's error, but say nothing about it.
-const ASIDES: [&str; 2] = [
-    "note: run with `RUST_BACKTRACE",
-    "[calls that Squall does not provide",
-];
+/// The start of the line that follows the message of a Rust panic.
+const BACKTRACE_NOTE: &str = "note: run with `RUST_BACKTRACE";
 
 fn field(label: &str, lines: impl IntoIterator<Item = String>) -> String {
     let labels = std::iter::once(label).chain(std::iter::repeat(""));
@@ -122,8 +119,8 @@ impl Sweep {
             lines.extend(places.filter(|it| !holds.contains(&it.text)).cloned());
         }
         let output = incident.iter().flat_map(|it| &it.2.output);
-        // These would take the place of the error in a short excerpt.
-        let output = output.filter(|it| !ASIDES.iter().any(|aside| it.starts_with(aside)));
+        // It would take the place of the error in a short excerpt.
+        let output = output.filter(|it| !it.starts_with(BACKTRACE_NOTE));
         let output = Vec::from_iter(output.map(|line| format!("| {line}")));
         // A test runner states the failure last.
         let used = lines

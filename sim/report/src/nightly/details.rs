@@ -34,7 +34,7 @@ pub(super) mod as_cause {
     ) -> Result<Option<BugKey>, D::Error> {
         let stored = Option::<StoredCause>::deserialize(from)?;
         Ok(stored.map(|it| BugKey {
-            manifestation: it.manifestation,
+            manifestation: squall_judge::current_fingerprint(&it.manifestation).to_string(),
             // Beside a place, the needs and the files only describe the bug.
             signature: Some(match it.signature.place.is_empty() {
                 true => it.signature,

@@ -121,7 +121,13 @@ fn failure_case(
     let mut message = fingerprint.to_string();
     message.extend(symptom.map(|it| format!(": {}", it.kind.label())));
     let place = key.signature.as_ref().filter(|it| it.is_informative());
-    message.extend(place.map(|it| format!("; {}", it.headline())));
+    let needs = || result.findings.first()?.former_bug()?.signature;
+    message.extend(
+        place
+            .cloned()
+            .or_else(needs)
+            .map(|it| format!("; {}", it.headline())),
+    );
     case.status.set_message(one_line(&message, MESSAGE_MAX));
     if !commands.is_empty() {
         case.set_system_out(commands.join("\n"));
