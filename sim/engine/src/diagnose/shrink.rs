@@ -1,7 +1,7 @@
 //! Searches for the smallest plan that fails in the same way as a given plan.
 //!
-//! It is the last stage of the [reducer](super::cause), and starts from the plan with only the needed
-//! faults if a saved run has one. [`squall_scenario::shrink`] proposes candidate plans, and this module runs them. A candidate is
+//! It is the last stage of the reducer, and starts a costly plan from the run with only the needed
+//! faults. [`squall_scenario::shrink`] proposes candidate plans, and this module runs them. A candidate is
 //! accepted if the same checker reports the same kind of witness, with the same family of symptoms
 //! or the same crash.
 //!
