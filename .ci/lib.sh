@@ -47,7 +47,7 @@ expect_failure() {
 
 # saved_run FINGERPRINT: prints the saved run that the last sweep lists for it, as opposed to its reduced run in `cause`.
 saved_run() {
-  awk -v failure="^FAIL  .*$1" '$0 ~ failure { found = 1 } found && $2 == "replay" && $NF !~ /\/cause$/ { print $NF; exit }' "$work/output"
+  awk -v failure="^FAIL  .*$1" '$0 ~ failure { found = 1 } found && $1 == "squall" && $2 ~ /^(replay|explain)$/ { sub(/\/cause$/, "", $NF); print $NF; exit }' "$work/output"
 }
 
 # Runs a command with an empty RUSTFLAGS, so that cargo builds as it does for production.

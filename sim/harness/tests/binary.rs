@@ -190,13 +190,13 @@ fn the_command_line_finds_replays_and_shrinks_a_lost_write() {
     .unwrap();
     let found = command_line("main", "sweep s.yaml --seeds 0..2 --recheck 100%", 1);
     assert!(found.contains("linearizable"), "{found}");
-    let run = command_line("main", "run s.yaml --recheck", 1);
+    let run = command_line("main", "run s.yaml --recheck --verbose", 1);
     assert!(
         run.contains("a second run was identical") && !run.contains("last output"),
         "{run}"
     );
     let digest = run.lines().find(|line| line.starts_with("digest")).unwrap();
-    assert!(command_line("main", "replay reports/latest/s/0", 1).contains(digest));
+    assert!(command_line("main", "replay reports/latest/s/0 --verbose", 1).contains(digest));
     let shrunk = command_line("main", "shrink reports/latest/s/0 --budget 2s", 0);
     assert!(shrunk.contains("plan.min.yaml"), "{shrunk}");
 }
