@@ -11,6 +11,10 @@ use std::{collections::BTreeSet, time::Duration};
 /// The longest time by which a lease that is not renewed may outlive its TTL.
 const LEASE_GRACE: Duration = Duration::from_secs(9);
 
+/// The longest TTL to which a server raises a shorter one, in seconds. etcd's depends on its election
+/// timeout, and is at most 75.
+const RAISED_TTL_MAX: u64 = 75;
+
 #[derive(Default)]
 pub(crate) struct EtcdFinalReads {
     keys: BTreeSet<String>,
@@ -28,7 +32,13 @@ impl EtcdFinalReads {
         match output {
             LeaseOutput::Granted { lease, ttl } => {
                 self.leases.insert(*lease);
-                self.ttl_max = self.ttl_max.max(*ttl);
+                // A wrong response must not keep the run waiting for days.
+                let requested = match request {
+                    LeaseOp::Grant { ttl, .. } => *ttl,
+                    _ => 0,
+                };
+                let plausible = requested.max(RAISED_TTL_MAX);
+                self.ttl_max = self.ttl_max.max(plausible.min(*ttl));
             }
             LeaseOutput::Renewed { ttl: 0 }
             | LeaseOutput::Left { ttl: -1, .. }
@@ -116,6 +126,24 @@ impl FinalReads for EtcdFinalReads {
             of_rounds
         } else {
             of_rounds.max(Duration::from_secs(self.ttl_max) + LEASE_GRACE)
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_wait_for_a_lease_follows_its_response_only_as_far_as_is_plausible() {
+        for (requested, ttl, awaited) in [(1, 2, 2), (600, 600, 600), (2, 100_000, 75)] {
+            let (mut reads, lease) = (EtcdFinalReads::default(), LeaseId(1));
+            let grant = LeaseOp::Grant {
+                ttl: requested,
+                keep: false,
+            };
+            reads.track_lease(&grant, &LeaseOutput::Granted { lease, ttl });
+            assert_eq!(reads.lives(), Duration::from_secs(awaited) + LEASE_GRACE);
         }
     }
 }
