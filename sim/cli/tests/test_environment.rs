@@ -172,6 +172,19 @@ fn only_goroutines_that_wait_for_each_other_are_a_deadlock() {
 }
 
 #[test]
+#[ignore = "needs Go"]
+fn a_profile_has_unstarted_goroutines_but_not_the_runner() {
+    let project = Project::new("go test -c -o background.test $SOURCES/background_test.go");
+    let test = "squall test --jobs=1 --count=60 --json -- ./background.test -test.run";
+    let lines = "background_test.go:11 and background_test.go:12";
+    project.expect(&format!("{test} Opposite"), 1, lines);
+    let json = project.expect(&format!("{test} Few"), 0, "");
+    let (_, places) = json.split_once(r#""places":"#).unwrap();
+    let places: usize = places.split([',', '}']).next().unwrap().parse().unwrap();
+    assert!((2..20).contains(&places), "{json}");
+}
+
+#[test]
 #[ignore = "slow; CI runs it"]
 fn a_panic_counts_only_if_it_is_a_bug_that_nothing_receives() {
     let project = Project::new(

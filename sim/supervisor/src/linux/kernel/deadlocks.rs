@@ -1,7 +1,8 @@
 //! Delays the exit of a Go test whose goroutines wait for locks, and reports a deadlock among them.
+//! A profile delays it too, to see the goroutines that the test did not wait for.
 //! Whatever the process does meanwhile, it prints nothing more and exits with 0.
 
-use super::state::Kernel;
+use super::{delayed_exit::DelayedExit, preemption::Policy, state::Kernel};
 use crate::{
     linux::{
         end::End,
@@ -39,13 +40,19 @@ impl Kernel {
             return Ok(None);
         };
         let (tracee, has_stall) = (self.tracee().clone(), self.has_stalled_thread());
+        let is_profiled = matches!(self.preemption.policy, Policy::Profiled(_));
+        let lingers = is_first && is_profiled && process.sites.has_spawned;
         let state = self.own_process().delayed_exit.get_or_insert_default();
         if is_first {
             state.goroutine = exit.goroutine;
         } else if state.goroutine != exit.goroutine {
             return Ok(None);
         }
-        let Some((function, argument)) = state.advance(blocked, has_stall, &tracee.memory) else {
+        let call = match lingers {
+            true => Some(DelayedExit::linger()),
+            false => state.advance(blocked, has_stall, &tracee.memory),
+        };
+        let Some((function, argument)) = call else {
             return Ok(None);
         };
         if is_first {

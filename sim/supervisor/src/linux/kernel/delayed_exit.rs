@@ -12,6 +12,9 @@ use squall_collections::internal::DynSort;
 /// a sleeping holder would be likely to wake.
 const SLEEPS: [u64; 5] = [100, 1_000, 10_000, 100_000, 1_246_000];
 
+/// The time that goroutines get to reach their places in a profile, in microseconds.
+const PROFILE_TIME: u64 = 1_000;
+
 /// The time that the waiters of an opened lock get, in microseconds.
 const RELEASE_TIME: u64 = 25_000;
 
@@ -40,6 +43,11 @@ pub(super) struct DelayedExit {
 }
 
 impl DelayedExit {
+    /// Returns a call that lets the goroutines run that have not yet started.
+    pub(super) fn linger() -> GoCall {
+        sleep(PROFILE_TIME)
+    }
+
     /// Returns the next call of the exiting goroutine, or `None` if there is no deadlock.
     pub(super) fn advance(
         &mut self,

@@ -14,6 +14,9 @@ use std::collections::{BTreeMap, BTreeSet};
 /// The number of arrivals in a run after which each place gets only the allowance of a library.
 const ARRIVALS_MAX: u32 = 6_000;
 
+/// The number of the test runner's arrivals at a place after which it is no longer watched.
+const IGNORED_MAX: u32 = 32;
+
 /// The most places of a profile, and the most rivals of a place.
 const PLACES_MAX: usize = 1_000;
 const RIVALS_MAX: usize = 3;
@@ -25,6 +28,8 @@ pub(super) struct Profiler {
     /// The arrivals of each actor at each place.
     visits: BTreeMap<(usize, u64), u32>,
     arrivals: u32,
+    /// The arrivals of the test runner at each place.
+    ignored: BTreeMap<String, u32>,
     pub(super) sharing: SharedData<usize>,
     /// The actors that have run the program's own code.
     actors: BTreeSet<u64>,
@@ -39,6 +44,16 @@ impl Profiler {
         self.profile.is_concurrent |= has_threads;
         if let Some(name) = unexplored_runtime {
             self.profile.unexplored_runtime = Some(name.to_string());
+        }
+    }
+
+    /// Notes an arrival that the tested code has not caused.
+    pub(super) fn ignore(&mut self, name: &str) -> Interest {
+        let count = self.ignored.entry(name.to_string()).or_default();
+        *count += 1;
+        match *count < IGNORED_MAX {
+            true => Interest::Rest,
+            false => Interest::Drop,
         }
     }
 

@@ -62,7 +62,10 @@ impl Kernel {
                 access,
             };
             let locate = |k: &Kernel| k.processes[&owner].sites.breakpoints.locate(address);
-            self.arrive(&arrival, |k| locate(k).expect(KNOWN))
+            match self.pass_for_runner(&arrival)? {
+                Some(interest) => interest,
+                None => self.arrive(&arrival, |k| locate(k).expect(KNOWN)),
+            }
         };
         let process = self.processes.get_mut(&owner).expect(ALIVE);
         match interest {
@@ -72,6 +75,18 @@ impl Kernel {
             Interest::Drop => {}
         }
         self.thread().traced.disarm(&site)
+    }
+
+    /// Keeps an arrival in a library out of the profile, if the test runner has called that library.
+    fn pass_for_runner(&mut self, arrival: &Arrival) -> Result<Option<Interest>, End> {
+        let (Policy::Profiled(profiler), true) = (&mut self.preemption.policy, arrival.is_library)
+        else {
+            return Ok(None);
+        };
+        let stack = self.threads[self.current].traced.stack_pointer()?;
+        let process = &self.processes[&self.pid];
+        let is_runner = (process.sites.breakpoints).is_called_by_runner(&process.tracee, stack);
+        Ok(is_runner.then(|| profiler.ignore(arrival.name)))
     }
 
     /// Lets the fault hold the current thread before it ends a process with several threads.

@@ -218,15 +218,34 @@ impl Breakpoints {
         })
     }
 
-    /// Returns the likely callers of a thread, innermost first: the words near the top of its stack
-    /// that point just past a `call`.
+    /// Returns the likely callers of a thread, innermost first.
     pub(crate) fn callers(&self, tracee: &Tracee, stack: u64) -> Vec<Location> {
         const CALLERS_MAX: usize = 8;
+        let all = self.calls(tracee, stack).filter_map(|it| self.locate(it));
+        all.take(CALLERS_MAX).collect()
+    }
+
+    /// Returns whether a thread that runs a library does so for the test runner.
+    pub(crate) fn is_called_by_runner(&self, tracee: &Tracee, stack: u64) -> bool {
+        let origin = |address: u64| {
+            let image = self.image_at(address)?;
+            let index = image
+                .table
+                .function_index(address.wrapping_sub(image.bias))?;
+            Some(image.origin(index))
+        };
+        let mut origins = self.calls(tracee, stack).filter_map(origin);
+        origins.find(|it| *it != Origin::Library) == Some(Origin::Runner)
+    }
+
+    /// Returns an address in each call that is probably in progress, innermost first. They come from
+    /// the words near the top of the stack that point just past a `call`.
+    fn calls(&self, tracee: &Tracee, stack: u64) -> impl Iterator<Item = u64> {
         let read = |len: u64| tracee.memory.read(stack, len as usize);
         let bytes = read(PAGE)
             .or_else(|_| read(PAGE - stack % PAGE))
             .unwrap_or_default();
-        let follows_call = |address: &u64| {
+        let follows_call = move |address: &u64| {
             let mut code = tracee.memory.read(address - 6, 6).unwrap_or_default();
             let is_site = |at| self.owns(at);
             tracee.line_probes().hide(address - 6, &mut code, &is_site);
@@ -239,13 +258,8 @@ impl Breakpoints {
             )
         };
         let words = bytes.as_chunks().0.iter().map(|it| u64::from_le_bytes(*it));
-        let returns = words
-            .filter(|it| self.image_at(*it).is_some())
-            .filter(follows_call);
-        returns
-            .filter_map(|it| self.locate(it - 1))
-            .take(CALLERS_MAX)
-            .collect()
+        let in_code = Vec::from_iter(words.filter(|it| self.image_at(*it).is_some()));
+        in_code.into_iter().filter(follows_call).map(|it| it - 1)
     }
 }
 

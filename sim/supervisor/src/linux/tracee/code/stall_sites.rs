@@ -96,12 +96,18 @@ impl SiteTable {
     }
 
     pub(crate) fn function_at(&self, address: u64) -> Option<&Function> {
+        Some(&self.functions[self.function_index(address)? as usize])
+    }
+
+    pub(crate) fn function_index(&self, address: u64) -> Option<u32> {
         let index = self
             .functions
             .partition_point(|it| it.addresses.end <= address);
-        self.functions
-            .get(index)
-            .filter(|it| it.addresses.contains(&address))
+        let function = self.functions.get(index)?;
+        function
+            .addresses
+            .contains(&address)
+            .then_some(index as u32)
     }
 }
 
