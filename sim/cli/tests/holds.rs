@@ -104,6 +104,20 @@ fn holds_outlast_a_sleep_only_on_request() {
 
 #[test]
 #[ignore = "slow; CI runs it"]
+fn a_late_thread_is_reported_with_the_margin_of_the_sleep() {
+    let cases = Cases::new();
+    cases.test("--count=30 --max-stall=20ms", "nap", 0);
+    let report = cases.test("--count=30 --max-stall=30ms", "nap", 1);
+    assert!(
+        report.contains("cause   fails if cases.c:55 is 25 ms late"),
+        "{report}"
+    );
+    let json = cases.test("--count=30 --max-stall=1s --json", "nap", 1);
+    assert!(json.contains(r#""late_s":0.025"#), "{json}");
+}
+
+#[test]
+#[ignore = "slow; CI runs it"]
 fn busy_threads_take_turns_and_are_not_charged_as_polling() {
     let cases = Cases::new();
     for (options, case) in [

@@ -6,6 +6,9 @@ use std::time::Duration;
 /// The name of the place just before a process exits.
 pub const EXIT_PLACE: &str = "exit";
 
+/// The default limit on the holds of a test. With a higher one, a hold can outlast a timer.
+pub const USUAL_STALL_MAX: Duration = Duration::from_millis(8);
+
 /// The extent to which other threads use the data of a place.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]

@@ -22,6 +22,12 @@ fn position(stack: &Stack) -> Option<String> {
     )
 }
 
+/// Returns the position at which a thread was first held.
+pub(crate) fn held_position(dumps: &[StackDump]) -> Option<String> {
+    let dump = dumps.iter().find(|it| it.reason == DumpReason::Held)?;
+    position(dump.stacks.first()?)
+}
+
 /// Returns a line for each position at which a thread was held, in the order of the run.
 pub(crate) fn schedule_lines(dumps: &[StackDump]) -> Vec<String> {
     let mut seen = BTreeSet::new();

@@ -6,7 +6,7 @@ use crate::{
     lost_operations::{action, fate},
     plain::{count, flat},
     result::RunResult,
-    schedule::schedule_lines,
+    schedule::{held_position, schedule_lines},
     stalls::suspect_stalls,
     sweep::SweepResults,
 };
@@ -95,7 +95,7 @@ impl Sweep {
             lines.extend(list("stalls", stalls(history, *at)));
         }
         lines.extend(list("crash", crash.or(call.map(|it| it.1.to_string()))));
-        if bug.cause().is_some() {
+        if let Some(cause) = bug.cause() {
             lines.extend(
                 diagnosis
                     .brief
@@ -104,6 +104,11 @@ impl Sweep {
                     .filter(|it| !holds.contains(&it.text) && it.label != "log")
                     .cloned(),
             );
+            if let Some(text) = held_position(&diagnosis.stacks).and_then(|it| cause.lateness(&it))
+                && let Some(line) = lines.iter_mut().find(|it| it.label == "cause")
+            {
+                line.text = text;
+            }
         } else {
             let lost = (diagnosis.violation).and_then(|it| it.lost_file_operations.as_ref());
             if let Some(lost) = lost {

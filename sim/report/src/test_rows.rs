@@ -42,6 +42,9 @@ pub struct TestRow {
     pub held_places: usize,
     /// The number of the first failed schedule, counted from 1, or 0 for an undisturbed run.
     pub failed_at: Option<usize>,
+    /// The seconds by which one thread must be late, if that failure needs nothing else.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub late_s: Option<f64>,
     /// The description of that failure.
     pub failure: Option<String>,
     /// Its fingerprint.

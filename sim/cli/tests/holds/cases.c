@@ -54,6 +54,7 @@ static void work(void) { long n = 0; while (!stop) n += 3; fprintf(stderr, "coun
 static void finish(void) { usleep(2000), stop = 1; }
 static void prompt(void) { for (int i = 0; i < 50; i++) tickets = i; first = 1; }
 static void impatient(void) { usleep(1000), assert(first); }
+static void napping(void) { usleep(22000), assert(first); }
 static void ping(void) { for (int i = 0; i < 12000; i++) sem_post(turns), sem_wait(turns + 1); }
 static void pong(void) { for (int i = 0; i < 12000; i++) sem_wait(turns), sem_post(turns + 1); }
 static void spin(void) { while (!stop) {} }
@@ -80,6 +81,7 @@ int main(int argc, char **argv) {
     if (IS("busy")) together(3, work, finish);
     if (IS("counts")) together(3, work, finish), assert(0);
     if (IS("deadline")) together(2, prompt, impatient);
+    if (IS("nap")) together(2, prompt, napping);
     if (IS("carry")) together(2, carry, carry);
     if (IS("spin")) together(2, spin, add);
     if (IS("turns")) {

@@ -11,6 +11,7 @@ mod bench;
 mod faults;
 mod files;
 mod jobs;
+mod lateness;
 mod ledger;
 mod messages;
 mod place;
@@ -192,6 +193,8 @@ fn inquire(
             }
         }
         cause.message = messages::needed(bench, &inquiry).ok().flatten();
+        let lateness = lateness::shortest(bench, &inquiry).ok().flatten();
+        cause.late_ns = lateness.map(|it| it.as_nanos() as u64);
         cause.earlier_kill = window::latest_harmless(bench, &inquiry).ok().flatten();
     }
     inquiry.describe_in(&mut cause);

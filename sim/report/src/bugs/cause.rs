@@ -134,6 +134,9 @@ pub struct Cause {
     /// True if the plan lists its holds, and each of them has been tested.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub has_shortest_schedule: bool,
+    /// The nanoseconds by which one thread must be late, if the failure needs nothing else.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub late_ns: Option<u64>,
     /// The description of the latest earlier kill with which the run passes. The call at which it
     /// fires opens the window of the bug.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -183,6 +186,7 @@ impl Cause {
             untested: vec![],
             kill_is_enough: false,
             has_shortest_schedule: false,
+            late_ns: None,
             earlier_kill: None,
             lost: vec![],
             failed_calls: vec![],

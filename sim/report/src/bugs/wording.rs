@@ -189,8 +189,17 @@ fn is_unsynced_rename(lost: &LostOperation) -> bool {
 }
 
 impl Cause {
+    /// States the time by which `subject` must be late, if the failure needs nothing else.
+    pub fn lateness(&self, subject: &str) -> Option<String> {
+        let millis = self.late_ns? as f64 / 1e6;
+        Some(format!("fails if {subject} is {millis} ms late"))
+    }
+
     /// Returns the cause as one phrase.
     pub fn headline(&self) -> String {
+        if let Some(text) = self.lateness("one thread") {
+            return text;
+        }
         let mut signature = self.signature.clone();
         if self.extent != Extent::Repeat {
             signature.place.clear();

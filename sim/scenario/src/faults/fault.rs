@@ -95,6 +95,12 @@ pub trait Fault: Debug + Send + Sync {
         None
     }
 
+    /// Returns the fault with another `wait`, if it lists exactly one hold.
+    #[doc(hidden)]
+    fn with_wait(&self, _wait: Duration) -> Option<Box<dyn Fault>> {
+        None
+    }
+
     /// Returns whether the fault's targets stay down until all faults end.
     fn stays_down(&self) -> bool {
         false

@@ -125,6 +125,11 @@ pub(crate) trait Kind: Arguments<Planned: PlannedEffects> {
         None
     }
 
+    /// See [`Fault::with_wait`].
+    fn with_wait(&self, _wait: Duration) -> Option<Box<dyn Fault>> {
+        None
+    }
+
     /// Returns whether the fault's targets stay down until all faults end.
     fn stays_down(&self) -> bool {
         false
@@ -309,6 +314,10 @@ impl<K: Kind> Fault for K {
 
     fn with_moved_places(&self, distance: i64) -> Option<Box<dyn Fault>> {
         Kind::with_moved_places(self, distance)
+    }
+
+    fn with_wait(&self, wait: Duration) -> Option<Box<dyn Fault>> {
+        Kind::with_wait(self, wait)
     }
 
     fn upgrades(&self) -> bool {

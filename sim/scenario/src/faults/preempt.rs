@@ -234,6 +234,12 @@ impl Kind for Preempt {
         Some(Box::new(self.with_holds(all)))
     }
 
+    fn with_wait(&self, wait: Duration) -> Option<Box<dyn super::Fault>> {
+        let [mut only] = <[_; 1]>::try_from(self.hold.clone()?.0).ok()?;
+        only.wait = Some(wait);
+        Some(Box::new(self.with_holds(vec![only])))
+    }
+
     fn in_function(&self, name: &str) -> Option<Box<dyn super::Fault>> {
         if self.hold.is_some() {
             return None;

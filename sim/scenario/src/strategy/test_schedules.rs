@@ -8,10 +8,14 @@ use crate::{
     plan::Draft,
     values::Span,
 };
+use squall_history::internal::USUAL_STALL_MAX;
 use std::time::Duration;
 
 /// The ratio between the longest and the shortest limit on a hold.
 const STALL_RATIO: u32 = 16;
+
+/// The ratios between the longest stall and the time by which one thread is late.
+const LATENESS_RATIOS: [u32; 5] = [1, 1, 1, 4, 16];
 
 /// With one CPU, few runtimes run a second thread during a hold.
 const CPUS: [u32; 6] = [2, 4, 4, 4, 4, 8];
@@ -39,13 +43,19 @@ impl Strategy for TestSchedules {
         let Some((kind, max)) = kind.zip(binary.and_then(|it| it.test_stall)) else {
             return;
         };
-        let holds = draft
+        let mut holds = draft
             .plan
             .places
             .clone()
             .unwrap_or_default()
             .holds(draft.turn);
-        let min = max / STALL_RATIO;
+        let (mut min, rng) = (max / STALL_RATIO, &mut draft.stream("test lateness"));
+        // Timers usually have a wide margin, which only one long hold uses up.
+        if max > USUAL_STALL_MAX && rng.ratio(1, 2) {
+            holds.truncate(1);
+            holds[0].arrival.get_or_insert(1);
+            (holds[0].wait, min) = (Some(max / *rng.pick(&LATENESS_RATIOS)), max);
+        }
         let fault = build::holds(holds, Some(Span { min, max }), draft.plan.duration);
         let round = |time| build::whole_micros(time).max(Duration::from_micros(1));
         let fault = build::with_times(fault, round);

@@ -69,7 +69,7 @@ pub(super) struct Inquiry {
     by_id: BTreeMap<String, Evidence>,
     /// The function whose stalls are enough.
     pub(super) function: Option<String>,
-    has_shortest_schedule: bool,
+    pub(super) has_shortest_schedule: bool,
 }
 
 pub(super) fn id_of(fault: &ScheduledFault) -> &str {

@@ -1,6 +1,7 @@
 //! The description of a command to test.
 
 use crate::{guard::known::KnownSources, search::sweep::Shard};
+use squall_history::internal::USUAL_STALL_MAX;
 use squall_scenario::internal::CrashStates;
 use std::{collections::BTreeMap, ops::Range, path::PathBuf, time::Duration};
 
@@ -59,7 +60,7 @@ impl TestCommand {
             states: 6,
             chosen_states: None,
             timeout: Duration::from_secs(120),
-            max_stall: Duration::from_millis(8),
+            max_stall: USUAL_STALL_MAX,
         }
     }
 }

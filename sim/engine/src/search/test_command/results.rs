@@ -16,7 +16,7 @@ use crate::{
 use squall_collections::internal::DynSort;
 use squall_report::{
     Record, RunStatus, Sweep, escape_line,
-    internal::{TestRow, TestVerdict},
+    internal::{Cause, TestRow, TestVerdict},
 };
 use std::path::PathBuf;
 
@@ -132,6 +132,13 @@ fn add_failure(row: &mut TestRow, sweep: &Sweep, record: &Record) {
     row.replay = sweep.commands(record).first().map(ToString::to_string);
 }
 
+fn add_lateness(row: &mut TestRow, cause: &Cause) {
+    if let (Some(text), None) = (cause.lateness("one thread"), row.late_s) {
+        row.summary += &format!("; it {text}");
+        row.late_s = cause.late_ns.map(|it| it as f64 / 1e9);
+    }
+}
+
 fn regression_row(name: &str, sweep: &Sweep) -> TestRow {
     let failure = sweep.failures().into_iter().find(|it| it.scenario == name);
     let (result, summary) = match failure {
@@ -197,11 +204,11 @@ impl<'a> Build<'a> {
                     .iter()
                     .any(|it| it.scenario == bug.record.scenario)
             };
-            let test = tests
-                .units
-                .iter()
-                .find(is_own)
-                .and_then(|it| it.scope.test());
+            let own = tests.units.iter().position(|it| is_own(&it));
+            if let Some((index, cause)) = own.zip(bug.cause()) {
+                add_lateness(&mut rows[index], cause);
+            }
+            let test = own.and_then(|it| tests.units[it].scope.test());
             failures.extend(test.map(|it| format!("{}, ", escape_line(it))));
             failures += &(describe_failure(&sweep, &bug, &program.systems) + "\n");
         }
@@ -242,6 +249,7 @@ impl<'a> Build<'a> {
                     (other.result, format!("with -race, {}", other.summary));
                 (row.failed_at, row.failure) = (other.failed_at, other.failure);
                 (row.fingerprint, row.replay) = (other.fingerprint, other.replay);
+                row.late_s = other.late_s;
             } else if let Stage::Ended(TestVerdict::Unknown, reason) = &unit.stage {
                 row.summary += &format!("; no result with -race: {reason}");
                 if unit.has_excused_failure {

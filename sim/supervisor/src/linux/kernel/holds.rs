@@ -1,7 +1,8 @@
 //! Holds threads, and decides when they continue. Times are in nanoseconds.
 //!
 //! A hold ends when no other thread can run. A test has deadlines, so its holds also take only a
-//! small share of a thread's time, and of any other thread's sleep or timeout.
+//! small share of a thread's time, and of any other thread's sleep or timeout. If the fault allows
+//! long stalls, a hold's `wait` can outlast those.
 
 use super::{
     clock::Deadline,
@@ -12,7 +13,10 @@ use super::{
     timing::MOMENT,
 };
 use crate::linux::tracee::{Location, Use};
-use squall_history::{Stall, internal::Hold};
+use squall_history::{
+    Stall,
+    internal::{Hold, USUAL_STALL_MAX},
+};
 
 /// The time that a stalled thread gets to release a spin lock before its waiters try again.
 const HEAD_START: u64 = 20_000;
@@ -25,7 +29,7 @@ const DEADLINE_MIN: u64 = 500_000;
 
 /// Holds take at most one such part of a wait, or more if `stall` exceeds [`USUAL_STALL`].
 const PARTS_OF_WAIT: u64 = 8;
-const USUAL_STALL: u64 = 8_000_000;
+const USUAL_STALL: u64 = USUAL_STALL_MAX.as_nanos() as u64;
 
 /// The number of yields in a row from which a thread is probably waiting for a held one.
 const YIELDS_MAX: u32 = 3;
@@ -50,6 +54,11 @@ impl Kernel {
     fn longest_stall(&self) -> u64 {
         let fault = self.preemption.fault.as_ref();
         fault.map_or(0, |it| it.policy.stall.max.as_nanos().min(1 << 50) as u64)
+    }
+
+    /// Returns whether the `wait` of a hold ignores the deadlines of the other threads.
+    fn allows_lateness(&self) -> bool {
+        self.longest_stall() > USUAL_STALL
     }
 
     /// Returns whether a thread can run, or will after a delay that does not depend on another thread.
@@ -88,10 +97,15 @@ impl Kernel {
     /// Holds the current thread, unless that would have no effect or would take too long.
     pub(super) fn hold(&mut self, request: Request, locate: impl FnOnce(&Kernel) -> Location) {
         let (now, own) = (self.clock.now(), &self.threads[self.current]);
+        let lateness = if self.allows_lateness() {
+            request.wait
+        } else {
+            0
+        };
         let mut nanos = request
             .nanos
             .min(self.preemption.end.saturating_sub(now))
-            .min(self.tolerance());
+            .min(self.tolerance().max(lateness));
         if self.commands.is_program_a_test {
             let debt = own.repaid_at.saturating_sub(now) / REPAYMENT;
             nanos = nanos.min(self.longest_stall().saturating_sub(debt));
@@ -156,7 +170,8 @@ impl Kernel {
             call.overtaken += call.waits_since.map_or(0, |since| elapsed.min(now - since));
         }
         let is_over = self.tolerance() == 0;
-        let is_due = |it: &Held| is_over || it.patient_until <= now;
+        let ends_waits = is_over && !self.allows_lateness();
+        let is_due = |it: &Held| ends_waits || it.patient_until <= now;
         let mut due = Vec::from_iter(
             (0..self.threads.len())
                 .filter(|it| self.threads[*it].active_hold().is_some_and(is_due)),
@@ -179,7 +194,10 @@ impl Kernel {
             })
             .min()?;
         self.preemption.reviewed_at = Some(now);
-        Some(next.min(now.saturating_add(self.tolerance())))
+        Some(match self.tolerance() {
+            0 if self.allows_lateness() => next,
+            tolerance => next.min(now.saturating_add(tolerance)),
+        })
     }
 
     /// Completes the hold of the current thread, if that is about to continue.
