@@ -102,7 +102,7 @@ impl fmt::Display for KeepReport {
                 writeln!(f, "plan        reduced to fewer faults or less work")?;
                 None
             }
-            KeptPlan::Original => Some("the original, because the shrunk plan"),
+            KeptPlan::Original => Some("a larger one, because the shrunk plan"),
             KeptPlan::Variation => Some("a variation, because the first plan"),
         };
         if let Some(reason) = replacement {
