@@ -11,10 +11,6 @@ use std::{collections::BTreeSet, time::Duration};
 /// The longest time by which a lease that is not renewed may outlive its TTL.
 const LEASE_GRACE: Duration = Duration::from_secs(9);
 
-/// The longest TTL to which a server raises a shorter one, in seconds. etcd's depends on its election
-/// timeout, and is at most 75.
-const RAISED_TTL_MAX: u64 = 75;
-
 #[derive(Default)]
 pub(crate) struct EtcdFinalReads {
     keys: BTreeSet<String>,
@@ -33,12 +29,7 @@ impl EtcdFinalReads {
             LeaseOutput::Granted { lease, ttl } => {
                 self.leases.insert(*lease);
                 // A wrong response must not keep the run waiting for days.
-                let requested = match request {
-                    LeaseOp::Grant { ttl, .. } => *ttl,
-                    _ => 0,
-                };
-                let plausible = requested.max(RAISED_TTL_MAX);
-                self.ttl_max = self.ttl_max.max(plausible.min(*ttl));
+                self.ttl_max = self.ttl_max.max(request.possible_ttl(*ttl));
             }
             LeaseOutput::Renewed { ttl: 0 }
             | LeaseOutput::Left { ttl: -1, .. }
@@ -136,7 +127,7 @@ mod tests {
 
     #[test]
     fn the_wait_for_a_lease_follows_its_response_only_as_far_as_is_plausible() {
-        for (requested, ttl, awaited) in [(1, 2, 2), (600, 600, 600), (2, 100_000, 75)] {
+        for (requested, ttl, awaited) in [(1, 2, 2), (600, 600, 600), (2, 100_000, 60)] {
             let (mut reads, lease) = (EtcdFinalReads::default(), LeaseId(1));
             let grant = LeaseOp::Grant {
                 ttl: requested,

@@ -133,12 +133,13 @@ fn lease_histories(view: &View<'_>, ops: &[CompletedOp]) -> BTreeMap<LeaseId, Le
     let mut leases: BTreeMap<LeaseId, LeaseHistory> = BTreeMap::new();
     for op in ops {
         if let (
-            Op::Lease(LeaseOp::Grant { keep, .. }),
+            Op::Lease(grant @ LeaseOp::Grant { keep, .. }),
             Some(Output::Lease(LeaseOutput::Granted { lease, ttl })),
         ) = (&op.ask, op.output())
         {
             let record = leases.entry(*lease).or_default();
-            (record.ttl, record.auto_renewed) = (Duration::from_secs(*ttl), *keep);
+            record.ttl = Duration::from_secs(grant.possible_ttl(*ttl));
+            record.auto_renewed = *keep;
             record.renewed.extend(evidence_of(op));
             record.renewable_until = record
                 .renewable_until
@@ -730,6 +731,10 @@ mod tests {
                 ),
                 ["call", op, "get", key] => request(op, Op::Get { key: key.into() }),
                 [op, "granted"] => ok(op, Output::Lease(LeaseOutput::Granted { lease, ttl: 2 })),
+                [op, "granted", seconds] => {
+                    let ttl = seconds.parse().unwrap();
+                    ok(op, Output::Lease(LeaseOutput::Granted { lease, ttl }))
+                }
                 [op, "renewed"] => ok(op, Output::Lease(LeaseOutput::Renewed { ttl: 2 })),
                 [op, "gone"] => ok(
                     op,
@@ -864,6 +869,13 @@ mod tests {
         ] {
             assert_eq!(verdict(&format!("{granted}; {script}")), expect, "{script}");
         }
+    }
+
+    #[test]
+    fn an_impossible_ttl_does_not_excuse_a_lease_that_stays() {
+        let granted = "0 call 1 grant; 10 1 granted 100000; 5000 healed; 5000 finals";
+        let script = format!("{granted}; 74000 call 2 left; 74010 2 alive");
+        assert_eq!(verdict(&script), "never-expires");
     }
 
     #[test]

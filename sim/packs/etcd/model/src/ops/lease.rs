@@ -3,6 +3,9 @@
 use serde::{Deserialize, Serialize};
 use std::fmt;
 
+/// A server may raise a shorter time to live than this to its minimum, in seconds.
+pub(crate) const MAX_MINIMUM_TTL: u64 = 60;
+
 /// A lease's id, which the server assigns.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 #[serde(transparent)]
@@ -62,6 +65,16 @@ impl LeaseOp {
             | LeaseOp::TimeLeft { lease }
             | LeaseOp::Attach { lease, .. } => Some(*lease),
         }
+    }
+
+    /// Returns as much of a `granted` time to live as this request can explain.
+    #[doc(hidden)]
+    pub fn possible_ttl(&self, granted: u64) -> u64 {
+        let requested = match self {
+            LeaseOp::Grant { ttl, .. } => *ttl,
+            _ => 0,
+        };
+        granted.min(requested.max(MAX_MINIMUM_TTL))
     }
 
     /// Returns whether this request can change the service's state.

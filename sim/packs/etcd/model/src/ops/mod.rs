@@ -15,6 +15,7 @@ mod stream_event;
 mod view;
 mod wait_queue;
 
+pub(crate) use lease::MAX_MINIMUM_TTL;
 pub use lease::{LeaseId, LeaseOp, LeaseOutput};
 pub use member::{MemberId, MemberInfo, MemberOp, MemberOutput};
 pub use op::{Change, ChangeKind, Changes, Compare, Op, Put, Read, TxnStep};

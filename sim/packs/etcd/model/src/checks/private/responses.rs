@@ -8,7 +8,7 @@ use super::{
     state::{Effect, Key, Lease, Phase, Session, State},
 };
 use crate::ops::{
-    CompletedOp, LeaseId, SimTime, WaitQueueKind,
+    CompletedOp, LeaseId, MAX_MINIMUM_TTL, SimTime, WaitQueueKind,
     call::{Body, LeaderKey, PrivateCall, PrivateRequest, Rejection, Reply, StoredKey, queue_key},
 };
 use squall_collections::internal::{Collect, DynSort};
@@ -16,9 +16,6 @@ use std::{collections::BTreeSet, time::Duration};
 
 /// A description of the expected response, if the actual one differs.
 pub(super) type Match = Result<(), String>;
-
-/// A server may raise a shorter time to live than this to its minimum, in seconds.
-const MAX_MINIMUM_TTL: i64 = 60;
 
 /// The number of seconds by which a new leader may extend a lease.
 const MAX_EXTENSION: Duration = Duration::from_secs(2);
@@ -67,7 +64,7 @@ fn match_keys(expected: &mut [Key], found: &[StoredKey]) -> Match {
 
 fn match_granted_ttl(id: LeaseId, lease: &mut Lease, ttl: i64) -> Match {
     let least = lease.requested_ttl.max(1);
-    let is_possible = (least..=least.max(MAX_MINIMUM_TTL)).contains(&ttl);
+    let is_possible = (least..=least.max(MAX_MINIMUM_TTL as i64)).contains(&ttl);
     require(is_possible && learn(&mut lease.granted_ttl, ttl), || {
         format!("lease {id} with a TTL of {} s", lease.ttl())
     })
