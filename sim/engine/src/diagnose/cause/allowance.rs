@@ -6,8 +6,10 @@ use crate::lab::account::{Account, Purpose};
 /// once its search has ended. This also limits the test of whether one run has a known failure.
 pub(super) const FINISH_S: f64 = 60.0;
 
-/// The most symptoms that get this time.
+/// The number of symptoms that get this time. Further ones are tested while all causes together have
+/// taken less than [`CHEAP_S`].
 const SYMPTOMS_MAX: usize = 5;
+const CHEAP_S: f64 = 30.0;
 
 /// The part of that time, over all symptoms, for failures that may only repeat a bug.
 const REPEATS_S: f64 = 30.0;
@@ -63,7 +65,8 @@ impl Claim {
                 .is_none_or(|it| it < extra_s + self.share * total_s / 2.0)
         };
         let is_earned = is_in_share && spares_search && is_modest(0.0);
-        let has_floor = self.rank < SYMPTOMS_MAX && self.symptom_s < FINISH_S;
+        let has_floor =
+            (self.rank < SYMPTOMS_MAX || causes_s < CHEAP_S) && self.symptom_s < FINISH_S;
         match (self.stage, self.budget_s) {
             _ if self.share == 0.0 => false,
             (_, Some((_, left_s))) if left_s <= 0.0 => false,
@@ -101,7 +104,8 @@ mod tests {
             ("a budget has no floor", Finishing, [5, 0, 26], Some(69), true, 0, false),
             ("a short sweep finishes", Finishing, [1, 5, 59], None, true, 4, true),
             ("but not for ever", Finishing, [1, 5, 60], None, true, 0, false),
-            ("nor for a sixth symptom", Finishing, [1, 5, 9], None, true, 5, false),
+            ("a sixth symptom, if all are cheap", Finishing, [1, 5, 29], None, true, 5, true),
+            ("but not otherwise", Finishing, [1, 5, 30], None, true, 5, false),
             ("nor for many repeats", Finishing, [1, 5, 40], None, false, 0, false),
         ];
         for (case, stage, seconds, left_s, is_first, rank, expected) in cases {
