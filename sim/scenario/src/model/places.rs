@@ -33,6 +33,9 @@ pub struct Places {
     /// The holds of the one seed to which this has been reduced.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     chosen: Option<Vec<Hold>>,
+    /// The result of [`Places::late_hold`] for that seed.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    late: Option<Hold>,
 }
 
 /// Returns the percentage of the choices that go to all places like this one.
@@ -128,7 +131,25 @@ impl Places {
                 ..self.profile
             },
             chosen: Some(self.holds(seed)),
+            late: self.late_hold(seed),
         }
+    }
+
+    /// Returns the one arrival that `seed` makes late, if long stalls are allowed. Every second seed
+    /// has one. A timer does not care which data a thread uses, so all of the test's own places are
+    /// equally likely.
+    pub(crate) fn late_hold(&self, seed: u64) -> Option<Hold> {
+        if self.chosen.is_some() {
+            return self.late.clone();
+        }
+        let all = &self.profile.places;
+        let has_own = all.iter().any(|it| !it.is_library);
+        let own = Vec::from_iter(all.iter().filter(|it| !(has_own && it.is_library)));
+        let fraction = (seed / 2).wrapping_mul(GOLDEN_STEP) >> 32;
+        let place = own.get(((fraction * own.len() as u64) >> 32) as usize)?;
+        let mut hold = draw_hold(place, &mut stream(seed, "test late hold"));
+        hold.arrival.get_or_insert(1);
+        (seed % 2 == 1).then_some(hold)
     }
 
     /// Returns the schedule of `seed`, which is never empty.
@@ -225,6 +246,15 @@ mod tests {
             let starts = BTreeSet::from_iter(starts);
             assert!((0..10).all(|it| starts.contains(&format!("f#{it}"))));
         }
+    }
+
+    #[test]
+    fn every_second_seed_makes_a_thread_late_at_any_place() {
+        let all = places(2, 8);
+        let late = Vec::from_iter((0..32).filter_map(|seed| all.for_seed(seed).late_hold(seed)));
+        let names = BTreeSet::from_iter(late.iter().map(|it| &it.at));
+        assert_eq!((late.len(), names.len()), (16, 10));
+        assert_eq!(places(0, 0).late_hold(1), None);
     }
 
     #[test]

@@ -43,19 +43,15 @@ impl Strategy for TestSchedules {
         let Some((kind, max)) = kind.zip(binary.and_then(|it| it.test_stall)) else {
             return;
         };
-        let mut holds = draft
-            .plan
-            .places
-            .clone()
-            .unwrap_or_default()
-            .holds(draft.turn);
-        let (mut min, rng) = (max / STALL_RATIO, &mut draft.stream("test lateness"));
+        let places = draft.plan.places.clone().unwrap_or_default();
         // Timers usually have a wide margin, which only one long hold uses up.
-        if max > USUAL_STALL_MAX && rng.ratio(1, 2) {
-            holds.truncate(1);
-            holds[0].arrival.get_or_insert(1);
-            (holds[0].wait, min) = (Some(max / *rng.pick(&LATENESS_RATIOS)), max);
-        }
+        let (holds, min) = match places.late_hold(draft.turn) {
+            Some(mut hold) if max > USUAL_STALL_MAX => {
+                hold.wait = Some(max / *draft.stream("test lateness").pick(&LATENESS_RATIOS));
+                (vec![hold], max)
+            }
+            _ => (places.holds(draft.turn), max / STALL_RATIO),
+        };
         let fault = build::holds(holds, Some(Span { min, max }), draft.plan.duration);
         let round = |time| build::whole_micros(time).max(Duration::from_micros(1));
         let fault = build::with_times(fault, round);

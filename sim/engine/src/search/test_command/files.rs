@@ -361,7 +361,7 @@ impl TestFiles {
                 "project": between(&base, root)?,
                 "workdir": relative(&program.dir, root),
                 "exclude": Vec::from_iter(excluded),
-                "timeout": timeout,
+                "timeout": format_duration(command.timeout + command.lateness()),
                 "runner": self.runner,
                 "cases": Vec::from_iter(cases),
                 "max_stall": format_duration(command.max_stall),

@@ -63,6 +63,14 @@ impl TestCommand {
             max_stall: USUAL_STALL_MAX,
         }
     }
+
+    /// Returns the time by which a schedule can make a thread late. It does not count as a hang.
+    pub(super) fn lateness(&self) -> Duration {
+        match self.max_stall > USUAL_STALL_MAX {
+            true => self.max_stall,
+            false => Duration::ZERO,
+        }
+    }
 }
 
 /// The further options of `squall test`.

@@ -2,7 +2,7 @@
 //!
 //! A hold ends when no other thread can run. A test has deadlines, so its holds also take only a
 //! small share of a thread's time, and of any other thread's sleep or timeout. If the fault allows
-//! long stalls, a hold's `wait` can outlast those.
+//! long stalls, a listed `wait` can outlast those.
 
 use super::{
     clock::Deadline,
@@ -56,9 +56,9 @@ impl Kernel {
         fault.map_or(0, |it| it.policy.stall.max.as_nanos().min(1 << 50) as u64)
     }
 
-    /// Returns whether the `wait` of a hold ignores the deadlines of the other threads.
-    fn allows_lateness(&self) -> bool {
-        self.longest_stall() > USUAL_STALL
+    /// Returns whether the `wait` of this hold ignores the deadlines of the other threads.
+    fn may_be_late(&self, listed: Option<&Hold>) -> bool {
+        listed.is_some_and(|it| it.wait.is_some()) && self.longest_stall() > USUAL_STALL
     }
 
     /// Returns whether a thread can run, or will after a delay that does not depend on another thread.
@@ -97,7 +97,7 @@ impl Kernel {
     /// Holds the current thread, unless that would have no effect or would take too long.
     pub(super) fn hold(&mut self, request: Request, locate: impl FnOnce(&Kernel) -> Location) {
         let (now, own) = (self.clock.now(), &self.threads[self.current]);
-        let lateness = if self.allows_lateness() {
+        let lateness = if self.may_be_late(request.listed.as_ref()) {
             request.wait
         } else {
             0
@@ -170,8 +170,9 @@ impl Kernel {
             call.overtaken += call.waits_since.map_or(0, |since| elapsed.min(now - since));
         }
         let is_over = self.tolerance() == 0;
-        let ends_waits = is_over && !self.allows_lateness();
-        let is_due = |it: &Held| ends_waits || it.patient_until <= now;
+        let is_due = |it: &Held| {
+            it.patient_until <= now || (is_over && !self.may_be_late(it.listed.as_ref()))
+        };
         let mut due = Vec::from_iter(
             (0..self.threads.len())
                 .filter(|it| self.threads[*it].active_hold().is_some_and(is_due)),
@@ -195,7 +196,8 @@ impl Kernel {
             .min()?;
         self.preemption.reviewed_at = Some(now);
         Some(match self.tolerance() {
-            0 if self.allows_lateness() => next,
+            // Only late threads are still held.
+            0 => next,
             tolerance => next.min(now.saturating_add(tolerance)),
         })
     }

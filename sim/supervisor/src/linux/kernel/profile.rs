@@ -115,6 +115,10 @@ impl Profiler {
     pub(super) fn finish(self) -> PlaceProfile {
         let mut profile = self.profile;
         let places = &mut profile.places;
+        // A schedule counts the runner's arrivals too.
+        for place in places.iter_mut() {
+            place.arrivals += self.ignored.get(&place.name).unwrap_or(&0);
+        }
         for (index, (sharing, mut rivals)) in self.sharing.places {
             rivals.dyn_sort_by_key(|it| places[*it].is_library);
             places[index].rivals = rivals

@@ -44,7 +44,7 @@ impl TestFiles {
             _ => String::new(),
         };
         // `prepare` has a time limit of its own.
-        let duration = format_duration(self.command.timeout * 2);
+        let duration = format_duration(self.command.timeout * 2 + self.command.lateness());
         let (name, test) = (self.name_of(part, test), to_yaml(&json!({ "test": test })));
         format!("format: 1\nname: {name}\n{test}duration: {duration}\n{keys}")
     }
