@@ -20,7 +20,7 @@ bugs:
     version: 0.16.0
     fixed: 1.2.0
     proof: proofs/rotation-loses-commit.yaml
-    seed: 1
+    seed: 2
     signature:
       fingerprint: ^(durable|linearizable)/
       text:
@@ -77,7 +77,7 @@ bugs:
     version: 0.16.0
     fixed: 1.2.0
     proof: proofs/snapshot-version-dropped.yaml
-    seed: 0
+    seed: 1
     signature:
       fingerprint: ^linearizable/
       # Only registers are overwritten. Nothing is lost, so the final reads are correct.
