@@ -10,7 +10,7 @@ install_debian golang-go
 { python3 -m venv "$work/venv" && "$work/venv/bin/pip" --quiet install PyYAML==6.0.3; } || skip "cannot install PyYAML"
 build_release
 
-rustfmt --edition 2021 --style-edition 2024 --check systems/real-bugs/{redb,raft-engine}/main.rs systems/real-bugs/openraft/src/main.rs
+rustfmt --edition 2021 --style-edition 2024 --check systems/real-bugs/{redb,raft-engine,sealed/e}/main.rs systems/real-bugs/openraft/src/main.rs
 [ -z "$(gofmt -l systems/real-bugs)" ] || fail "run gofmt -w systems/real-bugs"
 
 export PYTHONDONTWRITEBYTECODE=1
