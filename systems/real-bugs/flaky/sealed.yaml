@@ -111,4 +111,6 @@
     affected: >-
       0 of 147 runs failed. With sleeps of 1 ms at the start of `process_pipe_term` and 2 ms at the start of `process_delimiter`, 7 of
       40 did.
-    fixed: Not run.
+    fixed: >-
+      The release itself was not built. Its version of the test, which has the fix, failed 0 of 22 runs against the affected library
+      with the sleeps.
