@@ -114,7 +114,7 @@ fn a_late_thread_is_reported_with_the_margin_of_the_sleep() {
     );
     let json = cases.test("--count=30 --max-stall=1s --json", "nap", 1);
     assert!(json.contains(r#""late_s":0.025"#), "{json}");
-    // The time of a hold is no hang.
+    // A long hold must not be reported as a hang.
     cases.compile("-DLOCKED");
     let options = "--count=10 --max-stall=2s --simulated-timeout=1s";
     cases.test(options, "update", 0);

@@ -14,7 +14,7 @@ use std::collections::{BTreeMap, BTreeSet};
 /// The number of arrivals in a run after which each place gets only the allowance of a library.
 const ARRIVALS_MAX: u32 = 6_000;
 
-/// The number of the test runner's arrivals at a place after which it is no longer watched.
+/// A place loses its breakpoint once the test runner has reached it this many times.
 const IGNORED_MAX: u32 = 32;
 
 /// The most places of a profile, and the most rivals of a place.
