@@ -11,9 +11,10 @@ use std::{
     ffi::{CStr, OsStr},
     fs::File,
     io::Read,
+    ops::Range,
     os::unix::ffi::OsStrExt,
     path::{Path, PathBuf},
-    sync::OnceLock,
+    sync::{Mutex, OnceLock, PoisonError},
 };
 
 /// The most bytes to which a section is decompressed.
@@ -41,6 +42,8 @@ pub(super) struct ElfFile {
     bytes: Mmap,
     path: PathBuf,
     decompressed: BTreeMap<SectionId, OnceLock<Option<Vec<u8>>>>,
+    /// The results of [`ElfFile::symbol_at`], which reads all symbols, as positions in `bytes`.
+    symbols: Mutex<BTreeMap<u64, Option<Range<usize>>>>,
 }
 
 /// Returns the directories of separate debug files: that of an image, if `near` is in one, and the host's.
@@ -60,11 +63,27 @@ fn inflate(bytes: &[u8]) -> Option<Vec<u8>> {
 }
 
 impl ElfFile {
+    /// Returns the symbol of the function that contains `address`.
+    pub(super) fn symbol_at(&self, address: u64) -> Option<&str> {
+        let find = || {
+            let name = self.code()?.symbol_at(address)?;
+            let start = name
+                .as_ptr()
+                .addr()
+                .checked_sub(self.bytes.as_ptr().addr())?;
+            Some(start..start + name.len())
+        };
+        let mut known = self.symbols.lock().unwrap_or_else(PoisonError::into_inner);
+        let range = known.entry(address).or_insert_with(find).clone()?;
+        str::from_utf8(self.bytes.get(range)?).ok()
+    }
+
     pub(super) fn new(file: &File, path: PathBuf) -> Option<ElfFile> {
         Some(ElfFile {
             bytes: map_code_file(file).ok()?,
             path,
             decompressed: SECTIONS.map(|id| (id, OnceLock::new())).into(),
+            symbols: Mutex::default(),
         })
     }
 

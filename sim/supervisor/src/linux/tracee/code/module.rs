@@ -108,7 +108,7 @@ impl Module {
 
     /// Returns the mangled name that the file itself has for the function at `address`.
     pub(crate) fn symbol_at(&self, address: u64) -> Option<&str> {
-        guarded(|| self.file.code()?.symbol_at(address))
+        guarded(|| self.file.symbol_at(address))
     }
 
     /// Returns the address of a function or a variable that the file exports.

@@ -83,7 +83,7 @@ impl<'a> SourceMap<'a> {
         let mut lines = found.unwrap_or_else(|| vec![SourceLine::default()]);
         if let Some(last) = lines.last_mut().filter(|it| it.function.is_none()) {
             let mut files = self.separate.into_iter().chain([&self.module.file]);
-            let symbol = guarded(|| files.find_map(|it| it.code()?.symbol_at(address)));
+            let symbol = guarded(|| files.find_map(|it| it.symbol_at(address)));
             last.set_symbol(symbol.map(str::to_string), false);
         }
         lines
