@@ -14,6 +14,8 @@ pub use crate::{
     incident::{concluded, conclusion_of, error_incident, identity_of, in_test, named_incident},
     loss::{Loss, LossRun, LossStep, list_nodes},
     notice::{ExitDetails, Notice, assertions, exit_details, incidents, stalls},
-    places::{EXIT_PLACE, Hold, Place, PlaceProfile, Sharing, USUAL_STALL_MAX},
+    places::{
+        EXIT_PLACE, Hold, Place, PlaceProfile, REPLY_PLACE, Sharing, TIMER_PLACE, USUAL_STALL_MAX,
+    },
     view::{attach, attachment, exit_details_in, inherit},
 };

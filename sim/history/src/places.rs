@@ -6,7 +6,13 @@ use std::time::Duration;
 /// The name of the place just before a process exits.
 pub const EXIT_PLACE: &str = "exit";
 
-/// The default limit on the holds of a test. With a higher one, a hold can outlast a timer.
+/// The name of the place at which a timer wakes a thread.
+pub const TIMER_PLACE: &str = "timer";
+
+/// The name of the place at which a poll finds the reply on a TCP connection.
+pub const REPLY_PLACE: &str = "reply";
+
+/// The default limit on the holds of a test. With a higher one, a test must tolerate a late thread.
 pub const USUAL_STALL_MAX: Duration = Duration::from_millis(8);
 
 /// The extent to which other threads use the data of a place.
@@ -50,6 +56,9 @@ pub struct PlaceProfile {
     pub is_interpreted: bool,
     /// The name of a runtime that had several threads, but whose programs have no places.
     pub unexplored_runtime: Option<String>,
+    /// The lines at which goroutines were still blocked in a send after the test had ended.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub leaks: Vec<String>,
 }
 
 /// The request to hold threads at one place, until no other thread can run.
@@ -61,6 +70,9 @@ pub struct Hold {
     pub arrival: Option<u32>,
     /// The time for which the hold continues even if no other thread can run.
     pub wait: Option<Duration>,
+    /// True if that time may outlast the test's sleeps and timeouts.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_late: bool,
     /// The places to report if another thread reaches them meanwhile.
     pub rivals: Vec<String>,
 }

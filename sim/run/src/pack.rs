@@ -234,6 +234,10 @@ pub trait Pack: Send + Sync {
         Err(std::io::ErrorKind::Unsupported.into())
     }
 
+    /// Prepares a frozen simulation for `preempt` faults, so that its clones need not.
+    #[doc(hidden)]
+    fn prepare_stalls(&self) {}
+
     /// Returns whether runs should track network messages and disk reads. The default is false.
     /// Tracking is required for [`StreamSink::sends`] and for the events
     /// [`NO_PEER_MESSAGES`](crate::NO_PEER_MESSAGES) and

@@ -4,9 +4,13 @@ pub use crate::container::{Container, HostedVolume, User, VolumeKind, VolumeMoun
 pub use crate::host::containers::{describe_file, locate_image, open_image};
 pub use crate::host::withheld::{withheld_files, withhold};
 pub use crate::layout::disk_dir;
+#[cfg(all(target_os = "linux", target_arch = "x86_64"))]
+pub use crate::linux::prepare_stalls;
 pub use crate::platform::check_platform;
 pub use crate::secrets::Secrets;
 pub use crate::traffic::{Exchange, Reply};
+#[cfg(not(all(target_os = "linux", target_arch = "x86_64")))]
+pub use crate::unavailable::prepare_stalls;
 
 /// Makes each of these TCP ports of localhost lead to another host, for `program` and its commands.
 pub fn forward_ports(program: &mut crate::Program, ports: Vec<(u16, std::net::SocketAddr)>) {

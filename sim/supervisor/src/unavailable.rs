@@ -69,6 +69,9 @@ pub fn cpu_profile(_model: CpuModel) -> String {
 /// Does nothing, because this platform has no programs.
 pub fn flush_mappings() {}
 
+/// Does nothing, since no program can run.
+pub fn prepare_stalls() {}
+
 /// Returns true, because this platform has no programs to wait for.
 pub fn can_snapshot() -> bool {
     true

@@ -27,6 +27,11 @@ static void add_without_lock(void) { state->count++; }
 
 static void add_by_exchange(void) { __atomic_exchange_n(&state->count, state->count + 1, __ATOMIC_SEQ_CST); }
 
+static void add_after_two_loads(void) {
+    long first = state->count;
+    __atomic_fetch_add(&state->count, 1 + state->count - first, __ATOMIC_SEQ_CST);
+}
+
 static void add_around_call(void) {
     long seen = state->count;
     getppid();
@@ -77,6 +82,7 @@ static void add(void) {
     else if (IS("library")) ((void (*)(void *))dlsym(dlopen("/opt/system/late.so", RTLD_NOW), "add_in_two_sections"))(state);
     else if (IS("plain") || IS("single")) add_without_lock();
     else if (IS("forks")) add_by_exchange();
+    else if (IS("loads")) add_after_two_loads();
     else if (IS("call")) add_around_call();
     else if (IS("flags")) add_after_computing();
     else if (pass_edge) add_across_edge();
@@ -119,7 +125,7 @@ int main(int argc, char **argv) {
     if (bind(listener, (void *)&address, sizeof address) || listen(listener, 16)) return 1;
     for (long fd; (fd = accept(listener, NULL, NULL)) >= 0;) {
         if (IS("single")) serve((void *)fd);
-        else if (!IS("forks")) pthread_create(&thread, NULL, serve, (void *)fd), pthread_detach(thread);
+        else if (!IS("forks") && !IS("loads")) pthread_create(&thread, NULL, serve, (void *)fd), pthread_detach(thread);
         else if (fork()) close(fd);
         else serve((void *)fd), _exit(0);
     }

@@ -255,6 +255,10 @@ impl Nodes for BinaryNodes {
         Snapshot::take_temporarily().map(into_clone_fn)
     }
 
+    fn prepare_stalls(&self) {
+        squall_supervisor::internal::prepare_stalls();
+    }
+
     fn may_share_process(&self) -> bool {
         true
     }

@@ -183,6 +183,10 @@ impl<T: AsSystem> Pack for T {
         self.as_system().nodes.checkpoint()
     }
 
+    fn prepare_stalls(&self) {
+        self.as_system().nodes.prepare_stalls();
+    }
+
     fn may_share_process(&self) -> bool {
         self.as_system().nodes.may_share_process() && !self.as_system().transport.runs_user_code()
     }

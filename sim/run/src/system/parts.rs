@@ -83,6 +83,10 @@ pub trait Nodes: Send + Sync {
         Err(std::io::ErrorKind::Unsupported.into())
     }
 
+    /// Prepares a frozen simulation for `preempt` faults, so that its clones need not.
+    #[doc(hidden)]
+    fn prepare_stalls(&self) {}
+
     /// Initializes immutable data that all runs share.
     fn prepare(&self) {}
 

@@ -65,8 +65,16 @@ arguments! {
         arrival: Option<Number<1, 100_000>>,
         /// the time for which the hold continues even if no other thread can run
         wait: Option<Duration>,
+        /// whether that time may outlast the sleeps and timeouts of a test
+        late: bool = false,
         /// the places to report if another thread reaches them meanwhile
         rivals: List<PlaceName> = List(vec![]),
+    }
+    check |args, check| {
+        if args.late && args.wait.is_none() {
+            check.error("late", "`late` needs `wait`").help =
+                Some("add the time by which the thread is late, as in `wait: 5ms`".to_string());
+        }
     }
 }
 
@@ -76,6 +84,7 @@ impl From<Hold> for HeldPlace {
             at: PlaceName(hold.at),
             arrival: hold.arrival.map(|it| Number(it.into())),
             wait: hold.wait,
+            late: hold.is_late,
             rivals: List(hold.rivals.into_iter().map(PlaceName).collect()),
         }
     }
@@ -87,6 +96,7 @@ impl From<&HeldPlace> for Hold {
             at: place.at.0.clone(),
             arrival: place.arrival.map(|it| it.0 as u32),
             wait: place.wait,
+            is_late: place.late,
             rivals: place.rivals.0.iter().map(|it| it.0.clone()).collect(),
         }
     }
@@ -172,6 +182,7 @@ fn simpler_schedules(all: &[HeldPlace]) -> Vec<Vec<HeldPlace>> {
             let simpler = HeldPlace {
                 arrival,
                 wait,
+                late: hold.late && wait.is_some(),
                 ..hold.clone()
             };
             found.extend((simpler != *hold).then(|| replaced(index, &[simpler])));

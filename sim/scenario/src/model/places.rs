@@ -4,7 +4,10 @@ use serde::{Deserialize, Serialize};
 use squall_collections::internal::Collect;
 use squall_history::{
     Entry, SeededStream,
-    internal::{EXIT_PLACE, Hold, Notice, Place, PlaceProfile, Sharing, stalls},
+    internal::{
+        EXIT_PLACE, Hold, Notice, Place, PlaceProfile, Sharing, TIMER_PLACE, USUAL_STALL_MAX,
+        stalls,
+    },
     stream,
 };
 use std::{
@@ -75,6 +78,7 @@ impl Places {
         own.is_concurrent |= other.is_concurrent;
         own.is_interpreted |= other.is_interpreted;
         own.unexplored_runtime = own.unexplored_runtime.take().or(other.unexplored_runtime);
+        own.leaks = Vec::from_iter(own.leaks.drain(..).chain(other.leaks).collect_set());
         let indexes = own
             .places
             .iter()
@@ -118,6 +122,11 @@ impl Places {
         self.profile.unexplored_runtime.as_deref()
     }
 
+    /// Returns the lines at which goroutines were still blocked in a send after the test had ended.
+    pub fn leaks(&self) -> &[String] {
+        &self.profile.leaks
+    }
+
     pub(crate) fn is_interpreted(&self) -> bool {
         self.profile.is_interpreted
     }
@@ -127,6 +136,7 @@ impl Places {
         Places {
             profile: PlaceProfile {
                 places: Vec::new(),
+                leaks: Vec::new(),
                 unexplored_runtime: self.profile.unexplored_runtime.clone(),
                 ..self.profile
             },
@@ -135,9 +145,26 @@ impl Places {
         }
     }
 
-    /// Returns the one arrival that `seed` makes late, if long stalls are allowed. Every second seed
-    /// has one. A timer does not care which data a thread uses, so all of the test's own places are
-    /// equally likely.
+    /// Returns whether `seed` makes a thread late, if `max` is the longest stall.
+    pub fn is_late(&self, seed: u64, max: Duration) -> bool {
+        let period = if max > USUAL_STALL_MAX { 2 } else { 4 };
+        seed % period == period - 1 && self.late_hold(seed).is_some()
+    }
+
+    /// Returns the places with which `seed` holds its late thread only while others can run.
+    pub fn without_lateness(&self, seed: u64) -> Places {
+        let mut all = self.for_seed(seed);
+        let punctual = |it| Hold {
+            wait: None,
+            is_late: false,
+            ..it
+        };
+        all.chosen = Some(Vec::from_iter(all.late.take().map(punctual)));
+        all
+    }
+
+    /// Returns the one arrival that `seed` holds if it [is late](Self::is_late). A timer does not care
+    /// which data a thread uses, so all of the test's own places are equally likely.
     pub(crate) fn late_hold(&self, seed: u64) -> Option<Hold> {
         if self.chosen.is_some() {
             return self.late.clone();
@@ -149,7 +176,8 @@ impl Places {
         let place = own.get(((fraction * own.len() as u64) >> 32) as usize)?;
         let mut hold = draw_hold(place, &mut stream(seed, "test late hold"));
         hold.arrival.get_or_insert(1);
-        (seed % 2 == 1).then_some(hold)
+        hold.is_late = true;
+        Some(hold)
     }
 
     /// Returns the schedule of `seed`, which is never empty.
@@ -210,11 +238,13 @@ fn draw_hold(place: &Place, rng: &mut SeededStream) -> Hold {
         8 if place.is_hot => Some(rng.in_range(1..=counted * u64::from(HOT_FACTOR))),
         _ => Some(rng.in_range(1..=counted)),
     };
-    let waits = arrival.is_some() && rng.ratio(1, 2);
+    // The thread that a timer wakes may be the only one.
+    let waits = (arrival.is_some() && rng.ratio(1, 2)) || place.name == TIMER_PLACE;
     Hold {
         at: place.name.clone(),
         arrival: arrival.map(|it| it as u32),
         wait: waits.then(|| Duration::from_micros(*rng.pick(&WAITS))),
+        is_late: false,
         rivals: place.rivals.clone(),
     }
 }
@@ -249,12 +279,25 @@ mod tests {
     }
 
     #[test]
-    fn every_second_seed_makes_a_thread_late_at_any_place() {
+    fn some_seeds_make_a_thread_late_at_any_place() {
         let all = places(2, 8);
-        let late = Vec::from_iter((0..32).filter_map(|seed| all.for_seed(seed).late_hold(seed)));
-        let names = BTreeSet::from_iter(late.iter().map(|it| &it.at));
-        assert_eq!((late.len(), names.len()), (16, 10));
-        assert_eq!(places(0, 0).late_hold(1), None);
+        for (millis, seeds) in [(8, 64), (100, 32)] {
+            let is_late = |seed: &u64| {
+                all.for_seed(*seed)
+                    .is_late(*seed, Duration::from_millis(millis))
+            };
+            let late = Vec::from_iter(
+                (0..seeds)
+                    .filter(is_late)
+                    .filter_map(|it| all.late_hold(it)),
+            );
+            let names = BTreeSet::from_iter(late.iter().map(|it| &it.at));
+            assert_eq!((late.len(), names.len()), (16, 10));
+        }
+        assert!(!places(0, 0).is_late(3, USUAL_STALL_MAX));
+        let control = all.without_lateness(3);
+        assert!(!control.is_late(3, USUAL_STALL_MAX));
+        assert_eq!(control.holds(3)[0].at, all.late_hold(3).unwrap().at);
     }
 
     #[test]

@@ -8,7 +8,6 @@ use crate::{
     plan::Draft,
     values::Span,
 };
-use squall_history::internal::USUAL_STALL_MAX;
 use std::time::Duration;
 
 /// The ratio between the longest and the shortest limit on a hold.
@@ -46,7 +45,7 @@ impl Strategy for TestSchedules {
         let places = draft.plan.places.clone().unwrap_or_default();
         // Timers usually have a wide margin, which only one long hold uses up.
         let (holds, min) = match places.late_hold(draft.turn) {
-            Some(mut hold) if max > USUAL_STALL_MAX => {
+            Some(mut hold) if places.is_late(draft.turn, max) => {
                 hold.wait = Some(max / *draft.stream("test lateness").pick(&LATENESS_RATIOS));
                 (vec![hold], max)
             }

@@ -34,7 +34,7 @@ mod snapshot;
 mod sys;
 mod tracee;
 
-pub use programs::flush_mappings;
+pub use programs::{flush_mappings, prepare_stalls};
 pub use requirements::check_requirements;
 pub use snapshot::{Forked, RunningClone, Snapshot, can_snapshot};
 pub use sys::fork::exit_clone;

@@ -81,3 +81,9 @@ pub fn flush_mappings() {
         }
     })
 }
+
+/// Does the costly preparation for a `preempt` fault, so that the clones of this simulation share it.
+/// No program's task may be running.
+pub fn prepare_stalls() {
+    visit(|kernel| kernel.prepare_stalls())
+}

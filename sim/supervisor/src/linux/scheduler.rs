@@ -159,6 +159,7 @@ impl Scheduler {
             let deadlines = [
                 self.end_waits(),
                 self.kernel.review_holds(),
+                self.kernel.review_replies(),
                 next_timer,
                 next_timer_fd,
                 next_scan,
@@ -385,7 +386,8 @@ impl Scheduler {
         kernel.conclude_file_call(result.unwrap_or(0));
         kernel.timing.note_result(number, result.unwrap_or(0));
         let thread = kernel.thread();
-        (thread.call, thread.last_call) = (None, Some(number));
+        let call = thread.call.take();
+        thread.last_call = Some(number);
         if number != libc::SYS_sched_yield as u64 {
             (thread.yields, thread.all_yields) = (0, 0);
         }
@@ -393,6 +395,7 @@ impl Scheduler {
             Some(value) => thread.traced.finish_call(value)?,
             None => thread.traced.restart_call()?,
         }
+        call.inspect(|it| kernel.pass_timer(it));
         kernel.pass_call(number, || calls::name(number).to_string())?;
         Ok(true)
     }

@@ -78,6 +78,7 @@ fn wait(
     k.files.epoll(instance).ok_or(Errno::EINVAL)?;
     k.wait_on(epoll);
     use_mask_while_waiting(k, mask)?;
+    k.pass_replies();
     let events = k.files.epoll_events(instance, limit, true);
     if events.is_empty() && !k.has_passed(deadline) {
         return Err(Wait::io(deadline, OnSignal::Fail).into());

@@ -21,18 +21,9 @@ struct Futex {
     is_shared: bool,
 }
 
-/// Returns the file and the offset that the process `pid` maps at `address`, if the mapping is
-/// shared. Anonymous shared memory also has an inode.
 fn shared_position(k: &Kernel, pid: u32, address: u64) -> Result<Option<(u64, u64)>, End> {
-    let regions = k.processes[&pid]
-        .tracee
-        .memory
-        .regions_in(address..address + 1)
-        .map_err(End::failed("list mappings"))?;
-    let region = regions
-        .first()
-        .filter(|region| region.permissions.ends_with('s'));
-    Ok(region.map(|region| (region.inode, region.offset + address - region.start)))
+    let position = k.processes[&pid].tracee.memory.shared_position(address);
+    position.map_err(End::failed("list mappings"))
 }
 
 /// Returns the indices of up to `count` threads that wait on the futex for any of `bits`, longest

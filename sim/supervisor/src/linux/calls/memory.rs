@@ -65,6 +65,7 @@ pub(super) fn mmap(
     }
     if matches!(k.usable_file(fd)?.object, Object::DataFile(_)) && flags.has(libc::MAP_SHARED) {
         reject_if_shared(k, &Location::Descriptor(fd), "shared mappings")?;
+        k.own_process().sites.shares_memory = true;
     }
     let (tracee, id) = (k.tracee().clone(), k.file_id(fd)?);
     let sites = k.own_process().sites.breakpoints.clone();

@@ -57,6 +57,7 @@ fn poll_until(
     if u64::from(count) > k.fds().limit {
         return Err(Errno::EINVAL.into());
     }
+    k.pass_replies();
     let (mut bytes, mut ready) = (Vec::new(), Vec::new());
     for entry in k.memory().get_array(entries, count as usize)? {
         let (fd, wanted) = (entry.fd, u32::from(entry.events as u16));
@@ -111,6 +112,7 @@ pub(super) fn select<T: Time>(
     let count = usize::try_from(count)
         .map_err(|_| Errno::EINVAL)?
         .min(k.fds().capacity());
+    k.pass_replies();
     let (mut sets, mut ready) = (Vec::new(), Vec::new());
     // Nothing sends urgent data, so the third set is never ready.
     for (address, wanted, event) in [

@@ -52,6 +52,7 @@ pub(super) fn shmget(k: &mut Kernel, key: i32, len: u64, flags: Flags) -> Reply 
 pub(super) fn shmat(k: &mut Kernel, id: i32, start: Ptr, flags: Flags) -> Reply {
     let has = |flag: i32| flags.has(flag);
     prune(k)?;
+    k.own_process().sites.shares_memory |= k.segments.by_id.contains_key(&id);
     let segment = k.segments.by_id.get(&id).ok_or(Errno::EINVAL)?;
     let address = if has(libc::SHM_RND) {
         start.0 & !(PAGE - 1)

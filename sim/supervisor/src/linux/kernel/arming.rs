@@ -2,6 +2,7 @@
 
 use super::{
     preemption::Policy,
+    process::UserProcess,
     sampling::{Rota, SiteId},
     sites::{ALIVE, Sites, Stage},
     state::Kernel,
@@ -35,26 +36,29 @@ impl Kernel {
         id == self.pid && self.own_sites().breakpoints.is_libtest()
     }
 
-    fn own_sites(&self) -> &Sites {
+    pub(super) fn own_sites(&self) -> &Sites {
         &self.processes[&self.pid].sites
     }
 
     /// Returns whether the current process belongs to the service, and can race with another thread
-    /// of the same executable. The forks of a shell or another tool that starts a test do not count.
+    /// that has the same executable or may share its memory. The forks of a shell or another tool that starts a test do not count.
     pub(super) fn can_race(&self) -> bool {
         let own = &self.processes[&self.pid];
         let is_tool = self.commands.is_program_a_test
             && !own.sites.has_named_places
             && is_launcher(&own.executable);
+        let is_peer = |other: &UserProcess| {
+            other.executable == own.executable
+                || (own.sites.shares_memory && other.sites.shares_memory)
+        };
         let threads = self.threads.iter().filter(|it| !self.is_runner(it.id));
-        let mut peers = threads.filter(|it| {
-            it.pid == self.pid || !is_tool && self.processes[&it.pid].executable == own.executable
-        });
+        let mut peers = threads
+            .filter(|it| it.pid == self.pid || !is_tool && is_peer(&self.processes[&it.pid]));
         own.command.is_none() && !self.commands.is_program_a_command && peers.nth(1).is_some()
     }
 
     /// Returns the interpreter that the current process runs, if it is part of a test.
-    fn test_interpreter(&self) -> Option<&'static str> {
+    pub(super) fn test_interpreter(&self) -> Option<&'static str> {
         interpreter_of(&self.processes[&self.pid].executable)
             .filter(|_| self.commands.is_program_a_test)
     }
@@ -77,6 +81,18 @@ impl Kernel {
         let (own, skips) = (&self.processes[&self.pid], self.skipped_files());
         self.process
             .unwatched(|| Breakpoints::prepare(&own.tracee, &own.executable, skips))
+    }
+
+    /// Likewise for a server's processes that have several threads, while the program is frozen. A
+    /// clone meets any error again.
+    pub(crate) fn prepare_stalls(&self) {
+        let is_server = !self.commands.is_program_a_test && !self.commands.is_program_a_command;
+        for (pid, it) in self.processes.iter().filter(|_| is_server) {
+            if it.command.is_none() && self.threads_in(*pid).nth(1).is_some() {
+                let prepare = || Breakpoints::prepare(&it.tracee, &it.executable, |_| false);
+                _ = self.process.unwatched(prepare);
+            }
+        }
     }
 
     /// Returns the stage that the current process should be in.

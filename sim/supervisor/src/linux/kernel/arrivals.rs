@@ -3,11 +3,13 @@
 use super::{
     holds::Request,
     preemption::Policy,
+    sampling::SiteId,
     schedule::{Arrival, Interest},
+    sharing::Datum,
     state::Kernel,
 };
 use crate::linux::tracee::Location;
-use squall_history::internal::EXIT_PLACE;
+use squall_history::internal::{EXIT_PLACE, Hold};
 
 impl Kernel {
     /// Profiles or holds an arrival.
@@ -20,50 +22,52 @@ impl Kernel {
         if is_alone && arrival.name != EXIT_PLACE {
             return Interest::Rest;
         }
-        let (schedule, lengths) = match (&mut self.preemption.policy, &self.preemption.fault) {
-            (Policy::Profiled(profiler), _) => return profiler.arrive(arrival),
-            (Policy::Listed(schedule), Some(fault)) => (schedule, fault.policy.stall),
-            _ => return Interest::Drop,
+        let is_profiled = matches!(self.preemption.policy, Policy::Profiled(_));
+        let access = arrival.access.filter(|_| is_profiled);
+        let datum = access.map(|it| self.datum_of(arrival.site, it.0));
+        let (mut interest, listed, is_rival) = match &mut self.preemption.policy {
+            Policy::Profiled(profiler) => return profiler.arrive(arrival, datum),
+            Policy::Listed(schedule) => schedule.count(arrival.name, arrival.actor),
+            Policy::None | Policy::Sampled(_) => return Interest::Drop,
         };
-        let (mut interest, mut listed, mut is_rival) = (Interest::Drop, None, false);
-        for it in &mut schedule.0 {
-            is_rival |= it.hold.rivals.iter().any(|rival| rival == arrival.name);
-            if it.hold.at == arrival.name {
-                let (holds, further) = it.count(arrival.actor);
-                interest = interest.max(further);
-                listed = listed.or_else(|| holds.then(|| it.hold.clone()));
-            }
-        }
         if is_rival && !self.note_rival(arrival.name) {
             interest = interest.max(Interest::WhileHolding);
         }
-        if let Some(hold) = &listed {
-            let nanos = self
-                .preemption
-                .sampler
-                .rng
-                .duration(lengths.min, lengths.max)
-                .as_nanos() as u64;
-            // A request can reach an idle server at any time.
-            let usual = if self.commands.is_program_a_test {
-                0
-            } else {
-                nanos
-            };
-            let wait = hold.wait.map_or(usual, |it| it.as_nanos() as u64);
-            let (site, access) = (arrival.site, arrival.access);
-            self.hold(
-                Request {
-                    site,
-                    nanos,
-                    wait,
-                    access,
-                    listed,
-                },
-                locate,
-            );
+        if let Some(hold) = listed {
+            let mut request = self.request_for(arrival.site, hold);
+            request.access = arrival.access;
+            self.hold(request, locate);
         }
         interest
+    }
+
+    /// Returns the data for which `site` has reported this number.
+    pub(super) fn datum_of(&self, site: SiteId, address: u64) -> Datum {
+        match site {
+            SiteId::Named(_) => Datum::Named(address),
+            _ => self.datum_at(address),
+        }
+    }
+
+    /// Draws the times of a listed hold.
+    pub(super) fn request_for(&mut self, site: SiteId, hold: Hold) -> Request {
+        let fault = self.preemption.fault.as_ref();
+        let lengths = fault.expect("a schedule has a fault").policy.stall;
+        let drawn = (self.preemption.sampler.rng).duration(lengths.min, lengths.max);
+        let nanos = drawn.as_nanos() as u64;
+        // A request can reach an idle server at any time.
+        let usual = if self.commands.is_program_a_test {
+            0
+        } else {
+            nanos
+        };
+        Request {
+            site,
+            nanos,
+            wait: hold.wait.map_or(usual, |it| it.as_nanos() as u64),
+            access: None,
+            listed: Some(hold),
+        }
     }
 
     /// Ends the holds at a listed place for the rest of the fault.

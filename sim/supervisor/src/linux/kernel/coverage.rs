@@ -41,7 +41,7 @@ impl Kernel {
         // An edge that the sampler has not seen is never armed again.
         if functions.is_none_or(|it| it.is_match(&location.function)) {
             location.position += ", at a coverage callback";
-            self.sample_arrival(SiteId::Edge { slot }, location, None);
+            self.sample_arrival(SiteId::Edge { slot }, location, None, false);
         }
         Ok(())
     }

@@ -1,5 +1,5 @@
 //! Delays the exit of a Go test whose goroutines wait for locks, and reports a deadlock among them.
-//! A profile delays it too, to see the goroutines that the test did not wait for.
+//! A profile delays it too, to see the goroutines that the test did not wait for, and those that leak.
 //! Whatever the process does meanwhile, it prints nothing more and exits with 0.
 
 use super::{delayed_exit::DelayedExit, preemption::Policy, state::Kernel};
@@ -10,8 +10,15 @@ use crate::{
     },
     program::{Exit, ProcessEvent},
 };
+use squall_collections::internal::Collect;
 use squall_history::stacks::DumpReason;
 use squall_machine::StackLog;
+
+/// Returns the name of the file, and the line, at which a goroutine left the program's own code.
+fn short_line(trace: &Backtrace) -> Option<String> {
+    let (path, line) = trace.own_line()?;
+    Some(format!("{}:{line}", path.rsplit('/').next()?))
+}
 
 impl Kernel {
     pub(crate) fn is_exit_delayed(&self) -> bool {
@@ -42,6 +49,11 @@ impl Kernel {
         let (tracee, has_stall) = (self.tracee().clone(), self.has_stalled_thread());
         let is_profiled = matches!(self.preemption.policy, Policy::Profiled(_));
         let lingers = is_first && is_profiled && process.sites.has_spawned;
+        if let (Policy::Profiled(profiler), false) = (&mut self.preemption.policy, is_first) {
+            let senders = blocked.iter().filter(|it| it.is_sending());
+            let lines = || senders.filter_map(|it| short_line(&it.trace)).collect_set();
+            profiler.profile.leaks = Vec::from_iter(self.process.unwatched(lines));
+        }
         let state = self.own_process().delayed_exit.get_or_insert_default();
         if is_first {
             state.goroutine = exit.goroutine;
@@ -67,13 +79,7 @@ impl Kernel {
         let Some(traces) = self.process.unwatched(|| self.released_goroutines()) else {
             return Ok(());
         };
-        let describe = |trace: &Backtrace| {
-            let (path, line) = trace.own_line()?;
-            Some((
-                trace.failing_function()?,
-                format!("{}:{line}", path.rsplit('/').next()?),
-            ))
-        };
+        let describe = |trace: &Backtrace| Some((trace.failing_function()?, short_line(trace)?));
         let places = Vec::from_iter(traces.iter().filter_map(describe));
         if let Some(log) = StackLog::current() {
             let sample = |trace| Sample {

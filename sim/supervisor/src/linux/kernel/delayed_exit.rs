@@ -5,15 +5,13 @@
 //! waiters then release the blocked holder, whose own unlock the runtime rejects. A lock that was left
 //! locked has no holder, and a holder that sleeps or works is not among the blocked goroutines.
 
+use super::profile::PROFILE_LINGER;
 use crate::linux::tracee::{Blocked, GoLock, Memory};
 use squall_collections::internal::DynSort;
 
 /// The sleeps before a lock is opened, in microseconds. Their sum is not a round number, at which
 /// a sleeping holder would be likely to wake.
 const SLEEPS: [u64; 5] = [100, 1_000, 10_000, 100_000, 1_246_000];
-
-/// The time that goroutines get to reach their places in a profile, in microseconds.
-const PROFILE_TIME: u64 = 1_000;
 
 /// The time that the waiters of an opened lock get, in microseconds.
 const RELEASE_TIME: u64 = 25_000;
@@ -45,7 +43,7 @@ pub(super) struct DelayedExit {
 impl DelayedExit {
     /// Returns a call that lets the goroutines run that have not yet started.
     pub(super) fn linger() -> GoCall {
-        sleep(PROFILE_TIME)
+        sleep(PROFILE_LINGER / 1_000)
     }
 
     /// Returns the next call of the exiting goroutine, or `None` if there is no deadlock.

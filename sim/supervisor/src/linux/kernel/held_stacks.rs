@@ -3,7 +3,11 @@
 
 use super::state::Kernel;
 use crate::linux::tracee::{Sample, Unwinder, resolve};
-use squall_history::{Stall, stacks::DumpReason};
+use squall_history::{
+    Stall,
+    internal::{EXIT_PLACE, REPLY_PLACE, TIMER_PLACE},
+    stacks::DumpReason,
+};
 use squall_machine::{StackLog, internal::FileCallLog};
 use std::sync::{Arc, Mutex};
 
@@ -46,7 +50,9 @@ impl Kernel {
         }
         let state = match is_split {
             true => "waited between its load and its store",
-            false if *place == squall_history::internal::EXIT_PLACE => "waited to exit",
+            false if *place == EXIT_PLACE => "waited to exit",
+            false if *place == TIMER_PLACE => "woke late",
+            false if *place == REPLY_PLACE => "got a reply late",
             false => "waited",
         };
         let samples = Arc::new(Mutex::new(vec![self.sample_thread(self.current, state)]));

@@ -1,8 +1,8 @@
 //! Holds threads, and decides when they continue. Times are in nanoseconds.
 //!
 //! A hold ends when no other thread can run. A test has deadlines, so its holds also take only a
-//! small share of a thread's time, and of any other thread's sleep or timeout. If the fault allows
-//! long stalls, a listed `wait` can outlast those.
+//! small share of a thread's time, and of any other thread's sleep or timeout. Only a hold
+//! with `late` can outlast those.
 
 use super::{
     clock::Deadline,
@@ -25,7 +25,7 @@ const HEAD_START: u64 = 20_000;
 const REPAYMENT: u64 = 4;
 
 /// The shortest wait that counts as a deadline, and not as polling.
-const DEADLINE_MIN: u64 = 500_000;
+pub(super) const DEADLINE_MIN: u64 = 500_000;
 
 /// Holds take at most one such part of a wait, or more if `stall` exceeds [`USUAL_STALL`].
 const PARTS_OF_WAIT: u64 = 8;
@@ -44,6 +44,11 @@ pub(super) struct Request {
     pub(super) listed: Option<Hold>,
 }
 
+/// Returns whether the `wait` of this hold ignores the deadlines of the test.
+pub(super) fn is_late(listed: Option<&Hold>) -> bool {
+    listed.is_some_and(|it| it.is_late)
+}
+
 impl Thread {
     fn active_hold(&self) -> Option<&Held> {
         self.stall.as_ref().filter(|_| self.wait.is_some())
@@ -56,13 +61,8 @@ impl Kernel {
         fault.map_or(0, |it| it.policy.stall.max.as_nanos().min(1 << 50) as u64)
     }
 
-    /// Returns whether the `wait` of this hold ignores the deadlines of the other threads.
-    fn may_be_late(&self, listed: Option<&Hold>) -> bool {
-        listed.is_some_and(|it| it.wait.is_some()) && self.longest_stall() > USUAL_STALL
-    }
-
     /// Returns whether a thread can run, or will after a delay that does not depend on another thread.
-    fn is_active(&self, thread: &Thread) -> bool {
+    pub(super) fn is_active(&self, thread: &Thread) -> bool {
         let is_brief = |wait: Wait| match (wait.on_signal, wait.deadline) {
             _ if thread.stall.is_some() => false,
             (OnSignal::Defer, deadline) => deadline.is_some() || wait.for_io,
@@ -74,18 +74,23 @@ impl Kernel {
             && thread.wait.is_none_or(is_brief)
     }
 
-    /// Returns the time for which holds may still overtake the sleeps and timeouts of a test.
-    fn tolerance(&self) -> u64 {
+    /// Returns the part of a sleep or a timeout that holds may take.
+    pub(super) fn share_of(&self, length: u64) -> u64 {
         let scale = u128::from(self.longest_stall().max(USUAL_STALL));
+        let share = u128::from(length / PARTS_OF_WAIT) * scale / u128::from(USUAL_STALL);
+        u64::try_from(share).unwrap_or(u64::MAX)
+    }
+
+    /// Returns the time for which holds may still overtake the sleeps and timeouts of a test.
+    pub(super) fn tolerance(&self) -> u64 {
         let left = |thread: &Thread| {
             let (wait, call) = (thread.wait?, thread.call.as_ref()?);
             let length = self
                 .clock
                 .monotonic(wait.deadline?)
                 .saturating_sub(call.waits_since?);
-            let share = u128::from(length / PARTS_OF_WAIT) * scale / u128::from(USUAL_STALL);
             (wait.on_signal != OnSignal::Defer && length >= DEADLINE_MIN)
-                .then_some(u64::try_from(share).ok()?.saturating_sub(call.overtaken))
+                .then(|| self.share_of(length).saturating_sub(call.overtaken))
         };
         let all = self
             .threads
@@ -97,7 +102,7 @@ impl Kernel {
     /// Holds the current thread, unless that would have no effect or would take too long.
     pub(super) fn hold(&mut self, request: Request, locate: impl FnOnce(&Kernel) -> Location) {
         let (now, own) = (self.clock.now(), &self.threads[self.current]);
-        let lateness = if self.may_be_late(request.listed.as_ref()) {
+        let lateness = if is_late(request.listed.as_ref()) {
             request.wait
         } else {
             0
@@ -170,9 +175,8 @@ impl Kernel {
             call.overtaken += call.waits_since.map_or(0, |since| elapsed.min(now - since));
         }
         let is_over = self.tolerance() == 0;
-        let is_due = |it: &Held| {
-            it.patient_until <= now || (is_over && !self.may_be_late(it.listed.as_ref()))
-        };
+        let is_due =
+            |it: &Held| it.patient_until <= now || (is_over && !is_late(it.listed.as_ref()));
         let mut due = Vec::from_iter(
             (0..self.threads.len())
                 .filter(|it| self.threads[*it].active_hold().is_some_and(is_due)),

@@ -13,6 +13,7 @@ mod deadlocks;
 mod delayed_exit;
 mod delivery;
 mod edge_names;
+mod events;
 mod family;
 mod faults;
 mod file_calls;

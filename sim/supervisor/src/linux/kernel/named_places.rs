@@ -35,7 +35,7 @@ impl Kernel {
         let count = self.preemption.names.len();
         let site = SiteId::Named(*self.preemption.names.entry(name.clone()).or_insert(count));
         let access =
-            access.map(|(data, writes)| (data << 3, if writes { Use::Store } else { Use::Load }));
+            access.map(|(data, writes)| (data, if writes { Use::Store } else { Use::Load }));
         let actor = self.thread().id.into();
         let location = Location {
             function,
@@ -46,7 +46,7 @@ impl Kernel {
         if let Some((_, functions)) = self.preemption.kinds() {
             let is_wanted = functions.is_none_or(|it| it.is_match(&location.function));
             if is_wanted && self.can_race() {
-                self.sample_arrival(site, location, access.map(|it| (actor, it)));
+                self.sample_arrival(site, location, access.map(|it| (actor, it)), false);
             }
             return is_wanted;
         }

@@ -1,6 +1,7 @@
 //! The state of a program's `preempt` fault.
 
 use super::{
+    events::LateReply,
     profile::Profiler,
     sampling::{Sampler, SiteId},
     schedule::Schedule,
@@ -54,6 +55,9 @@ pub(crate) struct Preemption {
     /// The numbers of the places that interpreters have reported.
     pub(super) names: BTreeMap<String, usize>,
     pub(super) stacks: HeldStacks,
+    /// The places of events whose further arrivals the policy does not need.
+    pub(super) dropped_events: Vec<&'static str>,
+    pub(super) late_replies: Vec<LateReply>,
 }
 
 impl Preemption {
@@ -72,6 +76,8 @@ impl Preemption {
             reviewed_at: None,
             names: BTreeMap::new(),
             stacks: HeldStacks::default(),
+            dropped_events: Vec::new(),
+            late_replies: Vec::new(),
         }
     }
 
@@ -99,6 +105,7 @@ impl Preemption {
             return Ok(());
         }
         self.report_profile();
+        self.dropped_events.clear();
         (self.number, self.sampler.repaid_at, self.sampler.is_eager) =
             (self.number + 1, now, is_test);
         let policy = active.as_ref().map(|it| (&it.policy, it.policy.holds()));

@@ -3,7 +3,7 @@
 
 use super::{
     schedule::{Arrival, Interest},
-    sharing::SharedData,
+    sharing::{Datum, SharedData},
 };
 use crate::linux::tracee::{SiteKind, Use};
 use squall_collections::internal::DynSort;
@@ -16,6 +16,12 @@ const ARRIVALS_MAX: u32 = 6_000;
 
 /// A place loses its breakpoint once the test runner has reached it this many times.
 const IGNORED_MAX: u32 = 32;
+
+/// The nanoseconds by which a profile delays an exit, so that further threads reach their places.
+pub(super) const PROFILE_LINGER: u64 = 1_000_000;
+
+/// The most timers, and the most replies, that are counted.
+const EVENTS_MAX: u32 = 128;
 
 /// The most places of a profile, and the most rivals of a place.
 const PLACES_MAX: usize = 1_000;
@@ -34,7 +40,7 @@ pub(super) struct Profiler {
     /// The actors that have run the program's own code.
     actors: BTreeSet<u64>,
     /// The lock that each actor used last.
-    locks: BTreeMap<u64, u64>,
+    locks: BTreeMap<u64, Datum>,
 }
 
 impl Profiler {
@@ -57,7 +63,34 @@ impl Profiler {
         }
     }
 
-    pub(super) fn arrive(&mut self, arrival: &Arrival) -> Interest {
+    /// Returns whether a thread has run the program's own code.
+    pub(super) fn has_seen(&self, thread: u32) -> bool {
+        self.actors.contains(&thread.into())
+    }
+
+    /// Counts a timer or a reply.
+    pub(super) fn count_event(&mut self, name: &str) -> Interest {
+        let places = &mut self.profile.places;
+        let index = *self.indexes.entry(name.to_string()).or_insert(places.len());
+        if index == places.len() {
+            let name = name.to_string();
+            places.push(Place {
+                name,
+                ..Place::default()
+            });
+        }
+        let place = &mut places[index];
+        place.arrivals += 1;
+        place.is_hot = place.arrivals >= EVENTS_MAX;
+        if place.is_hot {
+            Interest::Drop
+        } else {
+            Interest::Keep
+        }
+    }
+
+    /// Counts an arrival, whose access is to `datum`.
+    pub(super) fn arrive(&mut self, arrival: &Arrival, datum: Option<Datum>) -> Interest {
         let (places, actor) = (&mut self.profile.places, arrival.actor);
         let index = *self
             .indexes
@@ -80,7 +113,7 @@ impl Profiler {
                 ..Place::default()
             });
         }
-        let mut access = arrival.access;
+        let mut access = datum.zip(arrival.access.map(|it| it.1));
         if arrival.kind == SiteKind::Spawn {
             self.sharing.note_spawn(actor);
         } else if is_lock {

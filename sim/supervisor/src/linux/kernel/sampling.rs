@@ -3,11 +3,15 @@
 //! A site is disarmed when a thread reaches it. Disarmed sites are armed again one by one, at random,
 //! whenever as much time has passed as all stalls have taken. A site in a hot loop
 //! therefore gets no more stalls, and costs no more, than any other.
+//!
+//! If the fault includes loads, each load and store is first profiled for a few arrivals. Those whose
+//! data no other thread uses then get few turns.
 
+use super::schedule::Interest;
 use crate::linux::tracee::Location;
 use squall_effect::Span;
 use squall_history::SeededStream;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 /// The time between the arming of two sites, while no stall has to be made up for.
 const ARMING_INTERVAL: u64 = 250_000;
@@ -20,6 +24,10 @@ const RARE_AFTER: u64 = 100_000_000;
 
 /// The debt, in stalls of the greatest length, at which no further stall begins.
 const DEBT_MAX: u64 = 12;
+
+/// The arrivals for which a load or a store is profiled, and the most repeated ones in a process.
+const VISITS: u8 = 3;
+const REVISITS_MAX: u32 = 12_000;
 
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum SiteId {
@@ -45,6 +53,7 @@ enum Tier {
     /// Several threads use the data of these sites.
     Contended,
     Common,
+    /// Also the loads and stores that a profile has found private.
     Library,
 }
 
@@ -68,6 +77,11 @@ pub(super) struct Rota {
     has_own: bool,
     /// The sites that wait to be armed, by [`Tier`].
     disarmed: [Vec<SiteId>; 4],
+    /// The arrivals at each site that is being profiled, and those after each site's first.
+    visits: BTreeMap<SiteId, u8>,
+    revisits: u32,
+    /// The sites at which the profile has found no contention.
+    uncontended: BTreeSet<SiteId>,
 }
 
 impl Rota {
@@ -80,6 +94,42 @@ impl Rota {
 
     pub(super) fn is_armed(&self, site: SiteId) -> bool {
         self.reached.get(&site) != Some(&None)
+    }
+
+    /// Counts an arrival towards the profile of a site, which may be a load or a store that
+    /// `lacks_rivals` so far. Returns `None` if the site takes turns instead.
+    pub(super) fn profile(
+        &mut self,
+        site: SiteId,
+        lacks_rivals: bool,
+        now: u64,
+    ) -> Option<Interest> {
+        let visits = self.visits.remove(&site).unwrap_or(0) + 1;
+        if !lacks_rivals || (visits == 1 && self.reached.contains_key(&site)) {
+            self.uncontended.remove(&site);
+            return None;
+        }
+        if visits < VISITS && self.revisits < REVISITS_MAX {
+            self.visits.insert(site, visits);
+            self.reached.insert(site, Some(now));
+            self.revisits += 1;
+            return Some(Interest::Rest);
+        }
+        self.reached.insert(site, None);
+        self.uncontended.insert(site);
+        self.disarmed[Tier::Library as usize].push(site);
+        Some(Interest::Drop)
+    }
+
+    /// Gives more turns to a site, if the profile has missed that its data is contended.
+    pub(super) fn promote(&mut self, site: SiteId) {
+        let waiting = &mut self.disarmed[Tier::Library as usize];
+        if self.uncontended.remove(&site)
+            && let Some(index) = waiting.iter().position(|it| *it == site)
+        {
+            waiting.swap_remove(index);
+            self.disarmed[Tier::Contended as usize].push(site);
+        }
     }
 
     /// Disarms a site for the rest of the fault.

@@ -18,6 +18,7 @@ pub(super) struct Arrival<'a> {
     pub(super) is_library: bool,
     /// The thread or the goroutine.
     pub(super) actor: u64,
+    /// The address that the thread is about to use.
     pub(super) access: Option<(u64, Use)>,
 }
 
@@ -40,7 +41,7 @@ pub(super) struct Progress {
 
 impl Progress {
     /// Counts an arrival, and returns whether to hold it.
-    pub(super) fn count(&mut self, actor: u64) -> (bool, Interest) {
+    fn count(&mut self, actor: u64) -> (bool, Interest) {
         let own = self.by_actor.entry(actor).or_default();
         (self.arrivals, *own) = (self.arrivals + 1, *own + 1);
         match self.hold.arrival {
@@ -63,5 +64,20 @@ impl Schedule {
             by_actor: BTreeMap::new(),
         };
         Schedule(holds.iter().map(start).collect())
+    }
+
+    /// Counts an arrival at the place `name`. Also returns the hold that applies to it, and whether
+    /// the place is the rival of any.
+    pub(super) fn count(&mut self, name: &str, actor: u64) -> (Interest, Option<Hold>, bool) {
+        let (mut interest, mut listed, mut is_rival) = (Interest::Drop, None, false);
+        for it in &mut self.0 {
+            is_rival |= it.hold.rivals.iter().any(|rival| rival == name);
+            if it.hold.at == name {
+                let (holds, further) = it.count(actor);
+                interest = interest.max(further);
+                listed = listed.or_else(|| holds.then(|| it.hold.clone()));
+            }
+        }
+        (interest, listed, is_rival)
     }
 }

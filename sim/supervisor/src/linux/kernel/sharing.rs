@@ -1,5 +1,6 @@
 //! Finds the places at which several threads use the same address. An *actor* is a thread or a goroutine.
 
+use super::state::Kernel;
 use crate::linux::tracee::Use;
 use squall_history::internal::Sharing;
 use std::collections::BTreeMap;
@@ -9,6 +10,35 @@ const ACCESSES_MAX: usize = 32;
 const WORDS_MAX: usize = 50_000;
 
 const RIVALS_MAX: usize = 8;
+
+/// The identity of some data. It is the same in all processes that map that data.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) enum Datum {
+    /// A word in the memory of one process.
+    Private { pid: u32, word: u64 },
+    /// A word in a shared mapping. Anonymous shared memory also has an inode.
+    Mapped { inode: u64, word: u64 },
+    /// A variable of an interpreted program.
+    Named(u64),
+}
+
+impl Kernel {
+    /// Returns the data that the current process has at `address`.
+    pub(super) fn datum_at(&self, address: u64) -> Datum {
+        // Finding a mapping takes a system call.
+        let shared = (self.processes.len() > 1).then(|| self.memory().shared_position(address));
+        match shared {
+            Some(Ok(Some((inode, offset)))) => Datum::Mapped {
+                inode,
+                word: offset / 8,
+            },
+            _ => Datum::Private {
+                pid: self.pid,
+                word: address / 8,
+            },
+        }
+    }
+}
 
 #[derive(Clone, Copy, PartialEq)]
 struct Access<P> {
@@ -20,7 +50,7 @@ struct Access<P> {
 }
 
 pub(super) struct SharedData<P> {
-    words: BTreeMap<u64, Vec<Access<P>>>,
+    words: BTreeMap<Datum, Vec<Access<P>>>,
     spawns: BTreeMap<u64, u32>,
     /// The places that share data, each with those at which other actors use it.
     pub(super) places: BTreeMap<P, (Sharing, Vec<P>)>,
@@ -42,7 +72,7 @@ impl<P: Copy + Ord> SharedData<P> {
         *self.spawns.entry(actor).or_default() += 1;
     }
 
-    pub(super) fn note(&mut self, place: P, actor: u64, (address, how): (u64, Use)) {
+    pub(super) fn note(&mut self, place: P, actor: u64, (datum, how): (Datum, Use)) {
         if self.words.len() >= WORDS_MAX {
             self.words.clear();
         }
@@ -53,7 +83,7 @@ impl<P: Copy + Ord> SharedData<P> {
             writes: how != Use::Load,
             spawns: spawns(actor),
         };
-        let earlier = self.words.entry(address / 8).or_default();
+        let earlier = self.words.entry(datum).or_default();
         for old in earlier
             .iter()
             .filter(|it| it.actor != actor && (it.writes || new.writes))
@@ -85,6 +115,14 @@ impl<P: Copy + Ord> SharedData<P> {
             .get(&place)
             .is_some_and(|it| it.0 == Sharing::Contended)
     }
+
+    /// Returns the places at which other actors contend for the data of `place`.
+    pub(super) fn contenders(&self, place: P) -> &[P] {
+        match self.places.get(&place) {
+            Some((Sharing::Contended, rivals)) => rivals,
+            _ => &[],
+        }
+    }
 }
 
 #[cfg(test)]
@@ -94,15 +132,15 @@ mod tests {
     #[test]
     fn contention_needs_two_actors_and_a_write_that_is_no_preparation() {
         let mut data = SharedData::default();
-        data.note("prepare", 1, (64, Use::Store));
+        data.note("prepare", 1, (Datum::Named(64), Use::Store));
         data.note_spawn(1);
         for actor in [2, 3] {
-            data.note("read", actor, (64, Use::Load));
-            data.note("local", actor, (actor * 1024, Use::Store));
+            data.note("read", actor, (Datum::Named(64), Use::Load));
+            data.note("local", actor, (Datum::Named(actor), Use::Store));
         }
         assert_eq!(data.places["read"], (Sharing::Shared, vec!["prepare"]));
         assert!(!data.places.contains_key("local"));
-        data.note("clear", 2, (64, Use::Store));
+        data.note("clear", 2, (Datum::Named(64), Use::Store));
         assert_eq!(data.places["read"], (Sharing::Contended, vec!["clear"]));
     }
 }

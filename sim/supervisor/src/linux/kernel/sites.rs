@@ -31,6 +31,8 @@ pub(crate) struct Sites {
     pub(super) has_named_places: bool,
     /// True if the process ends its own time slices, so that its loops need no counters.
     pub(super) has_own_slices: bool,
+    /// True if the process has mapped a file or a segment that other processes can change.
+    pub(crate) shares_memory: bool,
     pub(super) rota: Rota,
     /// The sites to arm when another thread or goroutine runs.
     pub(super) resting: Vec<u64>,

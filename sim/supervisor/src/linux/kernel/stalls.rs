@@ -3,10 +3,12 @@
 use super::{
     holds::Request,
     preemption::Policy,
+    profile::PROFILE_LINGER,
     sampling::SiteId,
     schedule::{Arrival, Interest},
     sites::ALIVE,
     state::Kernel,
+    thread::Wait,
 };
 use crate::linux::{
     end::End,
@@ -49,8 +51,11 @@ impl Kernel {
             Interest::Drop
         } else if self.preemption.kinds().is_some() {
             let location = code.locate(address).expect(KNOWN);
-            self.sample_arrival(id, location, access.map(|it| (actor, it)));
-            Interest::Drop
+            let is_plain = matches!(
+                site.kind,
+                SiteKind::Point(StallPoint::Loads | StallPoint::Stores)
+            );
+            self.sample_arrival(id, location, access.map(|it| (actor, it)), is_plain)
         } else {
             let (name, is_library) = code.place_at(address).expect(KNOWN);
             let arrival = Arrival {
@@ -108,6 +113,23 @@ impl Kernel {
         }
     }
 
+    /// Delays the exit in a profile, if another thread is ready but has not reached any place. The
+    /// threads of a Go test are the runtime's.
+    fn await_unstarted_threads(&mut self) {
+        let Policy::Profiled(profiler) = &self.preemption.policy else {
+            return;
+        };
+        let own = self.threads[self.current].id;
+        let is_unseen = |id: u32| id != own && !self.is_runner(id) && !profiler.has_seen(id);
+        if self
+            .threads_in(self.pid)
+            .any(|it| is_unseen(it.id) && self.is_active(it))
+            && self.own_sites().breakpoints.go_switch().is_none()
+        {
+            self.thread().wait = Some(Wait::delay(self.clock.after(PROFILE_LINGER)));
+        }
+    }
+
     /// Lets the fault stall the current thread before or after its system call `number`.
     pub(crate) fn pass_call(
         &mut self,
@@ -117,6 +139,7 @@ impl Kernel {
         let thread = &self.threads[self.current];
         match (&mut self.preemption.policy, number as i64) {
             (Policy::Listed(_), libc::SYS_exit_group) => self.pass_exit(),
+            (Policy::Profiled(_), libc::SYS_exit_group) => self.await_unstarted_threads(),
             (Policy::Profiled(it), libc::SYS_clone) => it.sharing.note_spawn(thread.id.into()),
             _ => {}
         }
@@ -177,6 +200,7 @@ impl Kernel {
                         ..caller
                     },
                     None,
+                    false,
                 );
             }
             None => sites.rota.retire(site),
@@ -185,22 +209,39 @@ impl Kernel {
     }
 
     /// Lets the sampler decide on an arrival. `access` has the thread or goroutine, and its data.
+    /// `is_plain` is true for a load or a store.
     pub(super) fn sample_arrival(
         &mut self,
         site: SiteId,
-        location: Location,
+        mut location: Location,
         access: Option<(u64, (u64, Use))>,
-    ) {
+        is_plain: bool,
+    ) -> Interest {
+        let data = access.map(|(actor, (at, how))| (actor, (self.datum_of(site, at), how)));
         let (preemption, now) = (&mut self.preemption, self.clock.now());
+        let has_loads = (preemption.kinds()).is_some_and(|it| it.0.contains(&StallPoint::Loads));
         let (Some(fault), Policy::Sampled(sharing)) = (&preemption.fault, &mut preemption.policy)
         else {
-            return;
+            return Interest::Drop;
         };
-        if let Some((actor, access)) = access {
-            sharing.note(site, actor, access);
-        }
         let rota = &mut self.processes.get_mut(&self.pid).expect(ALIVE).sites.rota;
-        let arrival = (site, &location, sharing.is_contended(site));
+        if let Some((actor, data)) = data {
+            sharing.note(site, actor, data);
+        }
+        let is_contended = sharing.is_contended(site);
+        // Loads are so many that only a profile can find the few that are worth a stall.
+        if has_loads {
+            sharing
+                .contenders(site)
+                .iter()
+                .for_each(|it| rota.promote(*it));
+            match rota.profile(site, is_plain && !is_contended, now) {
+                Some(interest) => return interest,
+                None if is_plain => location.is_library = !is_contended,
+                None => {}
+            }
+        }
+        let arrival = (site, &location, is_contended);
         if now < preemption.end
             && let Some(drawn) = preemption
                 .sampler
@@ -223,5 +264,6 @@ impl Kernel {
                 |_| location,
             );
         }
+        Interest::Drop
     }
 }

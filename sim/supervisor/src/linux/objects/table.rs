@@ -7,7 +7,7 @@ use super::{
     socket::Socket,
 };
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 /// The id of an open file. Ids are never reused.
 pub(crate) type FileId = u64;
@@ -28,6 +28,8 @@ pub(crate) struct FileTable {
     last_id: FileId,
     /// The number of references that messages hold, rather than descriptors.
     pub(crate) passed: usize,
+    /// The sockets whose events polls do not report yet.
+    pub(crate) hidden: BTreeSet<FileId>,
 }
 
 impl FileTable {
@@ -59,6 +61,18 @@ impl FileTable {
         let objects = self.files.values_mut().map(|it| &mut it.object);
         objects
             .filter(move |it| matches!(it, Object::ReadOnlyFile(open) if open.status.id() == file))
+    }
+
+    /// Returns the sockets on which a reply has arrived since the last call.
+    pub(crate) fn take_replied(&mut self) -> Vec<FileId> {
+        let replied = self
+            .files
+            .iter_mut()
+            .filter_map(|(id, file)| match &mut file.object {
+                Object::Socket(socket) => socket.transport.take_reply().then_some(*id),
+                _ => None,
+            });
+        replied.collect()
     }
 
     /// Returns the open sockets, each with its inode number.
@@ -162,8 +176,8 @@ impl FileTable {
                 object: Object::Epoll(_),
                 ..
             }) => when(!self.epoll_events(id, 1, false).is_empty(), IN),
-            Some(file) => file.readiness(),
-            None => 0,
+            Some(file) if !self.hidden.contains(&id) => file.readiness(),
+            _ => 0,
         }
     }
 
@@ -209,7 +223,8 @@ impl FileTable {
                             Object::Socket(socket) => socket.transport.edges().count(),
                             _ => self.edges(file),
                         });
-                if edges.is_some() && edges == interest.edges_seen {
+                if (edges.is_some() && edges == interest.edges_seen) || self.hidden.contains(&file)
+                {
                     continue;
                 }
                 let ready = self.readiness(file) & interest.events;

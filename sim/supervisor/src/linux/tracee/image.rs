@@ -1,7 +1,7 @@
 //! One mapped file of code, and the sites in it that a fault has selected.
 
 use super::{
-    code::{Labels, Operand, Origin, Site, SiteKind, SiteTable, is_runtime_file},
+    code::{Labels, Operand, Origin, Site, SiteKind, SiteTable, interpreter_of, is_runtime_file},
     counters::Counters,
     memory::Region,
     process::Tracee,
@@ -115,12 +115,17 @@ impl Image {
     }
 
     fn of_kinds(&self, kinds: &[StallPoint], pattern: Option<&Regex>) -> Vec<u32> {
-        let mut latest = (u32::MAX, false);
+        let (mut latest, is_interpreter) =
+            ((u32::MAX, false), interpreter_of(&self.name).is_some());
         self.filtered(|site| {
             let SiteKind::Point(kind) = site.kind else {
                 return false;
             };
             let is_plain = matches!(kind, StallPoint::Stores | StallPoint::Loads);
+            // An interpreter's threads use all of its data, but one at a time.
+            if kind == StallPoint::Loads && pattern.is_none() && is_interpreter {
+                return false;
+            }
             if !kinds.contains(&kind) || pattern.is_none() && !is_plain {
                 return kinds.contains(&kind);
             }

@@ -347,6 +347,14 @@ impl Memory {
         std::fs::read_link(link).unwrap_or_else(|_| region.name.as_str().into())
     }
 
+    /// Returns the file and the offset that are mapped at `address`, if the mapping is shared.
+    /// Anonymous shared memory also has an inode.
+    pub(crate) fn shared_position(&self, address: u64) -> io::Result<Option<(u64, u64)>> {
+        let regions = self.regions_in(address..address.saturating_add(1))?;
+        let region = regions.first().filter(|it| it.permissions.ends_with('s'));
+        Ok(region.map(|it| (it.inode, it.offset + address - it.start)))
+    }
+
     /// Returns the mappings that overlap `addresses`, which must not be empty.
     pub(crate) fn regions_in(&self, addresses: Range<u64>) -> io::Result<Vec<Region>> {
         self.query_regions(addresses.clone())

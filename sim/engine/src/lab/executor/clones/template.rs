@@ -123,6 +123,10 @@ fn serve(
         else {
             return Ok(None);
         };
+        let mut faults = branch.plan.planned_faults().iter();
+        if faults.any(|it| it.fault.preemption().is_some()) {
+            pack.prepare_stalls();
+        }
         let is_clone = fork(&|pid| _ = statuses.send(Status::Forked(pid)));
         if let Ok(true) = is_clone {
             return Ok(Some(child::connect(branch, is_monitored, socket, pack)));

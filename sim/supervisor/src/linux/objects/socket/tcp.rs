@@ -52,6 +52,9 @@ pub(super) struct TcpSocket {
     /// True from the start of a connection attempt until `connect` has reported its result.
     is_connect_pending: bool,
     is_read_shut_down: bool,
+    is_accepted: bool,
+    /// True if this end has sent a request, and has not seen its reply.
+    awaits_reply: bool,
     options: Options,
     edges: Edges,
     exchanges: Exchanges,
@@ -83,6 +86,8 @@ impl TcpSocket {
             backlog: 0,
             is_connect_pending: false,
             is_read_shut_down: false,
+            is_accepted: false,
+            awaits_reply: false,
             options: Options::default(),
             exchanges: Exchanges::default(),
             edges,
@@ -236,6 +241,12 @@ impl Transport for TcpSocket {
         }
     }
 
+    fn take_reply(&mut self) -> bool {
+        let has_reply = self.awaits_reply && self.available() > 0;
+        self.awaits_reply &= !has_reply;
+        has_reply
+    }
+
     fn record_outages(&mut self, traffic: Traffic) {
         self.exchanges.traffic = Some(traffic);
     }
@@ -322,7 +333,7 @@ impl Transport for TcpSocket {
         let context = &mut Context::from_waker(self.edges.waker());
         let (stream, peer) = ready(queue.listener.poll_accept(context))?;
         let mut socket = TcpSocket::new(self.family, self.ports.clone(), self.edges.sibling());
-        socket.state = State::Connected(stream);
+        (socket.state, socket.is_accepted) = (State::Connected(stream), true);
         socket.set_options(self.options.clone());
         Ok((Box::new(socket), self.family.present(peer)))
     }
@@ -432,6 +443,7 @@ impl Transport for TcpSocket {
         let written = ready(Pin::new(&mut *stream).poll_write(context, message.bytes));
         let written = written.map_err(|errno| self.exchanges.on_error(errno))?;
         self.exchanges.on_send(&message.bytes[..written]);
+        self.awaits_reply = !self.is_accepted;
         // If the send buffer is full now, this requests an event for when it has space again.
         stream.status(self.edges.waker());
         Ok(written)

@@ -72,6 +72,11 @@ pub(crate) trait Transport: Send {
 
     fn readiness(&mut self) -> u32;
 
+    /// Returns true once for each reply: unread data after a request on a connection that this end opened.
+    fn take_reply(&mut self) -> bool {
+        false
+    }
+
     /// Records in `traffic` the outages that an IP socket meets.
     fn record_outages(&mut self, _traffic: Traffic) {}
 

@@ -66,6 +66,12 @@ pub(crate) struct Blocked {
     pub(crate) trace: Backtrace,
 }
 
+impl Blocked {
+    pub(crate) fn is_sending(&self) -> bool {
+        self.trace.calls_go("runtime.chansend")
+    }
+}
+
 impl PartialEq for Blocked {
     fn eq(&self, other: &Blocked) -> bool {
         (self.goroutine, self.lock) == (other.goroutine, other.lock)
