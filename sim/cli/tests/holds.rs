@@ -8,8 +8,12 @@ struct Cases(TempDir);
 
 impl Cases {
     fn new() -> Cases {
+        Cases::of("cases.c")
+    }
+
+    fn of(file: &str) -> Cases {
         let cases = Cases(tempfile::tempdir().unwrap());
-        let source = root().join("sim/cli/tests/holds/cases.c");
+        let source = root().join("sim/cli/tests/holds").join(file);
         fs::copy(source, cases.0.path().join("cases.c")).unwrap();
         cases.compile("-O2");
         cases
@@ -92,9 +96,14 @@ fn a_regression_follows_its_place_through_an_edit() {
 
 #[test]
 #[ignore = "slow; CI runs it"]
-fn holds_outlast_a_sleep_only_on_request() {
+fn a_late_thread_fails_the_command_only_on_request() {
     let cases = Cases::new();
-    cases.test("--count=80", "deadline", 0);
+    let report = cases.test("--count=40", "deadline", 0);
+    assert!(report.contains("depends on time: "), "{report}");
+    assert!(report.contains(" ms late; otherwise "), "{report}");
+    cases.follow(&report, "replay", &[], 1);
+    let report = cases.test("--count=40", "nap", 0);
+    assert!(!report.contains(" late"), "{report}");
     cases.test(
         "--count=80 --max-stall=100ms --cause-share=0%",
         "deadline",
@@ -148,4 +157,35 @@ fn slices_repeat_exactly_even_while_gdb_steps_through_a_counter() {
         "{session}"
     );
     assert!(session.contains("the same as the saved run"), "{session}");
+}
+
+#[test]
+#[ignore = "slow; CI runs it"]
+fn one_thread_gets_other_seeds_timers_and_replies() {
+    let cases = Cases::of("alone.c");
+    cases.test("--count=60 --cause-share=0%", "random", 1);
+    let report = cases.test("--count=20", "timer", 0);
+    assert!(report.contains("fails if timer is 8 ms late"), "{report}");
+    let report = cases.test("--count=30", "order", 1);
+    assert!(report.contains("got a reply late at cases.c:"), "{report}");
+    cases.test("--count=30", "any-order", 0);
+}
+
+#[test]
+#[ignore = "slow; CI runs it"]
+fn different_programs_race_in_a_mapped_file() {
+    let cases = Cases::of("alone.c");
+    let dir = cases.0.path();
+    fs::copy(dir.join("cases"), dir.join("twin")).unwrap();
+    let report = cases.test("--count=100 --cause-share=0%", "mapped", 1);
+    assert!(report.contains("*counter == 2"), "{report}");
+}
+
+#[test]
+#[ignore = "slow; CI runs it"]
+fn a_profile_has_the_places_of_a_thread_that_has_not_started() {
+    let json = Cases::of("alone.c").test("--count=20 --json", "unstarted", 0);
+    let (_, places) = json.split_once(r#""places":"#).unwrap();
+    let places: usize = places.split([',', '}']).next().unwrap().parse().unwrap();
+    assert!(places >= 6, "{json}");
 }

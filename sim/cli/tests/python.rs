@@ -86,3 +86,18 @@ fn a_test_without_places_gets_no_advice_to_run_more_schedules() {
     let report = expect(&dir, &command, 4, &["has no place"]);
     assert!(!report.contains("Raise"), "{report}");
 }
+
+#[test]
+#[ignore = "needs pytest; CI runs it"]
+fn clones_of_pytest_draw_other_numbers_unless_the_suite_has_seeded_them() {
+    let (dir, command) = (
+        project(),
+        format!("test --jobs=1 --cause-share=0% -- {PYTHON} -m pytest"),
+    );
+    let test = "def test_draw(): assert random.random() < 0.7\n";
+    for (start, code, text) in [("", 1, "test_draw"), ("random.seed(1)", 4, "20 schedules")] {
+        let suite = format!("import random\n{start}\n{test}");
+        fs::write(dir.path().join("test_suite.py"), suite).unwrap();
+        expect(&dir, &command, code, &[text]);
+    }
+}

@@ -173,7 +173,7 @@ fn only_goroutines_that_wait_for_each_other_are_a_deadlock() {
 
 #[test]
 #[ignore = "needs Go"]
-fn a_profile_has_unstarted_goroutines_but_not_the_runner() {
+fn a_profile_has_unstarted_and_leaked_goroutines_but_not_the_runner() {
     let project = Project::new("go test -c -o background.test $SOURCES/background_test.go");
     let test = "squall test --jobs=1 --count=60 --json -- ./background.test -test.run";
     let lines = "background_test.go:11 and background_test.go:12";
@@ -182,6 +182,9 @@ fn a_profile_has_unstarted_goroutines_but_not_the_runner() {
     let (_, places) = json.split_once(r#""places":"#).unwrap();
     let places: usize = places.split([',', '}']).next().unwrap().parse().unwrap();
     assert!((2..20).contains(&places), "{json}");
+    let leak = "blocked in a send at background_test.go:25. ";
+    let test = "squall test --jobs=1 --count=10 -- ./background.test -test.run";
+    project.expect(&format!("{test} Slower"), 0, leak);
 }
 
 #[test]

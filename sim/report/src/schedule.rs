@@ -3,19 +3,23 @@
 use squall_history::stacks::{DumpReason, Frame, Stack, StackDump};
 use std::collections::BTreeSet;
 
+/// Returns a path relative to the project. Only a script's paths are not so already.
+fn relative(file: &str) -> &str {
+    file.strip_prefix("/data/").unwrap_or(file)
+}
+
 /// Returns the position of the innermost frame that belongs to the program itself.
 fn position(stack: &Stack) -> Option<String> {
-    // The project's files have been made relative. Those of the C library start with a dot.
+    // The C library's files start with a dot, and Python's frozen modules with a bracket.
     let is_in_project = |it: &&Frame| {
-        it.file
-            .as_ref()
-            .is_some_and(|file| !file.starts_with(['/', '.']))
+        let file = it.file.as_deref().map(relative);
+        file.is_some_and(|it| !it.starts_with(['/', '.', '<']) && !it.contains("/site-packages/"))
     };
     let callers = stack.frames.get(stack.focus..)?;
     let frame = callers.iter().find(is_in_project).or(callers.first())?;
     Some(
         match (frame.file.as_ref().zip(frame.line), &frame.function) {
-            (Some((file, line)), _) => format!("{file}:{line}"),
+            (Some((file, line)), _) => format!("{}:{line}", relative(file)),
             (None, Some(function)) => format!("{function} ({})", frame.address),
             (None, None) => frame.address.clone(),
         },

@@ -12,6 +12,8 @@ pub enum TestVerdict {
     SingleThreaded,
     /// The test passed under enough schedules.
     Pass,
+    /// The test passed too, except when a thread was late within the default limit.
+    Late,
     /// The test's runner skipped it.
     Skip,
     /// The search ended before the test had its turn.
@@ -65,6 +67,7 @@ impl TestRow {
             let word = match row.result {
                 TestVerdict::SingleThreaded | TestVerdict::Unfinished => return None,
                 TestVerdict::Pass => "pass",
+                TestVerdict::Late => "late",
                 TestVerdict::Skip => "skip",
                 TestVerdict::Unknown => "unknown",
                 TestVerdict::Fail => "fail",

@@ -29,7 +29,7 @@ fn expect_no_verdict_on_old_binary(project: &Project, (test, failure): (&str, &s
     let verify = format!("verify {failure} --count 5");
     project.shell(&format!("sed -i s/1/2/ {value}"));
     project.expect(&verify, 2, value);
-    project.expect(test, 4, "nothing to explore");
+    project.expect(test, 4, "little to explore");
     let (_, all) = project.run(&verify);
     assert!(all.contains("0 of 5"), "{all}");
     project.shell(&format!("sed -i s/2/1/ {value}"));

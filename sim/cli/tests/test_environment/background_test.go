@@ -17,3 +17,12 @@ func TestFewPlaces(t *testing.T) {
 	go func() { close(done) }()
 	<-done
 }
+
+func TestSlowerReply(t *testing.T) {
+	replies, jobs := make(chan bool), make(chan bool)
+	go func() { <-jobs }()
+	for i := 0; i < 2; i++ {
+		go func() { replies <- true }()
+	}
+	<-replies
+}

@@ -5,6 +5,7 @@
 
 mod crashes;
 pub(crate) mod files;
+mod lateness;
 pub(crate) mod options;
 pub(crate) mod outcome;
 mod results;

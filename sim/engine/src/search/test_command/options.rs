@@ -8,6 +8,9 @@ use std::{collections::BTreeMap, ops::Range, path::PathBuf, time::Duration};
 /// The number of seeds of each test, unless the user chooses a number or a budget.
 pub(super) const DEFAULT_SCHEDULES: u64 = 200;
 
+/// The most seeds of a suite's test that has no place, unless the user chooses a budget.
+pub(super) const SEEDS_WITHOUT_PLACES: u64 = 20;
+
 /// The factor by which a build with `-race` gets fewer seeds and less time.
 pub(super) const RACE_DIVISOR: u64 = 4;
 

@@ -49,7 +49,8 @@ impl Totals {
         self.schedules += row.schedules + row.race_schedules;
         self.has_unexplored_runtime |= unit.places.unexplored_runtime().is_some();
         if unit.scope == Scope::Together {
-            self.has_parallel_pass |= is_go && row.result == TestVerdict::Pass;
+            self.has_parallel_pass |=
+                is_go && matches!(row.result, TestVerdict::Pass | TestVerdict::Late);
         } else {
             self.has_untested |= row.result == TestVerdict::Unknown && !unit.has_finished_run;
             self.verdicts.push(row.result);
@@ -58,6 +59,10 @@ impl Totals {
 
     fn count(&self, verdict: TestVerdict) -> usize {
         self.verdicts.iter().filter(|it| **it == verdict).count()
+    }
+
+    fn explored(&self) -> usize {
+        self.count(TestVerdict::Pass) + self.count(TestVerdict::Late)
     }
 
     fn is_idle(&self) -> bool {
@@ -81,12 +86,10 @@ impl Totals {
         } else if self.count(TestVerdict::Skip) == self.verdicts.len() {
             "the program ran no tests. Check the arguments that select them"
         } else if self.is_idle() {
-            "no test has a second thread, so there is nothing to explore. To test power losses, add --check"
-        } else if self.has_unexplored_runtime && self.count(TestVerdict::Pass) == 0 {
+            "no test has a second thread, so there is little to explore. To test power losses, add --check"
+        } else if self.has_unexplored_runtime && self.explored() == 0 {
             "the threads of this language cannot be explored"
-        } else if self.count(TestVerdict::Unknown) * EXPLORED_PER_UNKNOWN
-            > self.count(TestVerdict::Pass)
-        {
+        } else if self.count(TestVerdict::Unknown) * EXPLORED_PER_UNKNOWN > self.explored() {
             "too many tests have no result. Fix what their rows report, or leave them out"
         } else {
             return None;
@@ -97,6 +100,7 @@ impl Totals {
         let parts = [
             (TestVerdict::Fail, "failed"),
             (TestVerdict::Pass, "explored"),
+            (TestVerdict::Late, "dependent on time"),
             (TestVerdict::SingleThreaded, "with one thread"),
             (TestVerdict::Skip, "skipped"),
             (TestVerdict::Unknown, "without a result"),
@@ -139,6 +143,17 @@ fn add_lateness(row: &mut TestRow, cause: &Cause) {
     }
 }
 
+/// Describes the run of a test that has failed only with a late thread, if it has one.
+fn describe_lateness(row: &TestRow) -> Option<String> {
+    let reason = row
+        .failure
+        .as_ref()
+        .filter(|_| row.result != TestVerdict::Fail)?;
+    let (name, reason) = (escape_line(&row.name), escape_line(reason.lines().next()?));
+    let replay = String::from_iter(row.replay.iter().map(|it| format!("  {it}\n")));
+    Some(format!("{name} depends on time: {reason}\n{replay}"))
+}
+
 fn regression_row(name: &str, sweep: &Sweep) -> TestRow {
     let failure = sweep.failures().into_iter().find(|it| it.scenario == name);
     let (result, summary) = match failure {
@@ -171,7 +186,7 @@ impl<'a> Build<'a> {
         stop: Option<StopReason>,
         terms: &Terms<'_>,
     ) -> Result<Self, Error> {
-        let has_work = search.tests.charges().next().is_some();
+        let has_work = search.tests.has_work();
         let (tests, mut outcome) =
             search.close(stop.filter(|it| has_work || *it != StopReason::TimeBudget))?;
         if stop == Some(StopReason::Cancelled) {
@@ -286,6 +301,7 @@ impl<'a> Build<'a> {
         };
         let is_whole = self.tests.units.iter().any(|it| it.scope == Scope::Program);
         let mut text = self.failures;
+        text.extend(self.rows.iter().filter_map(describe_lateness));
         text.extend(self.sweep.describe_assertions());
         text.extend(files.unused_regressions()?);
         text.extend(

@@ -2,9 +2,10 @@
 
 use super::{
     files::{SCHEDULES, TestFiles},
-    options::{DEFAULT_SCHEDULES, RACE_DIVISOR},
+    lateness,
+    options::{RACE_DIVISOR, SEEDS_WITHOUT_PLACES},
     terms::{Loaded, Terms, Turn},
-    unit::{Failure, Schedule, Scope, Stage, Unit},
+    unit::{Failure, LateRun, Schedule, Scope, Stage, Unit},
 };
 use crate::{
     Error,
@@ -17,12 +18,13 @@ use crate::{
         selection::entry_of,
     },
 };
+use squall_history::internal::USUAL_STALL_MAX;
 use squall_report::{
     RunStatus, TestResult,
     internal::{RunResult, TestVerdict},
 };
-use squall_scenario::internal::{LIST_TESTS, set_places};
-use std::{sync::Arc, time::Duration};
+use squall_scenario::internal::{LIST_TESTS, Places, set_places};
+use std::{iter::StepBy, ops::Range, sync::Arc, time::Duration};
 
 /// The factor by which a run may exceed the longest one of its test before it is cut off.
 const GROWTH: u64 = 3;
@@ -67,12 +69,14 @@ enum Work {
         schedule: Schedule,
         is_first: bool,
         may_recheck: bool,
+        /// The test's places, if the schedule makes a thread late within the default limit.
+        late: Option<Places>,
     },
 }
 
 enum Done {
     Profile(u64, Finding),
-    Schedule(Schedule),
+    Schedule(Schedule, Option<LateRun>),
 }
 
 impl<'a> Search<'a> {
@@ -177,14 +181,28 @@ impl<'a> Search<'a> {
                 schedule,
                 is_first,
                 may_recheck,
+                late,
             } => {
-                let mut request = Request::of_loaded(&scenario, None, schedule.seed);
-                (request.cutoff, request.task.save) = (cutoff, undisturbed.save.clone());
-                let run = launcher.run(
-                    &request,
-                    may_recheck && request.is_rechecked(is_first, percent),
-                );
-                run.map(|run| (run, Done::Schedule(schedule)))
+                let launch = |mut request: Request, may_recheck: bool| {
+                    (request.cutoff, request.task.save) = (cutoff, undisturbed.save.clone());
+                    launcher.run(
+                        &request,
+                        may_recheck && request.is_rechecked(is_first, percent),
+                    )
+                };
+                let run = launch(
+                    Request::of_loaded(&scenario, None, schedule.seed),
+                    may_recheck,
+                )?;
+                let (run, late) = match &late {
+                    Some(places) => {
+                        lateness::examine((&scenario, places), (schedule.seed, run), |it| {
+                            launch(it, false)
+                        })?
+                    }
+                    None => (run, None),
+                };
+                Ok((run, Done::Schedule(schedule, late)))
             }
         };
         let mut state = (&mut self.tests, None);
@@ -223,7 +241,10 @@ impl<'a> Search<'a> {
     ) -> Result<(Tests<'a>, SweepOutcome), Error> {
         let (program, units) = (self.tests.program, &self.tests.units);
         program.activate();
-        let entries = units.iter().filter_map(|unit| {
+        let begun = units
+            .iter()
+            .filter(|it| !it.has_one_thread() || it.has_started());
+        let entries = begun.filter_map(|unit| {
             let path = program.files.path_of(SCHEDULES, unit.scope.test());
             let mut entry = entry_of(&path, &unit.scenario.as_ref()?.scenario, &program.systems);
             entry.seed_count = program
@@ -251,17 +272,17 @@ fn seed_count(files: &TestFiles) -> u64 {
 }
 
 impl Tests<'_> {
-    fn add(&mut self, scope: Scope) {
-        let files = self.program.files;
-        let (index, count) = self
-            .terms
-            .run
-            .shard
-            .map_or((1, 1), |it| (it.index(), it.count()));
+    /// Returns this shard's share of the first `limit` seeds of a test.
+    fn seeds(&self, limit: u64) -> StepBy<Range<u64>> {
+        let (files, shard) = (self.program.files, self.terms.run.shard);
+        let (index, count) = shard.map_or((1, 1), |it| (it.index(), it.count()));
         let first = files.command.seeds.start;
-        let seeds = first.saturating_add(index - 1)..first + seed_count(files);
-        self.units
-            .push(Unit::new(scope, seeds.step_by(count as usize)));
+        let seeds = first.saturating_add(index - 1)..first + seed_count(files).min(limit);
+        seeds.step_by(count as usize)
+    }
+
+    fn add(&mut self, scope: Scope) {
+        self.units.push(Unit::new(scope, self.seeds(u64::MAX)));
     }
 
     /// Adds the tests that have proved concurrent in another build of the program.
@@ -270,6 +291,7 @@ impl Tests<'_> {
         for unit in other.units.iter().filter(|it| it.stage == Stage::Schedules) {
             if seed_count(self.program.files) > 0
                 && unit.schedules > 0
+                && !unit.has_one_thread()
                 && self.units.iter().all(|it| it.scope != unit.scope)
             {
                 self.add(unit.scope.clone());
@@ -277,9 +299,20 @@ impl Tests<'_> {
         }
     }
 
-    /// Returns the index of each test that has work, and the milliseconds that it is charged with.
-    pub(super) fn charges(&self) -> impl Iterator<Item = (usize, u64)> {
-        let open = self.units.iter().enumerate().filter(|it| it.1.has_work());
+    pub(super) fn has_work(&self) -> bool {
+        self.units.iter().any(Unit::has_work)
+    }
+
+    /// Returns whether no test needs further runs for a result.
+    pub(super) fn can_wait(&self) -> bool {
+        self.program.files.detects_races || self.units.iter().all(Unit::can_wait)
+    }
+
+    /// Returns the index of each test of one kind that has work, and the milliseconds that it is
+    /// charged with.
+    pub(super) fn charges(&self, has_one_thread: bool) -> impl Iterator<Item = (usize, u64)> {
+        let all = self.units.iter().enumerate();
+        let open = all.filter(move |it| it.1.has_work() && it.1.has_one_thread() == has_one_thread);
         let (files, terms) = (self.program.files, self.terms);
         let left_ms = terms
             .deadline
@@ -289,7 +322,9 @@ impl Tests<'_> {
     }
 
     fn next(&mut self, turn: Turn) -> Option<(usize, Work, Option<Duration>)> {
-        let due = self.charges().filter(|it| it.1 < turn.allowance_ms);
+        let due = self
+            .charges(turn.is_for_one_thread)
+            .filter(|it| it.1 < turn.allowance_ms);
         let least = due.min_by_key(|(index, charge)| (self.units[*index].running, *charge));
         let (index, _) = least.filter(|_| self.terms.stop().is_none())?;
         let spent_ms: u64 = self.units.iter().map(|it| it.spent_ms).sum();
@@ -303,9 +338,12 @@ impl Tests<'_> {
                     && (self.terms.options.recheck_percent.is_some()
                         || unit.longest_ms * RECHECK_RATIO * 2 < self.terms.remaining_ms());
                 let is_first = may_recheck && !std::mem::replace(&mut self.has_rechecked, true);
+                let (schedule, max) = (unit.next_schedule()?, self.program.files.command.max_stall);
+                let is_late = max <= USUAL_STALL_MAX && unit.places.is_late(schedule.seed, max);
                 Work::Schedule {
                     scenario: unit.scenario.clone()?,
-                    schedule: unit.next_schedule()?,
+                    schedule,
+                    late: is_late.then(|| unit.places.clone()),
                     is_first,
                     may_recheck,
                 }
@@ -345,7 +383,10 @@ impl Tests<'_> {
         (unit.spent_ms, unit.longest_ms) = (unit.spent_ms + took_ms, unit.longest_ms.max(took_ms));
         match done {
             Done::Profile(number, finding) => self.profiled(index, (number, finding), run, log)?,
-            Done::Schedule(schedule) => self.scheduled(index, schedule, run, log)?,
+            Done::Schedule(schedule, late) => {
+                unit.late_run = unit.late_run.take().or(late);
+                self.scheduled(index, schedule, run, log)?
+            }
         }
         let open = self.units.iter().filter(|it| it.has_work());
         let left = open.map(|it| it.seeds.size_hint().0).sum::<usize>();
@@ -436,24 +477,42 @@ impl Tests<'_> {
         unit.places.merge(run.test.places);
         unit.usual_panics.extend(run.test.received_panics);
         unit.usual_panics.extend(run.test.lost_panics);
-        let has_threads = unit.places.is_concurrent() || unit.places.unexplored_runtime().is_some();
         if unit.places.is_concurrent() && number + 1 < UNDISTURBED_RUNS {
             unit.stage = Stage::Profile(number + 1);
-        } else if has_threads || is_command {
-            // Seeds also vary random numbers and the order of processes, but few of them suffice.
-            if !has_threads && self.terms.run.fills_budget {
-                let first = files.command.seeds.start;
-                unit.seeds = (first..first + DEFAULT_SCHEDULES).step_by(1);
-            }
-            let mut loaded = files.scenario(SCHEDULES, unit.scope.test(), &self.program.systems)?;
-            files.write_scenario(SCHEDULES, unit.scope.test())?;
-            set_places(&mut loaded.scenario, unit.places.clone());
-            (unit.scenario, unit.stage) = (Some(loaded.into()), Stage::Schedules);
-        } else if unit.known_failures > 0 {
-            unit.end(TestVerdict::Skip, "a known failure");
-        } else {
-            unit.end(TestVerdict::SingleThreaded, "passed, with one thread");
+            return Ok(());
         }
+        self.begin_schedules(index)
+    }
+
+    /// Plans the further runs of a test whose profile is complete.
+    fn begin_schedules(&mut self, index: usize) -> Result<(), Error> {
+        let (files, is_command) = (self.program.files, self.is_command(index));
+        let (few, unit) = (self.seeds(SEEDS_WITHOUT_PLACES), &mut self.units[index]);
+        let is_extra = unit.scope == Scope::Together || files.detects_races;
+        if !unit.places.leaks().is_empty() && !is_extra {
+            self.notes.push(format!(
+                "{} ends with a goroutine that is blocked in a send at {}. It leaks, unless \
+                 something can still receive",
+                unit.scope.test().unwrap_or(&files.label),
+                unit.places.leaks().join(", ")
+            ));
+        }
+        if !unit.has_threads() && !is_command {
+            if unit.known_failures > 0 {
+                unit.end(TestVerdict::Skip, "a known failure");
+                return Ok(());
+            } else if is_extra {
+                unit.end(TestVerdict::SingleThreaded, "passed, with one thread");
+                return Ok(());
+            } else if unit.places.is_empty() && !self.terms.run.fills_budget {
+                // Seeds then vary only random numbers and the order of processes.
+                unit.seeds = few;
+            }
+        }
+        let mut loaded = files.scenario(SCHEDULES, unit.scope.test(), &self.program.systems)?;
+        files.write_scenario(SCHEDULES, unit.scope.test())?;
+        set_places(&mut loaded.scenario, unit.places.clone());
+        (unit.scenario, unit.stage) = (Some(loaded.into()), Stage::Schedules);
         Ok(())
     }
 

@@ -45,6 +45,8 @@ pub(super) struct Turn {
     pub(super) allowance_ms: u64,
     /// The time after which a run is cut off, unless its test has had longer ones.
     pub(super) run_ms: u64,
+    /// True if the round is for the tests with one thread, and false if it is for all others.
+    pub(super) is_for_one_thread: bool,
 }
 
 pub(super) struct Terms<'a> {
@@ -69,6 +71,12 @@ impl Terms<'_> {
 
     pub(super) fn remaining_ms(&self) -> u64 {
         self.remaining_for(self.settings.jobs() as u64)
+    }
+
+    /// Returns whether three quarters of the budget are spent.
+    pub(super) fn is_in_last_quarter(&self) -> bool {
+        let budget = self.options.time_budget;
+        budget.is_some_and(|it| u128::from(self.remaining_ms()) < it.as_millis() / 4)
     }
 
     /// Returns the current end of the budget, in milliseconds since the Unix epoch.

@@ -1,6 +1,7 @@
 //! The progress of the search in one test, and the result that follows from it.
 
 use crate::{plural::plural, scenario::LoadedScenario};
+use squall_history::internal::{REPLY_PLACE, USUAL_STALL_MAX};
 use squall_report::internal::{TestRow, TestVerdict};
 use squall_scenario::internal::Places;
 use std::{
@@ -60,6 +61,15 @@ pub(crate) struct Failure {
     pub(crate) summary: String,
 }
 
+/// The first run of a test that failed only because a thread was late.
+pub(crate) struct LateRun {
+    /// The place and the time, as in "cache.py:41 is 8 ms late".
+    pub(crate) condition: String,
+    pub(crate) seconds: f64,
+    pub(crate) reason: String,
+    pub(crate) replay: Option<String>,
+}
+
 /// A schedule of a test.
 #[derive(Clone, Copy)]
 pub(crate) struct Schedule {
@@ -91,6 +101,7 @@ pub(crate) struct Unit {
     pub(crate) known_failures: usize,
     pub(crate) held: BTreeSet<String>,
     pub(crate) failure: Option<Failure>,
+    pub(crate) late_run: Option<LateRun>,
     /// True once an undisturbed run has ended with a verdict.
     pub(crate) has_finished_run: bool,
     /// True if the test has failed, but perhaps only because of the way in which Squall runs it.
@@ -119,6 +130,7 @@ impl Unit {
             known_failures: 0,
             held: BTreeSet::new(),
             failure: None,
+            late_run: None,
             has_finished_run: false,
             has_excused_failure: false,
             usual_panics: BTreeSet::new(),
@@ -137,6 +149,24 @@ impl Unit {
         }
     }
 
+    pub(crate) fn has_threads(&self) -> bool {
+        self.places.is_concurrent() || self.places.unexplored_runtime().is_some()
+    }
+
+    /// Returns whether the profile is complete, and has shown no second thread.
+    pub(crate) fn has_one_thread(&self) -> bool {
+        self.stage == Stage::Schedules && !self.has_threads()
+    }
+
+    pub(crate) fn has_started(&self) -> bool {
+        self.started > 0
+    }
+
+    /// Returns whether the test has a result even if it gets no further run.
+    pub(crate) fn can_wait(&self) -> bool {
+        !self.has_work() || self.has_one_thread() || self.schedules >= SCHEDULES_MIN
+    }
+
     /// Returns whether a run can start now.
     pub(crate) fn has_work(&self) -> bool {
         match self.stage {
@@ -151,7 +181,10 @@ impl Unit {
         if let Some(index) = self.unfinished.iter().position(|it| it.cuts < 2) {
             return self.unfinished.remove(index);
         }
-        let Some(seed) = self.seeds.next() else {
+        // A test that is known to depend on time needs no further late threads.
+        let is_needless =
+            |seed| self.late_run.is_some() && self.places.is_late(seed, USUAL_STALL_MAX);
+        let Some(seed) = self.seeds.find(|it| !is_needless(*it)) else {
             return self.unfinished.pop_front();
         };
         self.started += 1;
@@ -173,7 +206,17 @@ impl Unit {
 
     /// Returns the test's result. `is_out_of_time` is true if the budget ended the search.
     pub(crate) fn row(&self, program: &str, is_out_of_time: bool) -> TestRow {
-        let (result, summary) = self.verdict(is_out_of_time);
+        let (mut result, mut summary) = self.verdict(is_out_of_time);
+        let late = self
+            .late_run
+            .as_ref()
+            .filter(|_| result != TestVerdict::Fail);
+        if let Some(late) = late {
+            summary = format!("fails if {}; otherwise {summary}", late.condition);
+            if result == TestVerdict::Pass {
+                result = TestVerdict::Late;
+            }
+        }
         TestRow {
             name: match &self.scope {
                 Scope::Test(name) => name.clone(),
@@ -186,9 +229,17 @@ impl Unit {
             places: self.places.len(),
             held_places: self.held.len(),
             failed_at: self.failure.as_ref().map(|it| it.schedule),
+            late_s: late.map(|it| it.seconds),
+            failure: late.map(|it| it.reason.clone()),
+            replay: late.and_then(|it| it.replay.clone()),
             seconds: self.spent_ms as f64 / 1e3,
             ..TestRow::default()
         }
+    }
+
+    fn has_explored_events(&self) -> bool {
+        (self.held.contains(REPLY_PLACE) || self.late_run.is_some())
+            && self.schedules >= SCHEDULES_MIN
     }
 
     fn verdict(&self, is_out_of_time: bool) -> (TestVerdict, String) {
@@ -232,9 +283,15 @@ impl Unit {
                 unfinished(format!("its first run was cut off after {seconds:.1} s"))
             }
             (Stage::Profile(_), ..) => unfinished("no schedule ran".to_string()),
-            _ if !self.places.is_concurrent() && held == 0 => (
+            _ if self.has_one_thread() && !self.has_explored_events() => (
                 TestVerdict::SingleThreaded,
-                format!("{schedules}; {NO_STALLS}"),
+                match self.scope {
+                    Scope::Program => format!("{schedules}; {NO_STALLS}"),
+                    _ => format!(
+                        "passed with {}, and one thread",
+                        plural(self.schedules + 1, "seed")
+                    ),
+                },
             ),
             (.., Some(it)) => unfinished(format!("{done}, but seed {} did not end", it.seed)),
             _ if self.has_work() && self.schedules == 0 => {

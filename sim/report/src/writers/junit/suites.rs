@@ -38,7 +38,9 @@ pub fn tests_junit(programs: &[(&str, &[TestRow], &Sweep)], problem: Option<&str
 fn test_case(program: &str, row: &TestRow) -> TestCase {
     let summary = one_line(&row.summary, MESSAGE_MAX);
     let mut status = match row.result {
-        TestVerdict::Pass | TestVerdict::SingleThreaded => TestCaseStatus::success(),
+        TestVerdict::Pass | TestVerdict::Late | TestVerdict::SingleThreaded => {
+            TestCaseStatus::success()
+        }
         TestVerdict::Skip | TestVerdict::Unfinished | TestVerdict::Unknown => {
             TestCaseStatus::skipped()
         }

@@ -9,6 +9,7 @@ import _thread
 import atexit
 import gc
 import os
+import random
 import sys
 import traceback
 from typing import Any
@@ -20,6 +21,16 @@ HAS_CHECKS = bool(os.environ.pop("SQUALL_HAS_CHECKS", ""))
 
 # The collected tests by name. Freeing them would make a clone copy much of its memory.
 tests: dict[str, list[Any]] = {}
+
+
+def random_key() -> tuple[int, ...]:
+    """Returns the part of the state of `random` that only a seed, or several hundred draws, can change."""
+    return random.getstate()[1][:-1]
+
+
+# The first draw after a seed changes that part too.
+random.random()
+UNSEEDED = random_key()
 
 
 def pytest_load_initial_conftests(early_config: Any, args: list[str]) -> None:
@@ -39,6 +50,9 @@ def await_selection() -> str:
     gc.collect()
     os.access(SELECTION, os.F_OK)
     reset_places()
+    # Otherwise every clone would draw the same numbers.
+    if random_key() == UNSEEDED:
+        random.seed()
     with open(SELECTION, "rb", buffering=0) as file:
         return file.read().decode()
 
