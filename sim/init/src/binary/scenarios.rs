@@ -67,7 +67,10 @@ pub(super) fn value(placeholder: &str, nodes: Option<u32>, has_test: bool) -> Op
         "PARTITION" if is_cluster && !has_test => {
             "  - { at: 10500ms, partition: { isolate: one, for: 2s } }\n".to_string()
         }
-        "KINDS" if is_cluster => "partition, flap, reorder, bandwidth, ".to_string(),
+        "KINDS" if is_cluster => {
+            "partition, flap, reorder, bandwidth, message-hold, message-drop,\n          "
+                .to_string()
+        }
         "UNSEEN" if has_test => UNSEEN_RESTART.to_string(),
         "EARLY_PARTITION" | "PARTITION" | "SIZES" | "KINDS" | "UNSEEN" | "CLUSTER"
         | "TRANSACTIONS" => String::new(),

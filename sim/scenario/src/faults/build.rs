@@ -12,6 +12,7 @@ pub(crate) use super::{
     kind::Kind,
     links::{Direction, Links},
     load::{Idle, Spike},
+    message::{DropMessages, HoldMessages, Selector},
     partition::{Partition, Shape, Word},
     pause::Pause,
     preempt::Preempt,

@@ -107,6 +107,24 @@ pub fn on_messages(
 }
 
 impl Selector {
+    /// Selects `count` messages from one target to another, after the first `skip`.
+    pub(crate) fn some(
+        [from, to]: [&Target; 2],
+        (skip, count): (u64, u64),
+        duration: Duration,
+    ) -> Selector {
+        Selector {
+            messages: Messages::of(None),
+            from: Some(from.clone()),
+            to: Some(to.clone()),
+            port: None,
+            skip: Number(skip),
+            count: Some(Number(count)),
+            until: None,
+            duration: Span::fixed(duration),
+        }
+    }
+
     /// Draws a selection of the messages that `target` sends or receives.
     fn draw(
         rng: &mut SeededStream,

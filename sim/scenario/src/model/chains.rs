@@ -38,6 +38,7 @@ words! {
         Stall = "stall",
         Action = "action",
         AbsentClient = "absent-client",
+        OneMessage = "one-message",
     }
 }
 

@@ -5,8 +5,8 @@ use crate::{
     faults::{Fault, PlannedAction, build},
     language::PlanRng,
     model::{
-        Aim, CANDIDATES_PER_RUN, FAULTS_MAX, Growth, Nodes, PlannedStart, PlannedTrigger, Scenario,
-        ScheduledFault, When,
+        Aim, CANDIDATES_PER_RUN, Chain, FAULTS_MAX, Growth, Nodes, PlannedStart, PlannedTrigger,
+        Scenario, ScheduledFault, When,
     },
     reachability::is_sharded,
     values::{Span, span},
@@ -60,6 +60,8 @@ pub(crate) struct Draft<'s> {
     pub(crate) is_short: bool,
     /// Whether the run tests one mechanism, which random faults would disturb.
     pub(crate) is_focused: bool,
+    /// The chain that the run concentrates on.
+    pub(crate) chain: Option<Chain>,
     /// Whether faults may wait for an event that the run cannot cause. They are then removed.
     pub(crate) may_lack_causes: bool,
     /// The latest time at which a fault of a sequence can end.
@@ -94,6 +96,7 @@ impl<'s> Draft<'s> {
             claimed: Vec::new(),
             is_short: false,
             is_focused: false,
+            chain: None,
             may_lack_causes: false,
             sequences_end: Duration::ZERO,
         }

@@ -18,9 +18,11 @@ mod catalog;
 mod concurrency;
 mod crashes;
 mod deploy;
+mod depth;
 mod disk_errors;
 mod lagging;
 mod messages;
+mod one_message;
 mod replication;
 mod sites;
 mod stack;
@@ -32,7 +34,7 @@ mod timeline;
 pub(super) use catalog::turns;
 pub(super) use stack::{StackCases, stack_slots, stack_turn};
 
-use super::{Strategy, settings};
+use super::{Strategy, settings, warm_up};
 use crate::{
     Decoder,
     model::{Chain, Scenario},
@@ -91,9 +93,11 @@ fn draw(draft: &mut Draft<'_>, main: Chain) {
     let mut rng = draft.stream("swarm chain settings");
     settings::draw_size(draft, Some(main));
     let pace = settings::draw_open(draft, main, &mut rng);
+    draft.chain = Some(main);
     let (plan, nodes) = (&draft.plan, draft.nodes);
     let is_full = plan.needs_whole_run() || plan.available.is_some();
     let mut timeline = Timeline::new(plan, pace, nodes, draft.stream("swarm chains"));
+    timeline.rotation = warm_up::writes_to_rotation(draft, timeline.pace.cycle());
     // A bug that every power loss exposes would otherwise hide all others.
     if main != Chain::TornWrite && rng.ratio(1, 6) {
         timeline.keep_power();
@@ -121,6 +125,8 @@ fn draw_several(timeline: &mut Timeline<'_>, main: Chain, is_full: bool, rng: &m
     let mut others = turns(plan, nodes);
     let has_actions = others.iter().any(|(chain, _)| *chain == Action);
     others.retain(|(chain, _)| !matches!(chain, Random | Soak | StaleLeader | Deploy | LongTail));
+    // Faults on messages need a setup phase of their own.
+    others.retain(|(chain, _)| *chain != OneMessage);
     others.retain(|(chain, _)| *chain != TornWrite || timeline.cuts_power());
     if plan.client_options.sticky.is_some() {
         // Most pinned clients may be rejected, which would waste long bursts.
@@ -128,6 +134,7 @@ fn draw_several(timeline: &mut Timeline<'_>, main: Chain, is_full: bool, rng: &m
     }
     let budget = timeline.pace.budget(nodes) * *rng.pick(&[1, 1, 2, 2]) / 2;
     let (start, mut chain) = (timeline.now, main);
+    timeline.lag_across_rotation(main);
     for _ in 0..CHAINS_MAX {
         let begun = timeline.now;
         chain.draw(timeline);
@@ -135,6 +142,7 @@ fn draw_several(timeline: &mut Timeline<'_>, main: Chain, is_full: bool, rng: &m
             timeline.add_action_since(begun);
         }
         timeline.work();
+        timeline.reach_rotation();
         if timeline.now >= plan.duration || (timeline.cost > budget && !is_full) {
             break;
         }

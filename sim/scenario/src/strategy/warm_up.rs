@@ -6,10 +6,10 @@
 use super::Strategy;
 use crate::{
     SiteCause,
-    model::{Load, Scenario, WarmUp},
+    model::{Chain, Load, Scenario, WarmUp},
     plan::Draft,
     values::Number,
-    workloads::{SharedArgument, Workload, may_write, value_size, weights, with_weights},
+    workloads::{self, SharedArgument, Workload, value_size, weights, with_weights},
 };
 
 /// The clients that start early in the two usual setups. Their programs take most of a small
@@ -41,28 +41,84 @@ impl Strategy for WarmSetups {
 
     fn draw_settings(&self, draft: &mut Draft<'_>) {
         let scenario = draft.scenario;
-        // Other CPUs or nodes need a template of their own, so they get only one kind of setup.
-        let is_usual =
-            draft.plan.cpus == scenario.cpus && draft.nodes == scenario.cluster.smallest();
-        let is_fresh = is_usual && draft.stream("warm-up").ratio(1, 2);
-        // A script or a `never` rule describes the whole history.
-        let has_script = scenario.workloads.iter().any(|it| it.last_at().is_some());
-        let may_write = !has_script && scenario.never.is_empty();
-        let mut all = scenario.workloads.iter();
-        let load = all.find(|it| scenario.stores_data(&***it));
-        let (workload, writes) = load.map(|it| fit(scenario, &**it)).unzip();
+        let (workload, writes) = match full_load(scenario) {
+            Some((workload, depth)) => (Some(Load(workload)), depth.writes),
+            None => (None, 0),
+        };
         // Even a fresh setup waits for its first write, which may take much longer than a start.
-        let writes = writes.map(|all| if is_fresh { all.min(1) } else { all });
+        let writes = if is_fresh(draft) {
+            writes.min(1)
+        } else {
+            writes
+        };
         draft.plan.warm_up = Some(WarmUp {
-            clients: Number(if is_usual { CLIENTS } else { 0 }),
-            writes: Number(writes.filter(|_| may_write).unwrap_or(0)),
-            workload: workload.map(Load),
+            clients: Number(if is_usual(draft) { CLIENTS } else { 0 }),
+            writes: Number(if may_write(scenario) { writes } else { 0 }),
+            workload,
         });
     }
 }
 
-/// Returns a variant of `workload` that only writes, and the number of its writes.
-fn fit(scenario: &Scenario, workload: &dyn Workload) -> (Box<dyn Workload>, u64) {
+/// The writes of a warm-up.
+#[derive(Clone, Copy)]
+struct Depth {
+    writes: u64,
+    /// The size of their values.
+    size: u64,
+    /// The further writes until the next rotation, if that is known.
+    rest: Option<u64>,
+}
+
+/// Other CPUs or nodes, and faults on messages, need a template of their own. Those runs get only
+/// one kind of setup.
+fn is_usual(draft: &Draft<'_>) -> bool {
+    draft.plan.cpus == draft.scenario.cpus
+        && draft.nodes == draft.scenario.cluster.smallest()
+        && draft.chain != Some(Chain::OneMessage)
+}
+
+/// Returns whether the run starts with young files.
+fn is_fresh(draft: &Draft<'_>) -> bool {
+    let odds = if draft.nodes > 1 { 3 } else { 2 };
+    is_usual(draft) && draft.stream("warm-up").ratio(1, odds)
+}
+
+/// A script or a `never` rule describes the whole history.
+fn may_write(scenario: &Scenario) -> bool {
+    scenario.workloads.iter().all(|it| it.last_at().is_none()) && scenario.never.is_empty()
+}
+
+fn full_load(scenario: &Scenario) -> Option<(Box<dyn Workload>, Depth)> {
+    let load = scenario
+        .workloads
+        .iter()
+        .find(|it| scenario.stores_data(&***it))?;
+    Some(fit(scenario, &**load))
+}
+
+/// Returns the writes from time 0 until a cluster that rotates its files once in `cycle` writes does
+/// so. Returns `None` if the run need not reach that.
+pub(super) fn writes_to_rotation(draft: &Draft<'_>, cycle: u64) -> Option<u64> {
+    let scenario = draft.scenario;
+    if draft.nodes == 1 || is_fresh(draft) || !scenario.command_clients().is_empty() {
+        return None;
+    }
+    let is_warm = WarmSetups.applies(scenario) && may_write(scenario);
+    let depth = full_load(scenario).filter(|_| is_warm).map(|it| it.1);
+    let mut sizes = draft.plan.workloads.iter().map(|it| value_size(&**it));
+    Some(match depth {
+        // A rotation that depends on bytes is far away for a run with smaller values.
+        Some(Depth {
+            rest: Some(rest),
+            size,
+            ..
+        }) if sizes.any(|it| it * 2 >= size) => rest,
+        _ => cycle,
+    })
+}
+
+/// Returns a variant of `workload` that only writes, and its depth.
+fn fit(scenario: &Scenario, workload: &dyn Workload) -> (Box<dyn Workload>, Depth) {
     let is_open = |key: &str| {
         let is_stated = |kind| scenario.stated.has(&format!("workloads.{kind}.{key}"));
         !is_stated(workload.kind()) && !is_stated("*")
@@ -73,7 +129,8 @@ fn fit(scenario: &Scenario, workload: &dyn Workload) -> (Box<dyn Workload>, u64)
     };
     let mut load = scenario.alone(only_writes(workload));
     let may_pad = with(&*load, SharedArgument::ValueSize(1, 1)).is_some();
-    let (mut writes, size) = depth(scenario, value_size(workload), may_pad);
+    let mut depth = depth(scenario, value_size(workload), may_pad);
+    let Depth { writes, size, .. } = depth;
     if size > value_size(workload) {
         load = with(&*load, SharedArgument::ValueSize(size, size)).unwrap_or(load);
     }
@@ -91,24 +148,24 @@ fn fit(scenario: &Scenario, workload: &dyn Workload) -> (Box<dyn Workload>, u64)
         .is_some()
     {
         // Each write needs a final read.
-        writes = writes.min(WRITES_MIN);
+        (depth.writes, depth.rest) = (writes.min(WRITES_MIN), None);
     }
-    (load, writes)
+    (load, depth)
 }
 
 /// Keeps only the first kind of write, unless the workload has no reads. A queue must not grow.
 fn only_writes(workload: &dyn Workload) -> Box<dyn Workload> {
     let old = weights(workload);
     let used = Vec::from_iter((0..old.len()).filter(|op| old[*op] > 0));
-    let first = used.iter().find(|op| may_write(workload, **op));
-    match used.iter().all(|op| may_write(workload, *op)) {
+    let first = used.iter().find(|op| workloads::may_write(workload, **op));
+    match used.iter().all(|op| workloads::may_write(workload, *op)) {
         true => workload.boxed(),
         false => with_weights(workload, |op| u64::from(Some(&op) == first)),
     }
 }
 
-/// Returns the writes, and the size of their values, that pass the rarest affordable file operation.
-fn depth(scenario: &Scenario, own_size: u64, may_pad: bool) -> (u64, u64) {
+/// Returns the writes that pass the rarest affordable file operation.
+fn depth(scenario: &Scenario, own_size: u64, may_pad: bool) -> Depth {
     let measured = scenario.calibration();
     let cost = measured.map_or(0, |it| it.calls_per_operation).max(1);
     let limit = |size: u64| WRITES_MAX.min(COST_MAX / cost).min(BYTES_MAX / size.max(1));
@@ -123,8 +180,11 @@ fn depth(scenario: &Scenario, own_size: u64, may_pad: bool) -> (u64, u64) {
         });
     // A site that only large values reach is rarer than one with the same number of small writes.
     let rarest = reachable.max_by_key(|(_, size, cycle)| cycle * (size + 100));
-    let few = (WRITES_MIN.min(limit(own_size)), own_size);
-    rarest.map_or(few, |(writes, size, _)| (writes, size))
+    let (writes, size, rest) = match rarest {
+        Some((writes, size, cycle)) => (writes, size, Some(cycle - writes % cycle)),
+        None => (WRITES_MIN.min(limit(own_size)), own_size, None),
+    };
+    Depth { writes, size, rest }
 }
 
 /// Returns at most `limit` writes for a file operation that occurs once in `cycle` writes. If

@@ -28,8 +28,8 @@ use template::Template;
 const SPARE_TEMPLATES: usize = 1;
 
 /// The number that are kept for a plan with `cluster.cpus` or a warm-up, so that seeds can alternate
-/// among four setups without repeating one.
-const SPARE_VARIED_TEMPLATES: usize = 3;
+/// among five setups without repeating one.
+const SPARE_VARIED_TEMPLATES: usize = 4;
 
 /// A template serves one run at a time. Parallel runs queue for it until their total cost is this
 /// many times that of all boots, and only then boot another.

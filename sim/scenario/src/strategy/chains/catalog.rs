@@ -4,8 +4,8 @@ use super::{actions, allowed::allows, assertions, concurrency, deploy, stack, ti
 use crate::{
     Decoder,
     faults::build::{
-        Delay, IoError, Jump, Kill, Kind, Partition, Pause, Preempt, ResetConnections, Stop,
-        TornWrite,
+        Delay, HoldMessages, IoError, Jump, Kill, Kind, Partition, Pause, Preempt,
+        ResetConnections, Stop, TornWrite,
     },
     language::default_arguments,
     model::{Chain, Chains, Scenario, Swarm, SwarmShape},
@@ -50,6 +50,7 @@ impl Chain {
             Chain::LongTail => entry(3, partition, Timeline::long_tail),
             Chain::Stall => entry(2, None, Timeline::stall),
             Chain::AbsentClient => entry(3, Some(Pause::NAME), Timeline::absent_client),
+            Chain::OneMessage => entry(4, Some(HoldMessages::NAME), Timeline::one_message),
             Chain::Action => entry(5, None, Timeline::action),
             // The swarm's picked kinds fill this time.
             Chain::Random => entry(1, None, |it| it.wait(it.pace.failover * 8)),
@@ -108,7 +109,8 @@ impl Chain {
         let lacks_peers = nodes == 1 || (scenario.is_stack_without_peers() && !is_named);
         let needs = self.entry().needs;
         let stalls_peers = self == Chain::Stall && (nodes > 1 || !allows(scenario, Preempt::NAME));
-        if lacks_peers && (needs == Some(Partition::NAME) || stalls_peers) {
+        let needs_peers = matches!(needs, Some(Partition::NAME | HoldMessages::NAME));
+        if lacks_peers && (needs_peers || stalls_peers) {
             return Some("it needs several nodes".to_string());
         }
         let kind = needs?;

@@ -11,17 +11,18 @@ use crate::{
         build::{self, FailpointFault, Kind, Links, Preempt, Slow},
     },
 };
-use squall_effect::StallPoint::{self, Atomics, Calls, Coverage, Locks, Stores};
+use squall_effect::StallPoint::{self, Atomics, Calls, Coverage, Loads, Locks, Stores};
 use std::time::Duration;
 
 const HOUR: Duration = Duration::from_secs(3600);
 
-const PLACES: [&[StallPoint]; 6] = [
+const PLACES: [&[StallPoint]; 7] = [
     &[Locks, Atomics, Coverage],
     &[Locks, Atomics, Coverage],
     &[Locks],
+    &[Loads, Stores, Locks, Atomics],
+    &[Loads, Stores, Coverage],
     &[Stores, Coverage],
-    &[Stores],
     &[Calls],
 ];
 
@@ -77,8 +78,8 @@ impl Timeline<'_> {
             _ => self.pick(&[30, 60, 120]),
         };
         let max = self.time_for(writes.min(affordable / 2));
-        // Such data is usually looked up under a lock.
-        let (places, length) = (self.pick(&PLACES[..3]), self.time_for(affordable));
+        // Such data is looked up under a lock, or in memory that processes share.
+        let (places, length) = (self.pick(&PLACES[1..5]), self.time_for(affordable));
         let length = length.min(max * 20);
         self.aim_at_variant("across rotations", format!("{places:?}"));
         let stall = Span { min: max / 2, max };

@@ -287,3 +287,36 @@ fn the_scenarios_own_faults_keep_the_whole_duration() {
         assert_eq!((plan.duration.as_secs(), plan.clients()), (200, 5));
     }
 }
+
+#[test]
+fn only_runs_of_their_own_chain_have_faults_on_messages() {
+    let swarm = "swarm: { chains: [one-message, failover], kinds: [kill, partition, message-hold, message-drop] }";
+    let scenario = scenario(&[swarm, CALIBRATION]);
+    let mut kinds = BTreeSet::new();
+    for seed in 0..40 {
+        let plan = plan(&scenario, seed);
+        let all = plan.faults.iter().map(|it| it.fault.kind());
+        let own = Vec::from_iter(all.filter(|it| it.starts_with("message-")));
+        let is_main = main_chain(&scenario, plan.nodes(), seed) == Some(Chain::OneMessage);
+        assert_eq!(!own.is_empty(), is_main, "{}", plan.to_yaml_text());
+        kinds.extend(own);
+    }
+    assert_eq!(kinds, ["message-drop", "message-hold"].into());
+}
+
+#[test]
+fn races_stall_threads_at_every_kind_of_place() {
+    let plans = plans(
+        &["swarm: { chains: [race], kinds: [preempt] }", CALIBRATION],
+        30,
+    );
+    let faults = plans.iter().flat_map(Plan::planned_faults);
+    let kinds = Vec::from_iter(
+        faults
+            .filter_map(|it| it.fault.preemption())
+            .flat_map(|it| it.at),
+    );
+    for (word, kind) in squall_effect::StallPoint::WORDS {
+        assert!(kinds.contains(&kind), "{word}");
+    }
+}

@@ -116,6 +116,10 @@ pub(super) struct Timeline<'p> {
     pub(super) now: Duration,
     /// The estimated number of system calls until then.
     pub(super) cost: u64,
+    /// The number of writes that clients attempt until then.
+    pub(super) writes: u64,
+    /// The writes from time 0 until the first rotation, while the run still has to reach that.
+    pub(super) rotation: Option<u64>,
     /// The name of the current chain, which becomes part of the names of its targets.
     pub(super) chain: &'static str,
     faults: Vec<ScheduledFault>,
@@ -137,6 +141,8 @@ impl<'p> Timeline<'p> {
             rng,
             now,
             cost: 0,
+            writes: 0,
+            rotation: None,
             chain: "start",
             faults: Vec::new(),
             allowed: allowed_kinds(plan),
@@ -277,17 +283,19 @@ impl<'p> Timeline<'p> {
 
     /// Lets time pass without load.
     pub(super) fn rest(&mut self, time: Duration) {
-        let cost = self.cost;
+        let (cost, writes) = (self.cost, self.writes);
         self.add_now(faults::idle(time));
         self.wait(time);
         if self.allows(Idle::NAME) {
             self.cost = cost + (time.as_secs_f64() * self.pace.second_cost as f64) as u64;
+            self.writes = writes;
         }
     }
 
     fn charge(&mut self, time: Duration, think: Duration) {
-        let operations =
-            time.div_duration_f64(self.pace.operation + think) * f64::from(self.plan.clients());
+        let rounds = time.div_duration_f64(self.pace.operation + think);
+        let operations = rounds * f64::from(self.plan.clients());
+        self.writes += (rounds * self.pace.writers) as u64;
         self.cost += (operations * self.pace.operation_cost as f64) as u64;
     }
 

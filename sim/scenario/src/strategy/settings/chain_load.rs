@@ -84,6 +84,7 @@ fn shares_run(chain: Chain) -> bool {
             | Clock
             | Soak
             | CrashAtCall
+            | OneMessage
     )
 }
 
@@ -148,8 +149,10 @@ impl Load {
         let (plan, pace, rng) = (&*focus.plan, &focus.pace, &mut *focus.rng);
         let (chain, nodes) = (focus.chain, focus.nodes);
         let tests_storage = chain.tests_storage();
-        let has_readers = matches!(chain, Failover | StaleLeader | LateMessages | Stall)
-            && plan.client_options.sticky.is_some();
+        let has_readers = matches!(
+            chain,
+            Failover | StaleLeader | LateMessages | Stall | OneMessage
+        ) && plan.client_options.sticky.is_some();
         let clients = match chain {
             Race => *rng.pick(&[3, 4, 6, 8]),
             Stall if nodes == 1 => 6,

@@ -153,7 +153,9 @@ pub(super) fn chain_cpus(focus: &mut Focus<'_>) {
     if focus.plan.cpus.is_none() && focus.plan.profile.binary.is_some() {
         let stalls_threads = matches!(focus.chain, Chain::Race | Chain::Stall);
         // Each combination of size and CPUs needs a setup of its own.
-        let is_drawn = focus.rng.ratio(1, 6) && focus.nodes == focus.plan.cluster.smallest();
+        let is_drawn = focus.rng.ratio(1, 6)
+            && focus.nodes == focus.plan.cluster.smallest()
+            && focus.chain != Chain::OneMessage;
         focus.plan.cpus = (stalls_threads || is_drawn).then_some(4);
     }
 }
@@ -189,7 +191,9 @@ pub(super) fn chain_client_timeout(focus: &mut Focus<'_>) {
     let timeout = match focus.chain {
         Chain::Race | Chain::LateMessages | Chain::LostReply | Chain::Deploy => long,
         Chain::StaleLeader | Chain::LongTail => short,
-        Chain::Failover | Chain::NextLeader => *focus.rng.pick(&[short, short, long]),
+        Chain::Failover | Chain::NextLeader | Chain::OneMessage => {
+            *focus.rng.pick(&[short, short, long])
+        }
         Chain::Stall => *focus.rng.pick(&[short, long]),
         _ => *focus.rng.pick(&[short, short, medium]),
     };
@@ -210,6 +214,7 @@ pub(super) fn chain_sticky(focus: &mut Focus<'_>) {
         Chain::StaleLeader => true,
         Chain::Stall => focus.rng.ratio(3, 4),
         Chain::Failover | Chain::NextLeader => focus.rng.ratio(1, 2),
+        Chain::OneMessage => focus.rng.ratio(1, 3),
         Chain::Election | Chain::LateMessages | Chain::Random => focus.rng.ratio(1, 4),
         _ => false,
     };
