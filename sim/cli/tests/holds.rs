@@ -164,11 +164,12 @@ fn slices_repeat_exactly_even_while_gdb_steps_through_a_counter() {
 fn one_thread_gets_other_seeds_timers_and_replies() {
     let cases = Cases::of("alone.c");
     cases.test("--count=60 --cause-share=0%", "random", 1);
-    let report = cases.test("--count=20", "timer", 0);
+    let report = cases.test("--count=20", "timer", 4);
     assert!(report.contains("fails if timer is 8 ms late"), "{report}");
     let report = cases.test("--count=30", "order", 1);
     assert!(report.contains("got a reply late at cases.c:"), "{report}");
     cases.test("--count=30", "any-order", 0);
+    cases.test("--count=30", "at-once", 0);
 }
 
 #[test]
@@ -188,4 +189,15 @@ fn a_profile_has_the_places_of_a_thread_that_has_not_started() {
     let (_, places) = json.split_once(r#""places":"#).unwrap();
     let places: usize = places.split([',', '}']).next().unwrap().parse().unwrap();
     assert!(places >= 6, "{json}");
+}
+
+#[test]
+#[ignore = "slow; CI runs it"]
+fn the_shards_of_a_test_that_depends_on_time_merge() {
+    let cases = Cases::new();
+    for shard in 1..=2 {
+        let options = format!("--count=40 --shard={shard}/2 --reports=part{shard}");
+        cases.test(&options, "deadline", 0);
+    }
+    cases.squall(["merge", "part1", "part2"], 0);
 }

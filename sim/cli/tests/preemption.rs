@@ -85,7 +85,11 @@ fn each_kind_of_place_exposes_its_race_and_names_the_function() {
         ("library", "at: [locks]", "add_in_two_sections (late.so+0x"),
         ("forks", "at: [atomics]", "add_by_exchange"),
         ("plain", "at: [stores]", "add_without_lock"),
-        ("loads", "at: [loads, atomics]", "add_after_two_loads"),
+        (
+            "loads",
+            "at: [loads, atomics], functions: two_loads",
+            "add_after_two_loads",
+        ),
         ("call", "at: [calls], functions: around", "`getppid`"),
     ] {
         let report = counter.run(mode, &preempt(keys), 1);

@@ -16,6 +16,7 @@ pub use crate::{
     notice::{ExitDetails, Notice, assertions, exit_details, incidents, stalls},
     places::{
         EXIT_PLACE, Hold, Place, PlaceProfile, REPLY_PLACE, Sharing, TIMER_PLACE, USUAL_STALL_MAX,
+        is_event_place,
     },
     view::{attach, attachment, exit_details_in, inherit},
 };

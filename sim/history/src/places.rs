@@ -12,6 +12,11 @@ pub const TIMER_PLACE: &str = "timer";
 /// The name of the place at which a poll finds the reply on a TCP connection.
 pub const REPLY_PLACE: &str = "reply";
 
+/// Returns whether a place is one that needs no second thread.
+pub fn is_event_place(name: &str) -> bool {
+    [TIMER_PLACE, REPLY_PLACE].contains(&name)
+}
+
 /// The default limit on the holds of a test. With a higher one, a test must tolerate a late thread.
 pub const USUAL_STALL_MAX: Duration = Duration::from_millis(8);
 
@@ -59,6 +64,9 @@ pub struct PlaceProfile {
     /// The lines at which goroutines were still blocked in a send after the test had ended.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub leaks: Vec<String>,
+    /// True if the exit was delayed for a thread that had not started.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub has_delayed_exit: bool,
 }
 
 /// The request to hold threads at one place, until no other thread can run.

@@ -62,6 +62,10 @@ int main(int argc, char **argv) {
         assert(poll(both, 2, 5) > 0 && (both[0].revents || IS("any-order")));
         assert(poll(both, 1, 1000) == 1 && poll(both + 1, 1, 1000) == 1);
     }
+    if (IS("at-once")) {
+        struct pollfd only = call();
+        assert(poll(&only, 1, 0) == 1);
+    }
     if (IS("twin")) count(map_counter());
     if (IS("mapped")) {
         volatile long *counter = map_counter();

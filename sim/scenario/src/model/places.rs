@@ -6,7 +6,7 @@ use squall_history::{
     Entry, SeededStream,
     internal::{
         EXIT_PLACE, Hold, Notice, Place, PlaceProfile, Sharing, TIMER_PLACE, USUAL_STALL_MAX,
-        stalls,
+        is_event_place, stalls,
     },
     stream,
 };
@@ -77,6 +77,7 @@ impl Places {
         let own = &mut self.profile;
         own.is_concurrent |= other.is_concurrent;
         own.is_interpreted |= other.is_interpreted;
+        own.has_delayed_exit |= other.has_delayed_exit;
         own.unexplored_runtime = own.unexplored_runtime.take().or(other.unexplored_runtime);
         own.leaks = Vec::from_iter(own.leaks.drain(..).chain(other.leaks).collect_set());
         let indexes = own
@@ -110,6 +111,19 @@ impl Places {
     /// Returns true if there is no place.
     pub fn is_empty(&self) -> bool {
         self.len() == 0
+    }
+
+    /// Returns true if there is no place other than timers and replies.
+    pub fn has_only_events(&self) -> bool {
+        self.profile
+            .places
+            .iter()
+            .all(|it| is_event_place(&it.name))
+    }
+
+    /// Returns whether a profile has delayed the exit for a thread that had not started.
+    pub fn has_delayed_exit(&self) -> bool {
+        self.profile.has_delayed_exit
     }
 
     /// Returns whether the test's own code had several threads or goroutines.

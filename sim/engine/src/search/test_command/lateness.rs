@@ -9,8 +9,26 @@ use crate::{
     scenario::LoadedScenario,
     search::sweep::{request::Request, seed::SeedRun},
 };
-use squall_report::RunStatus;
+use squall_history::IncidentKind;
+use squall_report::{RunStatus, internal::RunFinding};
 use squall_scenario::internal::{Places, set_places};
+
+/// The failures that are bugs however late a thread was.
+const NEVER_EXCUSED: [IncidentKind; 3] = [
+    IncidentKind::DataRace,
+    IncidentKind::Sanitizer,
+    IncidentKind::Deadlock,
+];
+
+/// Returns the request for a late `seed`, without its lateness.
+pub(super) fn punctual((scenario, places): (&LoadedScenario, &Places), seed: u64) -> Request {
+    let mut changed = LoadedScenario {
+        scenario: scenario.scenario.clone(),
+        source: scenario.source.clone(),
+    };
+    set_places(&mut changed.scenario, places.without_lateness(seed));
+    Request::of_loaded(&changed, None, seed)
+}
 
 /// Examines the `run` of a `seed` that makes a thread late. If it has failed, `repeat` runs it again
 /// without the lateness. Returns the run that counts, and the late one if only that has failed.
@@ -28,15 +46,11 @@ pub(super) fn examine(
     let Some((wait, place)) = hold.and_then(|it| Some((it.wait?, it.at))) else {
         return Ok((run, None));
     };
-    if run.record.verdict != RunStatus::Invalid || run.is_cut_off {
+    let is_bug = |it: &RunFinding| NEVER_EXCUSED.iter().any(|kind| kind.name() == it.kind);
+    if run.record.verdict != RunStatus::Invalid || run.record.violations().any(is_bug) {
         return Ok((run, None));
     }
-    let mut punctual = LoadedScenario {
-        scenario: scenario.scenario.clone(),
-        source: scenario.source.clone(),
-    };
-    set_places(&mut punctual.scenario, places.without_lateness(seed));
-    let mut control = repeat(Request::of_loaded(&punctual, None, seed))?;
+    let mut control = repeat(punctual((scenario, places), seed))?;
     let has_passed = control.record.verdict == RunStatus::Valid && !control.is_cut_off;
     control.test.held.extend(run.test.held);
     let late = LateRun {

@@ -271,6 +271,10 @@ impl<'a> Build<'a> {
                     row.result = TestVerdict::Unknown;
                     self.tests.units[index].has_excused_failure = true;
                 }
+            } else if row.result == TestVerdict::Pass && other.result == TestVerdict::Late {
+                (row.result, row.summary) =
+                    (other.result, format!("with -race, {}", other.summary));
+                (row.failure, row.replay, row.late_s) = (other.failure, other.replay, other.late_s);
             } else if row.result == TestVerdict::Pass && other.schedules > 0 {
                 row.summary += &format!("; {} more with -race", other.schedules);
             }

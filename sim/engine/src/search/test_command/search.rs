@@ -71,6 +71,8 @@ enum Work {
         may_recheck: bool,
         /// The test's places, if the schedule makes a thread late within the default limit.
         late: Option<Places>,
+        /// True if the test is known to depend on time, so that it needs no further late thread.
+        is_punctual: bool,
     },
 }
 
@@ -182,6 +184,7 @@ impl<'a> Search<'a> {
                 is_first,
                 may_recheck,
                 late,
+                is_punctual,
             } => {
                 let launch = |mut request: Request, may_recheck: bool| {
                     (request.cutoff, request.task.save) = (cutoff, undisturbed.save.clone());
@@ -190,11 +193,12 @@ impl<'a> Search<'a> {
                         may_recheck && request.is_rechecked(is_first, percent),
                     )
                 };
-                let run = launch(
-                    Request::of_loaded(&scenario, None, schedule.seed),
-                    may_recheck,
-                )?;
-                let (run, late) = match &late {
+                let request = match late.as_ref().filter(|_| is_punctual) {
+                    Some(places) => lateness::punctual((&scenario, places), schedule.seed),
+                    None => Request::of_loaded(&scenario, None, schedule.seed),
+                };
+                let run = launch(request, may_recheck)?;
+                let (run, late) = match late.as_ref().filter(|_| !is_punctual) {
                     Some(places) => {
                         lateness::examine((&scenario, places), (schedule.seed, run), |it| {
                             launch(it, false)
@@ -241,16 +245,16 @@ impl<'a> Search<'a> {
     ) -> Result<(Tests<'a>, SweepOutcome), Error> {
         let (program, units) = (self.tests.program, &self.tests.units);
         program.activate();
-        let begun = units
-            .iter()
-            .filter(|it| !it.has_one_thread() || it.has_started());
-        let entries = begun.filter_map(|unit| {
+        let entries = units.iter().filter_map(|unit| {
             let path = program.files.path_of(SCHEDULES, unit.scope.test());
             let mut entry = entry_of(&path, &unit.scenario.as_ref()?.scenario, &program.systems);
-            entry.seed_count = program
-                .files
-                .detects_races
-                .then(|| seed_count(program.files));
+            let is_reduced = program.files.detects_races || unit.has_few_seeds;
+            let limit = if unit.has_few_seeds {
+                SEEDS_WITHOUT_PLACES
+            } else {
+                u64::MAX
+            };
+            entry.seed_count = is_reduced.then(|| seed_count(program.files).min(limit));
             Some(entry)
         });
         self.sweep.deadline = self.tests.terms.current_deadline();
@@ -343,6 +347,7 @@ impl Tests<'_> {
                 Work::Schedule {
                     scenario: unit.scenario.clone()?,
                     schedule,
+                    is_punctual: unit.late_run.is_some(),
                     late: is_late.then(|| unit.places.clone()),
                     is_first,
                     may_recheck,
@@ -474,9 +479,12 @@ impl Tests<'_> {
         if unit.stage != Stage::Profile(number) {
             return Ok(());
         }
-        unit.places.merge(run.test.places);
         unit.usual_panics.extend(run.test.received_panics);
-        unit.usual_panics.extend(run.test.lost_panics);
+        // A thread may have panicked only because the profile let it start.
+        if !run.test.places.has_delayed_exit() {
+            unit.usual_panics.extend(run.test.lost_panics);
+        }
+        unit.places.merge(run.test.places);
         if unit.places.is_concurrent() && number + 1 < UNDISTURBED_RUNS {
             unit.stage = Stage::Profile(number + 1);
             return Ok(());
@@ -506,7 +514,7 @@ impl Tests<'_> {
                 return Ok(());
             } else if unit.places.is_empty() && !self.terms.run.fills_budget {
                 // Seeds then vary only random numbers and the order of processes.
-                unit.seeds = few;
+                (unit.seeds, unit.has_few_seeds) = (few, true);
             }
         }
         let mut loaded = files.scenario(SCHEDULES, unit.scope.test(), &self.program.systems)?;

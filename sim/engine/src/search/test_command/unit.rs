@@ -1,7 +1,7 @@
 //! The progress of the search in one test, and the result that follows from it.
 
 use crate::{plural::plural, scenario::LoadedScenario};
-use squall_history::internal::{REPLY_PLACE, USUAL_STALL_MAX};
+use squall_history::internal::{REPLY_PLACE, is_event_place};
 use squall_report::internal::{TestRow, TestVerdict};
 use squall_scenario::internal::Places;
 use std::{
@@ -89,6 +89,8 @@ pub(crate) struct Unit {
     pub(crate) scenario: Option<Arc<LoadedScenario>>,
     /// The seeds that have not started.
     pub(crate) seeds: StepBy<Range<u64>>,
+    /// True if the test has no place, and so gets only some of the seeds.
+    pub(crate) has_few_seeds: bool,
     started: usize,
     /// The schedules that were cut off, and have yet to finish.
     pub(crate) unfinished: VecDeque<Schedule>,
@@ -120,6 +122,7 @@ impl Unit {
             places: Places::default(),
             scenario: None,
             seeds,
+            has_few_seeds: false,
             started: 0,
             unfinished: VecDeque::new(),
             running: 0,
@@ -158,10 +161,6 @@ impl Unit {
         self.stage == Stage::Schedules && !self.has_threads()
     }
 
-    pub(crate) fn has_started(&self) -> bool {
-        self.started > 0
-    }
-
     /// Returns whether the test has a result even if it gets no further run.
     pub(crate) fn can_wait(&self) -> bool {
         !self.has_work() || self.has_one_thread() || self.schedules >= SCHEDULES_MIN
@@ -181,10 +180,7 @@ impl Unit {
         if let Some(index) = self.unfinished.iter().position(|it| it.cuts < 2) {
             return self.unfinished.remove(index);
         }
-        // A test that is known to depend on time needs no further late threads.
-        let is_needless =
-            |seed| self.late_run.is_some() && self.places.is_late(seed, USUAL_STALL_MAX);
-        let Some(seed) = self.seeds.find(|it| !is_needless(*it)) else {
+        let Some(seed) = self.seeds.next() else {
             return self.unfinished.pop_front();
         };
         self.started += 1;
@@ -237,9 +233,13 @@ impl Unit {
         }
     }
 
-    fn has_explored_events(&self) -> bool {
-        (self.held.contains(REPLY_PLACE) || self.late_run.is_some())
-            && self.schedules >= SCHEDULES_MIN
+    fn has_explored_replies(&self) -> bool {
+        self.held.contains(REPLY_PLACE) && self.schedules >= SCHEDULES_MIN
+    }
+
+    /// Returns whether a hold has tested the order of threads, or else that of one thread's replies.
+    fn has_explored(&self) -> bool {
+        self.has_one_thread() || self.held.iter().any(|it| !is_event_place(it))
     }
 
     fn verdict(&self, is_out_of_time: bool) -> (TestVerdict, String) {
@@ -283,21 +283,26 @@ impl Unit {
                 unfinished(format!("its first run was cut off after {seconds:.1} s"))
             }
             (Stage::Profile(_), ..) => unfinished("no schedule ran".to_string()),
-            _ if self.has_one_thread() && !self.has_explored_events() => (
-                TestVerdict::SingleThreaded,
-                match self.scope {
-                    Scope::Program => format!("{schedules}; {NO_STALLS}"),
-                    _ => format!(
-                        "passed with {}, and one thread",
-                        plural(self.schedules + 1, "seed")
-                    ),
-                },
-            ),
             (.., Some(it)) => unfinished(format!("{done}, but seed {} did not end", it.seed)),
+            _ if self.has_one_thread()
+                && !self.has_explored_replies()
+                && self.held.iter().all(|it| is_event_place(it)) =>
+            {
+                (
+                    TestVerdict::SingleThreaded,
+                    match self.scope {
+                        Scope::Program if held == 0 => format!("{schedules}; {NO_STALLS}"),
+                        _ => format!(
+                            "{} passed, with one thread",
+                            plural(self.schedules + 1, "seed")
+                        ),
+                    },
+                )
+            }
             _ if self.has_work() && self.schedules == 0 => {
                 unfinished("no schedule ran".to_string())
             }
-            _ if self.places.is_empty() && held == 0 && self.schedules > 0 => (
+            _ if self.places.has_only_events() && !self.has_explored() && self.schedules > 0 => (
                 TestVerdict::Unknown,
                 format!("{schedules} showed no failure, but {NO_PLACES}"),
             ),
@@ -305,7 +310,7 @@ impl Unit {
                 unfinished(format!("only {done}"))
             }
             _ if self.started == 0 => (TestVerdict::Pass, "all runs belong to other shards".into()),
-            _ if held == 0 => (TestVerdict::Unknown, format!("{done}. Raise --count")),
+            _ if !self.has_explored() => (TestVerdict::Unknown, format!("{done}. Raise --count")),
             _ => (TestVerdict::Pass, done),
         }
     }

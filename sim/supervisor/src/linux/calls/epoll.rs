@@ -80,7 +80,7 @@ fn wait(
     use_mask_while_waiting(k, mask)?;
     k.pass_replies();
     let events = k.files.epoll_events(instance, limit, true);
-    if events.is_empty() && !k.has_passed(deadline) {
+    if events.is_empty() && k.keeps_polling(deadline) {
         return Err(Wait::io(deadline, OnSignal::Fail).into());
     }
     let encode = |&(ready, data): &(u32, u64)| {

@@ -74,7 +74,7 @@ fn poll_until(
         bytes.extend(result.0);
         ready.extend((events != 0).then_some((fd, events as i16)));
     }
-    if ready.is_empty() && !k.has_passed(deadline) {
+    if ready.is_empty() && k.keeps_polling(deadline) {
         return Err(Wait::io(deadline, OnSignal::Fail).into());
     }
     k.memory().write(entries, &bytes)?;
@@ -133,7 +133,7 @@ pub(super) fn select<T: Time>(
         }
         sets.push((address, set));
     }
-    if ready.is_empty() && !k.has_passed(deadline) {
+    if ready.is_empty() && k.keeps_polling(deadline) {
         return Err(Wait::io(deadline, OnSignal::Fail).into());
     }
     for (address, set) in sets {

@@ -41,7 +41,8 @@ impl Kernel {
     }
 
     /// Returns whether the current process belongs to the service, and can race with another thread
-    /// that has the same executable or may share its memory. The forks of a shell or another tool that starts a test do not count.
+    /// that has the same executable or may share its memory. The forks of a shell or another tool
+    /// that starts a test do not count.
     pub(super) fn can_race(&self) -> bool {
         let own = &self.processes[&self.pid];
         let is_tool = self.commands.is_program_a_test
@@ -83,8 +84,8 @@ impl Kernel {
             .unwatched(|| Breakpoints::prepare(&own.tracee, &own.executable, skips))
     }
 
-    /// Likewise for a server's processes that have several threads, while the program is frozen. A
-    /// clone meets any error again.
+    /// Disassembles the files of a frozen server's processes that have several threads. It ignores
+    /// errors, which a clone then reports.
     pub(crate) fn prepare_stalls(&self) {
         let is_server = !self.commands.is_program_a_test && !self.commands.is_program_a_command;
         for (pid, it) in self.processes.iter().filter(|_| is_server) {

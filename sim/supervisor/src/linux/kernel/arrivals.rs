@@ -43,9 +43,20 @@ impl Kernel {
 
     /// Returns the data for which `site` has reported this number.
     pub(super) fn datum_of(&self, site: SiteId, address: u64) -> Datum {
-        match site {
-            SiteId::Named(_) => Datum::Named(address),
-            _ => self.datum_at(address),
+        if let SiteId::Named(_) = site {
+            return Datum::Named(address);
+        }
+        // Finding a mapping takes a system call.
+        let shared = (self.processes.len() > 1).then(|| self.memory().shared_position(address));
+        match shared {
+            Some(Ok(Some((inode, offset)))) => Datum::Mapped {
+                inode,
+                word: offset / 8,
+            },
+            _ => Datum::Private {
+                pid: self.pid,
+                word: address / 8,
+            },
         }
     }
 

@@ -2,27 +2,19 @@
 //! finds. They suit any event loop, since they only involve system calls. Times are in nanoseconds.
 
 use super::{
+    clock::Deadline,
     holds::{DEADLINE_MIN, Request, is_late},
-    preemption::Policy,
+    preemption::{LateReply, Policy},
     sampling::SiteId,
     schedule::Interest,
     state::Kernel,
     thread::Call,
 };
-use crate::linux::{objects::FileId, tracee::Location};
+use crate::linux::tracee::Location;
 use squall_history::{
     Stall,
     internal::{REPLY_PLACE, TIMER_PLACE},
 };
-
-/// A reply that polls do not report yet. A read still returns it, as it would on Linux.
-pub(super) struct LateReply {
-    socket: FileId,
-    start: u64,
-    patient_until: u64,
-    end: u64,
-    ignores_deadlines: bool,
-}
 
 impl Kernel {
     fn follows_event(&self, name: &str) -> bool {
@@ -115,6 +107,19 @@ impl Kernel {
         }
     }
 
+    /// Returns whether a poll without events must wait, or at least look again. A program may expect a
+    /// reply at once, so a hold that respects deadlines only changes the order of events.
+    pub(crate) fn keeps_polling(&mut self, deadline: Option<Deadline>) -> bool {
+        if !self.has_passed(deadline) {
+            return true;
+        }
+        let replies = &mut self.preemption.late_replies;
+        let index = replies.iter().position(|it| !it.ignores_deadlines);
+        index
+            .inspect(|it| _ = self.files.hidden.remove(&replies.remove(*it).socket))
+            .is_some()
+    }
+
     /// Reveals the replies whose holds are over. Like a thread's, such a hold ends once the program
     /// has nothing else to do. Returns the time of the next review.
     pub(crate) fn review_replies(&mut self) -> Option<u64> {
@@ -133,7 +138,7 @@ impl Kernel {
             }
         };
         let replies = &mut self.preemption.late_replies;
-        // The others may depend on this one.
+        // The program handles each reply before the next one is revealed.
         if let Some(index) = replies.iter().position(|it| due(it) <= now) {
             self.files.hidden.remove(&replies.remove(index).socket);
             for thread in &mut self.threads {

@@ -1,7 +1,6 @@
 //! The state of a program's `preempt` fault.
 
 use super::{
-    events::LateReply,
     profile::Profiler,
     sampling::{Sampler, SiteId},
     schedule::Schedule,
@@ -9,6 +8,7 @@ use super::{
 };
 use crate::linux::{
     end::End,
+    objects::FileId,
     tracee::{Sample, Selection},
 };
 use regex_lite::Regex;
@@ -39,6 +39,15 @@ pub(super) struct HeldStacks {
     pub(super) open: BTreeMap<u32, Arc<Mutex<Vec<Sample>>>>,
     /// The thread that ran last.
     pub(super) last_thread: u32,
+}
+
+/// A reply that polls do not report yet. A read still returns it, as it would on Linux.
+pub(super) struct LateReply {
+    pub(super) socket: FileId,
+    pub(super) start: u64,
+    pub(super) patient_until: u64,
+    pub(super) end: u64,
+    pub(super) ignores_deadlines: bool,
 }
 
 pub(crate) struct Preemption {

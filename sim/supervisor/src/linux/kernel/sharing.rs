@@ -1,6 +1,5 @@
 //! Finds the places at which several threads use the same address. An *actor* is a thread or a goroutine.
 
-use super::state::Kernel;
 use crate::linux::tracee::Use;
 use squall_history::internal::Sharing;
 use std::collections::BTreeMap;
@@ -20,24 +19,6 @@ pub(super) enum Datum {
     Mapped { inode: u64, word: u64 },
     /// A variable of an interpreted program.
     Named(u64),
-}
-
-impl Kernel {
-    /// Returns the data that the current process has at `address`.
-    pub(super) fn datum_at(&self, address: u64) -> Datum {
-        // Finding a mapping takes a system call.
-        let shared = (self.processes.len() > 1).then(|| self.memory().shared_position(address));
-        match shared {
-            Some(Ok(Some((inode, offset)))) => Datum::Mapped {
-                inode,
-                word: offset / 8,
-            },
-            _ => Datum::Private {
-                pid: self.pid,
-                word: address / 8,
-            },
-        }
-    }
 }
 
 #[derive(Clone, Copy, PartialEq)]

@@ -127,6 +127,9 @@ impl Kernel {
             && self.own_sites().breakpoints.go_switch().is_none()
         {
             self.thread().wait = Some(Wait::delay(self.clock.after(PROFILE_LINGER)));
+            if let Policy::Profiled(profiler) = &mut self.preemption.policy {
+                profiler.profile.has_delayed_exit = true;
+            }
         }
     }
 

@@ -2,7 +2,7 @@
 
 use super::{
     epoll::Epoll,
-    events::flags::{IN, when},
+    events::flags::{IN, RDHUP, when},
     open_file::{Object, OpenFile},
     socket::Socket,
 };
@@ -28,7 +28,7 @@ pub(crate) struct FileTable {
     last_id: FileId,
     /// The number of references that messages hold, rather than descriptors.
     pub(crate) passed: usize,
-    /// The sockets whose events polls do not report yet.
+    /// The sockets whose data polls do not report yet.
     pub(crate) hidden: BTreeSet<FileId>,
 }
 
@@ -176,8 +176,9 @@ impl FileTable {
                 object: Object::Epoll(_),
                 ..
             }) => when(!self.epoll_events(id, 1, false).is_empty(), IN),
-            Some(file) if !self.hidden.contains(&id) => file.readiness(),
-            _ => 0,
+            Some(file) if self.hidden.contains(&id) => file.readiness() & !(IN | RDHUP),
+            Some(file) => file.readiness(),
+            None => 0,
         }
     }
 
@@ -223,7 +224,7 @@ impl FileTable {
                             Object::Socket(socket) => socket.transport.edges().count(),
                             _ => self.edges(file),
                         });
-                if (edges.is_some() && edges == interest.edges_seen) || self.hidden.contains(&file)
+                if edges.is_some() && (edges == interest.edges_seen || self.hidden.contains(&file))
                 {
                     continue;
                 }

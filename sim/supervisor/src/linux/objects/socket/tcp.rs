@@ -424,6 +424,7 @@ impl Transport for TcpSocket {
     }
 
     fn receive(&mut self, len: usize, peek: bool) -> Result<Incoming, Errno> {
+        self.awaits_reply &= self.available() == 0;
         Ok(Incoming {
             bytes: self.read(len, peek)?,
             ..Incoming::default()
@@ -443,9 +444,9 @@ impl Transport for TcpSocket {
         let written = ready(Pin::new(&mut *stream).poll_write(context, message.bytes));
         let written = written.map_err(|errno| self.exchanges.on_error(errno))?;
         self.exchanges.on_send(&message.bytes[..written]);
-        self.awaits_reply = !self.is_accepted;
         // If the send buffer is full now, this requests an event for when it has space again.
         stream.status(self.edges.waker());
+        self.awaits_reply |= !self.is_accepted && self.available() == 0;
         Ok(written)
     }
 
