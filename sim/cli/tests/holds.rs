@@ -196,8 +196,7 @@ fn a_profile_has_the_places_of_a_thread_that_has_not_started() {
 fn the_shards_of_a_test_that_depends_on_time_merge() {
     let cases = Cases::new();
     for shard in 1..=2 {
-        let options = format!("--count=40 --shard={shard}/2 --reports=part{shard}");
-        cases.test(&options, "deadline", 0);
+        cases.test(&format!("--count=40 --shard={shard}/2"), "deadline", 0);
     }
-    cases.squall(["merge", "part1", "part2"], 0);
+    cases.squall(["merge", "reports/runs", "--reports=merged"], 0);
 }

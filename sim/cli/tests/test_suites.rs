@@ -134,7 +134,7 @@ fn each_rust_test_has_its_own_result() {
         results(&found),
         "ok_ignored=skip ok_single=single-threaded ok_threads=pass"
     );
-    assert_eq!([&found[1]["schedules"], &found[2]["schedules"]], [0, 12]);
+    assert_eq!([&found[1]["schedules"], &found[2]["schedules"]], [12, 12]);
     assert_eq!(
         rows(&dir, "--count 24 --shard 2/2 -- ./suite ok_t", 0)[0]["schedules"],
         12

@@ -9,8 +9,6 @@ calibration: auto
 duration: 10m
 swarm:
   chains: all
-  # A sweep chooses its seeds from the results so far.
-  feedback: true
   # Remove the faults that your service need not survive. None of these damages synced data.
   # Without the last two, crashes are plain kills and never power losses.
   kinds: [kill, restart, stop, pause, preempt, action, load-spike, load-idle,

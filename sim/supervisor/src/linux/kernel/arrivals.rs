@@ -3,8 +3,8 @@
 use super::{
     holds::Request,
     preemption::Policy,
-    sampling::SiteId,
-    schedule::{Arrival, Interest},
+    sampling::{Interest, SiteId},
+    schedule::Arrival,
     sharing::Datum,
     state::Kernel,
 };

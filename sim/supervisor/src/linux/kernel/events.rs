@@ -5,8 +5,7 @@ use super::{
     clock::Deadline,
     holds::{DEADLINE_MIN, Request, is_late},
     preemption::{LateReply, Policy},
-    sampling::SiteId,
-    schedule::Interest,
+    sampling::{Interest, SiteId},
     state::Kernel,
     thread::Call,
 };

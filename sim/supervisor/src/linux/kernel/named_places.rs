@@ -2,8 +2,8 @@
 
 use super::{
     preemption::Policy,
-    sampling::SiteId,
-    schedule::{Arrival, Interest},
+    sampling::{Interest, SiteId},
+    schedule::Arrival,
     state::Kernel,
 };
 use crate::linux::tracee::{Location, SiteKind, Use};

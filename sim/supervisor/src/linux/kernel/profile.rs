@@ -2,7 +2,8 @@
 //! each thread are counted.
 
 use super::{
-    schedule::{Arrival, Interest},
+    sampling::Interest,
+    schedule::Arrival,
     sharing::{Datum, SharedData},
 };
 use crate::linux::tracee::{SiteKind, Use};

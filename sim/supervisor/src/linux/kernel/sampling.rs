@@ -7,7 +7,6 @@
 //! If the fault includes loads, each load and store is first profiled for a few arrivals. Those whose
 //! data no other thread uses then get few turns.
 
-use super::schedule::Interest;
 use crate::linux::tracee::Location;
 use squall_effect::Span;
 use squall_history::SeededStream;
@@ -45,6 +44,17 @@ pub(crate) enum SiteId {
         depth: u64,
         has_returned: bool,
     },
+}
+
+/// The further arrivals at a place that a policy needs to know of.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) enum Interest {
+    Drop,
+    /// Those during a later hold.
+    WhileHolding,
+    /// Those of other actors.
+    Rest,
+    Keep,
 }
 
 #[derive(Clone, Copy, PartialEq)]

@@ -1,6 +1,6 @@
 //! Follows the list of holds in a plan.
 
-use super::sampling::SiteId;
+use super::sampling::{Interest, SiteId};
 use crate::linux::tracee::{SiteKind, Use};
 use squall_history::internal::Hold;
 use std::collections::BTreeMap;
@@ -20,17 +20,6 @@ pub(super) struct Arrival<'a> {
     pub(super) actor: u64,
     /// The address that the thread is about to use.
     pub(super) access: Option<(u64, Use)>,
-}
-
-/// The further arrivals at a place that a policy needs to know of.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) enum Interest {
-    Drop,
-    /// Those during a later hold.
-    WhileHolding,
-    /// Those of other actors.
-    Rest,
-    Keep,
 }
 
 pub(super) struct Progress {
