@@ -219,3 +219,15 @@ impl Timeline<'_> {
         self.recover();
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use super::{PLACES, StallPoint};
+
+    #[test]
+    fn every_kind_of_place_is_drawn() {
+        for (word, kind) in StallPoint::WORDS {
+            assert!(PLACES.iter().any(|it| it.contains(kind)), "{word}");
+        }
+    }
+}

@@ -303,20 +303,3 @@ fn only_runs_of_their_own_chain_have_faults_on_messages() {
     }
     assert_eq!(kinds, ["message-drop", "message-hold"].into());
 }
-
-#[test]
-fn races_stall_threads_at_every_kind_of_place() {
-    let plans = plans(
-        &["swarm: { chains: [race], kinds: [preempt] }", CALIBRATION],
-        30,
-    );
-    let faults = plans.iter().flat_map(Plan::planned_faults);
-    let kinds = Vec::from_iter(
-        faults
-            .filter_map(|it| it.fault.preemption())
-            .flat_map(|it| it.at),
-    );
-    for (word, kind) in squall_effect::StallPoint::WORDS {
-        assert!(kinds.contains(&kind), "{word}");
-    }
-}
