@@ -113,7 +113,7 @@ impl Places {
         self.len() == 0
     }
 
-    /// Returns true if there is no place other than timers and replies.
+    /// Returns true if the test has no places other than timers and replies.
     pub fn has_only_events(&self) -> bool {
         self.profile
             .places

@@ -232,7 +232,7 @@ impl Kernel {
             sharing.note(site, actor, data);
         }
         let is_contended = sharing.is_contended(site);
-        // Loads are so many that only a profile can find the few that are worth a stall.
+        // A program has many loads, and the profile finds the few that are worth a stall.
         if has_loads {
             sharing
                 .contenders(site)
