@@ -1261,6 +1261,11 @@ fn role_corpus() -> String {
         ),
         (&fixed, "node_roles: [guard, store, store]".to_string()),
         (&[], "node_roles: [store]".to_string()),
+        (
+            &[],
+            "faults: [{ at: 1s, preempt: { target: n1, for: 1s, hold: [{ at: timer, late: true }] } }]"
+                .to_string(),
+        ),
     ];
     let render = |(roles, extra): (&[squall_scenario::NodeRole], String)| {
         let mut binary = squall_scenario::BinarySystem::new("server", "etcd");
