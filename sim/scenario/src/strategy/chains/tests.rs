@@ -303,3 +303,26 @@ fn only_runs_of_their_own_chain_have_faults_on_messages() {
     }
     assert_eq!(kinds, ["message-drop", "message-hold"].into());
 }
+
+#[test]
+fn a_cluster_writes_past_its_rotation_often_while_a_follower_is_away() {
+    let plans = plans(
+        &[
+            "cluster: { nodes: 3 }",
+            "swarm: { chains: [failover], kinds: [kill, partition, load-spike] }",
+            "calibration: { startup: 1s, latency: 20ms, restart: 1s, failover: 1s, sites: [\
+             { call: rename, path: snapshot, cause: load, writes: 100 }] }",
+        ],
+        100,
+    );
+    let (mut long, mut away) = (0, 0);
+    for plan in plans {
+        // Only a long burst limits its failed writes, and this chain has none of its own.
+        if let Some((before, _)) = plan.to_yaml_text().split_once("max_failed_writes") {
+            let previous = before.rsplit("- id: ").nth(1).unwrap();
+            long += 1;
+            away += usize::from(previous.contains("isolate: { follower"));
+        }
+    }
+    assert!(away >= 5 && long > away, "{away} of {long}");
+}
