@@ -69,11 +69,11 @@ fn a_schedule_shrinks_to_its_source_lines() {
         panic!("{report}");
     };
     assert!(
-        only.contains("between its load and its store at cases.c:46 while"),
+        only.contains("between its load and its store at cases.c:48 while"),
         "{report}"
     );
     assert!(
-        only.ends_with(" ran cases.c:46") && !report.contains("unsure"),
+        only.ends_with(" ran cases.c:48") && !report.contains("unsure"),
         "{report}"
     );
 }
@@ -118,7 +118,7 @@ fn a_late_thread_is_reported_with_the_margin_of_the_sleep() {
     cases.test("--count=30 --max-stall=20ms", "nap", 0);
     let report = cases.test("--count=30 --max-stall=30ms", "nap", 1);
     assert!(
-        report.contains("cause   fails if cases.c:55 is 25 ms late"),
+        report.contains("cause   fails if cases.c:57 is 25 ms late"),
         "{report}"
     );
     let json = cases.test("--count=30 --max-stall=1s --json", "nap", 1);
@@ -199,4 +199,15 @@ fn the_shards_of_a_test_that_depends_on_time_merge() {
         cases.test(&format!("--count=40 --shard={shard}/2"), "deadline", 0);
     }
     cases.squall(["merge", "reports/runs", "--reports=merged"], 0);
+}
+
+#[test]
+#[ignore = "slow; CI runs it"]
+fn a_late_row_does_not_hide_a_memory_error_that_needs_another_late_thread() {
+    let cases = Cases::new();
+    cases.compile("-fsanitize=address");
+    for seeds in ["40..120", "80..160"] {
+        let report = cases.test(&format!("--seeds={seeds} --cause-share=0%"), "freed", 1);
+        assert!(report.contains("heap-use-after-free"), "{report}");
+    }
 }

@@ -3,12 +3,14 @@
 #include <pthread.h>
 #include <semaphore.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <time.h>
 #include <unistd.h>
 
 static pthread_mutex_t lock = PTHREAD_MUTEX_INITIALIZER;
 static volatile long tickets, first, second, stop;
+static volatile long *block;
 static long total;
 static sem_t turns[2];
 
@@ -54,6 +56,8 @@ static void work(void) { long n = 0; while (!stop) n += 3; fprintf(stderr, "coun
 static void finish(void) { usleep(2000), stop = 1; }
 static void prompt(void) { for (int i = 0; i < 50; i++) tickets = i; first = 1; }
 static void impatient(void) { usleep(1000), assert(first); }
+static void slow_user(void) { prompt(), *block = 1; }
+static void early_release(void) { impatient(), free((void *)block); }
 static void napping(void) { usleep(22000), assert(first); }
 static void ping(void) { for (int i = 0; i < 12000; i++) sem_post(turns), sem_wait(turns + 1); }
 static void pong(void) { for (int i = 0; i < 12000; i++) sem_wait(turns), sem_post(turns + 1); }
@@ -81,6 +85,7 @@ int main(int argc, char **argv) {
     if (IS("busy")) together(3, work, finish);
     if (IS("counts")) together(3, work, finish), assert(0);
     if (IS("deadline")) together(2, prompt, impatient);
+    if (IS("freed")) block = malloc(sizeof *block), together(2, slow_user, early_release);
     if (IS("nap")) together(2, prompt, napping);
     if (IS("carry")) together(2, carry, carry);
     if (IS("spin")) together(2, spin, add);

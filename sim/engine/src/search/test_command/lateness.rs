@@ -20,8 +20,18 @@ const NEVER_EXCUSED: [IncidentKind; 3] = [
     IncidentKind::Deadlock,
 ];
 
+/// The reason for a run, which decides whether it is saved and rechecked.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Purpose {
+    Schedule,
+    /// A late schedule that will probably be excused. It is neither saved nor rechecked.
+    Preview,
+    /// A failed schedule without its lateness. It is not rechecked.
+    Control,
+}
+
 /// Returns the request for a late `seed`, without its lateness.
-pub(super) fn punctual((scenario, places): (&LoadedScenario, &Places), seed: u64) -> Request {
+fn punctual((scenario, places): (&LoadedScenario, &Places), seed: u64) -> Request {
     let mut changed = LoadedScenario {
         scenario: scenario.scenario.clone(),
         source: scenario.source.clone(),
@@ -30,13 +40,21 @@ pub(super) fn punctual((scenario, places): (&LoadedScenario, &Places), seed: u64
     Request::of_loaded(&changed, None, seed)
 }
 
-/// Examines the `run` of a `seed` that makes a thread late. If it has failed, `repeat` runs it again
-/// without the lateness. Returns the run that counts, and the late one if only that has failed.
-pub(super) fn examine(
+fn may_be_excused(run: &SeedRun) -> bool {
+    let is_bug = |it: &RunFinding| NEVER_EXCUSED.iter().any(|kind| kind.name() == it.kind);
+    run.record.verdict == RunStatus::Invalid && !run.record.violations().any(is_bug)
+}
+
+/// Runs a `seed` that makes a thread late, and repeats a failure without the lateness. Returns the run
+/// that counts, and the late one if only that has failed. If the test already `has_late_run`, another
+/// one is not saved.
+pub(super) fn run(
     (scenario, places): (&LoadedScenario, &Places),
-    (seed, run): (u64, SeedRun),
-    repeat: impl FnOnce(Request) -> Result<SeedRun, Error>,
+    seed: u64,
+    has_late_run: bool,
+    launch: impl Fn(Request, Purpose) -> Result<SeedRun, Error>,
 ) -> Result<(SeedRun, Option<LateRun>), Error> {
+    let launch_late = |purpose| launch(Request::of_loaded(scenario, None, seed), purpose);
     let plan = scenario.plan(seed);
     let policy = plan
         .planned_faults()
@@ -44,13 +62,19 @@ pub(super) fn examine(
         .find_map(|it| it.fault.preemption());
     let hold = policy.and_then(|it| it.holds()?.first().cloned());
     let Some((wait, place)) = hold.and_then(|it| Some((it.wait?, it.at))) else {
-        return Ok((run, None));
+        return Ok((launch_late(Purpose::Schedule)?, None));
     };
-    let is_bug = |it: &RunFinding| NEVER_EXCUSED.iter().any(|kind| kind.name() == it.kind);
-    if run.record.verdict != RunStatus::Invalid || run.record.violations().any(is_bug) {
+    let preview = has_late_run.then(|| launch_late(Purpose::Preview));
+    let needs_no_files =
+        |it: &SeedRun| it.is_cut_off || it.record.verdict == RunStatus::Valid || may_be_excused(it);
+    let run = match preview.transpose()?.filter(needs_no_files) {
+        Some(run) => run,
+        None => launch_late(Purpose::Schedule)?,
+    };
+    if !may_be_excused(&run) {
         return Ok((run, None));
     }
-    let mut control = repeat(punctual((scenario, places), seed))?;
+    let mut control = launch(punctual((scenario, places), seed), Purpose::Control)?;
     let has_passed = control.record.verdict == RunStatus::Valid && !control.is_cut_off;
     control.test.held.extend(run.test.held);
     let late = LateRun {

@@ -2,7 +2,7 @@
 
 use super::{
     files::{SCHEDULES, TestFiles},
-    lateness,
+    lateness::{self, Purpose},
     options::{RACE_DIVISOR, SEEDS_WITHOUT_PLACES},
     terms::{Loaded, Terms, Turn},
     unit::{Failure, LateRun, Schedule, Scope, Stage, Unit},
@@ -71,8 +71,8 @@ enum Work {
         may_recheck: bool,
         /// The test's places, if the schedule makes a thread late within the default limit.
         late: Option<Places>,
-        /// True if the test is known to depend on time, so that it needs no further late thread.
-        is_punctual: bool,
+        /// True if a run that failed only because of a late thread is already saved.
+        has_late_run: bool,
     },
 }
 
@@ -184,27 +184,27 @@ impl<'a> Search<'a> {
                 is_first,
                 may_recheck,
                 late,
-                is_punctual,
+                has_late_run,
             } => {
-                let launch = |mut request: Request, may_recheck: bool| {
-                    (request.cutoff, request.task.save) = (cutoff, undisturbed.save.clone());
+                let launch = |mut request: Request, purpose: Purpose| {
+                    request.cutoff = cutoff;
+                    if purpose != Purpose::Preview {
+                        request.task.save = undisturbed.save.clone();
+                    }
+                    let may_recheck = may_recheck && purpose == Purpose::Schedule;
                     launcher.run(
                         &request,
                         may_recheck && request.is_rechecked(is_first, percent),
                     )
                 };
-                let request = match late.as_ref().filter(|_| is_punctual) {
-                    Some(places) => lateness::punctual((&scenario, places), schedule.seed),
-                    None => Request::of_loaded(&scenario, None, schedule.seed),
-                };
-                let run = launch(request, may_recheck)?;
-                let (run, late) = match late.as_ref().filter(|_| !is_punctual) {
+                let (run, late) = match &late {
                     Some(places) => {
-                        lateness::examine((&scenario, places), (schedule.seed, run), |it| {
-                            launch(it, false)
-                        })?
+                        lateness::run((&scenario, places), schedule.seed, has_late_run, launch)?
                     }
-                    None => (run, None),
+                    None => {
+                        let request = Request::of_loaded(&scenario, None, schedule.seed);
+                        (launch(request, Purpose::Schedule)?, None)
+                    }
                 };
                 Ok((run, Done::Schedule(schedule, late)))
             }
@@ -347,7 +347,7 @@ impl Tests<'_> {
                 Work::Schedule {
                     scenario: unit.scenario.clone()?,
                     schedule,
-                    is_punctual: unit.late_run.is_some(),
+                    has_late_run: unit.late_run.is_some(),
                     late: is_late.then(|| unit.places.clone()),
                     is_first,
                     may_recheck,
