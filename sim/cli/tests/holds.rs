@@ -164,11 +164,12 @@ fn slices_repeat_exactly_even_while_gdb_steps_through_a_counter() {
 fn one_thread_gets_other_seeds_timers_and_replies() {
     let cases = Cases::of("alone.c");
     cases.test("--count=60 --cause-share=0%", "random", 1);
-    let report = cases.test("--count=20", "timer", 4);
+    let report = cases.test("--count=20", "timer", 0);
     assert!(report.contains("fails if timer is 8 ms late"), "{report}");
     let report = cases.test("--count=30", "order", 1);
-    assert!(report.contains("got a reply late at cases.c:"), "{report}");
-    cases.test("--count=30", "any-order", 0);
+    assert!(report.contains("got the reply from port "), "{report}");
+    let report = cases.test("--count=30", "any-order", 0);
+    assert!(report.contains("with late replies"), "{report}");
     cases.test("--count=30", "at-once", 0);
 }
 

@@ -5,8 +5,8 @@ use squall_collections::internal::Collect;
 use squall_history::{
     Entry, SeededStream,
     internal::{
-        EXIT_PLACE, Hold, Notice, Place, PlaceProfile, Sharing, TIMER_PLACE, USUAL_STALL_MAX,
-        is_event_place, stalls,
+        EXIT_PLACE, Hold, Notice, Place, PlaceProfile, REPLY_PLACE, Sharing, TIMER_PLACE,
+        USUAL_STALL_MAX, is_event_place, stalls,
     },
     stream,
 };
@@ -119,6 +119,11 @@ impl Places {
             .places
             .iter()
             .all(|it| is_event_place(&it.name))
+    }
+
+    /// Returns whether the test polls for a reply.
+    pub fn has_replies(&self) -> bool {
+        self.profile.places.iter().any(|it| it.name == REPLY_PLACE)
     }
 
     /// Returns whether a profile has delayed the exit for a thread that had not started.

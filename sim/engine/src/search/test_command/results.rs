@@ -28,6 +28,11 @@ const EXPLORED_PER_UNKNOWN: usize = 3;
 struct Totals {
     verdicts: Vec<TestVerdict>,
     schedules: usize,
+    /// The number of tests whose threads or replies have been reordered.
+    explored: usize,
+    /// The number of sequential tests for whose seeds the budget was too short.
+    lacking_seeds: usize,
+    has_explored_timers: bool,
     /// True if Go tests, which may each have one goroutine, have been explored in parallel.
     has_parallel_pass: bool,
     has_unexplored_runtime: bool,
@@ -53,6 +58,11 @@ impl Totals {
                 is_go && matches!(row.result, TestVerdict::Pass | TestVerdict::Late);
         } else {
             self.has_untested |= row.result == TestVerdict::Unknown && !unit.has_finished_run;
+            let is_done = matches!(row.result, TestVerdict::Pass | TestVerdict::Late);
+            self.explored += usize::from(is_done && !unit.is_sequential());
+            self.lacking_seeds +=
+                usize::from(row.result == TestVerdict::SingleThreaded && unit.lacks_seeds());
+            self.has_explored_timers |= unit.has_explored_timers();
             self.verdicts.push(row.result);
         }
     }
@@ -61,13 +71,10 @@ impl Totals {
         self.verdicts.iter().filter(|it| **it == verdict).count()
     }
 
-    fn explored(&self) -> usize {
-        self.count(TestVerdict::Pass) + self.count(TestVerdict::Late)
-    }
-
     fn is_idle(&self) -> bool {
         let idle = self.count(TestVerdict::Skip) + self.count(TestVerdict::SingleThreaded);
-        idle == self.verdicts.len() && !self.has_parallel_pass && !self.has_suspect
+        let has_result = self.has_parallel_pass || self.has_explored_timers || self.has_suspect;
+        idle == self.verdicts.len() && !has_result
     }
 
     /// Returns the reason why these tests do not pass even if none has failed.
@@ -87,9 +94,9 @@ impl Totals {
             "the program ran no tests. Check the arguments that select them"
         } else if self.is_idle() {
             "no test has a second thread, so there is little to explore. To test power losses, add --check"
-        } else if self.has_unexplored_runtime && self.explored() == 0 {
+        } else if self.has_unexplored_runtime && self.explored == 0 {
             "the threads of this language cannot be explored"
-        } else if self.count(TestVerdict::Unknown) * EXPLORED_PER_UNKNOWN > self.explored() {
+        } else if self.count(TestVerdict::Unknown) * EXPLORED_PER_UNKNOWN > self.explored {
             "too many tests have no result. Fix what their rows report, or leave them out"
         } else {
             return None;
@@ -112,7 +119,11 @@ impl Totals {
             plural(self.verdicts.len(), "test"),
             plural(self.schedules, "schedule"),
         );
-        format!("{tests}{parts}; {schedules}")
+        let lacking = match self.lacking_seeds {
+            0 => String::new(),
+            count => format!("; too few seeds for {count} with one thread"),
+        };
+        format!("{tests}{parts}; {schedules}{lacking}")
     }
 }
 
@@ -435,6 +446,7 @@ mod tests {
             (unit.spent_ms, unit.has_finished_run) = (1, has_finished_run);
             let mut totals = Totals {
                 verdicts: vec![TestVerdict::Pass; 100],
+                explored: 100,
                 ..Totals::default()
             };
             totals.add_test(&unit, &unit.row("suite", true), false);

@@ -314,9 +314,9 @@ impl Tests<'_> {
 
     /// Returns the index of each test of one kind that has work, and the milliseconds that it is
     /// charged with.
-    pub(super) fn charges(&self, has_one_thread: bool) -> impl Iterator<Item = (usize, u64)> {
+    pub(super) fn charges(&self, is_sequential: bool) -> impl Iterator<Item = (usize, u64)> {
         let all = self.units.iter().enumerate();
-        let open = all.filter(move |it| it.1.has_work() && it.1.has_one_thread() == has_one_thread);
+        let open = all.filter(move |it| it.1.has_work() && it.1.is_sequential() == is_sequential);
         let (files, terms) = (self.program.files, self.terms);
         let left_ms = terms
             .deadline
@@ -327,7 +327,7 @@ impl Tests<'_> {
 
     fn next(&mut self, turn: Turn) -> Option<(usize, Work, Option<Duration>)> {
         let due = self
-            .charges(turn.is_for_one_thread)
+            .charges(turn.is_for_sequential)
             .filter(|it| it.1 < turn.allowance_ms);
         let least = due.min_by_key(|(index, charge)| (self.units[*index].running, *charge));
         let (index, _) = least.filter(|_| self.terms.stop().is_none())?;

@@ -2,7 +2,8 @@
 //!
 //! The search proceeds in rounds. The first gives every test one undisturbed run. Each later one raises
 //! the time that a test may have cost in total, so cheap tests get many schedules before a heavy one
-//! gets its next run. Tests with one thread wait until the others are done, or for the last quarter.
+//! gets its next run. Tests with one thread and no replies wait until the others are done, or for the
+//! last quarter.
 
 use super::{
     crashes,
@@ -112,11 +113,15 @@ fn run_rounds(searches: &mut [Search<'_>], terms: &Terms<'_>) -> Result<(), Erro
     let has_work = |it: &Search<'_>| it.tests.has_work();
     let mut step_ms = 1;
     while terms.stop().is_none() {
-        let [others, with_one] = [false, true]
+        let [others, sequential] = [false, true]
             .map(|kind| Vec::from_iter(searches.iter().flat_map(|it| it.tests.charges(kind))));
         let can_wait = terms.is_in_last_quarter() && searches.iter().all(|it| it.tests.can_wait());
-        let is_for_one_thread = !with_one.is_empty() && (others.is_empty() || can_wait);
-        let charges = if is_for_one_thread { with_one } else { others };
+        let is_for_sequential = !sequential.is_empty() && (others.is_empty() || can_wait);
+        let charges = if is_for_sequential {
+            sequential
+        } else {
+            others
+        };
         let Some(least_ms) = charges.iter().map(|it| it.1).min() else {
             break;
         };
@@ -126,7 +131,7 @@ fn run_rounds(searches: &mut [Search<'_>], terms: &Terms<'_>) -> Result<(), Erro
         let share_ms = total_ms / charges.len() as u64;
         step_ms = step_ms.min((share_ms / 2).max(STEP_MIN_MS));
         let turn = Turn {
-            is_for_one_thread,
+            is_for_sequential,
             allowance_ms: least_ms.saturating_add(step_ms),
             run_ms: match charges.len() {
                 1 => u64::MAX,

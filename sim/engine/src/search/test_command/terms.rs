@@ -45,8 +45,8 @@ pub(super) struct Turn {
     pub(super) allowance_ms: u64,
     /// The time after which a run is cut off, unless its test has had longer ones.
     pub(super) run_ms: u64,
-    /// True if the round is for the tests with one thread, and false if it is for all others.
-    pub(super) is_for_one_thread: bool,
+    /// True if the round is for the sequential tests, and false if it is for all others.
+    pub(super) is_for_sequential: bool,
 }
 
 pub(super) struct Terms<'a> {

@@ -1,7 +1,7 @@
 //! The progress of the search in one test, and the result that follows from it.
 
 use crate::{plural::plural, scenario::LoadedScenario};
-use squall_history::internal::{REPLY_PLACE, is_event_place};
+use squall_history::internal::{REPLY_PLACE, TIMER_PLACE, is_event_place};
 use squall_report::internal::{TestRow, TestVerdict};
 use squall_scenario::internal::Places;
 use std::{
@@ -161,9 +161,23 @@ impl Unit {
         self.stage == Stage::Schedules && !self.has_threads()
     }
 
+    /// Returns whether the test has one thread and no replies, so that seeds cannot reorder its steps.
+    pub(crate) fn is_sequential(&self) -> bool {
+        self.has_one_thread() && !self.places.has_replies() && !self.has_held_a_step()
+    }
+
+    /// Returns whether the search has ended before this sequential test had enough seeds.
+    pub(crate) fn lacks_seeds(&self) -> bool {
+        self.is_sequential() && self.has_work() && self.schedules < SCHEDULES_MIN
+    }
+
+    pub(crate) fn has_explored_timers(&self) -> bool {
+        self.is_sequential() && !self.lacks_seeds() && self.held.contains(TIMER_PLACE)
+    }
+
     /// Returns whether the test has a result even if it gets no further run.
     pub(crate) fn can_wait(&self) -> bool {
-        !self.has_work() || self.has_one_thread() || self.schedules >= SCHEDULES_MIN
+        !self.has_work() || self.is_sequential() || self.schedules >= SCHEDULES_MIN
     }
 
     /// Returns whether a run can start now.
@@ -209,7 +223,7 @@ impl Unit {
             .filter(|_| result != TestVerdict::Fail);
         if let Some(late) = late {
             summary = format!("fails if {}; otherwise {summary}", late.condition);
-            if result == TestVerdict::Pass {
+            if matches!(result, TestVerdict::Pass | TestVerdict::SingleThreaded) {
                 result = TestVerdict::Late;
             }
         }
@@ -233,13 +247,14 @@ impl Unit {
         }
     }
 
-    fn has_explored_replies(&self) -> bool {
-        self.held.contains(REPLY_PLACE) && self.schedules >= SCHEDULES_MIN
+    /// Returns whether a thread was held at a place other than a timer or a reply.
+    fn has_held_a_step(&self) -> bool {
+        self.held.iter().any(|it| !is_event_place(it))
     }
 
     /// Returns whether a hold has tested the order of threads, or else that of one thread's replies.
     fn has_explored(&self) -> bool {
-        self.has_one_thread() || self.held.iter().any(|it| !is_event_place(it))
+        self.has_held_a_step() || (self.has_one_thread() && self.held.contains(REPLY_PLACE))
     }
 
     fn verdict(&self, is_out_of_time: bool) -> (TestVerdict, String) {
@@ -254,7 +269,11 @@ impl Unit {
         }
         let (schedules, held) = (plural(self.schedules, "schedule"), self.held.len());
         let places = plural(self.places.len(), "place");
-        let mut done = format!("{schedules}, held a thread at {held} of {places}");
+        let mut done = match self.has_one_thread() && self.has_explored() && !self.has_held_a_step()
+        {
+            true => format!("{schedules}, with late replies to its one thread"),
+            false => format!("{schedules}, held a thread at {held} of {places}"),
+        };
         if self.known_failures > 0 {
             done += &format!("; {}", plural(self.known_failures, "known failure"));
         }
@@ -272,37 +291,36 @@ impl Unit {
         let seconds = self.longest_ms as f64 / 1e3;
         match (&self.stage, self.places.unexplored_runtime(), endless) {
             (Stage::Ended(verdict, reason), ..) => (*verdict, reason.clone()),
-            (_, Some(runtime), _) => (
-                TestVerdict::Unknown,
-                format!(
-                    "{schedules} showed no failure, but Squall cannot hold a thread in code that \
-                     {runtime} runs. Use a race finder for that language"
-                ),
-            ),
+            (_, Some(runtime), _) => {
+                let delayed = match self.held.iter().any(|it| is_event_place(it)) {
+                    true => ", with late timers or replies,",
+                    false => "",
+                };
+                let summary = format!(
+                    "{schedules}{delayed} showed no failure. That is not a pass, because Squall \
+                     cannot hold a thread in code that {runtime} runs"
+                );
+                (TestVerdict::Unknown, summary)
+            }
             (Stage::Profile(0), ..) if self.spent_ms > 0 => {
                 unfinished(format!("its first run was cut off after {seconds:.1} s"))
             }
             (Stage::Profile(_), ..) => unfinished("no schedule ran".to_string()),
             (.., Some(it)) => unfinished(format!("{done}, but seed {} did not end", it.seed)),
-            _ if self.has_one_thread()
-                && !self.has_explored_replies()
-                && self.held.iter().all(|it| is_event_place(it)) =>
-            {
-                (
-                    TestVerdict::SingleThreaded,
-                    match self.scope {
-                        Scope::Program if held == 0 => format!("{schedules}; {NO_STALLS}"),
-                        _ => format!(
-                            "{} passed, with one thread",
-                            plural(self.schedules + 1, "seed")
-                        ),
-                    },
-                )
-            }
+            _ if self.is_sequential() => (
+                TestVerdict::SingleThreaded,
+                match self.scope {
+                    Scope::Program if held == 0 => format!("{schedules}; {NO_STALLS}"),
+                    _ => format!(
+                        "{} passed, with one thread",
+                        plural(self.schedules + 1, "seed")
+                    ),
+                },
+            ),
             _ if self.has_work() && self.schedules == 0 => {
                 unfinished("no schedule ran".to_string())
             }
-            _ if self.places.has_only_events() && !self.has_explored() && self.schedules > 0 => (
+            _ if self.has_threads() && self.places.has_only_events() && self.schedules > 0 => (
                 TestVerdict::Unknown,
                 format!("{schedules} showed no failure, but {NO_PLACES}"),
             ),

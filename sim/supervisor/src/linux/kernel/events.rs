@@ -9,7 +9,7 @@ use super::{
     state::Kernel,
     thread::Call,
 };
-use crate::linux::tracee::Location;
+use crate::linux::{objects::Address, tracee::Location};
 use squall_history::{
     Stall,
     internal::{REPLY_PLACE, TIMER_PLACE},
@@ -81,7 +81,7 @@ impl Kernel {
         if !self.follows_event(REPLY_PLACE) {
             return;
         }
-        for socket in self.files.take_replied() {
+        for (socket, peer) in self.files.take_replied() {
             let Some(request) = self.count_event(REPLY_PLACE) else {
                 continue;
             };
@@ -93,7 +93,11 @@ impl Kernel {
                 position,
             );
             stall.place = Some(REPLY_PLACE.to_string());
-            self.note_hold(&stall, false);
+            let state = match peer {
+                Some(Address::Ip(peer)) => format!("got the reply from port {} late", peer.port()),
+                _ => "got a reply late".to_string(),
+            };
+            self.note_hold(&stall, &state);
             (self.preemption.fault.iter()).for_each(|it| (it.on_stall)(stall.clone()));
             self.files.hidden.insert(socket);
             self.preemption.late_replies.push(LateReply {

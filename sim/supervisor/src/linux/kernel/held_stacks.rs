@@ -3,11 +3,7 @@
 
 use super::state::Kernel;
 use crate::linux::tracee::{Sample, Unwinder, resolve};
-use squall_history::{
-    Stall,
-    internal::{EXIT_PLACE, REPLY_PLACE, TIMER_PLACE},
-    stacks::DumpReason,
-};
+use squall_history::{Stall, stacks::DumpReason};
 use squall_machine::{StackLog, internal::FileCallLog};
 use std::sync::{Arc, Mutex};
 
@@ -28,8 +24,8 @@ impl Kernel {
         }
     }
 
-    /// Notes that the current thread is held. `is_split` is true between a load and its store.
-    pub(super) fn note_hold(&mut self, stall: &Stall, is_split: bool) {
+    /// Notes that the current thread is held. `state` describes that, as in "waited to exit".
+    pub(super) fn note_hold(&mut self, stall: &Stall, state: &str) {
         let Some(log) = StackLog::current() else {
             return;
         };
@@ -48,13 +44,6 @@ impl Kernel {
         if *count > CAPTURES_MAX {
             return;
         }
-        let state = match is_split {
-            true => "waited between its load and its store",
-            false if *place == EXIT_PLACE => "waited to exit",
-            false if *place == TIMER_PLACE => "woke late",
-            false if *place == REPLY_PLACE => "got a reply late",
-            false => "waited",
-        };
         let samples = Arc::new(Mutex::new(vec![self.sample_thread(self.current, state)]));
         self.preemption
             .stacks

@@ -15,7 +15,7 @@ use super::{
 use crate::linux::tracee::{Location, Use};
 use squall_history::{
     Stall,
-    internal::{Hold, USUAL_STALL_MAX},
+    internal::{EXIT_PLACE, Hold, TIMER_PLACE, USUAL_STALL_MAX},
 };
 
 /// The time that a stalled thread gets to release a spin lock before its waiters try again.
@@ -139,7 +139,13 @@ impl Kernel {
         let location = locate(self);
         let mut stall = Stall::new(own.id, nanos, location.function, location.position);
         stall.place = request.listed.as_ref().map(|it| it.at.clone());
-        self.note_hold(&stall, loaded.is_some());
+        let state = match stall.place.as_deref() {
+            _ if loaded.is_some() => "waited between its load and its store",
+            Some(EXIT_PLACE) => "waited to exit",
+            Some(TIMER_PLACE) => "woke late",
+            _ => "waited",
+        };
+        self.note_hold(&stall, state);
         (fault.on_stall)(stall);
         self.preemption.reviewed_at.get_or_insert(now);
         // The threads that poll get a look at the state in which this one stops.

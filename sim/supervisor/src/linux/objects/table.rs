@@ -4,7 +4,7 @@ use super::{
     epoll::Epoll,
     events::flags::{IN, RDHUP, when},
     open_file::{Object, OpenFile},
-    socket::Socket,
+    socket::{Address, Socket},
 };
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -63,13 +63,14 @@ impl FileTable {
             .filter(move |it| matches!(it, Object::ReadOnlyFile(open) if open.status.id() == file))
     }
 
-    /// Returns the sockets on which a reply has arrived since the last call.
-    pub(crate) fn take_replied(&mut self) -> Vec<FileId> {
+    /// Returns the sockets on which a reply has arrived since the last call, each with its peer.
+    pub(crate) fn take_replied(&mut self) -> Vec<(FileId, Option<Address>)> {
         let replied = self
             .files
             .iter_mut()
             .filter_map(|(id, file)| match &mut file.object {
-                Object::Socket(socket) => socket.transport.take_reply().then_some(*id),
+                Object::Socket(socket) => (socket.transport.take_reply())
+                    .then(|| (*id, socket.transport.peer_address().ok())),
                 _ => None,
             });
         replied.collect()
