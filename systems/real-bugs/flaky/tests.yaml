@@ -26,11 +26,12 @@
   evidence: https://github.com/python/cpython/pull/29601
   cause: A feeder can take a value and enqueue it only after the other feeders have enqueued all the sentinels.
   install: |
-    case $version in 3.9.*) release=bullseye ;; *) release=bookworm ;; esac
+    # Without libffi, Python has no `ctypes`, unlike a usual installation.
+    case $version in 3.9.*) release=bullseye ffi=libffi7 ;; *) release=bookworm ffi=libffi8 ;; esac
     python=python${version%.*}
-    unpack_debian "$release" . "$version" python3-minimal "$python-minimal" "lib$python"-{minimal,stdlib,testsuite}
+    unpack_debian "$release" . "$version" python3-minimal "$python-minimal" "lib$python"-{minimal,stdlib,testsuite} "$ffi"
     usr/bin/python3 -m compileall -q -x '/(test|tests)/' "usr/lib/$python"
-  command: usr/bin/python3 -m unittest test.test_queue.PySimpleQueueTest.test_many_threads
+  command: env LD_LIBRARY_PATH=usr/lib/x86_64-linux-gnu usr/bin/python3 -m unittest test.test_queue.PySimpleQueueTest.test_many_threads
   symptom: 'self\.assertTrue\(q\.empty\(\)\)'
   proof:
     by: delay
