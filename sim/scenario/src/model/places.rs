@@ -183,16 +183,18 @@ impl Places {
     }
 
     /// Returns the one arrival that `seed` holds if it [is late](Self::is_late). A timer does not care
-    /// which data a thread uses, so all of the test's own places are equally likely.
+    /// which data a thread uses, so all of the test's own places are equally likely. A third of the
+    /// seeds choose in libraries instead, since a pool's worker may run no other code.
     pub(crate) fn late_hold(&self, seed: u64) -> Option<Hold> {
         if self.chosen.is_some() {
             return self.late.clone();
         }
         let all = &self.profile.places;
-        let has_own = all.iter().any(|it| !it.is_library);
-        let own = Vec::from_iter(all.iter().filter(|it| !(has_own && it.is_library)));
+        let is_preferred = |it: &Place| it.is_library == (seed / 4 % 3 == 2);
+        let has_preferred = all.iter().any(is_preferred);
+        let choice = Vec::from_iter(all.iter().filter(|it| !has_preferred || is_preferred(it)));
         let fraction = (seed / 2).wrapping_mul(GOLDEN_STEP) >> 32;
-        let place = own.get(((fraction * own.len() as u64) >> 32) as usize)?;
+        let place = choice.get(((fraction * choice.len() as u64) >> 32) as usize)?;
         let mut hold = draw_hold(place, &mut stream(seed, "test late hold"));
         hold.arrival.get_or_insert(1);
         hold.is_late = true;
@@ -295,6 +297,15 @@ mod tests {
             let starts = BTreeSet::from_iter(starts);
             assert!((0..10).all(|it| starts.contains(&format!("f#{it}"))));
         }
+    }
+
+    #[test]
+    fn a_third_of_the_late_threads_wait_in_a_library() {
+        let mut all = places(0, 10);
+        all.profile.places[0].is_library = true;
+        let late = (0..120).filter(|it| all.is_late(*it, USUAL_STALL_MAX));
+        let in_library = late.filter(|it| all.late_hold(*it).unwrap().at == "f#0");
+        assert_eq!(in_library.count(), 10);
     }
 
     #[test]
