@@ -77,18 +77,12 @@ impl Process {
     /// Counts a system call of one of this host's programs.
     #[inline]
     pub fn count_system_call(&self) {
-        self.count_work(1);
-        if let Some(observer) = self.machine().call_observer.get() {
-            observer.count_system_call();
-        }
-    }
-
-    /// Counts work that costs about as much as this many system calls.
-    #[inline]
-    pub(crate) fn count_work(&self, calls: u64) {
         let machine = self.machine();
         let is_node = machine.node_of(HostId(self.host)).is_some();
-        (machine.progress.work).add(calls, is_node, || machine.elapsed());
+        machine.progress.work.add(1, is_node, || machine.elapsed());
+        if let Some(observer) = machine.call_observer.get() {
+            observer.count_system_call();
+        }
     }
 
     /// Describes a send to `ip`, unless it reaches no other host.

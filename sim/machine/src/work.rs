@@ -9,9 +9,6 @@ use std::sync::{
 /// The number of task polls that cost about as much as one system call.
 pub(crate) const POLLS_PER_CALL: u64 = 16;
 
-/// The number of bytes that cost about as much as one system call to encode, send and parse.
-pub(crate) const BYTES_PER_CALL: usize = 4096;
-
 /// The work between two reports to the observer.
 const INTERVAL: u64 = 128;
 

@@ -9,7 +9,7 @@ use super::{
     network::{Attempt, Output},
     options::TcpOptions,
 };
-use crate::{ids::ConnId, machine::State, process::Process, work::BYTES_PER_CALL};
+use crate::{ids::ConnId, machine::State, process::Process};
 use spin::MutexGuard;
 use squall_env::{Listener, Net};
 use squall_history::{SimTime, calls::Side};
@@ -619,9 +619,6 @@ impl SimStream {
             );
         }
         drop(state);
-        if n >= BYTES_PER_CALL {
-            self.process.count_work((n / BYTES_PER_CALL) as u64);
-        }
         if let Some(names) = messages {
             self.process.report_messages(peer, self.end == 1, &names);
         }

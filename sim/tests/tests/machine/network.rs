@@ -464,32 +464,6 @@ fn a_lossy_link_delays_by_the_retransmission_timeout_and_keeps_order() {
 }
 
 #[test]
-fn large_sends_count_as_work() {
-    on_machine(11, |machine| async move {
-        let work = Arc::new(Mutex::new(0));
-        let latest = work.clone();
-        machine.observe_work(Box::new(move |it| *latest.lock().unwrap() = it.of_nodes));
-        let addr = machine.addr(n(&machine, 2), 80);
-        let (tx, rx) = tokio::sync::oneshot::channel();
-        machine.boot(n(&machine, 2), |_| async move {
-            let mut listener = SimNet::current().listen(addr).await.unwrap();
-            let (mut stream, _) = listener.accept().await.unwrap();
-            let _ = tx.send(stream.read_to_end(&mut Vec::new()).await.unwrap());
-            std::future::pending().await
-        });
-        machine.boot(n(&machine, 1), |_| async move {
-            let mut stream = SimNet::current().connect(addr).await.unwrap();
-            stream.write_all(&vec![1; 4096 * 2_000]).await.unwrap();
-            stream.shutdown().await.unwrap();
-            std::future::pending().await
-        });
-        rx.await.unwrap();
-        let work = *work.lock().unwrap();
-        assert!((1_500..3_000).contains(&work), "{work}");
-    });
-}
-
-#[test]
 fn link_bandwidth_limits_throughput() {
     on_machine(11, |machine| async move {
         let slow = squall_machine::LinkProfile {
