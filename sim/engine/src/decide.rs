@@ -4,4 +4,5 @@ pub(crate) mod error_control;
 pub(crate) mod follow_up;
 pub(crate) mod loss_control;
 pub(crate) mod pairs;
+pub(crate) mod requests;
 pub(crate) mod undisturbed;

@@ -2,6 +2,7 @@
 
 use crate::{
     Error, history,
+    decide::requests::Memo,
     lab::executor::{clones::Clones, limits::Limits},
 };
 use squall_history::{History, ReadError};
@@ -17,6 +18,7 @@ use std::{
 pub struct Systems {
     packs: Vec<Arc<dyn Pack>>,
     clones: Arc<Clones>,
+    memo: Arc<Memo>,
     on_measured: OnceLock<fn(&str)>,
     pub(crate) on_probe_note: Option<fn(&str)>,
     pub(crate) limits: Limits,
@@ -28,6 +30,7 @@ impl Systems {
         Systems {
             packs,
             clones: Arc::default(),
+            memo: Arc::default(),
             on_measured: OnceLock::new(),
             on_probe_note: None,
             limits: Limits::default(),
@@ -55,6 +58,10 @@ impl Systems {
 
     pub(crate) fn clones(&self) -> &Clones {
         &self.clones
+    }
+
+    pub(crate) fn memo(&self) -> &Memo {
+        &self.memo
     }
 
     /// Returns all systems, in the order in which they were registered.

@@ -58,6 +58,9 @@ pub(crate) struct Target {
     /// The test that failed in the original run. Another one may fail instead.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) test: Option<String>,
+    /// The endpoint whose pair or cut has failed.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) endpoint: Option<String>,
     /// True if the checker reported another violation first.
     #[serde(default)]
     is_later: bool,
@@ -71,6 +74,7 @@ impl From<Violation> for Target {
             cause: None,
             family: None,
             test: None,
+            endpoint: None,
             is_later: false,
         }
     }
@@ -89,6 +93,7 @@ impl Target {
             cause: regression.cause.clone(),
             family: None,
             test: None,
+            endpoint: None,
             is_later: true,
         })
     }
@@ -107,6 +112,10 @@ impl Target {
         Target {
             cause: causes_in(finding)[0].map(str::to_string),
             test: finding.test.clone(),
+            endpoint: match &finding.subject {
+                Some(squall_history::internal::Subject::Endpoint(name)) => Some(name.clone()),
+                _ => None,
+            },
             family: finding.family().map(str::to_string),
             is_later: finding.is_later,
             ..Target::from(Violation { checker, kind })

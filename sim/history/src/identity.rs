@@ -19,6 +19,8 @@ pub enum Subject {
     Command(String),
     /// The assertion with this message.
     Assertion(String),
+    /// The requests with this method and pattern of paths.
+    Endpoint(String),
     /// A program with this error message. Fingerprints hash its words, so any text that Squall
     /// supplies for a silent program is a stored format, and cannot be reworded.
     Error(String),
@@ -74,6 +76,7 @@ impl fmt::Display for Identity {
         let (Subject::Check(text)
         | Subject::Command(text)
         | Subject::Assertion(text)
+        | Subject::Endpoint(text)
         | Subject::Error(text)) = &self.subject;
         f.write_str(text)?;
         for (label, part) in [(CAUSE, &self.cause), (FUNCTION, &self.function)] {

@@ -13,10 +13,11 @@ pub use crate::{
     identity::{Identity, Subject},
     incident::{concluded, conclusion_of, error_incident, identity_of, in_test, named_incident},
     loss::{Loss, LossRun, LossStep, list_nodes},
-    notice::{ExitDetails, Notice, assertions, exit_details, incidents, stalls},
+    notice::{ExitDetails, Notice, assertions, exit_details, incidents, resent, stalls},
     places::{
         EXIT_PLACE, Hold, Place, PlaceProfile, REPLY_PLACE, Sharing, TIMER_PLACE, USUAL_STALL_MAX,
         is_event_place,
     },
+    resend::{Agreement, Answer, Comparison, ResendRecord, Status},
     view::{attach, attachment, exit_details_in, inherit},
 };

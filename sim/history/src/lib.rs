@@ -58,6 +58,7 @@ mod ownership;
 mod payload;
 mod places;
 mod probed_state;
+mod resend;
 mod rng;
 pub mod stacks;
 mod stall;

@@ -6,10 +6,14 @@ mod tests;
 use crate::error_level::ErrorLevel;
 use crate::loss::{Loss, LossStep};
 use crate::places::PlaceProfile;
+use crate::resend::{Comparison, ResendRecord};
 use crate::{Entry, Incident, NodeId, OpId, Party, SimTime, Stall, assertions::AssertionSummary};
 use crate::{execution::ExecutionRecord, identity::Identity, incident::conclusion_of};
 use serde::{Deserialize, Serialize};
 use std::fmt;
+
+/// The number of entries at the end of a history among which a [`Notice::Resent`] is.
+const RESENT_DISTANCE_MAX: usize = 32;
 
 /// A fact about a program. Unlike an [`Observation`](crate::Observation), it can concern a client or
 /// the whole run, and it can gain variants and fields.
@@ -73,6 +77,10 @@ pub enum Notice {
     Assertions(AssertionSummary),
     /// An execution of a command has ended.
     Execution(Box<ExecutionRecord>),
+    /// The requests of a plan's `resend` section have been sent.
+    Resent(Box<ResendRecord>),
+    /// Their results have been compared with those of undisturbed runs.
+    Compared(Box<Comparison>),
 }
 
 /// The parts of a node's panic or fatal error.
@@ -98,7 +106,7 @@ impl Notice {
     /// Returns the node or the client that this is about, or `None` for the whole run.
     pub fn host(&self) -> Option<Party> {
         match self {
-            Notice::Errors(_) => None,
+            Notice::Errors(_) | Notice::Resent(_) | Notice::Compared(_) => None,
             Notice::Incident { host, .. } => Some(*host),
             Notice::Exit { node, .. } | Notice::Stall { node, .. } => Some(Party::Node(*node)),
             Notice::Loss { loss, .. } => loss.lost.first().copied().map(Party::Node),
@@ -138,6 +146,8 @@ impl fmt::Display for Notice {
                     "has restarted gracefully at {signalled} (dropped requests: {count})"
                 )
             }
+            Notice::Resent(_) => f.write_str("has answered the requests that were sent again"),
+            Notice::Compared(comparison) => write!(f, "was sent {}", comparison.summary),
             Notice::Assertions(_) => f.write_str("is at the end of the run"),
         }
     }
@@ -168,6 +178,20 @@ pub fn stalls<'h>(
             Notice::Stall { node, stall } => Some((entry.t, node, stall)),
             _ => None,
         })
+}
+
+/// Returns the results of a plan's `resend` section, and the conclusion about them if there is one.
+pub fn resent(history: &[Entry]) -> Option<(Box<ResendRecord>, Option<Box<Comparison>>)> {
+    // Only the entries that end the run, and conclusions, follow them.
+    let (last, mut comparison) = (history.iter().rev().take(RESENT_DISTANCE_MAX), None);
+    for notice in last.filter_map(|entry| Notice::of(&entry.what)) {
+        match notice {
+            Notice::Compared(it) => comparison = Some(it),
+            Notice::Resent(record) => return Some((record, comparison)),
+            _ => {}
+        }
+    }
+    None
 }
 
 /// Returns the state of a run's assertions, unless it has none or was stopped early.

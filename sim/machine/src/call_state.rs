@@ -4,7 +4,7 @@ use squall_history::{
     NodeId, Party,
     calls::{NodeCall, Side},
 };
-use std::{sync::atomic::AtomicBool, task::Waker};
+use std::{sync::atomic::AtomicBool, task::Waker, time::Duration};
 
 /// A receiver of the calls with which nodes change their disks and send to other hosts. Its methods
 /// run while the machine is unlocked.
@@ -16,6 +16,12 @@ pub trait CallObserver: Send + Sync {
     /// Like [`CallObserver::observe`], for a node or a client that has reached an assertion.
     fn reach(&self, _host: Party, _message: &str) -> bool {
         false
+    }
+
+    /// Returns the time for which the calling thread must wait before `call`, while others run.
+    #[doc(hidden)]
+    fn delay(&self, _node: NodeId, _call: &NodeCall) -> Option<Duration> {
+        None
     }
 
     /// Counts a system call of any program.

@@ -114,6 +114,14 @@ impl Process {
         }
     }
 
+    /// Returns the time for which the calling thread must wait before it reports `call`.
+    #[doc(hidden)]
+    pub fn delay_before(&self, call: &NodeCall) -> Option<std::time::Duration> {
+        let machine = self.machine();
+        let node = machine.node_of(HostId(self.host))?;
+        machine.call_observer.get()?.delay(node, call)
+    }
+
     /// Reports that a program has reached an assertion. The process may then be [held](Self::is_held).
     pub fn report_reached(&self, message: &str) {
         let machine = self.machine();

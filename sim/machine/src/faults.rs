@@ -56,6 +56,13 @@ impl Machine {
         self.lock().1.net.relays.selector = Some(selector);
     }
 
+    /// Shows the data of all further connections between hosts to `interceptor`.
+    #[doc(hidden)]
+    pub fn intercept_messages(&self, interceptor: std::sync::Arc<dyn crate::net::Interceptor>) {
+        self.relay_messages();
+        self.lock().1.net.relays.interceptor = Some(interceptor);
+    }
+
     /// Ends the fault that the selector gave this number.
     #[doc(hidden)]
     pub fn end_message_fault(&self, fault: usize) {

@@ -9,7 +9,7 @@ pub use crate::{
         adopted_id, is_in_root_layer,
     },
     file_call_log::FileCallLog,
-    net::{CutOff, CutOffKind, MessageSelector, SentMessage},
+    net::{CutOff, CutOffKind, Interceptor, MessageSelector, RelayedWrite, SentMessage},
     pause::Pauses,
     work::{Work, WorkObserver},
 };

@@ -122,6 +122,7 @@ fn of_parts(subject: &Subject, underlying: &Option<String>, function: &Option<St
         Subject::Assertion(message) => of_assertion(message),
         Subject::Check(check) => name(check, "-_"),
         Subject::Command(command) => name(command, "-_./"),
+        Subject::Endpoint(endpoint) => of_assertion(endpoint),
         Subject::Error(message) => of_error(message),
     }];
     parts.extend(underlying.iter().map(|error| cause(error, None)));

@@ -70,6 +70,7 @@ mod recovery;
 mod remarks;
 mod renamed;
 mod reproduce;
+mod requests;
 mod result;
 mod schedule;
 mod seed;

@@ -4,6 +4,7 @@ use crate::{
     RunStatus,
     basis::{EXAMPLE_MAX, Late, TestCounts},
     plain::{count, one_line},
+    requests::Endpoints,
     result::RunResult,
     seed::Seed,
 };
@@ -15,7 +16,12 @@ use std::collections::BTreeMap;
 const DEADLINE_ADVICE: &str = "state `liveness.within` to make that a violation";
 
 /// The events that mark an omitted check, each with that check and the reason.
-const SKIPS: [(&str, &str, &str); 9] = [
+const SKIPS: [(&str, &str, &str); 10] = [
+    (
+        "races-untested",
+        "races between requests",
+        "no write could be seen: the tests use TLS, call the application directly, use neither HTTP/1 nor unary gRPC, or cannot run twice",
+    ),
     (
         "faults-not-held",
         "progress between faults",
@@ -89,6 +95,7 @@ pub(crate) struct Basis {
     runs: u64,
     /// Each command's totals, and the seed of its example.
     tests: BTreeMap<String, (TestCounts, Option<Seed>)>,
+    endpoints: Endpoints,
     late: BTreeMap<Late, LateRuns>,
     /// The first of the sets of nodes whose loss the cluster does not survive even without faults.
     untolerated_loss: Option<Vec<NodeId>>,
@@ -116,6 +123,7 @@ impl Basis {
                 (sum.example, *example_seed) = (counts.example.clone(), Some(seed.clone()));
             }
         }
+        self.endpoints.add(&result.endpoints);
         for (runs, (event, ..)) in self.skips.iter_mut().zip(SKIPS) {
             *runs += u64::from(result.events.contains_key(event));
         }
@@ -214,7 +222,7 @@ impl Basis {
             details: vec![],
             is_limit: true,
         });
-        let all = tests.into_iter().chain(late).chain(tolerance);
+        let all = tests.into_iter().chain(self.endpoints.remark()).chain(late).chain(tolerance);
         all.chain(self.skip_remark(is_single_run)).collect()
     }
 
@@ -223,7 +231,7 @@ impl Basis {
         self.remarks(false)
     }
 
-    /// Adds the keys `tests`, `late` and `untolerated_loss` to a scenario's object, if they apply.
+    /// Adds the keys `tests`, `endpoints`, `late` and `untolerated_loss` to a scenario's object, if they apply.
     pub(crate) fn write_json(&self, scenario: &mut Value) {
         if self.runs > 0 {
             let (passed, explained) = self.totals();
@@ -241,6 +249,9 @@ impl Basis {
                 "only_recovery_checked": passed == 0,
                 "commands": Value::from_iter(commands),
             });
+        }
+        if !self.endpoints.is_empty() {
+            scenario["endpoints"] = json!(self.endpoints);
         }
         if let Some(lost) = &self.untolerated_loss {
             scenario["untolerated_loss"] = json!(lost);

@@ -1,6 +1,6 @@
 //! The result of one run: its findings, its coverage and its statistics.
 
-use crate::{
+use crate::{requests::Endpoints, 
     BinaryDetails, CanaryResult, Provenance, RECORD_FORMAT, RunReport, RunStatus, TestResult,
     basis::{Late, TestCounts, late_of, tests_of, untolerated_loss},
     binaries::system_label,
@@ -223,6 +223,9 @@ pub struct RunResult {
     /// The results of each command's tests, if a fault took effect.
     #[serde(default)]
     pub(crate) tests: BTreeMap<String, TestCounts>,
+    /// The endpoints of a pair or a cut that has passed.
+    #[serde(default)]
+    pub(crate) endpoints: Endpoints,
     /// The seconds that each late thing took.
     #[serde(default)]
     pub(crate) late_s: BTreeMap<Late, f64>,
@@ -273,6 +276,7 @@ impl RunResult {
             notes: BTreeMap::new(),
             tests: BTreeMap::new(),
             late_s: BTreeMap::new(),
+            endpoints: Endpoints::default(),
             untolerated_loss: vec![],
             events: BTreeMap::new(),
             faults: BTreeMap::new(),
@@ -314,7 +318,7 @@ impl RunResult {
             Verdict::Valid => None,
             Verdict::Unknown(reason) => Some(RunFinding::undecided(name, reason.clone())),
             Verdict::Invalid(witness) => {
-                Some(RunFinding::of(name, &finding_of(name, witness, history)))
+                Some(RunFinding::of(name, &finding_of(name, witness, history)).with_request_cause(history))
             }
         });
         let (mut findings, main) = (Vec::from_iter(findings), fingerprint(&report.verdicts));
@@ -345,6 +349,7 @@ impl RunResult {
                 .collect(),
             events: events.map(|(it, n)| (it.name().to_string(), *n)).collect(),
             tests: tests_of(result.has_faults(), history),
+            endpoints: Endpoints::of(history),
             late_s: late_of(report, history),
             untolerated_loss: untolerated_loss(history),
             missed: missed.into_iter().map(String::from).collect(),

@@ -13,6 +13,7 @@ pub use crate::record::test_observations::{
     PanicFate, missing_file, missing_files, thread_panic, thread_panics, unavailable_call,
     unavailable_calls,
 };
+pub use crate::requests::{Control, Order};
 pub use crate::trial::{
     CLOCK_RESTORED, COMMANDS_FROZEN, COMMANDS_THAWED, Cut, CutKind, Freeze, Stop, Trial,
     frozen_periods,

@@ -1,5 +1,6 @@
 //! The changes with which an experiment reruns a plan, to find out why a command failed.
 
+use crate::requests::Control;
 use serde::{Deserialize, Serialize};
 use squall_history::{Entry, EntryKind, Event, EventKind, NodeId, OpId, SimTime};
 use std::{ops::Range, time::Duration};
@@ -42,6 +43,8 @@ pub struct Trial {
     pub stop: Option<Stop>,
     /// If true, only one command runs at a time.
     pub is_serial: bool,
+    /// The changes to the plan's `resend` section.
+    pub control: Control,
 }
 
 /// The time within which a trial's freeze takes over from that of a restart which the trial leaves out.
@@ -54,6 +57,7 @@ pub(crate) static NO_TRIAL: Trial = Trial {
     cuts: Vec::new(),
     stop: None,
     is_serial: false,
+    control: Control { order: None, is_patient: false, is_shifted: false },
 };
 
 impl Trial {

@@ -32,6 +32,14 @@ pub use crate::topology::Topology;
 pub use crate::vocabulary::profile::KnownMethods;
 pub use crate::yaml::tree::{Resolver, parse_documents, split_tag};
 
+/// The pairs and the cuts of a suite's requests.
+pub mod requests {
+    pub use crate::requests::{
+        Address, Call, CallKind, Header, Interruption, Keep, Leaf, Recorded, Recording, Resend,
+        Step, field_of, header_leaves, is_at_or_below, leaves, pattern_of,
+    };
+}
+
 /// A copy of [`REGISTRY`](crate::faults::REGISTRY). Each crate that names that constant compiles
 /// the code of all faults again.
 pub static FAULT_KINDS: &[crate::faults::FaultKind] = crate::faults::REGISTRY;

@@ -23,6 +23,7 @@ mod model;
 mod plan;
 pub mod probe;
 mod reachability;
+mod requests;
 pub mod shrink;
 mod strategy;
 mod target;

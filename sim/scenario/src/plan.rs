@@ -199,6 +199,9 @@ impl TryFrom<Scenario> for Plan {
         if written.crash_points.is_some() {
             unresolved.push("`crash_points`".to_string());
         }
+        if written.requests.is_some() {
+            unresolved.push("`requests`".to_string());
+        }
         let mut faults = Vec::new();
         for (i, fault) in written.faults.iter().enumerate() {
             match (&fault.id, fault.start(), fault.fault.planned()) {

@@ -1,4 +1,4 @@
-//! Measures a service with probe runs, for `calibration: auto`, `crash_points` and a test's swarm.
+//! Measures a service with probe runs, for `calibration: auto`, `crash_points`, `requests` and a test's swarm.
 //!
 //! Like the shrinker, this module only proposes plans and interprets their results. The engine runs
 //! them.
@@ -10,6 +10,7 @@ mod draft;
 mod failures;
 mod observed;
 pub(crate) mod places;
+mod requests;
 mod sites;
 mod stack;
 mod summary;
@@ -25,6 +26,7 @@ use crate::{
     language::Value,
     model::{CalibrationSetting, Chain, Chains, Places, PointList},
     parse_value, plan,
+    requests::Cases,
     yaml::flow,
 };
 use serde::{Deserialize, Serialize};
@@ -39,6 +41,8 @@ pub struct Measurements {
     crash_points: Option<PointList>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     places: Option<Places>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    requests: Option<Cases>,
     /// The probes of the calibration that broke the service.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     failed_probes: Vec<FailedProbe>,
@@ -51,6 +55,7 @@ impl Measurements {
             calibration: self.calibration.clone(),
             crash_points: self.crash_points.as_ref().map(|it| it.for_seed(seed)),
             places: self.places.as_ref().map(|it| it.for_seed(seed)),
+            requests: self.requests.as_ref().map(|it| it.for_seed(seed)),
             failed_probes: Vec::new(),
         }
     }
@@ -67,9 +72,16 @@ impl Measurements {
         self.crash_points.as_ref().map(PointList::fault_ids)
     }
 
-    /// Returns the number of consecutive seeds that cover all crash points.
+    /// Returns the number of consecutive seeds that cover all crash points, or all pairs and cuts.
     pub fn seeds_needed(&self) -> Option<u64> {
-        self.crash_points.as_ref().map(PointList::seeds_needed)
+        let points = self.crash_points.as_ref().map(PointList::seeds_needed);
+        points.or(self.request_cases())
+    }
+
+    /// Returns the number of pairs and cuts, or 1 for the run that reports that there is none.
+    #[doc(hidden)]
+    pub fn request_cases(&self) -> Option<u64> {
+        self.requests.as_ref().map(|it| it.total.max(1))
     }
 }
 
@@ -81,6 +93,7 @@ impl Scenario {
             calibration: known.map(|it| flow(&it.write())),
             crash_points: self.crash_list.as_deref().cloned(),
             places: self.places.as_deref().cloned(),
+            requests: self.cases.as_deref().cloned(),
             failed_probes: (self.calibration()).map_or(vec![], |it| it.failed_probes.clone()),
         };
         Some(all).filter(|all| *all != Measurements::default())
@@ -98,6 +111,7 @@ impl Scenario {
             self.set_calibration(*values);
         }
         self.crash_list = measurements.crash_points.clone().map(Into::into);
+        self.cases = measurements.requests.clone().map(Into::into);
         self.places = measurements.places.clone().map(Into::into);
         Ok(())
     }
@@ -166,6 +180,12 @@ pub(crate) fn measure_with_notes(
         ));
         notes.extend(more_notes);
         scenario.crash_list = Some(list.into());
+    }
+    if let (Some(section), None) = (&scenario.requests, &scenario.cases) {
+        let (cases, line, more_notes) = requests::list(scenario, section, run);
+        lines.push(line);
+        notes.extend(more_notes);
+        scenario.cases = Some(cases.into());
     }
     if !lines.is_empty() {
         let all = scenario.measurements().unwrap_or_default();

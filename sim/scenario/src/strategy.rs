@@ -10,6 +10,7 @@ mod conditions;
 pub(crate) mod crash_points;
 pub(crate) mod pace;
 mod picked;
+pub(crate) mod requests;
 mod rotation;
 mod settings;
 mod test_schedules;
@@ -36,6 +37,7 @@ pub(crate) const REGISTRY: &[&dyn Strategy] = &[
     &chains::FocusedChains,
     &conditions::Conditions,
     &warm_up::WarmSetups,
+    &requests::Requests,
 ];
 
 /// One way to search for bugs. All steps are optional.

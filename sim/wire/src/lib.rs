@@ -27,11 +27,13 @@
 //! assert_eq!(event.arrived, Some(SimTime(3_000)));
 //! ```
 
+mod calls;
 mod capture;
 mod cause;
 mod compat;
 mod connection;
 mod description;
+mod exchanges;
 mod framing;
 mod hpack;
 mod http1;

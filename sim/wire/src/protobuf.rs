@@ -1,5 +1,7 @@
-//! Formats Protocol Buffers messages without a schema.
+//! Formats Protocol Buffers messages without a schema, and converts them to JSON and back.
 
+use serde_json::{Map, Value};
+use squall_collections::internal::DynSort;
 use std::fmt::Write as _;
 
 /// The maximum nesting depth that is decoded.
@@ -68,6 +70,105 @@ fn content(bytes: &[u8], depth: usize) -> String {
             None => format!("<{} bytes>", bytes.len()),
         },
     }
+}
+
+/// The prefixes of the JSON strings that stand for other types.
+const BYTES: &str = "bytes:";
+const FIXED32: &str = "fixed32:";
+const FIXED64: &str = "fixed64:";
+
+/// Converts a message to an object with keys such as `f1`. A repeated field is an array.
+pub(crate) fn to_json(bytes: &[u8]) -> Option<Value> {
+    object(bytes, DEPTH_MAX)
+}
+
+fn object(mut bytes: &[u8], depth: usize) -> Option<Value> {
+    let mut all = Map::new();
+    while !bytes.is_empty() {
+        let key = varint(&mut bytes).filter(|it| (1..=0x1fff_ffff).contains(&(it >> 3)))?;
+        let mut fixed = |prefix: &str, length| {
+            let bytes = take(&mut bytes, length)?.iter().rev();
+            let number = bytes.fold(0, |sum, it| sum << 8 | u64::from(*it));
+            Some(Value::from(format!("{prefix}{number}")))
+        };
+        let value = match key & 7 {
+            0 => varint(&mut bytes)?.into(),
+            1 => fixed(FIXED64, 8)?,
+            2 => {
+                let length = usize::try_from(varint(&mut bytes)?).ok()?;
+                json_content(take(&mut bytes, length)?, depth)
+            }
+            5 => fixed(FIXED32, 4)?,
+            _ => return None,
+        };
+        match all.entry(format!("f{}", key >> 3)).or_insert(Value::Null) {
+            slot @ Value::Null => *slot = value,
+            Value::Array(items) => items.push(value),
+            slot => *slot = vec![slot.take(), value].into(),
+        }
+    }
+    Some(all.into())
+}
+
+fn json_content(bytes: &[u8], depth: usize) -> Value {
+    let is_plain = |text: &&str| {
+        !text.chars().any(char::is_control)
+            && ![BYTES, FIXED32, FIXED64].iter().any(|it| text.starts_with(it))
+    };
+    let text = std::str::from_utf8(bytes).ok().filter(is_plain);
+    let nested = || object(bytes, depth.checked_sub(1)?);
+    (text.map(Value::from))
+        .or_else(|| nested().filter(|it| from_json(it).as_deref() == Some(bytes)))
+        .unwrap_or_else(|| format!("{BYTES}{}", hex::encode(bytes)).into())
+}
+
+fn put_varint(out: &mut Vec<u8>, mut value: u64) {
+    while value >= 0x80 {
+        out.push(value as u8 | 0x80);
+        value >>= 7;
+    }
+    out.push(value as u8);
+}
+
+/// The inverse of [`to_json`].
+pub(crate) fn from_json(message: &Value) -> Option<Vec<u8>> {
+    let number = |key: &str| key.strip_prefix('f')?.parse::<u32>().ok();
+    let fields = message.as_object()?.iter();
+    let fields = fields.map(|(key, value)| Some((u64::from(number(key)?), value)));
+    let (mut fields, mut out) = (fields.collect::<Option<Vec<_>>>()?, Vec::new());
+    fields.dyn_sort_by_key(|it| it.0);
+    for (number, value) in fields {
+        let items = value.as_array().map(Vec::as_slice);
+        for item in items.unwrap_or(std::slice::from_ref(value)) {
+            let (kind, content) = encoded(item)?;
+            put_varint(&mut out, number << 3 | kind);
+            if kind == 2 {
+                put_varint(&mut out, content.len() as u64);
+            }
+            out.extend(content);
+        }
+    }
+    Some(out)
+}
+
+/// Returns the wire type and the bytes of one value.
+fn encoded(value: &Value) -> Option<(u64, Vec<u8>)> {
+    let after = |prefix| value.as_str()?.strip_prefix(prefix);
+    Some(if let Some(number) = value.as_u64() {
+        let mut bytes = Vec::new();
+        put_varint(&mut bytes, number);
+        (0, bytes)
+    } else if let Some(number) = after(FIXED64) {
+        (1, number.parse::<u64>().ok()?.to_le_bytes().into())
+    } else if let Some(number) = after(FIXED32) {
+        (5, number.parse::<u32>().ok()?.to_le_bytes().into())
+    } else if let Some(digits) = after(BYTES) {
+        (2, hex::decode(digits).ok()?)
+    } else if let Some(text) = value.as_str() {
+        (2, text.into())
+    } else {
+        (2, from_json(value)?)
+    })
 }
 
 #[cfg(test)]

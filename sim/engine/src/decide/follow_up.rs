@@ -6,6 +6,7 @@ use crate::{
     decide::{
         error_control::{self, ErrorControlJob},
         loss_control::{self, LossJob},
+        requests::{self, ResendJob},
     },
     lab::{
         change::Change,
@@ -50,6 +51,7 @@ pub(crate) fn follow_up(
             pairs::decide(plan, change, run, systems),
         ));
     }
+    results.push(("the requests", requests::decide(plan, change, run, systems)));
     let mut reasons = Vec::new();
     for (subject, result) in results {
         match result {
@@ -78,6 +80,7 @@ pub fn serve(request: &str, systems: &Systems) -> Result<String, Error> {
     match name.as_str() {
         ErrorControlJob::NAME => execute::<ErrorControlJob>(&job, &plan, systems),
         LossJob::NAME => execute::<LossJob>(&job, &plan, systems),
+        ResendJob::NAME => execute::<ResendJob>(&job, &plan, systems),
         TrialJob::NAME => execute::<TrialJob>(&job, &plan, systems),
         _ => Err(Error::harness(format!("unknown job `{name}`"))),
     }

@@ -198,6 +198,9 @@ fn inquire(
         cause.earlier_kill = window::latest_harmless(bench, &inquiry).ok().flatten();
     }
     inquiry.describe_in(&mut cause);
+    if let Some(comparison) = &inquiry.run.comparison {
+        cause.add_requests(comparison);
+    }
     // The run passes if only the data survives, whatever the other timings do.
     let mut losses = cause.faults.iter_mut().filter(|it| it.need == POWER_LOSS);
     if let (Some(loss), None) = (losses.next(), losses.next()) {

@@ -1,4 +1,4 @@
-//! Runs the probes of `calibration: auto` and `crash_points`.
+//! Runs the probes of `calibration: auto`, `crash_points` and `requests`.
 //!
 //! Loading a scenario does this by itself. The public functions here are for a caller
 //! that starts its own worker processes, as a test binary must.
@@ -193,7 +193,7 @@ fn run_probe(request: &str, systems: &Systems) -> Result<Observed, Error> {
     let (mut so_far, calls) = (Observed::default(), survey.clone());
     let mut options = RunOptions::default();
     options.calls = Some(survey.clone());
-    options.until = (!is_checked).then(|| SimTime(0) + plan.duration);
+    options.until = (!is_checked && plan.resend().is_none()).then(|| SimTime(0) + plan.duration);
     options.should_continue = Some(Box::new(move |entries: &[Entry]| {
         so_far.add(entries, &calls.system_calls());
         !stop.is_reached(&so_far)
@@ -204,6 +204,7 @@ fn run_probe(request: &str, systems: &Systems) -> Result<Observed, Error> {
     observed.add_calls(&survey.records());
     let links = survey.links();
     observed.add_links(&links.topology, &links.series);
+    observed.requests = survey.take_requests();
     observed.prints = survey.prints();
     observed.add_reached(&run.history, survey.reached());
     let view = squall_history::View::new(&run.history);

@@ -91,9 +91,11 @@ impl Notice {
             Notice::Stall { stall, .. } => stall.into(),
             Notice::Assertions(summary) => summary.into(),
             Notice::Execution(record) => wrap(EXECUTION, &record),
-            Notice::Loss { .. } | Notice::GracefulRestart { .. } | Notice::Profile { .. } => {
-                wrap(WHOLE, &self)
-            }
+            Notice::Loss { .. }
+            | Notice::GracefulRestart { .. }
+            | Notice::Profile { .. }
+            | Notice::Resent(_)
+            | Notice::Compared(_) => wrap(WHOLE, &self),
         };
         EntryKind::Node { node, saw }
     }
@@ -118,8 +120,10 @@ impl Notice {
         if unwrap(ERRORS, saw).is_some_and(|level: ErrorLevel| level.is_control) {
             return None;
         }
-        if matches!(unwrap(WHOLE, saw), Some(Notice::Loss { step, .. }) if step.is_conclusion()) {
-            return None;
+        match unwrap(WHOLE, saw) {
+            Some(Notice::Loss { step, .. }) if step.is_conclusion() => return None,
+            Some(Notice::Compared(_)) => return None,
+            _ => {}
         }
         let mut state = state.clone();
         if let Some(Value::Object(fields)) = state.get_mut(INCIDENT) {

@@ -1,6 +1,6 @@
 //! The scenarios of a project that has a system file.
 
-const FILES: [(&str, &str); 3] = [
+const FILES: [(&str, &str); 4] = [
     (
         "scenarios/basic.yaml",
         include_str!("../../template/binary/scenarios/basic.yaml"),
@@ -13,12 +13,16 @@ const FILES: [(&str, &str); 3] = [
         "scenarios/swarm.yaml",
         include_str!("../../template/binary/scenarios/swarm.yaml"),
     ),
+    (
+        "scenarios/requests.yaml",
+        include_str!("../../template/binary/scenarios/requests.yaml"),
+    ),
 ];
 
 /// Returns the names and templates of a project's scenarios. `squall run` takes the first, which is a
 /// short one if the load is a whole test suite.
 pub(super) fn files(has_test: bool) -> &'static [(&'static str, &'static str)] {
-    &FILES[usize::from(!has_test)..]
+    if has_test { &FILES } else { &FILES[1..3] }
 }
 
 /// The network for an existing test, whose own time limits may assume that the service is on localhost.

@@ -3,8 +3,8 @@
 use crate::{Witness, finding::Finding, symptom::Symptom};
 use squall_collections::internal::DynSort;
 use squall_history::{
-    Incident, IncidentKind, Party, SimTime, View,
-    internal::{ExecutionStatus, Identity, Notice, conclusion_of, identity_of},
+    ClientId, Incident, IncidentKind, Party, SimTime, View,
+    internal::{Comparison, ExecutionStatus, Identity, Notice, conclusion_of, identity_of},
 };
 use std::collections::BTreeMap;
 
@@ -72,12 +72,14 @@ pub(super) struct Evidence<'v> {
     pub(super) incidents: Vec<Unexpected>,
     /// True if programs have used an assertion SDK, and the run reached its end.
     pub(super) has_assertions: bool,
+    /// The conclusion about a pair or a cut, with the index and the time of its entry.
+    pub(super) comparison: Option<(usize, SimTime, Box<Comparison>)>,
 }
 
 impl<'v> Evidence<'v> {
     pub(super) fn of(view: &'v View<'v>) -> Evidence<'v> {
         let (mut incidents, mut has_assertions) = (Vec::new(), false);
-        let mut undecided = BTreeMap::new();
+        let (mut undecided, mut uncompared, mut comparison) = (BTreeMap::new(), None, None);
         for (index, entry) in view.entries() {
             match Notice::of(&entry.what) {
                 Some(Notice::Incident { host, incident }) => {
@@ -107,15 +109,26 @@ impl<'v> Evidence<'v> {
                     };
                     undecided.insert(record.op, failure);
                 }
+                Some(Notice::Resent(_)) => {
+                    let message = "no undisturbed run was compared with the requests".to_string();
+                    uncompared = Some(Unexpected {
+                        index,
+                        at: entry.t,
+                        host: Party::Client(ClientId(1)),
+                        incident: Incident::new(IncidentKind::UnclearFailure, message, Vec::new()),
+                    });
+                }
+                Some(Notice::Compared(it)) => (uncompared, comparison) = (None, Some((index, entry.t, it))),
                 Some(Notice::Assertions(_)) => has_assertions = true,
                 _ => {}
             }
         }
-        incidents.extend(undecided.into_values());
+        incidents.extend(undecided.into_values().chain(uncompared));
         Evidence {
             view,
             incidents,
             has_assertions,
+            comparison,
         }
     }
 

@@ -53,7 +53,7 @@ pub use link::LinkProfile;
 pub(crate) use network::{Network, Nic};
 pub use options::TcpOptions;
 pub use readiness::StreamStatus;
-pub use relay::{MessageSelector, SentMessage};
+pub use relay::{Interceptor, MessageSelector, RelayedWrite, SentMessage};
 pub use states::{TcpInfo, TcpState};
 pub use stream::{SimListener, SimNet, SimStream};
 pub(crate) use traffic::Traffic;

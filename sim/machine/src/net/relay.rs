@@ -7,7 +7,7 @@ use squall_wire::{
     ConnectionEnd,
     internal::{Fate, Proxy},
 };
-use std::collections::BTreeSet;
+use std::{collections::BTreeSet, sync::Arc};
 
 pub(super) const ENDS: [ConnectionEnd; 2] = [ConnectionEnd::Client, ConnectionEnd::Server];
 
@@ -28,12 +28,39 @@ pub struct SentMessage<'m> {
 /// A function that chooses the fate of each message. It runs while the machine is locked.
 pub type MessageSelector = Box<dyn Fn(&SentMessage<'_>) -> Option<Fate> + Send>;
 
+/// A write on a connection that has a proxy.
+pub struct RelayedWrite<'w> {
+    /// The current time.
+    pub at: SimTime,
+    /// The id of the connection.
+    pub connection: u64,
+    /// The sender and the receiver.
+    pub link: (HostId, HostId),
+    /// The port that accepted the connection.
+    pub port: u16,
+    /// The end that writes.
+    pub by: ConnectionEnd,
+    /// The data.
+    pub bytes: &'w [u8],
+}
+
+/// A reader of all relayed traffic, which can choose the fate of a message before the selector does.
+/// Its methods run while the machine is locked.
+pub trait Interceptor: Send + Sync {
+    /// Receives every write.
+    fn wrote(&self, write: &RelayedWrite<'_>);
+
+    /// Receives the name of each message that starts in that write.
+    fn select(&self, write: &RelayedWrite<'_>, name: &str) -> Option<Fate>;
+}
+
 /// The state that all proxies share.
 #[derive(Default)]
 pub(crate) struct Relays {
     /// True if new connections get a proxy.
     pub(crate) is_enabled: bool,
     pub(crate) selector: Option<MessageSelector>,
+    pub(crate) interceptor: Option<Arc<dyn Interceptor>>,
     pub(super) ended_faults: BTreeSet<usize>,
 }
 

@@ -3,7 +3,7 @@
 use super::{
     conn::EndState,
     network::Network,
-    relay::{ENDS, SentMessage},
+    relay::{ENDS, RelayedWrite, SentMessage},
     traffic::Traffic,
 };
 use crate::{
@@ -31,14 +31,26 @@ impl Network {
             .expect("a connection that is written to must exist");
         let link = (HostId(conn.ends[end].host), HostId(conn.ends[1 - end].host));
         let (port, is_response) = (conn.ends[1].addr.port(), end == 1);
+        let write = RelayedWrite {
+            at,
+            connection: id.0,
+            link,
+            port,
+            by: ENDS[end],
+            bytes,
+        };
+        let interceptor = self.relays.interceptor.as_deref();
+        interceptor.inspect(|it| it.wrote(&write));
         let mut decide = |name: &str| {
-            let fate = self.relays.selector.as_ref()?(&SentMessage {
+            let message = SentMessage {
                 at,
                 link,
                 port,
                 is_response,
                 name,
-            })?;
+            };
+            let fate = (interceptor.and_then(|it| it.select(&write, name)))
+                .or_else(|| self.relays.selector.as_ref()?(&message))?;
             self.has_met_cut.set(true);
             Some(fate)
         };

@@ -150,6 +150,12 @@ pub struct Cause {
     /// A statement on the messages whose delay or loss is enough, in place of a needed fault on links.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub message: Option<String>,
+    /// A statement on the call at which a pair or a cut must be interrupted.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub interruption: Option<String>,
+    /// A line that names the requests of that pair or cut, and then their calls.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub calls: Vec<String>,
     /// The events in the program that the run with only the needed faults shows.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub code: Vec<CodePlace>,
@@ -183,6 +189,8 @@ impl Cause {
             extent,
             faults: vec![],
             harmless: vec![],
+            interruption: None,
+            calls: vec![],
             untested: vec![],
             kill_is_enough: false,
             has_shortest_schedule: false,

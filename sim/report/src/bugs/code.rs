@@ -127,6 +127,7 @@ impl Cause {
             Place::Failed(..) | Place::Lost(_) if code.is_empty() => Some(place.headline()),
             Place::Failed(..)
             | Place::Lost(_)
+            | Place::Request(_)
             | Place::Damage
             | Place::Error
             | Place::Rule
@@ -137,6 +138,7 @@ impl Cause {
             .filter(|_| self.extent != Extent::Repeat)
             .chain(self.message.clone())
             .map(|it| CauseLine::new("where", it));
-        named.chain(code.iter().map(CodePlace::line)).collect()
+        let calls = self.calls.split_first().map(|(requests, calls)| CauseLine::list("calls", requests, calls.to_vec()));
+        named.chain(code.iter().map(CodePlace::line)).chain(calls).collect()
     }
 }

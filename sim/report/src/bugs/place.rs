@@ -65,6 +65,8 @@ pub enum Place {
     Race(String),
     /// The test of a command that fails.
     Test(String),
+    /// The endpoint whose pair or cut fails.
+    Request(String),
     /// A read that a node of a cluster answers without contacting another.
     LocalRead,
     /// The program's own error or assertion, which the manifestation names.
@@ -84,7 +86,7 @@ impl Place {
             | Place::Damage
             | Place::Race(_)
             | Place::Test(_) => true,
-            Place::LocalRead | Place::Error | Place::Rule | Place::Unknown => false,
+            Place::Request(_) | Place::LocalRead | Place::Error | Place::Rule | Place::Unknown => false,
         }
     }
 }
@@ -100,6 +102,7 @@ impl fmt::Display for Place {
             Place::Damage => f.write_str("damaged file"),
             Place::Race(function) => write!(f, "race in {function}"),
             Place::Test(name) => write!(f, "test {name}"),
+            Place::Request(endpoint) => write!(f, "request {endpoint}"),
             Place::LocalRead => f.write_str("local read"),
             Place::Error => f.write_str("error"),
             Place::Rule => f.write_str("rule"),
@@ -139,6 +142,7 @@ impl TryFrom<String> for Place {
             .or_else(|| after("lost ")?.try_into().ok().map(Place::Lost))
             .or_else(|| after("race in ").map(Place::Race))
             .or_else(|| after("test ").map(Place::Test))
+            .or_else(|| after("request ").map(Place::Request))
             .ok_or_else(|| format!("expected a place such as `lost contents of PATTERN`, `failed write of PATTERN` or `rule`, found `{text}`"))
     }
 }
@@ -156,6 +160,7 @@ mod tests {
             Place::Lost(FileSite::Name(site)),
             Place::Race("db::Log::append".into()),
             Place::Test("test rule".into()),
+            Place::Request("PUT /a/*".into()),
             Place::Damage,
             Place::LocalRead,
             Place::Error,

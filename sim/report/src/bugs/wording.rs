@@ -142,6 +142,7 @@ impl Place {
             Place::Damage => "needs damage to stored data".to_string(),
             Place::Race(function) => format!("a thread must be late in {}", quoted(function)),
             Place::Test(name) => format!("the test {} fails", quoted(name)),
+            Place::Request(endpoint) => format!("is in {}", quoted(endpoint)),
             Place::LocalRead => {
                 "a node answered the read without contacting another node".to_string()
             }
@@ -197,7 +198,7 @@ impl Cause {
 
     /// Returns the cause as one phrase.
     pub fn headline(&self) -> String {
-        if let Some(text) = self.lateness("one thread") {
+        if let Some(text) = self.lateness("one thread").or_else(|| self.interruption.clone()) {
             return text;
         }
         let mut signature = self.signature.clone();

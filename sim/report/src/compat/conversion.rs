@@ -4,7 +4,7 @@
 //! and `sometimes`, which scripts read, and only this module decodes those.
 
 use super::record::{GOALS, Record};
-use crate::{
+use crate::{requests::Endpoints, 
     RunStatus, TestResult,
     basis::{Late, TestCounts},
     cause::{NO_PANIC, covers, of_summary},
@@ -109,6 +109,8 @@ impl RunResult {
             late_s: &'r BTreeMap<Late, f64>,
             #[serde(skip_serializing_if = "<[_]>::is_empty")]
             untolerated_loss: &'r [NodeId],
+            #[serde(skip_serializing_if = "Endpoints::is_empty")]
+            endpoints: &'r Endpoints,
         }
         Line {
             released: record.with_standard_names(),
@@ -121,6 +123,7 @@ impl RunResult {
             tests: &self.tests,
             late_s: &self.late_s,
             untolerated_loss: &self.untolerated_loss,
+            endpoints: &self.endpoints,
         }
     }
 }
@@ -150,6 +153,7 @@ impl From<&Record> for RunResult {
             tests: BTreeMap::new(),
             late_s: BTreeMap::new(),
             untolerated_loss: vec![],
+            endpoints: Endpoints::default(),
             checkers: checkers.map(|(name, word)| (name.clone(), status(word))).collect(),
             coverage: coverage.chain(writes).collect(),
             unexamined: unexamined.into_iter().flatten().map(String::from).collect(),

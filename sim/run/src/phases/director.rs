@@ -33,6 +33,7 @@ use crate::{
         settle::{Replicas, note_unnoticed_faults, settle},
         timeouts,
     },
+    requests,
     service_events::FinalReadPlan,
     thresholds::FINAL_OPS_FACTOR,
 };
@@ -40,7 +41,7 @@ use squall_effect::Party;
 use squall_history::{AvailableUntil, ClientId, EntryKind, FaultRef, NodeId, SimTime};
 use squall_judge::internal::{FAULT_FREE, FINAL_READ_FAILED};
 use squall_machine::{LinkProfile, SimEnv};
-use squall_scenario::{ClientOptions, Cluster};
+use squall_scenario::{ClientOptions, Cluster, internal::requests::Resend};
 use std::{collections::BTreeSet, sync::Arc, time::Duration};
 use tokio::sync::Notify;
 
@@ -49,8 +50,8 @@ pub(crate) struct Director {
     pack: Arc<dyn Pack>,
     interpreter: Interpreter,
     calls: Arc<CallTriggers>,
-    /// True if the run only measures the service.
-    is_probe: bool,
+    /// This is set if the run only measures the service.
+    survey: Option<Arc<CallSurvey>>,
 }
 
 impl Director {
@@ -61,11 +62,10 @@ impl Director {
         survey: Option<Arc<CallSurvey>>,
         commands: Option<CommandClients>,
     ) -> Director {
-        let is_probe = survey.is_some();
         let calls = CallTriggers::install(
             &context,
             &membership,
-            survey,
+            survey.clone(),
             Hosting::of(&*pack).has_system_calls,
         );
         let damage = Arc::new(Damage::new(context.clone(), membership.clone()));
@@ -83,7 +83,7 @@ impl Director {
             pack,
             interpreter,
             calls,
-            is_probe,
+            survey,
         }
     }
 
@@ -111,6 +111,9 @@ impl Director {
             .founders()
             .into_iter()
             .for_each(|id| membership.boot(id));
+        if let Some((resend, commands)) = self.context.plan.resend().zip(self.commands()) {
+            return self.direct_requests(resend, commands).await;
+        }
         loss::track_leader(&self.context);
         let driver = self.start_clients();
         let healer = Healer::new(&self.interpreter);
@@ -155,6 +158,18 @@ impl Director {
             .for_each(|event| self.context.record(event));
         let now = self.context.machine.now_and_cut();
         self.context.recorder.finish(now, EntryKind::End);
+    }
+
+    /// Runs a plan whose requests take the place of its load. Their responses show the recovery.
+    async fn direct_requests(&self, resend: &Resend, commands: &CommandClients) {
+        let (interpreter, context) = (&self.interpreter, &*self.context);
+        let play = requests::perform(interpreter, commands, resend, self.survey.as_deref());
+        let play = with_background(play, Faults::new(interpreter).run(&self.calls));
+        with_background(play, interpreter.membership.restart_on_request()).await;
+        let (within, nodes) = (0, interpreter.membership.members());
+        context.record(EntryKind::Healed { within, nodes });
+        context.record(EntryKind::FinalReads);
+        context.recorder.finish(context.machine.now_and_cut(), EntryKind::End);
     }
 
     fn commands(&self) -> Option<&CommandClients> {
@@ -353,7 +368,7 @@ impl Director {
         commands::run_checks(context, membership, driver.has_recovered()).await;
         let times = [healer.recovery_due(healed), deadline];
         test_error_level(&self.interpreter, &self.pack, &driver, times).await;
-        if !self.is_probe {
+        if self.survey.is_none() {
             let has_stragglers = replicas == Replicas::Straggling;
             loss::try_losses(&self.interpreter, &self.pack, &driver, has_stragglers).await;
         }

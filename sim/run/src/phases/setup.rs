@@ -24,6 +24,7 @@ pub fn setup_key(plan: &Plan) -> Option<String> {
         node_hosts(plan),
         changes_members(plan),
         needs_messages(plan),
+        plan.resend().is_some(),
     );
     let settings = (&setup.cluster, setup.cpus(), setup.params(), &setup.bugs);
     let start = (&setup.system, setup.world_seed(), members, settings);

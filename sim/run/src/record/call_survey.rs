@@ -2,6 +2,7 @@
 
 use crate::record::link_survey::Links;
 use squall_history::{Party, SimTime, calls::CallRecord};
+use squall_scenario::internal::requests::Recording;
 use std::{
     collections::BTreeMap,
     sync::{Arc, Mutex, MutexGuard},
@@ -28,6 +29,7 @@ struct Collected {
     reached: BTreeMap<(String, Party), Vec<SimTime>>,
     samples: Vec<(SimTime, u64)>,
     latest: Option<(SimTime, u64)>,
+    requests: Recording,
 }
 
 impl CallSurvey {
@@ -61,6 +63,16 @@ impl CallSurvey {
             .lock()
             .expect("this mutex is never poisoned")
             .clone()
+    }
+
+    /// Removes and returns the requests of the tests, if the plan has recorded them.
+    #[doc(hidden)]
+    pub fn take_requests(&self) -> Recording {
+        std::mem::take(&mut self.lock().requests)
+    }
+
+    pub(crate) fn set_requests(&self, requests: Recording) {
+        self.lock().requests = requests;
     }
 
     pub(crate) fn record_print(&self) {

@@ -4,7 +4,7 @@ use super::{
     crash_points::{PointList, States},
     scenario::Scenario,
 };
-use crate::{
+use crate::{requests::why_unfit, 
     Decoder,
     faults::{
         self,
@@ -88,7 +88,7 @@ impl Scenario {
     }
 }
 
-/// Reports a `calibration` or `crash_points` section that cannot apply.
+/// Reports a `calibration`, `crash_points`, `requests` or `resend` section that cannot apply.
 pub(super) fn check(d: &mut Decoder, scenario: &Scenario, tree: &Node) {
     let is_plan = scenario.world_seed.is_some() && scenario.swarm.is_none();
     let in_plan = is_plan.then_some(("a plan's faults and deadlines are fixed", "remove it"));
@@ -127,6 +127,8 @@ pub(super) fn check(d: &mut Decoder, scenario: &Scenario, tree: &Node) {
     for (key, problem) in [
         ("calibration", in_plan),
         ("crash_points", in_plan.or(unfit)),
+        ("requests", in_plan.or_else(|| why_unfit(scenario))),
+        ("resend", why_unfit(scenario)),
     ] {
         let node = tree.get(key).filter(|node| !node.is_explicit_null());
         if let Some((node, (reason, help))) = node.zip(problem) {

@@ -29,6 +29,7 @@ use super::{
 use crate::{
     Decoder, FORMAT, Profile, Vocabulary,
     language::{Alias, Argument, Arguments, Check, Value, arguments, arguments_of, as_written},
+    requests::{RequestsSection, Resend},
     values::{ByteRate, List, Number, UniqueList, format_duration},
     yaml::{Diagnostic, Kind, Node, SourceLocation},
 };
@@ -121,6 +122,10 @@ arguments! {
         calibration: Option<CalibrationSetting>,
         /// makes each seed crash the nodes at another point of one run
         crash_points: Option<CrashPoints>,
+        /// makes each seed send two of the tests' requests together, or cut one
+        requests: Option<RequestsSection>,
+        /// the requests that one such seed sends
+        resend: PlanOnly<Resend>,
         /// a random mix of faults, drawn for each seed
         swarm: Option<Located<SwarmSection>>,
         /// the faults that planning removed because they would destroy data on too many nodes
@@ -437,6 +442,8 @@ impl Scenario {
             faults: List(self.faults.iter().map(placed(place)).collect()),
             phases: None,
             crash_points: self.crash_points.clone(),
+            requests: self.requests.clone(),
+            resend: PlanOnly(self.resend().cloned()),
             calibration: self.calibration.clone(),
             swarm: self.swarm.clone().map(|faults| Located {
                 place,
@@ -542,6 +549,7 @@ pub(crate) fn parts() -> Vec<(&'static str, Vec<Argument>)> {
         ("calibration.sites", arguments_of::<SiteSection>()),
         ("calibration.assertions", arguments_of::<AssertionSite>()),
         ("crash_points", arguments_of::<CrashPoints>()),
+        ("requests", arguments_of::<RequestsSection>()),
         ("swarm", arguments_of::<SwarmSection>()),
         ("swarm.aimed", arguments_of::<Aimed>()),
         ("swarm.short_runs", arguments_of::<ShortRuns>()),

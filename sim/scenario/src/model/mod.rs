@@ -63,6 +63,7 @@ pub(crate) use fault_checks::RunBounds;
 pub(crate) use growth::{Growth, prune_zones};
 pub use limits::NODES_MAX;
 pub(crate) use limits::{DURATION_MAX, FAULTS_MAX};
+pub(crate) use names::Prose;
 pub use never::Never;
 pub use places::{Places, held_places};
 pub use properties::{Available, Expect, Heal, LatencyBound, Liveness, QuorumWrites, Sensitivity};

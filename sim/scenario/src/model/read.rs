@@ -278,6 +278,9 @@ fn assemble(d: &mut Decoder, document: Document, tree: &Node) -> Scenario {
         calibration: document.calibration,
         crash_points: document.crash_points,
         crash_list: None,
+        requests: document.requests,
+        cases: None,
+        resend: document.resend.0.map(Arc::new),
         places: None,
         swarm_shape: document
             .swarm

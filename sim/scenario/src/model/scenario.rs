@@ -11,7 +11,7 @@ use super::{
     schedule::ScheduledFault,
     swarm::{Swarm, SwarmShape},
 };
-use crate::{Params, Profile, Service, workloads::Workload};
+use crate::{Params, Profile, Service, requests::{Cases, RequestsSection, Resend}, workloads::Workload};
 use squall_history::{Event, EventKind, internal::ErrorLevel};
 use std::{sync::Arc, time::Duration};
 
@@ -70,6 +70,11 @@ pub struct Scenario {
     /// The `crash_points` section and, once probes have run, its points. Both are `None` in a plan.
     pub(crate) crash_points: Option<CrashPoints>,
     pub(crate) crash_list: Option<Arc<PointList>>,
+    /// The `requests` section and, once a probe has run, its cases. Both are `None` in a plan.
+    pub(crate) requests: Option<RequestsSection>,
+    pub(crate) cases: Option<Arc<Cases>>,
+    /// The requests that a plan sends in place of its workloads.
+    pub(crate) resend: Option<Arc<Resend>>,
     /// The places of a test program, once probes have found them.
     pub(crate) places: Option<Arc<super::Places>>,
     /// The random mix of additional faults. It is `None` in a plan, which lists the drawn faults in
@@ -162,6 +167,19 @@ impl Scenario {
     #[doc(hidden)]
     pub fn errors_to_measure(&self) -> Option<&ErrorLevel> {
         self.errors_to_measure.as_deref()
+    }
+
+    /// Returns the requests that a plan sends in place of its workloads, if it does.
+    #[doc(hidden)]
+    pub fn resend(&self) -> Option<&Resend> {
+        self.resend.as_deref()
+    }
+
+    /// Replaces those requests.
+    #[doc(hidden)]
+    pub fn with_resend(mut self, resend: Resend) -> Scenario {
+        self.resend = Some(Arc::new(resend));
+        self
     }
 
     /// Returns the time after `liveness.within` in which a recovery is late, but no violation.

@@ -5,7 +5,7 @@ use super::{
     stack::Stack,
     temporary::{is_disposable, pattern_of, scratch_files},
 };
-use crate::{Plan, Scenario, model::Places, topology::Topology};
+use crate::{Plan, Scenario, model::Places, requests::Recording, topology::Topology};
 use serde::{Deserialize, Serialize};
 use squall_history::{
     CommandOp, Effect, EffectChange, Entry, EntryKind, LEADER_INFERRED, NodeId, OpId, Party,
@@ -124,6 +124,10 @@ pub struct Observed {
     pub(super) stack: Stack,
     #[serde(default)]
     pub(super) places: Places,
+    /// The requests of the tests, if the plan records them.
+    #[serde(default)]
+    #[doc(hidden)]
+    pub requests: Recording,
     pub(super) end: Duration,
     /// The first checker whose verdict is not `valid`, if the run was checked.
     pub failed_checker: Option<String>,

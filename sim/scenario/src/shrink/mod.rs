@@ -26,6 +26,7 @@ mod hosts;
 mod idle;
 mod oracle;
 mod reliability;
+mod resend;
 mod sampling;
 mod scripts;
 mod simplify;
@@ -61,6 +62,9 @@ pub fn shrink(plan: &Plan, history: &[Entry], violated: SimTime, oracle: &mut dy
 /// Like [`shrink`], and uses the violation's witness in `run` to decide what to remove first.
 pub fn shrink_run(plan: &Plan, run: &FailingRun, oracle: &mut dyn Oracle) -> Plan {
     let mut shrinker = Shrinker::new(plan, run, oracle);
+    if shrinker.drop_requests() {
+        return shrinker.best;
+    }
     let without_writes = shrinker.drop_warm_up_writes();
     let run = without_writes.as_ref().unwrap_or(run);
     let cheaper = shrinker
@@ -133,6 +137,9 @@ pub fn shrink_run(plan: &Plan, run: &FailingRun, oracle: &mut dyn Oracle) -> Pla
 #[doc(hidden)]
 pub fn cheapen(plan: &Plan, run: &FailingRun, oracle: &mut dyn Oracle) -> Plan {
     let mut shrinker = Shrinker::new(plan, run, oracle);
+    if shrinker.drop_requests() {
+        return shrinker.best;
+    }
     let without_writes = shrinker.drop_warm_up_writes();
     shrinker.descend(without_writes.as_ref().unwrap_or(run));
     in_order(shrinker.best)

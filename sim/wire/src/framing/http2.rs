@@ -9,13 +9,13 @@ pub(crate) const HEADER_LEN: usize = 9;
 pub(crate) const GRPC_PREFIX_LEN: usize = 5;
 
 /// The largest payload that every peer accepts.
-const PAYLOAD_MAX: usize = 1 << 14;
+pub(crate) const PAYLOAD_MAX: usize = 1 << 14;
 
 /// The types of frames.
 pub(crate) const DATA: u8 = 0;
 pub(crate) const HEADERS: u8 = 1;
 pub(crate) const RST_STREAM: u8 = 3;
-const SETTINGS: u8 = 4;
+pub(crate) const SETTINGS: u8 = 4;
 pub(crate) const PUSH_PROMISE: u8 = 5;
 pub(crate) const GOAWAY: u8 = 7;
 pub(crate) const WINDOW_UPDATE: u8 = 8;

@@ -18,7 +18,7 @@ use serde::{Deserialize, Serialize};
 use squall_collections::internal::Collect;
 use squall_history::{
     Entry, EntryKind, LostOperation, Party, SimTime, View, calls::site_pattern,
-    internal::FileCallRecord, stacks::DumpReason,
+    internal::{Comparison, FileCallRecord, resent}, stacks::DumpReason,
 };
 use squall_judge::{Verdict, check_all};
 use squall_report::internal::{
@@ -38,6 +38,8 @@ pub(crate) struct Observed {
     pub(super) stalled: Vec<String>,
     /// The read that missed a write, unless that write is known to be lost.
     pub(super) stale_read: Option<Response>,
+    /// The conclusion about a pair or a cut.
+    pub(super) comparison: Option<Box<Comparison>>,
     /// The violation and the encoded history, for [`Question::History`].
     pub(super) history: Option<(Failure, String)>,
     /// The operations that power losses undid, and the calls that failed, for [`Question::Files`].
@@ -129,6 +131,7 @@ impl ObserveJob {
         if let Some((failure, history)) = found.filter(is_same) {
             observed.violated_at = Some(failure.at);
             observed.fired = fired_faults(&history);
+            observed.comparison = resent(&history).and_then(|it| it.1);
             observed.stalled = stalled_functions(&history, failure.at, failure.ops.clone());
             if Place::may_be_local(&failure.exact.violation.checker, failure.exact.family())
                 && !failure.is_loss

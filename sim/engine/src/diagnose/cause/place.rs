@@ -46,7 +46,7 @@ fn leads_to(class: &str, place: &Place) -> bool {
         Place::Lost(_) => class == POWER_LOSS,
         Place::Damage => DAMAGE.contains(&class),
         Place::Race(_) => class == STALL,
-        Place::Test(_) | Place::LocalRead | Place::Error | Place::Rule | Place::Unknown => false,
+        Place::Test(_) | Place::Request(_) | Place::LocalRead | Place::Error | Place::Rule | Place::Unknown => false,
     }
 }
 
@@ -58,6 +58,9 @@ fn is_on_disk(class: &str) -> bool {
 fn own_place(target: &Target) -> Option<Place> {
     let has_only_name =
         [IncidentKind::FailedCommand, IncidentKind::FailedCheck].map(IncidentKind::name);
+    if let Some(endpoint) = &target.endpoint {
+        return Some(Place::Request(endpoint.clone()));
+    }
     match has_only_name.contains(&&*target.violation.kind) {
         true => target.test.clone().map(Place::Test),
         false => target.cause.as_ref().map(|_| Place::Error),
@@ -246,7 +249,7 @@ pub(super) fn has_part(bench: &mut Bench<'_>, plan: &Plan, part: &Place) -> Resu
             Some(limited) => is_needed(bench)? && failing(bench, &limited)?.is_some(),
             None => false,
         },
-        Place::Test(_) | Place::Error => own_place(bench.target).as_ref() == Some(part),
+        Place::Test(_) | Place::Request(_) | Place::Error => own_place(bench.target).as_ref() == Some(part),
         Place::LocalRead | Place::Unknown if own_place(bench.target).is_some() => false,
         Place::LocalRead | Place::Unknown
             if !Place::may_be_local(&bench.target.violation.checker, bench.target.family())

@@ -108,6 +108,11 @@ pub(crate) fn keeps_triggers(index: u64) -> bool {
 pub(crate) fn variation(plan: &Plan, index: u64) -> Variation {
     let rng = &mut stream(index, "a variation of a regression");
     let (mut it, is_first) = (plan.clone().into_scenario(), index < ROUND);
+    if let Some(resend) = plan.resend().filter(|it| it.request.is_some()) {
+        let varied = resend.variation(index, plan.may_kill_in_request());
+        let about = varied.describe_interruption();
+        return finish(plan, it.with_resend(varied), about, index);
+    }
     if plan.runs_test() && move_holds(&mut it, index) {
         return finish(plan, it, "holds at nearby places".to_string(), index);
     }
@@ -200,6 +205,12 @@ fn move_holds(plan: &mut Scenario, index: u64) -> bool {
 /// Returns `plan` with `factor` times the work, under the timing of the variation `index`.
 pub(crate) fn longer(plan: &Plan, factor: u64, index: u64) -> Variation {
     let mut it = plan.clone().into_scenario();
+    // A fix often merges calls, so that the plan's own is no longer reached.
+    if let Some(resend) = plan.resend().filter(|it| it.request.is_some()) {
+        let earlier = resend.earlier(factor - 1);
+        let about = earlier.describe_interruption();
+        return finish(plan, it.with_resend(earlier), about, index);
+    }
     let about = match index % 2 {
         0 => stretch(&mut it, 100 * factor),
         _ => prepend(&mut it, 100 * factor),

@@ -181,7 +181,7 @@ impl<'a> Launcher<'a> {
             return Ok(first);
         }
         let mut request = request.clone();
-        request.task.trace = first.trace;
+        (request.task.trace, request.task.concluded) = (first.trace, first.concluded.take());
         let (request, context) = (&request, (&self.executor, &self.known));
         let case = &mut Case::default();
         case.stage = self.stage;

@@ -103,9 +103,11 @@ impl<'a> ScheduledRun<'a> {
 }
 
 /// Returns the runs of a shard, or of the whole sweep, in order: the probes that broke a service,
-/// plans, then canaries (scenarios that are expected to fail), then all other scenarios seed by seed.
+/// plans, then canaries (scenarios that are expected to fail), then pairs and cuts of requests, then
+/// all other scenarios seed by seed.
 ///
-/// Canaries come early so that they have a result even if the sweep runs out of time.
+/// Canaries come early so that they have a result even if the sweep runs out of time. Pairs and cuts
+/// are cheap and finite, so they do not wait for the seeds of a swarm.
 pub(super) fn schedule(
     entries: &[ScenarioEntry],
     seeds: Range<u64>,
@@ -115,6 +117,8 @@ pub(super) fn schedule(
     let (canaries, ordinary): (Vec<_>, Vec<_>) = scenarios
         .into_iter()
         .partition(|entry| entry.within_seeds.is_some());
+    let cases_of = |entry: &ScenarioEntry| entry.measurements.as_ref()?.request_cases();
+    let (listed, ordinary): (Vec<_>, Vec<_>) = ordinary.into_iter().partition(|it| cases_of(it).is_some());
     let (first_seed, plan_count) = (seeds.start, plans.len() as u64);
     let plan_runs = plans.into_iter().zip(0..).map(|(entry, i)| ScheduledRun {
         entry,
@@ -156,6 +160,15 @@ pub(super) fn schedule(
         probe: None,
         shard_key: plan_count + n,
     });
+    let case_runs = listed.into_iter().flat_map(move |entry| {
+        let count = cases_of(entry).unwrap_or(0).min(count_of(entry));
+        (0..count).map(move |n| ScheduledRun {
+            entry,
+            seed: Some(first_seed.saturating_add(n)),
+            probe: None,
+            shard_key: n,
+        })
+    });
     let probes = entries
         .iter()
         .flat_map(|entry| entry.failed_probes().map(move |it| (entry, it)));
@@ -174,6 +187,7 @@ pub(super) fn schedule(
     probe_runs
         .chain(plan_runs)
         .chain(canary_runs)
+        .chain(case_runs)
         .chain(ordinary_runs.filter(is_needed))
         .filter(move |run| run.is_in(shard))
 }

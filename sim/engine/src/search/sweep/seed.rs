@@ -6,6 +6,7 @@ use crate::{
     artifacts::{
         create_report_dir, replay_hint, run_dir, save_aborted, save_recorded_to, trace_window,
     },
+    decide::requests::Concluded,
     diagnose::cause::Ledger,
     guard::{known::KnownSources, regression::attempt_plan},
     history,
@@ -89,6 +90,8 @@ pub(crate) struct SeedTask {
     pub(super) stops_at_limits: bool,
     /// The period whose messages a saved run needs, if a clone has shown it.
     pub(super) trace: Option<(SimTime, SimTime)>,
+    /// The conclusion about its requests, if a clone has reached one.
+    pub(super) concluded: Option<Concluded>,
     /// The file to write the history to, for comparison with a second run.
     pub(super) history: Option<OsString>,
     /// The [appearances](Ledger::appearance) with which a failed run is probably a repeat, and is not saved.
@@ -113,6 +116,8 @@ pub(crate) struct SeedRun {
     pub(crate) test: TestFacts,
     /// The [`SeedTask::trace`] with which to repeat a failure that has not been saved.
     pub(super) trace: Option<(SimTime, SimTime)>,
+    /// Likewise, the [`SeedTask::concluded`].
+    pub(super) concluded: Option<Concluded>,
 }
 
 /// The details that `run` prints about a run that it stops at.
@@ -135,6 +140,7 @@ impl From<RunResult> for SeedRun {
             is_cut_off: false,
             test: TestFacts::default(),
             trace: None,
+            concluded: None,
         }
     }
 }
@@ -157,6 +163,7 @@ impl SeedTask {
             clone_limit: None,
             stops_at_limits: false,
             trace: None,
+            concluded: None,
             history: None,
             saved_enough: vec![],
             may_clone: true,
@@ -346,6 +353,7 @@ impl Task for SeedTask {
 
     fn execute(self, systems: &Systems) -> Result<SeedRun, Error> {
         let (loaded, plan) = self.load(systems)?;
+        systems.memo().expect(self.concluded.clone());
         let mut recording = Recording::new(&plan, systems)?;
         recording.window = self.trace.filter(|_| !matches!(self.save, Save::Nowhere));
         let (ran, exceeded) = stop::accepting(|| self.simulate(&plan, &recording, systems));
@@ -426,6 +434,7 @@ impl Task for SeedTask {
             test: test.unwrap_or_default(),
             notice,
             trace: trace.flatten(),
+            concluded: Concluded::of(&checked.run.digest, &checked.run.history),
             ..record.into()
         })
     }

@@ -98,7 +98,7 @@ pub(super) struct Executor {
     /// The host of all commands.
     pub(super) id: ClientId,
     context: Arc<RunContext>,
-    process: Arc<Process>,
+    pub(super) process: Arc<Process>,
     host: Box<dyn CommandHost>,
     quiet_until: Arc<Mutex<SimTime>>,
     state: Mutex<State>,

@@ -24,7 +24,7 @@ use squall_history::{
     ClientId, CommandOp, Entry, EntryKind, Event, EventKind, Schedule, SimTime,
     internal::executions, stream,
 };
-use squall_machine::SimEnv;
+use squall_machine::{Process, SimEnv};
 use squall_scenario::workloads::{COMMANDS, OpSource, OpTiming};
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -339,6 +339,19 @@ impl CommandClients {
             (failures, passes, errors) = (failures + 1, 0, Errors::default());
             self.context.sleep(pause).await;
         }
+    }
+
+    /// Runs each command of the load once, unless their preparation has failed.
+    pub(crate) async fn run_each_once(&self) {
+        let client = ClientId(self.context.plan.command_clients().start);
+        for command in self.commands(Schedule::is_load) {
+            self.take_turn(client, command).await;
+        }
+    }
+
+    /// Returns the process on the commands' host.
+    pub(crate) fn process(&self) -> Arc<Process> {
+        self.executor.process.clone()
     }
 
     /// Returns whether the load has commands that can run again.

@@ -40,6 +40,9 @@ impl Kernel {
             self.process.report_call(Side::After, &previous);
         }
         if self.call().announced.is_none() && !self.process.is_held() {
+            if let Some(delay) = self.process.delay_before(&call) {
+                return Err(Wait::delay(self.clock.after(delay.as_nanos() as u64)).into());
+            }
             self.process.report_call(Side::Before, &call);
             self.call().announced = Some(call);
         }

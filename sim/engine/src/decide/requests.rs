@@ -1,0 +1,114 @@
+//! Decides whether a pair or a cut has had results that no undisturbed run has.
+//!
+//! The service is its own specification. Each *reference* reruns the plan from the same state, and
+//! sends the requests in turn, or leaves one out:
+//!
+//! ```text
+//! pair   A, B │ B, A │ without the one that failed
+//! cut    done │ done, and then retried │ not done
+//! ```
+//!
+//! A difference counts only if a later start does not change the value anyway, and if it remains
+//! when all runs give the service another minute to settle.
+
+mod account;
+mod compare;
+mod memo;
+mod orders;
+
+pub(crate) use memo::{Concluded, Memo, ResendJob};
+
+use crate::{Error, Systems, lab::change::Change, lab::further_runs};
+use compare::{Difference, Noise};
+use memo::Reruns;
+use squall_history::internal::{Agreement, Comparison, Notice, ResendRecord, resent};
+use squall_run::{
+    Run,
+    internal::{Control, Order},
+};
+use squall_scenario::{Plan, internal::requests::Resend};
+use std::sync::Arc;
+
+/// An undisturbed run, and the first way in which the examined run differs from it.
+struct Reference {
+    order: Order,
+    record: Arc<ResendRecord>,
+    difference: Option<Difference>,
+}
+
+/// Adds the conclusion about the plan's `resend` section to the history of `run`.
+pub(crate) fn decide(plan: &Plan, change: &Change, run: &mut Run, systems: &Systems) -> Result<(), Error> {
+    let Some((resend, (record, None))) = plan.resend().and_then(|it| Some((it, resent(&run.history)?))) else {
+        return Ok(());
+    };
+    let mut reruns = Reruns::new(plan, change, systems);
+    let comparison = match systems.memo().take_conclusion(&run.digest) {
+        Some(comparison) => Ok(comparison),
+        None => conclude(&mut reruns, resend, &record),
+    };
+    run.cpu += reruns.cpu;
+    further_runs::append(run, vec![Notice::Compared(comparison?.into())]);
+    Ok(())
+}
+
+fn conclude(reruns: &mut Reruns<'_>, resend: &Resend, record: &ResendRecord) -> Result<Comparison, Error> {
+    if let Some(reason) = &record.unreached {
+        return Ok(account::untested(resend, reason));
+    }
+    let mut references = examine(reruns, resend, record, false)?;
+    let mut shown = record;
+    // More time can only change the later responses.
+    let may_converge = references.iter().all(|it| it.difference.is_some())
+        && references.iter().any(|it| matches!(it.difference, Some(Difference::Later { .. })));
+    let patient = Control { is_patient: true, ..Control::default() };
+    let rerun = may_converge.then(|| reruns.run(patient)).transpose()?;
+    if let Some(rerun) = &rerun {
+        if let Some(reason) = &rerun.unreached {
+            return Ok(account::untested(resend, &format!("in a second run, {reason}")));
+        }
+        (references, shown) = (examine(reruns, resend, rerun, true)?, rerun);
+    }
+    if let Some(reason) = compare::why_blind(resend, &references) {
+        return Ok(account::untested(resend, &reason));
+    }
+    let agreement = match references.iter().any(|it| it.difference.is_none()) {
+        true if resend.with.is_some() && has_own_error(shown, &references) => Agreement::SameButError,
+        true => Agreement::Same,
+        false if resend.with.is_some() => Agreement::Race,
+        false => Agreement::HalfDone,
+    };
+    Ok(account::comparison(agreement, resend, shown, &references))
+}
+
+/// Returns whether one of a pair has had a server error, although the first serial order has none.
+fn has_own_error(record: &ResendRecord, references: &[Reference]) -> bool {
+    let has_error = |it: &ResendRecord| it.answers.iter().flatten().any(|it| it.status.is_unknown());
+    has_error(record) && references.first().is_some_and(|it| !has_error(&it.record))
+}
+
+/// Compares `record` with the references that can explain it, up to the first that does.
+fn examine(reruns: &mut Reruns<'_>, resend: &Resend, record: &ResendRecord, is_patient: bool) -> Result<Vec<Reference>, Error> {
+    let (mut all, mut noise) = (Vec::<Reference>::new(), Noise::default());
+    let orders = orders::candidates(resend, record, is_patient);
+    // Most runs match a reference as it is, so the noise is learned only in a second pass.
+    for learns in [false, true] {
+        all.clear();
+        for order in orders.iter().copied() {
+            let control = |is_patient, is_shifted| Control { order: Some(order), is_patient, is_shifted };
+            let reference = reruns.run(control(is_patient, false))?;
+            let mut difference = compare::difference(resend, record, &reference, &noise);
+            if learns && difference.is_some() {
+                let shifted = reruns.run(control(false, true))?;
+                noise.learn(&*reruns.run(control(false, false))?, &shifted);
+                let differs = |other| compare::difference(resend, record, other, &noise);
+                difference = differs(&shifted).and(differs(&reference));
+            }
+            let is_match = difference.is_none();
+            all.push(Reference { order, record: reference, difference });
+            if is_match {
+                return Ok(all);
+            }
+        }
+    }
+    Ok(all)
+}

@@ -1,0 +1,125 @@
+//! Makes the reruns of a `resend` section. All seeds with one script share its references.
+
+use crate::{
+    Error, Systems,
+    lab::{change::Change, executor::Job, further_runs, simulate},
+};
+use serde::{Deserialize, Serialize};
+use sha2::{Digest, Sha256};
+use squall_history::{
+    Entry,
+    internal::{Comparison, ResendRecord, resent},
+};
+use squall_run::internal::{Control, Trial};
+use squall_scenario::Plan;
+use std::{
+    collections::BTreeMap,
+    sync::{Arc, Mutex, MutexGuard, PoisonError},
+    time::Duration,
+};
+
+/// The bytes of responses above which a process forgets its references.
+const BYTES_MAX: usize = 64 << 20;
+
+/// The conclusion about the run with a digest. A repeat of that run need not reach it again.
+#[derive(Clone, Serialize, Deserialize)]
+pub(crate) struct Concluded(String, Comparison);
+
+impl Concluded {
+    pub(crate) fn of(digest: &str, history: &[Entry]) -> Option<Concluded> {
+        Some(Concluded(digest.to_string(), *resent(history)?.1?))
+    }
+}
+
+#[derive(Default)]
+struct Known {
+    /// The references, by the hash of their plan and control.
+    records: BTreeMap<Vec<u8>, Arc<ResendRecord>>,
+    bytes: usize,
+    concluded: Option<Concluded>,
+}
+
+/// The results that a process has. Runs are deterministic, so using them changes only the cost.
+#[derive(Default)]
+pub(crate) struct Memo(Mutex<Known>);
+
+impl Memo {
+    fn lock(&self) -> MutexGuard<'_, Known> {
+        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    /// Stores the conclusion of another process for the next run.
+    pub(crate) fn expect(&self, concluded: Option<Concluded>) {
+        self.lock().concluded = concluded;
+    }
+
+    pub(super) fn take_conclusion(&self, digest: &str) -> Option<Comparison> {
+        self.lock().concluded.take_if(|it| it.0 == digest).map(|it| it.1)
+    }
+
+    fn store(&self, key: Vec<u8>, record: Arc<ResendRecord>) {
+        let known = &mut *self.lock();
+        known.bytes += record.after.iter().flatten().map(|it| it.body.len()).sum::<usize>();
+        if known.bytes > BYTES_MAX {
+            (known.records, known.bytes) = Default::default();
+        }
+        known.records.insert(key, record);
+    }
+}
+
+/// A rerun with a control. It returns its record and its CPU time.
+#[derive(Serialize, Deserialize)]
+pub(crate) struct ResendJob(Change);
+
+impl Job for ResendJob {
+    const NAME: &'static str = "resend";
+    type Output = (Box<ResendRecord>, Duration);
+
+    fn execute(self, plan: &Plan, systems: &Systems) -> Result<Self::Output, Error> {
+        let run = simulate::unchecked(plan, &self.0, systems)?;
+        let (record, _) = resent(&run.history).ok_or_else(|| Error::harness("it sent no requests"))?;
+        Ok((record, run.cpu))
+    }
+}
+
+pub(super) struct Reruns<'r> {
+    plan: &'r Plan,
+    change: &'r Change,
+    systems: &'r Systems,
+    /// The plan without its faults, its interruption and its labels.
+    undisturbed: Plan,
+    pub(super) cpu: Duration,
+}
+
+impl<'r> Reruns<'r> {
+    pub(super) fn new(plan: &'r Plan, change: &'r Change, systems: &'r Systems) -> Reruns<'r> {
+        let resend = plan.resend().expect("the plan has requests").undisturbed();
+        let mut calm = plan.clone().into_scenario().with_resend(resend);
+        (calm.faults, calm.about, calm.seed, calm.regression) = Default::default();
+        Reruns {
+            plan,
+            change,
+            systems,
+            undisturbed: Plan::try_from(calm).expect("a plan without its faults is a plan"),
+            cpu: Duration::ZERO,
+        }
+    }
+
+    /// Runs the plan with `control`.
+    pub(super) fn run(&mut self, control: Control) -> Result<Arc<ResendRecord>, Error> {
+        let trial = Trial { control, ..Trial::default() };
+        let (plan, change) = match control.order {
+            Some(_) => (&self.undisturbed, Change::default().with_trial(trial)),
+            None => (self.plan, self.change.with_trial(trial)),
+        };
+        let key = Sha256::digest(format!("{change:?} {}", plan.to_yaml_text())).to_vec();
+        if let Some(known) = self.systems.memo().lock().records.get(&key) {
+            return Ok(known.clone());
+        }
+        let (record, cpu) = further_runs::launch(ResendJob(change), plan, self.systems)?;
+        let record = Arc::<ResendRecord>::from(record);
+        self.cpu += cpu;
+        self.systems.memo().store(key, record.clone());
+        Ok(record)
+    }
+}

@@ -1,0 +1,107 @@
+//! The results of requests that a plan sends again, together or with an interruption.
+
+use crate::NodeId;
+use serde::{Deserialize, Serialize};
+use std::fmt;
+
+/// The status of a response. A gRPC error is its code plus [`Status::GRPC`].
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Status(pub u16);
+
+impl Status {
+    /// The connection was refused, or ended before a whole response.
+    pub const BROKEN: Status = Status(0);
+    /// No response arrived in time.
+    pub const UNANSWERED: Status = Status(1);
+    /// The offset of gRPC's codes.
+    pub const GRPC: u16 = 1_000;
+
+    /// Returns whether the service has accepted the request.
+    pub fn is_success(self) -> bool {
+        (200..400).contains(&self.0)
+    }
+
+    /// Returns whether the request may have taken effect, although it has failed.
+    pub fn is_unknown(self) -> bool {
+        match self.0.checked_sub(Status::GRPC) {
+            Some(code) => matches!(code, 1 | 2 | 4 | 13..=15),
+            None => !(200..500).contains(&self.0),
+        }
+    }
+}
+
+impl fmt::Display for Status {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match *self {
+            Status::BROKEN => f.write_str("a broken connection"),
+            Status::UNANSWERED => f.write_str("no response"),
+            Status(code @ Status::GRPC..) => write!(f, "gRPC code {}", code - Status::GRPC),
+            Status(code) => write!(f, "{code}"),
+        }
+    }
+}
+
+/// A request as it was sent, and its response.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Answer {
+    /// The method and the target.
+    pub request: String,
+    /// The start of the request's body.
+    pub sent: String,
+    /// The status of the response.
+    pub status: Status,
+    /// The body of the response. That of gRPC is in JSON.
+    pub body: String,
+}
+
+/// What a plan's `resend` section has observed. A request that was not sent has no answer.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct ResendRecord {
+    /// The answers to the request, and to its partner or its retry.
+    pub answers: [Option<Answer>; 2],
+    /// The index of the one that arrived last.
+    pub last: usize,
+    /// The answers to the later requests.
+    pub after: Vec<Option<Answer>>,
+    /// The call at which the request was interrupted.
+    pub call: Option<String>,
+    /// The node that was killed there.
+    pub killed: Option<NodeId>,
+    /// The calls of both requests, in order.
+    pub calls: Vec<String>,
+    /// The reason why the run has tested nothing, if it has.
+    pub unreached: Option<String>,
+}
+
+/// The result of comparing a [`ResendRecord`] with those of undisturbed runs.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum Agreement {
+    /// An undisturbed run has the same results.
+    Same,
+    /// Likewise, but one of a pair failed with a server error that it does not get in turn.
+    SameButError,
+    /// The undisturbed runs could not show a difference.
+    Untested,
+    /// No serial order has the results of the pair.
+    Race,
+    /// The interrupted request is neither done nor not done.
+    HalfDone,
+}
+
+/// The conclusion about a [`ResendRecord`], which is added after the run.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Comparison {
+    /// The result.
+    pub agreement: Agreement,
+    /// The endpoint that was cut, or both of a pair. A failure belongs to the first.
+    pub endpoints: Vec<String>,
+    /// One line with the results of both sides.
+    pub summary: String,
+    /// For a violation, the interruption that it needs.
+    #[serde(default, skip_serializing_if = "String::is_empty")]
+    pub cause: String,
+    /// For a violation, the requests and their calls.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub details: Vec<String>,
+}

@@ -1,0 +1,28 @@
+//! The changes with which the engine reruns a plan's `resend` section, to compare the results.
+
+use serde::{Deserialize, Serialize};
+use squall_history::NodeId;
+
+/// The changes to one rerun. The default has none.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Control {
+    /// The order in which the requests are sent, in place of the interruption.
+    pub order: Option<Order>,
+    /// If true, the service gets much more time to settle.
+    pub is_patient: bool,
+    /// If true, every request comes a little later, which shows the values that depend on the time.
+    pub is_shifted: bool,
+}
+
+/// A way to send a request and its partner, or its retry, one after the other.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Order {
+    /// Whether each is sent at all.
+    pub sends: [bool; 2],
+    /// If true, the partner comes first.
+    pub is_swapped: bool,
+    /// If true, later requests cannot use the values in the response to the first.
+    pub loses_response: bool,
+    /// The node that is killed and restarted between the request and its retry.
+    pub killed: Option<NodeId>,
+}

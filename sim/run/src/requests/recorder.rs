@@ -1,0 +1,92 @@
+//! Collects the tests' requests in a probe, with the calls that each causes.
+
+use super::sender::{body_text, decoded_credentials};
+use squall_collections::internal::DynSort;
+use squall_history::{NodeId, SimTime};
+use squall_machine::internal::RelayedWrite;
+use squall_scenario::internal::requests::{Call, Recorded, Recording};
+use squall_wire::internal::{Exchange, Exchanges};
+use std::collections::BTreeMap;
+
+/// The headers that concern one connection or encoding. The sender writes its own.
+const DROPPED: [&str; 7] = [
+    "accept-encoding",
+    "connection",
+    "content-length",
+    "expect",
+    "grpc-accept-encoding",
+    "grpc-timeout",
+    "transfer-encoding",
+];
+
+/// The most calls of one request that are kept.
+const CALLS_MAX: usize = 1_000;
+
+#[derive(Default)]
+pub(super) struct RequestRecorder {
+    /// The clients' connections, each with its server.
+    connections: BTreeMap<u64, ((NodeId, u16), Exchanges)>,
+    calls: Vec<(SimTime, Call)>,
+    /// The start of each execution of the tests.
+    starts: Vec<SimTime>,
+}
+
+impl RequestRecorder {
+    pub(super) fn begin_execution(&mut self, at: SimTime) {
+        self.starts.push(at);
+    }
+
+    /// Follows a write between a client and `node`.
+    pub(super) fn wrote(&mut self, node: NodeId, write: &RelayedWrite<'_>) {
+        if !self.starts.is_empty() {
+            let new = || ((node, write.port), Exchanges::default());
+            let (_, exchanges) = self.connections.entry(write.connection).or_insert_with(new);
+            exchanges.sent(write.at, write.by, write.bytes);
+        }
+    }
+
+    pub(super) fn add_call(&mut self, at: SimTime, call: Call) {
+        self.calls.push((at, call));
+    }
+
+    pub(super) fn finish(mut self) -> Recording {
+        let mut recording = Recording {
+            has_traffic: !self.connections.is_empty(),
+            ..Recording::default()
+        };
+        let mut all = Vec::new();
+        for (to, exchanges) in std::mem::take(&mut self.connections).into_values() {
+            all.extend(exchanges.close().into_iter().map(|it| (to, it)));
+        }
+        all.dyn_sort_by_key(|it| it.1.start);
+        for (to, exchange) in all {
+            let is_second = self.starts.get(1).is_some_and(|it| exchange.start >= *it);
+            recording.executions[usize::from(is_second)].extend(self.recorded(to, exchange));
+        }
+        recording
+    }
+
+    fn recorded(&self, to: (NodeId, u16), exchange: Exchange) -> Option<Recorded> {
+        let Exchange { request, response, status, start, end } = exchange;
+        let calls = &self.calls[self.calls.partition_point(|it| it.0 < start)..];
+        let calls = calls.iter().take_while(|it| it.0 <= end).take(CALLS_MAX);
+        let headers = request.headers.into_iter().filter(|it| !DROPPED.contains(&&*it.0));
+        let (body, is_binary) = match String::from_utf8(request.body) {
+            Ok(text) => (text, false),
+            Err(error) => (error.as_bytes().iter().copied().map(char::from).collect(), true),
+        };
+        Some(Recorded {
+            to,
+            line: request.line,
+            headers: headers.map(decoded_credentials).collect(),
+            body,
+            is_binary,
+            status: status?,
+            response: body_text(&response),
+            response_headers: response.headers,
+            start: start.since(SimTime(0)),
+            end: end.since(SimTime(0)),
+            calls: calls.map(|it| it.1.clone()).collect(),
+        })
+    }
+}

@@ -1,0 +1,303 @@
+//! Performs a plan's `resend` section.
+//!
+//! ```text
+//! pair   before │ A up to its call │ B, until it ends or waits │ the rest of both │ settle │ after
+//! cut    before │ A up to its call │ the cut │ settle │ a retry if A has failed │ settle │ after
+//! ```
+
+use super::{
+    control::{Control, Order},
+    sender::{RETRY_INTERVAL, Reply, Sender, TIMEOUT},
+    watch::{CallWatch, FAULT, Hit},
+};
+use crate::{
+    clients::command_clients::CommandClients, context::RunContext,
+    faults::interpreter::Interpreter, record::call_survey::CallSurvey,
+};
+use futures_util::future::join;
+use squall_effect::Effect;
+use squall_history::{
+    EntryKind, Event, EventKind, FaultRef, NodeId,
+    internal::{Answer, Notice, ResendRecord},
+};
+use squall_scenario::internal::requests::{Interruption, Resend, Step};
+use std::{collections::BTreeMap, time::Duration};
+
+/// The event of a run that only executes the tests, because they have no request to pair or cut.
+const RACES_UNTESTED: Event = Event::custom(&EventKind {
+    name: "races-untested",
+    subject: None,
+    about: "the tests made no write with HTTP/1 or unary gRPC",
+});
+
+/// The time that the service gets to settle, and the further time in a patient run. The latter
+/// outlasts jobs that run every minute.
+const SETTLING: [Duration; 2] = [Duration::from_secs(1), Duration::from_secs(65)];
+
+/// The later start of a patient run, so that a clock's next minute does not begin at the same step.
+const PATIENT_START: Duration = Duration::from_secs(7);
+
+/// The additional pause before each part of a shifted run, which changes times in whole seconds.
+const SHIFT: Duration = Duration::from_millis(1_130);
+
+/// The pause between two requests that are sent in turn, and before a held one continues.
+const GAP: Duration = Duration::from_millis(5);
+
+/// The time after which a lost message resets its connection.
+const LOSS: Duration = Duration::from_millis(50);
+
+/// The number of attempts of a request after a cut. A pool may hand out connections that have died.
+const ATTEMPTS: usize = 3;
+
+/// Performs `resend`. With a `survey`, a section without requests records those of the tests in it.
+pub(crate) async fn perform(
+    interpreter: &Interpreter,
+    commands: &CommandClients,
+    resend: &Resend,
+    survey: Option<&CallSurvey>,
+) {
+    let context = &*interpreter.context;
+    let watch = context.call_watch.as_deref().expect("a plan with `resend` has a watch");
+    if resend.request.is_none() {
+        for _ in 0..if survey.is_some() { 2 } else { 1 } {
+            watch.record_execution(context.now());
+            commands.run_each_once().await;
+        }
+        survey.inspect(|it| it.set_requests(watch.take_recording()));
+        let event = RACES_UNTESTED;
+        return context.record(EntryKind::Event { event, node: None });
+    }
+    let mut script = Script {
+        interpreter,
+        context,
+        watch,
+        sender: Sender { context, process: commands.process(), resend },
+        resend,
+        control: context.trial().control,
+        variables: resend.variables(),
+        record: ResendRecord::default(),
+    };
+    script.record.unreached = script.run().await.err();
+    script.record.calls = watch.with_story(|it| std::mem::take(&mut it.lines));
+    context.record(Notice::Resent(script.record.into()).into_entry());
+}
+
+struct Script<'r> {
+    interpreter: &'r Interpreter,
+    context: &'r RunContext,
+    watch: &'r CallWatch,
+    sender: Sender<'r>,
+    resend: &'r Resend,
+    control: Control,
+    variables: BTreeMap<String, Option<String>>,
+    record: ResendRecord,
+}
+
+impl Script<'_> {
+    /// Fails with the reason if the run cannot test anything.
+    async fn run(&mut self) -> Result<(), String> {
+        let (resend, context) = (self.resend, self.context);
+        context.sleep(PATIENT_START * self.control.is_patient.into() + self.shift()).await;
+        for step in &resend.before.0 {
+            let answer = self.send(step, 1).await;
+            if let Some(Answer { request, status, .. }) = answer.filter(|it| !it.status.is_success() && !step.is_safe()) {
+                return Err(format!("`{request}` got {status} while it prepared the data"));
+            }
+        }
+        let steps = resend.pair().expect("the section has a request");
+        let [Some(first), Some(second)] = steps.map(|it| it.filled(&self.variables)) else {
+            return Err(format!("no response had a value that {} needs", steps[0].name()));
+        };
+        context.sleep(self.shift()).await;
+        let pair = [&first, &second];
+        let replies = match self.control.order {
+            Some(order) => self.in_turn(pair, order).await,
+            None if resend.with.is_some() => self.together(pair).await?.map(Some),
+            None => self.cut(&first).await?,
+        };
+        // If both set a variable, the first keeps it.
+        for (index, reply) in replies.into_iter().enumerate().rev() {
+            let is_lost = index == 0 && self.control.order.is_some_and(|it| it.loses_response);
+            if let Some(reply) = reply.as_ref().filter(|_| !is_lost) {
+                self.bind(pair[index], reply);
+            }
+            self.record.answers[index] = reply.map(|it| it.answer);
+        }
+        self.settle().await;
+        for step in &resend.after.0 {
+            let answer = self.send(step, if resend.with.is_none() { ATTEMPTS } else { 1 }).await;
+            self.record.after.push(answer);
+        }
+        Ok(())
+    }
+
+    fn shift(&self) -> Duration {
+        SHIFT * self.control.is_shifted.into()
+    }
+
+    async fn settle(&self) {
+        let pair = self.resend.pair().into_iter().flatten();
+        let usual = pair.map(|it| it.wait).fold(SETTLING[0], Duration::max);
+        let further = SETTLING[1] * self.control.is_patient.into();
+        self.context.sleep(usual + further + self.shift()).await;
+    }
+
+    fn bind(&mut self, step: &Step, reply: &Reply) {
+        for keep in step.keep.0.iter().filter(|_| reply.answer.status.is_success() || step.is_safe()) {
+            if let Some(found) = reply.values.iter().find(|it| it.path == keep.1) {
+                self.variables.insert(keep.0.clone(), Some(found.value.clone()));
+            }
+        }
+    }
+
+    /// Sends a request before or after the pair, unless it needs a value that no response has had.
+    async fn send(&mut self, step: &Step, attempts: usize) -> Option<Answer> {
+        let reply = self.persist(&step.filled(&self.variables)?, attempts).await;
+        self.bind(step, &reply);
+        self.context.sleep(step.wait).await;
+        Some(reply.answer)
+    }
+
+    /// Sends `step` again while it gets a server error.
+    async fn persist(&self, step: &Step, attempts: usize) -> Reply {
+        let mut reply = self.sender.send(step).await;
+        for _ in 1..attempts {
+            if reply.answer.status.is_unknown() {
+                self.context.sleep(RETRY_INTERVAL).await;
+                reply = self.sender.send(step).await;
+            }
+        }
+        reply
+    }
+
+    /// Sends one of the pair, and adds it to the story.
+    async fn tell(&self, index: usize, step: &Step, attempts: usize) -> Reply {
+        self.watch.with_story(|it| it.is_running[index] = true);
+        let reply = self.persist(step, attempts).await;
+        self.watch.with_story(|it| {
+            it.is_running[index] = false;
+            it.add(Some(index), &format!("gets {}", reply.answer.status));
+        });
+        reply
+    }
+
+    async fn in_turn(&mut self, pair: [&Step; 2], order: Order) -> [Option<Reply>; 2] {
+        let (mut replies, is_cut) = ([None, None], self.resend.with.is_none());
+        let first = usize::from(order.is_swapped);
+        self.record.last = 1 - first;
+        if order.sends[first] {
+            replies[first] = Some(self.sender.send(pair[first]).await);
+        }
+        self.context.sleep(GAP).await;
+        if let Some(node) = order.killed {
+            self.restart(node).await;
+        }
+        match is_cut {
+            true => self.settle().await,
+            false if self.control.is_shifted => self.context.sleep(SHIFT.max(pair[first].wait)).await,
+            false => {}
+        }
+        if order.sends[1 - first] {
+            let attempts = if is_cut { ATTEMPTS } else { 1 };
+            replies[1 - first] = Some(self.persist(pair[1 - first], attempts).await);
+        }
+        replies
+    }
+
+    fn not_reached(&self, step: &Step, reply: &Reply) -> String {
+        let (name, call, status) = (step.name(), self.resend.call.0, reply.answer.status);
+        format!("{name} got {status} without the call that is to be interrupted (number {call})")
+    }
+
+    async fn together(&mut self, [first, second]: [&Step; 2]) -> Result<[Reply; 2], String> {
+        let (this, context) = (&*self, self.context);
+        let timed = async |index, step| (this.tell(index, step, 1).await, context.now());
+        let (mut own, mut other) = (Box::pin(timed(0, first)), Box::pin(timed(1, second)));
+        let (mut hit, mut early) = (None, None);
+        if this.resend.interrupt.is_some() {
+            this.watch.aim(this.resend);
+            tokio::select! {
+                biased;
+                () = this.watch.has_hit.notified() => hit = this.watch.disarm(),
+                (reply, _) = &mut own => return Err(this.not_reached(first, &reply)),
+            }
+            this.watch.with_story(|it| {
+                it.is_running[0] = false;
+                it.add(Some(0), "is held");
+            });
+            tokio::select! {
+                biased;
+                reply = &mut other => early = Some(reply),
+                () = context.sleep(this.resend.hold) => {}
+            }
+            // A held thread continues by itself.
+            if hit.as_ref().is_some_and(|it| !it.is_on_file) {
+                context.sleep(GAP).await;
+            }
+            this.watch.with_story(|it| {
+                it.is_running[0] = true;
+                it.add(Some(0), if early.is_some() { "continues" } else { "continues, while B waits" });
+            });
+            context.machine.end_message_fault(FAULT);
+        }
+        let (own, other) = match early {
+            Some(reply) => {
+                drop(other);
+                (own.await, reply)
+            }
+            None => join(own, other).await,
+        };
+        (self.record.last, self.record.call) = (usize::from(other.1 > own.1), hit.map(|it| it.text));
+        Ok([own.0, other.0])
+    }
+
+    async fn cut(&mut self, step: &Step) -> Result<[Option<Reply>; 2], String> {
+        let this = &*self;
+        let mut sent = Box::pin(this.tell(0, step, 1));
+        this.watch.aim(this.resend);
+        tokio::select! {
+            biased;
+            () = this.watch.has_hit.notified() => {}
+            reply = &mut sent => return Err(this.not_reached(step, &reply)),
+        }
+        let Hit { caller, text, .. } = this.watch.disarm().expect("the watch has fired");
+        let killed = (this.resend.interrupt == Some(Interruption::Kill)).then_some(caller);
+        this.watch.with_story(|it| {
+            it.add(Some(0), &match this.resend.interrupt {
+                Some(Interruption::LoseCall) => "that call is lost".to_string(),
+                Some(Interruption::LoseReply) => "its reply is lost".to_string(),
+                _ => format!("{caller} is killed before `{text}` takes effect"),
+            });
+        });
+        let end = async {
+            match killed {
+                Some(node) => this.restart(node).await,
+                None => this.context.sleep(LOSS).await,
+            }
+            this.context.machine.end_message_fault(FAULT);
+        };
+        let (reply, ()) = join(sent, end).await;
+        self.settle().await;
+        let retry = match reply.answer.status.is_success() {
+            true => None,
+            false => Some(self.tell(1, step, ATTEMPTS).await),
+        };
+        (self.record.call, self.record.killed) = (Some(text), killed);
+        Ok([Some(reply), retry])
+    }
+
+    /// Kills `node`, and waits until it serves again.
+    async fn restart(&self, node: NodeId) {
+        let (context, membership) = (self.context, &self.interpreter.membership);
+        let (id, kind) = ("cut".to_string(), "kill".to_string());
+        let (fault, power_loss) = (FaultRef { id, kind }, None);
+        self.interpreter.perform(&fault, Effect::Kill { node, power_loss });
+        context.sleep(LOSS).await;
+        context.machine.end_message_fault(FAULT);
+        self.interpreter.perform(&fault, Effect::Boot { node });
+        let (host, deadline) = (context.machine.node(node), context.now() + TIMEOUT);
+        while (membership.is_starting(node) || !context.machine.is_listening(host)) && context.now() < deadline {
+            context.sleep(RETRY_INTERVAL).await;
+        }
+    }
+}

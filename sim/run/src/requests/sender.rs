@@ -1,0 +1,144 @@
+//! Sends one request of a plan on a new connection, from the host of the commands.
+
+use crate::context::RunContext;
+use base64::{Engine as _, engine::general_purpose::STANDARD};
+use flate2::read::{GzDecoder, ZlibDecoder};
+use squall_env::Net;
+use squall_history::{
+    SimTime,
+    internal::{Answer, Status},
+};
+use squall_machine::{Process, SimNet};
+use squall_scenario::internal::requests::{Leaf, Resend, Step, header_leaves, leaves};
+use squall_wire::{
+    ConnectionEnd::{Client, Server},
+    internal::{Exchange, Exchanges, HttpMessage},
+};
+use std::{io::Read, net::SocketAddr, sync::Arc, time::Duration};
+use tokio::{
+    io::{AsyncReadExt, AsyncWriteExt},
+    sync::oneshot,
+};
+
+/// The time within which a service must accept a connection, and then respond.
+pub(super) const TIMEOUT: Duration = Duration::from_secs(60);
+
+/// The interval at which a refused connection is tried again.
+pub(super) const RETRY_INTERVAL: Duration = Duration::from_millis(100);
+
+/// The most bytes of a decompressed body, and the characters of a request's body that reports show.
+const BODY_MAX: u64 = 1 << 20;
+const SENT_MAX: usize = 200;
+
+const BASIC: &str = "Basic ";
+
+/// Returns a header with its credentials in plain text, in which variables can be found.
+pub(super) fn decoded_credentials((name, value): (String, String)) -> (String, String) {
+    let encoded = value.strip_prefix(BASIC).filter(|_| name == "authorization");
+    let plain = encoded.and_then(|it| String::from_utf8(STANDARD.decode(it).ok()?).ok());
+    let plain = plain.filter(|it| it.contains(':') && !it.contains(char::is_control));
+    (name, plain.map_or(value, |it| format!("{BASIC}{it}")))
+}
+
+/// The inverse of [`decoded_credentials`].
+fn encoded_credentials(name: &str, value: &str) -> (String, String) {
+    let plain = value.strip_prefix(BASIC).filter(|it| name == "authorization" && it.contains(':'));
+    let encoded = plain.map(|it| format!("{BASIC}{}", STANDARD.encode(it)));
+    (name.to_string(), encoded.unwrap_or_else(|| value.to_string()))
+}
+
+/// Returns the decompressed body of a response.
+pub(super) fn body_text(response: &HttpMessage) -> String {
+    let (raw, mut body) = (&response.body[..], Vec::new());
+    let result = match response.header("content-encoding") {
+        Some("gzip") => GzDecoder::new(raw).take(BODY_MAX).read_to_end(&mut body),
+        Some("deflate") => ZlibDecoder::new(raw).take(BODY_MAX).read_to_end(&mut body),
+        _ => Ok(0),
+    };
+    String::from_utf8_lossy(if result.is_ok_and(|len| len > 0) { &body } else { raw }).into_owned()
+}
+
+/// The response to a request, and the values that later ones can take from it.
+pub(super) struct Reply {
+    pub(super) answer: Answer,
+    pub(super) values: Vec<Leaf>,
+}
+
+pub(super) struct Sender<'r> {
+    pub(super) context: &'r RunContext,
+    pub(super) process: Arc<Process>,
+    pub(super) resend: &'r Resend,
+}
+
+impl Sender<'_> {
+    /// Sends `step`, whose variables are filled in.
+    pub(super) async fn send(&self, step: &Step) -> Reply {
+        let (machine, deadline) = (&self.context.machine, self.context.now() + TIMEOUT);
+        let to = step.to.or(self.resend.to).expect("a plan with requests has their address");
+        let headers = self.resend.headers.0.iter().chain(&step.headers.0);
+        let request = HttpMessage {
+            line: step.send.0.clone(),
+            headers: headers.map(|it| encoded_credentials(&it.0, &it.1)).collect(),
+            body: match step.binary {
+                true => step.body.0.chars().map(|it| it as u8).collect(),
+                false => step.body.0.clone().into_bytes(),
+            },
+        };
+        let (status, response) = tokio::select! {
+            biased;
+            exchange = self.deliver(machine.addr(machine.node(to.0), to.1), &request) => match exchange {
+                Some(Exchange { status: Some(status), response, .. }) => (status, response),
+                _ => (Status::BROKEN, HttpMessage::default()),
+            },
+            () = machine.sleep_until(deadline) => (Status::UNANSWERED, HttpMessage::default()),
+        };
+        let body = body_text(&response);
+        let values = match step.keep.0.is_empty() {
+            true => vec![],
+            false => [leaves(&body), header_leaves(&response.headers)].concat(),
+        };
+        let answer = Answer {
+            request: request.line,
+            sent: step.body.0.chars().take(SENT_MAX).collect(),
+            status,
+            body,
+        };
+        Reply { answer, values }
+    }
+
+    /// Waits until the service accepts a connection. Returns `None` if that ends without a response.
+    async fn deliver(&self, address: SocketAddr, request: &HttpMessage) -> Option<Exchange> {
+        let bytes: Arc<[u8]> = request.encode()?.into();
+        loop {
+            let ((mut sender, result), bytes) = (oneshot::channel(), bytes.clone());
+            drop(self.process.spawn(async move {
+                tokio::select! {
+                    biased;
+                    () = sender.closed() => {}
+                    result = exchange(address, &bytes) => drop(sender.send(result)),
+                }
+            }));
+            match result.await.ok()? {
+                Some(exchanges) => return exchanges.close().pop(),
+                None => self.context.sleep(RETRY_INTERVAL).await,
+            }
+        }
+    }
+}
+
+/// Returns `None` if the connection is refused.
+async fn exchange(address: SocketAddr, request: &[u8]) -> Option<Exchanges> {
+    let mut stream = SimNet::current().connect(address).await.ok()?;
+    let (mut exchanges, mut buffer) = (Exchanges::default(), vec![0; 1 << 16]);
+    exchanges.sent(SimTime(0), Client, request);
+    // A server may respond before it has read the whole request.
+    _ = stream.write_all(request).await;
+    while !exchanges.is_over() {
+        match stream.read(&mut buffer).await {
+            Ok(0) => break,
+            Ok(len) => exchanges.sent(SimTime(0), Server, &buffer[..len]),
+            Err(_) => return Some(Exchanges::default()),
+        }
+    }
+    Some(exchanges)
+}

@@ -1,0 +1,248 @@
+//! Follows the calls that a request causes, and stops it at one of them.
+//!
+//! The calls of a request are those that the nodes which serve it make before its response. Other
+//! nodes, such as a worker that polls a queue, do not count.
+
+use super::{
+    recorder::RequestRecorder,
+    story::{Story, shortened},
+};
+use squall_history::{
+    NodeId, SimTime,
+    calls::{FileCall, NodeCall},
+};
+use squall_machine::internal::{Interceptor, RelayedWrite};
+use squall_scenario::internal::requests::{Call, CallKind, Interruption, Recording, Resend};
+use squall_wire::{
+    ConnectionEnd::{Client, Server},
+    internal::{CallDecoder, CallEffect, Fate, Treatment},
+};
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    sync::{Mutex, MutexGuard},
+    time::Duration,
+};
+use tokio::sync::Notify;
+
+/// The number under which the proxy knows the interruption.
+pub(super) const FAULT: usize = usize::MAX;
+
+/// The most characters of a call that a recording or a report's headline has.
+const TEXT_MAX: usize = 80;
+
+/// An interruption that has not happened yet.
+struct Aim {
+    how: Interruption,
+    /// The number of further calls that count, up to the wanted one.
+    remaining: u64,
+    counts_reads: bool,
+    hold: Duration,
+    /// The connection and the name of the call whose reply is wanted, once it has been made.
+    awaited: Option<(u64, String, Hit)>,
+}
+
+/// The call at which a request has been stopped.
+#[derive(Clone)]
+pub(super) struct Hit {
+    pub(super) caller: NodeId,
+    pub(super) text: String,
+    pub(super) is_on_file: bool,
+}
+
+#[derive(Default)]
+struct State {
+    decoders: BTreeMap<u64, CallDecoder>,
+    /// The name of the clients' latest request.
+    request: String,
+    /// The nodes that have received that request, directly or from a proxy.
+    servers: BTreeSet<NodeId>,
+    /// Those, and the nodes that they have called with HTTP or gRPC.
+    callers: BTreeSet<NodeId>,
+    aim: Option<Aim>,
+    hit: Option<Hit>,
+    story: Story,
+    recorder: Option<RequestRecorder>,
+}
+
+pub(crate) struct CallWatch {
+    nodes: u32,
+    state: Mutex<State>,
+    pub(super) has_hit: Notify,
+}
+
+impl State {
+    /// Counts a call, and returns the interruption if it is the wanted one.
+    fn count(&mut self, kind: CallKind) -> Option<Interruption> {
+        let aim = self.aim.as_mut().filter(|it| it.remaining > 0)?;
+        aim.remaining -= u64::from(aim.counts_reads || kind != CallKind::Read);
+        (aim.remaining == 0).then_some(aim.how)
+    }
+
+    fn note(&mut self, at: SimTime, connection: Option<u64>, kind: CallKind, text: &str) {
+        if let Some(recorder) = &mut self.recorder {
+            let text = shortened(text, TEXT_MAX);
+            recorder.add_call(at, Call { kind, text });
+        } else if self.story.is_running.contains(&true) {
+            self.story.call(connection, text);
+        }
+    }
+}
+
+fn file_text(call: FileCall, paths: &[String]) -> String {
+    format!("{} {}", call.name(), paths.join(" to "))
+}
+
+impl CallWatch {
+    pub(crate) fn new(nodes: u32) -> CallWatch {
+        CallWatch {
+            nodes,
+            state: Mutex::default(),
+            has_hit: Notify::new(),
+        }
+    }
+
+    fn lock(&self) -> MutexGuard<'_, State> {
+        self.state.lock().expect("this mutex is never poisoned")
+    }
+
+    /// Records the requests of an execution of the tests that starts now.
+    pub(super) fn record_execution(&self, now: SimTime) {
+        self.lock().recorder.get_or_insert_default().begin_execution(now);
+    }
+
+    pub(super) fn take_recording(&self) -> Recording {
+        let recorder = self.lock().recorder.take();
+        recorder.map(RequestRecorder::finish).unwrap_or_default()
+    }
+
+    /// Makes the interruption of `resend` wait for its call.
+    pub(super) fn aim(&self, resend: &Resend) {
+        self.lock().aim = resend.interrupt.map(|how| Aim {
+            how,
+            remaining: resend.call.0,
+            counts_reads: resend.count_reads,
+            hold: resend.hold,
+            awaited: None,
+        });
+    }
+
+    /// Cancels the interruption, and returns its call if it has happened.
+    pub(super) fn disarm(&self) -> Option<Hit> {
+        let mut state = self.lock();
+        state.aim = None;
+        state.hit.take()
+    }
+
+    pub(super) fn with_story<T>(&self, access: impl FnOnce(&mut Story) -> T) -> T {
+        access(&mut self.lock().story)
+    }
+
+    fn fire(&self, state: &mut State, hit: Hit) {
+        (state.aim, state.hit) = (None, Some(hit));
+        self.has_hit.notify_one();
+    }
+
+    /// Returns the time for which the thread that is about to make `call` must be held.
+    pub(crate) fn delay(&self, node: NodeId, call: &NodeCall) -> Option<Duration> {
+        let (NodeCall::File(call, paths), state) = (call, &mut *self.lock()) else {
+            return None;
+        };
+        let is_due = |it: &&Aim| it.remaining == 1 && it.how == Interruption::HoldCall;
+        let hold = state.aim.as_ref().filter(is_due)?.hold;
+        state.servers.contains(&node).then_some(())?;
+        let text = file_text(*call, paths);
+        self.fire(state, Hit { caller: node, text, is_on_file: true });
+        Some(hold)
+    }
+
+    /// Follows a call that is about to be made. Returns true if its node must be stopped for a kill.
+    pub(crate) fn before_call(&self, now: SimTime, node: NodeId, call: &NodeCall) -> bool {
+        let (NodeCall::File(call, paths), state) = (call, &mut *self.lock()) else {
+            return false;
+        };
+        if !state.servers.contains(&node) {
+            return false;
+        }
+        let kind = if *call == FileCall::Sync { CallKind::Sync } else { CallKind::File };
+        let text = file_text(*call, paths);
+        if state.count(kind) != Some(Interruption::Kill) {
+            state.note(now, None, kind, &text);
+            return false;
+        }
+        self.fire(state, Hit { caller: node, text, is_on_file: true });
+        true
+    }
+
+    /// Follows a message from `caller` to `callee`, and returns the interruption that applies to it.
+    fn call(&self, write: &RelayedWrite<'_>, name: &str, [caller, callee]: [NodeId; 2]) -> Option<Interruption> {
+        let state = &mut *self.lock();
+        let decoder = state.decoders.entry(write.connection).or_default();
+        let described = decoder.describe(Client, name, write.bytes);
+        let (text, effect) = described.filter(|_| state.callers.contains(&caller))?;
+        state.callers.extend((!name.is_empty()).then_some(callee));
+        if name == state.request && state.servers.insert(callee) {
+            return None;
+        }
+        let kind = match effect {
+            CallEffect::Read => CallKind::Read,
+            CallEffect::Staged => CallKind::Staged,
+            CallEffect::Lasting => CallKind::Lasting,
+        };
+        state.note(write.at, Some(write.connection), kind, &text);
+        let (how, text) = (state.count(kind)?, shortened(&text, TEXT_MAX));
+        let hit = Hit { caller, text, is_on_file: false };
+        if matches!(how, Interruption::HoldReply | Interruption::LoseReply) {
+            state.aim.as_mut()?.awaited = Some((write.connection, name.to_string(), hit));
+            return None;
+        }
+        self.fire(state, hit);
+        Some(how)
+    }
+
+    fn reply(&self, write: &RelayedWrite<'_>, name: &str) -> Option<Interruption> {
+        let state = &mut *self.lock();
+        let decoder = state.decoders.entry(write.connection).or_default();
+        if let Some((text, _)) = decoder.describe(Server, name, write.bytes) {
+            state.story.result(write.connection, &text);
+        }
+        let aim = state.aim.as_mut()?;
+        let (.., hit) = aim.awaited.take_if(|it| it.0 == write.connection && it.1 == name)?;
+        let how = aim.how;
+        self.fire(state, hit);
+        Some(how)
+    }
+
+    fn nodes_of(&self, write: &RelayedWrite<'_>) -> [Option<NodeId>; 2] {
+        [write.link.0, write.link.1].map(|it| it.node(self.nodes).ok())
+    }
+}
+
+impl Interceptor for CallWatch {
+    fn wrote(&self, write: &RelayedWrite<'_>) {
+        if let (Client, [None, Some(node)]) | (Server, [Some(node), None]) = (write.by, self.nodes_of(write))
+            && let Some(recorder) = &mut self.lock().recorder
+        {
+            recorder.wrote(node, write);
+        }
+    }
+
+    fn select(&self, write: &RelayedWrite<'_>, name: &str) -> Option<Fate> {
+        let how = match (write.by, self.nodes_of(write)) {
+            (Client, [Some(caller), Some(callee)]) => self.call(write, name, [caller, callee])?,
+            (Server, [Some(_), Some(_)]) => self.reply(write, name)?,
+            (Client, [None, Some(node)]) => {
+                let state = &mut *self.lock();
+                if state.story.is_running != [false, true] && state.story.is_running != [true; 2] {
+                    (state.servers, state.callers) = Default::default();
+                }
+                state.request = name.to_string();
+                state.servers.insert(node);
+                state.callers.insert(node);
+                return None;
+            }
+            _ => return None,
+        };
+        let treatment = if how.is_cut() { Treatment::Drop } else { Treatment::Hold };
+        Some(Fate { fault: FAULT, treatment })
+    }
+}

@@ -1,0 +1,27 @@
+//! Turns the requests of a sequential suite into pairs and cuts.
+//!
+//! ```text
+//!   recording ──► suite ──► scripts ──► cases ──► one plan with `resend` for each
+//!   (two executions) (variables)  (slices)   (interruptions)
+//! ```
+//!
+//! Nothing here decides a verdict. The engine compares each run with undisturbed ones.
+
+mod cases;
+mod leaves;
+mod recording;
+mod resend;
+mod scripts;
+mod step;
+mod suite;
+#[cfg(test)]
+mod tests;
+mod variables;
+mod varying;
+
+pub(crate) use cases::Cases;
+pub use leaves::{Leaf, field_of, header_leaves, is_at_or_below, leaves, pattern_of};
+pub use recording::{Call, CallKind, Recorded, Recording};
+pub(crate) use resend::{RequestsSection, why_unfit};
+pub use resend::{Interruption, Resend};
+pub use step::{Address, Header, Keep, Step};

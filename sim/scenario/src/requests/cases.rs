@@ -1,0 +1,295 @@
+//! Lists the pairs and the cuts of a suite. Each write gets a bounded number, and those that most often
+//! find a bug come first.
+
+use super::{
+    recording::{CallKind, Recording},
+    resend::{
+        Interruption::{self, HoldCall, HoldReply, Kill, LoseCall, LoseReply},
+        RequestsSection, Resend,
+    },
+    scripts::{Builder, Item},
+    suite::{Request, Suite},
+};
+use crate::{language::Value, parse_value, values::Number, yaml::flow};
+use serde::{Deserialize, Serialize};
+use squall_collections::internal::DynSort;
+use squall_history::internal::matches_method;
+use std::collections::{BTreeMap, BTreeSet};
+
+/// The distance up to which requests of one test are paired.
+const DISTANCE_MAX: usize = 8;
+
+/// The most partners of a request within its test, and from other tests.
+const PARTNERS_MAX: usize = 3;
+
+/// The most calls of one request at which each kind of cut is made.
+const CUTS_MAX: usize = 4;
+
+/// The order of the cases.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+enum Round {
+    Copies,
+    CutsBetweenChanges,
+    Neighbours,
+    OtherCalls,
+    OtherTests,
+    Kills,
+    Stalls,
+}
+
+/// An interruption at the call with this number. The flag is true if reads count too.
+type Point = (Interruption, u64, bool);
+
+/// One run.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+struct Case {
+    /// The key of its script.
+    script: usize,
+    /// True if the script's second request is the interrupted one.
+    is_swapped: bool,
+    /// A [`Point`] with the name of its interruption. Without one, threads are stalled.
+    point: Option<(String, u64, bool)>,
+}
+
+/// The runs that the seeds of a scenario with `requests` go through.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct Cases {
+    /// The number of all cases. `cases` may have only some.
+    pub(crate) total: u64,
+    cases: BTreeMap<u64, Case>,
+    /// The `resend` sections in YAML, without their interruptions.
+    scripts: BTreeMap<usize, String>,
+}
+
+/// Returns the effects of the calls with which `request` makes changes.
+fn changes(request: &Request) -> Vec<CallKind> {
+    let kinds = request.calls.iter().map(|it| it.kind);
+    kinds.filter(|it| *it != CallKind::Read).collect()
+}
+
+/// Returns what distinguishes requests that probably run different code.
+fn identity(request: &Request) -> String {
+    let calls = request.calls.iter().filter(|it| it.kind.is_on_dependency());
+    let words = calls.flat_map(|it| it.text.split([' ', '/', '(', ':']).take(3));
+    let words = words.filter(|it| !it.contains(|c: char| c.is_ascii_digit()));
+    let headers = Vec::from_iter(request.step.headers.0.iter().map(|it| &it.0));
+    let (endpoint, words) = (&request.endpoint, Vec::from_iter(words));
+    format!("{endpoint} {} {headers:?} {words:?}", request.is_accepted)
+}
+
+/// Returns up to [`CUTS_MAX`] of `numbers`, evenly spread.
+fn spread(numbers: Vec<usize>) -> impl Iterator<Item = u64> {
+    let count = numbers.len().min(CUTS_MAX);
+    (1..=count).map(move |index| numbers[index * numbers.len() / count - 1] as u64)
+}
+
+/// Returns the points at which `request` is held. The first is where it has read its data, but not
+/// yet acted on it.
+fn holds(request: &Request) -> Vec<Point> {
+    let changes = changes(request);
+    if !request.is_write {
+        let last = request.calls.iter().rposition(|it| it.kind == CallKind::Read);
+        return Vec::from_iter(last.map(|it| (HoldReply, it as u64 + 1, true)));
+    }
+    let last = changes.iter().rposition(|it| *it != CallKind::Sync);
+    let mut all = Vec::from_iter(last.map(|_| (HoldCall, 1, false)));
+    let later = (2..=last.map_or(0, |it| it + 1)).filter(|it| changes[it - 1] != CallKind::Sync);
+    all.extend(spread(later.collect()).map(|it| (HoldCall, it, false)));
+    let on_dependency = last.filter(|it| changes[*it].is_on_dependency());
+    all.extend(on_dependency.map(|it| (HoldReply, it as u64 + 1, false)));
+    all
+}
+
+/// Returns the points at which the write `request` is cut.
+fn cuts(request: &Request, may_kill: bool) -> Vec<(Round, Point)> {
+    let changes = changes(request);
+    let numbers = |is_wanted: fn(CallKind) -> bool| {
+        Vec::from_iter((1..=changes.len()).filter(|it| is_wanted(changes[it - 1])))
+    };
+    let lasting = numbers(|it| it == CallKind::Lasting);
+    let all = numbers(|it| matches!(it, CallKind::Lasting | CallKind::File));
+    // Before the first lasting change, a cut leaves nothing behind.
+    let follows = |numbers: &[usize]| Vec::from_iter(numbers.iter().copied().filter(|it| Some(it) > all.first()));
+    let mut points = Vec::new();
+    let mut add = |round, how, numbers| points.extend(spread(numbers).map(|it| (round, (how, it, false))));
+    add(Round::CutsBetweenChanges, LoseCall, follows(&lasting));
+    if let [earlier @ .., last] = &lasting[..] {
+        add(Round::CutsBetweenChanges, LoseReply, earlier.to_vec());
+        add(Round::OtherCalls, LoseReply, vec![*last]);
+    }
+    // The writes up to a sync are usually one commit, which its library keeps atomic.
+    let mut kills = follows(&all);
+    if changes.contains(&CallKind::Sync) {
+        kills.retain(|it| changes[it - 1] != CallKind::File || changes[it - 2] != CallKind::File);
+    }
+    add(Round::Kills, Kill, if may_kill { kills } else { vec![] });
+    points
+}
+
+struct Lister<'s> {
+    builder: Builder<'s>,
+    may_stall: bool,
+    scripts: BTreeMap<usize, String>,
+    cases: Vec<(Round, Case)>,
+    /// The identities of the pairs so far.
+    pairs: BTreeSet<[String; 2]>,
+}
+
+impl Lister<'_> {
+    fn add(&mut self, script: Option<Resend>, points: Vec<(Round, bool, Option<Point>)>) {
+        let Some(script) = script.filter(|_| !points.is_empty()) else {
+            return;
+        };
+        let key = self.scripts.len();
+        self.scripts.insert(key, flow(&script.undisturbed().write()));
+        self.cases.extend(points.into_iter().map(|(round, is_swapped, point)| {
+            let point = point.map(|(how, call, reads)| (how.name().to_string(), call, reads));
+            (round, Case { script: key, is_swapped, point })
+        }));
+    }
+
+    /// Adds the cases of the request `first` with `partner`, unless a like pair has them.
+    fn pair(&mut self, round: Round, first: usize, partner: Item) {
+        let both = [&self.builder.suite.requests[first], &partner.1];
+        let mut identities = both.map(identity);
+        identities.dyn_sort();
+        if self.pairs.contains(&identities) {
+            return;
+        }
+        let mut points = Vec::new();
+        for side in 0..if round == Round::Copies { 1 } else { 2 } {
+            let mut all = holds(both[side]);
+            // A read meets a write halfway only just before that write takes effect.
+            if !both[1 - side].is_write {
+                all = Vec::from_iter(all.into_iter().rfind(|it| it.0 == HoldCall));
+            } else if round != Round::Copies {
+                all.truncate(1);
+            }
+            let rounds = std::iter::once(round).chain(std::iter::repeat(Round::OtherCalls));
+            points.extend(rounds.zip(all).map(|(round, it)| (round, side == 1, Some(it))));
+        }
+        // Without calls, only a stalled thread lets the other request in.
+        let is_in_memory = both.iter().all(|it| it.calls.iter().all(|it| !it.kind.is_on_dependency()));
+        if points.is_empty() || (is_in_memory && round == Round::Copies && self.may_stall) {
+            points.push((Round::Stalls, false, None));
+        }
+        let script = self.builder.script(first, Some(partner));
+        self.pairs.extend(script.is_some().then_some(identities));
+        self.add(script, points);
+    }
+
+    /// Pairs the request `first` with the later ones of its test.
+    fn neighbours(&mut self, first: usize) {
+        let suite = self.builder.suite;
+        let (all, own) = (&suite.requests, &suite.requests[first]);
+        let later = (first + 1..all.len().min(first + 1 + DISTANCE_MAX)).filter(|it| {
+            let (other, is_next) = (&all[*it], *it == first + 1);
+            let is_related = suite.share_data(first, *it) || (is_next && suite.is_unplaced(first) && suite.is_unplaced(*it));
+            is_related && !other.is_exempt && (other.is_write || (own.is_write && other.is_accepted))
+                && self.builder.slice(first, Some(*it)).is_some()
+        });
+        let mut later = Vec::from_iter(later);
+        later.dyn_sort_by_key(|it| all[*it].endpoint != own.endpoint);
+        let (writes, reads): (Vec<_>, Vec<_>) = later.into_iter().partition(|it| all[*it].is_write);
+        let count = if own.is_write { PARTNERS_MAX } else { 1 };
+        for second in writes.into_iter().take(count).chain(reads.into_iter().take(2)) {
+            self.pair(Round::Neighbours, first, self.builder.item(second));
+        }
+    }
+
+    /// Pairs the write `first` with writes that other tests make to the same kind of resource.
+    fn other_tests(&mut self, first: usize) {
+        let (builder, all) = (&self.builder, &self.builder.suite.requests);
+        let (own, slice) = (&all[first], builder.slice(first, None).unwrap_or_default());
+        let writes = builder.examples.iter().filter(|it| all[**it].is_write && all[**it].endpoint != own.endpoint);
+        let adapted = writes.filter_map(|it| builder.adapted(*it, &slice, 0)).filter(|other| {
+            let mut shared = other.needs.intersection(&own.needs).map(|it| it.name());
+            shared.any(|name| [other, own].iter().any(|it| it.step.send.0.contains(&name)))
+        });
+        for partner in Vec::from_iter(adapted.take(PARTNERS_MAX)) {
+            self.pair(Round::OtherTests, first, (None, partner));
+        }
+    }
+}
+
+impl Cases {
+    /// Returns the cases of a recording, a line that describes them, and notes on what they leave out.
+    pub(crate) fn of(
+        recording: &Recording,
+        section: &RequestsSection,
+        [may_kill, may_stall]: [bool; 2],
+    ) -> (Cases, String, Vec<String>) {
+        let suite = Suite::of(recording, &section.except.0);
+        let mut lister = Lister {
+            builder: Builder::new(&suite),
+            may_stall,
+            scripts: BTreeMap::new(),
+            cases: Vec::new(),
+            pairs: BTreeSet::new(),
+        };
+        let (all, mut seen) = (&suite.requests, BTreeSet::new());
+        let tested = Vec::from_iter((0..all.len()).filter(|it| all[*it].is_accepted && !all[*it].is_exempt));
+        let writes = tested.iter().copied().filter(|it| all[*it].is_write);
+        let writes = Vec::from_iter(writes.filter(|it| seen.insert(identity(&all[*it]))));
+        for &index in &writes {
+            lister.pair(Round::Copies, index, lister.builder.item(index));
+            let points = cuts(&all[index], may_kill).into_iter();
+            let points = points.map(|(round, point)| (round, false, Some(point)));
+            lister.add(lister.builder.script(index, None), points.collect());
+        }
+        tested.iter().for_each(|it| lister.neighbours(*it));
+        writes.iter().for_each(|it| lister.other_tests(*it));
+        lister.cases.dyn_sort_by_key(|it| it.0);
+        let cases = Cases {
+            total: lister.cases.len() as u64,
+            cases: (0..).zip(lister.cases.into_iter().map(|it| it.1)).collect(),
+            scripts: lister.scripts,
+        };
+        let (requests, writes, total) = (all.len(), writes.len(), cases.total);
+        let line = format!("requests: {requests}, kinds of write: {writes}, pairs and cuts: {total}");
+        (cases, line, notes(recording, &suite, section))
+    }
+
+    /// Returns only what is needed to plan `seed`.
+    pub(crate) fn for_seed(&self, seed: u64) -> Cases {
+        let case = seed.checked_rem(self.total).and_then(|it| self.cases.get_key_value(&it));
+        let script = case.and_then(|(_, it)| self.scripts.get_key_value(&it.script));
+        Cases {
+            total: self.total,
+            cases: BTreeMap::from_iter(case.map(|(key, it)| (*key, it.clone()))),
+            scripts: BTreeMap::from_iter(script.map(|(key, it)| (*key, it.clone()))),
+        }
+    }
+
+    /// Returns the `resend` section of `seed`, unless there is no case.
+    pub(crate) fn resend(&self, seed: u64) -> Option<Resend> {
+        let case = self.cases.get(&seed.checked_rem(self.total)?)?;
+        let script: Resend = parse_value("stored requests", self.scripts.get(&case.script)?).ok()?;
+        let mut resend = if case.is_swapped { script.swapped() } else { script };
+        if let Some((name, call, count_reads)) = &case.point {
+            resend.interrupt = Some(Interruption::WORDS.iter().find(|it| it.0 == name)?.1);
+            (resend.call, resend.count_reads) = (Number(*call), *count_reads);
+        }
+        Some(resend)
+    }
+}
+
+fn notes(recording: &Recording, suite: &Suite, section: &RequestsSection) -> Vec<String> {
+    let is_used = |pattern: &str| suite.requests.iter().any(|it| matches_method(pattern, &it.endpoint));
+    let unused = section.except.0.iter().filter(|it| !is_used(&it.0));
+    let mut notes = Vec::from_iter(unused.map(|it| format!("`{}` in `except` matches no request of the tests", it.0)));
+    if recording.executions[0].is_empty() {
+        let reason = match recording.has_traffic {
+            true => "the tests use TLS, or neither HTTP/1 nor unary gRPC",
+            false => "the tests sent nothing to a node",
+        };
+        notes.push(format!("races were not tested, because {reason}"));
+    } else if suite.unmatched > 0 {
+        notes.push(format!(
+            "a second execution of the tests did not repeat {} of their requests, so those are left \
+             out. The tests must pass twice against the same data",
+            suite.unmatched
+        ));
+    }
+    notes
+}

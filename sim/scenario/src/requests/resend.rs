@@ -1,0 +1,240 @@
+//! The `requests` section of a scenario, and the `resend` section of its plans.
+
+use super::step::{Address, Header, Step};
+use crate::{
+    Scenario,
+    faults::build::{Kind, Preempt},
+    language::{Check, arguments, words},
+    model::Prose,
+    values::{List, Number, UniqueList},
+};
+use std::{collections::BTreeMap, time::Duration};
+
+/// The number of calls around a plan's own that its variations interrupt.
+const NEARBY_CALLS: [u64; 2] = [6, 8];
+
+arguments! {
+    /// The `requests` section.
+    pub(crate) struct RequestsSection, "`requests`" {
+        /// the endpoints that are not paired, cut or compared, such as `POST /events` or `GET /stats/**`
+        except: UniqueList<Prose>,
+    }
+}
+
+words! {
+    /// What happens to a request at one of its calls.
+    pub enum Interruption, "an interruption" {
+        /// The call waits while the other request runs.
+        HoldCall = "hold-call",
+        /// Its reply waits while the other request runs.
+        HoldReply = "hold-reply",
+        /// The call is lost with its connection.
+        LoseCall = "lose-call",
+        /// Its reply is lost with its connection.
+        LoseReply = "lose-reply",
+        /// The caller is killed before the call, and restarts.
+        Kill = "kill",
+    }
+}
+
+impl Interruption {
+    /// Returns whether this ends the request, which is then sent once more if it has failed.
+    pub fn is_cut(self) -> bool {
+        !matches!(self, Interruption::HoldCall | Interruption::HoldReply)
+    }
+}
+
+arguments! {
+    /// The requests that a plan sends in place of its workloads. Without `request`, it only runs the tests.
+    pub struct Resend, "`resend`" {
+        /// what happens to `request`. If omitted, it is sent at the same time as `with`
+        interrupt: Option<Interruption>,
+        /// the number of the call at which that happens, among those that make a change
+        call: Number<1, 1_000_000> = Number(1),
+        /// whether the calls that only read count too
+        count_reads: bool = false,
+        /// the longest hold
+        hold: Duration = Duration::from_millis(200),
+        /// the node and the port that receive the requests
+        to: Option<Address>,
+        /// the headers of all requests
+        headers: List<Header>,
+        /// the fields of all responses that differ between correct runs
+        varying: List<Prose>,
+        /// the requests that prepare the data
+        before: List<Step>,
+        /// the request that is interrupted
+        request: Option<Step>,
+        /// the other request of a pair
+        with: Option<Step>,
+        /// whether `request`, and whether `with`, only reads
+        reading: List<Slot>,
+        /// the requests whose responses show the result
+        after: List<Step>,
+    }
+    check check_resend
+}
+
+words! {
+    /// One request of a pair.
+    pub enum Slot, "a request of the pair" {
+        /// The interrupted one.
+        Request = "request",
+        /// The other one.
+        With = "with",
+    }
+}
+
+fn check_resend(args: &Resend, check: &mut Check<'_>) {
+    let is_cut = args.interrupt.is_some_and(Interruption::is_cut);
+    let (key, needed) = match (&args.request, &args.with) {
+        (None, None) if *args == Resend::empty() => return,
+        (None, _) => ("", "`request`"),
+        (Some(_), None) if !is_cut => ("request", "`with`, or an `interrupt` that is not a hold"),
+        (Some(_), Some(_)) if is_cut => ("with", "a hold as its `interrupt`, if it has `with`"),
+        _ if args.to.is_none() => ("", "`to`"),
+        _ => return,
+    };
+    check.error(key, format!("`resend` needs {needed}"));
+}
+
+impl Resend {
+    pub(crate) fn empty() -> Resend {
+        Resend {
+            interrupt: None,
+            call: Number(1),
+            count_reads: false,
+            hold: Duration::from_millis(200),
+            to: None,
+            headers: List(vec![]),
+            varying: List(vec![]),
+            before: List(vec![]),
+            request: None,
+            with: None,
+            reading: List(vec![]),
+            after: List(vec![]),
+        }
+    }
+
+    /// Returns the interrupted request, and its partner or its retry.
+    pub fn pair(&self) -> Option<[&Step; 2]> {
+        let request = self.request.as_ref()?;
+        Some([request, self.with.as_ref().unwrap_or(request)])
+    }
+
+    /// Returns whether the request of the pair with this index only reads.
+    pub fn is_read(&self, index: usize) -> bool {
+        self.reading.0.contains(&[Slot::Request, Slot::With][index])
+    }
+
+    /// Returns all requests.
+    pub fn steps(&self) -> impl Iterator<Item = &Step> {
+        let pair = self.request.iter().chain(&self.with);
+        self.before.0.iter().chain(pair).chain(&self.after.0)
+    }
+
+    /// Returns all variables, without values.
+    pub fn variables(&self) -> BTreeMap<String, Option<String>> {
+        let kept = self.steps().flat_map(|it| &it.keep.0);
+        BTreeMap::from_iter(kept.map(|it| (it.0.clone(), None)))
+    }
+
+    /// Returns the requests without their interruption, which is all that undisturbed runs depend on.
+    pub fn undisturbed(&self) -> Resend {
+        Resend {
+            interrupt: self.with.is_none().then_some(Interruption::LoseCall),
+            call: Number(1),
+            count_reads: false,
+            ..self.clone()
+        }
+    }
+
+    pub(super) fn swapped(mut self) -> Resend {
+        std::mem::swap(&mut self.request, &mut self.with);
+        for slot in &mut self.reading.0 {
+            *slot = if *slot == Slot::With { Slot::Request } else { Slot::With };
+        }
+        self
+    }
+
+    /// Returns the same requests with another interruption. The first 24 indexes cover each kind at
+    /// each nearby call, and both requests of a pair.
+    pub fn variation(&self, index: u64, may_kill: bool) -> Resend {
+        use Interruption::{HoldCall, HoldReply, Kill, LoseCall, LoseReply};
+        let is_cut = self.with.is_none();
+        let kinds: &[_] = match (is_cut, may_kill) {
+            (false, _) => &[HoldCall, HoldReply, HoldCall, HoldReply],
+            (true, true) => &[LoseCall, LoseReply, Kill],
+            (true, false) => &[LoseCall, LoseReply],
+        };
+        let (count, calls) = (kinds.len() as u64, NEARBY_CALLS[usize::from(is_cut)]);
+        let is_swapped = !is_cut && index % count >= 2;
+        let (mut varied, own) = match is_swapped {
+            true => (self.clone().swapped(), 1),
+            false => (self.clone(), self.call.0),
+        };
+        varied.call = Number(own.saturating_sub(calls / 2).max(1) + index / count % calls);
+        varied.count_reads = varied.is_read(0);
+        varied.interrupt = Some(kinds[(index % count) as usize]);
+        varied
+    }
+
+    /// Returns a phrase such as ``the interruption `kill` at call 2 of POST /orders``.
+    pub fn describe_interruption(&self) -> String {
+        match self.interrupt.zip(self.request.as_ref()) {
+            Some((how, step)) => format!("the interruption `{}` at call {} of {}", how.name(), self.call.0, step.name()),
+            None => "another timing".to_string(),
+        }
+    }
+
+    /// Returns the same requests, interrupted this number of calls earlier or at the first one.
+    pub fn earlier(&self, calls: u64) -> Resend {
+        Resend {
+            call: Number(self.call.0.saturating_sub(calls).max(1)),
+            ..self.clone()
+        }
+    }
+
+    /// Returns the same requests without the one at `index` among those before and after the pair.
+    /// Returns `None` if there is no such request, or if another needs its variables.
+    pub(crate) fn without(&self, index: usize) -> Option<Resend> {
+        let mut shorter = self.clone();
+        let removed = match index.checked_sub(self.before.0.len()) {
+            None => shorter.before.0.remove(index),
+            Some(index) => (index < self.after.0.len()).then(|| shorter.after.0.remove(index))?,
+        };
+        let lost = BTreeMap::from_iter(removed.keep.0.into_iter().map(|it| (it.0, None)));
+        let is_needed = shorter.steps().any(|it| it.filled(&lost).is_none());
+        (!is_needed).then_some(shorter)
+    }
+}
+
+/// Returns the reason why `requests` or `resend` cannot apply to `scenario`, and the remedy.
+pub(crate) fn why_unfit(scenario: &Scenario) -> Option<(&'static str, &'static str)> {
+    let addresses = (scenario.resend.iter()).flat_map(|it| it.steps().map(|it| it.to).chain([it.to]));
+    let last_node = addresses.flatten().map(|it| it.0.0).max();
+    let is_foreign = |kind| scenario.requests.is_some() || kind != Preempt::NAME;
+    Some(if !scenario.possible_commands().iter().any(|it| it.phase.is_load()) {
+        (
+            "it needs tests that send requests",
+            "add `commands` to the system file, and `workloads: [commands: {}]`",
+        )
+    } else if scenario.workloads.len() > 1 {
+        ("only the tests' requests are sent", "remove the other workloads")
+    } else if scenario.swarm.is_some()
+        || scenario.crash_points.is_some()
+        || scenario.cluster.nodes.0.len() > 1
+        || scenario.faults.iter().any(|it| is_foreign(it.fault.kind()))
+    {
+        (
+            "the runs that are compared must differ only in the order of their requests",
+            "use one cluster size, and no `faults`, `swarm` or `crash_points`",
+        )
+    } else if !scenario.checkers.is_empty() && !scenario.checkers.iter().any(|it| it == "no-panic") {
+        ("the checker `no-panic` reports its results", "add that to `checkers`")
+    } else if last_node > Some(scenario.cluster.smallest()) {
+        ("a request goes to a node that the cluster does not have", "correct its `to`")
+    } else {
+        return None;
+    })
+}

@@ -1,0 +1,244 @@
+//! Builds the short script around a write: the requests that prepare its data, and those that show
+//! its result. Its length does not depend on that of the suite.
+
+use super::{
+    resend::{Resend, Slot},
+    step::{Header, Keep, Line, Step, replace},
+    suite::{Key, Request, Suite, TEST_LENGTH, segments},
+    variables::Variable,
+};
+use crate::{faults::build::whole_micros, model::Prose, values::List};
+use squall_collections::internal::DynSort;
+use std::{collections::BTreeSet, time::Duration};
+
+/// The number of requests without a local key that are taken from the start of a suite, and the
+/// distance up to which others are.
+const UNPLACED: [usize; 2] = [4, 6];
+
+/// The most reads and writes after a pair, and the most reads before it.
+const READS_MAX: usize = 10;
+const LATER_WRITES_MAX: usize = 3;
+const WARMING_READS_MAX: usize = 3;
+
+/// The headers that belong to one write, and so are not copied to a read.
+const OF_WRITES: [&str; 3] = ["content-", "if-", "idempotency"];
+
+/// A request of a script, and its index in the suite unless it was adapted from another test.
+pub(super) type Item = (Option<usize>, Request);
+
+pub(super) struct Builder<'s> {
+    pub(super) suite: &'s Suite,
+    /// The first accepted request to each endpoint.
+    pub(super) examples: Vec<usize>,
+    /// The first writes that have no local key.
+    fixtures: Vec<usize>,
+}
+
+impl<'s> Builder<'s> {
+    pub(super) fn new(suite: &'s Suite) -> Builder<'s> {
+        let (all, mut seen) = (&suite.requests, BTreeSet::new());
+        let accepted = || (0..all.len()).filter(|it| all[*it].is_accepted);
+        let fixtures = accepted().filter(|it| all[*it].is_write && suite.is_unplaced(*it));
+        Builder {
+            suite,
+            examples: accepted().filter(|it| !all[*it].is_exempt && seen.insert(&all[*it].endpoint)).collect(),
+            fixtures: fixtures.take(UNPLACED[0]).collect(),
+        }
+    }
+
+    pub(super) fn item(&self, index: usize) -> Item {
+        (Some(index), self.suite.requests[index].clone())
+    }
+
+    /// Returns the requests that must precede `first` and, if it is given, the later `second`. Returns
+    /// `None` if `second` needs the response to `first`.
+    pub(super) fn slice(&self, first: usize, second: Option<usize>) -> Option<BTreeSet<usize>> {
+        let (suite, all) = (self.suite, &self.suite.requests);
+        let is_earlier_write = |it: &usize| *it < first && all[*it].is_write && all[*it].is_accepted;
+        let recent = (first.saturating_sub(UNPLACED[1])..first).filter(|it| suite.is_unplaced(*it));
+        let unplaced = self.fixtures.iter().copied().chain(recent).filter(is_earlier_write);
+        let mut open = Vec::from_iter(unplaced.chain([first]).chain(second));
+        let mut slice = BTreeSet::new();
+        while let Some(index) = open.pop() {
+            if !slice.insert(index) {
+                continue;
+            }
+            let producers = all[index].needs.iter().map(|it| it.producer);
+            producers.clone().all(|it| it != first).then_some(())?;
+            open.extend(producers);
+            for key in &all[index].keys {
+                let users = suite.users[key].iter().copied();
+                match suite.is_local(key) && index + TEST_LENGTH >= first {
+                    true => open.extend(users.filter(is_earlier_write)),
+                    false => open.extend(users.take(2).filter(|it| *it < index).find(is_earlier_write)),
+                }
+            }
+        }
+        slice.retain(|it| *it != first && Some(*it) != second);
+        Some(slice)
+    }
+
+    /// Returns the request `example` of another test with the variables of `available` in place of
+    /// its own. `rank` is the number of later candidates to pass over for a variable in its path.
+    pub(super) fn adapted(&self, example: usize, available: &BTreeSet<usize>, rank: usize) -> Option<Request> {
+        let (all, mut request) = (&self.suite.requests, self.suite.requests[example].clone());
+        let is_foreign = |it: &Key| matches!(it, Key::Name(_)) && self.suite.users[it][0] != example
+            && !available.contains(&self.suite.users[it][0]);
+        (!request.keys.iter().any(is_foreign)).then_some(())?;
+        let mut renamed = Vec::new();
+        for need in std::mem::take(&mut request.needs) {
+            let is_in_line = request.step.send.0.contains(&format!("${{{}", need.name()));
+            let mut alike = (available.iter().rev().copied())
+                .filter(|it| all[*it].endpoint == all[need.producer].endpoint);
+            let producer = match available.contains(&need.producer) && !is_in_line {
+                true => need.producer,
+                false => alike.nth(if is_in_line { rank } else { 0 })?,
+            };
+            let analog = Variable { producer, path: need.path.clone() };
+            renamed.push((need.name(), analog.name()));
+            request.needs.insert(analog);
+        }
+        for text in request.step.texts() {
+            *text = replace(text, &mut |name, suffix| {
+                let (_, analog) = renamed.iter().find(|it| it.0 == name)?;
+                Some(format!("${{{analog}{suffix}}}"))
+            });
+        }
+        Some(request)
+    }
+
+    /// Returns the read `example` for the resource that `write` has in its path, if it fits that.
+    fn at_path_of(&self, example: usize, write: &Request) -> Option<Request> {
+        let read = &self.suite.requests[example];
+        let [wanted, pattern, path] = [&read.endpoint, &write.endpoint, &write.step.send.0].map(|it| segments(it));
+        let shared = 1 + wanted[1..].iter().zip(&pattern[1..]).take_while(|(a, b)| a == b).count();
+        let fits = wanted[..shared].contains(&"*") && !wanted[shared..].contains(&"*");
+        (fits && read.step.is_safe() && path.len() == pattern.len()).then_some(())?;
+        let mut headers = write.step.headers.clone();
+        headers.0.retain(|it| !OF_WRITES.iter().any(|start| it.0.contains(start)));
+        let step = Step {
+            send: Line([&wanted[..1], &path[1..shared], &wanted[shared..]].concat().join("/")),
+            headers,
+            to: write.step.to,
+            ..read.step.clone()
+        };
+        Some(Request { step, needs: write.needs.clone(), ..read.clone() })
+    }
+
+    /// Returns the reads that may show the result of `pair`, the most promising first. `known` has
+    /// the requests that precede them.
+    fn reads(&self, first: usize, pair: &[&Item], known: &BTreeSet<usize>) -> Vec<Item> {
+        let (suite, all) = (self.suite, &self.suite.requests);
+        let is_read = |it: &usize| !all[*it].is_write && !all[*it].is_exempt;
+        let later = first + 1..(first + TEST_LENGTH).min(all.len());
+        let nearby = later.chain((first.saturating_sub(TEST_LENGTH)..first).rev());
+        let own = nearby.filter(is_read).filter(|it| {
+            let is_related = known.iter().any(|other| suite.share_data(*it, *other))
+                || (suite.is_unplaced(*it) && (first..=first + UNPLACED[0]).contains(it));
+            is_related && all[*it].needs.iter().all(|it| known.contains(&it.producer))
+        });
+        let examples = || self.examples.iter().copied().filter(is_read);
+        let at_paths = pair.iter().flat_map(|(_, write)| examples().filter_map(|it| self.at_path_of(it, write)));
+        let adapted = [0, 1].map(|rank| examples().filter_map(move |it| self.adapted(it, known, rank)));
+        let mut adapted = Vec::from_iter(adapted.into_iter().flatten());
+        let is_on_pair = |need: &Variable, read: &Request| {
+            read.step.send.0.contains(&need.name())
+                && pair.iter().any(|it| it.0 == Some(need.producer) || it.1.needs.contains(need))
+        };
+        let root = |it: &Request| segments(&it.endpoint).get(1..3.min(segments(&it.endpoint).len())).map(|it| it.join("/"));
+        adapted.dyn_sort_by_key(|read| {
+            (!read.needs.iter().any(|it| is_on_pair(it, read)), root(read) != root(&pair[0].1))
+        });
+        let mut seen = BTreeSet::new();
+        let all = (own.map(|it| self.item(it))).chain(at_paths.chain(adapted).map(|it| (None, it)));
+        let distinct = all.filter(|(_, it)| {
+            let login = it.step.headers.0.iter().find(|it| it.0 == "authorization" || it.0 == "cookie");
+            seen.insert((it.step.send.0.clone(), it.step.body.0.clone(), login.map(|it| it.1.clone())))
+        });
+        distinct.take(READS_MAX).collect()
+    }
+
+    /// Returns the next writes of the test, and the reads that need their responses.
+    fn rest_of_test(&self, first: usize, known: &BTreeSet<usize>) -> Vec<Item> {
+        let (suite, all) = (self.suite, &self.suite.requests);
+        let (mut later, mut rest) = (BTreeSet::new(), Vec::new());
+        for index in (first + 1..(first + TEST_LENGTH).min(all.len())).filter(|it| !known.contains(it)) {
+            let (request, producers) = (&all[index], all[index].needs.iter().map(|it| it.producer));
+            let is_wanted = match request.is_write {
+                true => later.len() < LATER_WRITES_MAX && suite.share_data(first, index),
+                false => rest.len() < 2 * LATER_WRITES_MAX && producers.clone().any(|it| later.contains(&it)),
+            };
+            let can_send = producers.clone().all(|it| known.contains(&it) || later.contains(&it));
+            if is_wanted && can_send && !request.is_exempt {
+                later.extend(request.is_write.then_some(index));
+                rest.push(self.item(index));
+            }
+        }
+        rest
+    }
+
+    /// Returns the script for the request `first` and its partner, or for cuts if it has none.
+    pub(super) fn script(&self, first: usize, partner: Option<Item>) -> Option<Resend> {
+        let second = partner.as_ref().and_then(|it| it.0).filter(|it| *it != first);
+        let (slice, request) = (self.slice(first, second)?, self.item(first));
+        let pair = Vec::from_iter([&request].into_iter().chain(&partner));
+        let known = BTreeSet::from_iter(slice.iter().copied().chain([first]).chain(second));
+        let reads = self.reads(first, &pair, &known);
+        // A cache must have the data, unless one of the pair is the read that fills it.
+        let warming = reads.iter().filter(|(index, read)| {
+            let fills = read.calls.iter().any(|it| it.kind.is_on_dependency());
+            pair.iter().all(|it| it.1.is_write)
+                && read.step.is_safe()
+                && (fills || index.is_some_and(|it| it < first && !slice.contains(&it)))
+                && read.needs.iter().all(|it| slice.contains(&it.producer))
+        });
+        let warming = warming.take(WARMING_READS_MAX).map(|it| (None, it.1.clone()));
+        let before = Vec::from_iter(slice.iter().map(|it| self.item(*it)).chain(warming));
+        // A read that is repeated must not replace the variables that it has set before.
+        let reads = reads.into_iter().map(|(_, read)| (None, read));
+        let after = Vec::from_iter(reads.chain(self.rest_of_test(first, &known)));
+
+        let items = before.iter().chain(pair.iter().copied()).chain(&after);
+        let needs = BTreeSet::from_iter(items.flat_map(|it| &it.1.needs));
+        let step = |(index, request): &Item| {
+            let kept = needs.iter().filter(|it| Some(it.producer) == *index);
+            Step {
+                keep: List(kept.map(|it| Keep(it.name(), it.path.clone())).collect()),
+                ..request.step.clone()
+            }
+        };
+        let compared = |item: &Item| Step {
+            endpoint: Some(Prose(item.1.endpoint.clone())),
+            varying: List(self.suite.varying.only_at(&item.1.endpoint).cloned().map(Prose).collect()),
+            ..step(item)
+        };
+        let slots = [Slot::Request, Slot::With].into_iter().zip(&pair);
+        let longest = pair.iter().map(|it| it.1.duration).max().unwrap_or_default();
+        Some(with_shared_parts(Resend {
+            hold: whole_micros(longest * 3).clamp(Resend::empty().hold, Duration::from_secs(5)),
+            varying: List(self.suite.varying.everywhere.iter().cloned().map(Prose).collect()),
+            before: List(before.iter().map(step).collect()),
+            request: Some(compared(&request)),
+            with: partner.as_ref().map(compared),
+            reading: List(slots.filter(|it| !it.1.1.is_write).map(|it| it.0).collect()),
+            after: List(after.iter().map(|it| Step { endpoint: None, ..compared(it) }).collect()),
+            ..Resend::empty()
+        }))
+    }
+}
+
+/// Moves the address and the headers that all requests have to the section.
+fn with_shared_parts(mut script: Resend) -> Resend {
+    let first = script.request.clone().expect("a script has a request");
+    let is_shared = |header: &Header| {
+        !header.1.contains("${") && script.steps().all(|it| it.headers.0.contains(header))
+    };
+    let shared = Vec::from_iter(first.headers.0.into_iter().filter(is_shared));
+    let pair = script.request.iter_mut().chain(&mut script.with);
+    for step in script.before.0.iter_mut().chain(pair).chain(&mut script.after.0) {
+        step.headers.0.retain(|it| !shared.contains(it));
+        step.to.take_if(|it| Some(*it) == first.to);
+    }
+    (script.to, script.headers) = (first.to, List(shared));
+    script
+}

@@ -1,0 +1,178 @@
+//! One request of a plan, with variables for the values that it takes from earlier responses.
+
+use crate::{
+    Decoder,
+    language::{Value, arguments, as_written},
+    model::Prose,
+    values::List,
+    yaml::Node,
+};
+use squall_history::NodeId;
+use std::{collections::BTreeMap, time::Duration};
+
+/// Implements [`Value`] for a type that is written as one string.
+macro_rules! as_line {
+    ($name:ty, $form:literal, $read:expr, $write:expr) => {
+        impl Value for $name {
+            as_written!();
+
+            fn read(decoder: &mut Decoder, node: &Node) -> Option<Self> {
+                let read: fn(&str) -> Option<$name> = $read;
+                decoder.parsed(node, $form, |text| read(text).ok_or_else(String::new))
+            }
+
+            fn write(&self) -> serde_yaml::Value {
+                let write: fn(&$name) -> String = $write;
+                write(self).into()
+            }
+
+            fn form() -> String {
+                $form.to_string()
+            }
+
+            fn schema(_vocabulary: &crate::Vocabulary) -> serde_json::Value {
+                serde_json::json!({ "type": "string" })
+            }
+        }
+    };
+}
+
+/// A node and one of its ports.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Address(pub NodeId, pub u16);
+
+as_line!(
+    Address,
+    "an address such as `n1:8080`",
+    |text| {
+        let (node, port) = text.strip_prefix('n')?.split_once(':')?;
+        let node = node.parse().ok().filter(|it| *it > 0)?;
+        Some(Address(NodeId(node), port.parse().ok()?))
+    },
+    |it| format!("{}:{}", it.0, it.1)
+);
+
+/// The method and the target of a request.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Line(pub String);
+
+as_line!(
+    Line,
+    "a request such as `GET /users/1`",
+    |text| {
+        let is_valid = text.split(' ').count() == 2 && !text.contains(char::is_control);
+        is_valid.then(|| Line(text.to_string()))
+    },
+    |it| it.0.clone()
+);
+
+/// The name of a header in lower case, and its value.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Header(pub String, pub String);
+
+as_line!(
+    Header,
+    "a quoted header such as \"accept: text/plain\"",
+    |text| {
+        let (name, value) = text.split_once(':').filter(|_| !text.contains(['\r', '\n']))?;
+        Some(Header(name.trim().to_lowercase(), value.trim().to_string()))
+    },
+    |it| format!("{}: {}", it.0, it.1)
+);
+
+/// The name of a variable, and the path of its value in a response.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Keep(pub String, pub String);
+
+as_line!(
+    Keep,
+    "a variable such as `id_1 = /id`",
+    |text| {
+        let (name, path) = text.split_once(" =")?;
+        Some(Keep(name.to_string(), path.strip_prefix(' ').unwrap_or(path).to_string()))
+    },
+    |it| format!("{} = {}", it.0, it.1)
+);
+
+arguments! {
+    /// A request. `${NAME}` stands for a variable, and `${NAME:url}` for its percent-encoded form.
+    pub struct Step, "a request" {
+        /// the method and the target
+        send: Line,
+        /// the name of its endpoint in reports
+        endpoint: Option<Prose>,
+        /// the node and the port, if they are not those of the section
+        to: Option<Address>,
+        /// the headers besides those of the section. Basic credentials are not yet encoded
+        headers: List<Header>,
+        /// the body
+        body: Prose = Prose(String::new()),
+        /// whether each character of the body stands for a byte
+        binary: bool = false,
+        /// the variables that its response sets
+        keep: List<Keep>,
+        /// the fields of its response that differ between correct runs
+        varying: List<Prose>,
+        /// the pause after its response
+        wait: Duration = Duration::ZERO,
+    }
+}
+
+/// Returns `text` as it appears in a query or a form.
+pub(super) fn url_encoded(text: &str) -> String {
+    let encode = |byte: u8| match byte.is_ascii_alphanumeric() || b"-._~".contains(&byte) {
+        true => char::from(byte).to_string(),
+        false => format!("%{byte:02X}"),
+    };
+    text.bytes().map(encode).collect()
+}
+
+/// Replaces each variable in `text` for which `value` has a replacement, given its name and suffix.
+pub(super) fn replace(text: &str, value: &mut dyn FnMut(&str, &str) -> Option<String>) -> String {
+    let mut parts = text.split("${");
+    let mut all = parts.next().unwrap_or_default().to_string();
+    for part in parts {
+        let replaced = part.split_once('}').and_then(|(inner, rest)| {
+            let name = inner.strip_suffix(":url").unwrap_or(inner);
+            Some(value(name, &inner[name.len()..])? + rest)
+        });
+        all += &replaced.unwrap_or_else(|| format!("${{{part}"));
+    }
+    all
+}
+
+impl Step {
+    /// Returns the method.
+    pub fn method(&self) -> &str {
+        self.send.0.split(' ').next().unwrap_or_default()
+    }
+
+    /// Returns whether the method promises to change nothing.
+    pub fn is_safe(&self) -> bool {
+        ["GET", "HEAD", "OPTIONS", "PROPFIND", "REPORT"].contains(&self.method())
+    }
+
+    /// Returns the name of the endpoint.
+    pub fn name(&self) -> &str {
+        self.endpoint.as_ref().map_or(&self.send.0, |it| &it.0)
+    }
+
+    /// Returns the line, the values of the headers, and the body.
+    pub(super) fn texts(&mut self) -> impl Iterator<Item = &mut String> {
+        let headers = self.headers.0.iter_mut().map(|it| &mut it.1);
+        [&mut self.send.0].into_iter().chain(headers).chain([&mut self.body.0])
+    }
+
+    /// Returns the request with the values of its variables, or `None` if one has no value.
+    pub fn filled(&self, variables: &BTreeMap<String, Option<String>>) -> Option<Step> {
+        let (mut step, mut is_complete) = (self.clone(), true);
+        for text in step.texts() {
+            *text = replace(text, &mut |name, suffix| {
+                let value = variables.get(name)?.as_deref();
+                is_complete &= value.is_some();
+                Some(if suffix.is_empty() { value?.into() } else { url_encoded(value?) })
+            });
+        }
+        is_complete.then_some(step)
+    }
+}

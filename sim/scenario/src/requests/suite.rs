@@ -1,0 +1,223 @@
+//! The requests of a suite as templates, and the data that they share.
+
+use super::{
+    leaves::has_digit,
+    recording::{Call, CallKind, Recorded, Recording},
+    step::{Address, Header, Line, Step},
+    variables::{Values, Variable},
+    varying::Varying,
+};
+use crate::{faults::build::whole_micros, model::Prose, values::List};
+use squall_history::internal::matches_method;
+use std::{
+    collections::{BTreeMap, BTreeSet, VecDeque},
+    time::Duration,
+};
+
+/// The number of requests within which one test is assumed to use its data.
+pub(super) const TEST_LENGTH: usize = 30;
+
+/// The pauses of a suite that are kept, because it may have waited for background work.
+const PAUSES: [Duration; 2] = [Duration::from_millis(100), Duration::from_secs(10)];
+
+/// The starts of the names of methods that only read, although they are sent with `POST`.
+const QUERIES: [&str; 10] = [
+    "count", "describe", "fetch", "find", "get", "list", "lookup", "query", "range", "search",
+];
+
+/// Something by which requests refer to the same data.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) enum Key {
+    Variable(Variable),
+    Name(String),
+}
+
+#[derive(Clone)]
+pub(super) struct Request {
+    pub(super) step: Step,
+    /// The method and the path, with `*` for each part that differs between executions.
+    pub(super) endpoint: String,
+    pub(super) is_write: bool,
+    pub(super) is_accepted: bool,
+    /// True if the scenario excludes the endpoint.
+    pub(super) is_exempt: bool,
+    pub(super) calls: Vec<Call>,
+    pub(super) duration: Duration,
+    pub(super) needs: BTreeSet<Variable>,
+    /// The keys that it sends, and the variables that other requests take from its response.
+    pub(super) keys: BTreeSet<Key>,
+}
+
+pub(super) struct Suite {
+    pub(super) requests: Vec<Request>,
+    /// The indexes of the requests that have each key, in order.
+    pub(super) users: BTreeMap<Key, Vec<usize>>,
+    pub(super) varying: Varying,
+    /// The number of requests that the second execution did not repeat.
+    pub(super) unmatched: usize,
+}
+
+/// Returns what is the same in each execution of a request.
+fn outline(request: &Recorded) -> String {
+    let parts = request.line.split(['/', '?', '&', '=']);
+    let parts = Vec::from_iter(parts.map(|it| if has_digit(it) || it.len() > 24 { "*" } else { it }));
+    format!("{} {}", parts.join("/"), request.status)
+}
+
+/// Returns the requests without those that only poll for the result of the next.
+fn without_polls(all: &[Recorded]) -> Vec<&Recorded> {
+    let is_poll = |index: usize| {
+        let (this, next) = (&all[index], all.get(index + 1));
+        this.line.starts_with("GET ")
+            && next.is_some_and(|it| (&it.line, &it.headers) == (&this.line, &this.headers))
+    };
+    Vec::from_iter((0..all.len()).filter(|it| !is_poll(*it)).map(|it| &all[it]))
+}
+
+/// Pairs each request of the first execution with the one that repeats it. Also returns the number
+/// of the others.
+fn twins(recording: &Recording) -> (Vec<[&Recorded; 2]>, usize) {
+    let [first, second] = recording.executions.each_ref().map(|it| without_polls(it));
+    // A generated name may lack digits, but then the order and the methods still tell.
+    let method = |it: &&Recorded| (it.line.split(' ').next().map(String::from), it.status);
+    if first.iter().map(method).eq(second.iter().map(method)) && is_same_order(&first, &second) {
+        return (first.into_iter().zip(second).map(Into::into).collect(), 0);
+    }
+    let mut waiting = BTreeMap::<String, VecDeque<_>>::new();
+    for request in second {
+        waiting.entry(outline(request)).or_default().push_back(request);
+    }
+    let twin = |it: &&'_ Recorded| waiting.get_mut(&outline(it))?.pop_front();
+    let twins = Vec::from_iter(first.iter().map(twin));
+    let unmatched = twins.iter().filter(|it| it.is_none()).count();
+    let pairs = first.into_iter().zip(twins).filter_map(|(own, twin)| Some([own, twin?]));
+    (pairs.collect(), unmatched)
+}
+
+fn is_same_order(first: &[&Recorded], second: &[&Recorded]) -> bool {
+    let depth = |it: &&Recorded| it.line.matches('/').count();
+    first.iter().map(depth).eq(second.iter().map(depth))
+}
+
+fn step_of(request: &Recorded) -> Step {
+    let headers = request.headers.iter().cloned();
+    Step {
+        send: Line(request.line.clone()),
+        endpoint: None,
+        to: Some(Address(request.to.0, request.to.1)),
+        headers: List(headers.map(|(name, value)| Header(name, value)).collect()),
+        body: Prose(request.body.clone()),
+        binary: request.is_binary,
+        keep: List(vec![]),
+        varying: List(vec![]),
+        wait: Duration::ZERO,
+    }
+}
+
+/// Returns the parts of a request's line up to its query. The first is the method and a space.
+pub(super) fn segments(line: &str) -> Vec<&str> {
+    Vec::from_iter(line.split('?').next().unwrap_or_default().split('/'))
+}
+
+fn endpoint_of([own, twin]: [&Recorded; 2]) -> String {
+    let (own, twin) = (segments(&own.line), segments(&twin.line));
+    let part = |(index, it): (usize, &&'_ str)| match twin.get(index) == Some(it) {
+        true if it.parse::<u64>().is_err() => it.to_string(),
+        _ => "*".to_string(),
+    };
+    Vec::from_iter(own.iter().enumerate().map(part)).join("/")
+}
+
+fn is_write(step: &Step, endpoint: &str, calls: &[Call]) -> bool {
+    let name = endpoint.rsplit('/').next().unwrap_or_default().to_lowercase();
+    let is_query = step.method() == "POST"
+        && QUERIES.iter().any(|it| name.trim_start_matches('_').starts_with(it))
+        && calls.iter().all(|it| !matches!(it.kind, CallKind::Staged | CallKind::Lasting));
+    !step.is_safe() && !is_query
+}
+
+impl Suite {
+    pub(super) fn of(recording: &Recording, except: &[Prose]) -> Suite {
+        let ((twins, unmatched), mut values) = (twins(recording), Values::default());
+        let mut requests = Vec::new();
+        for (index, both) in twins.iter().copied().enumerate() {
+            let ([mut step, mut twin], endpoint) = (both.map(step_of), endpoint_of(both));
+            let mentions = values.bind(&mut step, &mut twin);
+            let is_write = is_write(&step, &endpoint, &both[0].calls);
+            values.add(index, &endpoint, both, is_write);
+            let variables = mentions.variables.iter().cloned().map(Key::Variable);
+            requests.push(Request {
+                step,
+                is_write,
+                is_accepted: both[0].status.is_success(),
+                is_exempt: except.iter().any(|it| matches_method(&it.0, &endpoint)),
+                endpoint,
+                calls: both[0].calls.clone(),
+                duration: both[0].end.saturating_sub(both[0].start),
+                keys: variables.chain(mentions.names.into_iter().map(Key::Name)).collect(),
+                needs: mentions.variables,
+            });
+        }
+        let endpoints = requests.iter().map(|it| it.endpoint.as_str());
+        let varying = Varying::learn(&Vec::from_iter(endpoints.zip(twins.iter().copied())), &values);
+        let mut suite = Suite {
+            requests,
+            users: BTreeMap::new(),
+            varying,
+            unmatched,
+        };
+        suite.note_pauses(&twins);
+        suite.index_keys();
+        suite
+    }
+
+    /// Makes each write wait for as long as the suite did until its next write.
+    fn note_pauses(&mut self, twins: &[[&Recorded; 2]]) {
+        let mut next_write = twins.last().map_or(Duration::ZERO, |it| it[0].start);
+        let mut busy = Duration::ZERO;
+        for (request, [recorded, _]) in self.requests.iter_mut().zip(twins).rev() {
+            busy += request.duration;
+            if request.is_write {
+                let pause = next_write.saturating_sub(recorded.start + std::mem::take(&mut busy));
+                if pause >= PAUSES[0] {
+                    request.step.wait = whole_micros(pause.min(PAUSES[1]));
+                }
+                next_write = recorded.start;
+            }
+        }
+    }
+
+    fn index_keys(&mut self) {
+        let needs = self.requests.iter().flat_map(|it| it.needs.clone());
+        for variable in Vec::from_iter(needs) {
+            self.requests[variable.producer].keys.insert(Key::Variable(variable));
+        }
+        for (index, request) in self.requests.iter().enumerate() {
+            for key in &request.keys {
+                self.users.entry(key.clone()).or_default().push(index);
+            }
+        }
+    }
+
+    /// Returns whether `key` belongs to one test, and not to the whole suite as a shared login does.
+    pub(super) fn is_local(&self, key: &Key) -> bool {
+        let users = self.users.get(key).map_or(&[][..], Vec::as_slice);
+        (users.first().zip(users.last())).is_some_and(|(first, last)| last - first <= TEST_LENGTH)
+    }
+
+    /// Returns the local keys of the request with this index that another request has too.
+    pub(super) fn local_keys(&self, index: usize) -> impl Iterator<Item = &Key> {
+        let keys = self.requests[index].keys.iter();
+        keys.filter(|it| self.users[*it].len() > 1 && self.is_local(it))
+    }
+
+    /// Returns whether two requests have a local key in common.
+    pub(super) fn share_data(&self, a: usize, b: usize) -> bool {
+        self.local_keys(a).any(|it| self.requests[b].keys.contains(it))
+    }
+
+    /// Returns whether the request has no local key, so that its data is unknown.
+    pub(super) fn is_unplaced(&self, index: usize) -> bool {
+        self.local_keys(index).next().is_none()
+    }
+}

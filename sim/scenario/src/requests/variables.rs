@@ -1,0 +1,170 @@
+//! Finds the values that a suite takes from responses and sends back.
+//!
+//! Such a value differs between two executions, and in each it equals the same part of an earlier
+//! response. A differing value that no response has is a name that the tests have generated.
+
+use super::{
+    leaves::{Leaf, header_leaves, leaves},
+    recording::Recorded,
+    step::{Step, url_encoded},
+};
+use std::collections::{BTreeMap, BTreeSet};
+
+/// The length from which a value is unlikely to occur by chance.
+const LONG: usize = 8;
+
+/// The length from which a generated word is a name.
+const NAME_MIN: usize = 6;
+
+/// A value in the response to the request with the index `producer`.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) struct Variable {
+    pub(super) producer: usize,
+    pub(super) path: String,
+}
+
+impl Variable {
+    /// Returns a name such as `owner_id_12`.
+    pub(super) fn name(&self) -> String {
+        let words = Vec::from_iter(words(&self.path).map(|it| it.1));
+        let stem = Some(words.join("_")).filter(|it| !it.is_empty());
+        format!("{}_{}", stem.as_deref().unwrap_or("body"), self.producer + 1)
+    }
+}
+
+/// Returns the runs of letters and digits in `text`, with their offsets.
+fn words(text: &str) -> impl Iterator<Item = (usize, &str)> {
+    let all = text.split(|c: char| !c.is_ascii_alphanumeric());
+    let with_offset = all.map(|word| (word.as_ptr() as usize - text.as_ptr() as usize, word));
+    with_offset.filter(|it| !it.1.is_empty())
+}
+
+/// A long value as a request would have it in each execution.
+struct Spelling {
+    texts: [String; 2],
+    variable: Variable,
+    suffix: &'static str,
+}
+
+/// The values of all responses so far that differ between the executions.
+#[derive(Default)]
+pub(super) struct Values {
+    /// The long ones, by their first bytes.
+    long: BTreeMap<Vec<u8>, Vec<Spelling>>,
+    /// The short ones, each with the endpoint and the path that suggest its meaning.
+    short: BTreeMap<[String; 2], Vec<(Variable, String)>>,
+    /// The names that the tests have generated in either execution.
+    names: BTreeSet<String>,
+}
+
+/// The parts of a request that differ between the executions.
+#[derive(Default)]
+pub(super) struct Mentions {
+    pub(super) variables: BTreeSet<Variable>,
+    /// The generated words, as in the first execution.
+    pub(super) names: BTreeSet<String>,
+}
+
+impl Values {
+    /// Returns whether `value` has a part that the tests have generated.
+    pub(super) fn has_name(&self, value: &str) -> bool {
+        words(value).any(|(_, word)| self.names.contains(word))
+    }
+
+    /// Puts variables into the request `step`, whose form in the second execution is `twin`.
+    pub(super) fn bind(&mut self, step: &mut Step, twin: &mut Step) -> Mentions {
+        let mut mentions = Mentions::default();
+        for (text, other) in step.texts().zip(twin.texts()) {
+            self.bind_long([text, other], &mut mentions);
+            self.bind_short(text, other, &mut mentions);
+        }
+        mentions
+    }
+
+    fn bind_long(&self, [text, other]: [&mut String; 2], mentions: &mut Mentions) {
+        let mut at = 0;
+        while let Some(start) = text.as_bytes().get(at..at + LONG) {
+            let fits = |it: &&Spelling| {
+                text.as_bytes()[at..].starts_with(it.texts[0].as_bytes()) && other.contains(&it.texts[1])
+            };
+            let all = self.long.get(start).into_iter().flatten().filter(fits);
+            if let Some(found) = all.max_by_key(|it| it.texts[0].len()) {
+                let name = format!("${{{}{}}}", found.variable.name(), found.suffix);
+                text.replace_range(at..at + found.texts[0].len(), &name);
+                *other = other.replacen(&found.texts[1], &name, 1);
+                mentions.variables.insert(found.variable.clone());
+                at += name.len() - 1;
+            }
+            at += 1;
+        }
+    }
+
+    fn bind_short(&mut self, text: &mut String, other: &str, mentions: &mut Mentions) {
+        let own = text.clone();
+        let [mine, theirs] = [&own, other].map(|it| Vec::from_iter(words(it)));
+        if mine.len() != theirs.len() {
+            let [mine, theirs] = [mine, theirs].map(|all| BTreeSet::from_iter(all.iter().map(|it| it.1)));
+            let names = mine.symmetric_difference(&theirs).filter(|it| it.len() >= NAME_MIN);
+            for name in names {
+                mentions.names.extend(mine.contains(name).then(|| name.to_string()));
+                self.names.insert(name.to_string());
+            }
+            return;
+        }
+        for (index, ((at, word), (_, twin))) in mine.iter().zip(&theirs).enumerate().rev() {
+            let pair = [word, twin].map(|it| it.to_string());
+            if let Some(all) = self.short.get(&pair) {
+                // Two tables can have the same ids, but then a word such as `users` precedes this one.
+                let hints = mine[index.saturating_sub(2)..index].iter();
+                let hints = Vec::from_iter(hints.filter_map(|it| it.1.get(..4)));
+                let is_meant = |it: &&(Variable, String)| hints.iter().any(|hint| it.1.contains(hint));
+                let (variable, _) = all.iter().rfind(is_meant).unwrap_or(&all[all.len() - 1]);
+                text.replace_range(*at..at + word.len(), &format!("${{{}}}", variable.name()));
+                mentions.variables.insert(variable.clone());
+            } else if word != twin {
+                // A counter is short, so it names something only together with the word before it.
+                let before = mine[..index].last().filter(|_| word.len() < NAME_MIN);
+                mentions.names.insert(format!("{}{word}", before.map_or("", |it| it.1)));
+                self.names.extend(pair.into_iter().filter(|it| it.len() >= NAME_MIN));
+            }
+        }
+    }
+
+    /// Adds the responses to the request with this index.
+    pub(super) fn add(&mut self, producer: usize, endpoint: &str, both: [&Recorded; 2], is_write: bool) {
+        let [own, twin] = both.map(|it| [leaves(&it.response), header_leaves(&it.response_headers)].concat());
+        // A variable takes the first value with its path.
+        let mut twin = BTreeMap::from_iter(twin.iter().rev().map(|it| (&it.path, &it.value)));
+        for Leaf { path, value } in &own {
+            let Some(other) = twin.remove(path).filter(|it| *it != value) else {
+                continue;
+            };
+            let (texts, path) = ([value.clone(), other.clone()], path.clone());
+            let is_own_id = is_write && path.matches('/').count() <= 2 && path.ends_with("/id");
+            let (meaning, is_length) = (format!("{endpoint} {path}"), path.ends_with('#'));
+            let variable = Variable { producer, path };
+            if value.len() >= LONG && !self.has_name(value) {
+                self.add_long(texts, variable);
+            } else if value.len() < LONG && !is_length {
+                let was_sent = words(&both[0].line).any(|it| it.1 == value);
+                let all = self.short.entry(texts).or_default();
+                all.extend((all.is_empty() || (is_own_id && !was_sent)).then_some((variable, meaning)));
+            }
+        }
+    }
+
+    fn add_long(&mut self, texts: [String; 2], variable: Variable) {
+        let encoded = texts.each_ref().map(|it| url_encoded(it));
+        for (texts, suffix) in [(texts, ""), (encoded, ":url")] {
+            let all = self.long.entry(texts[0].as_bytes()[..LONG].into()).or_default();
+            if all.iter().all(|it| it.texts != texts) {
+                let variable = variable.clone();
+                all.push(Spelling {
+                    texts,
+                    variable,
+                    suffix,
+                });
+            }
+        }
+    }
+}

@@ -1,0 +1,161 @@
+//! Tells the calls that read a dependency from those that change it.
+//!
+//! This only chooses where a request is interrupted, so a wrong guess cannot change a verdict.
+
+use crate::{
+    ConnectionEnd::{self, Client},
+    protocol::{StreamDecoder, Write},
+};
+
+/// The first words of the statements, commands and methods that change nothing.
+const READS: [&str; 31] = [
+    "aggregate", "blmove", "blpop", "brpop", "check", "count", "describe", "exists", "explain",
+    "fetch", "find", "get", "head", "hexists", "hget", "hmget", "keys", "list", "llen", "lookup",
+    "lrange", "mget", "query", "range", "read", "scan", "search", "select", "sismember",
+    "smembers", "zrange",
+];
+
+/// The first words of the statements that only set up a connection or a transaction.
+const ROUTINE: [&str; 10] = [
+    "deallocate", "discard", "hello", "ismaster", "listen", "ping", "release", "reset",
+    "savepoint", "show",
+];
+
+/// The number of bytes of an unknown protocol that are shown.
+const SHOWN: usize = 200;
+
+/// The effect of a call on its dependency.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum CallEffect {
+    /// It changes nothing.
+    Read,
+    /// It makes a change within a transaction.
+    Staged,
+    /// It makes a change that lasts, or commits a transaction that has made one.
+    Lasting,
+}
+
+/// Returns whether a statement, a command or the name of a method starts with a word for reading.
+fn is_read(text: &str) -> bool {
+    let text = text[..text.floor_char_boundary(16)].to_lowercase();
+    READS.iter().any(|word| text.starts_with(word))
+}
+
+/// The calls on one connection to a dependency.
+#[derive(Default)]
+pub struct CallDecoder {
+    stream: StreamDecoder,
+    /// During a transaction, whether it has made a change.
+    transaction: Option<bool>,
+    /// True if the client has written last.
+    is_waiting: bool,
+}
+
+impl CallDecoder {
+    /// Describes a message that starts in `bytes`, unless it is routine. `name` is the one that the
+    /// [proxy](crate::internal::Proxy) has given it. The effect of a response means nothing.
+    pub fn describe(
+        &mut self,
+        by: ConnectionEnd,
+        name: &str,
+        bytes: &[u8],
+    ) -> Option<(String, CallEffect)> {
+        let continues = std::mem::replace(&mut self.is_waiting, by == Client) == (by == Client);
+        let (text, is_sql) = match name.is_empty().then(|| self.stream.decode(by, bytes)) {
+            None if by != Client => return Some((status_line(bytes), CallEffect::Read)),
+            None if name.starts_with('/') => {
+                let method = name.rsplit('/').next().unwrap_or_default();
+                return Some((name.to_string(), self.effect(method, false)?));
+            }
+            None if !continues => (name.to_string(), false),
+            Some(Write::Unknown) if !continues => (printable(bytes), true),
+            Some(Write::Messages {
+                protocol,
+                text,
+                is_routine,
+            }) if !is_routine || text.eq_ignore_ascii_case("begin") => (text, protocol != "Redis"),
+            _ => return None,
+        };
+        match by {
+            Client => Some((text.clone(), self.effect(&text, is_sql)?)),
+            _ => Some((text, CallEffect::Read)),
+        }
+    }
+
+    fn effect(&mut self, text: &str, is_sql: bool) -> Option<CallEffect> {
+        let text = text.to_lowercase();
+        let words = text.split(|c: char| !c.is_ascii_alphabetic() && c != '_');
+        let mut words = words.filter(|it| it.len() > 2);
+        let first = words.next()?;
+        let is_change = |word: &str| ["insert", "update", "delete"].contains(&word);
+        match first {
+            "begin" | "start" if is_sql => self.transaction = Some(false),
+            "rollback" if is_sql => self.transaction = None,
+            "commit" | "end" if is_sql => {
+                return (self.transaction.take() != Some(false)).then_some(CallEffect::Lasting);
+            }
+            "set" if is_sql => {}
+            _ if ROUTINE.contains(&first) => {}
+            "with" if !words.any(is_change) => return Some(CallEffect::Read),
+            _ if is_read(first) => return Some(CallEffect::Read),
+            _ if self.transaction.is_some() => {
+                self.transaction = Some(true);
+                return Some(CallEffect::Staged);
+            }
+            _ => return Some(CallEffect::Lasting),
+        }
+        None
+    }
+}
+
+fn status_line(bytes: &[u8]) -> String {
+    let line = bytes.strip_prefix(b"HTTP/1.").and_then(|it| it.get(2..5));
+    String::from_utf8_lossy(line.unwrap_or(b"a response")).into_owned()
+}
+
+/// Returns the words in a message of an unknown protocol.
+fn printable(bytes: &[u8]) -> String {
+    let words = bytes[..bytes.len().min(SHOWN)].split(|it| !it.is_ascii_graphic());
+    let words = words.filter(|it| it.len() > 1).map(String::from_utf8_lossy);
+    match Vec::from_iter(words).join(" ") {
+        text if 2 * text.len() < bytes.len().min(SHOWN) / 2 => format!("data ({} bytes)", bytes.len()),
+        text => text,
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::{CallEffect::*, *};
+
+    #[test]
+    fn only_a_commit_makes_the_changes_of_a_transaction_last() {
+        let mut decoder = CallDecoder::default();
+        for (statement, effect) in [
+            ("BEGIN", None),
+            ("SELECT * FROM t FOR UPDATE", Some(Read)),
+            ("COMMIT", None),
+            ("set statement_timeout = 5", None),
+            ("START TRANSACTION", None),
+            ("with a as (select 1) update t set b = 1", Some(Staged)),
+            ("COMMIT", Some(Lasting)),
+            ("with a as (select 1) select * from a", Some(Read)),
+            ("insert into t values (1)", Some(Lasting)),
+        ] {
+            assert_eq!(decoder.effect(statement, true), effect, "{statement}");
+        }
+        assert_eq!(decoder.effect("SET key 1", false), Some(Lasting));
+    }
+
+    #[test]
+    fn a_call_in_several_writes_counts_once() {
+        let mut decoder = CallDecoder::default();
+        let mut send = |by, name, bytes: &[u8]| decoder.describe(by, name, bytes);
+        let call = Some(("POST /a".to_string(), Lasting));
+        assert_eq!(send(Client, "POST /a", b"POST /a HTTP/1.1"), call);
+        assert_eq!(send(Client, "POST /a", b"1\r\na\r\n"), None);
+        let response = send(ConnectionEnd::Server, "POST /a", b"HTTP/1.1 201 Created");
+        assert_eq!(response.unwrap().0, "201");
+        assert_eq!(send(Client, "POST /a", b"POST /a HTTP/1.1"), call);
+        assert_eq!(send(Client, "/kv.Kv/Range", b"").unwrap().1, Read);
+    }
+}

@@ -1,0 +1,227 @@
+//! Collects the whole requests and responses of HTTP/1 and unary gRPC, and encodes such requests.
+
+mod grpc;
+#[cfg(test)]
+mod tests;
+
+use crate::{
+    ConnectionEnd::{self, Client, Server},
+    framing::{
+        Step,
+        http1::{Parser, Part},
+        http2::PREFACE,
+    },
+};
+use squall_history::{SimTime, internal::Status};
+use std::collections::BTreeMap;
+
+/// The most bytes of a body. An exchange with a longer one is left out.
+const BODY_MAX: usize = 1 << 20;
+
+/// A request or a response.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct HttpMessage {
+    /// The method and the target of a request.
+    pub line: String,
+    /// The headers, with their names in lower case.
+    pub headers: Vec<(String, String)>,
+    /// The body. A gRPC message is in JSON, with keys such as `f1` for its fields.
+    pub body: Vec<u8>,
+}
+
+impl HttpMessage {
+    /// Returns the value of the first header with this name.
+    pub fn header(&self, name: &str) -> Option<&str> {
+        let found = self.headers.iter().find(|it| it.0 == name);
+        found.map(|it| it.1.as_str())
+    }
+
+    fn is_grpc(&self) -> bool {
+        let kind = self.header("content-type").unwrap_or_default();
+        kind == "application/grpc" || kind.starts_with("application/grpc+")
+    }
+
+    /// Returns all that a client sends for this request on a new connection, or `None` if its body
+    /// is not a gRPC message although it must be.
+    pub fn encode(&self) -> Option<Vec<u8>> {
+        if self.is_grpc() {
+            return grpc::encode(self);
+        }
+        let mut head = format!("{} HTTP/1.1\r\n", self.line);
+        for (name, value) in &self.headers {
+            head += &format!("{name}: {value}\r\n");
+        }
+        if !self.body.is_empty() || !self.line.starts_with("GET ") {
+            head += &format!("content-length: {}\r\n", self.body.len());
+        }
+        Some([head.as_bytes(), b"\r\n", &self.body].concat())
+    }
+}
+
+/// A request with its response.
+#[derive(Clone, Debug, Default)]
+pub struct Exchange {
+    /// The request.
+    pub request: HttpMessage,
+    /// The response so far.
+    pub response: HttpMessage,
+    /// The status, once the response is complete.
+    pub status: Option<Status>,
+    /// The time at which the request's headers were written.
+    pub start: SimTime,
+    /// The time at which the response was last written to.
+    pub end: SimTime,
+}
+
+/// The messages of one end of an HTTP/1 connection.
+struct Sender {
+    parser: Parser,
+    buffer: Vec<u8>,
+    /// The part at the start of the buffer and its length, while some of it has not arrived.
+    pending: Option<(usize, Part)>,
+    /// The index of the exchange that the next part belongs to.
+    index: u32,
+    status: u16,
+}
+
+enum Protocol {
+    Undecided,
+    Http1(Box<[Sender; 2]>),
+    Grpc(Box<grpc::Calls>),
+    Other,
+}
+
+/// The exchanges of one connection. It must receive every write.
+pub struct Exchanges {
+    protocol: Protocol,
+    all: BTreeMap<u32, Exchange>,
+}
+
+impl Default for Exchanges {
+    fn default() -> Exchanges {
+        Exchanges {
+            protocol: Protocol::Undecided,
+            all: BTreeMap::new(),
+        }
+    }
+}
+
+impl Exchanges {
+    /// Follows a write.
+    pub fn sent(&mut self, at: SimTime, by: ConnectionEnd, bytes: &[u8]) {
+        if let Protocol::Undecided = self.protocol {
+            // Only an HTTP/2 server may speak first.
+            self.protocol = match by == Server || bytes.starts_with(PREFACE) {
+                true => Protocol::Grpc(Box::default()),
+                false => Protocol::Http1(Box::new([Client, Server].map(Sender::new))),
+            };
+        }
+        let is_understood = match &mut self.protocol {
+            Protocol::Http1(senders) => follow_http1(senders, &mut self.all, (at, by), bytes),
+            Protocol::Grpc(calls) => calls.follow(&mut self.all, (at, by), bytes),
+            Protocol::Undecided | Protocol::Other => true,
+        };
+        if !is_understood {
+            self.protocol = Protocol::Other;
+        }
+    }
+
+    /// Returns whether the only request on the connection has its response, or cannot get one.
+    pub fn is_over(&self) -> bool {
+        matches!(self.protocol, Protocol::Other) || self.all.values().all(|it| it.status.is_some())
+    }
+
+    /// Ends the connection, and returns the exchanges that have a whole response.
+    pub fn close(mut self) -> Vec<Exchange> {
+        if let Protocol::Http1(senders) = &self.protocol
+            && let [_, server] = &**senders
+            && server.parser.ends_at_close()
+            && server.status >= 200
+            && let Some(last) = self.all.get_mut(&server.index)
+        {
+            last.status = Some(Status(server.status));
+        }
+        Vec::from_iter(self.all.into_values().filter(|it| it.status.is_some()))
+    }
+}
+
+impl Sender {
+    fn new(by: ConnectionEnd) -> Sender {
+        Sender {
+            parser: Parser::new(by),
+            buffer: Vec::new(),
+            pending: None,
+            index: 0,
+            status: 0,
+        }
+    }
+}
+
+fn headers_of(head: &[u8]) -> Vec<(String, String)> {
+    let head = String::from_utf8_lossy(head);
+    let fields = head.lines().skip(1).filter_map(|it| it.split_once(':'));
+    Vec::from_iter(fields.map(|(name, value)| (name.to_lowercase(), value.trim().to_string())))
+}
+
+/// Returns false if the connection has left the protocol, or a body is too long.
+fn follow_http1(
+    [client, server]: &mut [Sender; 2],
+    all: &mut BTreeMap<u32, Exchange>,
+    (at, by): (SimTime, ConnectionEnd),
+    bytes: &[u8],
+) -> bool {
+    let (this, other) = match by {
+        Client => (client, server),
+        Server => (server, client),
+    };
+    this.buffer.extend(bytes);
+    while !this.buffer.is_empty() {
+        let step = this.pending.take().map(|(len, part)| Step::Next(len, part));
+        let (len, part) = match step.unwrap_or_else(|| this.parser.parse(&this.buffer)) {
+            Step::Next(len, part) if len <= BODY_MAX => (len, part),
+            Step::Incomplete => return this.buffer.len() <= BODY_MAX,
+            Step::Next(..) | Step::Unknown => return false,
+        };
+        let exchange = all.entry(this.index).or_default();
+        if by == Client && exchange.request.line.is_empty() && exchange.start == SimTime(0) {
+            exchange.start = at;
+        }
+        if len > this.buffer.len() {
+            this.pending = Some((len, part));
+            break;
+        }
+        let message = match by {
+            Client => &mut exchange.request,
+            Server => &mut exchange.response,
+        };
+        let bytes = Vec::from_iter(this.buffer.drain(..len));
+        match part {
+            Part::Head {
+                status: Some(101), ..
+            } => return false,
+            Part::Head {
+                status: Some(..200),
+                ..
+            } => continue,
+            Part::Head { line, status, body } => {
+                if by == Client {
+                    other.parser.expect_response(line.starts_with("HEAD "));
+                }
+                (message.line, this.status) = (line, status.unwrap_or(0));
+                (message.headers, message.body) = (headers_of(&bytes[..body]), bytes[body..].into());
+            }
+            Part::Chunk(content) => message.body.extend(&bytes[content]),
+            Part::Rest => message.body.extend(bytes),
+            Part::Trailer => {}
+        }
+        if message.body.len() > BODY_MAX {
+            return false;
+        }
+        exchange.end = at;
+        if !this.parser.is_incomplete() {
+            exchange.status = exchange.status.or((by == Server).then_some(Status(this.status)));
+            this.index += 1;
+        }
+    }
+    true
+}

@@ -1,0 +1,72 @@
+use super::*;
+use crate::{framing::http2, hpack::encode_stateless};
+
+fn request(line: &str, kind: &str, body: &str) -> HttpMessage {
+    let headers = [("content-type", kind), ("host", "api")];
+    HttpMessage {
+        line: line.to_string(),
+        headers: headers.map(|(a, b)| (a.to_string(), b.to_string())).into(),
+        body: body.into(),
+    }
+}
+
+fn summary(all: Exchanges) -> Vec<String> {
+    let text = |it: &HttpMessage| String::from_utf8_lossy(&it.body).into_owned();
+    let line = |it: Exchange| {
+        let (sent, received) = (text(&it.request), text(&it.response));
+        format!("{} {sent}: {} {received}", it.request.line, it.status.unwrap())
+    };
+    all.close().into_iter().map(line).collect()
+}
+
+#[test]
+fn http1_exchanges_are_the_same_however_their_bytes_are_split() {
+    let dialogue = [
+        (Client, request("PUT /a", "text/plain", "abc").encode().unwrap()),
+        (Server, b"HTTP/1.1 100 Continue\r\n\r\nHTTP/1.1 201 Created\r\nTransfer-Encoding: chunked\r\n\r\n2\r\nab\r\n1\r\nc\r\n0\r\n\r\n".to_vec()),
+        (Client, b"HEAD /a HTTP/1.1\r\n\r\nGET /b HTTP/1.1\r\n\r\n".to_vec()),
+        (Server, b"HTTP/1.1 200 OK\r\nContent-Length: 3\r\n\r\nHTTP/1.0 404 No\r\n\r\nuntil the end".to_vec()),
+    ];
+    for size in [1, 2, 7, 1_000] {
+        let mut all = Exchanges::default();
+        for (by, bytes) in &dialogue {
+            bytes.chunks(size).for_each(|it| all.sent(SimTime(1), *by, it));
+        }
+        let expected = ["PUT /a abc: 201 abc", "HEAD /a : 200 ", "GET /b : 404 until the end"];
+        assert_eq!(summary(all), expected, "{size}");
+    }
+}
+
+#[test]
+fn tls_an_upgrade_and_half_a_response_are_no_exchanges() {
+    let get = &b"GET / HTTP/1.1\r\n\r\n"[..];
+    for (sent, received) in [
+        (&b"\x16\x03\x01\x02\x00"[..], &b"\x16\x03\x03"[..]),
+        (get, b"HTTP/1.1 101 Switching Protocols\r\n\r\nframes"),
+        (get, b"HTTP/1.1 200 OK\r\nContent-Length: 3\r\n\r\nab"),
+    ] {
+        let mut all = Exchanges::default();
+        all.sent(SimTime(1), Client, sent);
+        all.sent(SimTime(2), Server, received);
+        assert_eq!(summary(all), [""; 0]);
+    }
+}
+
+#[test]
+fn an_encoded_grpc_call_is_decoded_again_unless_it_is_a_stream() {
+    let body = r#"{"f1":"key","f2":[1,{"f1":"bytes:ff00"}],"f3":"fixed32:7"}"#;
+    let message = http2::encode(http2::DATA, 0, 1, &[0, 0, 0, 0, 2, 8, 5]);
+    let sent = format!("POST /kv.Kv/Put {body}");
+    for (messages, code, expected) in [
+        (1, "0", vec![format!(r#"{sent}: 200 {{"f1":5}}"#)]),
+        (0, "6", vec![format!("{sent}: gRPC code 6 ")]),
+        (2, "0", vec![]),
+    ] {
+        let (mut all, call) = (Exchanges::default(), request("POST /kv.Kv/Put", "application/grpc", body));
+        all.sent(SimTime(1), Client, &call.encode().unwrap());
+        let block = encode_stateless(&[("grpc-status".into(), code.into())]);
+        let trailers = http2::encode(http2::HEADERS, 5, 1, &block);
+        all.sent(SimTime(2), Server, &[message.repeat(messages), trailers].concat());
+        assert_eq!(summary(all), expected);
+    }
+}
