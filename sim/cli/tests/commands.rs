@@ -80,6 +80,8 @@ mod recovery;
 mod reference;
 mod regressions;
 mod reports;
+#[cfg(all(target_os = "linux", target_arch = "x86_64"))]
+mod requests;
 mod scenario_input;
 mod score;
 mod setup;

@@ -1,8 +1,9 @@
 //! The registry of systems under test.
 
 use crate::{
-    Error, history,
+    Error,
     decide::requests::Memo,
+    history,
     lab::executor::{clones::Clones, limits::Limits},
 };
 use squall_history::{History, ReadError};

@@ -69,6 +69,8 @@ pub struct ResendRecord {
     pub killed: Option<NodeId>,
     /// The calls of both requests, in order.
     pub calls: Vec<String>,
+    /// The few of those that matter most.
+    pub main_calls: Vec<String>,
     /// The reason why the run has tested nothing, if it has.
     pub unreached: Option<String>,
 }
@@ -104,4 +106,7 @@ pub struct Comparison {
     /// For a violation, the requests and their calls.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub details: Vec<String>,
+    /// Likewise, with only the calls that matter most.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub brief: Vec<String>,
 }

@@ -9,7 +9,8 @@ use crate::{
 };
 use squall_history::{
     Entry, EntryKind, Event, EventKind, IncidentKind, NodeId, Observation, View,
-    internal::{Agreement, incidents, resent}, target_nodes,
+    internal::{Agreement, incidents, resent},
+    target_nodes,
 };
 use std::collections::BTreeSet;
 
@@ -83,7 +84,9 @@ fn unfinished_command(view: &View<'_>, verdicts: &[(&'static str, Verdict)]) -> 
 
 fn no_success(history: &[Entry]) -> Option<String> {
     if let Some((_, comparison)) = resent(history) {
-        return comparison.filter(|it| it.agreement == Agreement::Untested).map(|it| it.summary);
+        return comparison
+            .filter(|it| it.agreement == Agreement::Untested)
+            .map(|it| it.summary);
     }
     let mut error = "none completed";
     for entry in history {

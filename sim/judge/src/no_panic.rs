@@ -19,7 +19,12 @@ use squall_history::{Entry, IncidentKind, View, internal::Identity};
 pub use rule::NO_PANIC;
 
 /// The rules, in the order of their rows.
-const RULES: &[Rule] = &[test_results::RULE, requests::RULE, assertions::RULE, crashes::RULE];
+const RULES: &[Rule] = &[
+    test_results::RULE,
+    requests::RULE,
+    assertions::RULE,
+    crashes::RULE,
+];
 
 pub(crate) const CHECKER: Checker = Checker {
     name: NO_PANIC,

@@ -88,7 +88,7 @@ impl Sweep {
     }
 
     /// Returns the number of runs that are random samples of a scenario and tested something. Canaries
-    /// are meant to fail, and plans, regressions and probes are not random.
+    /// are meant to fail, and plans, regressions, probes, pairs and cuts are not random.
     fn samples(&self) -> u64 {
         let plans = &self.context.plan_files;
         let of_scenario = |name: &str, is_plan: bool| {
@@ -104,6 +104,7 @@ impl Sweep {
         };
         let all = self.selected.iter().map(|it| (&it.scenario, it.file.1));
         let all = all.into_iter().collect_map().into_iter();
+        let all = all.filter(|(name, _)| self.tally(name).basis.endpoints.is_empty());
         all.map(|(name, is_plan)| of_scenario(name, is_plan)).sum()
     }
 

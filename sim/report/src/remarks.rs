@@ -95,7 +95,7 @@ pub(crate) struct Basis {
     runs: u64,
     /// Each command's totals, and the seed of its example.
     tests: BTreeMap<String, (TestCounts, Option<Seed>)>,
-    endpoints: Endpoints,
+    pub(crate) endpoints: Endpoints,
     late: BTreeMap<Late, LateRuns>,
     /// The first of the sets of nodes whose loss the cluster does not survive even without faults.
     untolerated_loss: Option<Vec<NodeId>>,
@@ -222,7 +222,11 @@ impl Basis {
             details: vec![],
             is_limit: true,
         });
-        let all = tests.into_iter().chain(self.endpoints.remark()).chain(late).chain(tolerance);
+        let all = tests
+            .into_iter()
+            .chain(self.endpoints.remark())
+            .chain(late)
+            .chain(tolerance);
         all.chain(self.skip_remark(is_single_run)).collect()
     }
 

@@ -41,7 +41,8 @@ impl Endpoints {
             (_, 1) => all.cut.extend(comparison.endpoints),
             (agreement, _) => {
                 all.paired.extend(comparison.endpoints);
-                all.errors.extend((agreement == Agreement::SameButError).then_some(comparison.summary));
+                all.errors
+                    .extend((agreement == Agreement::SameButError).then_some(comparison.summary));
             }
         }
         all
@@ -58,15 +59,26 @@ impl Endpoints {
     }
 
     pub(crate) fn remark(&self) -> Option<Remark> {
-        let lists = [("paired", &self.paired), ("cut", &self.cut)].into_iter().filter(|it| !it.1.is_empty());
+        let lists = [("paired", &self.paired), ("cut", &self.cut)]
+            .into_iter()
+            .filter(|it| !it.1.is_empty());
         let lists = lists.map(|(label, all)| {
             let names = Vec::from_iter(all.iter().map(String::as_str));
             one_line(&format!("{label}: {}", names.join(", ")), LIST_MAX)
         });
-        let errors = self.errors.iter().map(|it| one_line(&format!("a server error, but no damage: {it}"), 2 * EXAMPLE_MAX));
+        let errors = self.errors.iter().map(|it| {
+            one_line(
+                &format!("a server error, but no damage: {it}"),
+                2 * EXAMPLE_MAX,
+            )
+        });
         (!self.is_empty()).then(|| Remark {
             label: "endpoints",
-            text: format!("{} passed a pair, and {} a cut", count(self.paired.len() as u64, "endpoint"), self.cut.len()),
+            text: format!(
+                "{} passed a pair, and {} a cut",
+                count(self.paired.len() as u64, "endpoint"),
+                self.cut.len()
+            ),
             details: lists.chain(errors).collect(),
             is_limit: false,
         })
@@ -92,6 +104,6 @@ impl Cause {
     /// Adds the interruption and the calls of a pair or a cut, if it has failed.
     pub fn add_requests(&mut self, comparison: &Comparison) {
         self.interruption = Some(comparison.cause.clone()).filter(|it| !it.is_empty());
-        self.calls.clone_from(&comparison.details);
+        self.calls.clone_from(&comparison.brief);
     }
 }

@@ -1,6 +1,6 @@
 //! The result of one run: its findings, its coverage and its statistics.
 
-use crate::{requests::Endpoints, 
+use crate::{
     BinaryDetails, CanaryResult, Provenance, RECORD_FORMAT, RunReport, RunStatus, TestResult,
     basis::{Late, TestCounts, late_of, tests_of, untolerated_loss},
     binaries::system_label,
@@ -8,6 +8,7 @@ use crate::{requests::Endpoints,
     cause,
     coverage::{Coverage, GoalKind},
     fingerprint, renamed,
+    requests::Endpoints,
 };
 use serde::{Deserialize, Serialize};
 use squall_collections::internal::{Collect, DynSort};
@@ -317,9 +318,10 @@ impl RunResult {
         let findings = verdicts.clone().filter_map(|(name, it)| match it {
             Verdict::Valid => None,
             Verdict::Unknown(reason) => Some(RunFinding::undecided(name, reason.clone())),
-            Verdict::Invalid(witness) => {
-                Some(RunFinding::of(name, &finding_of(name, witness, history)).with_request_cause(history))
-            }
+            Verdict::Invalid(witness) => Some(
+                RunFinding::of(name, &finding_of(name, witness, history))
+                    .with_request_cause(history),
+            ),
         });
         let (mut findings, main) = (Vec::from_iter(findings), fingerprint(&report.verdicts));
         findings.dyn_sort_by_key(|it| Some(it.violation()) != main);

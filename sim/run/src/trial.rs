@@ -57,7 +57,11 @@ pub(crate) static NO_TRIAL: Trial = Trial {
     cuts: Vec::new(),
     stop: None,
     is_serial: false,
-    control: Control { order: None, is_patient: false, is_shifted: false },
+    control: Control {
+        order: None,
+        is_patient: false,
+        is_shifted: false,
+    },
 };
 
 impl Trial {

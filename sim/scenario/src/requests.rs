@@ -22,6 +22,6 @@ mod varying;
 pub(crate) use cases::Cases;
 pub use leaves::{Leaf, field_of, header_leaves, is_at_or_below, leaves, pattern_of};
 pub use recording::{Call, CallKind, Recorded, Recording};
-pub(crate) use resend::{RequestsSection, why_unfit};
 pub use resend::{Interruption, Resend};
+pub(crate) use resend::{RequestsSection, why_unfit};
 pub use step::{Address, Header, Keep, Step};

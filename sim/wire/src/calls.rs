@@ -9,16 +9,51 @@ use crate::{
 
 /// The first words of the statements, commands and methods that change nothing.
 const READS: [&str; 31] = [
-    "aggregate", "blmove", "blpop", "brpop", "check", "count", "describe", "exists", "explain",
-    "fetch", "find", "get", "head", "hexists", "hget", "hmget", "keys", "list", "llen", "lookup",
-    "lrange", "mget", "query", "range", "read", "scan", "search", "select", "sismember",
-    "smembers", "zrange",
+    "aggregate",
+    "blmove",
+    "blpop",
+    "brpop",
+    "check",
+    "count",
+    "describe",
+    "exists",
+    "explain",
+    "fetch",
+    "find",
+    "get",
+    "head",
+    "hexists",
+    "hget",
+    "hmget",
+    "keys",
+    "list",
+    "llen",
+    "lookup",
+    "lrange",
+    "mget",
+    "query",
+    "range",
+    "read",
+    "scan",
+    "search",
+    "select",
+    "sismember",
+    "smembers",
+    "zrange",
 ];
 
 /// The first words of the statements that only set up a connection or a transaction.
 const ROUTINE: [&str; 10] = [
-    "deallocate", "discard", "hello", "ismaster", "listen", "ping", "release", "reset",
-    "savepoint", "show",
+    "deallocate",
+    "discard",
+    "hello",
+    "ismaster",
+    "listen",
+    "ping",
+    "release",
+    "reset",
+    "savepoint",
+    "show",
 ];
 
 /// The number of bytes of an unknown protocol that are shown.
@@ -118,7 +153,9 @@ fn printable(bytes: &[u8]) -> String {
     let words = bytes[..bytes.len().min(SHOWN)].split(|it| !it.is_ascii_graphic());
     let words = words.filter(|it| it.len() > 1).map(String::from_utf8_lossy);
     match Vec::from_iter(words).join(" ") {
-        text if 2 * text.len() < bytes.len().min(SHOWN) / 2 => format!("data ({} bytes)", bytes.len()),
+        text if 2 * text.len() < bytes.len().min(SHOWN) / 2 => {
+            format!("data ({} bytes)", bytes.len())
+        }
         text => text,
     }
 }

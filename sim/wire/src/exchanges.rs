@@ -208,7 +208,8 @@ fn follow_http1(
                     other.parser.expect_response(line.starts_with("HEAD "));
                 }
                 (message.line, this.status) = (line, status.unwrap_or(0));
-                (message.headers, message.body) = (headers_of(&bytes[..body]), bytes[body..].into());
+                (message.headers, message.body) =
+                    (headers_of(&bytes[..body]), bytes[body..].into());
             }
             Part::Chunk(content) => message.body.extend(&bytes[content]),
             Part::Rest => message.body.extend(bytes),
@@ -219,7 +220,9 @@ fn follow_http1(
         }
         exchange.end = at;
         if !this.parser.is_incomplete() {
-            exchange.status = exchange.status.or((by == Server).then_some(Status(this.status)));
+            exchange.status = exchange
+                .status
+                .or((by == Server).then_some(Status(this.status)));
             this.index += 1;
         }
     }

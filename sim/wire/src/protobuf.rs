@@ -113,7 +113,9 @@ fn object(mut bytes: &[u8], depth: usize) -> Option<Value> {
 fn json_content(bytes: &[u8], depth: usize) -> Value {
     let is_plain = |text: &&str| {
         !text.chars().any(char::is_control)
-            && ![BYTES, FIXED32, FIXED64].iter().any(|it| text.starts_with(it))
+            && ![BYTES, FIXED32, FIXED64]
+                .iter()
+                .any(|it| text.starts_with(it))
     };
     let text = std::str::from_utf8(bytes).ok().filter(is_plain);
     let nested = || object(bytes, depth.checked_sub(1)?);

@@ -37,8 +37,16 @@ struct Reference {
 }
 
 /// Adds the conclusion about the plan's `resend` section to the history of `run`.
-pub(crate) fn decide(plan: &Plan, change: &Change, run: &mut Run, systems: &Systems) -> Result<(), Error> {
-    let Some((resend, (record, None))) = plan.resend().and_then(|it| Some((it, resent(&run.history)?))) else {
+pub(crate) fn decide(
+    plan: &Plan,
+    change: &Change,
+    run: &mut Run,
+    systems: &Systems,
+) -> Result<(), Error> {
+    let Some((resend, (record, None))) = plan
+        .resend()
+        .and_then(|it| Some((it, resent(&run.history)?)))
+    else {
         return Ok(());
     };
     let mut reruns = Reruns::new(plan, change, systems);
@@ -51,7 +59,11 @@ pub(crate) fn decide(plan: &Plan, change: &Change, run: &mut Run, systems: &Syst
     Ok(())
 }
 
-fn conclude(reruns: &mut Reruns<'_>, resend: &Resend, record: &ResendRecord) -> Result<Comparison, Error> {
+fn conclude(
+    reruns: &mut Reruns<'_>,
+    resend: &Resend,
+    record: &ResendRecord,
+) -> Result<Comparison, Error> {
     if let Some(reason) = &record.unreached {
         return Ok(account::untested(resend, reason));
     }
@@ -59,12 +71,20 @@ fn conclude(reruns: &mut Reruns<'_>, resend: &Resend, record: &ResendRecord) -> 
     let mut shown = record;
     // More time can only change the later responses.
     let may_converge = references.iter().all(|it| it.difference.is_some())
-        && references.iter().any(|it| matches!(it.difference, Some(Difference::Later { .. })));
-    let patient = Control { is_patient: true, ..Control::default() };
+        && references
+            .iter()
+            .any(|it| matches!(it.difference, Some(Difference::Later { .. })));
+    let patient = Control {
+        is_patient: true,
+        ..Control::default()
+    };
     let rerun = may_converge.then(|| reruns.run(patient)).transpose()?;
     if let Some(rerun) = &rerun {
         if let Some(reason) = &rerun.unreached {
-            return Ok(account::untested(resend, &format!("in a second run, {reason}")));
+            return Ok(account::untested(
+                resend,
+                &format!("in a second run, {reason}"),
+            ));
         }
         (references, shown) = (examine(reruns, resend, rerun, true)?, rerun);
     }
@@ -72,7 +92,9 @@ fn conclude(reruns: &mut Reruns<'_>, resend: &Resend, record: &ResendRecord) -> 
         return Ok(account::untested(resend, &reason));
     }
     let agreement = match references.iter().any(|it| it.difference.is_none()) {
-        true if resend.with.is_some() && has_own_error(shown, &references) => Agreement::SameButError,
+        true if resend.with.is_some() && has_own_error(shown, &references) => {
+            Agreement::SameButError
+        }
         true => Agreement::Same,
         false if resend.with.is_some() => Agreement::Race,
         false => Agreement::HalfDone,
@@ -82,19 +104,29 @@ fn conclude(reruns: &mut Reruns<'_>, resend: &Resend, record: &ResendRecord) -> 
 
 /// Returns whether one of a pair has had a server error, although the first serial order has none.
 fn has_own_error(record: &ResendRecord, references: &[Reference]) -> bool {
-    let has_error = |it: &ResendRecord| it.answers.iter().flatten().any(|it| it.status.is_unknown());
+    let has_error =
+        |it: &ResendRecord| it.answers.iter().flatten().any(|it| it.status.is_unknown());
     has_error(record) && references.first().is_some_and(|it| !has_error(&it.record))
 }
 
 /// Compares `record` with the references that can explain it, up to the first that does.
-fn examine(reruns: &mut Reruns<'_>, resend: &Resend, record: &ResendRecord, is_patient: bool) -> Result<Vec<Reference>, Error> {
+fn examine(
+    reruns: &mut Reruns<'_>,
+    resend: &Resend,
+    record: &ResendRecord,
+    is_patient: bool,
+) -> Result<Vec<Reference>, Error> {
     let (mut all, mut noise) = (Vec::<Reference>::new(), Noise::default());
     let orders = orders::candidates(resend, record, is_patient);
     // Most runs match a reference as it is, so the noise is learned only in a second pass.
     for learns in [false, true] {
         all.clear();
         for order in orders.iter().copied() {
-            let control = |is_patient, is_shifted| Control { order: Some(order), is_patient, is_shifted };
+            let control = |is_patient, is_shifted| Control {
+                order: Some(order),
+                is_patient,
+                is_shifted,
+            };
             let reference = reruns.run(control(is_patient, false))?;
             let mut difference = compare::difference(resend, record, &reference, &noise);
             if learns && difference.is_some() {
@@ -104,7 +136,11 @@ fn examine(reruns: &mut Reruns<'_>, resend: &Resend, record: &ResendRecord, is_p
                 difference = differs(&shifted).and(differs(&reference));
             }
             let is_match = difference.is_none();
-            all.push(Reference { order, record: reference, difference });
+            all.push(Reference {
+                order,
+                record: reference,
+                difference,
+            });
             if is_match {
                 return Ok(all);
             }

@@ -167,7 +167,7 @@ fn nested_keys(heading: &str, topic: Topic) -> String {
         Some("cluster" | "clients") => Topic::Cluster,
         Some("phases") => Topic::Phases,
         Some("swarm") => Topic::Swarm,
-        Some("calibration" | "crash_points") => Topic::Probes,
+        Some("calibration" | "crash_points" | "requests") => Topic::Probes,
         _ => Topic::Properties,
     };
     let parts = squall_scenario::parts()

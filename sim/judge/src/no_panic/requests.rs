@@ -10,11 +10,22 @@ const REQUEST_KINDS: [&str; 2] = ["request-race", "half-done"];
 pub(super) const RULE: Rule = Rule {
     row: "requests",
     kinds: &[
-        (REQUEST_KINDS[0], "Concurrent requests must behave like some serial order of them."),
-        (REQUEST_KINDS[1], "An interrupted request must be done or not done, if necessary after a retry."),
+        (
+            REQUEST_KINDS[0],
+            "Concurrent requests must behave like some serial order of them.",
+        ),
+        (
+            REQUEST_KINDS[1],
+            "An interrupted request must be done or not done, if necessary after a retry.",
+        ),
     ],
     undecided_after: None,
-    applies: |evidence| evidence.comparison.as_ref().is_some_and(|it| it.2.agreement != Agreement::Untested),
+    applies: |evidence| {
+        evidence
+            .comparison
+            .as_ref()
+            .is_some_and(|it| it.2.agreement != Agreement::Untested)
+    },
     find,
 };
 
@@ -30,5 +41,8 @@ fn find(evidence: &Evidence<'_>, found: &mut Vec<Found>) {
     let mut witness = Witness::new(kind, *at, vec![], comparison.summary.clone());
     witness.details.clone_from(&comparison.details);
     let subject = Subject::Endpoint(comparison.endpoints.first().cloned().unwrap_or_default());
-    found.push((*index, Finding::new(NO_PANIC, witness).with_identity(subject.into())));
+    found.push((
+        *index,
+        Finding::new(NO_PANIC, witness).with_identity(subject.into()),
+    ));
 }

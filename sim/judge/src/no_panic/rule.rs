@@ -118,7 +118,9 @@ impl<'v> Evidence<'v> {
                         incident: Incident::new(IncidentKind::UnclearFailure, message, Vec::new()),
                     });
                 }
-                Some(Notice::Compared(it)) => (uncompared, comparison) = (None, Some((index, entry.t, it))),
+                Some(Notice::Compared(it)) => {
+                    (uncompared, comparison) = (None, Some((index, entry.t, it)))
+                }
                 Some(Notice::Assertions(_)) => has_assertions = true,
                 _ => {}
             }

@@ -138,7 +138,13 @@ impl Cause {
             .filter(|_| self.extent != Extent::Repeat)
             .chain(self.message.clone())
             .map(|it| CauseLine::new("where", it));
-        let calls = self.calls.split_first().map(|(requests, calls)| CauseLine::list("calls", requests, calls.to_vec()));
-        named.chain(code.iter().map(CodePlace::line)).chain(calls).collect()
+        let calls = self
+            .calls
+            .split_first()
+            .map(|(requests, calls)| CauseLine::list("calls", requests, calls.to_vec()));
+        named
+            .chain(code.iter().map(CodePlace::line))
+            .chain(calls)
+            .collect()
     }
 }

@@ -86,7 +86,9 @@ impl Place {
             | Place::Damage
             | Place::Race(_)
             | Place::Test(_) => true,
-            Place::Request(_) | Place::LocalRead | Place::Error | Place::Rule | Place::Unknown => false,
+            Place::Request(_) | Place::LocalRead | Place::Error | Place::Rule | Place::Unknown => {
+                false
+            }
         }
     }
 }

@@ -198,7 +198,10 @@ impl Cause {
 
     /// Returns the cause as one phrase.
     pub fn headline(&self) -> String {
-        if let Some(text) = self.lateness("one thread").or_else(|| self.interruption.clone()) {
+        if let Some(text) = self
+            .lateness("one thread")
+            .or_else(|| self.interruption.clone())
+        {
             return text;
         }
         let mut signature = self.signature.clone();

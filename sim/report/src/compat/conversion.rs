@@ -4,11 +4,12 @@
 //! and `sometimes`, which scripts read, and only this module decodes those.
 
 use super::record::{GOALS, Record};
-use crate::{requests::Endpoints, 
+use crate::{
     RunStatus, TestResult,
     basis::{Late, TestCounts},
     cause::{NO_PANIC, covers, of_summary},
     coverage::{Coverage, GoalKind},
+    requests::Endpoints,
     result::{HARNESS, RunFinding, RunResult, UNEXAMINED},
 };
 use serde::Serialize;

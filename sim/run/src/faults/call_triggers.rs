@@ -381,7 +381,11 @@ impl CallObserver for CallTriggers {
     }
 
     fn delay(&self, node: NodeId, call: &NodeCall) -> Option<Duration> {
-        self.context.upgrade()?.call_watch.as_ref()?.delay(node, call)
+        self.context
+            .upgrade()?
+            .call_watch
+            .as_ref()?
+            .delay(node, call)
     }
 
     fn count_system_call(&self) {

@@ -37,6 +37,7 @@ use crate::{
     service_events::FinalReadPlan,
     thresholds::FINAL_OPS_FACTOR,
 };
+use futures_util::FutureExt as _;
 use squall_effect::Party;
 use squall_history::{AvailableUntil, ClientId, EntryKind, FaultRef, NodeId, SimTime};
 use squall_judge::internal::{FAULT_FREE, FINAL_READ_FAILED};
@@ -163,13 +164,20 @@ impl Director {
     /// Runs a plan whose requests take the place of its load. Their responses show the recovery.
     async fn direct_requests(&self, resend: &Resend, commands: &CommandClients) {
         let (interpreter, context) = (&self.interpreter, &*self.context);
-        let play = requests::perform(interpreter, commands, resend, self.survey.as_deref());
-        let play = with_background(play, Faults::new(interpreter).run(&self.calls));
+        let (has_begun, survey) = (Notify::new(), self.survey.as_deref());
+        let play = requests::perform(interpreter, commands, resend, survey, &has_begun);
+        // Stalls are costly, and would only slow down the requests that prepare the data.
+        let faults = has_begun
+            .notified()
+            .then(|()| Faults::new(interpreter).run(&self.calls));
+        let play = with_background(play, faults);
         with_background(play, interpreter.membership.restart_on_request()).await;
         let (within, nodes) = (0, interpreter.membership.members());
         context.record(EntryKind::Healed { within, nodes });
         context.record(EntryKind::FinalReads);
-        context.recorder.finish(context.machine.now_and_cut(), EntryKind::End);
+        context
+            .recorder
+            .finish(context.machine.now_and_cut(), EntryKind::End);
     }
 
     fn commands(&self) -> Option<&CommandClients> {

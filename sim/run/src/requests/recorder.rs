@@ -67,13 +67,25 @@ impl RequestRecorder {
     }
 
     fn recorded(&self, to: (NodeId, u16), exchange: Exchange) -> Option<Recorded> {
-        let Exchange { request, response, status, start, end } = exchange;
+        let Exchange {
+            request,
+            response,
+            status,
+            start,
+            end,
+        } = exchange;
         let calls = &self.calls[self.calls.partition_point(|it| it.0 < start)..];
         let calls = calls.iter().take_while(|it| it.0 <= end).take(CALLS_MAX);
-        let headers = request.headers.into_iter().filter(|it| !DROPPED.contains(&&*it.0));
+        let headers = request
+            .headers
+            .into_iter()
+            .filter(|it| !DROPPED.contains(&&*it.0));
         let (body, is_binary) = match String::from_utf8(request.body) {
             Ok(text) => (text, false),
-            Err(error) => (error.as_bytes().iter().copied().map(char::from).collect(), true),
+            Err(error) => (
+                error.as_bytes().iter().copied().map(char::from).collect(),
+                true,
+            ),
         };
         Some(Recorded {
             to,

@@ -22,6 +22,7 @@ use squall_history::{
 };
 use squall_scenario::internal::requests::{Interruption, Resend, Step};
 use std::{collections::BTreeMap, time::Duration};
+use tokio::sync::Notify;
 
 /// The event of a run that only executes the tests, because they have no request to pair or cut.
 const RACES_UNTESTED: Event = Event::custom(&EventKind {
@@ -49,15 +50,20 @@ const LOSS: Duration = Duration::from_millis(50);
 /// The number of attempts of a request after a cut. A pool may hand out connections that have died.
 const ATTEMPTS: usize = 3;
 
-/// Performs `resend`. With a `survey`, a section without requests records those of the tests in it.
+/// Performs `resend`, and notifies `has_begun` just before its pair or cut. With a `survey`, a section
+/// without requests records those of the tests in it.
 pub(crate) async fn perform(
     interpreter: &Interpreter,
     commands: &CommandClients,
     resend: &Resend,
     survey: Option<&CallSurvey>,
+    has_begun: &Notify,
 ) {
     let context = &*interpreter.context;
-    let watch = context.call_watch.as_deref().expect("a plan with `resend` has a watch");
+    let watch = context
+        .call_watch
+        .as_deref()
+        .expect("a plan with `resend` has a watch");
     if resend.request.is_none() {
         for _ in 0..if survey.is_some() { 2 } else { 1 } {
             watch.record_execution(context.now());
@@ -71,14 +77,18 @@ pub(crate) async fn perform(
         interpreter,
         context,
         watch,
-        sender: Sender { context, process: commands.process(), resend },
+        sender: Sender {
+            context,
+            process: commands.process(),
+            resend,
+        },
         resend,
         control: context.trial().control,
         variables: resend.variables(),
         record: ResendRecord::default(),
     };
-    script.record.unreached = script.run().await.err();
-    script.record.calls = watch.with_story(|it| std::mem::take(&mut it.lines));
+    script.record.unreached = script.run(has_begun).await.err();
+    [script.record.calls, script.record.main_calls] = watch.with_story(|it| it.to_lines());
     context.record(Notice::Resent(script.record.into()).into_entry());
 }
 
@@ -95,20 +105,31 @@ struct Script<'r> {
 
 impl Script<'_> {
     /// Fails with the reason if the run cannot test anything.
-    async fn run(&mut self) -> Result<(), String> {
+    async fn run(&mut self, has_begun: &Notify) -> Result<(), String> {
         let (resend, context) = (self.resend, self.context);
-        context.sleep(PATIENT_START * self.control.is_patient.into() + self.shift()).await;
+        context
+            .sleep(PATIENT_START * self.control.is_patient.into() + self.shift())
+            .await;
         for step in &resend.before.0 {
             let answer = self.send(step, 1).await;
-            if let Some(Answer { request, status, .. }) = answer.filter(|it| !it.status.is_success() && !step.is_safe()) {
-                return Err(format!("`{request}` got {status} while it prepared the data"));
+            if let Some(Answer {
+                request, status, ..
+            }) = answer.filter(|it| !it.status.is_success() && !step.is_safe())
+            {
+                return Err(format!(
+                    "`{request}` got {status} while it prepared the data"
+                ));
             }
         }
         let steps = resend.pair().expect("the section has a request");
         let [Some(first), Some(second)] = steps.map(|it| it.filled(&self.variables)) else {
-            return Err(format!("no response had a value that {} needs", steps[0].name()));
+            return Err(format!(
+                "no response had a value that {} needs",
+                steps[0].name()
+            ));
         };
         context.sleep(self.shift()).await;
+        has_begun.notify_one();
         let pair = [&first, &second];
         let replies = match self.control.order {
             Some(order) => self.in_turn(pair, order).await,
@@ -125,7 +146,9 @@ impl Script<'_> {
         }
         self.settle().await;
         for step in &resend.after.0 {
-            let answer = self.send(step, if resend.with.is_none() { ATTEMPTS } else { 1 }).await;
+            let answer = self
+                .send(step, if resend.with.is_none() { ATTEMPTS } else { 1 })
+                .await;
             self.record.after.push(answer);
         }
         Ok(())
@@ -143,9 +166,15 @@ impl Script<'_> {
     }
 
     fn bind(&mut self, step: &Step, reply: &Reply) {
-        for keep in step.keep.0.iter().filter(|_| reply.answer.status.is_success() || step.is_safe()) {
+        for keep in step
+            .keep
+            .0
+            .iter()
+            .filter(|_| reply.answer.status.is_success() || step.is_safe())
+        {
             if let Some(found) = reply.values.iter().find(|it| it.path == keep.1) {
-                self.variables.insert(keep.0.clone(), Some(found.value.clone()));
+                self.variables
+                    .insert(keep.0.clone(), Some(found.value.clone()));
             }
         }
     }
@@ -176,7 +205,7 @@ impl Script<'_> {
         let reply = self.persist(step, attempts).await;
         self.watch.with_story(|it| {
             it.is_running[index] = false;
-            it.add(Some(index), &format!("gets {}", reply.answer.status));
+            it.add(index, &format!("gets {}", reply.answer.status));
         });
         reply
     }
@@ -194,7 +223,9 @@ impl Script<'_> {
         }
         match is_cut {
             true => self.settle().await,
-            false if self.control.is_shifted => self.context.sleep(SHIFT.max(pair[first].wait)).await,
+            false if self.control.is_shifted => {
+                self.context.sleep(SHIFT.max(pair[first].wait)).await
+            }
             false => {}
         }
         if order.sends[1 - first] {
@@ -221,22 +252,36 @@ impl Script<'_> {
                 () = this.watch.has_hit.notified() => hit = this.watch.disarm(),
                 (reply, _) = &mut own => return Err(this.not_reached(first, &reply)),
             }
+            let holds_call = this.resend.interrupt == Some(Interruption::HoldCall);
             this.watch.with_story(|it| {
                 it.is_running[0] = false;
-                it.add(Some(0), "is held");
+                if !holds_call {
+                    it.stress_last();
+                }
+                it.add(
+                    0,
+                    if holds_call {
+                        "its next call is held"
+                    } else {
+                        "that reply is held"
+                    },
+                );
             });
             tokio::select! {
                 biased;
                 reply = &mut other => early = Some(reply),
                 () = context.sleep(this.resend.hold) => {}
             }
-            // A held thread continues by itself.
-            if hit.as_ref().is_some_and(|it| !it.is_on_file) {
-                context.sleep(GAP).await;
-            }
+            // A thread that is held before a change to a file continues by itself.
+            let held = hit.as_ref().and_then(|it| it.call.as_ref());
+            context.sleep(GAP * held.is_some().into()).await;
             this.watch.with_story(|it| {
-                it.is_running[0] = true;
-                it.add(Some(0), if early.is_some() { "continues" } else { "continues, while B waits" });
+                let is_waiting = std::mem::replace(&mut it.is_running, [true, false])[1];
+                if let Some((connection, kind, text)) = held.filter(|_| holds_call) {
+                    it.call(Some(*connection), *kind, text);
+                    it.stress_last();
+                }
+                it.is_running[1] = is_waiting;
             });
             context.machine.end_message_fault(FAULT);
         }
@@ -247,7 +292,8 @@ impl Script<'_> {
             }
             None => join(own, other).await,
         };
-        (self.record.last, self.record.call) = (usize::from(other.1 > own.1), hit.map(|it| it.text));
+        (self.record.last, self.record.call) =
+            (usize::from(other.1 > own.1), hit.map(|it| it.text));
         Ok([own.0, other.0])
     }
 
@@ -263,11 +309,15 @@ impl Script<'_> {
         let Hit { caller, text, .. } = this.watch.disarm().expect("the watch has fired");
         let killed = (this.resend.interrupt == Some(Interruption::Kill)).then_some(caller);
         this.watch.with_story(|it| {
-            it.add(Some(0), &match this.resend.interrupt {
-                Some(Interruption::LoseCall) => "that call is lost".to_string(),
-                Some(Interruption::LoseReply) => "its reply is lost".to_string(),
-                _ => format!("{caller} is killed before `{text}` takes effect"),
-            });
+            it.stress_last();
+            it.add(
+                0,
+                &match this.resend.interrupt {
+                    Some(Interruption::LoseCall) => "that call is lost".to_string(),
+                    Some(Interruption::LoseReply) => "its reply is lost".to_string(),
+                    _ => format!("{caller} is killed before `{text}` takes effect"),
+                },
+            );
         });
         let end = async {
             match killed {
@@ -291,12 +341,15 @@ impl Script<'_> {
         let (context, membership) = (self.context, &self.interpreter.membership);
         let (id, kind) = ("cut".to_string(), "kill".to_string());
         let (fault, power_loss) = (FaultRef { id, kind }, None);
-        self.interpreter.perform(&fault, Effect::Kill { node, power_loss });
+        self.interpreter
+            .perform(&fault, Effect::Kill { node, power_loss });
         context.sleep(LOSS).await;
         context.machine.end_message_fault(FAULT);
         self.interpreter.perform(&fault, Effect::Boot { node });
         let (host, deadline) = (context.machine.node(node), context.now() + TIMEOUT);
-        while (membership.is_starting(node) || !context.machine.is_listening(host)) && context.now() < deadline {
+        while (membership.is_starting(node) || !context.machine.is_listening(host))
+            && context.now() < deadline
+        {
             context.sleep(RETRY_INTERVAL).await;
         }
     }

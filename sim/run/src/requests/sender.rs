@@ -34,7 +34,9 @@ const BASIC: &str = "Basic ";
 
 /// Returns a header with its credentials in plain text, in which variables can be found.
 pub(super) fn decoded_credentials((name, value): (String, String)) -> (String, String) {
-    let encoded = value.strip_prefix(BASIC).filter(|_| name == "authorization");
+    let encoded = value
+        .strip_prefix(BASIC)
+        .filter(|_| name == "authorization");
     let plain = encoded.and_then(|it| String::from_utf8(STANDARD.decode(it).ok()?).ok());
     let plain = plain.filter(|it| it.contains(':') && !it.contains(char::is_control));
     (name, plain.map_or(value, |it| format!("{BASIC}{it}")))
@@ -42,9 +44,14 @@ pub(super) fn decoded_credentials((name, value): (String, String)) -> (String, S
 
 /// The inverse of [`decoded_credentials`].
 fn encoded_credentials(name: &str, value: &str) -> (String, String) {
-    let plain = value.strip_prefix(BASIC).filter(|it| name == "authorization" && it.contains(':'));
+    let plain = value
+        .strip_prefix(BASIC)
+        .filter(|it| name == "authorization" && it.contains(':'));
     let encoded = plain.map(|it| format!("{BASIC}{}", STANDARD.encode(it)));
-    (name.to_string(), encoded.unwrap_or_else(|| value.to_string()))
+    (
+        name.to_string(),
+        encoded.unwrap_or_else(|| value.to_string()),
+    )
 }
 
 /// Returns the decompressed body of a response.
@@ -55,7 +62,12 @@ pub(super) fn body_text(response: &HttpMessage) -> String {
         Some("deflate") => ZlibDecoder::new(raw).take(BODY_MAX).read_to_end(&mut body),
         _ => Ok(0),
     };
-    String::from_utf8_lossy(if result.is_ok_and(|len| len > 0) { &body } else { raw }).into_owned()
+    String::from_utf8_lossy(if result.is_ok_and(|len| len > 0) {
+        &body
+    } else {
+        raw
+    })
+    .into_owned()
 }
 
 /// The response to a request, and the values that later ones can take from it.
@@ -74,11 +86,16 @@ impl Sender<'_> {
     /// Sends `step`, whose variables are filled in.
     pub(super) async fn send(&self, step: &Step) -> Reply {
         let (machine, deadline) = (&self.context.machine, self.context.now() + TIMEOUT);
-        let to = step.to.or(self.resend.to).expect("a plan with requests has their address");
+        let to = step
+            .to
+            .or(self.resend.to)
+            .expect("a plan with requests has their address");
         let headers = self.resend.headers.0.iter().chain(&step.headers.0);
         let request = HttpMessage {
             line: step.send.0.clone(),
-            headers: headers.map(|it| encoded_credentials(&it.0, &it.1)).collect(),
+            headers: headers
+                .map(|it| encoded_credentials(&it.0, &it.1))
+                .collect(),
             body: match step.binary {
                 true => step.body.0.chars().map(|it| it as u8).collect(),
                 false => step.body.0.clone().into_bytes(),

@@ -1,25 +1,51 @@
-//! Lists the calls of a pair or a cut in the order in which they were made, for reports.
+//! Lists the calls of a pair or a cut in the order in which they took effect, for reports.
 
+use squall_collections::internal::DynSort;
+use squall_scenario::internal::requests::CallKind;
 use std::collections::BTreeMap;
 
 /// The names of a request and of its partner or retry.
-pub(super) const LABELS: [&str; 2] = ["A", "B"];
+const LABELS: [&str; 2] = ["A", "B"];
 
-/// The most lines of a story, and the most characters of a call and of its result.
-const LINES_MAX: usize = 200;
+/// The most lines of a story, and of its short form.
+const LINES_MAX: [usize; 2] = [200, 9];
+
+/// The most characters of a call and of its result.
 const CALL_MAX: usize = 160;
 const RESULT_MAX: usize = 60;
 
+/// The length from which a word with a digit is abbreviated, and the length of the abbreviation.
+const ID_LENGTHS: [usize; 2] = [24, 8];
+
+/// Returns `text` with its long ids abbreviated, and cut after `limit` characters.
 pub(super) fn shortened(text: &str, limit: usize) -> String {
+    let is_in_word = |c: char| c.is_ascii_alphanumeric() || c == '-';
+    let abbreviate = |part: &str| {
+        let word = part.trim_end_matches(|c| !is_in_word(c));
+        match word.len() >= ID_LENGTHS[0] && word.contains(|c: char| c.is_ascii_digit()) {
+            true => format!("{}...{}", &word[..ID_LENGTHS[1]], &part[word.len()..]),
+            false => part.to_string(),
+        }
+    };
+    let text = String::from_iter(text.split_inclusive(|c| !is_in_word(c)).map(abbreviate));
     match text.char_indices().nth(limit) {
         Some((end, _)) => format!("{} ...", &text[..end]),
-        None => text.to_string(),
+        None => text,
     }
+}
+
+struct Line {
+    owner: Option<usize>,
+    /// This is `None` for a line that is not a call.
+    kind: Option<CallKind>,
+    text: String,
 }
 
 #[derive(Default)]
 pub(super) struct Story {
-    pub(super) lines: Vec<String>,
+    lines: Vec<Line>,
+    /// The index of the call at which the request was interrupted.
+    stressed: Option<usize>,
     /// Whether each request has been sent, has no response, and is not held.
     pub(super) is_running: [bool; 2],
     /// For each connection, the request that used it last, and the line that awaits a result.
@@ -27,32 +53,89 @@ pub(super) struct Story {
 }
 
 impl Story {
-    pub(super) fn add(&mut self, owner: Option<usize>, text: &str) {
-        let line = format!("{}: {}", owner.map_or("A or B", |it| LABELS[it]), shortened(text, CALL_MAX));
-        if self.lines.len() < LINES_MAX && self.lines.last() != Some(&line) {
-            self.lines.push(line);
-        }
+    fn push(&mut self, owner: Option<usize>, kind: Option<CallKind>, text: &str) -> Option<usize> {
+        let text = shortened(text, CALL_MAX);
+        let is_repeat = self
+            .lines
+            .last()
+            .is_some_and(|it| (it.owner, &it.text) == (owner, &text));
+        (kind.is_none() || (self.lines.len() < LINES_MAX[0] && !is_repeat)).then_some(())?;
+        self.lines.push(Line { owner, kind, text });
+        Some(self.lines.len() - 1)
+    }
+
+    /// Adds something that has happened to a request.
+    pub(super) fn add(&mut self, owner: usize, text: &str) {
+        self.push(Some(owner), None, text);
     }
 
     /// Adds a call. While both requests run, only its connection suggests whose it is.
-    pub(super) fn call(&mut self, connection: Option<u64>, text: &str) {
-        let earlier = connection.and_then(|it| self.connections.get(&it)?.0);
+    pub(super) fn call(&mut self, connection: Option<u64>, kind: CallKind, text: &str) {
         let owner = match self.is_running {
             [true, false] => Some(0),
             [false, true] => Some(1),
-            _ => earlier,
+            _ => connection.and_then(|it| self.connections.get(&it)?.0),
         };
-        let index = self.lines.len();
-        self.add(owner, text);
-        let line = (self.lines.len() > index).then_some(index);
-        self.connections.extend(connection.map(|it| (it, (owner, line))));
+        let line = self.push(owner, Some(kind), text);
+        self.connections
+            .extend(connection.map(|it| (it, (owner, line))));
+    }
+
+    /// Marks the last line as the interrupted call.
+    pub(super) fn stress_last(&mut self) {
+        self.stressed = self.lines.len().checked_sub(1);
     }
 
     /// Adds the result of the last call on a connection.
-    pub(super) fn result(&mut self, connection: u64, text: &str) {
-        let line = self.connections.get_mut(&connection).and_then(|it| it.1.take());
-        if let Some(line) = line.map(|it| &mut self.lines[it]).filter(|it| !it.to_lowercase().ends_with(&text.to_lowercase())) {
-            *line += &format!(" => {}", shortened(text, RESULT_MAX));
+    pub(super) fn result(&mut self, connection: u64, result: &str) {
+        let index = self
+            .connections
+            .get_mut(&connection)
+            .and_then(|it| it.1.take());
+        let Some(Line { text, .. }) = index.map(|it| &mut self.lines[it]) else {
+            return;
+        };
+        // The count of rows adds nothing to the rows themselves.
+        let result = result
+            .rsplit_once("); ")
+            .filter(|it| !it.1.starts_with('('))
+            .map_or(result, |it| &result[..=it.0.len()]);
+        if !text.eq_ignore_ascii_case(result) {
+            *text += &format!(" => {}", shortened(result, RESULT_MAX));
         }
+    }
+
+    /// Returns all lines, and the few that matter most.
+    pub(super) fn to_lines(&self) -> [Vec<String>; 2] {
+        let is_read = |it: &Line| it.kind == Some(CallKind::Read);
+        let (mut counts, mut main) = (BTreeMap::<_, usize>::new(), Vec::new());
+        for (index, line) in self.lines.iter().enumerate() {
+            let mut later = self.lines[index + 1..]
+                .iter()
+                .filter(|it| it.owner == line.owner);
+            let acts_on_it = later
+                .find(|it| it.kind.is_some())
+                .is_some_and(|it| !is_read(it));
+            // Both requests get their share of the changes, and of the reads just before those.
+            let count = counts.entry((line.owner, is_read(line))).or_default();
+            *count += usize::from(line.kind.is_some() && (acts_on_it || !is_read(line)));
+            main.push(match line.kind {
+                _ if line.kind.is_none() || self.stressed == Some(index) => (0, index),
+                Some(CallKind::Read) if !acts_on_it => (usize::MAX, index),
+                _ => (*count, index),
+            });
+        }
+        main.dyn_sort();
+        let (all, mut main) = (
+            Vec::from_iter(0..self.lines.len()),
+            Vec::from_iter(main.into_iter().map(|it| it.1)),
+        );
+        main.truncate(LINES_MAX[1]);
+        main.dyn_sort();
+        let text = |index: usize| {
+            let Line { owner, text, .. } = &self.lines[index];
+            format!("{}: {text}", owner.map_or("A or B", |it| LABELS[it]))
+        };
+        [all, main].map(|indexes| indexes.into_iter().map(text).collect())
     }
 }

@@ -46,7 +46,8 @@ struct Aim {
 pub(super) struct Hit {
     pub(super) caller: NodeId,
     pub(super) text: String,
-    pub(super) is_on_file: bool,
+    /// The connection and the effect of a call to a dependency, and its whole text.
+    pub(super) call: Option<(u64, CallKind, String)>,
 }
 
 #[derive(Default)]
@@ -83,7 +84,7 @@ impl State {
             let text = shortened(text, TEXT_MAX);
             recorder.add_call(at, Call { kind, text });
         } else if self.story.is_running.contains(&true) {
-            self.story.call(connection, text);
+            self.story.call(connection, kind, text);
         }
     }
 }
@@ -107,7 +108,10 @@ impl CallWatch {
 
     /// Records the requests of an execution of the tests that starts now.
     pub(super) fn record_execution(&self, now: SimTime) {
-        self.lock().recorder.get_or_insert_default().begin_execution(now);
+        self.lock()
+            .recorder
+            .get_or_insert_default()
+            .begin_execution(now);
     }
 
     pub(super) fn take_recording(&self) -> Recording {
@@ -151,7 +155,14 @@ impl CallWatch {
         let hold = state.aim.as_ref().filter(is_due)?.hold;
         state.servers.contains(&node).then_some(())?;
         let text = file_text(*call, paths);
-        self.fire(state, Hit { caller: node, text, is_on_file: true });
+        self.fire(
+            state,
+            Hit {
+                caller: node,
+                text,
+                call: None,
+            },
+        );
         Some(hold)
     }
 
@@ -163,18 +174,34 @@ impl CallWatch {
         if !state.servers.contains(&node) {
             return false;
         }
-        let kind = if *call == FileCall::Sync { CallKind::Sync } else { CallKind::File };
+        let kind = if *call == FileCall::Sync {
+            CallKind::Sync
+        } else {
+            CallKind::File
+        };
         let text = file_text(*call, paths);
         if state.count(kind) != Some(Interruption::Kill) {
             state.note(now, None, kind, &text);
             return false;
         }
-        self.fire(state, Hit { caller: node, text, is_on_file: true });
+        self.fire(
+            state,
+            Hit {
+                caller: node,
+                text,
+                call: None,
+            },
+        );
         true
     }
 
     /// Follows a message from `caller` to `callee`, and returns the interruption that applies to it.
-    fn call(&self, write: &RelayedWrite<'_>, name: &str, [caller, callee]: [NodeId; 2]) -> Option<Interruption> {
+    fn call(
+        &self,
+        write: &RelayedWrite<'_>,
+        name: &str,
+        [caller, callee]: [NodeId; 2],
+    ) -> Option<Interruption> {
         let state = &mut *self.lock();
         let decoder = state.decoders.entry(write.connection).or_default();
         let described = decoder.describe(Client, name, write.bytes);
@@ -188,9 +215,17 @@ impl CallWatch {
             CallEffect::Staged => CallKind::Staged,
             CallEffect::Lasting => CallKind::Lasting,
         };
-        state.note(write.at, Some(write.connection), kind, &text);
-        let (how, text) = (state.count(kind)?, shortened(&text, TEXT_MAX));
-        let hit = Hit { caller, text, is_on_file: false };
+        let how = state.count(kind);
+        // A held call joins the story when it is released.
+        if how != Some(Interruption::HoldCall) {
+            state.note(write.at, Some(write.connection), kind, &text);
+        }
+        let (how, short) = (how?, shortened(&text, TEXT_MAX));
+        let hit = Hit {
+            caller,
+            text: short,
+            call: Some((write.connection, kind, text)),
+        };
         if matches!(how, Interruption::HoldReply | Interruption::LoseReply) {
             state.aim.as_mut()?.awaited = Some((write.connection, name.to_string(), hit));
             return None;
@@ -206,7 +241,9 @@ impl CallWatch {
             state.story.result(write.connection, &text);
         }
         let aim = state.aim.as_mut()?;
-        let (.., hit) = aim.awaited.take_if(|it| it.0 == write.connection && it.1 == name)?;
+        let (.., hit) = aim
+            .awaited
+            .take_if(|it| it.0 == write.connection && it.1 == name)?;
         let how = aim.how;
         self.fire(state, hit);
         Some(how)
@@ -219,7 +256,8 @@ impl CallWatch {
 
 impl Interceptor for CallWatch {
     fn wrote(&self, write: &RelayedWrite<'_>) {
-        if let (Client, [None, Some(node)]) | (Server, [Some(node), None]) = (write.by, self.nodes_of(write))
+        if let (Client, [None, Some(node)]) | (Server, [Some(node), None]) =
+            (write.by, self.nodes_of(write))
             && let Some(recorder) = &mut self.lock().recorder
         {
             recorder.wrote(node, write);
@@ -242,7 +280,14 @@ impl Interceptor for CallWatch {
             }
             _ => return None,
         };
-        let treatment = if how.is_cut() { Treatment::Drop } else { Treatment::Hold };
-        Some(Fate { fault: FAULT, treatment })
+        let treatment = if how.is_cut() {
+            Treatment::Drop
+        } else {
+            Treatment::Hold
+        };
+        Some(Fate {
+            fault: FAULT,
+            treatment,
+        })
     }
 }

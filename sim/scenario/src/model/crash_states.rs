@@ -4,12 +4,13 @@ use super::{
     crash_points::{PointList, States},
     scenario::Scenario,
 };
-use crate::{requests::why_unfit, 
+use crate::{
     Decoder,
     faults::{
         self,
         build::CrashState::{self, *},
     },
+    requests::why_unfit,
     yaml::{Diagnostic, Node},
 };
 

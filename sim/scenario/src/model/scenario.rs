@@ -11,7 +11,11 @@ use super::{
     schedule::ScheduledFault,
     swarm::{Swarm, SwarmShape},
 };
-use crate::{Params, Profile, Service, requests::{Cases, RequestsSection, Resend}, workloads::Workload};
+use crate::{
+    Params, Profile, Service,
+    requests::{Cases, RequestsSection, Resend},
+    workloads::Workload,
+};
 use squall_history::{Event, EventKind, internal::ErrorLevel};
 use std::{sync::Arc, time::Duration};
 

@@ -17,7 +17,10 @@ pub(super) fn list(
 ) -> (Cases, String, Vec<String>) {
     match run(&plan(&recording_run(scenario), 0), &Stop::default()) {
         Ok(observed) => {
-            let faults = [scenario.may_kill_in_request(), scenario.can_inject(Preempt::NAME)];
+            let faults = [
+                scenario.may_kill_in_request(),
+                scenario.can_inject(Preempt::NAME),
+            ];
             Cases::of(&observed.requests, section, faults)
         }
         Err(reason) => {

@@ -8,7 +8,7 @@ use super::{
         RequestsSection, Resend,
     },
     scripts::{Builder, Item},
-    suite::{Request, Suite},
+    suite::{Key, Request, Suite},
 };
 use crate::{language::Value, parse_value, values::Number, yaml::flow};
 use serde::{Deserialize, Serialize};
@@ -30,11 +30,11 @@ const CUTS_MAX: usize = 4;
 enum Round {
     Copies,
     CutsBetweenChanges,
+    Stalls,
     Neighbours,
     OtherCalls,
     OtherTests,
     Kills,
-    Stalls,
 }
 
 /// An interruption at the call with this number. The flag is true if reads count too.
@@ -67,6 +67,11 @@ fn changes(request: &Request) -> Vec<CallKind> {
     kinds.filter(|it| *it != CallKind::Read).collect()
 }
 
+/// Returns whether `request` changes no dependency.
+fn is_local(request: &Request) -> bool {
+    request.calls.iter().all(|it| !it.kind.is_on_dependency())
+}
+
 /// Returns what distinguishes requests that probably run different code.
 fn identity(request: &Request) -> String {
     let calls = request.calls.iter().filter(|it| it.kind.is_on_dependency());
@@ -88,15 +93,25 @@ fn spread(numbers: Vec<usize>) -> impl Iterator<Item = u64> {
 fn holds(request: &Request) -> Vec<Point> {
     let changes = changes(request);
     if !request.is_write {
-        let last = request.calls.iter().rposition(|it| it.kind == CallKind::Read);
+        let last = request
+            .calls
+            .iter()
+            .rposition(|it| it.kind == CallKind::Read);
         return Vec::from_iter(last.map(|it| (HoldReply, it as u64 + 1, true)));
     }
-    let last = changes.iter().rposition(|it| *it != CallKind::Sync);
-    let mut all = Vec::from_iter(last.map(|_| (HoldCall, 1, false)));
-    let later = (2..=last.map_or(0, |it| it + 1)).filter(|it| changes[it - 1] != CallKind::Sync);
-    all.extend(spread(later.collect()).map(|it| (HoldCall, it, false)));
-    let on_dependency = last.filter(|it| changes[*it].is_on_dependency());
-    all.extend(on_dependency.map(|it| (HoldReply, it as u64 + 1, false)));
+    // Until a transaction commits, the other request still reads the old data.
+    let is_visible = |it: &usize| matches!(changes[it - 1], CallKind::Lasting | CallKind::File);
+    let mut visible = (1..=changes.len()).filter(is_visible);
+    let first = visible.next().or((!changes.is_empty()).then_some(1));
+    let numbers = first
+        .map(|it| it as u64)
+        .into_iter()
+        .chain(spread(visible.collect()));
+    let mut all = Vec::from_iter(numbers.map(|it| (HoldCall, it, false)));
+    // The other request may need a lock that this one takes with its first change.
+    all.extend(first.filter(|it| *it > 1).map(|_| (HoldCall, 1, false)));
+    let last = changes.last().filter(|it| it.is_on_dependency());
+    all.extend(last.map(|_| (HoldReply, changes.len() as u64, false)));
     all
 }
 
@@ -109,9 +124,12 @@ fn cuts(request: &Request, may_kill: bool) -> Vec<(Round, Point)> {
     let lasting = numbers(|it| it == CallKind::Lasting);
     let all = numbers(|it| matches!(it, CallKind::Lasting | CallKind::File));
     // Before the first lasting change, a cut leaves nothing behind.
-    let follows = |numbers: &[usize]| Vec::from_iter(numbers.iter().copied().filter(|it| Some(it) > all.first()));
+    let follows = |numbers: &[usize]| {
+        Vec::from_iter(numbers.iter().copied().filter(|it| Some(it) > all.first()))
+    };
     let mut points = Vec::new();
-    let mut add = |round, how, numbers| points.extend(spread(numbers).map(|it| (round, (how, it, false))));
+    let mut add =
+        |round, how, numbers| points.extend(spread(numbers).map(|it| (round, (how, it, false))));
     add(Round::CutsBetweenChanges, LoseCall, follows(&lasting));
     if let [earlier @ .., last] = &lasting[..] {
         add(Round::CutsBetweenChanges, LoseReply, earlier.to_vec());
@@ -141,11 +159,20 @@ impl Lister<'_> {
             return;
         };
         let key = self.scripts.len();
-        self.scripts.insert(key, flow(&script.undisturbed().write()));
-        self.cases.extend(points.into_iter().map(|(round, is_swapped, point)| {
-            let point = point.map(|(how, call, reads)| (how.name().to_string(), call, reads));
-            (round, Case { script: key, is_swapped, point })
-        }));
+        self.scripts
+            .insert(key, flow(&script.undisturbed().write()));
+        self.cases
+            .extend(points.into_iter().map(|(round, is_swapped, point)| {
+                let point = point.map(|(how, call, reads)| (how.name().to_string(), call, reads));
+                (
+                    round,
+                    Case {
+                        script: key,
+                        is_swapped,
+                        point,
+                    },
+                )
+            }));
     }
 
     /// Adds the cases of the request `first` with `partner`, unless a like pair has them.
@@ -159,19 +186,24 @@ impl Lister<'_> {
         let mut points = Vec::new();
         for side in 0..if round == Round::Copies { 1 } else { 2 } {
             let mut all = holds(both[side]);
-            // A read meets a write halfway only just before that write takes effect.
-            if !both[1 - side].is_write {
-                all = Vec::from_iter(all.into_iter().rfind(|it| it.0 == HoldCall));
-            } else if round != Round::Copies {
-                all.truncate(1);
+            // Other pairs get only the first and the last moment before a change takes effect.
+            if round != Round::Copies && both[side].is_write {
+                let last = all.iter().copied().filter(|it| it.0 == HoldCall).max();
+                let last = last.filter(|_| !is_local(both[side]));
+                all = Vec::from_iter(all.first().copied().into_iter().chain(last));
+                all.dedup();
             }
-            let rounds = std::iter::once(round).chain(std::iter::repeat(Round::OtherCalls));
-            points.extend(rounds.zip(all).map(|(round, it)| (round, side == 1, Some(it))));
+            let rounds =
+                std::iter::once(round).chain(std::iter::repeat(round.max(Round::OtherCalls)));
+            points.extend(
+                rounds
+                    .zip(all)
+                    .map(|(round, it)| (round, side == 1, Some(it))),
+            );
         }
-        // Without calls, only a stalled thread lets the other request in.
-        let is_in_memory = both.iter().all(|it| it.calls.iter().all(|it| !it.kind.is_on_dependency()));
-        if points.is_empty() || (is_in_memory && round == Round::Copies && self.may_stall) {
-            points.push((Round::Stalls, false, None));
+        // Data in memory or in an embedded database is often locked before the first call.
+        if points.is_empty() || (is_local(both[0]) && round == Round::Copies && self.may_stall) {
+            points.push((round.max(Round::Stalls), false, None));
         }
         let script = self.builder.script(first, Some(partner));
         self.pairs.extend(script.is_some().then_some(identities));
@@ -184,16 +216,35 @@ impl Lister<'_> {
         let (all, own) = (&suite.requests, &suite.requests[first]);
         let later = (first + 1..all.len().min(first + 1 + DISTANCE_MAX)).filter(|it| {
             let (other, is_next) = (&all[*it], *it == first + 1);
-            let is_related = suite.share_data(first, *it) || (is_next && suite.is_unplaced(first) && suite.is_unplaced(*it));
-            is_related && !other.is_exempt && (other.is_write || (own.is_write && other.is_accepted))
+            let is_related = suite.are_close(first, *it)
+                || (is_next && suite.is_unplaced(first) && suite.is_unplaced(*it));
+            // Data must exist before it can be used.
+            let is_created = |key: &Key| match key {
+                Key::Name(name) => suite.users[key][0] == first && other.step.send.0.contains(name),
+                Key::Variable(_) => false,
+            };
+            let follows =
+                other.endpoint != own.endpoint && own.is_write && other.keys.iter().any(is_created);
+            is_related
+                && !follows
+                && !other.is_exempt
+                && (other.is_write || (own.is_write && other.is_accepted))
                 && self.builder.slice(first, Some(*it)).is_some()
         });
         let mut later = Vec::from_iter(later);
         later.dyn_sort_by_key(|it| all[*it].endpoint != own.endpoint);
         let (writes, reads): (Vec<_>, Vec<_>) = later.into_iter().partition(|it| all[*it].is_write);
         let count = if own.is_write { PARTNERS_MAX } else { 1 };
-        for second in writes.into_iter().take(count).chain(reads.into_iter().take(2)) {
-            self.pair(Round::Neighbours, first, self.builder.item(second));
+        let reads = [Round::Neighbours, Round::OtherTests]
+            .into_iter()
+            .zip(reads);
+        for (round, second) in writes
+            .into_iter()
+            .take(count)
+            .map(|it| (Round::Neighbours, it))
+            .chain(reads)
+        {
+            self.pair(round, first, self.builder.item(second));
         }
     }
 
@@ -201,11 +252,16 @@ impl Lister<'_> {
     fn other_tests(&mut self, first: usize) {
         let (builder, all) = (&self.builder, &self.builder.suite.requests);
         let (own, slice) = (&all[first], builder.slice(first, None).unwrap_or_default());
-        let writes = builder.examples.iter().filter(|it| all[**it].is_write && all[**it].endpoint != own.endpoint);
-        let adapted = writes.filter_map(|it| builder.adapted(*it, &slice, 0)).filter(|other| {
-            let mut shared = other.needs.intersection(&own.needs).map(|it| it.name());
-            shared.any(|name| [other, own].iter().any(|it| it.step.send.0.contains(&name)))
-        });
+        let writes = builder
+            .examples
+            .iter()
+            .filter(|it| all[**it].is_write && all[**it].endpoint != own.endpoint);
+        let adapted = writes
+            .filter_map(|it| builder.adapted(*it, &slice, 0))
+            .filter(|other| {
+                let mut shared = other.needs.intersection(&own.needs).map(|it| it.name());
+                shared.any(|name| [other, own].iter().any(|it| it.step.send.0.contains(&name)))
+            });
         for partner in Vec::from_iter(adapted.take(PARTNERS_MAX)) {
             self.pair(Round::OtherTests, first, (None, partner));
         }
@@ -228,7 +284,8 @@ impl Cases {
             pairs: BTreeSet::new(),
         };
         let (all, mut seen) = (&suite.requests, BTreeSet::new());
-        let tested = Vec::from_iter((0..all.len()).filter(|it| all[*it].is_accepted && !all[*it].is_exempt));
+        let tested =
+            Vec::from_iter((0..all.len()).filter(|it| all[*it].is_accepted && !all[*it].is_exempt));
         let writes = tested.iter().copied().filter(|it| all[*it].is_write);
         let writes = Vec::from_iter(writes.filter(|it| seen.insert(identity(&all[*it]))));
         for &index in &writes {
@@ -246,13 +303,16 @@ impl Cases {
             scripts: lister.scripts,
         };
         let (requests, writes, total) = (all.len(), writes.len(), cases.total);
-        let line = format!("requests: {requests}, kinds of write: {writes}, pairs and cuts: {total}");
+        let line =
+            format!("requests: {requests}, kinds of write: {writes}, pairs and cuts: {total}");
         (cases, line, notes(recording, &suite, section))
     }
 
     /// Returns only what is needed to plan `seed`.
     pub(crate) fn for_seed(&self, seed: u64) -> Cases {
-        let case = seed.checked_rem(self.total).and_then(|it| self.cases.get_key_value(&it));
+        let case = seed
+            .checked_rem(self.total)
+            .and_then(|it| self.cases.get_key_value(&it));
         let script = case.and_then(|(_, it)| self.scripts.get_key_value(&it.script));
         Cases {
             total: self.total,
@@ -264,8 +324,13 @@ impl Cases {
     /// Returns the `resend` section of `seed`, unless there is no case.
     pub(crate) fn resend(&self, seed: u64) -> Option<Resend> {
         let case = self.cases.get(&seed.checked_rem(self.total)?)?;
-        let script: Resend = parse_value("stored requests", self.scripts.get(&case.script)?).ok()?;
-        let mut resend = if case.is_swapped { script.swapped() } else { script };
+        let script: Resend =
+            parse_value("stored requests", self.scripts.get(&case.script)?).ok()?;
+        let mut resend = if case.is_swapped {
+            script.swapped()
+        } else {
+            script
+        };
         if let Some((name, call, count_reads)) = &case.point {
             resend.interrupt = Some(Interruption::WORDS.iter().find(|it| it.0 == name)?.1);
             (resend.call, resend.count_reads) = (Number(*call), *count_reads);
@@ -275,9 +340,16 @@ impl Cases {
 }
 
 fn notes(recording: &Recording, suite: &Suite, section: &RequestsSection) -> Vec<String> {
-    let is_used = |pattern: &str| suite.requests.iter().any(|it| matches_method(pattern, &it.endpoint));
+    let is_used = |pattern: &str| {
+        suite
+            .requests
+            .iter()
+            .any(|it| matches_method(pattern, &it.endpoint))
+    };
     let unused = section.except.0.iter().filter(|it| !is_used(&it.0));
-    let mut notes = Vec::from_iter(unused.map(|it| format!("`{}` in `except` matches no request of the tests", it.0)));
+    let mut notes = Vec::from_iter(
+        unused.map(|it| format!("`{}` in `except` matches no request of the tests", it.0)),
+    );
     if recording.executions[0].is_empty() {
         let reason = match recording.has_traffic {
             true => "the tests use TLS, or neither HTTP/1 nor unary gRPC",

@@ -107,7 +107,10 @@ pub fn pattern_of(path: &str) -> String {
 /// fields of gRPC have no meaning outside their message, so they are named by their whole pattern.
 pub fn field_of(pattern: &str) -> Option<&str> {
     let pattern = pattern.trim_end_matches("/~last");
-    let is_numbered = |it: &str| it.strip_prefix('f').is_some_and(|it| it.parse::<u32>().is_ok());
+    let is_numbered = |it: &str| {
+        it.strip_prefix('f')
+            .is_some_and(|it| it.parse::<u32>().is_ok())
+    };
     match pattern.rsplit('/').find(|it| *it != "*")? {
         LENGTH => None,
         "" => Some("/"),

@@ -53,7 +53,7 @@ arguments! {
         call: Number<1, 1_000_000> = Number(1),
         /// whether the calls that only read count too
         count_reads: bool = false,
-        /// the longest hold
+        /// the longest hold. The times of the plan's faults count from the start of the pair
         hold: Duration = Duration::from_millis(200),
         /// the node and the port that receive the requests
         to: Option<Address>,
@@ -152,7 +152,11 @@ impl Resend {
     pub(super) fn swapped(mut self) -> Resend {
         std::mem::swap(&mut self.request, &mut self.with);
         for slot in &mut self.reading.0 {
-            *slot = if *slot == Slot::With { Slot::Request } else { Slot::With };
+            *slot = if *slot == Slot::With {
+                Slot::Request
+            } else {
+                Slot::With
+            };
         }
         self
     }
@@ -182,7 +186,12 @@ impl Resend {
     /// Returns a phrase such as ``the interruption `kill` at call 2 of POST /orders``.
     pub fn describe_interruption(&self) -> String {
         match self.interrupt.zip(self.request.as_ref()) {
-            Some((how, step)) => format!("the interruption `{}` at call {} of {}", how.name(), self.call.0, step.name()),
+            Some((how, step)) => format!(
+                "the interruption `{}` at call {} of {}",
+                how.name(),
+                self.call.0,
+                step.name()
+            ),
             None => "another timing".to_string(),
         }
     }
@@ -211,30 +220,48 @@ impl Resend {
 
 /// Returns the reason why `requests` or `resend` cannot apply to `scenario`, and the remedy.
 pub(crate) fn why_unfit(scenario: &Scenario) -> Option<(&'static str, &'static str)> {
-    let addresses = (scenario.resend.iter()).flat_map(|it| it.steps().map(|it| it.to).chain([it.to]));
+    let addresses =
+        (scenario.resend.iter()).flat_map(|it| it.steps().map(|it| it.to).chain([it.to]));
     let last_node = addresses.flatten().map(|it| it.0.0).max();
     let is_foreign = |kind| scenario.requests.is_some() || kind != Preempt::NAME;
-    Some(if !scenario.possible_commands().iter().any(|it| it.phase.is_load()) {
-        (
-            "it needs tests that send requests",
-            "add `commands` to the system file, and `workloads: [commands: {}]`",
-        )
-    } else if scenario.workloads.len() > 1 {
-        ("only the tests' requests are sent", "remove the other workloads")
-    } else if scenario.swarm.is_some()
-        || scenario.crash_points.is_some()
-        || scenario.cluster.nodes.0.len() > 1
-        || scenario.faults.iter().any(|it| is_foreign(it.fault.kind()))
-    {
-        (
-            "the runs that are compared must differ only in the order of their requests",
-            "use one cluster size, and no `faults`, `swarm` or `crash_points`",
-        )
-    } else if !scenario.checkers.is_empty() && !scenario.checkers.iter().any(|it| it == "no-panic") {
-        ("the checker `no-panic` reports its results", "add that to `checkers`")
-    } else if last_node > Some(scenario.cluster.smallest()) {
-        ("a request goes to a node that the cluster does not have", "correct its `to`")
-    } else {
-        return None;
-    })
+    Some(
+        if !scenario
+            .possible_commands()
+            .iter()
+            .any(|it| it.phase.is_load())
+        {
+            (
+                "it needs tests that send requests",
+                "add `commands` to the system file, and `workloads: [commands: {}]`",
+            )
+        } else if scenario.workloads.len() > 1 {
+            (
+                "only the tests' requests are sent",
+                "remove the other workloads",
+            )
+        } else if scenario.swarm.is_some()
+            || scenario.crash_points.is_some()
+            || scenario.cluster.nodes.0.len() > 1
+            || scenario.faults.iter().any(|it| is_foreign(it.fault.kind()))
+        {
+            (
+                "the runs that are compared must differ only in the order of their requests",
+                "use one cluster size, and no `faults`, `swarm` or `crash_points`",
+            )
+        } else if !scenario.checkers.is_empty()
+            && !scenario.checkers.iter().any(|it| it == "no-panic")
+        {
+            (
+                "the checker `no-panic` reports its results",
+                "add that to `checkers`",
+            )
+        } else if last_node > Some(scenario.cluster.smallest()) {
+            (
+                "a request goes to a node that the cluster does not have",
+                "correct its `to`",
+            )
+        } else {
+            return None;
+        },
+    )
 }

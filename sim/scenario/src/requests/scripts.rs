@@ -41,7 +41,9 @@ impl<'s> Builder<'s> {
         let fixtures = accepted().filter(|it| all[*it].is_write && suite.is_unplaced(*it));
         Builder {
             suite,
-            examples: accepted().filter(|it| !all[*it].is_exempt && seen.insert(&all[*it].endpoint)).collect(),
+            examples: accepted()
+                .filter(|it| !all[*it].is_exempt && seen.insert(&all[*it].endpoint))
+                .collect(),
             fixtures: fixtures.take(UNPLACED[0]).collect(),
         }
     }
@@ -54,9 +56,15 @@ impl<'s> Builder<'s> {
     /// `None` if `second` needs the response to `first`.
     pub(super) fn slice(&self, first: usize, second: Option<usize>) -> Option<BTreeSet<usize>> {
         let (suite, all) = (self.suite, &self.suite.requests);
-        let is_earlier_write = |it: &usize| *it < first && all[*it].is_write && all[*it].is_accepted;
+        let is_earlier_write =
+            |it: &usize| *it < first && all[*it].is_write && all[*it].is_accepted;
         let recent = (first.saturating_sub(UNPLACED[1])..first).filter(|it| suite.is_unplaced(*it));
-        let unplaced = self.fixtures.iter().copied().chain(recent).filter(is_earlier_write);
+        let unplaced = self
+            .fixtures
+            .iter()
+            .copied()
+            .chain(recent)
+            .filter(is_earlier_write);
         let mut open = Vec::from_iter(unplaced.chain([first]).chain(second));
         let mut slice = BTreeSet::new();
         while let Some(index) = open.pop() {
@@ -70,7 +78,12 @@ impl<'s> Builder<'s> {
                 let users = suite.users[key].iter().copied();
                 match suite.is_local(key) && index + TEST_LENGTH >= first {
                     true => open.extend(users.filter(is_earlier_write)),
-                    false => open.extend(users.take(2).filter(|it| *it < index).find(is_earlier_write)),
+                    false => open.extend(
+                        users
+                            .take(2)
+                            .filter(|it| *it < index)
+                            .find(is_earlier_write),
+                    ),
                 }
             }
         }
@@ -80,10 +93,18 @@ impl<'s> Builder<'s> {
 
     /// Returns the request `example` of another test with the variables of `available` in place of
     /// its own. `rank` is the number of later candidates to pass over for a variable in its path.
-    pub(super) fn adapted(&self, example: usize, available: &BTreeSet<usize>, rank: usize) -> Option<Request> {
+    pub(super) fn adapted(
+        &self,
+        example: usize,
+        available: &BTreeSet<usize>,
+        rank: usize,
+    ) -> Option<Request> {
         let (all, mut request) = (&self.suite.requests, self.suite.requests[example].clone());
-        let is_foreign = |it: &Key| matches!(it, Key::Name(_)) && self.suite.users[it][0] != example
-            && !available.contains(&self.suite.users[it][0]);
+        let is_foreign = |it: &Key| {
+            matches!(it, Key::Name(_))
+                && self.suite.users[it][0] != example
+                && !available.contains(&self.suite.users[it][0])
+        };
         (!request.keys.iter().any(is_foreign)).then_some(())?;
         let mut renamed = Vec::new();
         for need in std::mem::take(&mut request.needs) {
@@ -94,7 +115,10 @@ impl<'s> Builder<'s> {
                 true => need.producer,
                 false => alike.nth(if is_in_line { rank } else { 0 })?,
             };
-            let analog = Variable { producer, path: need.path.clone() };
+            let analog = Variable {
+                producer,
+                path: need.path.clone(),
+            };
             renamed.push((need.name(), analog.name()));
             request.needs.insert(analog);
         }
@@ -110,19 +134,34 @@ impl<'s> Builder<'s> {
     /// Returns the read `example` for the resource that `write` has in its path, if it fits that.
     fn at_path_of(&self, example: usize, write: &Request) -> Option<Request> {
         let read = &self.suite.requests[example];
-        let [wanted, pattern, path] = [&read.endpoint, &write.endpoint, &write.step.send.0].map(|it| segments(it));
-        let shared = 1 + wanted[1..].iter().zip(&pattern[1..]).take_while(|(a, b)| a == b).count();
+        let [wanted, pattern, path] =
+            [&read.endpoint, &write.endpoint, &write.step.send.0].map(|it| segments(it));
+        let shared = 1 + wanted[1..]
+            .iter()
+            .zip(&pattern[1..])
+            .take_while(|(a, b)| a == b)
+            .count();
         let fits = wanted[..shared].contains(&"*") && !wanted[shared..].contains(&"*");
         (fits && read.step.is_safe() && path.len() == pattern.len()).then_some(())?;
         let mut headers = write.step.headers.clone();
-        headers.0.retain(|it| !OF_WRITES.iter().any(|start| it.0.contains(start)));
+        headers
+            .0
+            .retain(|it| !OF_WRITES.iter().any(|start| it.0.contains(start)));
         let step = Step {
-            send: Line([&wanted[..1], &path[1..shared], &wanted[shared..]].concat().join("/")),
+            send: Line(
+                [&wanted[..1], &path[1..shared], &wanted[shared..]]
+                    .concat()
+                    .join("/"),
+            ),
             headers,
             to: write.step.to,
             ..read.step.clone()
         };
-        Some(Request { step, needs: write.needs.clone(), ..read.clone() })
+        Some(Request {
+            step,
+            needs: write.needs.clone(),
+            ..read.clone()
+        })
     }
 
     /// Returns the reads that may show the result of `pair`, the most promising first. `known` has
@@ -135,25 +174,54 @@ impl<'s> Builder<'s> {
         let own = nearby.filter(is_read).filter(|it| {
             let is_related = known.iter().any(|other| suite.share_data(*it, *other))
                 || (suite.is_unplaced(*it) && (first..=first + UNPLACED[0]).contains(it));
-            is_related && all[*it].needs.iter().all(|it| known.contains(&it.producer))
+            let is_missing = |key: &Key| match key {
+                Key::Name(name) => {
+                    all[*it].step.send.0.contains(name) && !known.contains(&suite.users[key][0])
+                }
+                Key::Variable(_) => false,
+            };
+            is_related
+                && !all[*it].keys.iter().any(is_missing)
+                && all[*it].needs.iter().all(|it| known.contains(&it.producer))
         });
         let examples = || self.examples.iter().copied().filter(is_read);
-        let at_paths = pair.iter().flat_map(|(_, write)| examples().filter_map(|it| self.at_path_of(it, write)));
-        let adapted = [0, 1].map(|rank| examples().filter_map(move |it| self.adapted(it, known, rank)));
+        let at_paths = pair
+            .iter()
+            .flat_map(|(_, write)| examples().filter_map(|it| self.at_path_of(it, write)));
+        let adapted =
+            [0, 1].map(|rank| examples().filter_map(move |it| self.adapted(it, known, rank)));
         let mut adapted = Vec::from_iter(adapted.into_iter().flatten());
         let is_on_pair = |need: &Variable, read: &Request| {
             read.step.send.0.contains(&need.name())
-                && pair.iter().any(|it| it.0 == Some(need.producer) || it.1.needs.contains(need))
+                && pair
+                    .iter()
+                    .any(|it| it.0 == Some(need.producer) || it.1.needs.contains(need))
         };
-        let root = |it: &Request| segments(&it.endpoint).get(1..3.min(segments(&it.endpoint).len())).map(|it| it.join("/"));
+        let root = |it: &Request| {
+            segments(&it.endpoint)
+                .get(1..3.min(segments(&it.endpoint).len()))
+                .map(|it| it.join("/"))
+        };
         adapted.dyn_sort_by_key(|read| {
-            (!read.needs.iter().any(|it| is_on_pair(it, read)), root(read) != root(&pair[0].1))
+            (
+                !read.needs.iter().any(|it| is_on_pair(it, read)),
+                root(read) != root(&pair[0].1),
+            )
         });
         let mut seen = BTreeSet::new();
         let all = (own.map(|it| self.item(it))).chain(at_paths.chain(adapted).map(|it| (None, it)));
         let distinct = all.filter(|(_, it)| {
-            let login = it.step.headers.0.iter().find(|it| it.0 == "authorization" || it.0 == "cookie");
-            seen.insert((it.step.send.0.clone(), it.step.body.0.clone(), login.map(|it| it.1.clone())))
+            let login = it
+                .step
+                .headers
+                .0
+                .iter()
+                .find(|it| it.0 == "authorization" || it.0 == "cookie");
+            seen.insert((
+                it.step.send.0.clone(),
+                it.step.body.0.clone(),
+                login.map(|it| it.1.clone()),
+            ))
         });
         distinct.take(READS_MAX).collect()
     }
@@ -162,13 +230,20 @@ impl<'s> Builder<'s> {
     fn rest_of_test(&self, first: usize, known: &BTreeSet<usize>) -> Vec<Item> {
         let (suite, all) = (self.suite, &self.suite.requests);
         let (mut later, mut rest) = (BTreeSet::new(), Vec::new());
-        for index in (first + 1..(first + TEST_LENGTH).min(all.len())).filter(|it| !known.contains(it)) {
+        for index in
+            (first + 1..(first + TEST_LENGTH).min(all.len())).filter(|it| !known.contains(it))
+        {
             let (request, producers) = (&all[index], all[index].needs.iter().map(|it| it.producer));
             let is_wanted = match request.is_write {
                 true => later.len() < LATER_WRITES_MAX && suite.share_data(first, index),
-                false => rest.len() < 2 * LATER_WRITES_MAX && producers.clone().any(|it| later.contains(&it)),
+                false => {
+                    rest.len() < 2 * LATER_WRITES_MAX
+                        && producers.clone().any(|it| later.contains(&it))
+                }
             };
-            let can_send = producers.clone().all(|it| known.contains(&it) || later.contains(&it));
+            let can_send = producers
+                .clone()
+                .all(|it| known.contains(&it) || later.contains(&it));
             if is_wanted && can_send && !request.is_exempt {
                 later.extend(request.is_write.then_some(index));
                 rest.push(self.item(index));
@@ -179,7 +254,10 @@ impl<'s> Builder<'s> {
 
     /// Returns the script for the request `first` and its partner, or for cuts if it has none.
     pub(super) fn script(&self, first: usize, partner: Option<Item>) -> Option<Resend> {
-        let second = partner.as_ref().and_then(|it| it.0).filter(|it| *it != first);
+        let second = partner
+            .as_ref()
+            .and_then(|it| it.0)
+            .filter(|it| *it != first);
         let (slice, request) = (self.slice(first, second)?, self.item(first));
         let pair = Vec::from_iter([&request].into_iter().chain(&partner));
         let known = BTreeSet::from_iter(slice.iter().copied().chain([first]).chain(second));
@@ -192,7 +270,9 @@ impl<'s> Builder<'s> {
                 && (fills || index.is_some_and(|it| it < first && !slice.contains(&it)))
                 && read.needs.iter().all(|it| slice.contains(&it.producer))
         });
-        let warming = warming.take(WARMING_READS_MAX).map(|it| (None, it.1.clone()));
+        let warming = warming
+            .take(WARMING_READS_MAX)
+            .map(|it| (None, it.1.clone()));
         let before = Vec::from_iter(slice.iter().map(|it| self.item(*it)).chain(warming));
         // A read that is repeated must not replace the variables that it has set before.
         let reads = reads.into_iter().map(|(_, read)| (None, read));
@@ -209,19 +289,46 @@ impl<'s> Builder<'s> {
         };
         let compared = |item: &Item| Step {
             endpoint: Some(Prose(item.1.endpoint.clone())),
-            varying: List(self.suite.varying.only_at(&item.1.endpoint).cloned().map(Prose).collect()),
+            varying: List(
+                self.suite
+                    .varying
+                    .only_at(&item.1.endpoint)
+                    .cloned()
+                    .map(Prose)
+                    .collect(),
+            ),
             ..step(item)
         };
         let slots = [Slot::Request, Slot::With].into_iter().zip(&pair);
-        let longest = pair.iter().map(|it| it.1.duration).max().unwrap_or_default();
+        let longest = pair
+            .iter()
+            .map(|it| it.1.duration)
+            .max()
+            .unwrap_or_default();
         Some(with_shared_parts(Resend {
             hold: whole_micros(longest * 3).clamp(Resend::empty().hold, Duration::from_secs(5)),
-            varying: List(self.suite.varying.everywhere.iter().cloned().map(Prose).collect()),
+            varying: List(
+                self.suite
+                    .varying
+                    .everywhere
+                    .iter()
+                    .cloned()
+                    .map(Prose)
+                    .collect(),
+            ),
             before: List(before.iter().map(step).collect()),
             request: Some(compared(&request)),
             with: partner.as_ref().map(compared),
             reading: List(slots.filter(|it| !it.1.1.is_write).map(|it| it.0).collect()),
-            after: List(after.iter().map(|it| Step { endpoint: None, ..compared(it) }).collect()),
+            after: List(
+                after
+                    .iter()
+                    .map(|it| Step {
+                        endpoint: None,
+                        ..compared(it)
+                    })
+                    .collect(),
+            ),
             ..Resend::empty()
         }))
     }
@@ -235,7 +342,13 @@ fn with_shared_parts(mut script: Resend) -> Resend {
     };
     let shared = Vec::from_iter(first.headers.0.into_iter().filter(is_shared));
     let pair = script.request.iter_mut().chain(&mut script.with);
-    for step in script.before.0.iter_mut().chain(pair).chain(&mut script.after.0) {
+    for step in script
+        .before
+        .0
+        .iter_mut()
+        .chain(pair)
+        .chain(&mut script.after.0)
+    {
         step.headers.0.retain(|it| !shared.contains(it));
         step.to.take_if(|it| Some(*it) == first.to);
     }

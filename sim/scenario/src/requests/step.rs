@@ -74,7 +74,9 @@ as_line!(
     Header,
     "a quoted header such as \"accept: text/plain\"",
     |text| {
-        let (name, value) = text.split_once(':').filter(|_| !text.contains(['\r', '\n']))?;
+        let (name, value) = text
+            .split_once(':')
+            .filter(|_| !text.contains(['\r', '\n']))?;
         Some(Header(name.trim().to_lowercase(), value.trim().to_string()))
     },
     |it| format!("{}: {}", it.0, it.1)
@@ -89,7 +91,10 @@ as_line!(
     "a variable such as `id_1 = /id`",
     |text| {
         let (name, path) = text.split_once(" =")?;
-        Some(Keep(name.to_string(), path.strip_prefix(' ').unwrap_or(path).to_string()))
+        Some(Keep(
+            name.to_string(),
+            path.strip_prefix(' ').unwrap_or(path).to_string(),
+        ))
     },
     |it| format!("{} = {}", it.0, it.1)
 );
@@ -160,7 +165,10 @@ impl Step {
     /// Returns the line, the values of the headers, and the body.
     pub(super) fn texts(&mut self) -> impl Iterator<Item = &mut String> {
         let headers = self.headers.0.iter_mut().map(|it| &mut it.1);
-        [&mut self.send.0].into_iter().chain(headers).chain([&mut self.body.0])
+        [&mut self.send.0]
+            .into_iter()
+            .chain(headers)
+            .chain([&mut self.body.0])
     }
 
     /// Returns the request with the values of its variables, or `None` if one has no value.
@@ -170,7 +178,11 @@ impl Step {
             *text = replace(text, &mut |name, suffix| {
                 let value = variables.get(name)?.as_deref();
                 is_complete &= value.is_some();
-                Some(if suffix.is_empty() { value?.into() } else { url_encoded(value?) })
+                Some(if suffix.is_empty() {
+                    value?.into()
+                } else {
+                    url_encoded(value?)
+                })
             });
         }
         is_complete.then_some(step)

@@ -17,6 +17,9 @@ use std::{
 /// The number of requests within which one test is assumed to use its data.
 pub(super) const TEST_LENGTH: usize = 30;
 
+/// The most requests that can use a key without making it a fixture of several tests.
+const USERS_MAX: usize = 12;
+
 /// The pauses of a suite that are kept, because it may have waited for background work.
 const PAUSES: [Duration; 2] = [Duration::from_millis(100), Duration::from_secs(10)];
 
@@ -60,7 +63,13 @@ pub(super) struct Suite {
 /// Returns what is the same in each execution of a request.
 fn outline(request: &Recorded) -> String {
     let parts = request.line.split(['/', '?', '&', '=']);
-    let parts = Vec::from_iter(parts.map(|it| if has_digit(it) || it.len() > 24 { "*" } else { it }));
+    let parts = Vec::from_iter(parts.map(|it| {
+        if has_digit(it) || it.len() > 24 {
+            "*"
+        } else {
+            it
+        }
+    }));
     format!("{} {}", parts.join("/"), request.status)
 }
 
@@ -85,12 +94,18 @@ fn twins(recording: &Recording) -> (Vec<[&Recorded; 2]>, usize) {
     }
     let mut waiting = BTreeMap::<String, VecDeque<_>>::new();
     for request in second {
-        waiting.entry(outline(request)).or_default().push_back(request);
+        waiting
+            .entry(outline(request))
+            .or_default()
+            .push_back(request);
     }
     let twin = |it: &&'_ Recorded| waiting.get_mut(&outline(it))?.pop_front();
     let twins = Vec::from_iter(first.iter().map(twin));
     let unmatched = twins.iter().filter(|it| it.is_none()).count();
-    let pairs = first.into_iter().zip(twins).filter_map(|(own, twin)| Some([own, twin?]));
+    let pairs = first
+        .into_iter()
+        .zip(twins)
+        .filter_map(|(own, twin)| Some([own, twin?]));
     (pairs.collect(), unmatched)
 }
 
@@ -129,10 +144,18 @@ fn endpoint_of([own, twin]: [&Recorded; 2]) -> String {
 }
 
 fn is_write(step: &Step, endpoint: &str, calls: &[Call]) -> bool {
-    let name = endpoint.rsplit('/').next().unwrap_or_default().to_lowercase();
+    let name = endpoint
+        .rsplit('/')
+        .next()
+        .unwrap_or_default()
+        .to_lowercase();
     let is_query = step.method() == "POST"
-        && QUERIES.iter().any(|it| name.trim_start_matches('_').starts_with(it))
-        && calls.iter().all(|it| !matches!(it.kind, CallKind::Staged | CallKind::Lasting));
+        && QUERIES
+            .iter()
+            .any(|it| name.trim_start_matches('_').starts_with(it))
+        && calls
+            .iter()
+            .all(|it| !matches!(it.kind, CallKind::Staged | CallKind::Lasting));
     !step.is_safe() && !is_query
 }
 
@@ -154,12 +177,17 @@ impl Suite {
                 endpoint,
                 calls: both[0].calls.clone(),
                 duration: both[0].end.saturating_sub(both[0].start),
-                keys: variables.chain(mentions.names.into_iter().map(Key::Name)).collect(),
+                keys: variables
+                    .chain(mentions.names.into_iter().map(Key::Name))
+                    .collect(),
                 needs: mentions.variables,
             });
         }
         let endpoints = requests.iter().map(|it| it.endpoint.as_str());
-        let varying = Varying::learn(&Vec::from_iter(endpoints.zip(twins.iter().copied())), &values);
+        let varying = Varying::learn(
+            &Vec::from_iter(endpoints.zip(twins.iter().copied())),
+            &values,
+        );
         let mut suite = Suite {
             requests,
             users: BTreeMap::new(),
@@ -190,7 +218,9 @@ impl Suite {
     fn index_keys(&mut self) {
         let needs = self.requests.iter().flat_map(|it| it.needs.clone());
         for variable in Vec::from_iter(needs) {
-            self.requests[variable.producer].keys.insert(Key::Variable(variable));
+            self.requests[variable.producer]
+                .keys
+                .insert(Key::Variable(variable));
         }
         for (index, request) in self.requests.iter().enumerate() {
             for key in &request.keys {
@@ -213,7 +243,18 @@ impl Suite {
 
     /// Returns whether two requests have a local key in common.
     pub(super) fn share_data(&self, a: usize, b: usize) -> bool {
-        self.local_keys(a).any(|it| self.requests[b].keys.contains(it))
+        self.local_keys(a)
+            .any(|it| self.requests[b].keys.contains(it))
+    }
+
+    /// Returns whether two requests share data that few others use, or if one has the other's path as
+    /// the start of its own.
+    pub(super) fn are_close(&self, a: usize, b: usize) -> bool {
+        let is_rare = |key: &&Key| self.users[*key].len() <= USERS_MAX;
+        let [own, other] = [a, b].map(|it| segments(&self.requests[it].step.send.0));
+        let is_nested = own[1..].iter().zip(&other[1..]).all(|(a, b)| a == b);
+        (self.local_keys(a).filter(is_rare)).any(|it| self.requests[b].keys.contains(it))
+            || (is_nested && self.share_data(a, b))
     }
 
     /// Returns whether the request has no local key, so that its data is unknown.

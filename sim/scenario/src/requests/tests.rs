@@ -1,1 +1,147 @@
+use super::{
+    Call, CallKind, Cases, Recorded, Recording, RequestsSection, Resend, leaves, pattern_of,
+};
+use crate::{language::Value, values::UniqueList, yaml::flow};
+use squall_history::{NodeId, internal::Status};
+use std::{collections::BTreeSet, time::Duration};
 
+fn request(line: String, header: String, body: String, response: String) -> Recorded {
+    let call = |kind| Call {
+        kind,
+        text: line.split('/').take(2).collect(),
+    };
+    let is_read = line.starts_with("GET");
+    let kinds = [CallKind::Read, CallKind::Staged, CallKind::Lasting];
+    Recorded {
+        to: (NodeId(1), 80),
+        calls: kinds
+            .into_iter()
+            .take(if is_read { 1 } else { 3 })
+            .map(call)
+            .collect(),
+        line,
+        headers: vec![("authorization".to_string(), header)],
+        body,
+        is_binary: false,
+        status: Status(200),
+        response_headers: vec![],
+        response,
+        start: Duration::ZERO,
+        end: Duration::ZERO,
+    }
+}
+
+/// Returns one execution of a suite with a shared login. Each test has its own endpoints, and all
+/// have the same ids.
+fn execution(number: usize, tests: usize) -> Vec<Recorded> {
+    let (token, id) = (format!("a/b+c={number}-secret"), 5 + number);
+    let login = format!(r#"{{"token": "{token}"}}"#);
+    let mut all = vec![request(
+        "POST /login".into(),
+        String::new(),
+        format!("user{number}abcdef"),
+        login,
+    )];
+    for test in 0..tests {
+        let table = String::from_iter(format!("{test:04}").bytes().map(|it| char::from(it + 49)));
+        let name = format!("name{number}x{test:06}");
+        let shown = format!(r#"{{"id": {id}, "name": "{name}", "size": 5, "at": "12:0{number}"}}"#);
+        let mut send = |line, body| {
+            all.push(request(
+                line,
+                format!("Bearer {token}"),
+                body,
+                shown.clone(),
+            ))
+        };
+        send(format!("POST /{table}"), format!(r#"{{"name": "{name}"}}"#));
+        send(format!("PUT /{table}/{id}"), r#"{"size": 5}"#.to_string());
+        send(
+            format!("GET /{table}/{id}?key=a%2Fb%2Bc%3D{number}-secret"),
+            String::new(),
+        );
+    }
+    all
+}
+
+fn cases(tests: usize) -> Vec<Resend> {
+    let recording = Recording {
+        executions: [0, 1].map(|it| execution(it, tests)),
+        has_traffic: true,
+    };
+    let (cases, ..) = Cases::of(
+        &recording,
+        &RequestsSection {
+            except: UniqueList(vec![]),
+        },
+        [true; 2],
+    );
+    Vec::from_iter((0..cases.total).map(|seed| cases.for_seed(seed).resend(seed).unwrap()))
+}
+
+#[test]
+fn ids_and_tokens_become_variables_but_equal_constants_and_own_names_do_not() {
+    let all = cases(20);
+    let is_wanted =
+        |it: &&Resend| it.request == it.with && it.pair().unwrap()[0].name() == "PUT /aabf/*";
+    let copy = all.iter().find(is_wanted).unwrap();
+    let text = flow(&copy.write());
+    for part in [
+        r#"send: "PUT /aabf/${id_47}""#,
+        r#"body: "{\"size\": 5}""#,
+        r#""authorization: Bearer ${token_1}""#,
+        r#""GET /aabf/${id_47}?key=${token_1:url}""#,
+        r#"name0x000015\"}", keep: ["id_47 = /id"]"#,
+        "varying: [at, id, token]",
+    ] {
+        assert!(text.contains(part), "{part} is not in {text}");
+    }
+    let before = Vec::from_iter(copy.before.0.iter().map(|it| &*it.send.0));
+    assert_eq!(before, ["POST /login", "POST /aabf"]);
+}
+
+#[test]
+fn the_number_of_requests_to_send_is_linear_in_the_suite() {
+    let sent = |tests| {
+        cases(tests)
+            .iter()
+            .map(|it| it.steps().count())
+            .sum::<usize>()
+    };
+    let (short, long) = (sent(20), sent(200));
+    assert!(
+        (8 * short..11 * short).contains(&long),
+        "{short} and {long}"
+    );
+}
+
+#[test]
+fn variations_cover_each_nearby_call_of_both_requests() {
+    let all = cases(1);
+    let pair = all
+        .iter()
+        .find(|it| it.with.is_some() && it.request != it.with)
+        .unwrap();
+    let cut = all.iter().find(|it| it.with.is_none()).unwrap();
+    for resend in [pair, cut] {
+        let texts = (0..24).map(|index| resend.variation(index, true).describe_interruption());
+        assert_eq!(BTreeSet::from_iter(texts).len(), 24);
+    }
+}
+
+#[test]
+fn generated_keys_and_the_positions_in_lists_are_no_part_of_a_pattern() {
+    let patterns = |body| {
+        Vec::from_iter(
+            leaves(body)
+                .iter()
+                .map(|it| format!("{} {}", pattern_of(&it.path), it.value)),
+        )
+    };
+    assert_eq!(
+        patterns(r#"{"a": [{"b": 1}], "c": {"17": null}}"#),
+        ["/a/# 1", "/a/b 1", "/c/# 1", "/c/* null"]
+    );
+    let page = patterns(r#"<input name="csrf" value="x9/y">"#);
+    assert_eq!(page.last().unwrap(), "text/csrf value= x9/y");
+}

@@ -28,7 +28,11 @@ impl Variable {
     pub(super) fn name(&self) -> String {
         let words = Vec::from_iter(words(&self.path).map(|it| it.1));
         let stem = Some(words.join("_")).filter(|it| !it.is_empty());
-        format!("{}_{}", stem.as_deref().unwrap_or("body"), self.producer + 1)
+        format!(
+            "{}_{}",
+            stem.as_deref().unwrap_or("body"),
+            self.producer + 1
+        )
     }
 }
 
@@ -85,7 +89,8 @@ impl Values {
         let mut at = 0;
         while let Some(start) = text.as_bytes().get(at..at + LONG) {
             let fits = |it: &&Spelling| {
-                text.as_bytes()[at..].starts_with(it.texts[0].as_bytes()) && other.contains(&it.texts[1])
+                text.as_bytes()[at..].starts_with(it.texts[0].as_bytes())
+                    && other.contains(&it.texts[1])
             };
             let all = self.long.get(start).into_iter().flatten().filter(fits);
             if let Some(found) = all.max_by_key(|it| it.texts[0].len()) {
@@ -103,10 +108,15 @@ impl Values {
         let own = text.clone();
         let [mine, theirs] = [&own, other].map(|it| Vec::from_iter(words(it)));
         if mine.len() != theirs.len() {
-            let [mine, theirs] = [mine, theirs].map(|all| BTreeSet::from_iter(all.iter().map(|it| it.1)));
-            let names = mine.symmetric_difference(&theirs).filter(|it| it.len() >= NAME_MIN);
+            let [mine, theirs] =
+                [mine, theirs].map(|all| BTreeSet::from_iter(all.iter().map(|it| it.1)));
+            let names = mine
+                .symmetric_difference(&theirs)
+                .filter(|it| it.len() >= NAME_MIN);
             for name in names {
-                mentions.names.extend(mine.contains(name).then(|| name.to_string()));
+                mentions
+                    .names
+                    .extend(mine.contains(name).then(|| name.to_string()));
                 self.names.insert(name.to_string());
             }
             return;
@@ -117,22 +127,33 @@ impl Values {
                 // Two tables can have the same ids, but then a word such as `users` precedes this one.
                 let hints = mine[index.saturating_sub(2)..index].iter();
                 let hints = Vec::from_iter(hints.filter_map(|it| it.1.get(..4)));
-                let is_meant = |it: &&(Variable, String)| hints.iter().any(|hint| it.1.contains(hint));
+                let is_meant =
+                    |it: &&(Variable, String)| hints.iter().any(|hint| it.1.contains(hint));
                 let (variable, _) = all.iter().rfind(is_meant).unwrap_or(&all[all.len() - 1]);
                 text.replace_range(*at..at + word.len(), &format!("${{{}}}", variable.name()));
                 mentions.variables.insert(variable.clone());
             } else if word != twin {
                 // A counter is short, so it names something only together with the word before it.
                 let before = mine[..index].last().filter(|_| word.len() < NAME_MIN);
-                mentions.names.insert(format!("{}{word}", before.map_or("", |it| it.1)));
-                self.names.extend(pair.into_iter().filter(|it| it.len() >= NAME_MIN));
+                mentions
+                    .names
+                    .insert(format!("{}{word}", before.map_or("", |it| it.1)));
+                self.names
+                    .extend(pair.into_iter().filter(|it| it.len() >= NAME_MIN));
             }
         }
     }
 
     /// Adds the responses to the request with this index.
-    pub(super) fn add(&mut self, producer: usize, endpoint: &str, both: [&Recorded; 2], is_write: bool) {
-        let [own, twin] = both.map(|it| [leaves(&it.response), header_leaves(&it.response_headers)].concat());
+    pub(super) fn add(
+        &mut self,
+        producer: usize,
+        endpoint: &str,
+        both: [&Recorded; 2],
+        is_write: bool,
+    ) {
+        let [own, twin] =
+            both.map(|it| [leaves(&it.response), header_leaves(&it.response_headers)].concat());
         // A variable takes the first value with its path.
         let mut twin = BTreeMap::from_iter(twin.iter().rev().map(|it| (&it.path, &it.value)));
         for Leaf { path, value } in &own {
@@ -148,7 +169,9 @@ impl Values {
             } else if value.len() < LONG && !is_length {
                 let was_sent = words(&both[0].line).any(|it| it.1 == value);
                 let all = self.short.entry(texts).or_default();
-                all.extend((all.is_empty() || (is_own_id && !was_sent)).then_some((variable, meaning)));
+                all.extend(
+                    (all.is_empty() || (is_own_id && !was_sent)).then_some((variable, meaning)),
+                );
             }
         }
     }
@@ -156,7 +179,10 @@ impl Values {
     fn add_long(&mut self, texts: [String; 2], variable: Variable) {
         let encoded = texts.each_ref().map(|it| url_encoded(it));
         for (texts, suffix) in [(texts, ""), (encoded, ":url")] {
-            let all = self.long.entry(texts[0].as_bytes()[..LONG].into()).or_default();
+            let all = self
+                .long
+                .entry(texts[0].as_bytes()[..LONG].into())
+                .or_default();
             if all.iter().all(|it| it.texts != texts) {
                 let variable = variable.clone();
                 all.push(Spelling {

@@ -36,9 +36,10 @@ impl Strategy for Requests {
         };
         if resend.interrupt.is_none() && run.can_inject(Preempt::NAME) {
             let places = [Locks, Atomics, Stores, Calls];
-            let fault = build::preempt(&Target::All, &places, STALL, run.duration);
+            let fault = build::preempt(&Target::All, &places, STALL, resend.hold);
             let start = When::At(Duration::ZERO);
-            run.faults.push(ScheduledFault::new(Some("stalls"), start, fault));
+            run.faults
+                .push(ScheduledFault::new(Some("stalls"), start, fault));
         }
         run.resend = Some(resend.into());
         Some(run)

@@ -1431,7 +1431,8 @@ fn corpus_covers_every_diagnostic_message() {
             let path = entry.unwrap().path();
             let name = path.file_name().unwrap().to_string_lossy().into_owned();
             if path.is_dir() {
-                if name != "shrink" && name != "probe" && name != "tests" {
+                // `requests` needs binaries. sim/cli/tests/requests.rs tests its messages.
+                if !["requests", "shrink", "probe", "tests"].contains(&name.as_str()) {
                     todo.push(path);
                 }
                 continue;
@@ -1452,6 +1453,7 @@ fn corpus_covers_every_diagnostic_message() {
                 "effect.rs",
                 "typed.rs",
                 "probe.rs",
+                "requests.rs",
                 "draft.rs",
                 "picked.rs",
                 "settings.rs",

@@ -62,7 +62,9 @@ impl Calls {
             };
             let text = |bytes: &[u8]| String::from_utf8_lossy(bytes).into_owned();
             (message.headers).extend(fields.iter().map(|it| (text(&it.0), text(&it.1))));
-            message.body.extend(content.iter().filter(|_| frame.kind == DATA));
+            message
+                .body
+                .extend(content.iter().filter(|_| frame.kind == DATA));
             call.end = at;
             let is_last = by == Server && frame.has(END_STREAM);
             if message.body.len() > BODY_MAX || (is_last && complete(call).is_none()) {
@@ -126,14 +128,23 @@ pub(super) fn encode(request: &HttpMessage) -> Option<Vec<u8>> {
     };
     let mut all = [
         PREFACE.to_vec(),
-        http2::encode(SETTINGS, 0, 0, &[&INITIAL_WINDOW_SIZE[..], &window].concat()),
+        http2::encode(
+            SETTINGS,
+            0,
+            0,
+            &[&INITIAL_WINDOW_SIZE[..], &window].concat(),
+        ),
         http2::encode(WINDOW_UPDATE, 0, 0, &window),
         opening.with_block(&encode_stateless(&fields)),
     ]
     .concat();
     let mut parts = body.chunks(PAYLOAD_MAX).peekable();
     while let Some(part) = parts.next() {
-        let flags = if parts.peek().is_none() { END_STREAM } else { 0 };
+        let flags = if parts.peek().is_none() {
+            END_STREAM
+        } else {
+            0
+        };
         all.extend(http2::encode(DATA, flags, 1, part));
     }
     Some(all)

@@ -14,7 +14,11 @@ fn summary(all: Exchanges) -> Vec<String> {
     let text = |it: &HttpMessage| String::from_utf8_lossy(&it.body).into_owned();
     let line = |it: Exchange| {
         let (sent, received) = (text(&it.request), text(&it.response));
-        format!("{} {sent}: {} {received}", it.request.line, it.status.unwrap())
+        format!(
+            "{} {sent}: {} {received}",
+            it.request.line,
+            it.status.unwrap()
+        )
     };
     all.close().into_iter().map(line).collect()
 }
@@ -30,9 +34,15 @@ fn http1_exchanges_are_the_same_however_their_bytes_are_split() {
     for size in [1, 2, 7, 1_000] {
         let mut all = Exchanges::default();
         for (by, bytes) in &dialogue {
-            bytes.chunks(size).for_each(|it| all.sent(SimTime(1), *by, it));
+            bytes
+                .chunks(size)
+                .for_each(|it| all.sent(SimTime(1), *by, it));
         }
-        let expected = ["PUT /a abc: 201 abc", "HEAD /a : 200 ", "GET /b : 404 until the end"];
+        let expected = [
+            "PUT /a abc: 201 abc",
+            "HEAD /a : 200 ",
+            "GET /b : 404 until the end",
+        ];
         assert_eq!(summary(all), expected, "{size}");
     }
 }
@@ -62,11 +72,18 @@ fn an_encoded_grpc_call_is_decoded_again_unless_it_is_a_stream() {
         (0, "6", vec![format!("{sent}: gRPC code 6 ")]),
         (2, "0", vec![]),
     ] {
-        let (mut all, call) = (Exchanges::default(), request("POST /kv.Kv/Put", "application/grpc", body));
+        let (mut all, call) = (
+            Exchanges::default(),
+            request("POST /kv.Kv/Put", "application/grpc", body),
+        );
         all.sent(SimTime(1), Client, &call.encode().unwrap());
         let block = encode_stateless(&[("grpc-status".into(), code.into())]);
         let trailers = http2::encode(http2::HEADERS, 5, 1, &block);
-        all.sent(SimTime(2), Server, &[message.repeat(messages), trailers].concat());
+        all.sent(
+            SimTime(2),
+            Server,
+            &[message.repeat(messages), trailers].concat(),
+        );
         assert_eq!(summary(all), expected);
     }
 }

@@ -12,7 +12,10 @@ const VALUES_MAX: usize = 4;
 /// Returns the endpoints. The write that ended last comes first, because it acted on old data.
 fn endpoints(resend: &Resend, last: usize) -> Vec<String> {
     let last = if resend.is_read(last) { 1 - last } else { last };
-    let names = resend.pair().into_iter().flat_map(|it| [it[last].name(), it[1 - last].name()]);
+    let names = resend
+        .pair()
+        .into_iter()
+        .flat_map(|it| [it[last].name(), it[1 - last].name()]);
     let count = if resend.with.is_some() { 2 } else { 1 };
     names.take(count).map(single_line).collect()
 }
@@ -24,11 +27,16 @@ pub(super) fn untested(resend: &Resend, reason: &str) -> Comparison {
         summary: single_line(reason),
         cause: String::new(),
         details: vec![],
+        brief: vec![],
     }
 }
 
 fn statuses(record: &ResendRecord, separator: &str) -> String {
-    let all = record.answers.iter().flatten().map(|it| it.status.to_string());
+    let all = record
+        .answers
+        .iter()
+        .flatten()
+        .map(|it| it.status.to_string());
     Vec::from_iter(all).join(separator)
 }
 
@@ -37,7 +45,6 @@ fn shown(values: &[String]) -> String {
     let mut all = Vec::from_iter(values.iter().take(VALUES_MAX).map(short));
     all.extend((values.len() > VALUES_MAX).then(|| "...".to_string()));
     match &all[..] {
-        [] => "none".to_string(),
         [only] => only.clone(),
         _ => format!("[{}]", all.join(", ")),
     }
@@ -45,6 +52,9 @@ fn shown(values: &[String]) -> String {
 
 fn field(pattern: &str, values: &[String]) -> String {
     match (field_of(pattern), pattern.trim_matches(['/', '#'])) {
+        (_, name) if values.is_empty() => {
+            format!("no {}", if name.is_empty() { "list" } else { name })
+        }
         (None, "") => format!("length {}", shown(values)),
         (None, list) => format!("{list} of length {}", shown(values)),
         (Some(_), name) => format!("{name} {}", shown(values)),
@@ -57,14 +67,21 @@ fn contrast(record: &ResendRecord, reference: &Reference) -> Option<[String; 2]>
         Difference::Statuses => return None,
         Difference::Repeated { pattern, values } => {
             let own = &values[1 - reference.record.last..][..1];
-            [format!("both have {}", field(pattern, own)), field(pattern, values)]
+            [
+                format!("both have {}", field(pattern, own)),
+                field(pattern, values),
+            ]
         }
         Difference::Later { index, values } => {
             let answers = [record, &reference.record].map(|it| it.after[*index].as_ref());
             let request = &answers[0].or(answers[1])?.request;
             let [own, other] = match values {
-                Some((pattern, values)) => values.each_ref().map(|it| format!("has {}", field(pattern, it))),
-                None => answers.map(|it| it.map_or("cannot be sent".into(), |it| format!("gets {}", it.status))),
+                Some((pattern, values)) => values
+                    .each_ref()
+                    .map(|it| format!("has {}", field(pattern, it))),
+                None => answers.map(|it| {
+                    it.map_or("cannot be sent".into(), |it| format!("gets {}", it.status))
+                }),
             };
             [format!("then {request} {own}"), format!("then it {other}")]
         }
@@ -73,11 +90,20 @@ fn contrast(record: &ResendRecord, reference: &Reference) -> Option<[String; 2]>
 
 fn pair_summary(resend: &Resend, record: &ResendRecord, references: &[Reference]) -> String {
     let names = endpoints(resend, 0);
-    let partner = if resend.request == resend.with { "its copy" } else { &names[1] };
+    let partner = if resend.request == resend.with {
+        "its copy"
+    } else {
+        &names[1]
+    };
     let serial = references.iter().filter(|it| it.order.sends == [true; 2]);
-    let closest = serial.clone().find_map(|it| Some((it, contrast(record, it)?)));
+    let closest = serial
+        .clone()
+        .find_map(|it| Some((it, contrast(record, it)?)));
     let (own, in_turn) = match closest {
-        Some((reference, [own, other])) => (format!(", {own}"), vec![format!("{}, {other}", statuses(&reference.record, " and "))]),
+        Some((reference, [own, other])) => (
+            format!(", {own}"),
+            vec![format!("{}, {other}", statuses(&reference.record, " and "))],
+        ),
         None => {
             let mut all = Vec::from_iter(serial.map(|it| statuses(&it.record, " and ")));
             all.truncate(if resend.request == resend.with { 1 } else { 2 });
@@ -86,7 +112,10 @@ fn pair_summary(resend: &Resend, record: &ResendRecord, references: &[Reference]
         }
     };
     let (together, in_turn) = (statuses(record, " and "), in_turn.join(", or "));
-    format!("{} with {partner}: together: {together}{own}; in turn: {in_turn}", names[0])
+    format!(
+        "{} with {partner}: together: {together}{own}; in turn: {in_turn}",
+        names[0]
+    )
 }
 
 fn cut_summary(resend: &Resend, record: &ResendRecord, references: &[Reference]) -> String {
@@ -96,15 +125,23 @@ fn cut_summary(resend: &Resend, record: &ResendRecord, references: &[Reference])
         _ => "done",
     };
     let mut sides = Vec::<(String, String)>::new();
-    for (reference, [own, other]) in references.iter().filter_map(|it| Some((it, contrast(record, it)?))) {
+    for (reference, [own, other]) in references
+        .iter()
+        .filter_map(|it| Some((it, contrast(record, it)?)))
+    {
         let other = format!("{}: {}", name(reference), other.trim_start_matches("then "));
         if sides.iter().all(|it| it.1 != other) && sides.first().is_none_or(|it| it.0 == own) {
             sides.push((own, other));
         }
     }
-    let own = sides.first().map_or(String::new(), |it| format!(", {}", it.0));
+    let own = sides
+        .first()
+        .map_or(String::new(), |it| format!(", {}", it.0));
     let others = String::from_iter(sides.iter().map(|it| format!("; {}", it.1)));
-    let (name, statuses) = (&endpoints(resend, 0)[0], statuses(record, ", and its retry "));
+    let (name, statuses) = (
+        &endpoints(resend, 0)[0],
+        statuses(record, ", and its retry "),
+    );
     format!("{name} with a cut: it gets {statuses}{own}{others}")
 }
 
@@ -113,14 +150,21 @@ fn cause(resend: &Resend, record: &ResendRecord) -> String {
     match resend.interrupt {
         None => "needs two requests at the same time".to_string(),
         Some(Interruption::HoldCall) => format!("needs B to arrive before A's `{call}`"),
-        Some(Interruption::HoldReply) => format!("needs B to arrive before the reply to A's `{call}`"),
+        Some(Interruption::HoldReply) => {
+            format!("needs B to arrive before the reply to A's `{call}`")
+        }
         Some(Interruption::LoseCall) => format!("needs the loss of the call `{call}`"),
         Some(Interruption::LoseReply) => format!("needs the loss of the reply to `{call}`"),
         Some(Interruption::Kill) => format!("needs a kill before `{call}`"),
     }
 }
 
-pub(super) fn comparison(agreement: Agreement, resend: &Resend, record: &ResendRecord, references: &[Reference]) -> Comparison {
+pub(super) fn comparison(
+    agreement: Agreement,
+    resend: &Resend,
+    record: &ResendRecord,
+    references: &[Reference],
+) -> Comparison {
     let summary = match resend.with {
         Some(_) => pair_summary(resend, record, references),
         None => cut_summary(resend, record, references),
@@ -131,6 +175,7 @@ pub(super) fn comparison(agreement: Agreement, resend: &Resend, record: &ResendR
         summary: single_line(&summary),
         cause: String::new(),
         details: vec![],
+        brief: vec![],
     };
     if matches!(agreement, Agreement::Race | Agreement::HalfDone) {
         let sent = |it: &Answer| format!("{} {}", it.request, it.sent).trim_end().to_string();
@@ -142,7 +187,14 @@ pub(super) fn comparison(agreement: Agreement, resend: &Resend, record: &ResendR
         });
         let second = second.map_or(String::new(), |it| format!(", and B is {it}"));
         let requests = format!("A is {}{second}", first.unwrap_or_default());
-        comparison.details = [&requests].into_iter().chain(&record.calls).map(|it| single_line(it)).collect();
+        let lines = |calls| {
+            [&requests]
+                .into_iter()
+                .chain(calls)
+                .map(|it| single_line(it))
+                .collect()
+        };
+        (comparison.details, comparison.brief) = (lines(&record.calls), lines(&record.main_calls));
         comparison.cause = single_line(&cause(resend, record));
     }
     comparison

@@ -9,7 +9,9 @@ mod tests;
 use super::Reference;
 use squall_collections::internal::DynSort;
 use squall_history::internal::{Answer, ResendRecord, Status};
-use squall_scenario::internal::requests::{Resend, Step, field_of, is_at_or_below, leaves, pattern_of};
+use squall_scenario::internal::requests::{
+    Resend, Step, field_of, is_at_or_below, leaves, pattern_of,
+};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// The statuses with which a repeated `PUT` or `DELETE` reports that there was nothing to do.
@@ -24,9 +26,15 @@ pub(super) enum Difference {
     /// The pair has other statuses, or the reference has not got that far.
     Statuses,
     /// Both copies got the number that only the first gets in turn.
-    Repeated { pattern: String, values: [String; 2] },
+    Repeated {
+        pattern: String,
+        values: [String; 2],
+    },
     /// A later response has another status or, at this pattern, other values. The run's come first.
-    Later { index: usize, values: Option<(String, [Vec<String>; 2])> },
+    Later {
+        index: usize,
+        values: Option<(String, [Vec<String>; 2])>,
+    },
 }
 
 /// The parts of responses that a later start has changed. The pair has the indexes 0 and 1, and the
@@ -37,7 +45,9 @@ pub(super) struct Noise(BTreeMap<usize, BTreeSet<String>>);
 fn fields(answer: &Answer) -> Fields {
     let mut all = Fields::new();
     for leaf in leaves(&answer.body) {
-        all.entry(pattern_of(&leaf.path)).or_default().push(leaf.value);
+        all.entry(pattern_of(&leaf.path))
+            .or_default()
+            .push(leaf.value);
     }
     all.values_mut().for_each(|it| it.dyn_sort());
     all
@@ -77,29 +87,55 @@ fn is_generated(resend: &Resend, step: &Step, pattern: &str) -> bool {
 }
 
 /// Returns the first difference between a run and a reference, if there is one.
-pub(super) fn difference(resend: &Resend, run: &ResendRecord, reference: &ResendRecord, noise: &Noise) -> Option<Difference> {
-    if reference.unreached.is_some() || (resend.with.is_some() && !has_same_statuses(resend, run, reference)) {
+pub(super) fn difference(
+    resend: &Resend,
+    run: &ResendRecord,
+    reference: &ResendRecord,
+    noise: &Noise,
+) -> Option<Difference> {
+    if reference.unreached.is_some()
+        || (resend.with.is_some() && !has_same_statuses(resend, run, reference))
+    {
         return Some(Difference::Statuses);
     }
-    let mut answers = run.after.iter().zip(&reference.after).zip(&resend.after.0).enumerate();
+    let mut answers = run
+        .after
+        .iter()
+        .zip(&reference.after)
+        .zip(&resend.after.0)
+        .enumerate();
     let later = answers.find_map(|(index, ((own, other), step))| {
         (!noise.covers(index + 2, "")).then_some(())?;
         if status(own) != status(other) {
-            return Some(Difference::Later { index, values: None });
+            return Some(Difference::Later {
+                index,
+                values: None,
+            });
         }
-        let [own, other] = [own.as_ref().filter(|it| it.status.is_success())?, other.as_ref()?].map(fields);
+        let [own, other] = [
+            own.as_ref().filter(|it| it.status.is_success())?,
+            other.as_ref()?,
+        ]
+        .map(fields);
         // Lengths come first, because an additional item changes all fields of a list.
         let mut patterns = Vec::from_iter(own.keys().chain(other.keys()));
-        patterns.dyn_sort_by_key(|it| field_of(it).is_some());
+        let is_shared = |it: &String| own.contains_key(it) && other.contains_key(it);
+        patterns.dyn_sort_by_key(|it| (!is_shared(it), field_of(it).is_some()));
         let values = patterns.into_iter().find_map(|pattern| {
             let mut values = [&own, &other].map(|it| it.get(pattern).cloned().unwrap_or_default());
             // Of a generated value, only its absence means something.
             if is_generated(resend, step, pattern) {
-                values.iter_mut().for_each(|all| all.retain(|it| it == "null"));
+                values
+                    .iter_mut()
+                    .for_each(|all| all.retain(|it| it == "null"));
             }
-            (values[0] != values[1] && !noise.covers(index + 2, pattern)).then(|| (pattern.clone(), values))
+            (values[0] != values[1] && !noise.covers(index + 2, pattern))
+                .then(|| (pattern.clone(), values))
         });
-        Some(Difference::Later { index, values: Some(values?) })
+        Some(Difference::Later {
+            index,
+            values: Some(values?),
+        })
     });
     later.or_else(|| repeated_number(resend, run, reference, noise))
 }
@@ -109,24 +145,39 @@ fn has_same_statuses(resend: &Resend, run: &ResendRecord, reference: &ResendReco
         return true;
     };
     let fits = |index: usize, other: usize| {
-        let (Some(own), Some(other)) = (status(&run.answers[index]), status(&reference.answers[other])) else {
+        let (Some(own), Some(other)) = (
+            status(&run.answers[index]),
+            status(&reference.answers[other]),
+        ) else {
             return true;
         };
         // A server error leaves the outcome open, and an idempotent write may succeed twice.
         let is_repeatable = ["PUT", "DELETE"].contains(&steps[index].method())
             && own.is_success()
-            && (other.is_success() || (steps[index].method() == "DELETE" && ALREADY_DONE.contains(&other.0)));
-        own == other || is_repeatable || (own != Status::UNANSWERED && (own.is_unknown() || resend.is_read(index)))
+            && (other.is_success()
+                || (steps[index].method() == "DELETE" && ALREADY_DONE.contains(&other.0)));
+        own == other
+            || is_repeatable
+            || (own != Status::UNANSWERED && (own.is_unknown() || resend.is_read(index)))
     };
     let are_copies = resend.request == resend.with && reference.answers.iter().all(Option::is_some);
     (fits(0, 0) && fits(1, 1)) || (are_copies && fits(0, 1) && fits(1, 0))
 }
 
 /// Finds a number that two copies have both computed from the same old state.
-fn repeated_number(resend: &Resend, run: &ResendRecord, reference: &ResendRecord, noise: &Noise) -> Option<Difference> {
-    let step = resend.with.as_ref().filter(|_| resend.request == resend.with)?;
+fn repeated_number(
+    resend: &Resend,
+    run: &ResendRecord,
+    reference: &ResendRecord,
+    noise: &Noise,
+) -> Option<Difference> {
+    let step = resend
+        .with
+        .as_ref()
+        .filter(|_| resend.request == resend.with)?;
     ["POST", "PATCH"].contains(&step.method()).then_some(())?;
-    let accepted = |it: &Option<Answer>| it.as_ref().filter(|it| it.status.is_success()).map(fields);
+    let accepted =
+        |it: &Option<Answer>| it.as_ref().filter(|it| it.status.is_success()).map(fields);
     let [[a, b], [first, second]] = [run, reference].map(|it| it.answers.each_ref().map(accepted));
     let [a, b, first, second] = [a?, b?, first?, second?];
     a.iter().find_map(|(pattern, own)| {
@@ -134,13 +185,19 @@ fn repeated_number(resend: &Resend, run: &ResendRecord, reference: &ResendRecord
         let ([one], [other]) = (&values[0][..], &values[1][..]) else {
             return None;
         };
-        let number = |text: &str| String::from_iter(text.matches(|it: char| it.is_ascii_digit())).parse::<u64>().ok();
+        let number = |text: &str| {
+            String::from_iter(text.matches(|it: char| it.is_ascii_digit()))
+                .parse::<u64>()
+                .ok()
+        };
         let is_stale = own == values[1 - reference.last];
         let is_number = number(one).is_some() && number(other).is_some() && one != other;
         let is_noise = noise.covers(0, pattern) || noise.covers(1, pattern);
-        (is_number && is_stale && b.get(pattern) == Some(own) && !is_noise).then(|| Difference::Repeated {
-            pattern: pattern.clone(),
-            values: [one.clone(), other.clone()],
+        (is_number && is_stale && b.get(pattern) == Some(own) && !is_noise).then(|| {
+            Difference::Repeated {
+                pattern: pattern.clone(),
+                values: [one.clone(), other.clone()],
+            }
         })
     })
 }
@@ -155,15 +212,28 @@ pub(super) fn why_blind(resend: &Resend, references: &[Reference]) -> Option<Str
     let mut writes = (0..2).filter(|it| !resend.is_read(*it));
     if !writes.clone().any(|it| is_accepted(&record.answers[it])) {
         let status = writes.find_map(|it| status(&record.answers[it]))?;
-        return Some(format!("{} got {status} even when it was undisturbed", steps[0].name()));
+        return Some(format!(
+            "{} got {status} even when it was undisturbed",
+            steps[0].name()
+        ));
     }
     // After a deletion, a refusal is what a read should show.
     let is_refused = |it: &Option<Answer>| status(it).is_some_and(|it| !it.is_success());
-    let reads = Vec::from_iter(resend.after.0.iter().zip(&record.after).filter(|it| it.0.is_safe()));
+    let reads = Vec::from_iter(
+        resend
+            .after
+            .0
+            .iter()
+            .zip(&record.after)
+            .filter(|it| it.0.is_safe()),
+    );
     let is_unseen = reads.iter().all(|it| !is_accepted(it.1))
         && !record.answers.iter().any(is_refused)
         && steps.iter().all(|it| it.method() != "DELETE")
         && references.iter().any(|it| it.difference.is_none());
     let (read, _) = reads.first().filter(|_| is_unseen)?;
-    Some(format!("no later read succeeded, such as `{}`", read.send.0))
+    Some(format!(
+        "no later read succeeded, such as `{}`",
+        read.send.0
+    ))
 }

@@ -54,12 +54,20 @@ impl Memo {
     }
 
     pub(super) fn take_conclusion(&self, digest: &str) -> Option<Comparison> {
-        self.lock().concluded.take_if(|it| it.0 == digest).map(|it| it.1)
+        self.lock()
+            .concluded
+            .take_if(|it| it.0 == digest)
+            .map(|it| it.1)
     }
 
     fn store(&self, key: Vec<u8>, record: Arc<ResendRecord>) {
         let known = &mut *self.lock();
-        known.bytes += record.after.iter().flatten().map(|it| it.body.len()).sum::<usize>();
+        known.bytes += record
+            .after
+            .iter()
+            .flatten()
+            .map(|it| it.body.len())
+            .sum::<usize>();
         if known.bytes > BYTES_MAX {
             (known.records, known.bytes) = Default::default();
         }
@@ -77,7 +85,8 @@ impl Job for ResendJob {
 
     fn execute(self, plan: &Plan, systems: &Systems) -> Result<Self::Output, Error> {
         let run = simulate::unchecked(plan, &self.0, systems)?;
-        let (record, _) = resent(&run.history).ok_or_else(|| Error::harness("it sent no requests"))?;
+        let (record, _) =
+            resent(&run.history).ok_or_else(|| Error::harness("it sent no requests"))?;
         Ok((record, run.cpu))
     }
 }
@@ -107,7 +116,10 @@ impl<'r> Reruns<'r> {
 
     /// Runs the plan with `control`.
     pub(super) fn run(&mut self, control: Control) -> Result<Arc<ResendRecord>, Error> {
-        let trial = Trial { control, ..Trial::default() };
+        let trial = Trial {
+            control,
+            ..Trial::default()
+        };
         let (plan, change) = match control.order {
             Some(_) => (&self.undisturbed, Change::default().with_trial(trial)),
             None => (self.plan, self.change.with_trial(trial)),

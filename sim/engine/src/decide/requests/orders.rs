@@ -5,38 +5,66 @@ use squall_run::internal::Order;
 use squall_scenario::internal::requests::Resend;
 
 fn sending(sends: [bool; 2]) -> Order {
-    Order { sends, ..Order::default() }
+    Order {
+        sends,
+        ..Order::default()
+    }
 }
 
 /// Returns the orders to compare `record` with. In the first, every request that it sent takes effect.
 pub(super) fn candidates(resend: &Resend, record: &ResendRecord, is_patient: bool) -> Vec<Order> {
-    let statuses = record.answers.each_ref().map(|it| it.as_ref().map(|it| it.status));
+    let statuses = record
+        .answers
+        .each_ref()
+        .map(|it| it.as_ref().map(|it| it.status));
     let succeeded = statuses.map(|it| it.is_some_and(Status::is_success));
     if resend.with.is_none() {
         let plain = of_cut(succeeded);
         // A kill also loses sessions and the like, whenever it comes. Restarts are costly, though.
-        let killed = plain.iter().map(|it| Order { killed: record.killed, ..*it });
+        let killed = plain.iter().map(|it| Order {
+            killed: record.killed,
+            ..*it
+        });
         let killed = Vec::from_iter(killed.filter(|it| it.killed.is_some()));
-        return if is_patient && !killed.is_empty() { killed } else { [plain, killed].concat() };
+        return if is_patient && !killed.is_empty() {
+            killed
+        } else {
+            [plain, killed].concat()
+        };
     }
     let mut all = vec![sending([true; 2])];
     // Copies differ only in which of them the later requests refer to.
     if resend.request != resend.with || resend.request.iter().any(|it| !it.keep.0.is_empty()) {
-        all.push(Order { is_swapped: true, ..all[0] });
+        all.push(Order {
+            is_swapped: true,
+            ..all[0]
+        });
     }
     // A request that has failed need not have had an effect, but one without a response hangs.
-    let is_refused = |index: usize| !succeeded[index] && statuses[index] != Some(Status::UNANSWERED);
+    let is_refused =
+        |index: usize| !succeeded[index] && statuses[index] != Some(Status::UNANSWERED);
     for sends in [[true, false], [false, true], [false, false]] {
-        all.extend((0..2).all(|it| sends[it] || is_refused(it)).then(|| sending(sends)));
+        all.extend(
+            (0..2)
+                .all(|it| sends[it] || is_refused(it))
+                .then(|| sending(sends)),
+        );
     }
     all
 }
 
 fn of_cut([first, retry]: [bool; 2]) -> Vec<Order> {
-    let lost = |sends| Order { loses_response: true, ..sending(sends) };
+    let lost = |sends| Order {
+        loses_response: true,
+        ..sending(sends)
+    };
     match (first, retry) {
         (true, _) => vec![sending([true, false])],
         (_, true) => vec![sending([false, true]), lost([true, true])],
-        _ => vec![lost([true, true]), lost([true, false]), sending([false, false])],
+        _ => vec![
+            lost([true, true]),
+            lost([true, false]),
+            sending([false, false]),
+        ],
     }
 }

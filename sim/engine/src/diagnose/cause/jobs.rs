@@ -17,8 +17,10 @@ use crate::{
 use serde::{Deserialize, Serialize};
 use squall_collections::internal::Collect;
 use squall_history::{
-    Entry, EntryKind, LostOperation, Party, SimTime, View, calls::site_pattern,
-    internal::{Comparison, FileCallRecord, resent}, stacks::DumpReason,
+    Entry, EntryKind, LostOperation, Party, SimTime, View,
+    calls::site_pattern,
+    internal::{Comparison, FileCallRecord, resent},
+    stacks::DumpReason,
 };
 use squall_judge::{Verdict, check_all};
 use squall_report::internal::{

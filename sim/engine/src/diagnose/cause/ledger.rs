@@ -18,7 +18,7 @@ use crate::{
 };
 use serde::{Deserialize, Serialize};
 use squall_collections::internal::{Collect, DynSort};
-use squall_history::SimTime;
+use squall_history::{SimTime, internal::Subject};
 use squall_report::{
     KnownFailures, TestResult,
     internal::{BugKey, Cause, Extent, FindingClass, Place, RunFinding, RunResult, Signature},
@@ -211,7 +211,15 @@ impl Ledger {
         let mut state = self.state();
         if result.kept.is_some() {
             let saved = state.saved.entry(Ledger::appearance(result)).or_default();
-            *saved = (saved.0 + 1, saved.1 + result.cpu_s);
+            // All failures of one endpoint are one bug.
+            let is_placed = result
+                .findings
+                .iter()
+                .any(|it| matches!(it.subject, Some(Subject::Endpoint(_))));
+            *saved = (
+                saved.0 + if is_placed { SAVED_MIN } else { 1 },
+                saved.1 + result.cpu_s,
+            );
         }
     }
 

@@ -46,7 +46,12 @@ fn leads_to(class: &str, place: &Place) -> bool {
         Place::Lost(_) => class == POWER_LOSS,
         Place::Damage => DAMAGE.contains(&class),
         Place::Race(_) => class == STALL,
-        Place::Test(_) | Place::Request(_) | Place::LocalRead | Place::Error | Place::Rule | Place::Unknown => false,
+        Place::Test(_)
+        | Place::Request(_)
+        | Place::LocalRead
+        | Place::Error
+        | Place::Rule
+        | Place::Unknown => false,
     }
 }
 
@@ -249,7 +254,9 @@ pub(super) fn has_part(bench: &mut Bench<'_>, plan: &Plan, part: &Place) -> Resu
             Some(limited) => is_needed(bench)? && failing(bench, &limited)?.is_some(),
             None => false,
         },
-        Place::Test(_) | Place::Request(_) | Place::Error => own_place(bench.target).as_ref() == Some(part),
+        Place::Test(_) | Place::Request(_) | Place::Error => {
+            own_place(bench.target).as_ref() == Some(part)
+        }
         Place::LocalRead | Place::Unknown if own_place(bench.target).is_some() => false,
         Place::LocalRead | Place::Unknown
             if !Place::may_be_local(&bench.target.violation.checker, bench.target.family())

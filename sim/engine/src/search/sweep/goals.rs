@@ -19,6 +19,9 @@ pub(crate) fn note_coverage(
     history: &[Entry],
 ) {
     result.note_history(history);
+    if plan.resend().is_some() {
+        return;
+    }
     for command in plan.possible_commands() {
         let passed = result.kinds.get(&command.to_string()).map_or(0, |it| it.ok);
         result.note_goal(GoalKind::Command, &command.name, passed);

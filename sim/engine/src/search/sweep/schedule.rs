@@ -118,7 +118,8 @@ pub(super) fn schedule(
         .into_iter()
         .partition(|entry| entry.within_seeds.is_some());
     let cases_of = |entry: &ScenarioEntry| entry.measurements.as_ref()?.request_cases();
-    let (listed, ordinary): (Vec<_>, Vec<_>) = ordinary.into_iter().partition(|it| cases_of(it).is_some());
+    let (listed, ordinary): (Vec<_>, Vec<_>) =
+        ordinary.into_iter().partition(|it| cases_of(it).is_some());
     let (first_seed, plan_count) = (seeds.start, plans.len() as u64);
     let plan_runs = plans.into_iter().zip(0..).map(|(entry, i)| ScheduledRun {
         entry,

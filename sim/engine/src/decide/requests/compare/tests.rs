@@ -1,1 +1,110 @@
+use super::{super::orders::candidates, *};
+use squall_scenario::parse_value;
 
+fn script(method: &str) -> Resend {
+    let step = format!("{{ send: {method} /a }}");
+    let text = format!(
+        "{{ to: 'n1:80', varying: [id], request: {step}, with: {step}, after: [{{ send: GET /a }}] }}"
+    );
+    parse_value("script", &text).unwrap()
+}
+
+fn answer(status: u16, body: &str) -> Option<Answer> {
+    let (request, sent, status) = (String::new(), String::new(), Status(status));
+    Some(Answer {
+        request,
+        sent,
+        status,
+        body: body.to_string(),
+    })
+}
+
+fn record(statuses: [u16; 2], read: &str) -> ResendRecord {
+    ResendRecord {
+        answers: statuses.map(|it| answer(it, "")),
+        last: 1,
+        after: vec![answer(200, read)],
+        ..ResendRecord::default()
+    }
+}
+
+#[test]
+fn two_successes_need_a_serial_order_unless_the_method_is_idempotent() {
+    for (method, together, in_turn, is_same) in [
+        ("POST", [201, 201], [201, 409], false),
+        ("POST", [409, 201], [201, 409], true),
+        ("POST", [201, 201], [201, 200], false),
+        ("POST", [201, 500], [201, 201], true),
+        ("POST", [201, Status::UNANSWERED.0], [201, 201], false),
+        ("PUT", [201, 201], [201, 200], true),
+        ("PUT", [200, 200], [200, 412], false),
+        ("DELETE", [204, 204], [204, 404], true),
+    ] {
+        let [run, reference] = [together, in_turn].map(|it| record(it, ""));
+        let found = difference(&script(method), &run, &reference, &Noise::default());
+        assert_eq!(found.is_none(), is_same, "{method} {together:?}");
+    }
+}
+
+#[test]
+fn reads_may_differ_only_in_order_generated_values_and_learned_noise() {
+    let read = |body| record([200; 2], body);
+    let reference = read(r#"{"all": [{"id": 1, "n": 5}, {"id": 2, "n": 6}], "took": 3}"#);
+    let mut noise = Noise::default();
+    noise.learn(
+        &reference,
+        &read(r#"{"all": [{"id": 1, "n": 5}, {"id": 2, "n": 6}], "took": 4}"#),
+    );
+    for (body, pattern) in [
+        (
+            r#"{"all": [{"id": 7, "n": 6}, {"id": 9, "n": 5}], "took": 8}"#,
+            None,
+        ),
+        (
+            r#"{"all": [{"id": 1, "n": 5}, {"id": 2, "n": 5}], "took": 3}"#,
+            Some("/all/n"),
+        ),
+        (
+            r#"{"all": [{"id": 1, "n": 5}, {"id": null, "n": 6}], "took": 3}"#,
+            Some("/all/id"),
+        ),
+        (r#"{"all": [{"id": 1, "n": 5}], "took": 3}"#, Some("/all/#")),
+    ] {
+        let found = match difference(&script("POST"), &read(body), &reference, &noise) {
+            Some(Difference::Later { values, .. }) => values.map(|it| it.0),
+            other => other.map(|it| format!("{it:?}")),
+        };
+        assert_eq!(found.as_deref(), pattern, "{body}");
+    }
+}
+
+#[test]
+fn copies_may_both_show_the_later_count_but_not_the_earlier() {
+    let counts = |counts: [u32; 2]| ResendRecord {
+        answers: counts.map(|it| answer(200, &format!(r#"{{"count": {it}}}"#))),
+        ..record([200; 2], "")
+    };
+    for (together, is_same) in [([2, 1], true), ([2, 2], true), ([1, 1], false)] {
+        let found = difference(
+            &script("POST"),
+            &counts(together),
+            &counts([1, 2]),
+            &Noise::default(),
+        );
+        assert_eq!(found.is_none(), is_same, "{together:?}");
+    }
+}
+
+#[test]
+fn only_a_request_that_has_failed_may_be_left_out() {
+    let sent = |statuses| {
+        Vec::from_iter(
+            candidates(&script("POST"), &record(statuses, ""), false)
+                .iter()
+                .map(|it| it.sends),
+        )
+    };
+    assert_eq!(sent([200, 200]), [[true, true]]);
+    assert_eq!(sent([409, 200]), [[true, true], [false, true]]);
+    assert_eq!(sent([200, Status::UNANSWERED.0]), [[true, true]]);
+}

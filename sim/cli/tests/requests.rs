@@ -1,0 +1,134 @@
+//! Tests the pairs and the cuts that `requests` makes of a sequential suite.
+
+use crate::empty_runs::Project;
+
+const RACE: &str = "FAIL  no-panic/request-race/post-accounts-deposits-";
+
+fn bank(except: &str) -> Project {
+    let project = Project::with_program("int main(void) {}");
+    project.write("bank.py", include_str!("requests/bank.py"));
+    project.write("test_bank.py", include_str!("requests/test_bank.py"));
+    let settings = "format = 1\nsystem = 'system.yaml'\ncheap_repeats = true\n";
+    project.write("squall.toml", settings);
+    system(
+        &project,
+        "[/usr/bin/python3, -S, '{system_dir}/test_bank.py']",
+    );
+    let keys = format!("requests: {{ except: [{except}] }}");
+    project.scenario(600, &["workloads: [commands: { clients: 1 }]\n", &keys]);
+    project
+}
+
+fn system(project: &Project, test: &str) {
+    let keys = "format: 1\nname: bank\nbinary: /usr/bin/python3\nports: { client: 80 }\nsetup: []\n\
+        args: [-S, '{system_dir}/bank.py', '{role}', '{param.bug}']\n\
+        params: { bug: [none, lost-update, moved, half-done] }\n\
+        nodes: { api: { count: 1 }, store: { count: 1 } }";
+    let commands = format!("commands: {{ test: {{ phase: serial, run: {test} }} }}");
+    project.write("system.yaml", &format!("{keys}\n{commands}\n"));
+}
+
+#[test]
+#[ignore = "slow; CI runs it"]
+fn a_correct_service_passes_despite_ids_times_and_a_read_that_lags() {
+    let lists = [
+        "paired: ",
+        "cut: POST /accounts, POST /accounts/*/deposits, POST /transfers",
+    ];
+    bank("").expect("sweep s.yaml --verbose", 0, &lists);
+}
+
+#[test]
+#[ignore = "slow; CI runs it"]
+fn a_lost_update_is_explained_kept_and_not_fixed_by_moving_it() {
+    let project = bank("");
+    let story = [
+        RACE,
+        "with its copy: together: 200 and 200, then GET /accounts/1 has balance 50; in turn: 200 \
+         and 200, then it has balance 100",
+        "cause:  needs B to arrive before A's `POST /set`",
+        "- A: its next call is held",
+    ];
+    let out = project.expect("sweep s.yaml --set bug=lost-update --max-fail 1", 1, &story);
+    assert_eq!(out.matches("FAIL  no-panic").count(), 1, "{out}");
+    project.expect(
+        "replay",
+        1,
+        &["- B: gets 200", "requests"].map(|it| it.trim_start_matches("- ")),
+    );
+    project.expect("keep --name lost", 0, &[]);
+    let kept =
+        std::fs::read_to_string(project.path().join("scenarios/regressions/lost.yaml")).unwrap();
+    assert!(
+        kept.contains("/deposits") && !kept.contains("/total"),
+        "{kept}"
+    );
+    project.expect(
+        "verify --set bug=moved",
+        1,
+        &["NOT FIXED", "`hold-call` at call 2"],
+    );
+    project.expect("verify --set bug=none", 0, &["FIXED"]);
+}
+
+#[test]
+#[ignore = "slow; CI runs it"]
+fn a_missing_transaction_is_half_done_unless_its_endpoint_is_exempt() {
+    let sweep = "sweep s.yaml --set bug=half-done --max-fail 1";
+    let story = [
+        "no-panic/half-done/post-transfers-",
+        "POST /transfers with a cut: it gets 500, and its retry 200",
+    ];
+    bank("").expect(sweep, 1, &story);
+    let out = bank("POST /transfers").expect(&format!("{sweep} --verbose"), 0, &["paired: "]);
+    assert!(!out.contains("/transfers"), "{out}");
+}
+
+#[test]
+fn tests_without_visible_requests_pass_with_a_remark() {
+    let project = bank("");
+    let tls = r#"import socket; socket.create_connection(("api", 80)).send(b"\x16\x03\x01")"#;
+    system(&project, &format!("[/usr/bin/python3, -S, -c, '{tls}']"));
+    project.expect("sweep s.yaml", 0, &["races between requests", "1 passed"]);
+}
+
+#[test]
+fn a_section_that_cannot_apply_is_refused() {
+    let project = bank("");
+    let pair = "request: { send: PUT /a }, with: { send: PUT /a }";
+    for (keys, error) in [
+        (
+            "requests: {}\nswarm: {}".to_string(),
+            "must differ only in the order",
+        ),
+        (
+            "requests: {}\ncheckers: [liveness]".into(),
+            "add that to `checkers`",
+        ),
+        (format!("resend: {{ {pair} }}"), "`resend` needs `to`"),
+        (
+            format!("resend: {{ to: 'n3:80', {pair} }}"),
+            "that the cluster does not have",
+        ),
+        (
+            format!("resend: {{ to: 'n1:80', interrupt: kill, {pair} }}"),
+            "needs a hold",
+        ),
+        (
+            "resend: { to: 'n1:80', request: { send: PUT /a } }".into(),
+            "needs `with`",
+        ),
+        (
+            "resend: { request: { send: /a } }".into(),
+            "a request such as `GET /users/1`",
+        ),
+    ] {
+        project.scenario(1, &["workloads: [commands: {}]\n", &keys]);
+        let out = crate::support::squall(project.path(), &["lint", "s.yaml"]);
+        let shown = crate::support::text(&[out.stdout, out.stderr].concat());
+        assert!(
+            !out.status.success() && shown.contains(error),
+            "{keys}: {shown}"
+        );
+    }
+}

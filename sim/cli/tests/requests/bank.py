@@ -1,0 +1,80 @@
+"""A bank with logins, ids, times and a total that lags, and the store that has its data."""
+
+import json
+import os
+import socket
+import socketserver
+import sys
+import threading
+import time
+
+ROLE, BUG = sys.argv[1:]
+data, sessions, total = {}, set(), [0]
+lock = threading.Lock()
+
+
+def call(method, path, body=None):
+    with socket.create_connection(("store", 80)) as link:
+        text = json.dumps(body)
+        link.sendall(f"{method} {path} HTTP/1.0\r\ncontent-length: {len(text)}\r\n\r\n{text}".encode())
+        return json.loads(link.makefile("rb").read().partition(b"\r\n\r\n")[2])
+
+
+def store(method, path, body, _token):
+    with lock:
+        if path == "/set":
+            data.update(body)
+        elif method == "POST":
+            data.update({key: data.get(key, 0) + amount for key, amount in body.items()})
+        return 200, dict(data)
+
+
+def api(_method, path, body, token):
+    if path == "/sessions":
+        sessions.add(token := os.urandom(12).hex())
+        return 201, {"token": token}
+    if token not in sessions:
+        return 401, {}
+    if path == "/total":
+        return 200, {"total": total[0]}
+    if path == "/accounts":
+        return 201, {"id": call("POST", "/add", {"last": 1})["last"], "created": time.time()}
+    if path == "/transfers":
+        changes = {str(body["from"]): -body["amount"], str(body["to"]): body["amount"]}
+        for part in [dict([it]) for it in changes.items()] if BUG == "half-done" else [changes]:
+            call("POST", "/add", part)
+        return 200, {}
+    account = path.split("/")[2]
+    if body is None:
+        return 200, {"id": int(account), "balance": call("GET", "/").get(account, 0), "now": int(time.time())}
+    if BUG == "moved":
+        call("POST", "/add", {})
+    if BUG in ("lost-update", "moved"):
+        call("POST", "/set", {account: call("GET", "/").get(account, 0) + body["amount"]})
+    else:
+        call("POST", "/add", {account: body["amount"]})
+    return 200, {}
+
+
+def add_up():
+    while True:
+        time.sleep(20)
+        total[0] = sum(amount for key, amount in call("GET", "/").items() if key != "last")
+
+
+class Handler(socketserver.StreamRequestHandler):
+    def handle(self):
+        method, path, _ = self.rfile.readline().decode().split()
+        headers = dict(line.decode().strip().split(": ") for line in iter(self.rfile.readline, b"\r\n"))
+        body = json.loads(self.rfile.read(int(headers.get("content-length", 0))) or "null")
+        try:
+            status, result = globals()[ROLE](method, path, body, headers.get("token"))
+        except (OSError, ValueError):
+            status, result = 500, {}
+        self.wfile.write(f"HTTP/1.0 {status} X\r\n\r\n{json.dumps(result)}".encode())
+
+
+if ROLE == "api":
+    threading.Thread(target=add_up).start()
+socketserver.ThreadingTCPServer.allow_reuse_address = True
+socketserver.ThreadingTCPServer(("0.0.0.0", 80), Handler).serve_forever()
