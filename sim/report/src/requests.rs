@@ -14,6 +14,9 @@ use squall_history::{
 };
 use std::collections::BTreeSet;
 
+/// The label of the remark.
+pub(crate) const ENDPOINTS: &str = "endpoints";
+
 /// The most characters of a list of endpoints.
 const LIST_MAX: usize = 4_000;
 
@@ -73,7 +76,7 @@ impl Endpoints {
             )
         });
         (!self.is_empty()).then(|| Remark {
-            label: "endpoints",
+            label: ENDPOINTS,
             text: format!(
                 "{} passed a pair, and {} a cut",
                 count(self.paired.len() as u64, "endpoint"),

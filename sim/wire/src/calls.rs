@@ -6,6 +6,7 @@ use crate::{
     ConnectionEnd::{self, Client},
     protocol::{StreamDecoder, Write},
 };
+use std::collections::BTreeSet;
 
 /// The first words of the statements, commands and methods that change nothing.
 const READS: [&str; 31] = [
@@ -59,6 +60,9 @@ const ROUTINE: [&str; 10] = [
 /// The number of bytes of an unknown protocol that are shown.
 const SHOWN: usize = 200;
 
+/// The number of characters by which a statement is known.
+const START_MAX: usize = 40;
+
 /// The effect of a call on its dependency.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum CallEffect {
@@ -80,8 +84,12 @@ fn is_read(text: &str) -> bool {
 #[derive(Default)]
 pub struct CallDecoder {
     stream: StreamDecoder,
-    /// During a transaction, whether it has made a change.
-    transaction: Option<bool>,
+    /// During a transaction, the starts of the statements that have made its changes.
+    transaction: Option<Vec<String>>,
+    /// The last statement, if it was a change, until its result arrives.
+    change: Option<String>,
+    /// The statements outside a transaction that have once changed no row, as a poll for work does.
+    polls: BTreeSet<String>,
     /// True if the client has written last.
     is_waiting: bool,
 }
@@ -111,30 +119,61 @@ impl CallDecoder {
             }) if !is_routine || text.eq_ignore_ascii_case("begin") => (text, protocol != "Redis"),
             _ => return None,
         };
-        match by {
-            Client => Some((text.clone(), self.effect(&text, is_sql)?)),
-            _ => Some((text, CallEffect::Read)),
+        if by != Client {
+            self.note_result(&text);
+            return Some((text, CallEffect::Read));
+        }
+        let first = self.transaction.iter().flatten().next().cloned();
+        let (effect, start) = (
+            self.effect(&text, is_sql)?,
+            text.chars().take(START_MAX).collect(),
+        );
+        self.change = (effect != CallEffect::Read).then_some(start);
+        Some(match first.filter(|_| effect == CallEffect::Lasting) {
+            Some(statement) => (format!("{text} (of {statement} ...)"), effect),
+            None => (text, effect),
+        })
+    }
+
+    /// Forgets a change that has affected no row.
+    fn note_result(&mut self, result: &str) {
+        let is_empty = ["UPDATE 0", "DELETE 0", "INSERT 0 0"].contains(&result);
+        match (
+            self.change.take().filter(|_| is_empty),
+            &mut self.transaction,
+        ) {
+            (Some(_), Some(changes)) => _ = changes.pop(),
+            (Some(statement), None) => _ = self.polls.insert(statement),
+            (None, _) => {}
         }
     }
 
+    /// Returns whether the last call is one that has earlier found nothing to do.
+    pub fn is_poll(&self) -> bool {
+        self.change
+            .as_ref()
+            .is_some_and(|it| self.polls.contains(it))
+    }
+
     fn effect(&mut self, text: &str, is_sql: bool) -> Option<CallEffect> {
-        let text = text.to_lowercase();
+        let (start, text) = (text.chars().take(START_MAX).collect(), text.to_lowercase());
         let words = text.split(|c: char| !c.is_ascii_alphabetic() && c != '_');
         let mut words = words.filter(|it| it.len() > 2);
         let first = words.next()?;
         let is_change = |word: &str| ["insert", "update", "delete"].contains(&word);
         match first {
-            "begin" | "start" if is_sql => self.transaction = Some(false),
+            "begin" | "start" if is_sql => self.transaction = Some(vec![]),
             "rollback" if is_sql => self.transaction = None,
             "commit" | "end" if is_sql => {
-                return (self.transaction.take() != Some(false)).then_some(CallEffect::Lasting);
+                return (self.transaction.take().is_none_or(|it| !it.is_empty()))
+                    .then_some(CallEffect::Lasting);
             }
             "set" if is_sql => {}
             _ if ROUTINE.contains(&first) => {}
             "with" if !words.any(is_change) => return Some(CallEffect::Read),
             _ if is_read(first) => return Some(CallEffect::Read),
             _ if self.transaction.is_some() => {
-                self.transaction = Some(true);
+                self.transaction.get_or_insert_default().push(start);
                 return Some(CallEffect::Staged);
             }
             _ => return Some(CallEffect::Lasting),
@@ -181,6 +220,18 @@ mod tests {
             assert_eq!(decoder.effect(statement, true), effect, "{statement}");
         }
         assert_eq!(decoder.effect("SET key 1", false), Some(Lasting));
+    }
+
+    #[test]
+    fn a_poll_that_finds_no_work_commits_nothing() {
+        let mut decoder = CallDecoder::default();
+        for (result, effect) in [("UPDATE 0", None), ("(7); UPDATE 1", Some(Lasting))] {
+            decoder.effect("BEGIN", true);
+            decoder.effect("UPDATE jobs SET taken = true", true);
+            decoder.change = Some(String::new());
+            decoder.note_result(result);
+            assert_eq!(decoder.effect("COMMIT", true), effect);
+        }
     }
 
     #[test]

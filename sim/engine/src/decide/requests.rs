@@ -9,7 +9,7 @@
 //! ```
 //!
 //! A difference counts only if a later start does not change the value anyway, and if it remains
-//! when all runs give the service another minute to settle.
+//! when all runs give the service much more time to settle.
 
 mod account;
 mod compare;
@@ -127,7 +127,12 @@ fn examine(
                 is_patient,
                 is_shifted,
             };
-            let reference = reruns.run(control(is_patient, false))?;
+            let mut reference = reruns.run(control(false, false))?;
+            let differs = compare::difference(resend, record, &reference, &noise);
+            // Waiting is costly, and changes no status of the pair.
+            if is_patient && matches!(differs, Some(Difference::Later { .. })) {
+                reference = reruns.run(control(true, false))?;
+            }
             let mut difference = compare::difference(resend, record, &reference, &noise);
             if learns && difference.is_some() {
                 let shifted = reruns.run(control(false, true))?;

@@ -27,6 +27,8 @@ pub(super) struct RequestRecorder {
     /// The clients' connections, each with its server.
     connections: BTreeMap<u64, ((NodeId, u16), Exchanges)>,
     calls: Vec<(SimTime, Call)>,
+    /// The times of the lasting changes that no request waited for.
+    background: Vec<SimTime>,
     /// The start of each execution of the tests.
     starts: Vec<SimTime>,
 }
@@ -49,6 +51,10 @@ impl RequestRecorder {
         self.calls.push((at, call));
     }
 
+    pub(super) fn add_background(&mut self, at: SimTime) {
+        self.background.push(at);
+    }
+
     pub(super) fn finish(mut self) -> Recording {
         let mut recording = Recording {
             has_traffic: !self.connections.is_empty(),
@@ -59,14 +65,33 @@ impl RequestRecorder {
             all.extend(exchanges.close().into_iter().map(|it| (to, it)));
         }
         all.dyn_sort_by_key(|it| it.1.start);
+        let is_write = |it: &&Exchange| !it.request.line.starts_with("GET ");
+        let writes = Vec::from_iter(
+            all.iter()
+                .map(|it| &it.1)
+                .filter(is_write)
+                .map(|it| it.start),
+        );
         for (to, exchange) in all {
+            let next = writes.get(writes.partition_point(|it| *it <= exchange.start));
+            let [from, to_next] = [exchange.start, next.copied().unwrap_or(SimTime::MAX)]
+                .map(|time| self.background.partition_point(|it| *it < time));
             let is_second = self.starts.get(1).is_some_and(|it| exchange.start >= *it);
-            recording.executions[usize::from(is_second)].extend(self.recorded(to, exchange));
+            recording.executions[usize::from(is_second)].extend(self.recorded(
+                to,
+                exchange,
+                to_next - from,
+            ));
         }
         recording
     }
 
-    fn recorded(&self, to: (NodeId, u16), exchange: Exchange) -> Option<Recorded> {
+    fn recorded(
+        &self,
+        to: (NodeId, u16),
+        exchange: Exchange,
+        background: usize,
+    ) -> Option<Recorded> {
         let Exchange {
             request,
             response,
@@ -93,6 +118,7 @@ impl RequestRecorder {
             headers: headers.map(decoded_credentials).collect(),
             body,
             is_binary,
+            background,
             status: status?,
             response: body_text(&response),
             response_headers: response.headers,

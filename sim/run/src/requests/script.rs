@@ -14,7 +14,7 @@ use crate::{
     clients::command_clients::CommandClients, context::RunContext,
     faults::interpreter::Interpreter, record::call_survey::CallSurvey,
 };
-use futures_util::future::join;
+use futures_util::future::{join, maybe_done};
 use squall_effect::Effect;
 use squall_history::{
     EntryKind, Event, EventKind, FaultRef, NodeId,
@@ -31,9 +31,8 @@ const RACES_UNTESTED: Event = Event::custom(&EventKind {
     about: "the tests made no write with HTTP/1 or unary gRPC",
 });
 
-/// The time that the service gets to settle, and the further time in a patient run. The latter
-/// outlasts jobs that run every minute.
-const SETTLING: [Duration; 2] = [Duration::from_secs(1), Duration::from_secs(65)];
+/// The least time that the service gets to settle.
+const SETTLING: Duration = Duration::from_secs(1);
 
 /// The later start of a patient run, so that a clock's next minute does not begin at the same step.
 const PATIENT_START: Duration = Duration::from_secs(7);
@@ -144,7 +143,7 @@ impl Script<'_> {
             }
             self.record.answers[index] = reply.map(|it| it.answer);
         }
-        self.settle().await;
+        self.settle(true).await;
         for step in &resend.after.0 {
             let answer = self
                 .send(step, if resend.with.is_none() { ATTEMPTS } else { 1 })
@@ -158,11 +157,18 @@ impl Script<'_> {
         SHIFT * self.control.is_shifted.into()
     }
 
-    async fn settle(&self) {
+    /// Returns the time for which the suite has waited after the pair, or else the usual one.
+    fn settling(&self) -> Duration {
         let pair = self.resend.pair().into_iter().flatten();
-        let usual = pair.map(|it| it.wait).fold(SETTLING[0], Duration::max);
-        let further = SETTLING[1] * self.control.is_patient.into();
-        self.context.sleep(usual + further + self.shift()).await;
+        pair.map(|it| it.wait).fold(SETTLING, Duration::max)
+    }
+
+    /// Lets the service settle. In a patient run, a long wait takes the plan's `patience` more.
+    async fn settle(&self, is_long: bool) {
+        let further = self.resend.patience * (is_long && self.control.is_patient).into();
+        self.context
+            .sleep(self.settling() + further + self.shift())
+            .await;
     }
 
     fn bind(&mut self, step: &Step, reply: &Reply) {
@@ -222,7 +228,7 @@ impl Script<'_> {
             self.restart(node).await;
         }
         match is_cut {
-            true => self.settle().await,
+            true => self.settle(false).await,
             false if self.control.is_shifted => {
                 self.context.sleep(SHIFT.max(pair[first].wait)).await
             }
@@ -299,12 +305,18 @@ impl Script<'_> {
 
     async fn cut(&mut self, step: &Step) -> Result<[Option<Reply>; 2], String> {
         let this = &*self;
-        let mut sent = Box::pin(this.tell(0, step, 1));
+        let mut sent = Box::pin(maybe_done(this.tell(0, step, 1)));
         this.watch.aim(this.resend);
-        tokio::select! {
+        let is_hit = tokio::select! {
             biased;
-            () = this.watch.has_hit.notified() => {}
-            reply = &mut sent => return Err(this.not_reached(step, &reply)),
+            () = this.watch.has_hit.notified() => true,
+            () = async {
+                (&mut sent).await;
+                this.context.sleep(this.settling() * this.resend.background.into()).await;
+            } => false,
+        };
+        if let Some(reply) = (!is_hit).then(|| sent.as_mut().take_output()).flatten() {
+            return Err(this.not_reached(step, &reply));
         }
         let Hit { caller, text, .. } = this.watch.disarm().expect("the watch has fired");
         let killed = (this.resend.interrupt == Some(Interruption::Kill)).then_some(caller);
@@ -326,8 +338,10 @@ impl Script<'_> {
             }
             this.context.machine.end_message_fault(FAULT);
         };
-        let (reply, ()) = join(sent, end).await;
-        self.settle().await;
+        join(&mut sent, end).await;
+        let reply = sent.as_mut().take_output().expect("the request has ended");
+        drop(sent);
+        self.settle(!reply.answer.status.is_success()).await;
         let retry = match reply.answer.status.is_success() {
             true => None,
             false => Some(self.tell(1, step, ATTEMPTS).await),
@@ -341,13 +355,16 @@ impl Script<'_> {
         let (context, membership) = (self.context, &self.interpreter.membership);
         let (id, kind) = ("cut".to_string(), "kill".to_string());
         let (fault, power_loss) = (FaultRef { id, kind }, None);
+        let host = context.machine.node(node);
+        let was_listening = context.machine.is_listening(host);
         self.interpreter
             .perform(&fault, Effect::Kill { node, power_loss });
         context.sleep(LOSS).await;
         context.machine.end_message_fault(FAULT);
         self.interpreter.perform(&fault, Effect::Boot { node });
-        let (host, deadline) = (context.machine.node(node), context.now() + TIMEOUT);
-        while (membership.is_starting(node) || !context.machine.is_listening(host))
+        let deadline = context.now() + TIMEOUT;
+        while (membership.is_starting(node)
+            || (was_listening && !context.machine.is_listening(host)))
             && context.now() < deadline
         {
             context.sleep(RETRY_INTERVAL).await;

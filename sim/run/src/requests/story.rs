@@ -44,6 +44,7 @@ struct Line {
 #[derive(Default)]
 pub(super) struct Story {
     lines: Vec<Line>,
+    pub(super) has_background: bool,
     /// The index of the call at which the request was interrupted.
     stressed: Option<usize>,
     /// Whether each request has been sent, has no response, and is not held.
@@ -81,6 +82,14 @@ impl Story {
             .extend(connection.map(|it| (it, (owner, line))));
     }
 
+    /// Adds a lasting change that no request waits for, if the story includes those.
+    pub(super) fn background(&mut self, connection: u64, text: &str) {
+        if self.has_background {
+            let line = self.push(Some(0), Some(CallKind::Lasting), text);
+            self.connections.insert(connection, (Some(0), line));
+        }
+    }
+
     /// Marks the last line as the interrupted call.
     pub(super) fn stress_last(&mut self) {
         self.stressed = self.lines.len().checked_sub(1);
@@ -100,7 +109,7 @@ impl Story {
             .rsplit_once("); ")
             .filter(|it| !it.1.starts_with('('))
             .map_or(result, |it| &result[..=it.0.len()]);
-        if !text.eq_ignore_ascii_case(result) {
+        if !result.eq_ignore_ascii_case("commit") {
             *text += &format!(" => {}", shortened(result, RESULT_MAX));
         }
     }

@@ -1,7 +1,7 @@
 //! Follows the calls that a request causes, and stops it at one of them.
 //!
-//! The calls of a request are those that the nodes which serve it make before its response. Other
-//! nodes, such as a worker that polls a queue, do not count.
+//! The calls of a request are those that the nodes which serve it make before its response. All
+//! others are background work, such as that of a worker, of which only lasting changes count.
 
 use super::{
     recorder::RequestRecorder,
@@ -36,6 +36,7 @@ struct Aim {
     /// The number of further calls that count, up to the wanted one.
     remaining: u64,
     counts_reads: bool,
+    is_background: bool,
     hold: Duration,
     /// The connection and the name of the call whose reply is wanted, once it has been made.
     awaited: Option<(u64, String, Hit)>,
@@ -55,6 +56,8 @@ struct State {
     decoders: BTreeMap<u64, CallDecoder>,
     /// The name of the clients' latest request.
     request: String,
+    /// True until that has a response.
+    is_pending: bool,
     /// The nodes that have received that request, directly or from a proxy.
     servers: BTreeSet<NodeId>,
     /// Those, and the nodes that they have called with HTTP or gRPC.
@@ -73,8 +76,11 @@ pub(crate) struct CallWatch {
 
 impl State {
     /// Counts a call, and returns the interruption if it is the wanted one.
-    fn count(&mut self, kind: CallKind) -> Option<Interruption> {
-        let aim = self.aim.as_mut().filter(|it| it.remaining > 0)?;
+    fn count(&mut self, kind: CallKind, is_background: bool) -> Option<Interruption> {
+        let aim = self
+            .aim
+            .as_mut()
+            .filter(|it| it.remaining > 0 && it.is_background == is_background)?;
         aim.remaining -= u64::from(aim.counts_reads || kind != CallKind::Read);
         (aim.remaining == 0).then_some(aim.how)
     }
@@ -121,10 +127,12 @@ impl CallWatch {
 
     /// Makes the interruption of `resend` wait for its call.
     pub(super) fn aim(&self, resend: &Resend) {
+        self.lock().story.has_background = resend.background;
         self.lock().aim = resend.interrupt.map(|how| Aim {
             how,
             remaining: resend.call.0,
             counts_reads: resend.count_reads,
+            is_background: resend.background,
             hold: resend.hold,
             awaited: None,
         });
@@ -171,7 +179,9 @@ impl CallWatch {
         let (NodeCall::File(call, paths), state) = (call, &mut *self.lock()) else {
             return false;
         };
-        if !state.servers.contains(&node) {
+        if !state.servers.contains(&node)
+            || !(state.is_pending || state.story.is_running.contains(&true))
+        {
             return false;
         }
         let kind = if *call == FileCall::Sync {
@@ -180,7 +190,7 @@ impl CallWatch {
             CallKind::File
         };
         let text = file_text(*call, paths);
-        if state.count(kind) != Some(Interruption::Kill) {
+        if state.count(kind, false) != Some(Interruption::Kill) {
             state.note(now, None, kind, &text);
             return false;
         }
@@ -204,22 +214,37 @@ impl CallWatch {
     ) -> Option<Interruption> {
         let state = &mut *self.lock();
         let decoder = state.decoders.entry(write.connection).or_default();
-        let described = decoder.describe(Client, name, write.bytes);
-        let (text, effect) = described.filter(|_| state.callers.contains(&caller))?;
-        state.callers.extend((!name.is_empty()).then_some(callee));
-        if name == state.request && state.servers.insert(callee) {
-            return None;
-        }
+        let (text, effect) = decoder.describe(Client, name, write.bytes)?;
+        let (is_poll, connection) = (decoder.is_poll(), Some(write.connection));
         let kind = match effect {
             CallEffect::Read => CallKind::Read,
             CallEffect::Staged => CallKind::Staged,
             CallEffect::Lasting => CallKind::Lasting,
         };
-        let how = state.count(kind);
-        // A held call joins the story when it is released.
-        if how != Some(Interruption::HoldCall) {
-            state.note(write.at, Some(write.connection), kind, &text);
-        }
+        let is_waited_for = state.is_pending || state.story.is_running.contains(&true);
+        let how = if is_waited_for && state.callers.contains(&caller) {
+            state.callers.extend((!name.is_empty()).then_some(callee));
+            if name == state.request && state.servers.insert(callee) {
+                return None;
+            }
+            let how = state.count(kind, false);
+            // A held call joins the story when it is released.
+            if how != Some(Interruption::HoldCall) {
+                state.note(write.at, connection, kind, &text);
+            }
+            how
+        } else {
+            (kind == CallKind::Lasting && !is_poll).then_some(())?;
+            state
+                .recorder
+                .iter_mut()
+                .for_each(|it| it.add_background(write.at));
+            state.story.background(
+                write.connection,
+                &format!("in the background, {caller}: {text}"),
+            );
+            state.count(kind, true)
+        };
         let (how, short) = (how?, shortened(&text, TEXT_MAX));
         let hit = Hit {
             caller,
@@ -273,9 +298,13 @@ impl Interceptor for CallWatch {
                 if state.story.is_running != [false, true] && state.story.is_running != [true; 2] {
                     (state.servers, state.callers) = Default::default();
                 }
-                state.request = name.to_string();
+                (state.request, state.is_pending) = (name.to_string(), true);
                 state.servers.insert(node);
                 state.callers.insert(node);
+                return None;
+            }
+            (Server, [Some(_), None]) => {
+                self.lock().is_pending = false;
                 return None;
             }
             _ => return None,

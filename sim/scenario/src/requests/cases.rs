@@ -2,19 +2,24 @@
 //! find a bug come first.
 
 use super::{
+    leaves::has_digit,
     recording::{CallKind, Recording},
     resend::{
         Interruption::{self, HoldCall, HoldReply, Kill, LoseCall, LoseReply},
         RequestsSection, Resend,
     },
     scripts::{Builder, Item},
+    step::replace,
     suite::{Key, Request, Suite},
 };
 use crate::{language::Value, parse_value, values::Number, yaml::flow};
 use serde::{Deserialize, Serialize};
 use squall_collections::internal::DynSort;
 use squall_history::internal::matches_method;
-use std::collections::{BTreeMap, BTreeSet};
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    time::Duration,
+};
 
 /// The distance up to which requests of one test are paired.
 const DISTANCE_MAX: usize = 8;
@@ -30,11 +35,13 @@ const CUTS_MAX: usize = 4;
 enum Round {
     Copies,
     CutsBetweenChanges,
+    Background,
     Stalls,
     Neighbours,
     OtherCalls,
     OtherTests,
     Kills,
+    BackgroundKills,
 }
 
 /// An interruption at the call with this number. The flag is true if reads count too.
@@ -47,6 +54,9 @@ struct Case {
     script: usize,
     /// True if the script's second request is the interrupted one.
     is_swapped: bool,
+    /// True if the calls of background work count.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    is_background: bool,
     /// A [`Point`] with the name of its interruption. Without one, threads are stalled.
     point: Option<(String, u64, bool)>,
 }
@@ -79,7 +89,17 @@ fn identity(request: &Request) -> String {
     let words = words.filter(|it| !it.contains(|c: char| c.is_ascii_digit()));
     let headers = Vec::from_iter(request.step.headers.0.iter().map(|it| &it.0));
     let (endpoint, words) = (&request.endpoint, Vec::from_iter(words));
-    format!("{endpoint} {} {headers:?} {words:?}", request.is_accepted)
+    let body = serde_json::from_str::<serde_json::Map<_, _>>(&replace(
+        &request.step.body.0,
+        &mut |_, _| Some("0".into()),
+    ));
+    let keys = Vec::from_iter(
+        body.iter()
+            .flat_map(|it| it.keys())
+            .filter(|it| !has_digit(it)),
+    );
+    let (is_accepted, has_background) = (request.is_accepted, request.background > 0);
+    format!("{endpoint} {is_accepted} {has_background} {headers:?} {keys:?} {words:?}")
 }
 
 /// Returns up to [`CUTS_MAX`] of `numbers`, evenly spread.
@@ -141,16 +161,24 @@ fn cuts(request: &Request, may_kill: bool) -> Vec<(Round, Point)> {
         kills.retain(|it| changes[it - 1] != CallKind::File || changes[it - 2] != CallKind::File);
     }
     add(Round::Kills, Kill, if may_kill { kills } else { vec![] });
+    let background = Vec::from_iter(1..=request.background);
+    add(Round::Background, LoseReply, background.clone());
+    add(
+        Round::BackgroundKills,
+        Kill,
+        if may_kill { background } else { vec![] },
+    );
     points
 }
 
 struct Lister<'s> {
     builder: Builder<'s>,
     may_stall: bool,
+    patience: Duration,
     scripts: BTreeMap<usize, String>,
     cases: Vec<(Round, Case)>,
-    /// The identities of the pairs so far.
-    pairs: BTreeSet<[String; 2]>,
+    /// The identities of the pairs so far, with whether they are copies, and both from the suite.
+    pairs: BTreeSet<([String; 2], [bool; 2])>,
 }
 
 impl Lister<'_> {
@@ -158,7 +186,8 @@ impl Lister<'_> {
         let Some(script) = script.filter(|_| !points.is_empty()) else {
             return;
         };
-        let key = self.scripts.len();
+        let (key, patience) = (self.scripts.len(), self.patience);
+        let script = Resend { patience, ..script };
         self.scripts
             .insert(key, flow(&script.undisturbed().write()));
         self.cases
@@ -169,6 +198,7 @@ impl Lister<'_> {
                     Case {
                         script: key,
                         is_swapped,
+                        is_background: matches!(round, Round::Background | Round::BackgroundKills),
                         point,
                     },
                 )
@@ -180,6 +210,7 @@ impl Lister<'_> {
         let both = [&self.builder.suite.requests[first], &partner.1];
         let mut identities = both.map(identity);
         identities.dyn_sort();
+        let identities = (identities, [round == Round::Copies, partner.0.is_some()]);
         if self.pairs.contains(&identities) {
             return;
         }
@@ -216,7 +247,10 @@ impl Lister<'_> {
         let (all, own) = (&suite.requests, &suite.requests[first]);
         let later = (first + 1..all.len().min(first + 1 + DISTANCE_MAX)).filter(|it| {
             let (other, is_next) = (&all[*it], *it == first + 1);
+            // A limit that the second exceeds may belong to data that neither names.
+            let is_over_limit = other.endpoint == own.endpoint && !other.is_accepted;
             let is_related = suite.are_close(first, *it)
+                || is_over_limit
                 || (is_next && suite.is_unplaced(first) && suite.is_unplaced(*it));
             // Data must exist before it can be used.
             let is_created = |key: &Key| match key {
@@ -235,9 +269,20 @@ impl Lister<'_> {
         later.dyn_sort_by_key(|it| all[*it].endpoint != own.endpoint);
         let (writes, reads): (Vec<_>, Vec<_>) = later.into_iter().partition(|it| all[*it].is_write);
         let count = if own.is_write { PARTNERS_MAX } else { 1 };
+        // A read that makes a change probably fills a cache.
         let reads = [Round::Neighbours, Round::OtherTests]
             .into_iter()
             .zip(reads);
+        let reads = reads.map(|(round, it)| {
+            (
+                if is_local(&all[it]) {
+                    round
+                } else {
+                    Round::Neighbours
+                },
+                it,
+            )
+        });
         for (round, second) in writes
             .into_iter()
             .take(count)
@@ -279,6 +324,7 @@ impl Cases {
         let mut lister = Lister {
             builder: Builder::new(&suite),
             may_stall,
+            patience: section.patience,
             scripts: BTreeMap::new(),
             cases: Vec::new(),
             pairs: BTreeSet::new(),
@@ -296,6 +342,13 @@ impl Cases {
         }
         tested.iter().for_each(|it| lister.neighbours(*it));
         writes.iter().for_each(|it| lister.other_tests(*it));
+        // Any instance of a write may be the first that has two users or two items.
+        for index in tested.into_iter().filter(|it| all[*it].is_write) {
+            let slice = lister.builder.slice(index, None).unwrap_or_default();
+            if let Some(partner) = lister.builder.mirrored(index, &slice) {
+                lister.pair(Round::OtherTests, index, (None, partner));
+            }
+        }
         lister.cases.dyn_sort_by_key(|it| it.0);
         let cases = Cases {
             total: lister.cases.len() as u64,
@@ -333,6 +386,7 @@ impl Cases {
         };
         if let Some((name, call, count_reads)) = &case.point {
             resend.interrupt = Some(Interruption::WORDS.iter().find(|it| it.0 == name)?.1);
+            resend.background = case.is_background;
             (resend.call, resend.count_reads) = (Number(*call), *count_reads);
         }
         Some(resend)

@@ -53,6 +53,8 @@ pub struct Recorded {
     pub end: Duration,
     /// The calls in between.
     pub calls: Vec<Call>,
+    /// The number of lasting changes that background work has made from then until the next write.
+    pub background: usize,
 }
 
 /// Two executions of the tests, against the same data.

@@ -13,11 +13,16 @@ use std::{collections::BTreeMap, time::Duration};
 /// The number of calls around a plan's own that its variations interrupt.
 const NEARBY_CALLS: [u64; 2] = [6, 8];
 
+/// The default `patience`, which outlasts jobs that run every minute.
+const PATIENCE: Duration = Duration::from_secs(65);
+
 arguments! {
     /// The `requests` section.
     pub(crate) struct RequestsSection, "`requests`" {
         /// the endpoints that are not paired, cut or compared, such as `POST /events` or `GET /stats/**`
         except: UniqueList<Prose>,
+        /// the time within which reads must converge, and interrupted work must be finished
+        patience: Duration = PATIENCE,
     }
 }
 
@@ -53,6 +58,10 @@ arguments! {
         call: Number<1, 1_000_000> = Number(1),
         /// whether the calls that only read count too
         count_reads: bool = false,
+        /// whether only the lasting changes of background work count instead, for a cut
+        background: bool = false,
+        /// as in `requests`
+        patience: Duration = PATIENCE,
         /// the longest hold. The times of the plan's faults count from the start of the pair
         hold: Duration = Duration::from_millis(200),
         /// the node and the port that receive the requests
@@ -92,6 +101,10 @@ fn check_resend(args: &Resend, check: &mut Check<'_>) {
         (None, _) => ("", "`request`"),
         (Some(_), None) if !is_cut => ("request", "`with`, or an `interrupt` that is not a hold"),
         (Some(_), Some(_)) if is_cut => ("with", "a hold as its `interrupt`, if it has `with`"),
+        _ if args.background && !is_cut => (
+            "background",
+            "a cut as its `interrupt`, if it has `background`",
+        ),
         _ if args.to.is_none() => ("", "`to`"),
         _ => return,
     };
@@ -104,6 +117,8 @@ impl Resend {
             interrupt: None,
             call: Number(1),
             count_reads: false,
+            background: false,
+            patience: PATIENCE,
             hold: Duration::from_millis(200),
             to: None,
             headers: List(vec![]),
@@ -145,6 +160,7 @@ impl Resend {
             interrupt: self.with.is_none().then_some(Interruption::LoseCall),
             call: Number(1),
             count_reads: false,
+            background: false,
             ..self.clone()
         }
     }

@@ -56,8 +56,8 @@ impl<'s> Builder<'s> {
     /// `None` if `second` needs the response to `first`.
     pub(super) fn slice(&self, first: usize, second: Option<usize>) -> Option<BTreeSet<usize>> {
         let (suite, all) = (self.suite, &self.suite.requests);
-        let is_earlier_write =
-            |it: &usize| *it < first && all[*it].is_write && all[*it].is_accepted;
+        let is_accepted_write = |it: &usize| all[*it].is_write && all[*it].is_accepted;
+        let is_earlier_write = |it: &usize| *it < first && is_accepted_write(it);
         let recent = (first.saturating_sub(UNPLACED[1])..first).filter(|it| suite.is_unplaced(*it));
         let unplaced = self
             .fixtures
@@ -76,8 +76,14 @@ impl<'s> Builder<'s> {
             open.extend(producers);
             for key in &all[index].keys {
                 let users = suite.users[key].iter().copied();
+                // A write between the two prepares the second, unless it concerns the data of the first.
+                let is_between = |it: &usize| {
+                    (first + 1..index).contains(it)
+                        && is_accepted_write(it)
+                        && !all[first].keys.contains(key)
+                };
                 match suite.is_local(key) && index + TEST_LENGTH >= first {
-                    true => open.extend(users.filter(is_earlier_write)),
+                    true => open.extend(users.filter(|it| is_earlier_write(it) || is_between(it))),
                     false => open.extend(
                         users
                             .take(2)
@@ -99,26 +105,52 @@ impl<'s> Builder<'s> {
         available: &BTreeSet<usize>,
         rank: usize,
     ) -> Option<Request> {
-        let (all, mut request) = (&self.suite.requests, self.suite.requests[example].clone());
+        let request = self.suite.requests[example].clone();
         let is_foreign = |it: &Key| {
             matches!(it, Key::Name(_))
                 && self.suite.users[it][0] != example
                 && !available.contains(&self.suite.users[it][0])
         };
         (!request.keys.iter().any(is_foreign)).then_some(())?;
+        let line = request.step.send.0.clone();
+        self.with_producers(request, &|need| {
+            let is_in_line = line.contains(&format!("${{{}", need.name()));
+            let mut alike = self.alike(need.producer, available);
+            match available.contains(&need.producer) && !is_in_line {
+                true => Some(need.producer),
+                false => alike.nth(if is_in_line { rank } else { 0 }),
+            }
+        })
+    }
+
+    /// Returns the write with this index as another user makes it, or for other data of the same kind.
+    pub(super) fn mirrored(&self, index: usize, available: &BTreeSet<usize>) -> Option<Request> {
+        let own = &self.suite.requests[index];
+        let other = |need: &Variable| {
+            self.alike(need.producer, available)
+                .find(|it| *it != need.producer)
+        };
+        let mirrored =
+            self.with_producers(own.clone(), &|need| other(need).or(Some(need.producer)));
+        mirrored.filter(|it| it.step != own.step)
+    }
+
+    /// Returns those of `available` that have the endpoint of the request `index`, the latest first.
+    fn alike(&self, index: usize, available: &BTreeSet<usize>) -> impl Iterator<Item = usize> {
+        let all = &self.suite.requests;
+        (available.iter().rev().copied()).filter(move |it| all[*it].endpoint == all[index].endpoint)
+    }
+
+    /// Makes `request` take each of its variables from the response that `choose` returns for it.
+    fn with_producers(
+        &self,
+        mut request: Request,
+        choose: &dyn Fn(&Variable) -> Option<usize>,
+    ) -> Option<Request> {
         let mut renamed = Vec::new();
         for need in std::mem::take(&mut request.needs) {
-            let is_in_line = request.step.send.0.contains(&format!("${{{}", need.name()));
-            let mut alike = (available.iter().rev().copied())
-                .filter(|it| all[*it].endpoint == all[need.producer].endpoint);
-            let producer = match available.contains(&need.producer) && !is_in_line {
-                true => need.producer,
-                false => alike.nth(if is_in_line { rank } else { 0 })?,
-            };
-            let analog = Variable {
-                producer,
-                path: need.path.clone(),
-            };
+            let (producer, path) = (choose(&need)?, need.path.clone());
+            let analog = Variable { producer, path };
             renamed.push((need.name(), analog.name()));
             request.needs.insert(analog);
         }

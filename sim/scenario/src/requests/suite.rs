@@ -45,6 +45,7 @@ pub(super) struct Request {
     /// True if the scenario excludes the endpoint.
     pub(super) is_exempt: bool,
     pub(super) calls: Vec<Call>,
+    pub(super) background: usize,
     pub(super) duration: Duration,
     pub(super) needs: BTreeSet<Variable>,
     /// The keys that it sends, and the variables that other requests take from its response.
@@ -176,6 +177,8 @@ impl Suite {
                 is_exempt: except.iter().any(|it| matches_method(&it.0, &endpoint)),
                 endpoint,
                 calls: both[0].calls.clone(),
+                // Work that only one execution had belongs to a timer.
+                background: both[0].background.min(both[1].background),
                 duration: both[0].end.saturating_sub(both[0].start),
                 keys: variables
                     .chain(mentions.names.into_iter().map(Key::Name))

@@ -23,6 +23,7 @@ fn request(line: String, header: String, body: String, response: String) -> Reco
         headers: vec![("authorization".to_string(), header)],
         body,
         is_binary: false,
+        background: 0,
         status: Status(200),
         response_headers: vec![],
         response,
@@ -73,6 +74,7 @@ fn cases(tests: usize) -> Vec<Resend> {
         &recording,
         &RequestsSection {
             except: UniqueList(vec![]),
+            patience: Duration::ZERO,
         },
         [true; 2],
     );

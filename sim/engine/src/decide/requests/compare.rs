@@ -14,8 +14,16 @@ use squall_scenario::internal::requests::{
 };
 use std::collections::{BTreeMap, BTreeSet};
 
-/// The statuses with which a repeated `PUT` or `DELETE` reports that there was nothing to do.
-const ALREADY_DONE: [u16; 2] = [404, 410];
+/// The statuses with which a service reports that something is gone: the data, or the login for it.
+const GONE: [u16; 7] = [
+    401,
+    403,
+    404,
+    410,
+    Status::GRPC + 5,
+    Status::GRPC + 7,
+    Status::GRPC + 16,
+];
 
 /// The sorted values of a body, by the pattern of their paths. The order of a list does not count.
 type Fields = BTreeMap<String, Vec<String>>;
@@ -144,6 +152,11 @@ fn has_same_statuses(resend: &Resend, run: &ResendRecord, reference: &ResendReco
     let Some(steps) = resend.pair() else {
         return true;
     };
+    let [first, second] = run
+        .answers
+        .each_ref()
+        .map(|it| it.as_ref().map(|it| (it.status, &it.body)));
+    let are_alike = resend.request == resend.with && first == second;
     let fits = |index: usize, other: usize| {
         let (Some(own), Some(other)) = (
             status(&run.answers[index]),
@@ -151,11 +164,12 @@ fn has_same_statuses(resend: &Resend, run: &ResendRecord, reference: &ResendReco
         ) else {
             return true;
         };
-        // A server error leaves the outcome open, and an idempotent write may succeed twice.
-        let is_repeatable = ["PUT", "DELETE"].contains(&steps[index].method())
-            && own.is_success()
-            && (other.is_success()
-                || (steps[index].method() == "DELETE" && ALREADY_DONE.contains(&other.0)));
+        // Both may remove the same thing, unless each hands out something of its own for it.
+        let method = steps[index].method();
+        let removes = GONE.contains(&other.0) && (method == "DELETE" || are_alike);
+        let is_repeatable = own.is_success()
+            && (removes || (["PUT", "DELETE"].contains(&method) && other.is_success()));
+        // A server error leaves the outcome open.
         own == other
             || is_repeatable
             || (own != Status::UNANSWERED && (own.is_unknown() || resend.is_read(index)))

@@ -4,6 +4,7 @@ use crate::{
     Record, RunStatus, Sweep,
     bugs::CauseLine,
     plain::{count, flat, one_line},
+    requests::ENDPOINTS,
 };
 
 /// The most characters of the example of what was not tested.
@@ -33,6 +34,11 @@ pub(super) fn limits(sweep: &Sweep) -> String {
             .iter()
             .map(|it| format!("warning: {it}\n")),
     );
+    let listed = sweep
+        .remarks()
+        .into_iter()
+        .filter(|(_, it)| it.label == ENDPOINTS && sweep.passed());
+    out.extend(listed.map(|(scenario, it)| it.to_text(scenario)));
     let mut gaps = sweep.missed_goals();
     let remarks = sweep.remarks().into_iter().filter(|(_, it)| it.is_limit);
     gaps.extend(remarks.map(|(scenario, it)| it.heading(scenario)));

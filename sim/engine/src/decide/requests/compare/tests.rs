@@ -38,6 +38,7 @@ fn two_successes_need_a_serial_order_unless_the_method_is_idempotent() {
         ("POST", [201, Status::UNANSWERED.0], [201, 201], false),
         ("PUT", [201, 201], [201, 200], true),
         ("PUT", [200, 200], [200, 412], false),
+        ("POST", [204, 204], [204, 401], true),
         ("DELETE", [204, 204], [204, 404], true),
     ] {
         let [run, reference] = [together, in_turn].map(|it| record(it, ""));
