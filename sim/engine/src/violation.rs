@@ -41,6 +41,9 @@ impl fmt::Display for Violation {
     }
 }
 
+/// The kind of violation of a pair. Either of its endpoints can get the blame, so neither is required.
+const REQUEST_RACE: &str = "request-race";
+
 /// The violation that modified plans must reproduce.
 #[derive(Clone, Serialize, Deserialize)]
 pub(crate) struct Target {
@@ -90,7 +93,7 @@ impl Target {
                 kind: kind.into(),
             },
             known_witnesses: regression.except.clone(),
-            cause: regression.cause.clone(),
+            cause: regression.cause.clone().filter(|_| kind != REQUEST_RACE),
             family: None,
             test: None,
             endpoint: None,
@@ -110,7 +113,9 @@ impl Target {
     pub(crate) fn of_finding(finding: &RunFinding) -> Target {
         let (checker, kind) = (finding.checker.clone(), finding.kind.clone());
         Target {
-            cause: causes_in(finding)[0].map(str::to_string),
+            cause: causes_in(finding)[0]
+                .map(str::to_string)
+                .filter(|_| finding.kind != REQUEST_RACE),
             test: finding.test.clone(),
             endpoint: match &finding.subject {
                 Some(squall_history::internal::Subject::Endpoint(name)) => Some(name.clone()),

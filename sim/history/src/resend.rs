@@ -71,7 +71,7 @@ pub struct ResendRecord {
     pub calls: Vec<String>,
     /// The few of those that matter most.
     pub main_calls: Vec<String>,
-    /// The reason why the run has tested nothing, if it has.
+    /// If the run has tested nothing, the reason.
     pub unreached: Option<String>,
 }
 
@@ -81,7 +81,7 @@ pub struct ResendRecord {
 pub enum Agreement {
     /// An undisturbed run has the same results.
     Same,
-    /// Likewise, but one of a pair failed with a server error that it does not get in turn.
+    /// An undisturbed run has the same effect, but one of a pair failed with a server error that it does not get in turn.
     SameButError,
     /// The undisturbed runs could not show a difference.
     Untested,
@@ -106,7 +106,7 @@ pub struct Comparison {
     /// For a violation, the requests and their calls.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub details: Vec<String>,
-    /// Likewise, with only the calls that matter most.
+    /// The same, with only the calls that matter most.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub brief: Vec<String>,
 }

@@ -1,6 +1,7 @@
 //! Tells the calls that read a dependency from those that change it.
 //!
-//! This only chooses where a request is interrupted, so a wrong guess cannot change a verdict.
+//! This only chooses where a request is interrupted, so a wrong guess can hide a bug, but cannot raise
+//! a false alarm.
 
 use crate::{
     ConnectionEnd::{self, Client},
@@ -9,7 +10,7 @@ use crate::{
 use std::collections::BTreeSet;
 
 /// The first words of the statements, commands and methods that change nothing.
-const READS: [&str; 31] = [
+const READS: [&str; 39] = [
     "aggregate",
     "blmove",
     "blpop",
@@ -25,6 +26,8 @@ const READS: [&str; 31] = [
     "head",
     "hexists",
     "hget",
+    "hgetall",
+    "hlen",
     "hmget",
     "keys",
     "list",
@@ -40,7 +43,13 @@ const READS: [&str; 31] = [
     "select",
     "sismember",
     "smembers",
+    "scard",
+    "ttl",
+    "zcard",
     "zrange",
+    "zrangebyscore",
+    "zrevrange",
+    "zscore",
 ];
 
 /// The first words of the statements that only set up a connection or a transaction.
@@ -74,10 +83,10 @@ pub enum CallEffect {
     Lasting,
 }
 
-/// Returns whether a statement, a command or the name of a method starts with a word for reading.
-fn is_read(text: &str) -> bool {
-    let text = text[..text.floor_char_boundary(16)].to_lowercase();
-    READS.iter().any(|word| text.starts_with(word))
+/// Returns the first word of a name such as `GetUser`.
+fn first_word(method: &str) -> &str {
+    let end = method.char_indices().skip(1).find(|it| it.1.is_uppercase());
+    &method[..end.map_or(method.len(), |it| it.0)]
 }
 
 /// The calls on one connection to a dependency.
@@ -108,7 +117,11 @@ impl CallDecoder {
             None if by != Client => return Some((status_line(bytes), CallEffect::Read)),
             None if name.starts_with('/') => {
                 let method = name.rsplit('/').next().unwrap_or_default();
-                return Some((name.to_string(), self.effect(method, false)?));
+                return Some((
+                    name.to_string(),
+                    self.effect(first_word(method), false)
+                        .unwrap_or(CallEffect::Lasting),
+                ));
             }
             None if !continues => (name.to_string(), false),
             Some(Write::Unknown) if !continues => (printable(bytes), true),
@@ -171,7 +184,7 @@ impl CallDecoder {
             "set" if is_sql => {}
             _ if ROUTINE.contains(&first) => {}
             "with" if !words.any(is_change) => return Some(CallEffect::Read),
-            _ if is_read(first) => return Some(CallEffect::Read),
+            _ if READS.contains(&first) => return Some(CallEffect::Read),
             _ if self.transaction.is_some() => {
                 self.transaction.get_or_insert_default().push(start);
                 return Some(CallEffect::Staged);
@@ -245,5 +258,6 @@ mod tests {
         assert_eq!(response.unwrap().0, "201");
         assert_eq!(send(Client, "POST /a", b"POST /a HTTP/1.1"), call);
         assert_eq!(send(Client, "/kv.Kv/Range", b"").unwrap().1, Read);
+        assert_eq!(send(Client, "/shop.Cart/Checkout", b"").unwrap().1, Lasting);
     }
 }

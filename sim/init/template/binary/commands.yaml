@@ -3,7 +3,7 @@
 # violation unless the test met an outage (see docs/reference/command-workloads.md).
 commands:
   test:
-@KEYS@    # With `during`, several copies run at once.
+@KEYS@    # One copy runs at a time. scenarios/requests.yaml looks for races between its requests.
     phase: serial
   # A final check can read the files that the test left in its working directory.
   # verify: { phase: after, run: [./verify.sh] }

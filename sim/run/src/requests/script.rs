@@ -12,7 +12,8 @@ use super::{
 };
 use crate::{
     clients::command_clients::CommandClients, context::RunContext,
-    faults::interpreter::Interpreter, record::call_survey::CallSurvey,
+    faults::interpreter::Interpreter, phases::commands::run_checks,
+    record::call_survey::CallSurvey,
 };
 use futures_util::future::{join, maybe_done};
 use squall_effect::Effect;
@@ -88,7 +89,14 @@ pub(crate) async fn perform(
     };
     script.record.unreached = script.run(has_begun).await.err();
     [script.record.calls, script.record.main_calls] = watch.with_story(|it| it.to_lines());
+    if script.record.unreached.is_none() && script.control == Control::default() {
+        run_checks(&interpreter.context, &interpreter.membership, true).await;
+    }
     context.record(Notice::Resent(script.record.into()).into_entry());
+}
+
+fn lacks_value(step: &Step) -> String {
+    format!("no response had a value that `{}` needs", step.name())
 }
 
 struct Script<'r> {
@@ -110,22 +118,22 @@ impl Script<'_> {
             .sleep(PATIENT_START * self.control.is_patient.into() + self.shift())
             .await;
         for step in &resend.before.0 {
-            let answer = self.send(step, 1).await;
-            if let Some(Answer {
-                request, status, ..
-            }) = answer.filter(|it| !it.status.is_success() && !step.is_safe())
-            {
-                return Err(format!(
-                    "`{request}` got {status} while it prepared the data"
-                ));
+            match self.send(step, 1).await {
+                _ if step.is_safe() => {}
+                None => return Err(lacks_value(step)),
+                Some(Answer {
+                    request, status, ..
+                }) if !status.is_success() => {
+                    return Err(format!(
+                        "`{request}` got {status} while it prepared the data"
+                    ));
+                }
+                Some(_) => {}
             }
         }
         let steps = resend.pair().expect("the section has a request");
         let [Some(first), Some(second)] = steps.map(|it| it.filled(&self.variables)) else {
-            return Err(format!(
-                "no response had a value that {} needs",
-                steps[0].name()
-            ));
+            return Err(lacks_value(steps[0]));
         };
         context.sleep(self.shift()).await;
         has_begun.notify_one();
@@ -228,7 +236,7 @@ impl Script<'_> {
             self.restart(node).await;
         }
         match is_cut {
-            true => self.settle(false).await,
+            true => self.settle(order.loses_response || !order.sends[0]).await,
             false if self.control.is_shifted => {
                 self.context.sleep(SHIFT.max(pair[first].wait)).await
             }

@@ -338,7 +338,12 @@ impl Cases {
             lister.pair(Round::Copies, index, lister.builder.item(index));
             let points = cuts(&all[index], may_kill).into_iter();
             let points = points.map(|(round, point)| (round, false, Some(point)));
-            lister.add(lister.builder.script(index, None), points.collect());
+            // Only later requests can show what a cut has done.
+            let script = lister
+                .builder
+                .script(index, None)
+                .filter(|it| !it.after.0.is_empty());
+            lister.add(script, points.collect());
         }
         tested.iter().for_each(|it| lister.neighbours(*it));
         writes.iter().for_each(|it| lister.other_tests(*it));

@@ -10,7 +10,7 @@ use crate::{
 };
 use std::{collections::BTreeMap, time::Duration};
 
-/// The number of calls around a plan's own that its variations interrupt.
+/// The number of calls that a round of variations interrupts, for a pair and for a cut.
 const NEARBY_CALLS: [u64; 2] = [6, 8];
 
 /// The default `patience`, which outlasts jobs that run every minute.
@@ -143,7 +143,7 @@ impl Resend {
     }
 
     /// Returns all requests.
-    pub fn steps(&self) -> impl Iterator<Item = &Step> {
+    pub fn steps(&self) -> impl Iterator<Item = &Step> + Clone {
         let pair = self.request.iter().chain(&self.with);
         self.before.0.iter().chain(pair).chain(&self.after.0)
     }
@@ -177,23 +177,37 @@ impl Resend {
         self
     }
 
-    /// Returns the same requests with another interruption. The first 24 indexes cover each kind at
-    /// each nearby call, and both requests of a pair.
+    /// Returns the number of calls in a round of variations, and the first of the first round.
+    fn window(&self) -> [u64; 2] {
+        let calls = NEARBY_CALLS[usize::from(self.with.is_none())];
+        [calls, self.call.0.saturating_sub(calls / 2).max(1)]
+    }
+
+    /// Returns the number of rounds of variations that cover all calls up to the plan's own.
+    pub fn least_rounds(&self) -> u64 {
+        let [calls, start] = self.window();
+        1 + (start - 1).div_ceil(calls)
+    }
+
+    /// Returns the same requests with another interruption. A round of 24 indexes has each kind at
+    /// several calls, for both requests of a pair. The first has the calls near the plan's own, and
+    /// the others go through the rest in order.
     pub fn variation(&self, index: u64, may_kill: bool) -> Resend {
         use Interruption::{HoldCall, HoldReply, Kill, LoseCall, LoseReply};
-        let is_cut = self.with.is_none();
-        let kinds: &[_] = match (is_cut, may_kill) {
-            (false, _) => &[HoldCall, HoldReply, HoldCall, HoldReply],
-            (true, true) => &[LoseCall, LoseReply, Kill],
-            (true, false) => &[LoseCall, LoseReply],
+        let kinds: &[_] = match self.with {
+            Some(_) => &[HoldCall, HoldReply, HoldCall, HoldReply],
+            None => &[LoseCall, LoseReply, if may_kill { Kill } else { LoseReply }],
         };
-        let (count, calls) = (kinds.len() as u64, NEARBY_CALLS[usize::from(is_cut)]);
-        let is_swapped = !is_cut && index % count >= 2;
-        let (mut varied, own) = match is_swapped {
+        let (count, [calls, start]) = (kinds.len() as u64, self.window());
+        let (mut varied, start) = match self.with.is_some() && index % count >= 2 {
             true => (self.clone().swapped(), 1),
-            false => (self.clone(), self.call.0),
+            false => (self.clone(), start),
         };
-        varied.call = Number(own.saturating_sub(calls / 2).max(1) + index / count % calls);
+        varied.call = Number(match index / count {
+            turn if turn < calls => start + turn,
+            turn if turn - calls + 1 < start => turn - calls + 1,
+            turn => turn + 1,
+        });
         varied.count_reads = varied.is_read(0);
         varied.interrupt = Some(kinds[(index % count) as usize]);
         varied
@@ -228,7 +242,16 @@ impl Resend {
             None => shorter.before.0.remove(index),
             Some(index) => (index < self.after.0.len()).then(|| shorter.after.0.remove(index))?,
         };
-        let lost = BTreeMap::from_iter(removed.keep.0.into_iter().map(|it| (it.0, None)));
+        let earlier = self
+            .steps()
+            .take_while(|it| **it != removed)
+            .flat_map(|it| &it.keep.0);
+        let lost = removed
+            .keep
+            .0
+            .iter()
+            .filter(|it| !earlier.clone().any(|other| other.0 == it.0));
+        let lost = BTreeMap::from_iter(lost.map(|it| (it.0.clone(), None)));
         let is_needed = shorter.steps().any(|it| it.filled(&lost).is_none());
         (!is_needed).then_some(shorter)
     }
@@ -270,6 +293,15 @@ pub(crate) fn why_unfit(scenario: &Scenario) -> Option<(&'static str, &'static s
             (
                 "the checker `no-panic` reports its results",
                 "add that to `checkers`",
+            )
+        } else if !scenario.never.is_empty()
+            || scenario.available.is_some()
+            || scenario.quorum_writes.is_some()
+            || scenario.prompt.is_some()
+        {
+            (
+                "no workload runs, so nothing would check the scenario's limits",
+                "remove `never`, `available`, `quorum_writes` and `latency_bound`",
             )
         } else if last_node > Some(scenario.cluster.smallest()) {
             (

@@ -1,5 +1,5 @@
 //! Builds the short script around a write: the requests that prepare its data, and those that show
-//! its result. Its length does not depend on that of the suite.
+//! its result. It grows with the suite only if each request needs a response of the one before.
 
 use super::{
     resend::{Resend, Slot},
@@ -319,6 +319,13 @@ impl<'s> Builder<'s> {
                 ..request.step.clone()
             }
         };
+        let preparing = |item: &Item| {
+            let (mut step, cookies) = (step(item), item.1.needs.iter().filter(|it| it.is_cookie()));
+            step.keep
+                .0
+                .extend(cookies.map(|it| Keep(it.name(), it.path.clone())));
+            step
+        };
         let compared = |item: &Item| Step {
             endpoint: Some(Prose(item.1.endpoint.clone())),
             varying: List(
@@ -348,7 +355,7 @@ impl<'s> Builder<'s> {
                     .map(Prose)
                     .collect(),
             ),
-            before: List(before.iter().map(step).collect()),
+            before: List(before.iter().map(preparing).collect()),
             request: Some(compared(&request)),
             with: partner.as_ref().map(compared),
             reading: List(slots.filter(|it| !it.1.1.is_write).map(|it| it.0).collect()),

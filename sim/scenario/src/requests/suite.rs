@@ -23,7 +23,7 @@ const USERS_MAX: usize = 12;
 /// The pauses of a suite that are kept, because it may have waited for background work.
 const PAUSES: [Duration; 2] = [Duration::from_millis(100), Duration::from_secs(10)];
 
-/// The starts of the names of methods that only read, although they are sent with `POST`.
+/// The first words of the names of methods that only read, although they are sent with `POST`.
 const QUERIES: [&str; 10] = [
     "count", "describe", "fetch", "find", "get", "list", "lookup", "query", "range", "search",
 ];
@@ -149,14 +149,16 @@ fn is_write(step: &Step, endpoint: &str, calls: &[Call]) -> bool {
         .rsplit('/')
         .next()
         .unwrap_or_default()
-        .to_lowercase();
+        .trim_start_matches('_');
+    let is_first_word = |word: &&str| {
+        let (start, rest) = name.split_at_checked(word.len()).unwrap_or_default();
+        start.eq_ignore_ascii_case(word) && !rest.starts_with(|c: char| c.is_ascii_lowercase())
+    };
     let is_query = step.method() == "POST"
-        && QUERIES
-            .iter()
-            .any(|it| name.trim_start_matches('_').starts_with(it))
+        && QUERIES.iter().any(is_first_word)
         && calls
             .iter()
-            .all(|it| !matches!(it.kind, CallKind::Staged | CallKind::Lasting));
+            .all(|it| matches!(it.kind, CallKind::Read | CallKind::File));
     !step.is_safe() && !is_query
 }
 
@@ -168,7 +170,7 @@ impl Suite {
             let ([mut step, mut twin], endpoint) = (both.map(step_of), endpoint_of(both));
             let mentions = values.bind(&mut step, &mut twin);
             let is_write = is_write(&step, &endpoint, &both[0].calls);
-            values.add(index, &endpoint, both, is_write);
+            values.add(index, &endpoint, both, is_write, &mentions.variables);
             let variables = mentions.variables.iter().cloned().map(Key::Variable);
             requests.push(Request {
                 step,

@@ -1,7 +1,11 @@
 use super::{
     Call, CallKind, Cases, Recorded, Recording, RequestsSection, Resend, leaves, pattern_of,
 };
-use crate::{language::Value, values::UniqueList, yaml::flow};
+use crate::{
+    language::Value,
+    values::{Number, UniqueList},
+    yaml::flow,
+};
 use squall_history::{NodeId, internal::Status};
 use std::{collections::BTreeSet, time::Duration};
 
@@ -128,6 +132,17 @@ fn variations_cover_each_nearby_call_of_both_requests() {
     for resend in [pair, cut] {
         let texts = (0..24).map(|index| resend.variation(index, true).describe_interruption());
         assert_eq!(BTreeSet::from_iter(texts).len(), 24);
+        let late = Resend {
+            call: Number(15),
+            ..resend.clone()
+        };
+        let varied =
+            (0..24 * (late.least_rounds() + 1)).step_by(if resend.with.is_some() { 4 } else { 3 });
+        let calls = BTreeSet::from_iter(varied.map(|index| late.variation(index, true).call.0));
+        assert!(
+            calls.len() >= 24 && calls.iter().copied().eq(1..=calls.len() as u64),
+            "{calls:?}"
+        );
     }
 }
 

@@ -24,6 +24,10 @@ pub(super) struct Variable {
 }
 
 impl Variable {
+    pub(super) fn is_cookie(&self) -> bool {
+        self.path.starts_with("cookie/")
+    }
+
     /// Returns a name such as `owner_id_12`.
     pub(super) fn name(&self) -> String {
         let words = Vec::from_iter(words(&self.path).map(|it| it.1));
@@ -53,8 +57,12 @@ struct Spelling {
 /// The values of all responses so far that differ between the executions.
 #[derive(Default)]
 pub(super) struct Values {
-    /// The long ones, by their first bytes.
+    /// The long ones, by their text in the first execution.
     long: BTreeMap<Vec<u8>, Vec<Spelling>>,
+    /// The lengths of those texts, by their first bytes.
+    lengths: BTreeMap<Vec<u8>, BTreeSet<usize>>,
+    /// The cookies that have replaced one with the same name.
+    renewed: BTreeSet<Variable>,
     /// The short ones, each with the endpoint and the path that suggest its meaning.
     short: BTreeMap<[String; 2], Vec<(Variable, String)>>,
     /// The names that the tests have generated in either execution.
@@ -88,12 +96,9 @@ impl Values {
     fn bind_long(&self, [text, other]: [&mut String; 2], mentions: &mut Mentions) {
         let mut at = 0;
         while let Some(start) = text.as_bytes().get(at..at + LONG) {
-            let fits = |it: &&Spelling| {
-                text.as_bytes()[at..].starts_with(it.texts[0].as_bytes())
-                    && other.contains(&it.texts[1])
-            };
-            let all = self.long.get(start).into_iter().flatten().filter(fits);
-            if let Some(found) = all.max_by_key(|it| it.texts[0].len()) {
+            let lengths = self.lengths.get(start).into_iter().flatten().rev();
+            let all = lengths.filter_map(|len| self.long.get(text.as_bytes().get(at..at + len)?));
+            if let Some(found) = all.flatten().find(|it| other.contains(&it.texts[1])) {
                 let name = format!("${{{}{}}}", found.variable.name(), found.suffix);
                 text.replace_range(at..at + found.texts[0].len(), &name);
                 *other = other.replacen(&found.texts[1], &name, 1);
@@ -144,13 +149,14 @@ impl Values {
         }
     }
 
-    /// Adds the responses to the request with this index.
+    /// Adds the responses to the request with this index, which has `sent` some variables.
     pub(super) fn add(
         &mut self,
         producer: usize,
         endpoint: &str,
         both: [&Recorded; 2],
         is_write: bool,
+        sent: &BTreeSet<Variable>,
     ) {
         let [own, twin] =
             both.map(|it| [leaves(&it.response), header_leaves(&it.response_headers)].concat());
@@ -163,7 +169,18 @@ impl Values {
             let (texts, path) = ([value.clone(), other.clone()], path.clone());
             let is_own_id = is_write && path.matches('/').count() <= 2 && path.ends_with("/id");
             let (meaning, is_length) = (format!("{endpoint} {path}"), path.ends_with('#'));
-            let variable = Variable { producer, path };
+            let mut variable = Variable { producer, path };
+            // A cookie that every response renews stays one variable, or each request would need all
+            // earlier ones. Its first renewal may be a login.
+            match sent
+                .iter()
+                .find(|it| it.is_cookie() && it.path == variable.path)
+            {
+                Some(old) if self.renewed.contains(old) => variable = old.clone(),
+                Some(_) if is_write => _ = self.renewed.insert(variable.clone()),
+                Some(old) => variable = old.clone(),
+                None => {}
+            }
             if value.len() >= LONG && !self.has_name(value) {
                 self.add_long(texts, variable);
             } else if value.len() < LONG && !is_length {
@@ -179,10 +196,12 @@ impl Values {
     fn add_long(&mut self, texts: [String; 2], variable: Variable) {
         let encoded = texts.each_ref().map(|it| url_encoded(it));
         for (texts, suffix) in [(texts, ""), (encoded, ":url")] {
-            let all = self
-                .long
-                .entry(texts[0].as_bytes()[..LONG].into())
-                .or_default();
+            let bytes = texts[0].as_bytes();
+            self.lengths
+                .entry(bytes[..LONG].into())
+                .or_default()
+                .insert(bytes.len());
+            let all = self.long.entry(bytes.into()).or_default();
             if all.iter().all(|it| it.texts != texts) {
                 let variable = variable.clone();
                 all.push(Spelling {

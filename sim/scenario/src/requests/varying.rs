@@ -7,6 +7,14 @@ use super::{
 };
 use std::collections::{BTreeMap, BTreeSet};
 
+/// The ends of the names of numbers that a service hands out, and may skip.
+const COUNTERS: [&str; 11] = [
+    "id", "ids", "index", "key", "no", "number", "pk", "rev", "revision", "seq", "version",
+];
+
+/// The number from which a value may be a time.
+const TIME_MIN: f64 = 1e9;
+
 /// The fields that had new values in the second execution of a suite.
 #[derive(Default)]
 pub(super) struct Varying {
@@ -20,6 +28,14 @@ fn fields(request: &Recorded, values: &Values) -> Vec<(String, String)> {
     let all = leaves(&request.response).into_iter();
     let own = all.filter(|it| it.value != "null" && !values.has_name(&it.value));
     Vec::from_iter(own.filter_map(|it| Some((field_of(&pattern_of(&it.path))?.into(), it.value))))
+}
+
+/// Returns whether a field can be an amount that the executions have added up, such as a stock.
+fn is_amount((field, value): &(String, String)) -> bool {
+    let name = field.to_lowercase();
+    value.parse::<f64>().is_ok_and(|it| it.abs() < TIME_MIN)
+        && !name.starts_with('/')
+        && !COUNTERS.iter().any(|end| name.ends_with(end))
 }
 
 impl Varying {
@@ -41,6 +57,7 @@ impl Varying {
             let own = BTreeSet::from_iter(own);
             let seen = if is_aligned { &own } else { &known };
             let new = twin.into_iter().filter(|it| !seen.contains(it));
+            let new = new.filter(|it| first.line != second.line || !is_aligned || !is_amount(it));
             let fields = varying.by_endpoint.entry(endpoint.to_string()).or_default();
             fields.extend(new.map(|it| it.0));
         }

@@ -18,7 +18,7 @@ use std::{io::IsTerminal, path::PathBuf, time::Duration};
 #[derive(clap::Args)]
 #[command(mut_arg(
     "count",
-    default("20 for each scenario, or as many as its `crash_points` need")
+    default("20 for each scenario, or as many as its `crash_points` or `requests` need")
 ))]
 #[command(mut_arg("max_fail", default("20")))]
 pub(crate) struct Args {

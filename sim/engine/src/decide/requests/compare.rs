@@ -77,7 +77,13 @@ impl Noise {
                 match (one.get(pattern), other.get(pattern)) {
                     (Some(a), Some(b)) => patterns.extend((a != b).then(|| pattern.clone())),
                     // A key may be random, so the next run could have yet another.
-                    _ => _ = patterns.insert(pattern.rsplit_once('/').map_or("", |it| it.0).into()),
+                    _ => {
+                        let parent = pattern
+                            .rsplit_once('/')
+                            .map(|it| it.0)
+                            .filter(|it| !it.is_empty());
+                        patterns.insert(parent.unwrap_or(pattern).to_string());
+                    }
                 }
             }
         }
@@ -231,23 +237,19 @@ pub(super) fn why_blind(resend: &Resend, references: &[Reference]) -> Option<Str
             steps[0].name()
         ));
     }
-    // After a deletion, a refusal is what a read should show.
+    // After a deletion, a refusal is what a read should show. A pair can also differ in its statuses.
     let is_refused = |it: &Option<Answer>| status(it).is_some_and(|it| !it.is_success());
-    let reads = Vec::from_iter(
-        resend
-            .after
-            .0
+    let is_decided = steps.iter().any(|it| it.method() == "DELETE")
+        || (resend.with.is_some()
+            && (resend.after.0.is_empty() || record.answers.iter().any(is_refused)))
+        || references
             .iter()
-            .zip(&record.after)
-            .filter(|it| it.0.is_safe()),
-    );
-    let is_unseen = reads.iter().all(|it| !is_accepted(it.1))
-        && !record.answers.iter().any(is_refused)
-        && steps.iter().all(|it| it.method() != "DELETE")
-        && references.iter().any(|it| it.difference.is_none());
-    let (read, _) = reads.first().filter(|_| is_unseen)?;
-    Some(format!(
-        "no later read succeeded, such as `{}`",
-        read.send.0
-    ))
+            .any(|it| it.record.after.iter().any(is_accepted))
+        || references.iter().all(|it| it.difference.is_some());
+    (!is_decided).then(|| {
+        format!(
+            "no request after {} succeeded, so its effect is unknown",
+            steps[0].name()
+        )
+    })
 }

@@ -124,6 +124,10 @@ impl<'r> Reruns<'r> {
             Some(_) => (&self.undisturbed, Change::default().with_trial(trial)),
             None => (self.plan, self.change.with_trial(trial)),
         };
+        let reseeded = control
+            .is_shifted
+            .then(|| plan.with_world_seed(!plan.world_seed()));
+        let plan = reseeded.as_ref().unwrap_or(plan);
         let key = Sha256::digest(format!("{change:?} {}", plan.to_yaml_text())).to_vec();
         if let Some(known) = self.systems.memo().lock().records.get(&key) {
             return Ok(known.clone());

@@ -18,6 +18,7 @@ use squall_scenario::{Plan, Regression, shrink::with_faults};
 use std::{
     cell::RefCell,
     collections::{BTreeMap, BTreeSet, VecDeque},
+    ops::Range,
 };
 
 /// The multiples of a plan's work in which its situation may arise.
@@ -28,6 +29,9 @@ const MISSES_MAX: u64 = 4;
 
 /// The number of further variations of a kind whose runs have had no verdict.
 const RETRIES: u64 = 2;
+
+/// The most variations at the end of a round that interrupt its last call.
+const LAST_CALL: u64 = 4;
 
 /// The kinds of variation that have run. One that could not show the bug does not replace another.
 #[derive(Default)]
@@ -125,14 +129,39 @@ impl Search<'_, '_> {
             })?;
         }
         if outcome.found.is_none() {
-            self.vary(work, count, &mut outcome)?;
+            match plan.resend().filter(|it| it.request.is_some()) {
+                Some(resend) => self.vary_calls(resend.least_rounds(), &mut outcome)?,
+                None => _ = self.vary(work, 0..count, &mut outcome)?,
+            }
         }
         Ok(outcome)
     }
 
-    /// Runs up to `count` variations of the plan with `work` times its work, and then more of the
-    /// kinds that had no verdict.
-    fn vary(&mut self, work: u64, count: u64, outcome: &mut Outcome) -> Result<(), Error> {
+    /// Interrupts the plan's requests at all their calls, however many they now make.
+    fn vary_calls(&mut self, least_rounds: u64, outcome: &mut Outcome) -> Result<(), Error> {
+        for end in (1..).map(|round| round * nearby::ROUND) {
+            let last = self.vary(1, end - nearby::ROUND..end, outcome)?;
+            if outcome.found.is_none() && outcome.variations < end {
+                let reason =
+                    "the requests were not interrupted at all of their calls. Raise --budget";
+                outcome.undecided.get_or_insert(reason.to_string());
+            }
+            let has_more = end < least_rounds * nearby::ROUND || last >= Some(end - LAST_CALL);
+            if !has_more || outcome.found.is_some() || outcome.undecided.is_some() {
+                break;
+            }
+        }
+        Ok(())
+    }
+
+    /// Runs the variations in `range` with `work` times the plan's work, and then more of the kinds that
+    /// had no verdict. Returns the last in the range that has tested something.
+    fn vary(
+        &mut self,
+        work: u64,
+        range: Range<u64>,
+        outcome: &mut Outcome,
+    ) -> Result<Option<u64>, Error> {
         let (plan, optional, checker) = (self.plan, self.optional, self.checker);
         let variation = |index: u64| match work {
             1 => nearby::variation(plan, index),
@@ -143,16 +172,22 @@ impl Search<'_, '_> {
                 varied
             }
         };
-        let (mut kinds, mut indexes) = (Kinds::default(), Vec::from_iter(0..count));
+        let (mut kinds, mut indexes) = (Kinds::default(), Vec::from_iter(range.clone()));
+        let mut last = None;
         for retry in 0..=RETRIES {
             let mut done = 0;
             let plans = indexes.iter().map(|it| variation(*it));
             outcome.found = self.find(plans, 1.0, |result| {
                 outcome.variations += u64::from(kinds.add(indexes[done], &result, checker));
+                last = last.max((retry == 0 && !result.is_empty_run()).then_some(indexes[done]));
                 done += 1;
                 done as u64 >= nearby::ROUND && optional.is_spent()
             })?;
-            let round = count.div_ceil(nearby::ROUND) + retry;
+            // A later round of a pair or a cut has other calls.
+            let round = match plan.resend() {
+                Some(_) => range.start / nearby::ROUND,
+                None => range.end.div_ceil(nearby::ROUND) + retry,
+            };
             indexes = Vec::from_iter(kinds.undecided.keys().map(|it| round * nearby::ROUND + it));
             if outcome.found.is_some() || indexes.is_empty() {
                 break;
@@ -164,7 +199,7 @@ impl Search<'_, '_> {
                 "the bug may have moved, because the plan has no verdict with {about}: {reason}"
             )
         });
-        Ok(())
+        Ok(last)
     }
 
     /// Returns the multiple of the plan's work with which the service makes the regression's calls,

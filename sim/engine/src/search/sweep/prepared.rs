@@ -169,7 +169,7 @@ impl PreparedSweep {
         })
     }
 
-    /// Gives each scenario with `crash_points` as many seeds as it needs to cover them.
+    /// Gives each scenario with `crash_points` or `requests` as many seeds as it needs to cover them.
     pub fn with_all_crash_points(mut self) -> PreparedSweep {
         for entry in &mut self.manifest.scenarios {
             entry.seed_count = entry.measurements.as_ref().and_then(|it| it.seeds_needed());

@@ -116,7 +116,7 @@ pub(crate) struct SeedRun {
     pub(crate) test: TestFacts,
     /// The [`SeedTask::trace`] with which to repeat a failure that has not been saved.
     pub(super) trace: Option<(SimTime, SimTime)>,
-    /// Likewise, the [`SeedTask::concluded`].
+    /// The [`SeedTask::concluded`] for a repeat of this run.
     pub(super) concluded: Option<Concluded>,
 }
 
