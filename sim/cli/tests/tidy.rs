@@ -481,6 +481,10 @@ const MAY_NAME_A_SERVICE: &[(&str, &str)] = &[
     ("sim/bench/src/differential.rs", "tests the etcd model"),
     ("sim/cli/src/main.rs", "registers the built-in packs"),
     (
+        "sim/scenario/src/requests/varying.rs",
+        "lists the usual names of counters",
+    ),
+    (
         "sim/supervisor/src/linux/calls/table.rs",
         "names the system calls of inotify",
     ),

@@ -4,7 +4,7 @@ use crate::{
     clients::standby::Standby,
     phases::work_limit::WorkLimit,
     record::{history_sink::HistorySink, recorder::Recorder, time_limits::is_quick_error},
-    requests::CallWatch,
+    requests::CallTap,
     trial::{CLOCK_RESTORED, NO_TRIAL, Trial},
 };
 use squall_effect::{Exemption, Party};
@@ -48,7 +48,7 @@ pub(crate) struct RunContext {
     /// The result of [`changes_members`], which nodes need even in the setup phase.
     pub(crate) may_change_members: bool,
     /// The observer of calls, if the plan has a `resend` section.
-    pub(crate) call_watch: Option<Arc<CallWatch>>,
+    pub(crate) call_tap: Option<Arc<CallTap>>,
     pub(crate) standby: Arc<Standby>,
     pub(crate) work: Arc<WorkLimit>,
 }

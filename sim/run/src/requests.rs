@@ -5,8 +5,8 @@ mod recorder;
 mod script;
 mod sender;
 mod story;
-mod watch;
+mod tap;
 
 pub use control::{Control, Order};
 pub(crate) use script::perform;
-pub(crate) use watch::CallWatch;
+pub(crate) use tap::CallTap;

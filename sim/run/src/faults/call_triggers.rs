@@ -227,7 +227,7 @@ impl CallTriggers {
                 .recorder
                 .with_assertions(|it| it.await_message(message));
         }
-        let is_needed = survey.is_some() || context.call_watch.is_some() || !groups.is_empty();
+        let is_needed = survey.is_some() || context.call_tap.is_some() || !groups.is_empty();
         let triggers = Arc::new(CallTriggers {
             context: Arc::downgrade(context),
             membership: Arc::downgrade(membership),
@@ -300,8 +300,8 @@ impl CallObserver for CallTriggers {
             return false;
         };
         let at = context.now();
-        if let (Some(watch), Side::Before) = (&context.call_watch, side)
-            && watch.before_call(at, node, call)
+        if let (Some(tap), Side::Before) = (&context.call_tap, side)
+            && tap.before_call(at, node, call)
         {
             return true;
         }
@@ -381,11 +381,7 @@ impl CallObserver for CallTriggers {
     }
 
     fn delay(&self, node: NodeId, call: &NodeCall) -> Option<Duration> {
-        self.context
-            .upgrade()?
-            .call_watch
-            .as_ref()?
-            .delay(node, call)
+        self.context.upgrade()?.call_tap.as_ref()?.delay(node, call)
     }
 
     fn count_system_call(&self) {

@@ -28,7 +28,7 @@ use crate::{
         tee::tee,
     },
     recovery::heal::with_background,
-    requests::CallWatch,
+    requests::CallTap,
     trial::Trial,
 };
 use squall_collections::internal::Collect;
@@ -237,10 +237,10 @@ fn attempt(
         if needs_messages(&branch.plan) {
             machine.relay_messages();
         }
-        let watch = |_| Arc::new(CallWatch::new(node_hosts(&branch.plan)));
-        let call_watch = branch.plan.resend().map(watch);
-        if let Some(watch) = &call_watch {
-            machine.intercept_messages(watch.clone());
+        let tap = |_| Arc::new(CallTap::new(node_hosts(&branch.plan)));
+        let call_tap = branch.plan.resend().map(tap);
+        if let Some(tap) = &call_tap {
+            machine.intercept_messages(tap.clone());
         }
         let whole = setup.is_none().then(|| branch.plan.clone());
         let context = Arc::new(RunContext {
@@ -257,7 +257,7 @@ fn attempt(
             suspended: Default::default(),
             extended_end: Default::default(),
             may_change_members: changes_members(&branch.plan),
-            call_watch,
+            call_tap,
             standby: Arc::default(),
             work: Arc::default(),
         });

@@ -8,7 +8,7 @@
 use super::{
     control::{Control, Order},
     sender::{RETRY_INTERVAL, Reply, Sender, TIMEOUT},
-    watch::{CallWatch, FAULT, Hit},
+    tap::{CallTap, FAULT, Hit},
 };
 use crate::{
     clients::command_clients::CommandClients, context::RunContext,
@@ -60,23 +60,23 @@ pub(crate) async fn perform(
     has_begun: &Notify,
 ) {
     let context = &*interpreter.context;
-    let watch = context
-        .call_watch
+    let tap = context
+        .call_tap
         .as_deref()
-        .expect("a plan with `resend` has a watch");
+        .expect("a plan with `resend` has a tap");
     if resend.request.is_none() {
         for _ in 0..if survey.is_some() { 2 } else { 1 } {
-            watch.record_execution(context.now());
+            tap.record_execution(context.now());
             commands.run_each_once().await;
         }
-        survey.inspect(|it| it.set_requests(watch.take_recording()));
+        survey.inspect(|it| it.set_requests(tap.take_recording()));
         let event = RACES_UNTESTED;
         return context.record(EntryKind::Event { event, node: None });
     }
     let mut script = Script {
         interpreter,
         context,
-        watch,
+        tap,
         sender: Sender {
             context,
             process: commands.process(),
@@ -88,7 +88,7 @@ pub(crate) async fn perform(
         record: ResendRecord::default(),
     };
     script.record.unreached = script.run(has_begun).await.err();
-    [script.record.calls, script.record.main_calls] = watch.with_story(|it| it.to_lines());
+    [script.record.calls, script.record.main_calls] = tap.with_story(|it| it.to_lines());
     if script.record.unreached.is_none() && script.control == Control::default() {
         run_checks(&interpreter.context, &interpreter.membership, true).await;
     }
@@ -102,7 +102,7 @@ fn lacks_value(step: &Step) -> String {
 struct Script<'r> {
     interpreter: &'r Interpreter,
     context: &'r RunContext,
-    watch: &'r CallWatch,
+    tap: &'r CallTap,
     sender: Sender<'r>,
     resend: &'r Resend,
     control: Control,
@@ -215,9 +215,9 @@ impl Script<'_> {
 
     /// Sends one of the pair, and adds it to the story.
     async fn tell(&self, index: usize, step: &Step, attempts: usize) -> Reply {
-        self.watch.with_story(|it| it.is_running[index] = true);
+        self.tap.with_story(|it| it.is_running[index] = true);
         let reply = self.persist(step, attempts).await;
-        self.watch.with_story(|it| {
+        self.tap.with_story(|it| {
             it.is_running[index] = false;
             it.add(index, &format!("gets {}", reply.answer.status));
         });
@@ -260,14 +260,14 @@ impl Script<'_> {
         let (mut own, mut other) = (Box::pin(timed(0, first)), Box::pin(timed(1, second)));
         let (mut hit, mut early) = (None, None);
         if this.resend.interrupt.is_some() {
-            this.watch.aim(this.resend);
+            this.tap.aim(this.resend);
             tokio::select! {
                 biased;
-                () = this.watch.has_hit.notified() => hit = this.watch.disarm(),
+                () = this.tap.has_hit.notified() => hit = this.tap.disarm(),
                 (reply, _) = &mut own => return Err(this.not_reached(first, &reply)),
             }
             let holds_call = this.resend.interrupt == Some(Interruption::HoldCall);
-            this.watch.with_story(|it| {
+            this.tap.with_story(|it| {
                 it.is_running[0] = false;
                 if !holds_call {
                     it.stress_last();
@@ -289,7 +289,7 @@ impl Script<'_> {
             // A thread that is held before a change to a file continues by itself.
             let held = hit.as_ref().and_then(|it| it.call.as_ref());
             context.sleep(GAP * held.is_some().into()).await;
-            this.watch.with_story(|it| {
+            this.tap.with_story(|it| {
                 let is_waiting = std::mem::replace(&mut it.is_running, [true, false])[1];
                 if let Some((connection, kind, text)) = held.filter(|_| holds_call) {
                     it.call(Some(*connection), *kind, text);
@@ -314,10 +314,10 @@ impl Script<'_> {
     async fn cut(&mut self, step: &Step) -> Result<[Option<Reply>; 2], String> {
         let this = &*self;
         let mut sent = Box::pin(maybe_done(this.tell(0, step, 1)));
-        this.watch.aim(this.resend);
+        this.tap.aim(this.resend);
         let is_hit = tokio::select! {
             biased;
-            () = this.watch.has_hit.notified() => true,
+            () = this.tap.has_hit.notified() => true,
             () = async {
                 (&mut sent).await;
                 this.context.sleep(this.settling() * this.resend.background.into()).await;
@@ -326,9 +326,9 @@ impl Script<'_> {
         if let Some(reply) = (!is_hit).then(|| sent.as_mut().take_output()).flatten() {
             return Err(this.not_reached(step, &reply));
         }
-        let Hit { caller, text, .. } = this.watch.disarm().expect("the watch has fired");
+        let Hit { caller, text, .. } = this.tap.disarm().expect("the tap has fired");
         let killed = (this.resend.interrupt == Some(Interruption::Kill)).then_some(caller);
-        this.watch.with_story(|it| {
+        this.tap.with_story(|it| {
             it.stress_last();
             it.add(
                 0,

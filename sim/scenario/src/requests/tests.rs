@@ -1,3 +1,5 @@
+//! Tests of the pairs and cuts that a recorded suite yields.
+
 use super::{
     Call, CallKind, Cases, Recorded, Recording, RequestsSection, Resend, leaves, pattern_of,
 };

@@ -1,3 +1,5 @@
+//! Tests of the decoding of whole requests and responses.
+
 use super::*;
 use crate::{framing::http2, hpack::encode_stateless};
 

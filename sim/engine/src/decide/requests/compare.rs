@@ -154,6 +154,16 @@ pub(super) fn difference(
     later.or_else(|| repeated_number(resend, run, reference, noise))
 }
 
+/// True if a reference has refused a request because its data or its login is gone. A service that has its
+/// own response for that also gives it to a later read, which cannot have a conflict.
+fn is_gone(resend: &Resend, reference: &ResendRecord, refusal: &Answer) -> bool {
+    let later = resend.after.0.iter().zip(&reference.after);
+    let mut reads = later.filter_map(|it| it.1.as_ref().filter(|_| it.0.method() == "GET"));
+    let is_refusal = !refusal.status.is_success() && !refusal.body.is_empty();
+    GONE.contains(&refusal.status.0)
+        || (is_refusal && reads.any(|it| (it.status, &it.body) == (refusal.status, &refusal.body)))
+}
+
 fn has_same_statuses(resend: &Resend, run: &ResendRecord, reference: &ResendRecord) -> bool {
     let Some(steps) = resend.pair() else {
         return true;
@@ -164,15 +174,14 @@ fn has_same_statuses(resend: &Resend, run: &ResendRecord, reference: &ResendReco
         .map(|it| it.as_ref().map(|it| (it.status, &it.body)));
     let are_alike = resend.request == resend.with && first == second;
     let fits = |index: usize, other: usize| {
-        let (Some(own), Some(other)) = (
-            status(&run.answers[index]),
-            status(&reference.answers[other]),
-        ) else {
+        let (Some(own), Some(answer)) = (status(&run.answers[index]), &reference.answers[other])
+        else {
             return true;
         };
+        let other = answer.status;
         // Both may remove the same thing, unless each hands out something of its own for it.
         let method = steps[index].method();
-        let removes = GONE.contains(&other.0) && (method == "DELETE" || are_alike);
+        let removes = (method == "DELETE" || are_alike) && is_gone(resend, reference, answer);
         let is_repeatable = own.is_success()
             && (removes || (["PUT", "DELETE"].contains(&method) && other.is_success()));
         // A server error leaves the outcome open.

@@ -1,3 +1,5 @@
+//! Tests of the comparison between a run and its references.
+
 use super::{super::orders::candidates, *};
 use squall_scenario::parse_value;
 
@@ -44,6 +46,19 @@ fn two_successes_need_a_serial_order_unless_the_method_is_idempotent() {
         let [run, reference] = [together, in_turn].map(|it| record(it, ""));
         let found = difference(&script(method), &run, &reference, &Noise::default());
         assert_eq!(found.is_none(), is_same, "{method} {together:?}");
+    }
+}
+
+#[test]
+fn a_refusal_means_gone_only_if_a_read_gets_it_too() {
+    for (refusal, is_same) in [("no such session", true), ("already used", false)] {
+        let [run, reference] = [answer(200, ""), answer(400, refusal)].map(|second| ResendRecord {
+            answers: [answer(200, ""), second],
+            after: vec![answer(400, "no such session")],
+            ..record([200; 2], "")
+        });
+        let found = difference(&script("POST"), &run, &reference, &Noise::default());
+        assert_eq!(found.is_none(), is_same, "{refusal}");
     }
 }
 

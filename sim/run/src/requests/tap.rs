@@ -68,7 +68,7 @@ struct State {
     recorder: Option<RequestRecorder>,
 }
 
-pub(crate) struct CallWatch {
+pub(crate) struct CallTap {
     nodes: u32,
     state: Mutex<State>,
     pub(super) has_hit: Notify,
@@ -99,9 +99,9 @@ fn file_text(call: FileCall, paths: &[String]) -> String {
     format!("{} {}", call.name(), paths.join(" to "))
 }
 
-impl CallWatch {
-    pub(crate) fn new(nodes: u32) -> CallWatch {
-        CallWatch {
+impl CallTap {
+    pub(crate) fn new(nodes: u32) -> CallTap {
+        CallTap {
             nodes,
             state: Mutex::default(),
             has_hit: Notify::new(),
@@ -279,7 +279,7 @@ impl CallWatch {
     }
 }
 
-impl Interceptor for CallWatch {
+impl Interceptor for CallTap {
     fn wrote(&self, write: &RelayedWrite<'_>) {
         if let (Client, [None, Some(node)]) | (Server, [Some(node), None]) =
             (write.by, self.nodes_of(write))
