@@ -36,7 +36,7 @@ pub const BUILD_COMMAND: &str = "cargo build --release --locked --manifest-path 
 
 /// The commands with which a summary ends.
 const NEXT_STEPS: &str = "    squall run      # one seed of the first scenario
-    squall sweep    # 20 seeds of every scenario
+    squall sweep    # many seeds of every scenario
 After a failure, use `squall replay`, `squall shrink` and `squall explain`.";
 
 /// A file to write.

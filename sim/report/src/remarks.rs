@@ -20,7 +20,7 @@ const SKIPS: [(&str, &str, &str); 10] = [
     (
         "races-untested",
         "races between requests",
-        "no write could be seen: the tests use TLS, call the application directly, use neither HTTP/1 nor unary gRPC, or cannot run twice",
+        "no write could be used: `except` covers them all, or the tests use TLS, call the application directly, use neither HTTP/1 nor unary gRPC, or cannot run twice",
     ),
     (
         "faults-not-held",

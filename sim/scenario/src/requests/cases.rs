@@ -406,9 +406,12 @@ fn notes(recording: &Recording, suite: &Suite, section: &RequestsSection) -> Vec
             .any(|it| matches_method(pattern, &it.endpoint))
     };
     let unused = section.except.0.iter().filter(|it| !is_used(&it.0));
-    let mut notes = Vec::from_iter(
-        unused.map(|it| format!("`{}` in `except` matches no request of the tests", it.0)),
-    );
+    let mut notes = Vec::from_iter(unused.map(|it| {
+        format!(
+            "`{}` in `except` matches no request of the tests (case matters)",
+            it.0
+        )
+    }));
     if recording.executions[0].is_empty() {
         let reason = match recording.has_traffic {
             true => "the tests use TLS, or neither HTTP/1 nor unary gRPC",
