@@ -124,20 +124,25 @@ fn cut_summary(resend: &Resend, record: &ResendRecord, references: &[Reference])
         [false, false] => "not done",
         _ => "done",
     };
-    let mut sides = Vec::<(String, String)>::new();
-    for (reference, [own, other]) in references
-        .iter()
-        .filter_map(|it| Some((it, contrast(record, it)?)))
-    {
-        let other = format!("{}: {}", name(reference), other.trim_start_matches("then "));
-        if sides.iter().all(|it| it.1 != other) && sides.first().is_none_or(|it| it.0 == own) {
-            sides.push((own, other));
-        }
+    let mut sides = Vec::<(&str, [String; 2])>::new();
+    for reference in references {
+        let is_new = sides.iter().all(|it| it.0 != name(reference));
+        sides.extend(
+            contrast(record, reference)
+                .filter(|_| is_new)
+                .map(|it| (name(reference), it)),
+        );
     }
-    let own = sides
-        .first()
-        .map_or(String::new(), |it| format!(", {}", it.0));
-    let others = String::from_iter(sides.iter().map(|it| format!("; {}", it.1)));
+    let first = sides.first().map(|it| &it.1[0]);
+    let own = first.map_or(String::new(), |it| format!(", {it}"));
+    let others = String::from_iter(sides.iter().map(|(name, both)| {
+        let [own, other] = both.each_ref().map(|it| it.trim_start_matches("then "));
+        // Each reference may differ from the run in another response.
+        match first == Some(&both[0]) {
+            true => format!("; {name}: {other}"),
+            false => format!("; also {own}; {name}: {other}"),
+        }
+    }));
     let (name, statuses) = (
         &endpoints(resend, 0)[0],
         statuses(record, ", and its retry "),
