@@ -215,12 +215,13 @@ impl Lister<'_> {
             return;
         }
         let mut points = Vec::new();
-        for side in 0..if round == Round::Copies { 1 } else { 2 } {
-            let mut all = holds(both[side]);
+        let sides = if round == Round::Copies { 1 } else { 2 };
+        for (side, request) in both.into_iter().enumerate().take(sides) {
+            let mut all = holds(request);
             // Other pairs get only the first and the last moment before a change takes effect.
-            if round != Round::Copies && both[side].is_write {
+            if round != Round::Copies && request.is_write {
                 let last = all.iter().copied().filter(|it| it.0 == HoldCall).max();
-                let last = last.filter(|_| !is_local(both[side]));
+                let last = last.filter(|_| !is_local(request));
                 all = Vec::from_iter(all.first().copied().into_iter().chain(last));
                 all.dedup();
             }
