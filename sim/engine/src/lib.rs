@@ -61,6 +61,7 @@ pub mod internal;
 pub mod interrupt;
 mod lab;
 mod later;
+mod line;
 mod plural;
 pub mod portable;
 pub mod process;

@@ -4,6 +4,7 @@ use crate::{
     Error, Systems, input,
     lab::{change::Change, simulate::require_finished},
     later::find_violation,
+    line::single_line,
     run::{CheckedRun, first_violation, run_changed},
 };
 use serde::{Deserialize, Serialize};
@@ -241,11 +242,6 @@ pub(crate) fn has_bug(target: Option<&Target>, result: &RunResult) -> bool {
 fn causes_in(finding: &RunFinding) -> [Option<&str>; 2] {
     let stable = finding.stable_name.as_ref().unwrap_or(&finding.fingerprint);
     [stable, &finding.fingerprint].map(|it| it.splitn(3, '/').nth(2))
-}
-
-/// Replaces control characters with spaces, so that `text` is one line and safe for a terminal.
-pub(crate) fn single_line(text: &str) -> String {
-    text.replace(char::is_control, " ")
 }
 
 /// The rule for choosing one of a run's violations.

@@ -15,6 +15,12 @@ use std::collections::BTreeMap;
 
 const DEADLINE_ADVICE: &str = "state `liveness.within` to make that a violation";
 
+/// The label of the remark on pairs and cuts.
+pub(crate) const ENDPOINTS: &str = "endpoints";
+
+/// The most characters of a list of endpoints.
+const LIST_MAX: usize = 4_000;
+
 /// The events that mark an omitted check, each with that check and the reason.
 const SKIPS: [(&str, &str, &str); 10] = [
     (
@@ -77,6 +83,34 @@ pub(crate) struct Remark {
     pub(crate) details: Vec<String>,
     /// True if it says that something was not tested, or not required.
     pub(crate) is_limit: bool,
+}
+
+impl Endpoints {
+    fn remark(&self) -> Option<Remark> {
+        let lists = [("paired", &self.paired), ("cut", &self.cut)]
+            .into_iter()
+            .filter(|it| !it.1.is_empty());
+        let lists = lists.map(|(label, all)| {
+            let names = Vec::from_iter(all.iter().map(String::as_str));
+            one_line(&format!("{label}: {}", names.join(", ")), LIST_MAX)
+        });
+        let errors = self.errors.iter().map(|it| {
+            one_line(
+                &format!("a server error, but no damage: {it}"),
+                2 * EXAMPLE_MAX,
+            )
+        });
+        (!self.is_empty()).then(|| Remark {
+            label: ENDPOINTS,
+            text: format!(
+                "{} passed a pair, and {} a cut",
+                count(self.paired.len() as u64, "endpoint"),
+                self.cut.len()
+            ),
+            details: lists.chain(errors).collect(),
+            is_limit: false,
+        })
+    }
 }
 
 /// The runs in which one thing was late.

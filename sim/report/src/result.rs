@@ -318,10 +318,13 @@ impl RunResult {
         let findings = verdicts.clone().filter_map(|(name, it)| match it {
             Verdict::Valid => None,
             Verdict::Unknown(reason) => Some(RunFinding::undecided(name, reason.clone())),
-            Verdict::Invalid(witness) => Some(
-                RunFinding::of(name, &finding_of(name, witness, history))
-                    .with_request_cause(history),
-            ),
+            Verdict::Invalid(witness) => {
+                let mut finding = RunFinding::of(name, &finding_of(name, witness, history));
+                if let Some(cause) = Cause::of_requests(finding.subject.as_ref(), history) {
+                    finding.cause = Some(cause.into());
+                }
+                Some(finding)
+            }
         });
         let (mut findings, main) = (Vec::from_iter(findings), fingerprint(&report.verdicts));
         findings.dyn_sort_by_key(|it| Some(it.violation()) != main);

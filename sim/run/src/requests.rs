@@ -1,6 +1,7 @@
 //! Records the requests of the user's tests, and sends them again as a plan's `resend` section says.
 
 mod control;
+mod encodings;
 mod recorder;
 mod script;
 mod sender;

@@ -8,6 +8,7 @@
 //! Nothing here decides a verdict. The engine compares each run with undisturbed ones.
 
 mod cases;
+mod fit;
 mod leaves;
 mod recording;
 mod resend;
@@ -20,8 +21,9 @@ mod variables;
 mod varying;
 
 pub(crate) use cases::Cases;
+pub(crate) use fit::why_unfit;
 pub use leaves::{Leaf, field_of, header_leaves, is_at_or_below, leaves, pattern_of};
 pub use recording::{Call, CallKind, Recorded, Recording};
+pub(crate) use resend::RequestsSection;
 pub use resend::{Interruption, Resend};
-pub(crate) use resend::{RequestsSection, why_unfit};
 pub use step::{Address, Header, Keep, Step};

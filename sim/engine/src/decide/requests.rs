@@ -15,12 +15,14 @@ mod account;
 mod compare;
 mod memo;
 mod orders;
+mod reruns;
 
-pub(crate) use memo::{Concluded, Memo, ResendJob};
+pub(crate) use memo::{Concluded, Memo};
+pub(crate) use reruns::ResendJob;
 
 use crate::{Error, Systems, lab::change::Change, lab::further_runs};
 use compare::{Difference, Noise};
-use memo::Reruns;
+use reruns::Reruns;
 use squall_history::internal::{Agreement, Comparison, Notice, ResendRecord, resent};
 use squall_run::{
     Run,

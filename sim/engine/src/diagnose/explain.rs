@@ -29,9 +29,10 @@ use crate::{
         executor::Executor,
         experiment::{AttemptProgress, Lab, Store, SystemName, describe_runs, find_failure},
     },
+    line::single_line,
     plural::plural,
     scenario::{load_plan, without_regression},
-    violation::{Selection, saved_target, single_line},
+    violation::{Selection, saved_target},
 };
 use runner::Runner;
 use squall_history::SimTime;

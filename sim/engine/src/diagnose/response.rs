@@ -1,10 +1,6 @@
 //! Traces the messages that led to the last successful response in the evidence for a violation.
 
-use crate::{
-    Error, Systems,
-    lab::simulate,
-    violation::{Failure, single_line},
-};
+use crate::{Error, Systems, lab::simulate, line::single_line, violation::Failure};
 use serde::{Deserialize, Serialize};
 use squall_history::{ClientId, Entry, OpEnd, Party, SimTime, View};
 use squall_run::{Destination, RunOptions, causal_chain, internal::Traffic};

@@ -20,9 +20,10 @@ use crate::{
         executor::Executor,
         experiment::{AttemptProgress, Experiment, Lab, Sample, Store, SystemName, Timings},
     },
+    line::single_line,
     scaffold::is_valid_name,
     scenario::{load_plan, without_regression},
-    violation::{Target, saved_target, single_line},
+    violation::{Target, saved_target},
 };
 use measure::{Candidate, Measurement};
 use squall_input::internal::atomic;

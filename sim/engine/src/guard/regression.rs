@@ -19,9 +19,10 @@ use crate::{
         executor::Executor,
         experiment::{Experiment, Lab, Store, Tally, Timings, rate::CONFIDENCE},
     },
+    line::single_line,
     plural::plural,
     scenario::LoadedScenario,
-    violation::{Target, has_bug, saved_target, single_line},
+    violation::{Target, has_bug, saved_target},
 };
 use squall_judge::current_fingerprint;
 use squall_report::{KnownFailures, Record, RunReport, TestResult, internal::RunResult};

@@ -24,9 +24,10 @@ use crate::{
             rate::{CONFIDENCE, lowest_excluded, percent},
         },
     },
+    line::single_line,
     plural::plural,
     scenario::load_plan,
-    violation::{Target, has_bug, single_line},
+    violation::{Target, has_bug},
 };
 use evidence::{Evidence, TIMINGS_IF_FAILING};
 use search::{Outcome, Search};

@@ -24,9 +24,10 @@ use crate::{
         change::Change,
         executor::{Executor, Job},
     },
+    line::single_line,
     plural::plural,
     run::differs_from_clone,
-    violation::{Target, single_line},
+    violation::Target,
 };
 use serde::{Deserialize, Serialize};
 use squall_history::{SimTime, stream};

@@ -11,9 +11,9 @@ pub use error::{BisectError, EndProblem, RangeEnd};
 use crate::{
     Error, Systems,
     guard::regression::{self, attempt_plan},
+    line::single_line,
     process::this_program,
     project, scenario,
-    violation::single_line,
 };
 use service::Service;
 use squall_report::{KnownFailures, Record};

@@ -1,6 +1,6 @@
 //! Collects the tests' requests in a probe, with the calls that each causes.
 
-use super::sender::{body_text, decoded_credentials};
+use super::encodings::{body_text, decoded_credentials};
 use squall_collections::internal::DynSort;
 use squall_history::{NodeId, SimTime};
 use squall_machine::internal::RelayedWrite;

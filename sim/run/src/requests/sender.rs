@@ -1,8 +1,7 @@
 //! Sends one request of a plan on a new connection, from the host of the commands.
 
+use super::encodings::{body_text, encoded_credentials};
 use crate::context::RunContext;
-use base64::{Engine as _, engine::general_purpose::STANDARD};
-use flate2::read::{GzDecoder, ZlibDecoder};
 use squall_env::Net;
 use squall_history::{
     SimTime,
@@ -14,7 +13,7 @@ use squall_wire::{
     ConnectionEnd::{Client, Server},
     internal::{Exchange, Exchanges, HttpMessage},
 };
-use std::{io::Read, net::SocketAddr, sync::Arc, time::Duration};
+use std::{net::SocketAddr, sync::Arc, time::Duration};
 use tokio::{
     io::{AsyncReadExt, AsyncWriteExt},
     sync::oneshot,
@@ -26,49 +25,8 @@ pub(super) const TIMEOUT: Duration = Duration::from_secs(60);
 /// The interval at which a refused connection is tried again.
 pub(super) const RETRY_INTERVAL: Duration = Duration::from_millis(100);
 
-/// The most bytes of a decompressed body, and the characters of a request's body that reports show.
-const BODY_MAX: u64 = 1 << 20;
+/// The most characters of a request's body that reports show.
 const SENT_MAX: usize = 200;
-
-const BASIC: &str = "Basic ";
-
-/// Returns a header with its credentials in plain text, in which variables can be found.
-pub(super) fn decoded_credentials((name, value): (String, String)) -> (String, String) {
-    let encoded = value
-        .strip_prefix(BASIC)
-        .filter(|_| name == "authorization");
-    let plain = encoded.and_then(|it| String::from_utf8(STANDARD.decode(it).ok()?).ok());
-    let plain = plain.filter(|it| it.contains(':') && !it.contains(char::is_control));
-    (name, plain.map_or(value, |it| format!("{BASIC}{it}")))
-}
-
-/// The inverse of [`decoded_credentials`].
-fn encoded_credentials(name: &str, value: &str) -> (String, String) {
-    let plain = value
-        .strip_prefix(BASIC)
-        .filter(|it| name == "authorization" && it.contains(':'));
-    let encoded = plain.map(|it| format!("{BASIC}{}", STANDARD.encode(it)));
-    (
-        name.to_string(),
-        encoded.unwrap_or_else(|| value.to_string()),
-    )
-}
-
-/// Returns the decompressed body of a response.
-pub(super) fn body_text(response: &HttpMessage) -> String {
-    let (raw, mut body) = (&response.body[..], Vec::new());
-    let result = match response.header("content-encoding") {
-        Some("gzip") => GzDecoder::new(raw).take(BODY_MAX).read_to_end(&mut body),
-        Some("deflate") => ZlibDecoder::new(raw).take(BODY_MAX).read_to_end(&mut body),
-        _ => Ok(0),
-    };
-    String::from_utf8_lossy(if result.is_ok_and(|len| len > 0) {
-        &body
-    } else {
-        raw
-    })
-    .into_owned()
-}
 
 /// The response to a request, and the values that later ones can take from it.
 pub(super) struct Reply {

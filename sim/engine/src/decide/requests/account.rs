@@ -1,7 +1,7 @@
 //! Words the conclusion about a pair or a cut.
 
 use super::{Reference, compare::Difference};
-use crate::violation::single_line;
+use crate::line::single_line;
 use squall_history::internal::{Agreement, Answer, Comparison, ResendRecord};
 use squall_scenario::internal::requests::{Interruption, Resend, field_of};
 

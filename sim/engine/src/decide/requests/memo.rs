@@ -1,21 +1,13 @@
-//! Makes the reruns of a `resend` section. All seeds with one script share its references.
+//! Keeps the references and conclusions of a process. All seeds with one script share its references.
 
-use crate::{
-    Error, Systems,
-    lab::{change::Change, executor::Job, further_runs, simulate},
-};
 use serde::{Deserialize, Serialize};
-use sha2::{Digest, Sha256};
 use squall_history::{
     Entry,
     internal::{Comparison, ResendRecord, resent},
 };
-use squall_run::internal::{Control, Trial};
-use squall_scenario::Plan;
 use std::{
     collections::BTreeMap,
     sync::{Arc, Mutex, MutexGuard, PoisonError},
-    time::Duration,
 };
 
 /// The bytes of responses above which a process forgets its references.
@@ -60,7 +52,11 @@ impl Memo {
             .map(|it| it.1)
     }
 
-    fn store(&self, key: Vec<u8>, record: Arc<ResendRecord>) {
+    pub(super) fn find(&self, key: &[u8]) -> Option<Arc<ResendRecord>> {
+        self.lock().records.get(key).cloned()
+    }
+
+    pub(super) fn store(&self, key: Vec<u8>, record: Arc<ResendRecord>) {
         let known = &mut *self.lock();
         known.bytes += record
             .after
@@ -72,70 +68,5 @@ impl Memo {
             (known.records, known.bytes) = Default::default();
         }
         known.records.insert(key, record);
-    }
-}
-
-/// A rerun with a control. It returns its record and its CPU time.
-#[derive(Serialize, Deserialize)]
-pub(crate) struct ResendJob(Change);
-
-impl Job for ResendJob {
-    const NAME: &'static str = "resend";
-    type Output = (Box<ResendRecord>, Duration);
-
-    fn execute(self, plan: &Plan, systems: &Systems) -> Result<Self::Output, Error> {
-        let run = simulate::unchecked(plan, &self.0, systems)?;
-        let (record, _) =
-            resent(&run.history).ok_or_else(|| Error::harness("it sent no requests"))?;
-        Ok((record, run.cpu))
-    }
-}
-
-pub(super) struct Reruns<'r> {
-    plan: &'r Plan,
-    change: &'r Change,
-    systems: &'r Systems,
-    /// The plan without its faults, its interruption and its labels.
-    undisturbed: Plan,
-    pub(super) cpu: Duration,
-}
-
-impl<'r> Reruns<'r> {
-    pub(super) fn new(plan: &'r Plan, change: &'r Change, systems: &'r Systems) -> Reruns<'r> {
-        let resend = plan.resend().expect("the plan has requests").undisturbed();
-        let mut calm = plan.clone().into_scenario().with_resend(resend);
-        (calm.faults, calm.about, calm.seed, calm.regression) = Default::default();
-        Reruns {
-            plan,
-            change,
-            systems,
-            undisturbed: Plan::try_from(calm).expect("a plan without its faults is a plan"),
-            cpu: Duration::ZERO,
-        }
-    }
-
-    /// Runs the plan with `control`.
-    pub(super) fn run(&mut self, control: Control) -> Result<Arc<ResendRecord>, Error> {
-        let trial = Trial {
-            control,
-            ..Trial::default()
-        };
-        let (plan, change) = match control.order {
-            Some(_) => (&self.undisturbed, Change::default().with_trial(trial)),
-            None => (self.plan, self.change.with_trial(trial)),
-        };
-        let reseeded = control
-            .is_shifted
-            .then(|| plan.with_world_seed(!plan.world_seed()));
-        let plan = reseeded.as_ref().unwrap_or(plan);
-        let key = Sha256::digest(format!("{change:?} {}", plan.to_yaml_text())).to_vec();
-        if let Some(known) = self.systems.memo().lock().records.get(&key) {
-            return Ok(known.clone());
-        }
-        let (record, cpu) = further_runs::launch(ResendJob(change), plan, self.systems)?;
-        let record = Arc::<ResendRecord>::from(record);
-        self.cpu += cpu;
-        self.systems.memo().store(key, record.clone());
-        Ok(record)
     }
 }

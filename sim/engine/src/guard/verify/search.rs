@@ -10,7 +10,7 @@ use crate::{
         budget::Budget,
         experiment::{Experiment, Lab},
     },
-    violation::single_line,
+    line::single_line,
 };
 use squall_history::IncidentKind;
 use squall_report::{RunStatus, internal::RunResult};

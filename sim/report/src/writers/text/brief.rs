@@ -4,7 +4,7 @@ use crate::{
     Record, RunStatus, Sweep,
     bugs::CauseLine,
     plain::{count, flat, one_line},
-    requests::ENDPOINTS,
+    remarks::ENDPOINTS,
 };
 
 /// The most characters of the example of what was not tested.

@@ -1,0 +1,77 @@
+//! Makes the reruns of a `resend` section.
+
+use crate::{
+    Error, Systems,
+    lab::{change::Change, executor::Job, further_runs, simulate},
+};
+use serde::{Deserialize, Serialize};
+use sha2::{Digest, Sha256};
+use squall_history::internal::{ResendRecord, resent};
+use squall_run::internal::{Control, Trial};
+use squall_scenario::Plan;
+use std::{sync::Arc, time::Duration};
+
+/// A rerun with a control. It returns its record and its CPU time.
+#[derive(Serialize, Deserialize)]
+pub(crate) struct ResendJob(Change);
+
+impl Job for ResendJob {
+    const NAME: &'static str = "resend";
+    type Output = (Box<ResendRecord>, Duration);
+
+    fn execute(self, plan: &Plan, systems: &Systems) -> Result<Self::Output, Error> {
+        let run = simulate::unchecked(plan, &self.0, systems)?;
+        let (record, _) =
+            resent(&run.history).ok_or_else(|| Error::harness("it sent no requests"))?;
+        Ok((record, run.cpu))
+    }
+}
+
+pub(super) struct Reruns<'r> {
+    plan: &'r Plan,
+    change: &'r Change,
+    systems: &'r Systems,
+    /// The plan without its faults, its interruption and its labels.
+    undisturbed: Plan,
+    pub(super) cpu: Duration,
+}
+
+impl<'r> Reruns<'r> {
+    pub(super) fn new(plan: &'r Plan, change: &'r Change, systems: &'r Systems) -> Reruns<'r> {
+        let resend = plan.resend().expect("the plan has requests").undisturbed();
+        let mut calm = plan.clone().into_scenario().with_resend(resend);
+        (calm.faults, calm.about, calm.seed, calm.regression) = Default::default();
+        Reruns {
+            plan,
+            change,
+            systems,
+            undisturbed: Plan::try_from(calm).expect("a plan without its faults is a plan"),
+            cpu: Duration::ZERO,
+        }
+    }
+
+    /// Runs the plan with `control`.
+    pub(super) fn run(&mut self, control: Control) -> Result<Arc<ResendRecord>, Error> {
+        let trial = Trial {
+            control,
+            ..Trial::default()
+        };
+        let (plan, change) = match control.order {
+            Some(_) => (&self.undisturbed, Change::default().with_trial(trial)),
+            None => (self.plan, self.change.with_trial(trial)),
+        };
+        let reseeded = control
+            .is_shifted
+            .then(|| plan.with_world_seed(!plan.world_seed()));
+        let plan = reseeded.as_ref().unwrap_or(plan);
+        let key = Sha256::digest(format!("{change:?} {}", plan.to_yaml_text())).to_vec();
+        if let Some(known) = self.systems.memo().find(&key) {
+            return Ok(known);
+        }
+        let (record, cpu) = further_runs::launch(ResendJob(change), plan, self.systems)?;
+        let record = Arc::<ResendRecord>::from(record);
+        self.cpu += cpu;
+        self.systems.memo().store(key, record.clone());
+        Ok(record)
+    }
+}
