@@ -38,6 +38,11 @@ pub mod requests {
         Address, Call, CallKind, Header, Interruption, Keep, Leaf, Recorded, Recording, Resend,
         Step, field_of, header_leaves, is_at_or_below, leaves, pattern_of,
     };
+
+    /// Gives the facts about a probe run the requests that it has recorded.
+    pub fn add_recording(observed: &mut crate::probe::Observed, recording: Recording) {
+        observed.requests = recording;
+    }
 }
 
 /// A copy of [`REGISTRY`](crate::faults::REGISTRY). Each crate that names that constant compiles

@@ -204,7 +204,7 @@ fn run_probe(request: &str, systems: &Systems) -> Result<Observed, Error> {
     observed.add_calls(&survey.records());
     let links = survey.links();
     observed.add_links(&links.topology, &links.series);
-    observed.requests = survey.take_requests();
+    squall_scenario::internal::requests::add_recording(&mut observed, survey.take_requests());
     observed.prints = survey.prints();
     observed.add_reached(&run.history, survey.reached());
     let view = squall_history::View::new(&run.history);

@@ -126,8 +126,7 @@ pub struct Observed {
     pub(super) places: Places,
     /// The requests of the tests, if the plan records them.
     #[serde(default)]
-    #[doc(hidden)]
-    pub requests: Recording,
+    pub(crate) requests: Recording,
     pub(super) end: Duration,
     /// The first checker whose verdict is not `valid`, if the run was checked.
     pub failed_checker: Option<String>,
