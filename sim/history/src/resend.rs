@@ -54,14 +54,14 @@ pub struct Answer {
     pub body: String,
 }
 
-/// What a plan's `resend` section has observed. A request that was not sent has no answer.
+/// The results of a plan's `resend` section. A request that was not sent has no response.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ResendRecord {
-    /// The answers to the request, and to its partner or its retry.
+    /// The responses to the request, and to its partner or its retry.
     pub answers: [Option<Answer>; 2],
     /// The index of the one that arrived last.
     pub last: usize,
-    /// The answers to the later requests.
+    /// The responses to the later requests.
     pub after: Vec<Option<Answer>>,
     /// The call at which the request was interrupted.
     pub call: Option<String>,
@@ -106,7 +106,7 @@ pub struct Comparison {
     /// For a violation, the requests and their calls.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub details: Vec<String>,
-    /// The same, with only the calls that matter most.
+    /// The most important of `calls`.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub brief: Vec<String>,
 }

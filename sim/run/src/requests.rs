@@ -1,4 +1,4 @@
-//! Records the requests of the user's tests, and sends them again as a plan's `resend` section says.
+//! Records the requests of the user's tests, and sends them again as a plan's `resend` section specifies.
 
 mod control;
 mod encodings;

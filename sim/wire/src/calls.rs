@@ -1,4 +1,4 @@
-//! Tells the calls that read a dependency from those that change it.
+//! Distinguishes the calls that read a dependency from those that change it.
 //!
 //! This only chooses where a request is interrupted, so a wrong guess can hide a bug, but cannot raise
 //! a false alarm.

@@ -72,7 +72,7 @@ fn content(bytes: &[u8], depth: usize) -> String {
     }
 }
 
-/// The prefixes of the JSON strings that stand for other types.
+/// The prefixes of the JSON strings that represent other types.
 const BYTES: &str = "bytes:";
 const FIXED32: &str = "fixed32:";
 const FIXED64: &str = "fixed64:";

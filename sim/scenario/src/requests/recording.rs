@@ -39,7 +39,7 @@ pub struct Recorded {
     pub headers: Vec<(String, String)>,
     /// The body.
     pub body: String,
-    /// True if each character of `body` stands for a byte.
+    /// True if each character of `body` represents a byte.
     pub is_binary: bool,
     /// The status of the response.
     pub status: Status,

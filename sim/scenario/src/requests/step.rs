@@ -152,7 +152,7 @@ impl Step {
         self.send.0.split(' ').next().unwrap_or_default()
     }
 
-    /// Returns whether the method promises to change nothing.
+    /// Returns whether the method is read-only.
     pub fn is_safe(&self) -> bool {
         ["GET", "HEAD", "OPTIONS", "PROPFIND", "REPORT"].contains(&self.method())
     }

@@ -88,7 +88,7 @@ fn without_polls(all: &[Recorded]) -> Vec<&Recorded> {
 /// of the others.
 fn twins(recording: &Recording) -> (Vec<[&Recorded; 2]>, usize) {
     let [first, second] = recording.executions.each_ref().map(|it| without_polls(it));
-    // A generated name may lack digits, but then the order and the methods still tell.
+    // A generated name may lack digits, but then the order and the methods still identify it.
     let method = |it: &&Recorded| (it.line.split(' ').next().map(String::from), it.status);
     if first.iter().map(method).eq(second.iter().map(method)) && is_same_order(&first, &second) {
         return (first.into_iter().zip(second).map(Into::into).collect(), 0);

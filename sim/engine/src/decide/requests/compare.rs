@@ -46,7 +46,7 @@ pub(super) enum Difference {
 }
 
 /// The parts of responses that a later start has changed. The pair has the indexes 0 and 1, and the
-/// later requests follow. The empty pattern stands for a whole response.
+/// later requests follow. The empty pattern represents a whole response.
 #[derive(Default)]
 pub(super) struct Noise(BTreeMap<usize, BTreeSet<String>>);
 
