@@ -166,7 +166,7 @@ fn probes_run_in_the_workers_of_a_test() {
     let reports = tempfile::tempdir().unwrap();
     let (_, output) = run_test("a_test_calibrates_its_scenario", &[], reports.path());
     assert!(
-        output.contains("probe runs") && !output.contains("are defaults"),
+        output.contains("probe run") && !output.contains("are defaults"),
         "{output}"
     );
 }

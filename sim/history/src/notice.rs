@@ -146,7 +146,7 @@ impl fmt::Display for Notice {
                     "has restarted gracefully at {signalled} (dropped requests: {count})"
                 )
             }
-            Notice::Resent(_) => f.write_str("has answered the requests that were sent again"),
+            Notice::Resent(_) => f.write_str("has responded to the requests that were sent again"),
             Notice::Compared(comparison) => write!(f, "was sent {}", comparison.summary),
             Notice::Assertions(_) => f.write_str("is at the end of the run"),
         }

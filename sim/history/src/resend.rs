@@ -71,6 +71,9 @@ pub struct ResendRecord {
     pub calls: Vec<String>,
     /// The few of those that matter most.
     pub main_calls: Vec<String>,
+    /// The number of changes other than removals, of the request that has made fewer.
+    #[serde(default)]
+    pub fewest_changes: usize,
     /// If the run has tested nothing, the reason.
     pub unreached: Option<String>,
 }

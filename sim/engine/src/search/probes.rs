@@ -93,9 +93,10 @@ fn measure_from(
     lines.extend(notes);
     if !lines.is_empty() {
         let mut text = format!("{name}:");
-        text.extend(
-            (probes > 0).then(|| format!(" measured in {probes} probe runs ({cpu_s:.1} CPU-s)")),
-        );
+        text.extend((probes > 0).then(|| {
+            let runs = if probes == 1 { "run" } else { "runs" };
+            format!(" measured in {probes} probe {runs} ({cpu_s:.1} CPU-s)")
+        }));
         text.extend(
             (cached > 0)
                 .then(|| format!(", {cached} of them cached (SQUALL_CACHE=0 repeats them)")),

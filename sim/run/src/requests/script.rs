@@ -35,7 +35,7 @@ const RACES_UNTESTED: Event = Event::custom(&EventKind {
 /// The least time that the service gets to settle.
 const SETTLING: Duration = Duration::from_secs(1);
 
-/// The later start of a patient run, so that a clock's next minute does not begin at the same step.
+/// The later start of a run that waits for `patience`, so that a clock's next minute does not begin at the same step.
 const PATIENT_START: Duration = Duration::from_secs(7);
 
 /// The additional pause before each part of a shifted run, which changes times in whole seconds.
@@ -89,6 +89,7 @@ pub(crate) async fn perform(
     };
     script.record.unreached = script.run(has_begun).await.err();
     [script.record.calls, script.record.main_calls] = tap.with_story(|it| it.to_lines());
+    script.record.fewest_changes = tap.with_story(|it| it.changes[0].min(it.changes[1]));
     if script.record.unreached.is_none() && script.control == Control::default() {
         run_checks(&interpreter.context, &interpreter.membership, true).await;
     }
@@ -171,7 +172,7 @@ impl Script<'_> {
         pair.map(|it| it.wait).fold(SETTLING, Duration::max)
     }
 
-    /// Lets the service settle. In a patient run, a long wait takes the plan's `patience` more.
+    /// Lets the service settle. With `is_patient`, a long wait takes the plan's `patience` more.
     async fn settle(&self, is_long: bool) {
         let further = self.resend.patience * (is_long && self.control.is_patient).into();
         self.context

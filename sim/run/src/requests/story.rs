@@ -17,6 +17,11 @@ const RESULT_MAX: usize = 60;
 /// The length from which a word with a digit is abbreviated, and the length of the abbreviation.
 const ID_LENGTHS: [usize; 2] = [24, 8];
 
+/// The first words of the calls that store nothing: they remove data, or complete other calls.
+const STORING_NOTHING: [&str; 10] = [
+    "commit", "del", "delete", "end", "hdel", "remove", "srem", "sync", "unlink", "zrem",
+];
+
 /// Returns `text` with its long ids abbreviated, and cut after `limit` characters.
 pub(super) fn shortened(text: &str, limit: usize) -> String {
     let is_in_word = |c: char| c.is_ascii_alphanumeric() || c == '-';
@@ -49,6 +54,8 @@ pub(super) struct Story {
     stressed: Option<usize>,
     /// Whether each request has been sent, has no response, and is not held.
     pub(super) is_running: [bool; 2],
+    /// For each request, the number of its changes other than removals.
+    pub(super) changes: [usize; 2],
     /// For each connection, the request that used it last, and the line that awaits a result.
     connections: BTreeMap<u64, (Option<usize>, Option<usize>)>,
 }
@@ -77,6 +84,13 @@ impl Story {
             [false, true] => Some(1),
             _ => connection.and_then(|it| self.connections.get(&it)?.0),
         };
+        let verb = text.split(|it: char| !it.is_ascii_alphabetic()).next();
+        let verb = verb.unwrap_or_default().to_ascii_lowercase();
+        if kind != CallKind::Read && !STORING_NOTHING.contains(&&*verb) {
+            for index in owner.map_or(0..=1, |it| it..=it) {
+                self.changes[index] += 1;
+            }
+        }
         let line = self.push(owner, Some(kind), text);
         self.connections
             .extend(connection.map(|it| (it, (owner, line))));

@@ -25,7 +25,7 @@ arguments! {
 }
 
 words! {
-    /// What happens to a request at one of its calls.
+    /// The way in which a request is interrupted at one of its calls.
     pub enum Interruption, "an interruption" {
         /// The call waits while the other request runs.
         HoldCall = "hold-call",
@@ -50,7 +50,7 @@ impl Interruption {
 arguments! {
     /// The requests that a plan sends in place of its workloads. Without `request`, it only runs the tests.
     pub struct Resend, "`resend`" {
-        /// what happens to `request`. If omitted, it is sent at the same time as `with`
+        /// the interruption of `request`. If omitted, it is sent at the same time as `with`
         interrupt: Option<Interruption>,
         /// the number of the call at which that happens, among those that make a change
         call: Number<1, 1_000_000> = Number(1),

@@ -100,7 +100,7 @@ as_line!(
 );
 
 arguments! {
-    /// A request. `${NAME}` stands for a variable, and `${NAME:url}` for its percent-encoded form.
+    /// A request. `${NAME}` is replaced by a variable, and `${NAME:url}` by its percent-encoded form.
     pub struct Step, "a request" {
         /// the method and the target
         send: Line,
@@ -112,7 +112,7 @@ arguments! {
         headers: List<Header>,
         /// the body
         body: Prose = Prose(String::new()),
-        /// whether each character of the body stands for a byte
+        /// whether each character of the body represents a byte
         binary: bool = false,
         /// the variables that its response sets
         keep: List<Keep>,

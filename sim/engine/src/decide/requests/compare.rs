@@ -14,16 +14,11 @@ use squall_scenario::internal::requests::{
 };
 use std::collections::{BTreeMap, BTreeSet};
 
-/// The statuses with which a service reports that something is gone: the data, or the login for it.
-const GONE: [u16; 7] = [
-    401,
-    403,
-    404,
-    410,
-    Status::GRPC + 5,
-    Status::GRPC + 7,
-    Status::GRPC + 16,
-];
+/// The statuses with which a service reports that a login has ended.
+const LOGGED_OUT: [u16; 2] = [401, Status::GRPC + 16];
+
+/// The statuses with which it reports that data is gone, or the right to see it.
+const GONE: [u16; 5] = [403, 404, 410, Status::GRPC + 5, Status::GRPC + 7];
 
 /// The sorted values of a body, by the pattern of their paths. The order of a list does not count.
 type Fields = BTreeMap<String, Vec<String>>;
@@ -161,27 +156,42 @@ fn is_gone(resend: &Resend, reference: &ResendRecord, refusal: &Answer) -> bool 
     let mut reads = later.filter_map(|it| it.1.as_ref().filter(|_| it.0.method() == "GET"));
     let is_refusal = !refusal.status.is_success() && !refusal.body.is_empty();
     GONE.contains(&refusal.status.0)
+        || LOGGED_OUT.contains(&refusal.status.0)
         || (is_refusal && reads.any(|it| (it.status, &it.body) == (refusal.status, &refusal.body)))
+}
+
+/// True if two copies have only taken something away, so that neither has gained from the other's delay.
+/// `refusal` is the response that one of them gets in turn. A logout may also mark its session as ended.
+fn have_only_removed(resend: &Resend, run: &ResendRecord, refusal: Status) -> bool {
+    let (Some(step), [Some(one), Some(other)]) = (&resend.request, &run.answers) else {
+        return false;
+    };
+    let earlier = resend.before.0.iter().flat_map(|it| leaves(&it.body.0));
+    let stored = BTreeSet::from_iter(earlier.map(|it| it.value));
+    let hands_out = leaves(&one.body).iter().any(|it| {
+        is_generated(resend, step, &pattern_of(&it.path))
+            || (stored.contains(&it.value) && !["", "null", "true", "false"].contains(&&*it.value))
+    });
+    let is_logout = step.body.0.is_empty() && LOGGED_OUT.contains(&refusal.0);
+    resend.request == resend.with
+        && (one.status, &one.body) == (other.status, &other.body)
+        && !hands_out
+        && run.fewest_changes <= usize::from(is_logout)
 }
 
 fn has_same_statuses(resend: &Resend, run: &ResendRecord, reference: &ResendRecord) -> bool {
     let Some(steps) = resend.pair() else {
         return true;
     };
-    let [first, second] = run
-        .answers
-        .each_ref()
-        .map(|it| it.as_ref().map(|it| (it.status, &it.body)));
-    let are_alike = resend.request == resend.with && first == second;
     let fits = |index: usize, other: usize| {
         let (Some(own), Some(answer)) = (status(&run.answers[index]), &reference.answers[other])
         else {
             return true;
         };
         let other = answer.status;
-        // Both may remove the same thing, unless each hands out something of its own for it.
         let method = steps[index].method();
-        let removes = (method == "DELETE" || are_alike) && is_gone(resend, reference, answer);
+        let removes = (method == "DELETE" || have_only_removed(resend, run, other))
+            && is_gone(resend, reference, answer);
         let is_repeatable = own.is_success()
             && (removes || (["PUT", "DELETE"].contains(&method) && other.is_success()));
         // A server error leaves the outcome open.

@@ -50,6 +50,37 @@ fn two_successes_need_a_serial_order_unless_the_method_is_idempotent() {
 }
 
 #[test]
+fn a_token_is_spent_twice_if_both_copies_store_or_receive_something() {
+    for (body, refusal, fewest_changes, response, is_same) in [
+        ("", 404, 0, r#"{"ok": true}"#, true),
+        ("", 404, 1, "", false),
+        ("", 401, 1, "", true),
+        ("", 401, 2, "", false),
+        ("new password", 401, 1, "", false),
+        ("", 404, 0, r#"{"text": "the secret"}"#, false),
+        ("", 404, 0, r#"{"id": 7}"#, false),
+    ] {
+        let step = format!("{{ send: POST /a, body: '{body}' }}");
+        let before = r#"[{ send: POST /b, body: '{"text": "the secret", "once": true}' }]"#;
+        let text = format!(
+            "{{ to: 'n1:80', varying: [id], before: {before}, request: {step}, with: {step} }}"
+        );
+        let [run, reference] = [200, refusal].map(|second| ResendRecord {
+            answers: [answer(200, response), answer(second, response)],
+            fewest_changes,
+            ..ResendRecord::default()
+        });
+        let script = parse_value("script", &text).unwrap();
+        let found = difference(&script, &run, &reference, &Noise::default());
+        assert_eq!(
+            found.is_none(),
+            is_same,
+            "{refusal} {fewest_changes} {response}"
+        );
+    }
+}
+
+#[test]
 fn a_refusal_means_gone_only_if_a_read_gets_it_too() {
     for (refusal, is_same) in [("no such session", true), ("already used", false)] {
         let [run, reference] = [answer(200, ""), answer(400, refusal)].map(|second| ResendRecord {
