@@ -73,6 +73,8 @@ struct State {
     bugs: BTreeSet<BugKey>,
     /// The number of saved runs with each appearance, and their CPU-seconds.
     saved: BTreeMap<String, (usize, f64)>,
+    /// The appearances at an endpoint whose run is saved, or about to be.
+    claimed: BTreeSet<String>,
 }
 
 /// The bugs that a sweep has found, and the cost of its experiments. The default one only tests for
@@ -211,16 +213,19 @@ impl Ledger {
         let mut state = self.state();
         if result.kept.is_some() {
             let saved = state.saved.entry(Ledger::appearance(result)).or_default();
-            // All failures of one endpoint are one bug.
-            let is_placed = result
-                .findings
-                .iter()
-                .any(|it| matches!(it.subject, Some(Subject::Endpoint(_))));
             *saved = (
-                saved.0 + if is_placed { SAVED_MIN } else { 1 },
+                saved.0 + if is_at_endpoint(result) { SAVED_MIN } else { 1 },
                 saved.1 + result.cpu_s,
             );
         }
+    }
+
+    /// Returns whether another job is saving a run with the bug of `result`. If not, the caller must.
+    pub(crate) fn is_claimed(&self, result: &RunResult) -> bool {
+        self.options.cheap_repeats
+            && result.filed_violation().is_some()
+            && is_at_endpoint(result)
+            && !self.state().claimed.insert(Ledger::appearance(result))
     }
 
     /// Returns the manifestation of a failure, and all checkers that report it. A further checker is
@@ -380,6 +385,12 @@ impl Ledger {
         }
         Ok(())
     }
+}
+
+/// Returns whether a failure belongs to an endpoint. All such failures of one endpoint are one bug.
+fn is_at_endpoint(result: &RunResult) -> bool {
+    let mut subjects = result.findings.iter().map(|it| &it.subject);
+    subjects.any(|it| matches!(it, Some(Subject::Endpoint(_))))
 }
 
 #[cfg(test)]

@@ -172,7 +172,8 @@ impl<'a> Launcher<'a> {
     ) -> Result<SeedRun, Error> {
         let mut first_try = request.clone();
         // A known failure may hide a new one, under which the run must then be saved.
-        if !recheck && self.known.is_empty() {
+        let may_stay_unsaved = !recheck && self.known.is_empty();
+        if may_stay_unsaved {
             first_try.task.saved_enough = self.causes.saved_enough();
         }
         let mut first = self.execute(&first_try, recheck.then_some(&files[0]), false)?;
@@ -197,7 +198,8 @@ impl<'a> Launcher<'a> {
                 && self.causes.may_test(&first.record, &self.known, case)
         });
         let (is_unsaved, tested) = (
-            first_try.task.is_probable_repeat(&first.record),
+            first_try.task.is_probable_repeat(&first.record)
+                || (may_stay_unsaved && first.is_cloned && self.causes.is_claimed(&first.record)),
             first.record.clone(),
         );
         let mut run = match (is_unsaved, first.is_cloned) {
