@@ -112,4 +112,8 @@ pub struct Comparison {
     /// The most important of `calls`.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub brief: Vec<String>,
+    /// For a race, the results that together differ from every serial order. Each has the index of a
+    /// response, where the pair has 0 and 1, and the values at a pattern. The empty pattern has the status.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub signs: Vec<(usize, String, Vec<String>)>,
 }

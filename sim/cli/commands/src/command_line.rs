@@ -78,7 +78,7 @@ pub(crate) enum Command {
     Bisect(commands::bisect::Args),
     /// Rebuild this program with profile-guided optimization
     Tune(commands::tune::Args),
-    /// Write a saved run as one file, to replay on another machine
+    /// Write a saved run as one file for another machine, or as a script for a real kernel
     Export(commands::export::Args),
     /// Save a failing plan as a regression test, which every sweep runs first
     Keep(commands::keep::Args),

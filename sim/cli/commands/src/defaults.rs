@@ -130,7 +130,7 @@ impl Defaults {
         let file = project.file.system.as_ref()?;
         let is_needless = given.has("run_programs")
             || !(given.lacks("system") && given.accepts("node_binary") || given.name == "new")
-            || (given.name == "export" && !given.has("portable"));
+            || (given.name == "export" && !given.has("portable") && !given.has("standalone"));
         if is_needless {
             return None;
         }
@@ -175,7 +175,8 @@ impl Defaults {
     /// Returns the system file of the sweep whose failure was chosen, if the command lacks one. It is
     /// only shown, because a saved run must not start programs.
     pub(crate) fn system_of_latest_failure(&self, given: &Invocation) -> Option<PathBuf> {
-        let needs_system = given.lacks("system") && given.name != "export";
+        let needs_system =
+            given.lacks("system") && (given.name != "export" || given.has("standalone"));
         let (_, runs) = self
             .values
             .iter()

@@ -125,12 +125,18 @@ impl SystemOptions {
         }
     }
 
-    fn overrides(&self) -> Result<Overrides, Error> {
+    pub(crate) fn overrides(&self) -> Result<Overrides, Error> {
         let mut overrides = Overrides::default();
         (overrides.binary, overrides.role_binaries) = by_role("--node-binary", &self.node_binary)?;
         (overrides.upgrade_binary, overrides.role_upgrade_binaries) =
             by_role("--upgrade-binary", &self.upgrade_binary)?;
         Ok(overrides)
+    }
+
+    /// Loads the system file, if one was given.
+    pub(crate) fn file(&self) -> Result<Option<SystemFile>, Error> {
+        let file = self.system.as_deref().map(SystemFile::load);
+        file.transpose().map_err(convert)
     }
 
     pub(crate) fn is_given(&self) -> bool {
@@ -229,13 +235,8 @@ impl SystemOptions {
 
     /// Returns the name of each role, with the keys that it gets from Compose files.
     pub(crate) fn resolved_roles(&self) -> Result<Vec<(String, String)>, Error> {
-        let file = self
-            .system
-            .as_deref()
-            .map(SystemFile::load)
-            .transpose()
-            .map_err(convert)?;
-        Ok(file
+        Ok(self
+            .file()?
             .iter()
             .flat_map(squall_binary::internal::resolved_roles)
             .collect())

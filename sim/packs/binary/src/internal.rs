@@ -5,3 +5,5 @@ pub use crate::file::{
 };
 pub use crate::inputs::user_builds::stale_program_warning;
 pub use crate::nodes::images::{image_problems, is_path as is_image_path, load as load_image};
+
+pub use crate::standalone::{HiddenSecrets, SCRIPT, Standalone, Violation};

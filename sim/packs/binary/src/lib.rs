@@ -24,6 +24,7 @@ mod needs;
 mod nodes;
 mod output;
 mod pack;
+mod standalone;
 mod suite;
 #[cfg(test)]
 mod tests;

@@ -327,6 +327,10 @@ pub struct RolePattern {
 }
 
 impl RolePattern {
+    pub fn as_str(&self) -> &str {
+        self.pattern.0.as_str()
+    }
+
     pub fn has_term(&self) -> bool {
         self.pattern
             .0

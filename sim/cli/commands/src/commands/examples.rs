@@ -13,7 +13,7 @@ const SCENARIOS: &[(&str, &str)] = include!(concat!(env!("OUT_DIR"), "/examples.
 
 /// The path and contents of each bundled system file, of its scripts and scenarios, and of the
 /// schema.
-const SYSTEM_FILES: &[(&str, &str)] = include!(concat!(env!("OUT_DIR"), "/systems.rs"));
+pub(super) const SYSTEM_FILES: &[(&str, &str)] = include!(concat!(env!("OUT_DIR"), "/systems.rs"));
 
 #[derive(clap::Args)]
 pub(crate) struct Args {

@@ -1,7 +1,9 @@
-//! `squall export`: writes a saved run as one file, for use on another machine.
+//! `squall export`: writes a saved run as one file for another machine, or as a script.
 
 #[cfg(feature = "binary")]
 mod portable;
+#[cfg(feature = "binary")]
+mod standalone;
 
 use crate::system_file::SystemOptions;
 use squall_engine::{Error, Exit, Systems, artifacts::SavedRun, bundle};
@@ -24,16 +26,23 @@ pub(crate) struct Args {
     #[cfg(feature = "binary")]
     #[arg(long, requires = "portable", help_heading = "Binaries")]
     dry_run: bool,
+    /// Instead, write a Python script that tries the failure on a real kernel without Squall, and a
+    /// draft bug report, to this new directory. RUN can then be a plan too
+    #[cfg(feature = "binary")]
+    #[arg(long, value_name = "DIR", conflicts_with_all = ["out", "portable"])]
+    standalone: Option<PathBuf>,
 }
 
 #[cfg_attr(not(feature = "binary"), expect(unused_variables))]
 pub(crate) fn run(args: &Args, options: &SystemOptions, systems: &Systems) -> Result<Exit, Error> {
     #[cfg(feature = "binary")]
-    if args.portable {
+    if let Some(dir) = &args.standalone {
+        return standalone::run(&args.plan, dir, options, systems);
+    } else if args.portable {
         return portable::run(args, options, systems);
     } else if !options.as_arguments().is_empty() {
         return Err(Error::Usage(format!(
-            "`{}` has no effect here: add `--portable` to export its programs",
+            "`{}` has no effect here: add `--portable` to export its programs, or `--standalone`",
             options.as_arguments()[0].0
         )));
     }

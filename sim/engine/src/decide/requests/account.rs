@@ -4,6 +4,7 @@ use super::{Reference, compare::Difference};
 use crate::line::single_line;
 use squall_history::internal::{Agreement, Answer, Comparison, ResendRecord};
 use squall_scenario::internal::requests::{Interruption, Resend, field_of};
+use std::collections::BTreeSet;
 
 /// The most characters of a value, and the most values of a field, that a summary shows.
 const VALUE_MAX: usize = 40;
@@ -28,6 +29,7 @@ pub(super) fn untested(resend: &Resend, reason: &str) -> Comparison {
         cause: String::new(),
         details: vec![],
         brief: vec![],
+        signs: vec![],
     }
 }
 
@@ -164,6 +166,32 @@ fn cause(resend: &Resend, record: &ResendRecord) -> String {
     }
 }
 
+/// Returns the statuses of the pair, and a result that differs from each reference.
+fn signs(record: &ResendRecord, references: &[Reference]) -> Vec<(usize, String, Vec<String>)> {
+    let answers = Vec::from_iter(record.answers.iter().chain(&record.after));
+    let status = |index: usize| {
+        let status = answers[index].as_ref().map_or(0, |it| it.status.0);
+        (index, String::new(), vec![status.to_string()])
+    };
+    let mut all = BTreeSet::from([status(0), status(1)]);
+    for reference in references {
+        match &reference.difference {
+            Some(Difference::Repeated { pattern, values }) => {
+                let own = &values[1 - reference.record.last];
+                all.extend([0, 1].map(|it| (it, pattern.clone(), vec![own.clone()])));
+            }
+            Some(Difference::Later { index, values }) => {
+                let own = values
+                    .clone()
+                    .map(|(pattern, [own, _])| (index + 2, pattern, own));
+                all.extend(own.into_iter().chain([status(index + 2)]));
+            }
+            Some(Difference::Statuses) | None => {}
+        }
+    }
+    Vec::from_iter(all)
+}
+
 pub(super) fn comparison(
     agreement: Agreement,
     resend: &Resend,
@@ -181,7 +209,11 @@ pub(super) fn comparison(
         cause: String::new(),
         details: vec![],
         brief: vec![],
+        signs: vec![],
     };
+    if agreement == Agreement::Race {
+        comparison.signs = signs(record, references);
+    }
     if matches!(agreement, Agreement::Race | Agreement::HalfDone) {
         let sent = |it: &Answer| format!("{} {}", it.request, it.sent).trim_end().to_string();
         let [first, second] = record.answers.each_ref().map(|it| it.as_ref().map(sent));

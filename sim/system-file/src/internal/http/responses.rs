@@ -8,6 +8,7 @@ use squall_scenario::{
     language::{Check, Value, arguments, as_written},
     yaml::{Kind, Node},
 };
+use std::ops::RangeInclusive;
 
 /// The meaning of a response.
 #[derive(Clone, Copy, Debug, PartialEq)]
@@ -61,8 +62,7 @@ arguments! {
 }
 
 impl Responses {
-    /// Returns whether the rules for `meaning` match a response, or `None` if there are none.
-    pub fn matches(&self, meaning: Meaning, status: u16, body: &str) -> Option<bool> {
+    fn listed(&self, meaning: Meaning) -> Option<&[Rule]> {
         let rules = match meaning {
             Meaning::NotFound => &self.not_found,
             Meaning::Conflict => &self.conflict,
@@ -70,7 +70,21 @@ impl Responses {
             Meaning::Unknown => &self.unknown,
             Meaning::Ok => &self.ok,
         };
-        Some(rules.as_ref()?.0.iter().any(|Rule(rule)| {
+        Some(&rules.as_ref()?.0)
+    }
+
+    /// Returns the statuses and the pattern of each rule for `meaning`, or `None` if there are none.
+    pub fn rules(&self, meaning: Meaning) -> Option<Vec<(RangeInclusive<u16>, &str)>> {
+        let rules = self.listed(meaning)?.iter().map(|Rule(rule)| {
+            let statuses = rule.status.as_ref().map_or(0..=999, |it| it.0.clone());
+            (statuses, rule.body.as_ref().map_or("", |it| it.0.as_str()))
+        });
+        Some(rules.collect())
+    }
+
+    /// Returns whether the rules for `meaning` match a response, or `None` if there are none.
+    pub fn matches(&self, meaning: Meaning, status: u16, body: &str) -> Option<bool> {
+        Some(self.listed(meaning)?.iter().any(|Rule(rule)| {
             let has_status = |wanted: &Status| wanted.0.contains(&status);
             rule.status.as_ref().is_none_or(has_status)
                 && rule.body.as_ref().is_none_or(|text| text.0.is_match(body))
@@ -80,7 +94,7 @@ impl Responses {
 
 /// One status, or a class of them such as `5xx`.
 #[derive(Clone, Debug, PartialEq)]
-pub struct Status(std::ops::RangeInclusive<u16>);
+pub struct Status(RangeInclusive<u16>);
 
 impl Value for Status {
     as_written!();

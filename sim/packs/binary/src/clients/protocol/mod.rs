@@ -8,4 +8,5 @@ mod sender;
 mod tests;
 
 pub(crate) use generic::GenericTransport;
+pub(crate) use http::HttpRequest;
 pub(crate) use json_lines::nodes_variable;

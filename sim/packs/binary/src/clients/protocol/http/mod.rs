@@ -8,11 +8,11 @@ mod render;
 mod tests;
 
 pub(super) use network::Network;
+pub(crate) use render::HttpRequest;
 
 use super::sender::{Attempted, RequestClient};
 use crate::file::{Fields, Http, Meaning, NodeInfo, RequestTemplate};
 use connection::{Connection, HttpResponse};
-use render::HttpRequest;
 use serde_json::Value as Json;
 use squall_env::LocalInstant;
 use squall_generic::{Action, OpSpec, Request, Response, Returns};

@@ -3,7 +3,7 @@
 use crate::file::{Escape, Fields, Http, RequestTemplate};
 use percent_encoding::{AsciiSet, CONTROLS, utf8_percent_encode};
 use squall_generic::OpSpec;
-use std::{fmt, net::SocketAddr};
+use std::{collections::BTreeMap, fmt, net::SocketAddr};
 
 /// The characters that are encoded if they appear literally in a path.
 const NOT_IN_PATH: &AsciiSet = &CONTROLS
@@ -19,7 +19,7 @@ const JSON: &str = "application/json";
 const FORM: &str = "application/x-www-form-urlencoded";
 const TEXT: &str = "text/plain";
 
-pub(super) struct HttpRequest {
+pub(crate) struct HttpRequest {
     pub(super) method: String,
     pub(super) path: String,
     headers: Vec<(String, String)>,
@@ -36,7 +36,7 @@ fn looks_like_json(source: &str) -> bool {
 }
 
 impl HttpRequest {
-    pub(super) fn new(
+    pub(crate) fn new(
         http: &Http,
         template: &RequestTemplate,
         op: Option<&OpSpec>,
@@ -100,6 +100,16 @@ impl HttpRequest {
     pub(super) fn closes(&self) -> bool {
         let connection = self.header("connection");
         connection.is_some_and(|value| value.eq_ignore_ascii_case("close"))
+    }
+
+    /// Returns the request for an exported script.
+    pub(crate) fn to_json(&self) -> serde_json::Value {
+        serde_json::json!({
+            "method": self.method,
+            "path": utf8_percent_encode(&self.path, NOT_IN_PATH).to_string(),
+            "headers": BTreeMap::from_iter(self.headers.clone()),
+            "body": self.body,
+        })
     }
 
     pub(super) fn encode(&self, address: SocketAddr) -> Vec<u8> {

@@ -1,0 +1,176 @@
+//! Translates the effects of faults into calls of the runtime.
+
+use super::python::literal;
+use serde_json::Value as Json;
+use squall_history::{
+    Effect, EffectChange as Change, EffectResult, Link, NodeId, Party, PowerLoss,
+};
+use squall_scenario::{ClusterView, DiskAccess, DiskChange, Plan};
+
+/// The kinds of fault of the runtime. The control omits the first one that a script has.
+pub(super) const KINDS: [&str; 10] = [
+    FAILING_DEVICE,
+    INJECTED_ERROR,
+    FULL_DISK,
+    "power loss",
+    "wipe",
+    "partition",
+    SLOW_DISK,
+    "pause",
+    "kill",
+    "stop",
+];
+pub(super) const FAILING_DEVICE: &str = "failing device";
+pub(super) const INJECTED_ERROR: &str = "injected error";
+pub(super) const FULL_DISK: &str = "full disk";
+pub(super) const SLOW_DISK: &str = "slow disk";
+
+/// A call of the runtime.
+pub(super) struct Action {
+    pub(super) code: String,
+    /// The kind of fault that it begins or, if `ends` is set, ends.
+    pub(super) kind: &'static str,
+    pub(super) ends: bool,
+    pub(super) needs_reads: bool,
+}
+
+fn action(kind: &'static str, ends: bool, code: String) -> Action {
+    Action {
+        code: format!("run.{code}"),
+        kind,
+        ends,
+        needs_reads: false,
+    }
+}
+
+fn links(links: &[Link]) -> String {
+    Vec::from_iter(links.iter().map(|(from, to)| format!("\"{from}>{to}\""))).join(", ")
+}
+
+/// Returns the change to a disk that the history describes as `how`.
+fn disk_change(plan: &Plan, node: NodeId, how: &str) -> Option<DiskChange> {
+    let names = plan
+        .planned_faults()
+        .iter()
+        .filter_map(|it| it.bind.clone());
+    let view = ClusterView {
+        nodes: (1..=plan.nodes()).map(NodeId).collect(),
+        clients: vec![],
+        leader: Some(node),
+        subject: Some(Party::Node(node)),
+        holder: None,
+        bound: names.map(|it| (it, vec![Party::Node(node)])).collect(),
+    };
+    let mut effects = plan
+        .planned_faults()
+        .iter()
+        .flat_map(|it| it.fault.effects(&view));
+    effects.find_map(|(_, effect)| match effect {
+        squall_scenario::Effect::DegradeDisk { change, .. } if change.to_string() == how => {
+            Some(change)
+        }
+        _ => None,
+    })
+}
+
+fn disk_actions(node: NodeId, change: &DiskChange) -> Option<Vec<Action>> {
+    let (on, errno, rate) = match change {
+        DiskChange::Errors { on, errno, rate } | DiskChange::SingleError { on, errno, rate } => {
+            (on, errno, rate)
+        }
+        DiskChange::Full { leaves } => {
+            return Some(vec![action(
+                FULL_DISK,
+                false,
+                format!("fill_disk(\"{node}\", leaves={leaves})"),
+            )]);
+        }
+        DiskChange::Slow(by) => {
+            let code = format!(
+                "slow_syncs(\"{node}\", {})",
+                ((by.min + by.max) / 2).as_secs_f64()
+            );
+            return Some(vec![action(SLOW_DISK, false, code)]);
+        }
+        DiskChange::Misdirect { .. } => return None,
+    };
+    let mut options = String::new();
+    if rate.numerator < rate.denominator {
+        options += &format!(
+            ", rate={}",
+            f64::from(rate.numerator) / f64::from(rate.denominator)
+        );
+    }
+    if matches!(change, DiskChange::SingleError { .. }) {
+        options += ", once=True";
+    }
+    let mut others = Vec::from_iter(
+        on.iter()
+            .filter(|it| **it != DiskAccess::Sync)
+            .map(|it| it.name()),
+    );
+    others.dedup();
+    let injected = (!others.is_empty()).then(|| {
+        let (calls, error) = (literal(&Json::from(others)), errno.name());
+        Action {
+            needs_reads: on.contains(&DiskAccess::Read),
+            ..action(
+                INJECTED_ERROR,
+                false,
+                format!("inject_errors(\"{node}\", {calls}, \"{error}\"{options})"),
+            )
+        }
+    });
+    let device = (on.contains(&DiskAccess::Sync)).then(|| {
+        action(
+            FAILING_DEVICE,
+            false,
+            format!("fail_device(\"{node}\"{options})"),
+        )
+    });
+    Some(injected.into_iter().chain(device).collect())
+}
+
+/// Returns the calls that perform an effect, or `None` if a script cannot.
+pub(super) fn actions(plan: &Plan, effect: &Effect) -> Option<Vec<Action>> {
+    use EffectResult::{Armed, NoTarget, NotHit, Refused, Spared, Stopped};
+    // A host whose program is down can still lose power.
+    let is_power_loss =
+        matches!(effect.change, Change::PowerLoss { .. }) && effect.result == NoTarget;
+    if matches!(effect.result, Armed | NoTarget | NotHit | Refused | Spared) && !is_power_loss {
+        return Some(vec![]);
+    }
+    let ends = effect.result == Stopped;
+    let one = |kind, code| Some(vec![action(kind, ends, code)]);
+    match (&effect.change, &effect.on[..]) {
+        (Change::Load { .. } | Change::Nothing, _) => Some(vec![]),
+        (Change::Healed, _) => Some(vec![action("", true, "heal()".into())]),
+        (Change::Cut { links: cut }, _) if cut.is_empty() => Some(vec![]),
+        (Change::Cut { links: cut }, _) if ends => {
+            one("partition", format!("reconnect({})", links(cut)))
+        }
+        (Change::Cut { links: cut }, _) => one("partition", format!("partition({})", links(cut))),
+        (change, [Party::Node(node)]) => match change {
+            Change::Boot => one("", format!("start(\"{node}\")")),
+            Change::Kill => one("kill", format!("kill(\"{node}\")")),
+            Change::Wipe => one("wipe", format!("wipe(\"{node}\")")),
+            Change::Pause if ends => one("pause", format!("resume(\"{node}\")")),
+            Change::Pause => one("pause", format!("pause(\"{node}\")")),
+            Change::Stop { signal } => one(
+                "stop",
+                format!("stop(\"{node}\", {})", literal(&signal[..].into())),
+            ),
+            Change::PowerLoss { unsynced } if *unsynced != PowerLoss::Torn => {
+                one("power loss", format!("cut_power(\"{node}\")"))
+            }
+            Change::Disk { how } => {
+                let begun = disk_actions(*node, &disk_change(plan, *node, how)?)?.into_iter();
+                let end =
+                    |it: Action| action(it.kind, true, format!("end(\"{node}\", \"{}\")", it.kind));
+                Some(begun.map(|it| if ends { end(it) } else { it }).collect())
+            }
+            _ => None,
+        },
+        _ => None,
+    }
+}

@@ -1,0 +1,47 @@
+"""Helpers for commands, waits and secrets."""
+
+from __future__ import annotations
+
+import os
+import re
+import subprocess
+import time
+from pathlib import Path
+from typing import Any, Callable
+
+# A tmpfs that exists only in the mount namespace of one run.
+WORK = Path("/run/rig")
+Json = dict[str, Any]
+
+
+class NotReached(Exception):
+    """The run cannot continue, so it shows nothing."""
+
+
+def call(*words: object) -> str:
+    """Runs a tool without a shell, and returns its output."""
+    result = subprocess.run([str(it) for it in words], stdin=subprocess.DEVNULL, capture_output=True, text=True, errors="replace")
+    if result.returncode:
+        raise NotReached(f"`{words[0]}` failed: {result.stderr.strip()}")
+    return result.stdout
+
+
+def until(test: Callable[[], object], seconds: float, step: float = 0.005) -> bool:
+    """Returns whether `test` became true in time."""
+    deadline = time.monotonic() + seconds
+    while not test():
+        if time.monotonic() > deadline:
+            return False
+        time.sleep(step)
+    return True
+
+
+def with_secrets(text: str) -> str:
+    """Replaces each `<secret:NAME>` by the variable RIG_NAME, or else by a dummy value."""
+    return re.sub(r"<secret:(\w+)>", lambda it: os.environ.get(f"RIG_{it[1]}", f"dummy-{it[1]}"), text)
+
+
+def short(value: object, limit: int = 40) -> str:
+    """Returns a value in a form that is safe to print."""
+    text = repr(value)
+    return text if len(text) <= limit else f"{text[:limit]}..."

@@ -1,0 +1,159 @@
+"""The ways in which a run can fail. A script looks for one, and each returns what it has observed, if anything."""
+
+from __future__ import annotations
+
+import math
+import time
+from concurrent.futures import ThreadPoolExecutor
+from dataclasses import dataclass, replace
+from typing import Callable
+
+from .clients import Record
+from .cluster import PATIENCE
+from .common import Json, NotReached, short, until
+from .node import Machine
+from .run import Run
+from .web import as_text
+
+Symptom = Callable[[Run], "str | None"]
+
+
+@dataclass
+class Exit:
+    """A node exits by itself, although its disk has had no error since it started."""
+
+    name: str
+
+    def __call__(self, run: Run) -> str | None:
+        node = run.nodes[self.name]
+        until(lambda: node.is_ready() or not node.is_running(), PATIENCE, 0.02)
+        if not until(lambda: not node.is_running(), 3) or node.was_stopped or not node.process:
+            return None
+        if node.has_had_disk_error:
+            raise NotReached(f"{node.name} exited after a disk error, which may be deliberate")
+        return f"{node.name} exited with status {node.process.poll()} after printing {node.last_line()}"
+
+
+@dataclass
+class NoService:
+    """Without any fault, one node or every node fails a request for so many seconds."""
+
+    seconds: float
+    on_every_node: bool = True
+
+    def __call__(self, run: Run) -> str | None:
+        def error_of(node: Machine) -> str:
+            record, probe = Record(run.data["probe"] or {}, 0), run.data["probe"]
+            if not probe:
+                return "" if until(node.is_ready, self.seconds, 0.1) else f"{node.name}: not ready"
+            is_served = until(lambda: run.clients[probe["client"]].attempt(record, node, max(2, run.data["timeout"])), self.seconds, 0.2)
+            return "" if is_served else record.error
+
+        run.heal()
+        nodes = run.serving() if run.data["probe"] else list(run.nodes.values())
+        with ThreadPoolExecutor(len(nodes)) as threads:
+            errors = list(filter(None, threads.map(error_of, nodes)))
+        if errors and (len(errors) == len(nodes) or not self.on_every_node):
+            return f"{len(errors)} of {len(nodes)} nodes did not serve for {self.seconds:g} s after the faults: {errors[0]!r}"
+        return None
+
+
+def read_all(run: Run, nodes: list[Machine] | None = None) -> list[Record]:
+    reads = [run.perform(it, nodes) for it in run.data["reads"]]
+    if failed := next((it for it in reads if not it.is_ok()), None):
+        raise NotReached(f"the final read of {failed.op['key']!r} failed: {failed.error!r}")
+    return reads
+
+
+def missing_from(read: Record, records: list[Record]) -> str | None:
+    """Describes a write that was acknowledged before `read` began, but whose effect it lacks."""
+    key, workload = read.op["key"], read.op["workload"]
+    writes = [it for it in records if it.op["key"] == key and it.op["op"] != "read" and (it.is_ok() or it.is_open)]
+    writes = [it for it in writes if not (it.op["op"] == "cas" and it.value is False)]
+    earlier = [it for it in writes if it.succeeded < read.began]
+    if workload in ("set", "list-append"):
+        members = set(map(as_text, read.value or []))
+        lost = [it.op["value"] for it in earlier if it.op["value"] not in members]
+        return f"{key!r} lacks {len(lost)} of {len(earlier)} acknowledged values, such as {short(lost[0])}" if lost else None
+    if workload == "counter":
+        return f"{key!r} is {short(read.value)} after {len(earlier)} acknowledged increments" if int(read.value or 0) < len(earlier) else None
+    value = None if read.value is None else as_text(read.value)
+    # The latest time at which the register can have received this value.
+    times = [math.inf if it.is_open else it.succeeded for it in writes if it.op.get("value") == value]
+    if not times and value is not None:
+        return f"{key!r} is {short(value)}, which nobody wrote"
+    later = [it for it in earlier if it.began > max(times, default=-math.inf)]
+    return f"{key!r} is {short(value)}, although {short(later[-1].op.get('value'))} was acknowledged later" if later else None
+
+
+@dataclass
+class LostWrite:
+    """A read lacks a write that was acknowledged before it. With `settle`, reads may lag for so many seconds."""
+
+    settle: float = 0
+
+    def __call__(self, run: Run) -> str | None:
+        def first_loss(records: list[Record]) -> str | None:
+            reads = [it for it in records if it.op["op"] == "read" and it.is_ok() and (it.op["workload"], it.op["key"]) in keys]
+            return next(filter(None, (missing_from(it, run.records) for it in reads)), None)
+
+        keys = {(it["workload"], it["key"]) for it in run.data["reads"]}
+        run.heal()
+        for _, thread in run.pending:
+            thread.join()
+        if not any(it.is_ok() and it.op["op"] != "read" for it in run.records):
+            raise NotReached("no write was acknowledged")
+        if not self.settle and (loss := first_loss(run.records)):
+            return loss
+        deadline = time.monotonic() + self.settle
+        while (loss := first_loss(read_all(run))) and time.monotonic() < deadline:
+            time.sleep(0.5)
+        return loss
+
+
+@dataclass
+class UnequalReplicas:
+    """Two nodes still return different data so many seconds after the last write."""
+
+    seconds: float = 10
+
+    def __call__(self, run: Run) -> str | None:
+        def contents(node: Machine) -> Json:
+            found: Json = {}
+            for it in read_all(run, [node]):
+                is_set = it.op["workload"] == "set"
+                found.update(it.value if it.op["op"] == "dump" else {it.op["key"]: sorted(map(as_text, it.value or [])) if is_set else it.value})
+            return found
+
+        def difference() -> str | None:
+            all_contents = {it.name: contents(it) for it in run.serving()}
+            for key in sorted(set().union(*all_contents.values())):
+                values = {name: it.get(key) for name, it in all_contents.items()}
+                if len(set(map(repr, values.values()))) > 1:
+                    return f"{key!r} differs: " + ", ".join(f"{name} has {short(it)}" for name, it in sorted(values.items()))
+            return None
+
+        run.heal()
+        for _, thread in run.pending:
+            thread.join()
+        return None if until(lambda: not difference(), self.seconds, 0.5) else difference()
+
+
+@dataclass
+class FailedCommand:
+    """Without any fault, a test or a check keeps failing for so many seconds. A check runs on the node `on`."""
+
+    command: str
+    on: str
+    seconds: float = 30
+
+    def __call__(self, run: Run) -> str | None:
+        def passes() -> bool:
+            env = {"SQUALL_EXECUTION": str(next(numbers)), **program.env}
+            return host.succeeds(replace(program, env=env))
+
+        run.heal()
+        run.wait_until_ready(*run.nodes)
+        host, numbers = run.host(self.on), iter(range(1_000_000, 2_000_000))
+        program = run.programs[f"{self.command} on {host.name}" if self.on in run.nodes else self.command]
+        return None if until(passes, self.seconds, 2) else f"{self.command!r} still fails {self.seconds:g} s after the faults. See {host.log.name}"
