@@ -3,7 +3,9 @@
 use super::python::pattern;
 use crate::{
     clients::protocol::nodes_variable,
-    file::{Boot, Command, Document, NodeInfo, NodeKind, SystemFile, Topology, with_params},
+    file::{
+        Boot, Command, Document, NodeInfo, NodeKind, Restart, SystemFile, Topology, with_params,
+    },
     nodes::{
         launch::Launch,
         programs::{
@@ -194,6 +196,7 @@ impl<'a> Programs<'a> {
                 "port": (kind.listens && has_port).then(|| node.ports.client()),
                 "serves": (!node.serves_clients).then_some(false),
                 "is_job": kind.is_job.then_some(true),
+                "restarts": (kind.restart != Restart::Never).then_some(true),
                 "ready": kind.ready.as_ref().map(|it| pattern(it.0.as_str())),
                 "leader": roles.map(|it| pattern(it.leader.as_str())),
                 "not_leader": Vec::from_iter(not_leader.map(|it| pattern(it.as_str()))),

@@ -16,6 +16,7 @@ from .node import Machine, Node
 # The seconds that a step waits for something that happened in the simulation.
 PATIENCE = 15.0
 START_PATIENCE = 120.0
+RESTARTS_MAX = 10
 
 
 class Cluster:
@@ -66,6 +67,11 @@ class Cluster:
         for node in map(self.nodes.__getitem__, names):
             is_first = node.starts == 1 and not node.faults
             until(lambda: node.is_ready() or not node.is_running(), START_PATIENCE if is_first else PATIENCE * 2, 0.02)
+            for _ in range(RESTARTS_MAX * (is_first and node.node.restarts)):
+                if not node.is_running() and not node.is_ready():
+                    time.sleep(1)
+                    node.start()
+                    until(lambda: node.is_ready() or not node.is_running(), START_PATIENCE, 0.02)
             if is_first and not node.is_ready():
                 raise NotReached(f"{node.name} did not become ready. Its last line was {node.last_line()}")
 

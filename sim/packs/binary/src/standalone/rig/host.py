@@ -41,9 +41,14 @@ class Program:
         """Returns the executable's path for the program itself, and all mounts. Its installation is at /opt/service."""
         real, link = Path(self.executable).resolve(), Path(self.executable).name
         name = link if (real.parent / link).resolve() == real else real.name
-        if real.parent.name in ("bin", "sbin"):
-            return f"/opt/service/{real.parent.name}/{name}", [("/opt/service", str(real.parents[1])), *self.mounts.items()]
-        return f"/opt/service/bin/{name}", [("/opt/service/bin", str(real.parent)), *self.mounts.items()]
+        has_prefix = real.parent.name in ("bin", "sbin")
+        mounts = [("/opt/service", str(real.parents[1])) if has_prefix else ("/opt/service/bin", str(real.parent)), *self.mounts.items()]
+        # A link such as node_modules may lead out of a mounted directory.
+        for target, source in [it for it in mounts if os.path.isdir(it[1])]:
+            for path in Path(source).iterdir():
+                if path.is_symlink() and path.exists() and not any(path.resolve().is_relative_to(it) for it in (source, "/usr", "/etc")):
+                    mounts.append((os.path.normpath(os.path.join(target, os.readlink(path))), str(path.resolve())))
+        return f"/opt/service/{real.parent.name if has_prefix else 'bin'}/{name}", mounts
 
 
 def create_bridge() -> None:

@@ -37,6 +37,8 @@ class Node:
     prepare: Program | None = None
     aliases: list[str] = field(default_factory=list)
     is_job: bool = False
+    # Whether the program is started again if it exits before it has ever been ready.
+    restarts: bool = False
 
 
 class Machine(Host):
