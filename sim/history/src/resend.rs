@@ -74,6 +74,9 @@ pub struct ResendRecord {
     /// The number of changes other than removals, of the request that has made fewer.
     #[serde(default)]
     pub fewest_changes: usize,
+    /// True if a response of the pair has set a cookie, as opposed to clearing it.
+    #[serde(default)]
+    pub sets_cookie: bool,
     /// If the run has tested nothing, the reason.
     pub unreached: Option<String>,
 }

@@ -150,6 +150,7 @@ impl Script<'_> {
             if let Some(reply) = reply.as_ref().filter(|_| !is_lost) {
                 self.bind(pair[index], reply);
             }
+            self.record.sets_cookie |= reply.as_ref().is_some_and(|it| it.sets_cookie);
             self.record.answers[index] = reply.map(|it| it.answer);
         }
         self.settle(true).await;

@@ -28,10 +28,14 @@ pub(super) const RETRY_INTERVAL: Duration = Duration::from_millis(100);
 /// The most characters of a request's body that reports show.
 const SENT_MAX: usize = 200;
 
+/// The length from which a cookie has a value. Servers clear one with a word such as `deleted`.
+const COOKIE_MIN: usize = 8;
+
 /// The response to a request, and the values that later ones can take from it.
 pub(super) struct Reply {
     pub(super) answer: Answer,
     pub(super) values: Vec<Leaf>,
+    pub(super) sets_cookie: bool,
 }
 
 pub(super) struct Sender<'r> {
@@ -78,7 +82,12 @@ impl Sender<'_> {
             status,
             body,
         };
-        Reply { answer, values }
+        let is_set = |it: &Leaf| it.path.starts_with("cookie/") && it.value.len() >= COOKIE_MIN;
+        Reply {
+            answer,
+            values,
+            sets_cookie: header_leaves(&response.headers).iter().any(is_set),
+        }
     }
 
     /// Waits until the service accepts a connection. Returns `None` if that ends without a response.

@@ -22,6 +22,16 @@ const STORING_NOTHING: [&str; 10] = [
     "commit", "del", "delete", "end", "hdel", "remove", "srem", "sync", "unlink", "zrem",
 ];
 
+/// Returns whether a call that makes a change may store something.
+fn may_store(call: &str) -> bool {
+    let call = call.to_ascii_lowercase();
+    let mut words = call.split(|it: char| !it.is_ascii_alphabetic() && it != '_');
+    match words.next().unwrap_or_default() {
+        "with" => words.any(|it| ["insert", "merge", "update"].contains(&it)),
+        verb => !STORING_NOTHING.contains(&verb),
+    }
+}
+
 /// Returns `text` with its long ids abbreviated, and cut after `limit` characters.
 pub(super) fn shortened(text: &str, limit: usize) -> String {
     let is_in_word = |c: char| c.is_ascii_alphanumeric() || c == '-';
@@ -84,11 +94,10 @@ impl Story {
             [false, true] => Some(1),
             _ => connection.and_then(|it| self.connections.get(&it)?.0),
         };
-        let verb = text.split(|it: char| !it.is_ascii_alphabetic()).next();
-        let verb = verb.unwrap_or_default().to_ascii_lowercase();
-        if kind != CallKind::Read && !STORING_NOTHING.contains(&&*verb) {
-            for index in owner.map_or(0..=1, |it| it..=it) {
-                self.changes[index] += 1;
+        if kind != CallKind::Read && may_store(text) {
+            // A shared connection may carry the call of either request.
+            for (count, is_running) in self.changes.iter_mut().zip(self.is_running) {
+                *count += usize::from(is_running);
             }
         }
         let line = self.push(owner, Some(kind), text);
@@ -160,5 +169,34 @@ impl Story {
             format!("{}: {text}", owner.map_or("A or B", |it| LABELS[it]))
         };
         [all, main].map(|indexes| indexes.into_iter().map(text).collect())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_the_calls_that_may_store_count_as_changes() {
+        let mut story = Story::default();
+        for (is_running, call, changes) in [
+            ([true, false], "DELETE FROM sessions", [0, 0]),
+            (
+                [true, false],
+                "WITH gone AS (DELETE FROM a RETURNING last_update) SELECT 1",
+                [0, 0],
+            ),
+            ([true, false], "commit (of insert into a ...)", [0, 0]),
+            (
+                [false, true],
+                "WITH gone AS (DELETE FROM a) INSERT INTO b",
+                [0, 1],
+            ),
+            ([true, true], "INCR credits", [1, 2]),
+        ] {
+            story.is_running = is_running;
+            story.call(Some(1), CallKind::Lasting, call);
+            assert_eq!(story.changes, changes, "{call}");
+        }
     }
 }

@@ -166,12 +166,17 @@ fn have_only_removed(resend: &Resend, run: &ResendRecord, refusal: Status) -> bo
     let (Some(step), [Some(one), Some(other)]) = (&resend.request, &run.answers) else {
         return false;
     };
-    let earlier = resend.before.0.iter().flat_map(|it| leaves(&it.body.0));
-    let stored = BTreeSet::from_iter(earlier.map(|it| it.value));
-    let hands_out = leaves(&one.body).iter().any(|it| {
-        is_generated(resend, step, &pattern_of(&it.path))
-            || (stored.contains(&it.value) && !["", "null", "true", "false"].contains(&&*it.value))
-    });
+    let earlier = Vec::from_iter(resend.before.0.iter().map(|it| &it.body.0));
+    let stored = BTreeSet::from_iter(earlier.iter().flat_map(|it| leaves(it)).map(|it| it.value));
+    // A short value, such as `ok`, is a part of many texts.
+    let is_stored = |value: &String| {
+        stored.contains(value) || (value.len() > 3 && earlier.iter().any(|it| it.contains(value)))
+    };
+    let hands_out = run.sets_cookie
+        || leaves(&one.body).iter().any(|it| {
+            is_generated(resend, step, &pattern_of(&it.path))
+                || (is_stored(&it.value) && !["", "null", "true", "false"].contains(&&*it.value))
+        });
     let is_logout = step.body.0.is_empty() && LOGGED_OUT.contains(&refusal.0);
     resend.request == resend.with
         && (one.status, &one.body) == (other.status, &other.body)

@@ -59,6 +59,8 @@ fn a_token_is_spent_twice_if_both_copies_store_or_receive_something() {
         ("new password", 401, 1, "", false),
         ("", 404, 0, r#"{"text": "the secret"}"#, false),
         ("", 404, 0, r#"{"id": 7}"#, false),
+        ("", 404, 0, r#"{"part": "secret"}"#, false),
+        ("", 401, 1, "cookie", false),
     ] {
         let step = format!("{{ send: POST /a, body: '{body}' }}");
         let before = r#"[{ send: POST /b, body: '{"text": "the secret", "once": true}' }]"#;
@@ -68,6 +70,7 @@ fn a_token_is_spent_twice_if_both_copies_store_or_receive_something() {
         let [run, reference] = [200, refusal].map(|second| ResendRecord {
             answers: [answer(200, response), answer(second, response)],
             fewest_changes,
+            sets_cookie: response == "cookie",
             ..ResendRecord::default()
         });
         let script = parse_value("script", &text).unwrap();
