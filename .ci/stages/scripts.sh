@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Linters (shellcheck, ruff, mypy, ESLint, tsc) on every script that is not listed in .ci/unlinted, and the journeys' unit tests.
+# Linters (shellcheck, ruff, mypy, ESLint, tsc) on every script that is not listed in .ci/unlinted, and the unit tests of the journeys and of exported scripts.
 # shellcheck source=.ci/lib.sh
 source "$(dirname "$0")/../lib.sh"
 
@@ -47,6 +47,7 @@ for directory in "${!python_source[@]}"; do
 done
 install_debian python3-yaml
 (cd systems/real-bugs && /usr/bin/python3 -B -m unittest --quiet journeys.test_journeys)
+(cd sim/packs/binary/src/standalone && /usr/bin/python3 -B -m unittest --quiet test_rig)
 # The files are copied, so that their imports resolve to the installed packages.
 mkdir "$work/js"
 ln -s "$linters/js/node_modules" "$work/js"

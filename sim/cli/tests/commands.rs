@@ -87,6 +87,7 @@ mod score;
 mod setup;
 #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
 mod stacks;
+mod standalone;
 mod support;
 mod sweep;
 mod symptoms;

@@ -71,7 +71,8 @@ impl Standalone {
         let history = &history[..symptom.entries];
         operations.limit_to(history);
         let steps = Steps::of(&programs, plan, history, &symptom)?;
-        let mut data = operations.to_json(&symptom, &steps.clients)?;
+        let mut data =
+            operations.to_json((&symptom.ops, symptom.compares_replicas), &steps.clients)?;
         (data["intercept"], data["pair"]) = (json!(steps.intercepted), symptom.pair.clone());
         let (mut nodes, mut commands) = (programs.nodes(&steps.events)?, programs.commands()?);
         let secrets = HiddenSecrets::find(file, &json!([nodes, commands, data]));

@@ -8,36 +8,57 @@ use squall_history::{
 use squall_scenario::{ClusterView, DiskAccess, DiskChange, Plan};
 
 /// The kinds of fault of the runtime. The control omits the first one that a script has.
-pub(super) const KINDS: [&str; 10] = [
-    FAILING_DEVICE,
-    INJECTED_ERROR,
-    FULL_DISK,
-    "power loss",
-    "wipe",
-    "partition",
-    SLOW_DISK,
-    "pause",
-    "kill",
-    "stop",
-];
-pub(super) const FAILING_DEVICE: &str = "failing device";
-pub(super) const INJECTED_ERROR: &str = "injected error";
-pub(super) const FULL_DISK: &str = "full disk";
-pub(super) const SLOW_DISK: &str = "slow disk";
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) enum Kind {
+    FailingDevice,
+    InjectedError,
+    FullDisk,
+    PowerLoss,
+    Wipe,
+    Partition,
+    SlowDisk,
+    Pause,
+    Kill,
+    Stop,
+}
+
+impl Kind {
+    pub(super) fn name(self) -> &'static str {
+        match self {
+            Kind::FailingDevice => "failing device",
+            Kind::InjectedError => "injected error",
+            Kind::FullDisk => "full disk",
+            Kind::PowerLoss => "power loss",
+            Kind::Wipe => "wipe",
+            Kind::Partition => "partition",
+            Kind::SlowDisk => "slow disk",
+            Kind::Pause => "pause",
+            Kind::Kill => "kill",
+            Kind::Stop => "stop",
+        }
+    }
+
+    pub(super) fn is_disk_error(self) -> bool {
+        matches!(
+            self,
+            Kind::FailingDevice | Kind::InjectedError | Kind::FullDisk
+        )
+    }
+}
 
 /// A call of the runtime.
 pub(super) struct Action {
     pub(super) code: String,
     /// The kind of fault that it begins or, if `ends` is set, ends.
-    pub(super) kind: &'static str,
+    pub(super) kind: Option<Kind>,
     pub(super) ends: bool,
     pub(super) needs_reads: bool,
 }
 
-fn action(kind: &'static str, ends: bool, code: String) -> Action {
+fn action(kind: impl Into<Option<Kind>>, ends: bool, code: String) -> Action {
     Action {
         code: format!("run.{code}"),
-        kind,
+        kind: kind.into(),
         ends,
         needs_reads: false,
     }
@@ -80,7 +101,7 @@ fn disk_actions(node: NodeId, change: &DiskChange) -> Option<Vec<Action>> {
         }
         DiskChange::Full { leaves } => {
             return Some(vec![action(
-                FULL_DISK,
+                Kind::FullDisk,
                 false,
                 format!("fill_disk(\"{node}\", leaves={leaves})"),
             )]);
@@ -90,10 +111,13 @@ fn disk_actions(node: NodeId, change: &DiskChange) -> Option<Vec<Action>> {
                 "slow_syncs(\"{node}\", {})",
                 ((by.min + by.max) / 2).as_secs_f64()
             );
-            return Some(vec![action(SLOW_DISK, false, code)]);
+            return Some(vec![action(Kind::SlowDisk, false, code)]);
         }
         DiskChange::Misdirect { .. } => return None,
     };
+    if change.has_partial_writes() {
+        return None;
+    }
     let mut options = String::new();
     if rate.numerator < rate.denominator {
         options += &format!(
@@ -104,18 +128,17 @@ fn disk_actions(node: NodeId, change: &DiskChange) -> Option<Vec<Action>> {
     if matches!(change, DiskChange::SingleError { .. }) {
         options += ", once=True";
     }
-    let mut others = Vec::from_iter(
+    let others = Vec::from_iter(
         on.iter()
             .filter(|it| **it != DiskAccess::Sync)
             .map(|it| it.name()),
     );
-    others.dedup();
     let injected = (!others.is_empty()).then(|| {
         let (calls, error) = (literal(&Json::from(others)), errno.name());
         Action {
             needs_reads: on.contains(&DiskAccess::Read),
             ..action(
-                INJECTED_ERROR,
+                Kind::InjectedError,
                 false,
                 format!("inject_errors(\"{node}\", {calls}, \"{error}\"{options})"),
             )
@@ -123,7 +146,7 @@ fn disk_actions(node: NodeId, change: &DiskChange) -> Option<Vec<Action>> {
     });
     let device = (on.contains(&DiskAccess::Sync)).then(|| {
         action(
-            FAILING_DEVICE,
+            Kind::FailingDevice,
             false,
             format!("fail_device(\"{node}\"{options})"),
         )
@@ -141,32 +164,39 @@ pub(super) fn actions(plan: &Plan, effect: &Effect) -> Option<Vec<Action>> {
         return Some(vec![]);
     }
     let ends = effect.result == Stopped;
-    let one = |kind, code| Some(vec![action(kind, ends, code)]);
+    let one = |kind: Kind, code| Some(vec![action(kind, ends, code)]);
     match (&effect.change, &effect.on[..]) {
         (Change::Load { .. } | Change::Nothing, _) => Some(vec![]),
-        (Change::Healed, _) => Some(vec![action("", true, "heal()".into())]),
+        (Change::Healed, _) => Some(vec![action(None, true, "heal()".into())]),
         (Change::Cut { links: cut }, _) if cut.is_empty() => Some(vec![]),
         (Change::Cut { links: cut }, _) if ends => {
-            one("partition", format!("reconnect({})", links(cut)))
+            one(Kind::Partition, format!("reconnect({})", links(cut)))
         }
-        (Change::Cut { links: cut }, _) => one("partition", format!("partition({})", links(cut))),
+        (Change::Cut { links: cut }, _) => {
+            one(Kind::Partition, format!("partition({})", links(cut)))
+        }
         (change, [Party::Node(node)]) => match change {
-            Change::Boot => one("", format!("start(\"{node}\")")),
-            Change::Kill => one("kill", format!("kill(\"{node}\")")),
-            Change::Wipe => one("wipe", format!("wipe(\"{node}\")")),
-            Change::Pause if ends => one("pause", format!("resume(\"{node}\")")),
-            Change::Pause => one("pause", format!("pause(\"{node}\")")),
+            Change::Boot => Some(vec![action(None, ends, format!("start(\"{node}\")"))]),
+            Change::Kill => one(Kind::Kill, format!("kill(\"{node}\")")),
+            Change::Wipe => one(Kind::Wipe, format!("wipe(\"{node}\")")),
+            Change::Pause if ends => one(Kind::Pause, format!("resume(\"{node}\")")),
+            Change::Pause => one(Kind::Pause, format!("pause(\"{node}\")")),
             Change::Stop { signal } => one(
-                "stop",
+                Kind::Stop,
                 format!("stop(\"{node}\", {})", literal(&signal[..].into())),
             ),
             Change::PowerLoss { unsynced } if *unsynced != PowerLoss::Torn => {
-                one("power loss", format!("cut_power(\"{node}\")"))
+                one(Kind::PowerLoss, format!("cut_power(\"{node}\")"))
             }
             Change::Disk { how } => {
                 let begun = disk_actions(*node, &disk_change(plan, *node, how)?)?.into_iter();
-                let end =
-                    |it: Action| action(it.kind, true, format!("end(\"{node}\", \"{}\")", it.kind));
+                let end = |it: Action| {
+                    action(
+                        it.kind,
+                        true,
+                        format!("end(\"{node}\", \"{}\")", it.kind.map_or("", Kind::name)),
+                    )
+                };
                 Some(begun.map(|it| if ends { end(it) } else { it }).collect())
             }
             _ => None,

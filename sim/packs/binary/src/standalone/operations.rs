@@ -1,6 +1,6 @@
 //! Lists the operations of a history as data, with the requests that perform them.
 
-use super::{programs::Programs, python::pattern, symptom::Symptom};
+use super::{programs::Programs, python::pattern};
 use crate::{
     clients::protocol::{HttpRequest, nodes_variable},
     file::{Fields, Http, Meaning, ProtocolName, RequestTemplate},
@@ -199,6 +199,13 @@ impl<'a> Operations<'a> {
         all.into_values().collect()
     }
 
+    /// Returns false if one of these operations belongs to a workload whose reads a script cannot check.
+    pub(super) fn are_readable(&self, ids: &[OpId]) -> bool {
+        let chosen = self.all.iter().filter(|it| ids.contains(&it.id));
+        let mut requests = chosen.filter_map(|it| it.ask.get::<Request>());
+        requests.all(|it| READABLE.contains(&it.names().0) && it.steps.is_empty())
+    }
+
     /// Returns whether reads can show a missing write, and if so the seconds for which they may lag.
     pub(super) fn lag_of_reads(&self) -> Option<f64> {
         let lag = |it: &Request| match it.guarantee == Default::default() {
@@ -263,10 +270,11 @@ impl<'a> Operations<'a> {
         all
     }
 
-    /// Returns the contents of `operations.json`. `clients` are those that faults name.
+    /// Returns the contents of `operations.json`. `witnesses` are the operations that show the
+    /// violation, and `clients` those that faults name.
     pub(super) fn to_json(
         &self,
-        symptom: &Symptom,
+        (witnesses, compares_replicas): (&[OpId], bool),
         clients: &BTreeSet<ClientId>,
     ) -> Result<Json, String> {
         let (document, mut templates) = (self.programs.document(), Map::new());
@@ -280,7 +288,7 @@ impl<'a> Operations<'a> {
         reads
             .iter_mut()
             .for_each(|it| it["succeeded"] = true.into());
-        if symptom.compares_replicas && document.protocol.is_native() {
+        if compares_replicas && document.protocol.is_native() {
             reads.truncate(1);
             reads.iter_mut().for_each(|it| it["op"] = "dump".into());
         }
@@ -288,9 +296,7 @@ impl<'a> Operations<'a> {
         let failed = performable
             .clone()
             .filter(|it| it.index >= self.entries && !it.has_succeeded);
-        let witnesses = performable
-            .clone()
-            .filter(|it| symptom.ops.contains(&it.id));
+        let witnesses = performable.clone().filter(|it| witnesses.contains(&it.id));
         let probe = witnesses.chain(failed).chain(performable).next();
         let probe = probe.and_then(|it| Some(describe(it, it.fields.as_ref()?)));
         let clients = self

@@ -8,11 +8,19 @@ use regex_lite::Regex;
 use serde_json::Value as Json;
 use squall_collections::internal::DynSort;
 
-/// A name that suggests a credential, and then a value that is too long for a word such as `test`.
-const SETTING: &str = concat!(
-    r"(?i)([\w-]*(?:pass|passwd|password|pwd|secret|token|[_-]key|apikey|authorization|masterauth|cookie))",
-    r#"["']?[ \t]*[=: ][ \t]*["']?(?:(?:bearer|token|basic) (?:[^\s:]*:)?)?([^\s"',;&]{6,})"#,
-);
+/// A name that suggests a credential, and the scheme that may precede its value.
+const NAME: &str = r"(?i)([\w-]*(?:pass|passwd|password|pwd|secret[\w-]*|token|[_-]key|apikey|authorization|masterauth|cookie))";
+const SCHEME: &str = r"(?:(?:bearer|token|basic) (?:[^\s:]*:)?)?";
+
+/// The rest of a setting in a text, and of a variable or a header. A shorter value is a word such as `test`.
+const IN_TEXT: [&str; 2] = [r#"["']?[ \t]*[=: ][ \t]*["']?"#, r#"([^\s"',;&]{6,})"#];
+const WHOLE: [&str; 2] = ["\0", "(.{6,})"];
+
+/// The starts of values that are flags or paths.
+const NOT_SECRET: [&str; 9] = [
+    "--", "./", "/data", "/etc/", "/opt/", "/run/", "/tmp/", "/usr/", "/var/",
+];
+
 const URL: &str = r"(\w+)://[^\s:/@]*:([^\s/@]{6,})@";
 const PEM: &str = r"(?s)-----BEGIN [A-Z ]*(PRIVATE KEY)-----\s*(.*?)\s*-----END";
 
@@ -20,12 +28,12 @@ const PEM: &str = r"(?s)-----BEGIN [A-Z ]*(PRIVATE KEY)-----\s*(.*?)\s*-----END"
 pub struct HiddenSecrets(Vec<(String, String)>);
 
 impl HiddenSecrets {
-    /// Searches the arguments, variables, files and headers in `tree`.
+    /// Searches the arguments, variables, files and requests in `tree`.
     pub(super) fn find(file: &SystemFile, tree: &Json) -> HiddenSecrets {
         let (mut texts, mut public) = (Vec::new(), vec!["password secret".to_string()]);
         visit(tree, &mut |key, value| match (key, value) {
             ("env" | "headers" | "files", Json::Object(all)) => {
-                let separator = if key == "files" { "\n" } else { "=" };
+                let separator = if key == "files" { "\n" } else { WHOLE[0] };
                 let pairs = all
                     .iter()
                     .filter_map(|(name, it)| Some((name, it.as_str()?)));
@@ -34,28 +42,35 @@ impl HiddenSecrets {
             ("args", Json::Array(all)) => {
                 texts.push(Vec::from_iter(all.iter().filter_map(Json::as_str)).join(" "));
             }
+            ("body" | "path" | "send", Json::String(text)) => texts.push(text.clone()),
             // A password such as `postgres` is also a part of names that must stay.
             ("executable" | "role", Json::String(name)) => public.push(name.to_lowercase()),
             _ => {}
         });
         let mut found = Vec::from_iter(file.document.secrets().cloned());
-        for pattern in [SETTING, URL, PEM] {
+        let settings =
+            [WHOLE, IN_TEXT].map(|[separator, value]| [NAME, separator, SCHEME, value].concat());
+        for pattern in settings.iter().map(String::as_str).chain([URL, PEM]) {
             let pattern = Regex::new(pattern).expect("the pattern is valid");
             let matches = texts.iter().flat_map(|it| pattern.captures_iter(it));
-            found.extend(matches.map(|it| (it[1].to_string(), it[2].to_string())));
+            let matches = matches.map(|it| (it[1].to_string(), it[2].to_string()));
+            found.extend(matches.filter(|(_, value)| {
+                let is_public = public.iter().any(|it| it.contains(&value.to_lowercase()));
+                !is_public
+                    && !value.contains("${")
+                    && !NOT_SECRET.iter().any(|it| value.starts_with(it))
+            }));
         }
         let mut all = Vec::<(String, String)>::new();
         for (name, value) in found {
-            let is_path_or_flag = value.starts_with(['/', '.', '-']) || value.contains("${");
-            let is_public = public.iter().any(|it| it.contains(&value.to_lowercase()));
-            if !is_path_or_flag && !is_public && all.iter().all(|it| it.1 != value) {
-                let name = name
-                    .to_uppercase()
-                    .replace(|it: char| !it.is_ascii_alphanumeric(), "_");
-                let mut name = name.trim_matches('_').to_string();
-                if all.iter().any(|it| it.0 == name) {
-                    name += &format!("_{}", all.len() + 1);
-                }
+            let name = name
+                .to_uppercase()
+                .replace(|it: char| !it.is_ascii_alphanumeric(), "_");
+            let mut name = name.trim_matches('_').to_string();
+            if all.iter().any(|it| it.0 == name) {
+                name += &format!("_{}", all.len() + 1);
+            }
+            if all.iter().all(|it| it.1 != value) {
                 all.push((name, value));
             }
         }

@@ -1,7 +1,7 @@
 //! Writes the steps of a script from a history.
 
 use super::{
-    faults::{self, Action, FAILING_DEVICE, FULL_DISK, INJECTED_ERROR, KINDS, SLOW_DISK},
+    faults::{self, Action, Kind},
     operations::seconds,
     programs::Programs,
     python::literal,
@@ -37,14 +37,14 @@ pub(super) struct Steps {
     pub(super) clients: BTreeSet<ClientId>,
     pub(super) intercepted: BTreeSet<&'static str>,
     pub(super) last_crash: Option<SimTime>,
-    kinds: BTreeSet<&'static str>,
+    kinds: BTreeSet<Kind>,
     /// The faults that a script cannot perform.
     refused: BTreeSet<String>,
     /// The time of the last step, and the number of operations that have begun since.
     time: SimTime,
     unsent: usize,
-    /// The number of active disk faults, by their node and kind.
-    active: BTreeMap<(Party, &'static str), usize>,
+    /// The node and the kind of each active disk fault.
+    active: BTreeSet<(Party, Kind)>,
     /// The nodes whose disk has had errors since their start.
     disturbed: BTreeSet<Party>,
     /// For each fault that a call has just fired, the time, the line that awaits the call, and its actions.
@@ -93,10 +93,7 @@ impl Steps {
 
     /// Returns the kind of fault that the control omits.
     pub(super) fn control(&self) -> &'static str {
-        KINDS
-            .into_iter()
-            .find(|it| self.kinds.contains(it))
-            .unwrap_or("concurrency")
+        self.kinds.first().map_or("concurrency", |it| it.name())
     }
 
     fn follow(&mut self, programs: &Programs<'_>, plan: &Plan, history: &[Entry]) {
@@ -217,12 +214,8 @@ impl Steps {
                 self.step(at, format!("run.start(\"{node}\")"));
                 self.story.push(format!("start {node}"));
                 let is_failing =
-                    |it: &(Party, &str)| it.0 == Party::Node(node) && it.1 != SLOW_DISK;
-                if !self
-                    .active
-                    .iter()
-                    .any(|(fault, count)| *count > 0 && is_failing(fault))
-                {
+                    |it: &(Party, Kind)| it.0 == Party::Node(node) && it.1.is_disk_error();
+                if !self.active.iter().any(is_failing) {
                     self.disturbed.remove(&Party::Node(node));
                 }
             }
@@ -245,30 +238,31 @@ impl Steps {
         }
     }
 
-    /// Notes an action, and returns false if it ends a disk fault that another one continues.
-    fn note(&mut self, action: &Action, target: Option<Party>) -> bool {
-        self.kinds.insert(action.kind);
-        if action.kind.is_empty() && target.is_none() {
+    /// Notes what an action of `effect` needs, and what it does to a disk.
+    fn note(&mut self, action: &Action, effect: &Effect) {
+        self.kinds.extend(action.kind);
+        if effect.change == EffectChange::Healed {
             self.active.clear();
         }
-        let is_on_disk =
-            [FAILING_DEVICE, INJECTED_ERROR, FULL_DISK, SLOW_DISK].contains(&action.kind);
-        let Some(target) = target.filter(|_| is_on_disk) else {
-            return true;
+        let on_disk = action
+            .kind
+            .filter(|it| it.is_disk_error() || *it == Kind::SlowDisk);
+        let Some((&target, kind)) = effect.on.first().zip(on_disk) else {
+            return;
         };
         self.intercepted
-            .extend((action.kind != FULL_DISK).then_some("changes"));
+            .extend((kind != Kind::FullDisk).then_some("changes"));
         self.intercepted
             .extend(action.needs_reads.then_some("reads"));
         self.disturbed
-            .extend((action.kind != SLOW_DISK && !action.ends).then_some(target));
-        let count = self.active.entry((target, action.kind)).or_default();
-        *count = if action.ends {
-            count.saturating_sub(1)
-        } else {
-            *count + 1
-        };
-        !action.ends || *count == 0
+            .extend((kind.is_disk_error() && !action.ends).then_some(target));
+        if action.ends {
+            self.active.remove(&(target, kind));
+        } else if !self.active.insert((target, kind)) {
+            let id = &effect.fault.id;
+            self.refused
+                .insert(format!("the fault `{id}` during another of its kind"));
+        }
     }
 
     fn perform(&mut self, at: SimTime, plan: &Plan, effect: &Effect) {
@@ -278,6 +272,7 @@ impl Steps {
             let detail = match effect.change {
                 _ if is_on_client => " on a client",
                 EffectChange::PowerLoss { .. } => " with torn writes",
+                EffectChange::Disk { .. } => " with short or misdirected writes",
                 _ => "",
             };
             self.refused
@@ -292,10 +287,8 @@ impl Steps {
             }
         }
         for action in actions {
-            if !self.note(&action, effect.on.first().copied()) {
-                continue;
-            }
-            if ["kill", "power loss"].contains(&action.kind) {
+            self.note(&action, effect);
+            if matches!(action.kind, Some(Kind::Kill | Kind::PowerLoss)) {
                 self.last_crash = Some(at);
             }
             let firing = self.fired.get_mut(&effect.fault.id);

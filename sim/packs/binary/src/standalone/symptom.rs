@@ -5,8 +5,8 @@ use serde_json::Value as Json;
 use squall_history::{ClientId, Entry, EntryKind, NodeId, OpId, Party, SimTime, internal::Subject};
 use squall_scenario::CommandPhase;
 
-/// The least and the most seconds for which a script waits for service.
-const OUTAGE_SECONDS: [u64; 2] = [10, 60];
+/// The fewest seconds for which a script waits for service.
+const OUTAGE_SECONDS_MIN: u64 = 10;
 
 /// The facts about a violation that an export needs.
 pub struct Violation {
@@ -51,7 +51,7 @@ impl Symptom {
                 "The service recovers.",
             ),
             "LostWrite" => (
-                "a read lacks an acknowledged write",
+                "a read contradicts the earlier writes",
                 "A read shows every write that was acknowledged before it began.",
             ),
             "UnequalReplicas" => ("the replicas diverge", "All nodes end with the same data."),
@@ -151,7 +151,7 @@ impl Symptom {
                 let EntryKind::Healed { within, .. } = history[heal?].what else {
                     return None;
                 };
-                let seconds = (within / 1_000_000_000).clamp(OUTAGE_SECONDS[0], OUTAGE_SECONDS[1]);
+                let seconds = within.div_ceil(1_000_000_000).max(OUTAGE_SECONDS_MIN);
                 let on_every_node = literal(&(kind != "not-rejoined").into());
                 let arguments = format!("seconds={seconds}, on_every_node={on_every_node}");
                 Symptom {
@@ -168,7 +168,8 @@ impl Symptom {
                 )
             },
             ("durable" | "linearizable" | "known-values", ..) => {
-                let lag = operations.lag_of_reads()?;
+                let lag = operations.lag_of_reads();
+                let lag = lag.filter(|_| operations.are_readable(&violation.ops))?;
                 let arguments = if lag > 0.0 {
                     format!("settle={lag}")
                 } else {

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import json
 import math
+import os
 import select
 import socket
 import subprocess
@@ -111,12 +112,13 @@ class Client(Host):
         line = {**op["line"], "id": op["number"], "node": self.protocol["nodes"][node.name], "timeout_ms": int(timeout * 1000)}
         process.stdin.write(json.dumps(line).encode() + b"\n")
         process.stdin.flush()
-        text = b"\n"
-        while text.isspace():
-            text = process.stdout.readline() if select.select([process.stdout], [], [], timeout + 1)[0] else b""
-        if not text:
-            process.kill()
-            raise OSError("the client program gave no outcome")
+        text, deadline = b"", time.monotonic() + timeout + 1
+        while not (text.strip() and text.endswith(b"\n")):
+            is_readable = select.select([process.stdout], [], [], max(0, deadline - time.monotonic()))[0]
+            if not is_readable or not (part := os.read(process.stdout.fileno(), 1 << 20)):
+                process.kill()
+                raise OSError("the client program gave no outcome")
+            text += part
         self.idle.append(process)
         outcome = json.loads(text)
         if outcome["outcome"] != "ok":

@@ -39,8 +39,11 @@ class Cluster:
         self.is_serial = self.is_control = False
         # The nodes that have recently failed to serve what they served in the simulation.
         self.failing: set[Machine] = set()
-        # The faults and the events that did not happen.
+        # The links that drop packets.
+        self.links: list[tuple[str, str]] = []
+        # The faults that did not fire, and the awaited events that did not happen.
         self.missed: list[str] = []
+        self.unseen: list[str] = []
 
     def log(self, text: str) -> None:
         with (self.logs / "steps.log").open("a") as log:
@@ -84,23 +87,27 @@ class Cluster:
         node = self.nodes[name]
         until(lambda: node.count(node.node.events[event]) >= count or not node.is_running(), 1 if self.is_control else PATIENCE)
         if not node.count(node.node.events[event]):
-            self.missed.append(f"{node.name} did not report `{event}`")
+            self.unseen.append(f"{node.name} did not report `{event}`")
 
     def wait_for_leader(self, name: str) -> None:
         """Waits for a leader among the nodes that can play this part, and gives it the part."""
         own = self.nodes[name]
-        equals = [part for part, it in self.nodes.items() if (it.node.role, it.faults) == (own.node.role, own.faults)]
+
+        def can_swap(part: str) -> bool:
+            other, swapped = self.nodes[part], {name: part, part: name}
+            links = [(swapped.get(sender, sender), swapped.get(receiver, receiver)) for sender, receiver in self.links]
+            return (other.node.role, other.faults, sorted(links)) == (own.node.role, own.faults, sorted(self.links))
 
         def leader() -> str | None:
             terms = {part: it.term_as_leader() for part, it in self.nodes.items()}
-            return next((it for it in [name, *equals] if terms[it] == max(0, *terms.values())), None)
+            return next((it for it in [name, *self.nodes] if terms[it] == max(0, *terms.values()) and can_swap(it)), None)
 
         until(leader, 3 if self.is_control else PATIENCE, 0.02)
         if part := leader():
             self.nodes[name], self.nodes[part] = self.nodes[part], own
             self.log(f"{self.nodes[name].name} is the leader, and plays the part of {name}")
         else:
-            self.log(f"no node that could play the part of {name} is the leader")
+            self.unseen.append(f"no node that could play the part of {name} is the leader")
 
     def execute(self, command: str, *names: str) -> None:
         """Runs a step of the setup on these nodes."""

@@ -38,7 +38,7 @@ def until(test: Callable[[], object], seconds: float, step: float = 0.005) -> bo
 
 def with_secrets(text: str) -> str:
     """Replaces each `<secret:NAME>` by the variable RIG_NAME, or else by a dummy value."""
-    return re.sub(r"<secret:(\w+)>", lambda it: os.environ.get(f"RIG_{it[1]}", f"dummy-{it[1]}"), text)
+    return re.sub(r"<secret:(\w+)>", lambda it: os.environ.get(f"RIG_{it[1]}", f"Dummy-1-{it[1]}"), text)
 
 
 def short(value: object, limit: int = 40) -> str:

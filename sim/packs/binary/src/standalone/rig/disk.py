@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import errno
 import os
 import re
 import tempfile
@@ -71,8 +72,8 @@ class Disk:
     def is_read_only(self) -> bool:
         try:
             os.setxattr(self.root, "user.probe", os.urandom(4))
-        except OSError:
-            return True
+        except OSError as error:
+            return error.errno != errno.ENOSPC
         return False
 
     def fill(self, leaves: int) -> bool:

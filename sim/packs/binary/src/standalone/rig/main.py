@@ -11,6 +11,7 @@ import shutil
 import subprocess
 import sys
 import tempfile
+import threading
 from pathlib import Path
 from typing import Callable, NoReturn
 
@@ -24,6 +25,7 @@ HERE = Path(sys.argv[0]).resolve().parent
 TOOLS = {"util-linux": ["unshare", "setpriv", "mount", "fallocate", "fstrim"], "iproute2": ["ip"], "e2fsprogs": ["mkfs.ext4", "debugfs", "filefrag"]}
 FAULTS = ["kill", "stop", "power loss", "wipe", "pause", "partition", "full disk", "failing device", "injected error", "slow disk", "concurrency"]
 HEADING = "\n## Result on a real kernel\n"
+UNFINISHED: Json = {"found": None, "missed": ["the script failed"], "is_injected": False, "hint": 0}
 NOT_REPRODUCED, REPRODUCED, USAGE, NOT_REACHED = range(4)
 
 
@@ -75,19 +77,30 @@ def check_host(data: Json) -> None:
 
 
 def perform(trial: Json, create: Callable[[], Run], steps: Callable[[Run], None], symptom: Symptom) -> NoReturn:
-    """Performs one run, as the first process of its namespaces, and prints its result."""
-    result: Json = {"found": None, "missed": [], "is_injected": False, "hint": trial["hint"]}
+    """Performs one run in its namespaces, and prints its result."""
+
+    def finish(**result: object) -> NoReturn:
+        print(json.dumps({**UNFINISHED, "hint": trial["hint"], **result}), flush=True)
+        os._exit(0)
+
+    # The first process must collect orphans, or else a program would find its killed predecessor alive.
+    if child := os.fork():
+        while (ended := os.wait())[0] != child:
+            pass
+        os._exit(ended[1] != 0)
+    # A node would wait forever for a thread of this script that has failed.
+    threading.excepthook = lambda error: finish(missed=[f"the script failed: {error.exc_value!r}"])
     try:
         call("mount", "-t", "tmpfs", "rig", WORK.parent)
         (WORK / "root").mkdir(parents=True)
         run = create()
         steps(run)
-        result["found"] = symptom(run)
-        result.update(missed=[] if run.is_control else run.missed, is_injected=run.has_injected, hint=run.hint)
+        found = symptom(run)
+        run.end_disk_faults()
     except NotReached as error:
-        result["missed"] = [str(error)]
-    print(json.dumps(result), flush=True)
-    os._exit(0)
+        finish(missed=[str(error)])
+    missed = [] if run.is_control else run.missed + run.unseen * (not found)
+    finish(found=found, missed=missed, is_injected=run.has_injected, hint=run.hint)
 
 
 def spawn(trial: Json) -> Json:
@@ -95,7 +108,7 @@ def spawn(trial: Json) -> Json:
     isolation = ["setpriv", "--pdeathsig=KILL", "unshare", "--mount", "--net", "--ipc", "--uts", "--pid", "--kill-child", "--mount-proc"]
     Path(trial["logs"]).mkdir()
     process = subprocess.run([*isolation, sys.executable, "-B", *sys.argv], env={**os.environ, "RIG_TRIAL": json.dumps(trial)}, stdout=subprocess.PIPE, start_new_session=True)
-    return dict(json.loads(process.stdout)) if process.returncode == 0 else {"found": None, "missed": ["the script failed"], "hint": 0}
+    return dict(json.loads(process.stdout.splitlines()[0])) if process.returncode == 0 else UNFINISHED
 
 
 def series(name: str, omitted: list[str], count: int, logs: Path, say: Callable[[str], None]) -> list[Json]:
@@ -103,15 +116,16 @@ def series(name: str, omitted: list[str], count: int, logs: Path, say: Callable[
     for number in range(1, count + 1):
         trial = {"number": number, "omitted": omitted, "logs": str(logs / f"{name}-{number}"), "hint": results[-1]["hint"] if results else 0}
         results.append(result := spawn(trial))
-        missed = "; ".join(result["missed"])
-        say(f"{name} {number}: " + (f"failed: {result['found']}" + f" ({missed})" * bool(missed) if result["found"] else f"not reached: {missed}" if missed else "passed"))
+        missed, found = "; ".join(result["missed"]), result["found"]
+        say(f"{name} {number}: " + (f"not reached: {missed}" + f", although {found}" * bool(found) if missed else f"failed: {found}" if found else "passed"))
     return results
 
 
 def conclude(count: int, without: str, logs: Path, say: Callable[[str], None]) -> int:
     """Runs the faults and the controls, and returns the exit code."""
     runs = series("run", [], count, logs, say)
-    failed, passed = [it for it in runs if it["found"]], [it for it in runs if not it["found"] and not it["missed"]]
+    reached = [it for it in runs if not it["missed"]]
+    failed = [it for it in reached if it["found"]]
     # If the failure has another cause than the first control assumes, the second shows that it needs a fault at all.
     controls = [("control", [without], f"without the {without}"), ("calm", FAULTS, "without any fault or concurrency")]
     for name, omitted, description in controls[without == "concurrency" :]:
@@ -123,10 +137,10 @@ def conclude(count: int, without: str, logs: Path, say: Callable[[str], None]) -
         return NOT_REACHED
     if failed:
         grade = "shown with injected errors" if any(it["is_injected"] for it in failed) else "confirmed on a real kernel"
-        say(f"reproduced {len(failed)} of {count}, and the controls passed: {grade}")
+        say(f"reproduced {len(failed)} of {count}, but never {description}: {grade}")
         return REPRODUCED
-    say(f"not reproduced in {len(passed)} of {count} runs" + ", and the others were not reached" * (len(passed) < count) if passed else "not reached")
-    return NOT_REPRODUCED if passed else NOT_REACHED
+    say(f"not reproduced in {len(reached)} of {count} runs" + ", and the others were not reached" * (len(reached) < count) if reached else "not reached")
+    return NOT_REPRODUCED if reached else NOT_REACHED
 
 
 def main(nodes: list[Node], programs: dict[str, Program], steps: Callable[[Run], None], symptom: Symptom, control: str, system_dir: str) -> None:

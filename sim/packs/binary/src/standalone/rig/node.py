@@ -37,7 +37,7 @@ class Node:
     prepare: Program | None = None
     aliases: list[str] = field(default_factory=list)
     is_job: bool = False
-    # Whether the program is started again if it exits before it has ever been ready.
+    # Whether the program is started again if it exits before it has ever been ready, or after the faults.
     restarts: bool = False
 
 

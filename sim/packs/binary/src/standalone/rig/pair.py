@@ -160,6 +160,8 @@ class Race:
             responses = [self.send(run, steps[it]) for it in (number, 1 - number)][:: 1 - 2 * number]
         else:
             responses = self.together(run, steps, number)
+        if responses == [NO_RESPONSE] * 2:
+            raise NotReached("neither request of the pair got a response. steps.log has the reasons")
         for index in 1, 0:
             self.keep(steps[index], responses[index])
         time.sleep(1)
@@ -167,7 +169,7 @@ class Race:
 
         def shows(responses: list[Response]) -> bool:
             return all(
-                sorted(value for path, value in values(responses[index]) if pattern_of(path) == pattern) == wrong if pattern else [str(responses[index].status)] == wrong
+                sorted(value for path, value in values(responses[index]) if pattern_of(path) == pattern) == sorted(map(with_secrets, wrong)) if pattern else [str(responses[index].status)] == wrong
                 for index, pattern, wrong in pair["signs"]
             )
 

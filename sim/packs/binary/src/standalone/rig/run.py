@@ -30,7 +30,6 @@ class Run(Cluster):
         self.hint: int = trial["hint"]
         # The disk faults that are active, and whether each has fired.
         self.active: dict[tuple[Machine, str], list[bool]] = {}
-        self.links: list[tuple[str, str]] = []
         # The free bytes of each full disk.
         self.fillers: dict[Machine, int] = {}
         self.lock = threading.Lock()
@@ -167,14 +166,31 @@ class Run(Cluster):
                 node.disk.free()
         self.failing.clear()
 
-    def heal(self) -> None:
-        """Ends all faults, and starts the nodes that are down."""
-        self.reconnect(*(">".join(it) for it in self.links))
+    def end_disk_faults(self) -> None:
         for name, node in self.nodes.items():
             for kind in [it[1] for it in self.active if it[0] is node]:
                 self.end(name, kind)
+
+    def heal(self) -> None:
+        """Ends all faults, and starts the nodes that are down. A read-only disk needs a restart too."""
+        self.reconnect(*(">".join(it) for it in self.links))
+        self.end_disk_faults()
+        for name, node in self.nodes.items():
             self.resume(name)
+            if node.has_had_disk_error and node.disk.is_read_only():
+                node.kill()
         self.start(*self.nodes)
+
+    def settle(self) -> None:
+        """Heals, and from now on applies the nodes' restart policies."""
+
+        def restart() -> None:
+            while True:
+                time.sleep(1)
+                self.start(*(name for name, it in self.nodes.items() if it.node.restarts))
+
+        self.heal()
+        threading.Thread(target=restart, daemon=True).start()
 
     def at_call(self, name: str, event: str, then: Callable[[], object] = list, path: str = "**", count: int = 1, during: str = "", follows: tuple[str, str] | None = None) -> threading.Event:
         """Calls `then` at an event such as `before-sync`, while the node's calls wait. The result is set afterwards."""
@@ -194,10 +210,7 @@ class Run(Cluster):
                     if side == "after":
                         call.complete()
                     self.log(f"{node.name} is at {event} {call.paths}")
-                    try:
-                        then()
-                    except NotReached as error:
-                        self.missed.append(str(error))
+                    then()
                     has_fired.set()
 
         for node in self.nodes.values():

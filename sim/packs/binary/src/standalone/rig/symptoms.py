@@ -49,7 +49,7 @@ class NoService:
             is_served = until(lambda: run.clients[probe["client"]].attempt(record, node, max(2, run.data["timeout"])), self.seconds, 0.2)
             return "" if is_served else record.error
 
-        run.heal()
+        run.settle()
         nodes = run.serving() if run.data["probe"] else list(run.nodes.values())
         with ThreadPoolExecutor(len(nodes)) as threads:
             errors = list(filter(None, threads.map(error_of, nodes)))
@@ -65,40 +65,50 @@ def read_all(run: Run, nodes: list[Machine] | None = None) -> list[Record]:
     return reads
 
 
-def missing_from(read: Record, records: list[Record]) -> str | None:
-    """Describes a write that was acknowledged before `read` began, but whose effect it lacks."""
+def shown_by(read: Record) -> list[str | None]:
+    """Returns the members of a set or a list, or the one value of a register."""
+    members = (read.value or []) if read.op["workload"] in ("set", "list-append") else [read.value]
+    return [None if it is None else as_text(it) for it in members]
+
+
+def contradiction(read: Record, records: list[Record], trusts_reads: bool = True) -> str | None:
+    """Describes a write that `read` lacks although it was acknowledged or seen before, or a value that nobody wrote."""
     key, workload = read.op["key"], read.op["workload"]
-    writes = [it for it in records if it.op["key"] == key and it.op["op"] != "read" and (it.is_ok() or it.is_open)]
-    writes = [it for it in writes if not (it.op["op"] == "cas" and it.value is False)]
-    earlier = [it for it in writes if it.succeeded < read.began]
-    if workload in ("set", "list-append"):
-        members = set(map(as_text, read.value or []))
-        lost = [it.op["value"] for it in earlier if it.op["value"] not in members]
-        return f"{key!r} lacks {len(lost)} of {len(earlier)} acknowledged values, such as {short(lost[0])}" if lost else None
+    own = [it for it in records if it.op["key"] == key and (it.is_ok() or it.is_open or not it.error)]
+    writes = [it for it in own if it.op["op"] != "read" and not (it.op["op"] == "cas" and it.value is False)]
+    seen = {value for it in own if trusts_reads and it.op["op"] == "read" and it.succeeded < read.began for value in shown_by(it)} - {None}
+    earlier = [it for it in writes if it.succeeded < read.began or it.op.get("value") in seen]
     if workload == "counter":
-        return f"{key!r} is {short(read.value)} after {len(earlier)} acknowledged increments" if int(read.value or 0) < len(earlier) else None
-    value = None if read.value is None else as_text(read.value)
+        is_possible = len(earlier) <= int(read.value or 0) <= len(writes)
+        return None if is_possible else f"{key!r} is {short(read.value)} after {len(earlier)} acknowledged increments of {len(writes)}"
+    shown, written = shown_by(read), {None, *(it.op.get("value") for it in writes)}
+    has_transactions = any("steps" in it.op for it in records)
+    if invented := [it for it in shown if it not in written and not has_transactions]:
+        return f"{key!r} has {short(invented[0])}, which nobody wrote"
+    if workload == "list-append" and len(set(shown)) < len(shown):
+        return f"{key!r} has a value twice"
+    if workload != "register":
+        lost = sorted({it.op["value"] for it in earlier}.difference(shown))
+        return f"{key!r} lacks {len(lost)} of {len(earlier)} acknowledged values, such as {short(lost[0])}" if lost else None
     # The latest time at which the register can have received this value.
-    times = [math.inf if it.is_open else it.succeeded for it in writes if it.op.get("value") == value]
-    if not times and value is not None:
-        return f"{key!r} is {short(value)}, which nobody wrote"
-    later = [it for it in earlier if it.began > max(times, default=-math.inf)]
-    return f"{key!r} is {short(value)}, although {short(later[-1].op.get('value'))} was acknowledged later" if later else None
+    latest = max((math.inf if it.is_open else it.succeeded for it in writes if it.op.get("value") == shown[0]), default=-math.inf)
+    later = [it.op.get("value") for it in earlier if it.began > latest]
+    return f"{key!r} is {short(shown[0])}, but should be {short(later[-1])} or newer" if later else None
 
 
 @dataclass
 class LostWrite:
-    """A read lacks a write that was acknowledged before it. With `settle`, reads may lag for so many seconds."""
+    """A read contradicts the writes before it. With `settle`, reads may lag for so many seconds."""
 
     settle: float = 0
 
     def __call__(self, run: Run) -> str | None:
         def first_loss(records: list[Record]) -> str | None:
             reads = [it for it in records if it.op["op"] == "read" and it.is_ok() and (it.op["workload"], it.op["key"]) in keys]
-            return next(filter(None, (missing_from(it, run.records) for it in reads)), None)
+            return next(filter(None, (contradiction(it, run.records, not self.settle) for it in reads)), None)
 
         keys = {(it["workload"], it["key"]) for it in run.data["reads"]}
-        run.heal()
+        run.settle()
         for _, thread in run.pending:
             thread.join()
         if not any(it.is_ok() and it.op["op"] != "read" for it in run.records):
@@ -133,7 +143,7 @@ class UnequalReplicas:
                     return f"{key!r} differs: " + ", ".join(f"{name} has {short(it)}" for name, it in sorted(values.items()))
             return None
 
-        run.heal()
+        run.settle()
         for _, thread in run.pending:
             thread.join()
         return None if until(lambda: not difference(), self.seconds, 0.5) else difference()
@@ -152,7 +162,7 @@ class FailedCommand:
             env = {"SQUALL_EXECUTION": str(next(numbers)), **program.env}
             return host.succeeds(replace(program, env=env))
 
-        run.heal()
+        run.settle()
         run.wait_until_ready(*run.nodes)
         host, numbers = run.host(self.on), iter(range(1_000_000, 2_000_000))
         program = run.programs[f"{self.command} on {host.name}" if self.on in run.nodes else self.command]
