@@ -168,8 +168,16 @@ impl<'a> Programs<'a> {
     }
 
     fn values(&self, node: &NodeInfo) -> Values {
+        // The built-in cluster allows fewer heartbeats in an election timeout than its program does.
+        let (mut cluster, least) = (
+            self.plan.cluster.clone(),
+            self.document().min_election_heartbeats,
+        );
+        cluster.heartbeat = cluster
+            .heartbeat
+            .min(cluster.election_timeouts().min / least.to_u32());
         let boot = Boot {
-            cluster: &self.plan.cluster,
+            cluster: &cluster,
             joins: false,
             members: &[],
         };

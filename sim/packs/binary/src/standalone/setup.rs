@@ -63,8 +63,9 @@ pub(super) fn lines(programs: &Programs<'_>, plan: &Plan) -> Result<Vec<String>,
             &own,
         ));
     }
+    // The history of the built-in cluster does not show when its nodes are ready.
     lines.extend(
-        plan.has_setup_phase()
+        (plan.has_setup_phase() || plan.system_file().is_none())
             .then(|| call("wait_until_ready(", &all)),
     );
     Ok(lines)

@@ -64,9 +64,19 @@ impl Steps {
             ..Steps::default()
         };
         steps.follow(programs, plan, history);
+        let document = programs.document();
+        if steps.kinds.contains(&Kind::Wipe)
+            && (document.protocol.is_native() || document.passes("cluster_state"))
+        {
+            steps
+                .refused
+                .insert("a `wipe` after which the node joins again".into());
+        }
         if !steps.refused.is_empty() {
             let refused = Vec::from_iter(steps.refused).join(", ");
-            return Err(format!("a script cannot perform {refused}"));
+            return Err(format!(
+                "a script cannot perform {refused}. `shrink` removes the faults that a failure does not need"
+            ));
         }
         if symptom
             .exiting

@@ -53,12 +53,7 @@ pub(super) fn run(
         )));
     }
     let export = Standalone::new((&file, &overrides), &replay.plan, history, &violations);
-    let export = export.map_err(|problem| {
-        let shrink = CommandLine::new("shrink").path(run);
-        refuse(format!(
-            "{problem}. If the failure does not need that, `{shrink}` removes it"
-        ))
-    })?;
+    let export = export.map_err(refuse)?;
     let paths = Vec::from_iter(export.files.iter().map(|it| dir.join(&it.0)));
     let files = paths
         .iter()
