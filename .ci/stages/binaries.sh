@@ -56,7 +56,7 @@ reproduce lease/never-expires etcd-swarm/wall-clock-lease.yaml "${etcd34[@]}"
 reproduce lease/remaining-ttl-too-high etcd-swarm/ignored-conf-change.yaml "${etcd[@]}"
 reproduce replicas-equal/divergence-at-the-end etcd-txn-divergence/plan.yaml "${etcd[@]}"
 install_debian redis-server python3-redis
-reproduce durable/lost-write redis-sentinel-lost-writes/plan.yaml --system systems/redis/system.yaml
+reproduce durable/lost-write ../notes/redis-sentinel-lost-writes/plan.yaml --system systems/redis/system.yaml
 
 echo "A generated job passes despite etcd's known failures"
 squall night init --scheduler cron "${etcd[@]}" --node-binary "$SQUALL_ETCD_34/etcd" --count 4 scenarios/binaries/{watches,transactions}.yaml

@@ -11,7 +11,7 @@ example_redis() {
   enter_examples
 
   squall sweep systems/redis/scenarios/stable-primary.yaml --system systems/redis/system.yaml --count 4
-  check_finding durable redis-sentinel-lost-writes/plan.yaml systems/redis/system.yaml \
+  check_finding durable ../notes/redis-sentinel-lost-writes/plan.yaml systems/redis/system.yaml \
     squall sweep systems/redis/scenarios/isolated-primary.yaml --system systems/redis/system.yaml --max-fail 1
 }
 
@@ -25,7 +25,7 @@ example_nats() {
     skip "cannot install nats-py"
 
   squall sweep systems/nats/scenarios/power-loss.yaml --system systems/nats/sync-always.yaml --count 4
-  check_finding durable nats-unsynced-writes/plan.yaml systems/nats/system.yaml \
+  check_finding durable ../notes/nats-unsynced-writes/plan.yaml systems/nats/system.yaml \
     squall sweep systems/nats/scenarios/power-loss.yaml --system systems/nats/system.yaml --set sync_interval=2m --max-fail 1
 }
 
@@ -35,7 +35,7 @@ example_sqlkv() {
   enter_examples
 
   squall sweep systems/sqlkv/scenarios/faults.yaml --system systems/sqlkv/system.yaml --count 8
-  check_finding linearizable sqlkv-unsynced-commits/plan.yaml systems/sqlkv/planted-bug.yaml \
+  check_finding linearizable ../notes/sqlkv-unsynced-commits/plan.yaml systems/sqlkv/planted-bug.yaml \
     squall sweep systems/sqlkv/scenarios/faults.yaml --system systems/sqlkv/planted-bug.yaml --max-fail 1
 }
 

@@ -1,4 +1,4 @@
-# Fails with --set sync_interval=2m: see docs/findings/nats-unsynced-writes/README.md.
+# Fails with --set sync_interval=2m: see docs/notes/nats-unsynced-writes/README.md.
 format: 1
 name: nats-power-loss
 about: All three nodes lose power while a client publishes to a replicated stream.

@@ -1,4 +1,4 @@
-# Fails: see docs/findings/redis-sentinel-lost-writes/README.md.
+# Fails: see docs/notes/redis-sentinel-lost-writes/README.md.
 format: 1
 name: redis-isolated-primary
 about: The primary loses contact with the replicas and sentinels, but not with its clients.

@@ -1,4 +1,4 @@
-# Passes with system.yaml, and fails with planted-bug.yaml: see docs/findings/sqlkv-unsynced-commits/README.md.
+# Passes with system.yaml, and fails with planted-bug.yaml: see docs/notes/sqlkv-unsynced-commits/README.md.
 format: 1
 name: sqlkv-faults
 about: Partitions, pauses, stops and kills of single nodes, and a power loss of all.
