@@ -28,7 +28,7 @@ expect_exit 1 squall run scenarios/outage.yaml
 squall export --standalone proof
 expect_exit 1 sudo ./proof/reproduce.py
 expect_output 'reproduced 5 of 5, but never without the power loss: confirmed on a real kernel'
-grep -q 'reproduced 5 of 5' proof/REPORT.md || fail "the report lacks the result"
+grep -q 'reproduced 5 of 5' proof/report.md || fail "the report lacks the result"
 
 # The backing files of the script's loop devices are called `image`.
 traces() {

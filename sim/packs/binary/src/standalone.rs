@@ -114,7 +114,7 @@ impl Standalone {
         );
         let mut files = vec![
             (SCRIPT.to_string(), script),
-            ("REPORT.md".to_string(), report),
+            ("report.md".to_string(), report),
             ("operations.json".to_string(), python::document(&data)),
         ];
         files.extend(RUNTIME.map(|(name, text)| (name.to_string(), text.to_string())));

@@ -29,11 +29,14 @@ def call(*words: object) -> str:
 def until(test: Callable[[], object], seconds: float, step: float = 0.005) -> bool:
     """Returns whether `test` became true in time."""
     deadline = time.monotonic() + seconds
-    while not test():
+    while True:
+        began = time.thread_time()
+        if test():
+            return True
         if time.monotonic() > deadline:
             return False
-        time.sleep(step)
-    return True
+        # A costly test, such as a search in a long log, must not starve the nodes.
+        time.sleep(max(step, 4 * (time.thread_time() - began)))
 
 
 def with_secrets(text: str) -> str:

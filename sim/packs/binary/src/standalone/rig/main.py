@@ -168,6 +168,6 @@ def main(nodes: list[Node], programs: dict[str, Program], steps: Callable[[Run],
     finally:
         if "SUDO_UID" in os.environ:
             call("chown", "-R", "{}:{}".format(*USER), logs)
-    if (report := HERE / "REPORT.md").exists():
+    if (report := HERE / "report.md").exists():
         report.write_text(report.read_text().partition(HEADING)[0] + HEADING + "".join(f"\n    {it}" for it in lines) + "\n")
     sys.exit(code)
