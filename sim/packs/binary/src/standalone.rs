@@ -31,6 +31,12 @@ pub use symptom::Violation;
 /// The name of the script.
 pub const SCRIPT: &str = "reproduce.py";
 
+/// The text of the script. With the first line, linters would take the file for Python.
+const TEMPLATE: &str = concat!(
+    "#!/usr/bin/env python3\n",
+    include_str!("standalone/script.txt")
+);
+
 macro_rules! runtime {
     ($($name:literal),*) => {
         [$((concat!("rig/", $name, ".py"), include_str!(concat!("standalone/rig/", $name, ".py")))),*]
@@ -88,7 +94,7 @@ impl Standalone {
             _ => "concurrency",
         };
         let script = fill(
-            include_str!("standalone/script.txt"),
+            TEMPLATE,
             &[
                 ("symptom_class", symptom.class),
                 ("nodes", &python::nodes(&nodes)),
