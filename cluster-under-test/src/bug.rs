@@ -4,7 +4,7 @@
 //! `scenarios/canary/<name>.yaml`, which shows that Squall detects the bug.
 //!
 //! The `openraft-*` entries are not bugs. Each restores an openraft default or selects an
-//! alternative setting, so that its cost can be measured (`docs/findings/openraft-defaults`).
+//! alternative setting, so that its cost can be measured (`docs/notes/openraft-defaults`).
 
 macro_rules! bug_enum {
     ($(#[$meta:meta])* enum $kind:ident; $($(#[doc = $about:literal])* $variant:ident = $name:literal,)*) => {
@@ -220,7 +220,7 @@ bugs! {
     /// After one failed snapshot transfer, the leader never sends that follower another snapshot.
     SnapshotNeverAgain = "snapshot-never-again",
     /// A snapshot whose transfer was cancelled is treated as complete (tonic 0.14, see
-    /// docs/findings).
+    /// docs/notes).
     SnapshotCutShort = "snapshot-cut-short",
     /// Each member has its own wait queue for a lock, so several clients can hold it at once
     /// (OVSDB's locks in a cluster).

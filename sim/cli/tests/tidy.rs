@@ -777,7 +777,7 @@ fn registry_entries_are_documented_and_their_examples_parse() {
 fn every_planted_bug_has_a_canary_that_names_its_checker() {
     let etcd = squall_etcd::Etcd;
     // The `openraft-` bugs restore the library's defaults so that their cost can be measured (see
-    // docs/findings). Most of them violate no property.
+    // docs/notes). Most of them violate no property.
     let bugs: Vec<_> = etcd
         .bugs()
         .into_iter()
