@@ -246,7 +246,7 @@ impl<'a> Programs<'a> {
         Ok(all.into())
     }
 
-    /// Returns the scripts beside the system file that the command lines in `programs` name.
+    /// Returns the scripts in the system file's directory that the command lines in `programs` name.
     pub(super) fn scripts(&self, programs: &Json) -> BTreeMap<String, String> {
         let mut names = Vec::new();
         super::python::visit(programs, &mut |_, value| {

@@ -29,7 +29,7 @@ const IMMEDIATE: Duration = Duration::from_micros(10);
 pub(super) struct Steps {
     /// The body of the script's function.
     pub(super) lines: Vec<String>,
-    /// The same steps for the report.
+    /// A description of each step, for the report.
     pub(super) story: Vec<String>,
     pub(super) notes: Vec<String>,
     /// The events, the clients and the groups of system calls that the steps need.
