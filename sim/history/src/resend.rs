@@ -74,6 +74,9 @@ pub struct ResendRecord {
     /// The number of changes other than removals, of the request that has made fewer.
     #[serde(default)]
     pub fewest_changes: usize,
+    /// True if a call of either request has removed data.
+    #[serde(default)]
+    pub has_removal: bool,
     /// True if a response of the pair has set a cookie, as opposed to clearing it.
     #[serde(default)]
     pub sets_cookie: bool,

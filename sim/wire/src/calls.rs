@@ -5,6 +5,7 @@
 
 use crate::{
     ConnectionEnd::{self, Client},
+    footprint::Footprint,
     protocol::{StreamDecoder, Write},
 };
 use std::collections::BTreeSet;
@@ -101,6 +102,7 @@ pub struct CallDecoder {
     polls: BTreeSet<String>,
     /// True if the client has written last.
     is_waiting: bool,
+    footprint: Footprint,
 }
 
 impl CallDecoder {
@@ -112,10 +114,12 @@ impl CallDecoder {
         name: &str,
         bytes: &[u8],
     ) -> Option<(String, CallEffect)> {
+        self.footprint = Footprint::Nothing;
         let continues = std::mem::replace(&mut self.is_waiting, by == Client) == (by == Client);
         let (text, is_sql) = match name.is_empty().then(|| self.stream.decode(by, bytes)) {
             None if by != Client => return Some((status_line(bytes), CallEffect::Read)),
             None if name.starts_with('/') => {
+                self.footprint = Footprint::of_request(name);
                 let method = name.rsplit('/').next().unwrap_or_default();
                 return Some((
                     name.to_string(),
@@ -136,6 +140,12 @@ impl CallDecoder {
             self.note_result(&text);
             return Some((text, CallEffect::Read));
         }
+        self.footprint = match name {
+            "" => Footprint::of_message(&text, is_sql, |verb| {
+                READS.contains(&verb) || ROUTINE.contains(&verb)
+            }),
+            _ => Footprint::of_request(name),
+        };
         let first = self.transaction.iter().flatten().next().cloned();
         let (effect, start) = (
             self.effect(&text, is_sql)?,
@@ -159,6 +169,11 @@ impl CallDecoder {
             (Some(statement), None) => _ = self.polls.insert(statement),
             (None, _) => {}
         }
+    }
+
+    /// Returns the footprint of the last write, even if that has no description.
+    pub fn footprint(&self) -> Footprint {
+        self.footprint
     }
 
     /// Returns whether the last call is one that has earlier found nothing to do.

@@ -1,7 +1,7 @@
 //! Collects the text for the messages of a decoded protocol, within a limit on its length.
 
 /// The maximum length of a description, and of one value in it, in bytes.
-const TEXT_MAX: usize = 2_000;
+pub(crate) const TEXT_MAX: usize = 2_000;
 
 /// The messages that one write completes.
 #[derive(Default)]

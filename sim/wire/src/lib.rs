@@ -34,6 +34,7 @@ mod compat;
 mod connection;
 mod description;
 mod exchanges;
+mod footprint;
 mod framing;
 mod hpack;
 mod http1;

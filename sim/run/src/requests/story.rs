@@ -2,6 +2,7 @@
 
 use squall_collections::internal::DynSort;
 use squall_scenario::internal::requests::CallKind;
+use squall_wire::internal::Footprint;
 use std::collections::BTreeMap;
 
 /// The names of a request and of its partner or retry.
@@ -16,21 +17,6 @@ const RESULT_MAX: usize = 60;
 
 /// The length from which a word with a digit is abbreviated, and the length of the abbreviation.
 const ID_LENGTHS: [usize; 2] = [24, 8];
-
-/// The first words of the calls that store nothing: they remove data, or complete other calls.
-const STORING_NOTHING: [&str; 10] = [
-    "commit", "del", "delete", "end", "hdel", "remove", "srem", "sync", "unlink", "zrem",
-];
-
-/// Returns whether a call that makes a change may store something.
-fn may_store(call: &str) -> bool {
-    let call = call.to_ascii_lowercase();
-    let mut words = call.split(|it: char| !it.is_ascii_alphabetic() && it != '_');
-    match words.next().unwrap_or_default() {
-        "with" => words.any(|it| ["insert", "merge", "update"].contains(&it)),
-        verb => !STORING_NOTHING.contains(&verb),
-    }
-}
 
 /// Returns `text` with its long ids abbreviated, and cut after `limit` characters.
 pub(super) fn shortened(text: &str, limit: usize) -> String {
@@ -66,6 +52,8 @@ pub(super) struct Story {
     pub(super) is_running: [bool; 2],
     /// For each request, the number of its changes other than removals.
     pub(super) changes: [usize; 2],
+    /// True if either request has removed data.
+    pub(super) has_removal: bool,
     /// For each connection, the request that used it last, and the line that awaits a result.
     connections: BTreeMap<u64, (Option<usize>, Option<usize>)>,
 }
@@ -94,15 +82,18 @@ impl Story {
             [false, true] => Some(1),
             _ => connection.and_then(|it| self.connections.get(&it)?.0),
         };
-        if kind != CallKind::Read && may_store(text) {
-            // A shared connection may carry the call of either request.
-            for (count, is_running) in self.changes.iter_mut().zip(self.is_running) {
-                *count += usize::from(is_running);
-            }
-        }
         let line = self.push(owner, Some(kind), text);
         self.connections
             .extend(connection.map(|it| (it, (owner, line))));
+    }
+
+    /// Counts the change that a call makes.
+    pub(super) fn count(&mut self, footprint: Footprint) {
+        self.has_removal |= footprint == Footprint::Removal && self.is_running.contains(&true);
+        // A shared connection may carry the call of either request.
+        for (count, is_running) in self.changes.iter_mut().zip(self.is_running) {
+            *count += usize::from(is_running && footprint == Footprint::Storing);
+        }
     }
 
     /// Adds a lasting change that no request waits for, if the story includes those.
@@ -177,26 +168,18 @@ mod tests {
     use super::*;
 
     #[test]
-    fn only_the_calls_that_may_store_count_as_changes() {
+    fn a_call_that_may_store_counts_for_each_running_request() {
         let mut story = Story::default();
-        for (is_running, call, changes) in [
-            ([true, false], "DELETE FROM sessions", [0, 0]),
-            (
-                [true, false],
-                "WITH gone AS (DELETE FROM a RETURNING last_update) SELECT 1",
-                [0, 0],
-            ),
-            ([true, false], "commit (of insert into a ...)", [0, 0]),
-            (
-                [false, true],
-                "WITH gone AS (DELETE FROM a) INSERT INTO b",
-                [0, 1],
-            ),
-            ([true, true], "INCR credits", [1, 2]),
+        for (is_running, footprint, changes, has_removal) in [
+            ([false, false], Footprint::Removal, [0, 0], false),
+            ([true, false], Footprint::Nothing, [0, 0], false),
+            ([false, true], Footprint::Storing, [0, 1], false),
+            ([true, false], Footprint::Removal, [0, 1], true),
+            ([true, true], Footprint::Storing, [1, 2], true),
         ] {
             story.is_running = is_running;
-            story.call(Some(1), CallKind::Lasting, call);
-            assert_eq!(story.changes, changes, "{call}");
+            story.count(footprint);
+            assert_eq!((story.changes, story.has_removal), (changes, has_removal));
         }
     }
 }

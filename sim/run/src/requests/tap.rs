@@ -15,7 +15,7 @@ use squall_machine::internal::{Interceptor, RelayedWrite};
 use squall_scenario::internal::requests::{Call, CallKind, Interruption, Recording, Resend};
 use squall_wire::{
     ConnectionEnd::{Client, Server},
-    internal::{CallDecoder, CallEffect, Fate, Treatment},
+    internal::{CallDecoder, CallEffect, Fate, Footprint, Treatment},
 };
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -184,11 +184,14 @@ impl CallTap {
         {
             return false;
         }
-        let kind = if *call == FileCall::Sync {
-            CallKind::Sync
-        } else {
-            CallKind::File
+        let (kind, footprint) = match call {
+            FileCall::Sync => (CallKind::Sync, Footprint::Nothing),
+            FileCall::Remove => (CallKind::File, Footprint::Removal),
+            FileCall::Write | FileCall::Rename | FileCall::Truncate | FileCall::Create => {
+                (CallKind::File, Footprint::Storing)
+            }
         };
+        state.story.count(footprint);
         let text = file_text(*call, paths);
         if state.count(kind, false) != Some(Interruption::Kill) {
             state.note(now, None, kind, &text);
@@ -214,7 +217,11 @@ impl CallTap {
     ) -> Option<Interruption> {
         let state = &mut *self.lock();
         let decoder = state.decoders.entry(write.connection).or_default();
-        let (text, effect) = decoder.describe(Client, name, write.bytes)?;
+        let described = decoder.describe(Client, name, write.bytes);
+        if state.callers.contains(&caller) && name != state.request {
+            state.story.count(decoder.footprint());
+        }
+        let (text, effect) = described?;
         let (is_poll, connection) = (decoder.is_poll(), Some(write.connection));
         let kind = match effect {
             CallEffect::Read => CallKind::Read,

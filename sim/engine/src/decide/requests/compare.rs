@@ -181,6 +181,7 @@ fn have_only_removed(resend: &Resend, run: &ResendRecord, refusal: Status) -> bo
     resend.request == resend.with
         && (one.status, &one.body) == (other.status, &other.body)
         && !hands_out
+        && (run.has_removal || is_logout)
         && run.fewest_changes <= usize::from(is_logout)
 }
 

@@ -54,6 +54,7 @@ fn a_token_is_spent_twice_if_both_copies_store_or_receive_something() {
     for (body, refusal, fewest_changes, response, is_same) in [
         ("", 404, 0, r#"{"ok": true}"#, true),
         ("", 404, 1, "", false),
+        ("", 404, 0, "unseen", false),
         ("", 401, 1, "", true),
         ("", 401, 2, "", false),
         ("new password", 401, 1, "", false),
@@ -70,6 +71,7 @@ fn a_token_is_spent_twice_if_both_copies_store_or_receive_something() {
         let [run, reference] = [200, refusal].map(|second| ResendRecord {
             answers: [answer(200, response), answer(second, response)],
             fewest_changes,
+            has_removal: response != "unseen",
             sets_cookie: response == "cookie",
             ..ResendRecord::default()
         });
