@@ -91,6 +91,7 @@ fn a_refusal_means_gone_only_if_a_read_gets_it_too() {
         let [run, reference] = [answer(200, ""), answer(400, refusal)].map(|second| ResendRecord {
             answers: [answer(200, ""), second],
             after: vec![answer(400, "no such session")],
+            has_removal: true,
             ..record([200; 2], "")
         });
         let found = difference(&script("POST"), &run, &reference, &Noise::default());
