@@ -67,7 +67,7 @@ impl Service {
     }
 }
 
-/// Writes `squall.toml`, a system file, two scenarios and any client for `service` into `dir`, which
+/// Writes `squall.toml`, a system file, scenarios and any client for `service` into `dir`, which
 /// may have other files. Returns a summary for the user.
 ///
 /// # Errors

@@ -35,7 +35,7 @@ const RACES_UNTESTED: Event = Event::custom(&EventKind {
 /// The least time that the service gets to settle.
 const SETTLING: Duration = Duration::from_secs(1);
 
-/// The later start of a run that waits for `patience`, so that a clock's next minute does not begin at the same step.
+/// The later start of a run with the long wait, so that a clock's next minute does not begin at the same step.
 const PATIENT_START: Duration = Duration::from_secs(7);
 
 /// The additional pause before each part of a shifted run, which changes times in whole seconds.
@@ -174,9 +174,9 @@ impl Script<'_> {
         pair.map(|it| it.wait).fold(SETTLING, Duration::max)
     }
 
-    /// Lets the service settle. With `is_patient`, a long wait takes the plan's `patience` more.
+    /// Lets the service settle. With `is_patient`, a long wait takes the plan's `within` more.
     async fn settle(&self, is_long: bool) {
-        let further = self.resend.patience * (is_long && self.control.is_patient).into();
+        let further = self.resend.within * (is_long && self.control.is_patient).into();
         self.context
             .sleep(self.settling() + further + self.shift())
             .await;

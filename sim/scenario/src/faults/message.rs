@@ -48,7 +48,7 @@ arguments! {
 
 arguments! {
     /// Loses requests or responses, as a faulty proxy does. The rest of such a call is lost too, and
-    /// it is reset when the fault ends. A swarm draws this only if `kinds` names it.
+    /// it is reset when the fault ends. Except in chains, a swarm draws this only if `kinds` names it.
     pub(crate) struct DropMessages => PlannedDrop, "a `drop` fault" {
         /// the messages
         @flat selector: Selector,
@@ -56,8 +56,8 @@ arguments! {
 }
 
 arguments! {
-    /// Delivers requests or responses late. Other calls overtake them. A swarm draws this only if
-    /// `kinds` names it.
+    /// Delivers requests or responses late. Other calls overtake them. Except in chains, a swarm
+    /// draws this only if `kinds` names it.
     pub(crate) struct DelayMessages => PlannedDelay, "a delay of messages" {
         /// the messages
         @flat selector: Selector,
@@ -67,8 +67,8 @@ arguments! {
 }
 
 arguments! {
-    /// Holds requests or responses back, and delivers them when the fault ends. A swarm draws this
-    /// only if `kinds` names it.
+    /// Holds requests or responses back, and delivers them when the fault ends. Except in chains,
+    /// a swarm draws this only if `kinds` names it.
     pub(crate) struct HoldMessages => PlannedHold, "a `hold` fault" {
         /// the messages
         @flat selector: Selector,

@@ -26,7 +26,7 @@ const DEFAULT_STALL: SampledSpan = SampledSpan(Span {
 
 arguments! {
     /// Stalls single threads in the middle of their code, as a busy computer does, to expose races.
-    /// It needs a system file, and a swarm draws it only if `kinds` names it.
+    /// It needs a system file. Except in chains, a swarm draws it only if `kinds` names it.
     pub(crate) struct Preempt => PlannedPreempt, "a `preempt` fault" {
         /// the nodes whose threads are stalled
         target: NodeTarget,

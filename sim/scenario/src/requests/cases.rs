@@ -174,7 +174,7 @@ fn cuts(request: &Request, may_kill: bool) -> Vec<(Round, Point)> {
 struct Lister<'s> {
     builder: Builder<'s>,
     may_stall: bool,
-    patience: Duration,
+    within: Duration,
     scripts: BTreeMap<usize, String>,
     cases: Vec<(Round, Case)>,
     /// The identities of the pairs so far, with whether they are copies, and both from the suite.
@@ -186,8 +186,8 @@ impl Lister<'_> {
         let Some(script) = script.filter(|_| !points.is_empty()) else {
             return;
         };
-        let (key, patience) = (self.scripts.len(), self.patience);
-        let script = Resend { patience, ..script };
+        let (key, within) = (self.scripts.len(), self.within);
+        let script = Resend { within, ..script };
         self.scripts
             .insert(key, flow(&script.undisturbed().write()));
         self.cases
@@ -325,7 +325,7 @@ impl Cases {
         let mut lister = Lister {
             builder: Builder::new(&suite),
             may_stall,
-            patience: section.patience,
+            within: section.within,
             scripts: BTreeMap::new(),
             cases: Vec::new(),
             pairs: BTreeSet::new(),

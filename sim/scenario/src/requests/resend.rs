@@ -11,8 +11,8 @@ use std::{collections::BTreeMap, time::Duration};
 /// The number of calls that a round of variations interrupts, for a pair and for a cut.
 const NEARBY_CALLS: [u64; 2] = [6, 8];
 
-/// The default `patience`, which outlasts jobs that run every minute.
-const PATIENCE: Duration = Duration::from_secs(65);
+/// The default `within`, which outlasts jobs that run every minute.
+const WITHIN: Duration = Duration::from_secs(65);
 
 arguments! {
     /// The `requests` section.
@@ -20,7 +20,7 @@ arguments! {
         /// the endpoints that are not paired, cut or compared, such as `POST /events` or `GET /stats/**`
         except: UniqueList<Prose>,
         /// the time within which reads must converge, and interrupted work must be finished
-        patience: Duration = PATIENCE,
+        within: Duration = WITHIN,
     }
 }
 
@@ -59,7 +59,7 @@ arguments! {
         /// whether only the lasting changes of background work count instead, for a cut
         background: bool = false,
         /// as in `requests`
-        patience: Duration = PATIENCE,
+        within: Duration = WITHIN,
         /// the longest hold. The times of the plan's faults count from the start of the pair
         hold: Duration = Duration::from_millis(200),
         /// the node and the port that receive the requests
@@ -116,7 +116,7 @@ impl Resend {
             call: Number(1),
             count_reads: false,
             background: false,
-            patience: PATIENCE,
+            within: WITHIN,
             hold: Duration::from_millis(200),
             to: None,
             headers: List(vec![]),

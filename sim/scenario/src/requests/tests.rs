@@ -80,7 +80,7 @@ fn cases(tests: usize) -> Vec<Resend> {
         &recording,
         &RequestsSection {
             except: UniqueList(vec![]),
-            patience: Duration::ZERO,
+            within: Duration::ZERO,
         },
         [true; 2],
     );

@@ -25,7 +25,7 @@ pub(crate) struct Args {
     /// [default with --binary or --compose: .]
     #[arg(required_unless_present = "programs")]
     dir: Option<PathBuf>,
-    /// Write a system file and two scenarios for this executable or script
+    /// Write a system file and scenarios for this executable or script
     #[arg(long, value_name = "PATH", help_heading = BINARY, conflicts_with_all = ["git", "rev", "path"])]
     binary: Option<PathBuf>,
     /// Send requests from HTTP templates, or from a client.py that can use any library and is

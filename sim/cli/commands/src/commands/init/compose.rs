@@ -12,7 +12,7 @@ const HEADING: &str = "Compose files (also with --test, --client and --port)";
     allow(dead_code, reason = "this build only rejects them")
 )]
 pub(super) struct ComposeArgs {
-    /// Write a system file and two scenarios for this Compose file or directory. Repeat it to merge files
+    /// Write a system file and scenarios for this Compose file or directory. Repeat it to merge files
     #[arg(long, value_name = "FILE", help_heading = HEADING)]
     pub(super) compose: Vec<PathBuf>,
     /// Do not add compose.override.yaml to a single Compose file
