@@ -86,8 +86,9 @@ ROWS = {
         init="init --binary /usr/bin/node --port 3000 --test 'URL=http://localhost:3000 /usr/bin/pytest -x tests' -- server.js",
         # The roles of the system file determine the number of nodes.
         after_init=substitute("scenarios/*.yaml", "nodes: 1, ", ""),
+        sweep="",
         bug=Bug(
-            signature("^no-panic/failed-command", "test_order_is_charged_once", r"assert [23] == 1\b"),
+            signature("^no-panic/(failed-command|half-done)", r"test_order_is_charged_once[\s\S]*assert [23] == 1\b|has charges 2\b"),
             substitute("server.js", r"bug\('double-charge'\) \? randomUUID\(\) : ", ""),
         ),
     ),
