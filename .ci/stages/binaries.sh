@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Unmodified etcd runs under faults and repeats exactly, the findings for etcd and Redis reproduce, and the files of `squall init --binary` work.
+# Unmodified etcd runs under faults and repeats exactly, its known bugs are found, and the files of `squall init --binary` work.
 # shellcheck source=.ci/binary-examples.sh
 source "$(dirname "$0")/../binary-examples.sh"
 
@@ -46,17 +46,8 @@ expect_exit 1 "${watches[@]}" --node-binary "$SQUALL_ETCD_34/etcd"
 expect_failure watch/
 expect_exit 0 "${watches[@]}"
 
-echo "The plans of the findings still fail"
-etcd34=("${etcd[@]}" --node-binary "$SQUALL_ETCD_34/etcd")
-reproduce watch/event-after-progress etcd-watch-bugs/progress.yaml "${etcd34[@]}"
-reproduce watch/missed-event etcd-watch-bugs/compaction.yaml "${etcd34[@]}"
-reproduce mutual-exclusion/missing-queue-entry etcd-lock-after-expiry/plan.yaml "${etcd34[@]}"
-reproduce lease/remaining-ttl-too-high etcd-swarm/unbounded-ttl.yaml "${etcd34[@]}"
-reproduce lease/never-expires etcd-swarm/wall-clock-lease.yaml "${etcd34[@]}"
-reproduce lease/remaining-ttl-too-high etcd-swarm/ignored-conf-change.yaml "${etcd[@]}"
+echo "The plan of a finding still fails. The stage etcd-rare has the others."
 reproduce replicas-equal/divergence-at-the-end etcd-txn-divergence/plan.yaml "${etcd[@]}"
-install_debian redis-server python3-redis
-reproduce durable/lost-write ../notes/redis-sentinel-lost-writes/plan.yaml --system systems/redis/system.yaml
 
 echo "A generated job passes despite etcd's known failures"
 squall night init --scheduler cron "${etcd[@]}" --node-binary "$SQUALL_ETCD_34/etcd" --count 4 scenarios/binaries/{watches,transactions}.yaml

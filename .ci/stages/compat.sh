@@ -27,6 +27,7 @@ awk -F '"' -v RS= -v ORS='\n\n' '{ split($4, version, ".") } !seen[$2, version[1
 # With the checkout's profile, the macros and most other dependencies are those that the stage `clippy` has compiled.
 awk '/^\[/ { is_dev = /^\[profile\.dev[].]/ } is_dev' "$root/Cargo.toml" >"$work/profile.toml"
 cargo check --quiet --config "$work/profile.toml" --workspace --lib --bins --examples
-echo "checking the frozen services for production"
-without_flags cargo check --quiet --package ledger --package raftkv --package quorumkv
 cargo test --quiet --package linear-docs --doc
+
+# The slow stage `extras` passes this argument, because a build without the simulator shares no dependency with the others.
+[ "${1:-}" != production ] || without_flags cargo check --quiet --package ledger --package raftkv --package quorumkv

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# The etcd findings that `binaries` leaves out, because they need etcd 3.4.16 or a rare timing.
+# The etcd findings that `binaries` leaves out. Some need etcd 3.4.16 or a rare timing.
 # shellcheck source=.ci/binary-examples.sh
 source "$(dirname "$0")/../binary-examples.sh"
 
@@ -8,6 +8,13 @@ install_conda etcd 3.4.16
 enter_examples
 etcd=(--system systems/etcd.yaml --node-binary)
 
+etcd34=("${etcd[@]}" "$SQUALL_ETCD_34/etcd")
+reproduce watch/event-after-progress etcd-watch-bugs/progress.yaml "${etcd34[@]}"
+reproduce watch/missed-event etcd-watch-bugs/compaction.yaml "${etcd34[@]}"
+reproduce mutual-exclusion/missing-queue-entry etcd-lock-after-expiry/plan.yaml "${etcd34[@]}"
+reproduce lease/remaining-ttl-too-high etcd-swarm/unbounded-ttl.yaml "${etcd34[@]}"
+reproduce lease/never-expires etcd-swarm/wall-clock-lease.yaml "${etcd34[@]}"
+reproduce lease/remaining-ttl-too-high etcd-swarm/ignored-conf-change.yaml "${etcd[@]}" "$SQUALL_ETCD_35/etcd"
 reproduce linearizable/ etcd-single-node-lost-write/plan.yaml "${etcd[@]}" "$tools/etcd-3.4.16/bin/etcd"
 
 echo "A deposed leader revokes leases"

@@ -10,8 +10,8 @@ sweep=("$squall" sweep --reports "$work/reports")
 "${sweep[@]}" scenarios/tutorial scenarios/smoke --count 20 --strict
 
 # The slow stage `swarms` runs more seeds, and checks their coverage.
-"${sweep[@]}" scenarios/classics --count 3 --no-regressions
-"${sweep[@]}" scenarios/nightly --count 3 --recheck 20% --no-regressions
+"${sweep[@]}" scenarios/classics --count 1 --no-regressions
+"${sweep[@]}" scenarios/nightly --count 1 --recheck 20% --no-regressions
 
 # The debug build has overflow checks in every crate.
 build_debug

@@ -590,7 +590,7 @@ async fn grpc_responses_match_etcd() {
 
 #[tokio::test]
 #[ignore = "needs etcd 3.5; set SQUALL_ETCD_35"]
-async fn sharded_grpc_responses_match_etcd_within_one_tag() {
+async fn full_sharded_grpc_responses_match_etcd_within_one_tag() {
     let program = program("etcd", "SQUALL_ETCD_35");
     for seed in 0..2 {
         compare(&program, seed, 1000, TAG).await;

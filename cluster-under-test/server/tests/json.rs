@@ -621,7 +621,7 @@ async fn compare(program: &Path, seed: u64, requests: usize) {
 
 #[tokio::test]
 #[ignore = "needs etcd 3.5; set SQUALL_ETCD_35"]
-async fn json_responses_match_etcd() {
+async fn full_json_responses_match_etcd() {
     let program = program("etcd", "SQUALL_ETCD_35");
     let setting =
         std::env::var("SQUALL_DIFFERENTIAL_JSON").unwrap_or_else(|_| "1x5000".to_string());
@@ -638,7 +638,7 @@ async fn json_responses_match_etcd() {
 
 #[tokio::test]
 #[ignore = "needs etcd 3.5; set SQUALL_ETCD_35"]
-async fn json_responses_of_three_nodes_match_etcd() {
+async fn full_json_responses_of_three_nodes_match_etcd() {
     let program = program("etcd", "SQUALL_ETCD_35");
     compare(&program, 0, 1000).await;
 }

@@ -230,7 +230,7 @@ fn the_work_of_one_command_does_not_hide_an_idle_one() {
 
 #[test]
 #[ignore = "slow; CI runs it"]
-fn a_go_test_passes_only_if_it_runs() {
+fn full_a_go_test_passes_only_if_it_runs() {
     let project = Project::new("workloads: []");
     project.write(
         "a_test.go",
@@ -340,7 +340,7 @@ fn a_failed_command_is_swept_replayed_and_shrunk() {
 
 #[test]
 #[ignore = "slow; CI runs it"]
-fn templates_follow_their_schedules() {
+fn full_templates_follow_their_schedules() {
     let project = Project::new("");
     project.system(&format!(
         "templates: v1\ntemplate_options: {{ env: {{ COUNT: '{COUNT}' }} }}"

@@ -79,7 +79,7 @@ fn a_rust_thread_fails_only_if_nothing_catches_its_panic() {
 
 #[test]
 #[ignore = "slow; CI runs it"]
-fn a_stripped_rust_program_needs_no_symbols() {
+fn full_a_stripped_rust_program_needs_no_symbols() {
     let node = Node::build("rustc --edition 2021 -O -C lto -C strip=symbols node.rs");
     let modes = [
         "dies",

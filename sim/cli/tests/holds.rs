@@ -131,7 +131,7 @@ fn a_late_thread_is_reported_with_the_margin_of_the_sleep() {
 
 #[test]
 #[ignore = "slow; CI runs it"]
-fn busy_threads_take_turns_and_are_not_charged_as_polling() {
+fn full_busy_threads_take_turns_and_are_not_charged_as_polling() {
     let cases = Cases::new();
     for (options, case) in [
         ("--count=10", "busy"),
@@ -161,7 +161,7 @@ fn slices_repeat_exactly_even_while_gdb_steps_through_a_counter() {
 
 #[test]
 #[ignore = "slow; CI runs it"]
-fn one_thread_gets_other_seeds_timers_and_replies() {
+fn full_one_thread_gets_other_seeds_timers_and_replies() {
     let cases = Cases::of("alone.c");
     cases.test("--count=60 --cause-share=0%", "random", 1);
     let report = cases.test("--count=20", "timer", 0);
@@ -204,7 +204,7 @@ fn the_shards_of_a_test_that_depends_on_time_merge() {
 
 #[test]
 #[ignore = "slow; CI runs it"]
-fn a_late_row_does_not_hide_a_memory_error_that_needs_another_late_thread() {
+fn full_a_late_row_does_not_hide_a_memory_error_that_needs_another_late_thread() {
     let cases = Cases::new();
     cases.compile("-fsanitize=address");
     for seeds in ["40..120", "80..160"] {

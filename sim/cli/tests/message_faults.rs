@@ -161,7 +161,7 @@ fn a_selector_that_never_matches_is_reported_with_what_was_sent() {
 
 #[test]
 #[ignore = "slow; CI runs it"]
-fn a_failure_shrinks_to_the_faults_on_messages_that_it_needs() {
+fn full_a_failure_shrinks_to_the_faults_on_messages_that_it_needs() {
     let project = Project::new();
     let source = fs::read_to_string(scenario("canary/stale-vote-counts.yaml")).unwrap();
     let harmless =

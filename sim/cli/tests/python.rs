@@ -61,7 +61,7 @@ fn correct_programs_do_not_notice_the_hook() {
 
 #[test]
 #[ignore = "needs pytest; CI runs it"]
-fn a_race_that_a_clone_of_pytest_finds_replays_from_scratch() {
+fn full_a_race_that_a_clone_of_pytest_finds_replays_from_scratch() {
     let (dir, command) = (
         project(),
         format!("test --jobs=1 --count=60 -- {PYTHON} -m pytest -s"),
@@ -89,7 +89,7 @@ fn a_test_without_places_gets_no_advice_to_run_more_schedules() {
 
 #[test]
 #[ignore = "needs pytest; CI runs it"]
-fn clones_of_pytest_draw_other_numbers_unless_the_suite_has_seeded_them() {
+fn full_clones_of_pytest_draw_other_numbers_unless_the_suite_has_seeded_them() {
     let (dir, command) = (
         project(),
         format!("test --jobs=1 --cause-share=0% -- {PYTHON} -m pytest"),

@@ -238,7 +238,7 @@ fn only_a_plan_that_states_its_overtime_has_one() {
 
 #[test]
 #[ignore = "slow; CI runs it"]
-fn the_retries_of_a_command_do_not_hide_lasting_errors() {
+fn full_the_retries_of_a_command_do_not_hide_lasting_errors() {
     let load = "workloads: [commands: { clients: 1, think: 200ms }]\n";
     let project = project(&["tenth"], "n1", &[load, STATED]);
     let run = "[curl, -s, --retry, '2', 'http://{first.ip}/k[1-10]']";

@@ -40,7 +40,7 @@ fn a_correct_service_passes_despite_ids_times_and_a_read_that_lags() {
 
 #[test]
 #[ignore = "slow; CI runs it"]
-fn a_lost_update_is_explained_kept_and_not_fixed_by_moving_it() {
+fn full_a_lost_update_is_explained_kept_and_not_fixed_by_moving_it() {
     let project = bank("");
     let story = [
         RACE,

@@ -169,7 +169,7 @@ fn separate_debug_files_add_names_but_change_neither_digest_nor_fingerprint() {
 
 #[test]
 #[ignore = "slow; CI runs it"]
-fn a_stuck_node_shows_what_each_thread_waits_for() {
+fn full_a_stuck_node_shows_what_each_thread_waits_for() {
     let node = Node::in_c("-g");
     let line = node.position("node.c", "from == NULL");
     let report = node.run("deadlock", "run x.yaml --verbose", 1);
@@ -205,7 +205,7 @@ fn a_stuck_node_shows_what_each_thread_waits_for() {
 
 #[test]
 #[ignore = "needs Go"]
-fn a_go_program_has_lines_and_goroutines_even_if_it_is_stripped() {
+fn full_a_go_program_has_lines_and_goroutines_even_if_it_is_stripped() {
     for flags in ["", "-ldflags='-s -w'", "-buildmode=pie -ldflags='-s -w'"] {
         let node = Node::build(&format!("go build {flags} -o node node.go"));
         let crash = node.record("segfault");

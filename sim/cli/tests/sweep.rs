@@ -1630,7 +1630,7 @@ fn bisect_finds_the_first_failing_commit() {
 
 #[test]
 #[ignore = "slow; CI runs it"]
-fn saved_regressions_run_first_in_every_sweep() {
+fn full_saved_regressions_run_first_in_every_sweep() {
     let dir = tempfile::tempdir().unwrap();
     write(
         dir.path(),
@@ -1825,7 +1825,7 @@ fn ambiguous_or_impossible_input_is_rejected() {
 
 #[test]
 #[ignore = "slow; CI runs it"]
-fn a_regression_with_a_planted_bug_becomes_a_canary() {
+fn full_a_regression_with_a_planted_bug_becomes_a_canary() {
     let dir = tempfile::tempdir().unwrap();
     let source = "format: 1\nname: planted\ncluster: { nodes: 3 }\n\
          workloads: [ register: { clients: 5, keys: 1, think: 10ms } ]\nduration: 3s\n\

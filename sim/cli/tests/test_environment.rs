@@ -173,7 +173,7 @@ fn only_goroutines_that_wait_for_each_other_are_a_deadlock() {
 
 #[test]
 #[ignore = "needs Go"]
-fn a_profile_has_unstarted_and_leaked_goroutines_but_not_the_runner() {
+fn full_a_profile_has_unstarted_and_leaked_goroutines_but_not_the_runner() {
     let project = Project::new("go test -c -o background.test $SOURCES/background_test.go");
     let test = "squall test --jobs=1 --count=60 --json -- ./background.test -test.run";
     let lines = "background_test.go:11 and background_test.go:12";
@@ -227,7 +227,7 @@ fn a_passing_test_may_raise_an_exception_on_purpose() {
 
 #[test]
 #[ignore = "slow; CI runs it"]
-fn an_endless_loop_is_a_violation_unless_it_may_be_a_long_start_or_test() {
+fn full_an_endless_loop_is_a_violation_unless_it_may_be_a_long_start_or_test() {
     let project = Project::new("cc -g -o loops $SOURCES/loops.c");
     let (server, limit) = ("ready: ready", "export SQUALL_WATCHDOG=0.5;");
     let run = format!("{limit} once");

@@ -120,7 +120,7 @@ fn with_failure(dir: &TempDir, row: &Value, command: &str, code: i32) -> String 
 
 #[test]
 #[ignore = "slow; CI runs it"]
-fn each_rust_test_has_its_own_result() {
+fn full_each_rust_test_has_its_own_result() {
     let outside = tempfile::NamedTempFile::new().unwrap();
     let dir = project(
         &[("suite.rs", RUST_TESTS)],
@@ -184,7 +184,7 @@ fn each_rust_test_has_its_own_result() {
 
 #[test]
 #[ignore = "needs Go; CI runs it"]
-fn go_tests_are_found_behind_make_and_run_with_the_race_detector() {
+fn full_go_tests_are_found_behind_make_and_run_with_the_race_detector() {
     let makefile = "test:\n\t@echo testing\n\tgo test -race=false -coverprofile=c.out -run 'Sub/good|Skip'\n\
         more: test\n\ttouch made $(shell touch evaluated)\n";
     let dir = project(

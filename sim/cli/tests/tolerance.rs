@@ -82,7 +82,7 @@ fn configure_command(project: &Project, behavior: &str, phase: &str) {
 
 #[test]
 #[ignore = "slow; CI runs it"]
-fn every_run_of_a_swarm_of_commands_tests_a_loss() {
+fn full_every_run_of_a_swarm_of_commands_tests_a_loss() {
     let project = project();
     let load = "cluster: { nodes: 3 }\nworkloads: [commands: { clients: 1, think: 500ms }]\n";
     project.scenario(3, &[load, PARTITION, "repeat_early_faults: true\n"]);

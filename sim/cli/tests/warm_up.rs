@@ -92,7 +92,7 @@ fn clones_start_no_client_and_have_the_digests_of_runs_from_scratch() {
 
 #[test]
 #[ignore = "it shrinks twice; CI runs it"]
-fn the_final_reads_find_the_loss_of_a_warm_up_and_shrinking_keeps_only_a_needed_one() {
+fn full_the_final_reads_find_the_loss_of_a_warm_up_and_shrinking_keeps_only_a_needed_one() {
     for (op, is_needed) in [("read", true), ("write", false)] {
         let scenario = format!(
             "workloads: [register: {{ clients: 1, keys: 9, think: 20ms, mix: {{ {op}: 1 }} }}]\n\

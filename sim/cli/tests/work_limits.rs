@@ -19,7 +19,7 @@ fn assert_has_stacks(project: &Project) {
 
 #[test]
 #[ignore = "slow; CI runs it"]
-fn a_busy_service_loses_its_overtime_and_its_run_ends() {
+fn full_a_busy_service_loses_its_overtime_and_its_run_ends() {
     let project = project(
         &["busy"],
         "n1",
@@ -50,7 +50,7 @@ fn assert_is_checked(command: &str, mode: &str, reason: &str) {
 
 #[test]
 #[ignore = "slow; CI runs it"]
-fn a_run_is_checked_and_saved_at_its_time_limit() {
+fn full_a_run_is_checked_and_saved_at_its_time_limit() {
     for command in [SWEEP, &format!("{RUN} --recheck")] {
         let command = format!("{command} --run-timeout 4s");
         assert_is_checked(&command, "only", "longer than 4s");
@@ -59,7 +59,7 @@ fn a_run_is_checked_and_saved_at_its_time_limit() {
 
 #[test]
 #[ignore = "slow; CI runs it"]
-fn a_run_is_checked_and_saved_at_its_memory_limit() {
+fn full_a_run_is_checked_and_saved_at_its_memory_limit() {
     for command in [SWEEP, RUN] {
         let command = format!("{command} --memory-limit 160MiB");
         assert_is_checked(&command, "grows", "more than 160 MiB");

@@ -176,7 +176,7 @@ workloads: [get-put: { clients: 2, think: 50ms }]
 
 #[test]
 #[ignore = "slow; CI runs it"]
-fn the_command_line_finds_replays_and_shrinks_a_lost_write() {
+fn full_the_command_line_finds_replays_and_shrinks_a_lost_write() {
     system_file(
         "main",
         "args: [conf]\nfiles: { conf: '{client_port} lazy' }\n",

@@ -131,7 +131,7 @@ fn experiments_continue_from_a_pause_and_agree_with_reruns() {
 
 #[test]
 #[ignore = "slow; CI runs it"]
-fn experiments_find_the_cause_of_a_failure() {
+fn full_experiments_find_the_cause_of_a_failure() {
     let project = project();
     let (patient, none) = (&*retrying(READ_BACK), ("", ""));
     let cleans_up = &*retrying(&format!("trap \"s DELETE $k || :\" EXIT; {READ_BACK}"));
@@ -270,7 +270,7 @@ fn the_words_of_a_failure_never_change_the_verdict() {
 
 #[test]
 #[ignore = "slow; CI runs it"]
-fn every_command_reaches_the_same_verdict() {
+fn full_every_command_reaches_the_same_verdict() {
     let project = project();
     set_up(&project, "forget", RESTART, &retrying(READ_BACK), ("", ""));
     project.expect(

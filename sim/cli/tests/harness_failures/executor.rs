@@ -173,7 +173,7 @@ fn a_resumed_sweep_keeps_its_limits() {
 
 #[test]
 #[ignore = "slow; CI runs it"]
-fn shrinking_gives_the_same_plan_in_workers() {
+fn full_shrinking_gives_the_same_plan_in_workers() {
     let dir = Scenarios::new();
     dir.expect("run broken.yaml", 1);
     let shrink = |options: &str| {
@@ -191,7 +191,7 @@ fn shrinking_gives_the_same_plan_in_workers() {
 #[test]
 #[ignore = "slow; CI runs it"]
 #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
-fn test_has_the_options_of_a_sweep() {
+fn full_test_has_the_options_of_a_sweep() {
     let dir = Scenarios::new();
     let test = |options: &str, code| {
         let line = Vec::from_iter(

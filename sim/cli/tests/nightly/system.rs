@@ -95,7 +95,7 @@ fn check(scheduler: &str) {
 
 #[test]
 #[ignore = "slow; CI runs it"]
-fn pods_get_the_files_of_a_system_and_install_it() {
+fn full_pods_get_the_files_of_a_system_and_install_it() {
     check("kubernetes");
 }
 

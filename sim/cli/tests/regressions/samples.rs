@@ -23,7 +23,7 @@ fn rate(failed: u64, timings: u64) -> Value {
 
 #[test]
 #[ignore = "runs ten commands; CI runs it"]
-fn each_command_continues_from_the_samples_of_the_last() {
+fn full_each_command_continues_from_the_samples_of_the_last() {
     let project = project(&broken_store("store", ""));
     let dir = project.path();
     command(dir, "run plan.yaml", 1);
@@ -94,7 +94,7 @@ fn each_command_continues_from_the_samples_of_the_last() {
 
 #[test]
 #[ignore = "shrinks a plan; CI runs it"]
-fn shrink_passes_on_its_result_without_comments() {
+fn full_shrink_passes_on_its_result_without_comments() {
     let project = project(&broken_store("store", ""));
     let dir = project.path();
     let shrunk = object(dir, "shrink plan.yaml --out small.yaml --budget 1h", 0);

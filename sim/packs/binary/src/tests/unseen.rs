@@ -219,7 +219,7 @@ fn the_keys_of_an_unseen_restart_are_checked() {
 
 #[test]
 #[ignore = "slow; CI runs it"]
-fn a_suite_runs_a_few_times_for_each_fault() {
+fn full_a_suite_runs_a_few_times_for_each_fault() {
     let counter = Counter::new();
     let system = system(
         &counter.0.path().join("counter").to_string_lossy(),
