@@ -23,7 +23,7 @@ echo "The shop, with the Python SDK and pytest"
 cd "$work/user"
 cd systems/shop
 /usr/bin/python3 -m pip install --target site-packages --requirement requirements.txt || skip "cannot install the Python SDK"
-squall sweep scenarios --system system.yaml --count 4
+squall sweep scenarios --system system.yaml --count 8
 expect_exit 1 squall sweep scenarios --system system.yaml --set keys=random --max-fail 1
 expect_output 'FAIL  no-panic/assertion/'
 expect_output 'an order is charged once'
