@@ -3,7 +3,8 @@
 # shellcheck source=.ci/lib.sh
 source "$(dirname "$0")/../lib.sh"
 
-install_debian cmake gdb golang-go openjdk-17-jdk-headless python3-pytest
+# valgrind is for the stage `instructions`, which runs in the background and must not wait for apt.
+install_debian cmake gdb golang-go openjdk-17-jdk-headless python3-pytest valgrind
 fetch_etcd
 build_debug
 build_release
