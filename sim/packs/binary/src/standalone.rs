@@ -80,6 +80,7 @@ impl Standalone {
         let mut data =
             operations.to_json((&symptom.ops, symptom.compares_replicas), &steps.clients)?;
         (data["intercept"], data["pair"]) = (json!(steps.intercepted), symptom.pair.clone());
+        data["simulated"] = json!(symptom.simulated);
         let (mut nodes, mut commands) = (programs.nodes(&steps.events)?, programs.commands()?);
         let secrets = HiddenSecrets::find(file, &json!([nodes, commands, data]));
         let scripts = programs.scripts(&json!([nodes, commands]));

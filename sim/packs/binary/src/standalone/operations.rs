@@ -23,10 +23,13 @@ const READABLE: [&str; 4] = ["register", "set", "list-append", "counter"];
 const OPERATIONS_MAX: usize = 100_000;
 const CLIENTS_MAX: usize = 250;
 
+/// The places of a result in the outputs of the generic operations and of the native ones.
+const RESULTS: [&str; 5] = ["/value", "/list", "/count", "/applied", "/got/value"];
+
 /// The time after a crash within which a response was probably in flight.
 const IN_FLIGHT: Duration = Duration::from_millis(20);
 
-struct Operation {
+struct Operation<'a> {
     id: OpId,
     client: ClientId,
     node: NodeId,
@@ -34,6 +37,8 @@ struct Operation {
     index: usize,
     times: [SimTime; 2],
     has_succeeded: bool,
+    /// Its completion in the simulation, if it has one.
+    end: Option<&'a EntryKind>,
     ask: Op,
     /// The workload, the operation and its fields, unless a script cannot perform it.
     fields: Option<Json>,
@@ -42,7 +47,7 @@ struct Operation {
 pub(super) struct Operations<'a> {
     programs: &'a Programs<'a>,
     plan: &'a Plan,
-    all: Vec<Operation>,
+    all: Vec<Operation<'a>>,
     /// The number of entries whose operations the script sends.
     entries: usize,
 }
@@ -123,10 +128,10 @@ fn describe_template(http: &Http, template: &RequestTemplate, op: Option<&OpSpec
 }
 
 impl<'a> Operations<'a> {
-    pub(super) fn of(programs: &'a Programs<'a>, plan: &'a Plan, history: &[Entry]) -> Self {
+    pub(super) fn of(programs: &'a Programs<'a>, plan: &'a Plan, history: &'a [Entry]) -> Self {
         let first = programs.topology.nodes.iter().find(|it| it.serves_clients);
         let first = first.map_or(NodeId(1), |it| it.id);
-        let (mut all, mut pending) = (Vec::<Operation>::new(), BTreeMap::new());
+        let (mut all, mut pending) = (Vec::<Operation<'_>>::new(), BTreeMap::new());
         let (mut asked, mut crash) = (BTreeMap::new(), None);
         for (index, Entry { t, what }) in history.iter().enumerate() {
             match what {
@@ -139,6 +144,7 @@ impl<'a> Operations<'a> {
                         index,
                         times: [*t, SimTime(u64::MAX)],
                         has_succeeded: false,
+                        end: None,
                         ask: ask.clone(),
                         fields: fields_of(ask),
                     });
@@ -161,6 +167,7 @@ impl<'a> Operations<'a> {
                         continue;
                     };
                     own.has_succeeded = matches!(what, EntryKind::Ok { .. });
+                    own.end = Some(what);
                     own.node = asked.get(&own.client).copied().unwrap_or(first);
                     let is_in_flight = |at: &SimTime| own.times[0] < *at && *t < *at + IN_FLIGHT;
                     own.times[1] = crash
@@ -182,12 +189,12 @@ impl<'a> Operations<'a> {
         self.entries = history.len();
     }
 
-    fn sent(&self) -> impl Iterator<Item = &Operation> {
+    fn sent(&self) -> impl Iterator<Item = &Operation<'a>> {
         self.all.iter().filter(|it| it.index < self.entries)
     }
 
     /// Returns a read of each key that an operation writes, with that operation.
-    fn reads(&self) -> Vec<(&Operation, Json)> {
+    fn reads(&self) -> Vec<(&Operation<'a>, Json)> {
         let mut all = BTreeMap::new();
         for (operation, fields) in self.sent().filter_map(|it| Some((it, it.fields.as_ref()?))) {
             let (workload, key) = (fields["workload"].as_str(), fields["key"].as_str());
@@ -218,6 +225,28 @@ impl<'a> Operations<'a> {
             .reduce(f64::max)
     }
 
+    /// Returns the operations on the keys of `witnesses`, with their simulated outcomes.
+    pub(super) fn simulated(&self, witnesses: &[OpId]) -> Vec<Json> {
+        let all = Vec::from_iter(
+            self.all
+                .iter()
+                .filter_map(|it| Some((it, it.fields.as_ref()?))),
+        );
+        let keys = all.iter().filter(|it| witnesses.contains(&it.0.id));
+        let keys = BTreeSet::from_iter(keys.map(|it| it.1["key"].as_str()));
+        let related = all.iter().filter(|it| keys.contains(&it.1["key"].as_str()));
+        let describe = |(operation, fields): &(&Operation<'_>, &Json)| {
+            let (outcome, output) = match operation.end {
+                Some(EntryKind::Ok { output, .. }) => ("ok", json!(output)),
+                Some(EntryKind::Fail { .. }) => ("fail", Json::Null),
+                _ => ("unknown", Json::Null),
+            };
+            let result = RESULTS.iter().find_map(|it| output.pointer(it));
+            json!({ "op": fields, "times": operation.times.map(seconds), "outcome": outcome, "result": result })
+        };
+        related.map(describe).collect()
+    }
+
     pub(super) fn omitted(&self) -> Option<String> {
         let omitted = self.sent().filter(|it| it.fields.is_none());
         let verbs = Vec::from_iter(BTreeSet::from_iter(omitted.map(|it| it.ask.verb()))).join(", ");
@@ -227,7 +256,7 @@ impl<'a> Operations<'a> {
     /// Adds the times, the hosts and the request to `fields`.
     fn describe(
         &self,
-        operation: &Operation,
+        operation: &Operation<'_>,
         fields: &Json,
         templates: &mut Map<String, Json>,
     ) -> Json {
@@ -279,7 +308,7 @@ impl<'a> Operations<'a> {
     ) -> Result<Json, String> {
         let (document, mut templates) = (self.programs.document(), Map::new());
         let mut describe =
-            |it: &Operation, fields: &Json| self.describe(it, fields, &mut templates);
+            |it: &Operation<'_>, fields: &Json| self.describe(it, fields, &mut templates);
         let sent = self
             .sent()
             .filter_map(|it| Some(describe(it, it.fields.as_ref()?)));

@@ -40,6 +40,8 @@ pub(super) struct Symptom {
     pub(super) compares_replicas: bool,
     /// The requests of a pair and their wrong results, or null.
     pub(super) pair: Json,
+    /// The simulated operations of a violation of order, on which the script tests its own check.
+    pub(super) simulated: Vec<Json>,
 }
 
 impl Symptom {
@@ -175,7 +177,13 @@ impl Symptom {
                 } else {
                     String::new()
                 };
-                Symptom::new("LostWrite", &arguments, until_violation.min(final_reads))
+                Symptom {
+                    simulated: match violation.checker {
+                        "linearizable" => operations.simulated(&violation.ops),
+                        _ => Vec::new(),
+                    },
+                    ..Symptom::new("LostWrite", &arguments, until_violation.min(final_reads))
+                }
             }
             _ => return None,
         })

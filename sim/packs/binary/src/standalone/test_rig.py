@@ -6,7 +6,7 @@ import unittest
 from rig import calls, grpc, web
 from rig.clients import Record
 from rig.pair import pattern_of, values
-from rig.symptoms import contradiction
+from rig.symptoms import contradiction, is_visible
 
 
 def record(op, began, succeeded=math.inf, value=None, result=None, is_open=False, workload="register"):
@@ -47,6 +47,14 @@ class LostWrites(unittest.TestCase):
         records = [record("increment", 0, 1), record("increment", 0, is_open=True)]
         found = [bool(contradiction(record("read", 3, 4, result=it, workload="counter"), records)) for it in range(4)]
         self.assertEqual(found, [True, False, False, True])
+
+    def test_a_violation_that_only_a_compare_and_swap_shows_is_not_visible(self):
+        def simulated(op, times, value=None, result=None):
+            return {"op": record(op, 0, value=value).op, "times": times, "outcome": "ok", "result": result}
+
+        write = simulated("write", [0, 1], "a")
+        self.assertTrue(is_visible([write, simulated("read", [2, 3])]))
+        self.assertFalse(is_visible([write, simulated("cas", [2, 3], "b", False), simulated("read", [4, 5], result="a")]))
 
 
 class Formats(unittest.TestCase):
