@@ -1,0 +1,16 @@
+format: 1
+name: fjall
+about: A key-value and set server on fjall.
+binary: ./server
+args: ["{ip}:8080"]
+ports: { client: 8080 }
+setup: []
+protocol: http
+http:
+  register:
+    read: GET /kv/{key}
+    write: PUT /kv/{key}
+    delete: DELETE /kv/{key}
+  set:
+    read: GET /set/{key}
+    add: POST /set/{key}
