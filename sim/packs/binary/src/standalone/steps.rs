@@ -11,7 +11,8 @@ use super::{
 };
 use crate::events::{NODE_READY, NODE_UPGRADED};
 use squall_history::{
-    ClientId, Effect, EffectChange, Entry, EntryKind, NodeId, Observation, Party, Role, SimTime,
+    ClientId, Effect, EffectChange, Entry, EntryKind, NodeId, Observation, Party, PowerLoss, Role,
+    SimTime,
 };
 use squall_scenario::Plan;
 use std::{
@@ -24,6 +25,13 @@ const NEGLIGIBLE: Duration = Duration::from_millis(1);
 
 /// The time within which the effects of a fault follow the call that has fired it.
 const IMMEDIATE: Duration = Duration::from_micros(10);
+
+/// The step of the report for the operations between two other steps.
+const SENDING: &str = "send the next operations";
+
+/// The note for a power loss that keeps a random part of the unsynced data.
+const PARTIAL_LOSS: &str = "a simulated power loss may have kept a part of the unsynced data, which \
+    the script's rarely does. If the failure needs that, the script will not reproduce it";
 
 #[derive(Default)]
 pub(super) struct Steps {
@@ -64,6 +72,14 @@ impl Steps {
             ..Steps::default()
         };
         steps.follow(programs, plan, history);
+        let by_chance = EffectChange::PowerLoss {
+            unsynced: PowerLoss::Chance,
+        };
+        let is_partial =
+            |it: &Entry| matches!(&it.what, EntryKind::Effect(it) if it.change == by_chance);
+        if history.iter().any(is_partial) {
+            steps.notes.push(PARTIAL_LOSS.into());
+        }
         let document = programs.document();
         if steps.kinds.contains(&Kind::Wipe)
             && (document.protocol.is_native() || document.passes("cluster_state"))
@@ -75,7 +91,7 @@ impl Steps {
         if !steps.refused.is_empty() {
             let refused = Vec::from_iter(steps.refused).join(", ");
             return Err(format!(
-                "a script cannot perform {refused}. `shrink` removes the faults that a failure does not need"
+                "a script cannot perform {refused}. Try `shrink`, which removes a fault unless the failure needs it"
             ));
         }
         if symptom
@@ -173,8 +189,9 @@ impl Steps {
         };
         self.lines
             .push(format!("run.send_until({}){comment}", seconds(at)));
-        self.story
-            .extend((count > 0).then(|| format!("send {operations}")));
+        if count > 0 && self.story.last().is_none_or(|it| it != SENDING) {
+            self.story.push(SENDING.into());
+        }
         self.time = at;
     }
 
@@ -208,8 +225,10 @@ impl Steps {
     fn await_call(&mut self, at: SimTime, number: usize, firing: &Firing, line: usize) {
         if let Some(arguments) = &firing.arguments {
             self.step(at, format!("run.wait_for_call(call_{number})"));
-            self.story
-                .push(format!("stop at the call {}", arguments.replace('"', "")));
+            self.story.push(format!(
+                "wait for this call: {}",
+                arguments.replace('"', "")
+            ));
             if firing.is_immediate {
                 self.fired.insert(firing.fault.clone(), (at, line, vec![]));
             }

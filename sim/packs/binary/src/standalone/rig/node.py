@@ -116,7 +116,9 @@ class Machine(Host):
             return log.read().decode(errors="replace").splitlines()
 
     def last_line(self) -> str:
-        return repr(next((it[:300] for it in reversed(self.output()) if it.strip()), ""))
+        # Rust ends its fatal errors with advice on backtraces.
+        lines = (it for it in reversed(self.output()) if it.strip() and not it.startswith("note: run with `RUST_BACKTRACE"))
+        return repr(next(lines, "")[:300])
 
     def count(self, pattern: str) -> int:
         return sum(bool(re.search(pattern, it)) for it in self.output())

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import math
+import sys
 import time
 from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass, replace
@@ -51,6 +52,7 @@ class NoService:
 
         run.settle()
         nodes = run.serving() if run.data["probe"] else list(run.nodes.values())
+        print(f"waiting up to {self.seconds:g} s for service", file=sys.stderr, flush=True)
         with ThreadPoolExecutor(len(nodes)) as threads:
             errors = list(filter(None, threads.map(error_of, nodes)))
         if errors and (len(errors) == len(nodes) or not self.on_every_node):
