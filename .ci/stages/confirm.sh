@@ -45,7 +45,7 @@ traces | diff "$work/before" - || fail "the killed script has left something beh
 
 sed -i '/os.replace/a\    sync(".")' store.py
 expect_exit 0 proof/reproduce.py
-expect_output 'not reproduced in 5 of 5 runs'
+expect_output 'not reproduced: 5 of 5 runs passed'
 
 # export_finding NAME VERSION VIOLATION PLAN [SYSTEM_FILE]: installs a system, and exports a failure of PLAN to $work/NAME/proof.
 export_finding() {

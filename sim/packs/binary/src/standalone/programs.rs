@@ -1,6 +1,6 @@
 //! Describes the nodes and the commands of a system file, without placeholders.
 
-use super::python::pattern;
+use super::python::{literal, pattern};
 use crate::{
     clients::protocol::nodes_variable,
     file::{
@@ -271,13 +271,17 @@ pub(super) fn describe(nodes: &Json) -> String {
     let (mut lines, text) = (Vec::new(), |it: &Json| {
         it.as_str().unwrap_or_default().to_string()
     });
+    let word = |it: &Json| match text(it) {
+        plain if !plain.is_empty() && !plain.contains(char::is_whitespace) => plain,
+        _ => literal(it),
+    };
     for node in nodes.as_array().into_iter().flatten() {
         let program = &node["program"];
         let env = program["env"].as_object().into_iter().flatten();
         let executable = text(&program["executable"]);
-        let words = (env.map(|(name, it)| format!("{name}={}", text(it))))
+        let words = (env.map(|(name, it)| format!("{name}={}", word(it))))
             .chain(executable.rsplit('/').next().map(str::to_string))
-            .chain(program["args"].as_array().into_iter().flatten().map(text));
+            .chain(program["args"].as_array().into_iter().flatten().map(word));
         lines.push(format!(
             "{}: {}",
             text(&node["name"]),

@@ -90,7 +90,8 @@ impl Symptom {
             let Violation { checker, kind, .. } = first;
             format!(
                 "a script cannot observe `{checker}/{kind}` in this run. It looks for an exit, a lost \
-                 write, unequal replicas, no service, a failed test or a race of two HTTP requests"
+                 write of a register, set, list or counter, unequal replicas, \
+                 no service, a failed test or a race of two HTTP requests"
             )
         })
     }

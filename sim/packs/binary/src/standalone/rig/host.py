@@ -131,9 +131,12 @@ class Host:
         if not int(os.environ.get("SUDO_UID", 0)):
             # Root's own files may be private.
             user += ["--inh-caps=+dac_read_search", "--ambient-caps=+dac_read_search"]
+        env = {**ENV, **{name: with_secrets(value) for name, value in program.env.items()}}
+        # The program's libraries may not suit setpriv, so the loader's variables are set after it.
+        loader = [f"{name}={env.pop(name)}" for name in list(env) if name.startswith("LD_")]
         launch = {
-            "command": [*user, executable, *map(with_secrets, program.args)],
-            "env": {**ENV, **{name: with_secrets(value) for name, value in program.env.items()}},
+            "command": [*user, *["/usr/bin/env"] * bool(loader), *loader, executable, *map(with_secrets, program.args)],
+            "env": env,
             "readable": [("/etc/hosts", str(WORK / "hosts")), *mounts],
             "writable": [("/data", str(self.data)), *self.temporary.items()],
             "calls": calls,

@@ -80,8 +80,13 @@ def perform(trial: Json, create: Callable[[], Run], steps: Callable[[Run], None]
     """Performs one run in its namespaces, and prints its result."""
 
     def finish(**result: object) -> NoReturn:
-        print(json.dumps({**UNFINISHED, "hint": trial["hint"], **result}), flush=True)
+        print(json.dumps({**UNFINISHED, "hint": trial["hint"], **result}), file=results, flush=True)
         os._exit(0)
+
+    # Whatever an edited script prints must not mix with the result.
+    results = os.fdopen(os.dup(1), "w")
+    os.dup2(2, 1)
+    sys.stdout = sys.stderr
 
     # The first process must collect orphans, or else a program would find its killed predecessor alive.
     if child := os.fork():
@@ -139,7 +144,7 @@ def conclude(count: int, without: str, logs: Path, say: Callable[[str], None]) -
         grade = "shown with injected errors" if any(it["is_injected"] for it in failed) else "confirmed on a real kernel"
         say(f"reproduced {len(failed)} of {count}, but never {description}: {grade}")
         return REPRODUCED
-    say(f"not reproduced in {len(reached)} of {count} runs" + ", and the others were not reached" * (len(reached) < count) if reached else "not reached")
+    say(f"not reproduced: {len(reached)} of {count} runs passed" + ", and the others were not reached" * (len(reached) < count) if reached else "not reached")
     return NOT_REPRODUCED if reached else NOT_REACHED
 
 
