@@ -46,3 +46,22 @@ install_conda seaweedfs 4.18
 install_debian curl
 PATH=$PATH:$tools/seaweedfs-4.18/bin
 reproduce linearizable/ seaweedfs-unsynced-metadata/plan.yaml --system "$root/systems/seaweedfs/system.yaml"
+
+# These findings have their own servers.
+while read -r -u 3 finding version violation plan; do
+  [ -d "$finding" ] || "$root/docs/findings/$finding/install" "$version" "$finding"
+  reproduce "$violation" "$finding/$plan.yaml" --system "$finding/system.yaml"
+done 3<<FINDINGS
+duckdb-metadata-overwrite 2.0.1 no-panic/panic plan
+fjall-journal-recovery 3.1.13 linearizable/ failed-sync
+jammdb-commit 0.11.0 linearizable/ failed-sync
+jammdb-commit 0.11.0 no-panic/panic power-loss
+persy-recovery 1.8.1 no-panic/panic kill
+persy-recovery 1.8.1 no-panic/thread-crash power-loss
+zodb-failed-sync 6.4 no-panic/panic plan
+FINDINGS
+for plan in beanstalkd-binlog/{zero-body,clock-step} ovsdb-read-error/plan; do
+  finding=${plan%/*}
+  [ -d "$finding" ] || "$root/docs/findings/$finding/install" "$finding"
+  reproduce linearizable/ "$plan.yaml" --system "$finding/system.yaml"
+done
