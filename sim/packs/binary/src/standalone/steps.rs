@@ -26,9 +26,6 @@ const NEGLIGIBLE: Duration = Duration::from_millis(1);
 /// The time within which the effects of a fault follow the call that has fired it.
 const IMMEDIATE: Duration = Duration::from_micros(10);
 
-/// The step of the report for the operations between two other steps.
-const SENDING: &str = "send the next operations";
-
 /// The note for a power loss that keeps a random part of the unsynced data.
 const PARTIAL_LOSS: &str = "a simulated power loss may have kept a part of the unsynced data, which \
     the script's rarely does. If the failure needs that, the script will not reproduce it";
@@ -39,6 +36,8 @@ pub(super) struct Steps {
     pub(super) lines: Vec<String>,
     /// A description of each step, for the report.
     pub(super) story: Vec<String>,
+    /// Its length after the last step that sends operations.
+    story_after_sending: usize,
     pub(super) notes: Vec<String>,
     /// The events, the clients and the groups of system calls that the steps need.
     pub(super) events: BTreeSet<String>,
@@ -189,8 +188,9 @@ impl Steps {
         };
         self.lines
             .push(format!("run.send_until({}){comment}", seconds(at)));
-        if count > 0 && self.story.last().is_none_or(|it| it != SENDING) {
-            self.story.push(SENDING.into());
+        if count > 0 && self.story.len() != self.story_after_sending {
+            self.story.push("send the next operations".into());
+            self.story_after_sending = self.story.len();
         }
         self.time = at;
     }
