@@ -114,8 +114,9 @@ impl CallDecoder {
         name: &str,
         bytes: &[u8],
     ) -> Option<(String, CallEffect)> {
-        self.footprint = Footprint::Nothing;
+        self.footprint = Footprint::default();
         let continues = std::mem::replace(&mut self.is_waiting, by == Client) == (by == Client);
+        let mut is_cut = false;
         let (text, is_sql) = match name.is_empty().then(|| self.stream.decode(by, bytes)) {
             None if by != Client => return Some((status_line(bytes), CallEffect::Read)),
             None if name.starts_with('/') => {
@@ -128,7 +129,14 @@ impl CallDecoder {
                 ));
             }
             None if !continues => (name.to_string(), false),
-            Some(Write::Unknown) if !continues => (printable(bytes), true),
+            Some(Write::Unknown) if !continues => {
+                is_cut = bytes.len() > SHOWN;
+                (printable(bytes), true)
+            }
+            Some(Write::Unknown) if by == Client => {
+                self.footprint = Footprint::STORING;
+                return None;
+            }
             Some(Write::Messages {
                 protocol,
                 text,
@@ -146,6 +154,7 @@ impl CallDecoder {
             }),
             _ => Footprint::of_request(name),
         };
+        self.footprint.stores += usize::from(is_cut && self.footprint.removes);
         let first = self.transaction.iter().flatten().next().cloned();
         let (effect, start) = (
             self.effect(&text, is_sql)?,

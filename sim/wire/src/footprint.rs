@@ -10,24 +10,37 @@ const REDIS_REMOVALS: [&str; 6] = ["del", "getdel", "hdel", "srem", "unlink", "z
 /// The first words of the statements that only frame or set up others.
 const FRAMING: [&str; 6] = ["begin", "commit", "end", "rollback", "set", "start"];
 
+/// The keywords that can precede a parenthesis, and common functions that store nothing.
+const HARMLESS: &str = "all and any array as cast coalesce count exists from in join lower max min \
+    not now on or select set_config sum upper using values where with";
+
 /// The largest change that a call can make to its dependency.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
-pub enum Footprint {
-    /// It reads, or completes other calls.
-    #[default]
-    Nothing,
-    /// It removes data, and stores none.
-    Removal,
-    /// It may store data.
-    Storing,
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct Footprint {
+    /// True if it removes data.
+    pub removes: bool,
+    /// The number of its statements that may store data.
+    pub stores: usize,
 }
 
 impl Footprint {
+    /// A call that only removes data.
+    pub const REMOVAL: Footprint = Footprint {
+        removes: true,
+        stores: 0,
+    };
+
+    /// A call that may store data.
+    pub const STORING: Footprint = Footprint {
+        removes: false,
+        stores: 1,
+    };
+
     /// Judges a call to another service. Its name is the service's own choice, so only HTTP's safe methods count.
     pub(crate) fn of_request(name: &str) -> Footprint {
         match name.split_once(' ') {
-            Some(("GET" | "HEAD", _)) => Footprint::Nothing,
-            _ => Footprint::Storing,
+            Some(("GET" | "HEAD", _)) => Footprint::default(),
+            _ => Footprint::STORING,
         }
     }
 
@@ -37,70 +50,76 @@ impl Footprint {
         is_sql: bool,
         is_read: impl Fn(&str) -> bool,
     ) -> Footprint {
-        if text.len() >= TEXT_MAX {
-            return Footprint::Storing;
-        }
         let judge = |statement: &str| {
-            let words = statement.split(|it: char| !it.is_ascii_alphanumeric() && it != '_');
-            let words = Vec::from_iter(words.filter(|it| !it.is_empty()));
+            let words = Vec::from_iter(statement.split(is_separator).filter(|it| !it.is_empty()));
             let has = |wanted: &[&str]| words.iter().any(|it| wanted.contains(it));
             match *words.first()? {
-                verb if !is_sql && REDIS_REMOVALS.contains(&verb) => Some(Footprint::Removal),
-                "with" | "select" if is_sql && calls_function(statement) => {
-                    Some(Footprint::Storing)
+                verb if !is_sql && REDIS_REMOVALS.contains(&verb) => Some(Footprint::REMOVAL),
+                "blmove" => Some(Footprint::STORING),
+                "with" | "select" | "delete" if is_sql && calls_function(statement) => {
+                    Some(Footprint::STORING)
                 }
-                "with" if is_sql && has(&["insert", "merge", "update"]) => Some(Footprint::Storing),
-                "with" | "delete" if is_sql => has(&["delete"]).then_some(Footprint::Removal),
+                "with" if is_sql && has(&["insert", "merge", "update"]) => Some(Footprint::STORING),
+                "with" | "delete" if is_sql => has(&["delete"]).then_some(Footprint::REMOVAL),
                 verb if is_read(verb) || (is_sql && FRAMING.contains(&verb)) => None,
-                _ => Some(Footprint::Storing),
+                _ => Some(Footprint::STORING),
             }
         };
-        let text = text.to_ascii_lowercase();
-        text.split(';').filter_map(judge).max().unwrap_or_default()
+        let all = Vec::from_iter(text.to_ascii_lowercase().split(';').filter_map(judge));
+        let may_be_cut = text.len() >= TEXT_MAX;
+        Footprint {
+            removes: all.iter().any(|it| it.removes),
+            stores: all.iter().map(|it| it.stores).sum::<usize>() + usize::from(may_be_cut),
+        }
     }
 }
 
-/// Returns whether a query gets its rows from a function, which can make any change, instead of from a table.
-fn calls_function(query: &str) -> bool {
-    let Some((_, source)) = query.rsplit_once(" from ") else {
-        return query.contains('(');
-    };
-    let first = source.split_whitespace().next().unwrap_or_default();
-    first.find('(').is_some_and(|index| index > 0)
+fn is_separator(character: char) -> bool {
+    !character.is_ascii_alphanumeric() && character != '_'
+}
+
+/// Returns whether a statement calls a function that could make any change.
+fn calls_function(statement: &str) -> bool {
+    statement.match_indices('(').any(|(index, _)| {
+        let before = statement[..index].trim_end().trim_end_matches(['"', '`']);
+        let name = before.rsplit(is_separator).next().unwrap_or_default();
+        !name.is_empty() && !HARMLESS.split(' ').any(|it| it == name)
+    })
 }
 
 #[cfg(test)]
 mod tests {
-    use super::{Footprint::*, *};
+    use super::*;
 
     #[test]
-    fn a_message_is_a_removal_only_if_none_of_its_statements_may_store() {
-        let is_read = |verb: &str| ["select", "get"].contains(&verb);
-        for (text, is_sql, expected) in [
-            ("DELETE FROM sessions", true, Removal),
-            ("DELETE FROM a; INSERT INTO b", true, Storing),
+    fn each_statement_that_may_store_counts() {
+        let is_read = |verb: &str| ["select", "get", "blmove"].contains(&verb);
+        let long = format!("DEL {}", "a".repeat(TEXT_MAX));
+        for (text, is_sql, removes, stores) in [
+            ("DELETE FROM sessions WHERE id = $1 with (7)", true, true, 0),
+            ("DELETE FROM a; INSERT INTO b", true, true, 1),
             (
-                "WITH gone AS (DELETE FROM a RETURNING last_update) SELECT count(*) FROM gone",
+                "WITH b AS (DELETE FROM a RETURNING last_update) SELECT count(*) FROM b",
                 true,
-                Removal,
+                true,
+                0,
             ),
-            ("WITH gone AS (DELETE FROM a) INSERT INTO b", true, Storing),
-            ("SELECT count(*) FROM a WHERE id IN (1)", true, Nothing),
-            ("SELECT delete_token($1)", true, Storing),
-            ("select * from redeem($1) with (7)", true, Storing),
-            ("CALL delete_token(7)", true, Storing),
-            ("COMMIT", true, Nothing),
-            ("BEGIN; INSERT INTO b", true, Storing),
-            ("GET a; DEL a", false, Removal),
-            ("DEL token; INCR credits", false, Storing),
-            ("GET a; SET b 1", false, Storing),
-            (&format!("DEL {}", "a".repeat(TEXT_MAX)), false, Storing),
+            ("WITH b AS (DELETE FROM a) INSERT INTO c", true, false, 1),
+            ("DELETE FROM a RETURNING credit(id)", true, false, 1),
+            ("SELECT now() FROM a WHERE id IN (1)", true, false, 0),
+            ("SELECT delete_token($1)", true, false, 1),
+            ("SELECT \"credit\"(id) FROM users", true, false, 1),
+            ("select * from redeem ($1) with (7)", true, false, 1),
+            ("CALL delete_token(7)", true, false, 1),
+            ("COMMIT", true, false, 0),
+            ("BEGIN; INSERT INTO b", true, false, 1),
+            ("GET a; DEL a", false, true, 0),
+            ("GET a; SET used 1; INCR credits", false, false, 2),
+            ("BLMOVE a b LEFT LEFT 0", false, false, 1),
+            (&long, false, true, 1),
         ] {
-            assert_eq!(
-                Footprint::of_message(text, is_sql, is_read),
-                expected,
-                "{text}"
-            );
+            let found = Footprint::of_message(text, is_sql, is_read);
+            assert_eq!(found, Footprint { removes, stores }, "{text}");
         }
     }
 
@@ -111,8 +130,8 @@ mod tests {
             "/shop.Tokens/Remove",
             "/shop.Tokens/CheckAndSpend",
         ] {
-            assert_eq!(Footprint::of_request(name), Storing, "{name}");
+            assert_eq!(Footprint::of_request(name), Footprint::STORING, "{name}");
         }
-        assert_eq!(Footprint::of_request("GET /tokens/1"), Nothing);
+        assert_eq!(Footprint::of_request("GET /tokens/1"), Footprint::default());
     }
 }

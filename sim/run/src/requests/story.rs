@@ -89,10 +89,10 @@ impl Story {
 
     /// Counts the change that a call makes.
     pub(super) fn count(&mut self, footprint: Footprint) {
-        self.has_removal |= footprint == Footprint::Removal && self.is_running.contains(&true);
+        self.has_removal |= footprint.removes && self.is_running.contains(&true);
         // A shared connection may carry the call of either request.
         for (count, is_running) in self.changes.iter_mut().zip(self.is_running) {
-            *count += usize::from(is_running && footprint == Footprint::Storing);
+            *count += usize::from(is_running) * footprint.stores;
         }
     }
 
@@ -171,11 +171,11 @@ mod tests {
     fn a_call_that_may_store_counts_for_each_running_request() {
         let mut story = Story::default();
         for (is_running, footprint, changes, has_removal) in [
-            ([false, false], Footprint::Removal, [0, 0], false),
-            ([true, false], Footprint::Nothing, [0, 0], false),
-            ([false, true], Footprint::Storing, [0, 1], false),
-            ([true, false], Footprint::Removal, [0, 1], true),
-            ([true, true], Footprint::Storing, [1, 2], true),
+            ([false, false], Footprint::REMOVAL, [0, 0], false),
+            ([true, false], Footprint::default(), [0, 0], false),
+            ([false, true], Footprint::STORING, [0, 1], false),
+            ([true, false], Footprint::REMOVAL, [0, 1], true),
+            ([true, true], Footprint::STORING, [1, 2], true),
         ] {
             story.is_running = is_running;
             story.count(footprint);

@@ -185,10 +185,10 @@ impl CallTap {
             return false;
         }
         let (kind, footprint) = match call {
-            FileCall::Sync => (CallKind::Sync, Footprint::Nothing),
-            FileCall::Remove => (CallKind::File, Footprint::Removal),
+            FileCall::Sync => (CallKind::Sync, Footprint::default()),
+            FileCall::Remove => (CallKind::File, Footprint::REMOVAL),
             FileCall::Write | FileCall::Rename | FileCall::Truncate | FileCall::Create => {
-                (CallKind::File, Footprint::Storing)
+                (CallKind::File, Footprint::STORING)
             }
         };
         state.story.count(footprint);
