@@ -225,8 +225,9 @@ impl<'a> Operations<'a> {
             .reduce(f64::max)
     }
 
-    /// Returns the operations on the keys of `witnesses`, with their simulated outcomes.
-    pub(super) fn simulated(&self, witnesses: &[OpId]) -> Vec<Json> {
+    /// Returns the operations on the keys of `witnesses`, with their simulated outcomes. After the first
+    /// `entries` of the history a script only reads, so the list ends at the next other operation.
+    pub(super) fn simulated(&self, witnesses: &[OpId], entries: usize) -> Vec<Json> {
         let all = Vec::from_iter(
             self.all
                 .iter()
@@ -235,6 +236,7 @@ impl<'a> Operations<'a> {
         let keys = all.iter().filter(|it| witnesses.contains(&it.0.id));
         let keys = BTreeSet::from_iter(keys.map(|it| it.1["key"].as_str()));
         let related = all.iter().filter(|it| keys.contains(&it.1["key"].as_str()));
+        let related = related.take_while(|it| it.0.index < entries || it.1["op"] == "read");
         let describe = |(operation, fields): &(&Operation<'_>, &Json)| {
             let (outcome, output) = match operation.end {
                 Some(EntryKind::Ok { output, .. }) => ("ok", json!(output)),

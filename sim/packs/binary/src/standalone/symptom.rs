@@ -178,12 +178,13 @@ impl Symptom {
                 } else {
                     String::new()
                 };
+                let entries = until_violation.min(final_reads);
                 Symptom {
                     simulated: match violation.checker {
-                        "linearizable" => operations.simulated(&violation.ops),
+                        "linearizable" => operations.simulated(&violation.ops, entries),
                         _ => Vec::new(),
                     },
-                    ..Symptom::new("LostWrite", &arguments, until_violation.min(final_reads))
+                    ..Symptom::new("LostWrite", &arguments, entries)
                 }
             }
             _ => return None,

@@ -98,13 +98,13 @@ def contradiction(read: Record, records: list[Record], trusts_reads: bool = True
     return f"{key!r} is {short(shown[0])}, but should be {short(later[-1])} or newer" if later else None
 
 
-def is_visible(simulated: list[Json]) -> bool:
+def is_visible(simulated: list[Json], trusts_reads: bool = True) -> bool:
     """Returns whether `contradiction` finds the violation in the simulation's own results."""
     records = []
     for it in simulated:
         (began, ended), outcome = it["times"], it["outcome"]
         records.append(Record(it["op"], began, ended if outcome == "ok" else math.inf, outcome == "unknown", it["result"], "" if outcome == "ok" else outcome))
-    return any(contradiction(it, records) for it in records if it.op["op"] == "read" and it.is_ok())
+    return any(contradiction(it, records, trusts_reads) for it in records if it.op["op"] == "read" and it.is_ok())
 
 
 @dataclass
@@ -124,7 +124,7 @@ class LostWrite:
             thread.join()
         if not any(it.is_ok() and it.op["op"] != "read" for it in run.records):
             raise NotReached("no write was acknowledged")
-        if run.data["simulated"] and not is_visible(run.data["simulated"]):
+        if run.data["simulated"] and not is_visible(run.data["simulated"], not self.settle):
             run.unseen.append("this script looks for a lost write, which no read of the simulated violation shows")
         if not self.settle and (loss := first_loss(run.records)):
             return loss
