@@ -56,6 +56,7 @@ duckdb-metadata-overwrite 2.0.1 no-panic/panic plan
 fjall-journal-recovery 3.1.13 linearizable/ failed-sync
 jammdb-commit 0.11.0 linearizable/ failed-sync
 jammdb-commit 0.11.0 no-panic/panic power-loss
+persy-recovery 1.8.1 linearizable/ failed-sync
 persy-recovery 1.8.1 no-panic/panic kill
 persy-recovery 1.8.1 no-panic/thread-crash power-loss
 zodb-failed-sync 6.4 no-panic/panic plan
