@@ -36,7 +36,7 @@ impl Footprint {
         stores: 1,
     };
 
-    /// Judges a call to another service. Its name is the service's own choice, so only HTTP's safe methods count.
+    /// Classifies a call to another service. Its name is the service's own choice, so only HTTP's safe methods count.
     pub(crate) fn of_request(name: &str) -> Footprint {
         match name.split_once(' ') {
             Some(("GET" | "HEAD", _)) => Footprint::default(),
@@ -44,13 +44,13 @@ impl Footprint {
         }
     }
 
-    /// Judges all statements or commands in a message to a database. `is_read` gets the first word of each.
+    /// Classifies all statements or commands in a message to a database. `is_read` gets the first word of each.
     pub(crate) fn of_message(
         text: &str,
         is_sql: bool,
         is_read: impl Fn(&str) -> bool,
     ) -> Footprint {
-        let judge = |statement: &str| {
+        let classify = |statement: &str| {
             let words = Vec::from_iter(statement.split(is_separator).filter(|it| !it.is_empty()));
             let has = |wanted: &[&str]| words.iter().any(|it| wanted.contains(it));
             match *words.first()? {
@@ -65,7 +65,7 @@ impl Footprint {
                 _ => Some(Footprint::STORING),
             }
         };
-        let all = Vec::from_iter(text.to_ascii_lowercase().split(';').filter_map(judge));
+        let all = Vec::from_iter(text.to_ascii_lowercase().split(';').filter_map(classify));
         let may_be_cut = text.len() >= TEXT_MAX;
         Footprint {
             removes: all.iter().any(|it| it.removes),
