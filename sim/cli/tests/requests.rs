@@ -22,7 +22,7 @@ fn bank(except: &str) -> Project {
 fn system(project: &Project, test: &str) {
     let keys = "format: 1\nname: bank\nbinary: /usr/bin/python3\nports: { client: 80 }\nsetup: []\n\
         args: [-S, '{system_dir}/bank.py', '{role}', '{param.bug}']\n\
-        params: { bug: [none, lost-update, moved, half-done] }\n\
+        params: { bug: [none, lost-update, moved, half-done, refund] }\n\
         nodes: { api: { count: 1 }, store: { count: 1 } }";
     let commands = format!("commands: {{ test: {{ phase: serial, run: {test} }} }}");
     project.write("system.yaml", &format!("{keys}\n{commands}\n"));
@@ -82,6 +82,20 @@ fn a_missing_transaction_is_half_done_unless_its_endpoint_is_exempt() {
     bank("").expect(sweep, 1, &story);
     let out = bank("POST /transfers").expect(&format!("{sweep} --verbose"), 0, &["paired: "]);
     assert!(!out.contains("/transfers"), "{out}");
+}
+
+#[test]
+#[ignore = "slow; CI runs it"]
+fn full_a_deletion_that_refunds_twice_fails_although_no_read_shows_it() {
+    let project = bank("");
+    let closes = r#"send("DELETE", f"/accounts/{payer}", None, token)"#;
+    project.write(
+        "test_bank.py",
+        &format!("{}{closes}\n", include_str!("requests/test_bank.py")),
+    );
+    let story = "together: 200 and 200, with `POST /set` twice; in turn: 200 and 404, with it once";
+    project.expect("sweep s.yaml --set bug=refund", 1, &[story]);
+    project.expect("sweep s.yaml --verbose", 0, &["DELETE /accounts/*"]);
 }
 
 #[test]

@@ -2,6 +2,7 @@
 
 use crate::NodeId;
 use serde::{Deserialize, Serialize};
+use std::collections::BTreeMap;
 use std::fmt;
 
 /// The status of a response. A gRPC error is its code plus [`Status::GRPC`].
@@ -77,6 +78,10 @@ pub struct ResendRecord {
     /// True if a call of either request has removed data.
     #[serde(default)]
     pub has_removal: bool,
+    /// The number of times that the two requests have made each kind of change, other than a removal.
+    /// A change that has affected no row, or has assigned the same values again, does not count.
+    #[serde(default)]
+    pub stores: BTreeMap<String, usize>,
     /// True if a response of the pair has set a cookie, as opposed to clearing it.
     #[serde(default)]
     pub sets_cookie: bool,

@@ -134,7 +134,7 @@ impl CallDecoder {
                 (printable(bytes), true)
             }
             Some(Write::Unknown) if by == Client => {
-                self.footprint = Footprint::STORING;
+                self.footprint.add_unknown();
                 return None;
             }
             Some(Write::Messages {
@@ -154,7 +154,9 @@ impl CallDecoder {
             }),
             _ => Footprint::of_request(name),
         };
-        self.footprint.stores += usize::from(is_cut && self.footprint.removes);
+        if is_cut && self.footprint.removes {
+            self.footprint.add_unknown();
+        }
         let first = self.transaction.iter().flatten().next().cloned();
         let (effect, start) = (
             self.effect(&text, is_sql)?,
@@ -169,7 +171,7 @@ impl CallDecoder {
 
     /// Forgets a change that has affected no row.
     fn note_result(&mut self, result: &str) {
-        let is_empty = ["UPDATE 0", "DELETE 0", "INSERT 0 0"].contains(&result);
+        let is_empty = Self::is_empty_result(result);
         match (
             self.change.take().filter(|_| is_empty),
             &mut self.transaction,
@@ -181,8 +183,13 @@ impl CallDecoder {
     }
 
     /// Returns the footprint of the last write, even if that has no description.
-    pub fn footprint(&self) -> Footprint {
-        self.footprint
+    pub fn footprint(&self) -> &Footprint {
+        &self.footprint
+    }
+
+    /// Returns whether `result` is that of a single statement which has changed no row.
+    pub fn is_empty_result(result: &str) -> bool {
+        ["UPDATE 0", "DELETE 0", "INSERT 0 0"].contains(&result)
     }
 
     /// Returns whether the last call is one that has earlier found nothing to do.

@@ -1,11 +1,18 @@
-//! Recognises the calls that only remove data.
+//! Recognises the calls that only remove data, and those that can be repeated without an effect.
 //!
 //! Two copies of a request may both succeed if they do nothing else, so a doubtful call counts as storing.
 
 use crate::description::TEXT_MAX;
+use std::ops::RangeInclusive;
 
 /// The commands of Redis that only remove data.
 const REDIS_REMOVALS: [&str; 6] = ["del", "getdel", "hdel", "srem", "unlink", "zrem"];
+
+/// The commands of Redis whose result does not depend on the old value.
+const REDIS_ASSIGNMENTS: [&str; 6] = ["expire", "hmset", "hset", "sadd", "set", "setex"];
+
+/// The lengths of a current time in milliseconds or microseconds.
+const TIME_DIGITS: RangeInclusive<usize> = 13..=16;
 
 /// The first words of the statements that only frame or set up others.
 const FRAMING: [&str; 6] = ["begin", "commit", "end", "rollback", "set", "start"];
@@ -14,33 +21,55 @@ const FRAMING: [&str; 6] = ["begin", "commit", "end", "rollback", "set", "start"
 const HARMLESS: &str = "all and any array as cast coalesce count exists from in join lower max min \
     not now on or select set_config sum upper using values where with";
 
+/// A statement, a command or another call that may store data.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Store {
+    /// Its first words, such as `insert into refunds`, which are the same in every run.
+    pub kind: String,
+    /// Its text without times, if repeating that changes nothing more.
+    pub assignment: Option<String>,
+}
+
 /// The largest change that a call can make to its dependency.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Footprint {
     /// True if it removes data.
     pub removes: bool,
-    /// The number of its statements that may store data.
-    pub stores: usize,
+    /// Its statements that may store data.
+    pub stores: Vec<Store>,
 }
 
 impl Footprint {
     /// A call that only removes data.
     pub const REMOVAL: Footprint = Footprint {
         removes: true,
-        stores: 0,
+        stores: Vec::new(),
     };
 
-    /// A call that may store data.
-    pub const STORING: Footprint = Footprint {
-        removes: false,
-        stores: 1,
-    };
+    /// Returns the footprint of a call that may store more data whenever it is repeated.
+    pub fn storing(kind: &str) -> Footprint {
+        let mut footprint = Footprint::default();
+        footprint.add(kind, None);
+        footprint
+    }
+
+    fn add(&mut self, kind: &str, assignment: Option<String>) {
+        let kind = kind.to_string();
+        self.stores.push(Store { kind, assignment });
+    }
+
+    /// Accounts for a part of the call that is not decoded.
+    pub(crate) fn add_unknown(&mut self) {
+        self.add("data", None);
+    }
 
     /// Classifies a call to another service. Its name is the service's own choice, so only HTTP's safe methods count.
     pub(crate) fn of_request(name: &str) -> Footprint {
         match name.split_once(' ') {
             Some(("GET" | "HEAD", _)) => Footprint::default(),
-            _ => Footprint::STORING,
+            // The later parts of a path can be ids.
+            Some(_) => Footprint::storing(&Vec::from_iter(name.split('/').take(2)).join("/")),
+            None => Footprint::storing(name),
         }
     }
 
@@ -50,27 +79,36 @@ impl Footprint {
         is_sql: bool,
         is_read: impl Fn(&str) -> bool,
     ) -> Footprint {
-        let classify = |statement: &str| {
-            let words = Vec::from_iter(statement.split(is_separator).filter(|it| !it.is_empty()));
+        let mut footprint = Footprint::default();
+        for statement in text.split(';') {
+            let lower = statement.to_ascii_lowercase();
+            let words = Vec::from_iter(lower.split(is_separator).filter(|it| !it.is_empty()));
             let has = |wanted: &[&str]| words.iter().any(|it| wanted.contains(it));
-            match *words.first()? {
-                verb if !is_sql && REDIS_REMOVALS.contains(&verb) => Some(Footprint::REMOVAL),
-                "blmove" => Some(Footprint::STORING),
-                "with" | "select" | "delete" if is_sql && calls_function(statement) => {
-                    Some(Footprint::STORING)
+            let Some(&verb) = words.first() else { continue };
+            match verb {
+                _ if !is_sql && REDIS_REMOVALS.contains(&verb) => footprint.removes = true,
+                "blmove" => footprint.add(verb, None),
+                "with" | "select" | "delete" if is_sql && calls_function(&lower) => {
+                    footprint.add(verb, None);
                 }
-                "with" if is_sql && has(&["insert", "merge", "update"]) => Some(Footprint::STORING),
-                "with" | "delete" if is_sql => has(&["delete"]).then_some(Footprint::REMOVAL),
-                verb if is_read(verb) || (is_sql && FRAMING.contains(&verb)) => None,
-                _ => Some(Footprint::STORING),
+                "with" if is_sql && has(&["insert", "merge", "update"]) => {
+                    footprint.add(verb, None)
+                }
+                "with" | "delete" if is_sql => footprint.removes |= has(&["delete"]),
+                _ if is_read(verb) || (is_sql && FRAMING.contains(&verb)) => {}
+                _ => {
+                    let (kind, is_assignment) = match is_sql {
+                        true => (words[..words.len().min(3)].join(" "), is_assignment(&lower)),
+                        false => (verb.to_string(), REDIS_ASSIGNMENTS.contains(&verb)),
+                    };
+                    footprint.add(&kind, is_assignment.then(|| without_times(statement)));
+                }
             }
-        };
-        let all = Vec::from_iter(text.to_ascii_lowercase().split(';').filter_map(classify));
-        let may_be_cut = text.len() >= TEXT_MAX;
-        Footprint {
-            removes: all.iter().any(|it| it.removes),
-            stores: all.iter().map(|it| it.stores).sum::<usize>() + usize::from(may_be_cut),
         }
+        if text.len() >= TEXT_MAX {
+            footprint.add_unknown();
+        }
+        footprint
     }
 }
 
@@ -85,6 +123,38 @@ fn calls_function(statement: &str) -> bool {
         let name = before.rsplit(is_separator).next().unwrap_or_default();
         !name.is_empty() && !HARMLESS.split(' ').any(|it| it == name)
     })
+}
+
+/// Returns whether a statement in lower case is an update or an upsert whose new values do not depend on the old.
+fn is_assignment(statement: &str) -> bool {
+    let is_update = statement.trim_start().starts_with("update ");
+    let start = if is_update {
+        " set "
+    } else {
+        " do update set "
+    };
+    // Every other part is within quotes.
+    let code = String::from_iter(statement.split('\'').step_by(2));
+    let Some((_, rest)) = code.split_once(start) else {
+        return false;
+    };
+    let ends = [" where ", " returning ", " with ("].map(|it| rest.find(it));
+    let values = &rest[..ends.into_iter().flatten().min().unwrap_or(rest.len())];
+    let mut words = values.split(is_separator);
+    !values.contains(['+', '-', '*', '/', '|', '#', '&', '<', '>', '%', '^', '~'])
+        && !words.any(|it| ["case", "not", "select"].contains(&it))
+        && !calls_function(values)
+}
+
+/// Removes the values that look like times, which differ between two copies of a request.
+fn without_times(statement: &str) -> String {
+    let is_time = |value: &str| {
+        let digits = value.bytes().take_while(u8::is_ascii_digit).count();
+        let is_clock = [4, 2].contains(&digits) && value.matches(':').count() >= 2;
+        is_clock || (digits == value.len() && TIME_DIGITS.contains(&digits))
+    };
+    let parts = statement.split([' ', ',', '(', ')', '\'', '"', '=']);
+    Vec::from_iter(parts.filter(|it| !it.is_empty() && !is_time(it))).join(" ")
 }
 
 #[cfg(test)]
@@ -119,18 +189,75 @@ mod tests {
             (&long, false, true, 1),
         ] {
             let found = Footprint::of_message(text, is_sql, is_read);
-            assert_eq!(found, Footprint { removes, stores }, "{text}");
+            assert_eq!(
+                (found.removes, found.stores.len()),
+                (removes, stores),
+                "{text}"
+            );
+        }
+    }
+
+    #[test]
+    fn only_an_assignment_of_the_same_values_can_be_repeated() {
+        for (pattern, values, is_repeatable) in [
+            ("UPDATE a SET gone = ? WHERE id = 'b-1'", ["true"; 2], true),
+            ("UPDATE a SET gone = now(), b = ?", ["'c-1'"; 2], true),
+            (
+                "UPDATE a SET gone = '2027-01-01 10:00:0?'",
+                ["1", "2"],
+                true,
+            ),
+            (
+                "UPDATE a SET b = $1 with (2027-01-01T10:00:0?Z)",
+                ["1", "2"],
+                true,
+            ),
+            (
+                "UPDATE a SET b = $1 with (85000000000000?)",
+                ["1", "2"],
+                true,
+            ),
+            (
+                "INSERT INTO a (b) VALUES (?) ON CONFLICT (b) DO UPDATE SET c = 1",
+                ["1"; 2],
+                true,
+            ),
+            ("UPDATE a SET balance = ?", ["110", "120"], false),
+            ("UPDATE a SET name = ?", ["'b'", "'B'"], false),
+            ("UPDATE a SET balance = balance + ?", ["10"; 2], false),
+            ("UPDATE a SET b = array_append(b, ?)", ["1"; 2], false),
+            ("UPDATE a SET b = NOT ?", ["b"; 2], false),
+            ("INSERT INTO refunds VALUES (?)", ["10"; 2], false),
+            (
+                "INSERT INTO a VALUES (?) ON CONFLICT (b) DO UPDATE SET c = a.c + 1",
+                ["1"; 2],
+                false,
+            ),
+            ("hset a gone ?", ["1"; 2], true),
+            ("incrby a ?", ["10"; 2], false),
+        ] {
+            let is_sql = pattern.starts_with(char::is_uppercase);
+            let [one, other] = values.map(|it| {
+                Footprint::of_message(&pattern.replace('?', it), is_sql, |_| false)
+                    .stores
+                    .remove(0)
+            });
+            assert_eq!(one.kind, other.kind, "{pattern}");
+            assert_eq!(
+                one.assignment.is_some() && one == other,
+                is_repeatable,
+                "{pattern}"
+            );
         }
     }
 
     #[test]
     fn the_name_of_a_call_to_a_service_never_makes_it_a_removal() {
-        for name in [
-            "DELETE /tokens/1",
-            "/shop.Tokens/Remove",
-            "/shop.Tokens/CheckAndSpend",
+        for (name, kind) in [
+            ("DELETE /tokens/1", "DELETE /tokens"),
+            ("/shop.Tokens/Remove", "/shop.Tokens/Remove"),
         ] {
-            assert_eq!(Footprint::of_request(name), Footprint::STORING, "{name}");
+            assert_eq!(Footprint::of_request(name), Footprint::storing(kind));
         }
         assert_eq!(Footprint::of_request("GET /tokens/1"), Footprint::default());
     }

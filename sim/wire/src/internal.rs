@@ -2,7 +2,7 @@
 
 pub use crate::calls::{CallDecoder, CallEffect};
 pub use crate::exchanges::{Exchange, Exchanges, HttpMessage};
-pub use crate::footprint::Footprint;
+pub use crate::footprint::{Footprint, Store};
 pub use crate::proxy::{Diversion, Fate, Forwarded, Proxy, Treatment};
 pub use crate::replies::{Framing, Reply, Sent};
 pub use crate::traffic::{Traffic, Turn, TurnKind, connection_events};

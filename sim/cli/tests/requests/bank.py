@@ -22,6 +22,10 @@ def call(method, path, body=None):
 
 def store(method, path, body, _token):
     with lock:
+        if path == "/close":
+            was_open = not data.get(body)
+            data[body] = 1
+            return 200, was_open
         if path == "/set":
             data.update(body)
         elif method == "POST":
@@ -29,7 +33,7 @@ def store(method, path, body, _token):
         return 200, dict(data)
 
 
-def api(_method, path, body, token):
+def api(method, path, body, token):
     if path == "/sessions":
         sessions.add(token := os.urandom(12).hex())
         return 201, {"token": token}
@@ -45,6 +49,12 @@ def api(_method, path, body, token):
             call("POST", "/add", part)
         return 200, {}
     account = path.split("/")[2]
+    if method == "DELETE":
+        closed = f"closed {account}"
+        if call("GET", "/").get(closed) if BUG == "refund" else not call("POST", "/close", closed):
+            return 404, {}
+        call("POST", "/set", {closed: 1, f"refund {os.urandom(4).hex()}": 5})
+        return 200, {}
     if body is None:
         return 200, {"id": int(account), "balance": call("GET", "/").get(account, 0), "now": int(time.time())}
     if BUG == "moved":
@@ -59,7 +69,7 @@ def api(_method, path, body, token):
 def add_up():
     while True:
         time.sleep(20)
-        total[0] = sum(amount for key, amount in call("GET", "/").items() if key != "last")
+        total[0] = sum(amount for key, amount in call("GET", "/").items() if key.isdigit())
 
 
 class Handler(socketserver.StreamRequestHandler):

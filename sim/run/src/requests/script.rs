@@ -88,9 +88,7 @@ pub(crate) async fn perform(
         record: ResendRecord::default(),
     };
     script.record.unreached = script.run(has_begun).await.err();
-    [script.record.calls, script.record.main_calls] = tap.with_story(|it| it.to_lines());
-    script.record.fewest_changes = tap.with_story(|it| it.changes[0].min(it.changes[1]));
-    script.record.has_removal = tap.with_story(|it| it.has_removal);
+    tap.write_to(&mut script.record);
     if script.record.unreached.is_none() && script.control == Control::default() {
         run_checks(&interpreter.context, &interpreter.membership, true).await;
     }

@@ -2,7 +2,6 @@
 
 use squall_collections::internal::DynSort;
 use squall_scenario::internal::requests::CallKind;
-use squall_wire::internal::Footprint;
 use std::collections::BTreeMap;
 
 /// The names of a request and of its partner or retry.
@@ -50,10 +49,6 @@ pub(super) struct Story {
     stressed: Option<usize>,
     /// Whether each request has been sent, has no response, and is not held.
     pub(super) is_running: [bool; 2],
-    /// For each request, the number of its changes other than removals.
-    pub(super) changes: [usize; 2],
-    /// True if either request has removed data.
-    pub(super) has_removal: bool,
     /// For each connection, the request that used it last, and the line that awaits a result.
     connections: BTreeMap<u64, (Option<usize>, Option<usize>)>,
 }
@@ -85,15 +80,6 @@ impl Story {
         let line = self.push(owner, Some(kind), text);
         self.connections
             .extend(connection.map(|it| (it, (owner, line))));
-    }
-
-    /// Counts the change that a call makes.
-    pub(super) fn count(&mut self, footprint: Footprint) {
-        self.has_removal |= footprint.removes && self.is_running.contains(&true);
-        // A shared connection may carry the call of either request.
-        for (count, is_running) in self.changes.iter_mut().zip(self.is_running) {
-            *count += usize::from(is_running) * footprint.stores;
-        }
     }
 
     /// Adds a lasting change that no request waits for, if the story includes those.
@@ -160,26 +146,5 @@ impl Story {
             format!("{}: {text}", owner.map_or("A or B", |it| LABELS[it]))
         };
         [all, main].map(|indexes| indexes.into_iter().map(text).collect())
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn a_call_that_may_store_counts_for_each_running_request() {
-        let mut story = Story::default();
-        for (is_running, footprint, changes, has_removal) in [
-            ([false, false], Footprint::REMOVAL, [0, 0], false),
-            ([true, false], Footprint::default(), [0, 0], false),
-            ([false, true], Footprint::STORING, [0, 1], false),
-            ([true, false], Footprint::REMOVAL, [0, 1], true),
-            ([true, true], Footprint::STORING, [1, 2], true),
-        ] {
-            story.is_running = is_running;
-            story.count(footprint);
-            assert_eq!((story.changes, story.has_removal), (changes, has_removal));
-        }
     }
 }

@@ -4,12 +4,14 @@
 //! others are background work, such as that of a worker, of which only lasting changes count.
 
 use super::{
+    changes::Changes,
     recorder::RequestRecorder,
     story::{Story, shortened},
 };
 use squall_history::{
     NodeId, SimTime,
     calls::{FileCall, NodeCall},
+    internal::ResendRecord,
 };
 use squall_machine::internal::{Interceptor, RelayedWrite};
 use squall_scenario::internal::requests::{Call, CallKind, Interruption, Recording, Resend};
@@ -65,6 +67,7 @@ struct State {
     aim: Option<Aim>,
     hit: Option<Hit>,
     story: Story,
+    changes: Changes,
     recorder: Option<RequestRecorder>,
 }
 
@@ -149,6 +152,13 @@ impl CallTap {
         access(&mut self.lock().story)
     }
 
+    /// Adds the calls of the requests, and their changes, to `record`.
+    pub(super) fn write_to(&self, record: &mut ResendRecord) {
+        let state = self.lock();
+        [record.calls, record.main_calls] = state.story.to_lines();
+        state.changes.write_to(record);
+    }
+
     fn fire(&self, state: &mut State, hit: Hit) {
         (state.aim, state.hit) = (None, Some(hit));
         self.has_hit.notify_one();
@@ -188,10 +198,10 @@ impl CallTap {
             FileCall::Sync => (CallKind::Sync, Footprint::default()),
             FileCall::Remove => (CallKind::File, Footprint::REMOVAL),
             FileCall::Write | FileCall::Rename | FileCall::Truncate | FileCall::Create => {
-                (CallKind::File, Footprint::STORING)
+                (CallKind::File, Footprint::storing(call.name()))
             }
         };
-        state.story.count(footprint);
+        state.changes.add(None, &footprint, state.story.is_running);
         let text = file_text(*call, paths);
         if state.count(kind, false) != Some(Interruption::Kill) {
             state.note(now, None, kind, &text);
@@ -219,7 +229,11 @@ impl CallTap {
         let decoder = state.decoders.entry(write.connection).or_default();
         let described = decoder.describe(Client, name, write.bytes);
         if state.callers.contains(&caller) && name != state.request {
-            state.story.count(decoder.footprint());
+            state.changes.add(
+                Some(write.connection),
+                decoder.footprint(),
+                state.story.is_running,
+            );
         }
         let (text, effect) = described?;
         let (is_poll, connection) = (decoder.is_poll(), Some(write.connection));
@@ -271,6 +285,7 @@ impl CallTap {
         let decoder = state.decoders.entry(write.connection).or_default();
         if let Some((text, _)) = decoder.describe(Server, name, write.bytes) {
             state.story.result(write.connection, &text);
+            state.changes.add_result(write.connection, &text);
         }
         let aim = state.aim.as_mut()?;
         let (.., hit) = aim

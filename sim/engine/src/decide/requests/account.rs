@@ -63,10 +63,22 @@ fn field(pattern: &str, values: &[String]) -> String {
     }
 }
 
+fn times(count: usize) -> String {
+    match count {
+        1 => "once".to_string(),
+        2 => "twice".to_string(),
+        _ => format!("{count} times"),
+    }
+}
+
 /// Describes what the run, and what the reference, have where they differ.
 fn contrast(record: &ResendRecord, reference: &Reference) -> Option<[String; 2]> {
     Some(match reference.difference.as_ref()? {
         Difference::Statuses => return None,
+        Difference::Stored { kind, counts } => [
+            format!("with `{kind}` {}", times(counts[0])),
+            format!("with it {}", times(counts[1])),
+        ],
         Difference::Repeated { pattern, values } => {
             let own = &values[1 - reference.record.last..][..1];
             [
@@ -186,7 +198,7 @@ fn signs(record: &ResendRecord, references: &[Reference]) -> Vec<(usize, String,
                     .map(|(pattern, [own, _])| (index + 2, pattern, own));
                 all.extend(own.into_iter().chain([status(index + 2)]));
             }
-            Some(Difference::Statuses) | None => {}
+            Some(Difference::Statuses | Difference::Stored { .. }) | None => {}
         }
     }
     Vec::from_iter(all)

@@ -50,6 +50,26 @@ fn two_successes_need_a_serial_order_unless_the_method_is_idempotent() {
 }
 
 #[test]
+fn a_second_success_of_an_idempotent_method_must_store_nothing_more() {
+    for (method, together, in_turn, refunds, is_same) in [
+        ("DELETE", [204, 204], [204, 404], 1, true),
+        ("DELETE", [204, 204], [204, 404], 2, false),
+        ("DELETE", [200, 200], [200, 204], 2, false),
+        ("PUT", [201, 201], [201, 200], 2, false),
+        // These have a serial order's statuses, and may have retried or rolled back a change.
+        ("DELETE", [404, 204], [204, 404], 2, true),
+        ("DELETE", [204, 500], [204, 404], 2, true),
+    ] {
+        let [run, reference] = [(together, refunds), (in_turn, 1)].map(|it| ResendRecord {
+            stores: [("insert into refunds".to_string(), it.1)].into(),
+            ..record(it.0, "")
+        });
+        let found = difference(&script(method), &run, &reference, &Noise::default());
+        assert_eq!(found.is_none(), is_same, "{method} {together:?} {refunds}");
+    }
+}
+
+#[test]
 fn a_token_is_spent_twice_if_both_copies_store_or_receive_something() {
     for (body, refusal, fewest_changes, response, is_same) in [
         ("", 404, 0, r#"{"ok": true}"#, true),
