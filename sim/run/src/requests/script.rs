@@ -214,7 +214,7 @@ impl Script<'_> {
         reply
     }
 
-    /// Sends one of the pair, and adds it to the story.
+    /// Sends one of the pair, and follows its calls.
     async fn tell(&self, index: usize, step: &Step, attempts: usize) -> Reply {
         self.tap.with_story(|it| it.is_running[index] = true);
         let reply = self.persist(step, attempts).await;
@@ -230,7 +230,7 @@ impl Script<'_> {
         let first = usize::from(order.is_swapped);
         self.record.last = 1 - first;
         if order.sends[first] {
-            replies[first] = Some(self.sender.send(pair[first]).await);
+            replies[first] = Some(self.tell(first, pair[first], 1).await);
         }
         self.context.sleep(GAP).await;
         if let Some(node) = order.killed {
@@ -245,7 +245,7 @@ impl Script<'_> {
         }
         if order.sends[1 - first] {
             let attempts = if is_cut { ATTEMPTS } else { 1 };
-            replies[1 - first] = Some(self.persist(pair[1 - first], attempts).await);
+            replies[1 - first] = Some(self.tell(1 - first, pair[1 - first], attempts).await);
         }
         replies
     }
