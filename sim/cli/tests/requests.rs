@@ -93,7 +93,8 @@ fn full_a_deletion_that_refunds_twice_fails_although_no_read_shows_it() {
         "test_bank.py",
         &format!("{}{closes}\n", include_str!("requests/test_bank.py")),
     );
-    let story = "together: 200 and 200, with `POST /set` twice; in turn: 200 and 404, with it once";
+    let story = "together: 200 and 200, and `POST /set` is called twice; \
+         in turn: 200 and 404, and it is called once";
     project.expect("sweep s.yaml --set bug=refund", 1, &[story]);
     project.expect("sweep s.yaml --verbose", 0, &["DELETE /accounts/*"]);
 }

@@ -18,6 +18,6 @@ pub use crate::{
         EXIT_PLACE, Hold, Place, PlaceProfile, REPLY_PLACE, Sharing, TIMER_PLACE, USUAL_STALL_MAX,
         is_event_place,
     },
-    resend::{Agreement, Answer, Comparison, ResendRecord, Status},
+    resend::{Agreement, Answer, Comparison, ResendRecord, Status, StoreCount},
     view::{attach, attachment, exit_details_in, inherit},
 };

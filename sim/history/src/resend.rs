@@ -55,6 +55,15 @@ pub struct Answer {
     pub body: String,
 }
 
+/// The number of calls of one kind that have stored something new.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct StoreCount {
+    /// Those that have certainly done so.
+    pub certain: usize,
+    /// Those, and the ones whose effect is unknown.
+    pub possible: usize,
+}
+
 /// The results of a plan's `resend` section. A request that was not sent has no response.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ResendRecord {
@@ -78,10 +87,9 @@ pub struct ResendRecord {
     /// True if a call of either request has removed data.
     #[serde(default)]
     pub has_removal: bool,
-    /// The number of times that the two requests have made each kind of change, other than a removal.
-    /// A change that has affected no row, or has assigned the same values again, does not count.
+    /// The changes of both requests other than removals, by their kind, such as `insert into refunds`.
     #[serde(default)]
-    pub stores: BTreeMap<String, usize>,
+    pub stores: BTreeMap<String, StoreCount>,
     /// True if a response of the pair has set a cookie, as opposed to clearing it.
     #[serde(default)]
     pub sets_cookie: bool,

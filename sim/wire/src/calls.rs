@@ -1,7 +1,6 @@
 //! Distinguishes the calls that read a dependency from those that change it.
 //!
-//! This only chooses where a request is interrupted, so a wrong guess can hide a bug, but cannot raise
-//! a false alarm.
+//! The effect of a call only chooses where a request is interrupted. Verdicts depend on its [`Footprint`].
 
 use crate::{
     ConnectionEnd::{self, Client},
@@ -116,7 +115,7 @@ impl CallDecoder {
     ) -> Option<(String, CallEffect)> {
         self.footprint = Footprint::default();
         let continues = std::mem::replace(&mut self.is_waiting, by == Client) == (by == Client);
-        let mut is_cut = false;
+        let (mut is_cut, mut is_guess) = (false, false);
         let (text, is_sql) = match name.is_empty().then(|| self.stream.decode(by, bytes)) {
             None if by != Client => return Some((status_line(bytes), CallEffect::Read)),
             None if name.starts_with('/') => {
@@ -130,11 +129,11 @@ impl CallDecoder {
             }
             None if !continues => (name.to_string(), false),
             Some(Write::Unknown) if !continues => {
-                is_cut = bytes.len() > SHOWN;
+                (is_cut, is_guess) = (bytes.len() > SHOWN, true);
                 (printable(bytes), true)
             }
             Some(Write::Unknown) if by == Client => {
-                self.footprint.add_unknown();
+                self.footprint.add_doubtful("data");
                 return None;
             }
             Some(Write::Messages {
@@ -154,8 +153,12 @@ impl CallDecoder {
             }),
             _ => Footprint::of_request(name),
         };
+        // The result that would show its effect is not decoded either.
+        for store in &mut self.footprint.stores {
+            store.is_certain &= !is_guess;
+        }
         if is_cut && self.footprint.removes {
-            self.footprint.add_unknown();
+            self.footprint.add_doubtful("data");
         }
         let first = self.transaction.iter().flatten().next().cloned();
         let (effect, start) = (

@@ -9,7 +9,12 @@ use std::ops::RangeInclusive;
 const REDIS_REMOVALS: [&str; 6] = ["del", "getdel", "hdel", "srem", "unlink", "zrem"];
 
 /// The commands of Redis whose result does not depend on the old value.
-const REDIS_ASSIGNMENTS: [&str; 6] = ["expire", "hmset", "hset", "sadd", "set", "setex"];
+const REDIS_ASSIGNMENTS: &str =
+    "expire expireat hmset hset mset pexpire psetex sadd set setex setnx zadd";
+
+/// The commands of Redis that change more whenever they are repeated.
+const REDIS_ADDITIONS: &str =
+    "append decr decrby hincrby incr incrby incrbyfloat lpush rpush xadd zincrby";
 
 /// The lengths of a current time in milliseconds or microseconds.
 const TIME_DIGITS: RangeInclusive<usize> = 13..=16;
@@ -28,6 +33,8 @@ pub struct Store {
     pub kind: String,
     /// Its text without times, if repeating that changes nothing more.
     pub assignment: Option<String>,
+    /// False if it may also be a read, or have no lasting effect.
+    pub is_certain: bool,
 }
 
 /// The largest change that a call can make to its dependency.
@@ -46,31 +53,45 @@ impl Footprint {
         stores: Vec::new(),
     };
 
-    /// Returns the footprint of a call that may store more data whenever it is repeated.
-    pub fn storing(kind: &str) -> Footprint {
+    /// Returns the footprint of a call whose effect is unknown.
+    pub fn doubtful(kind: &str) -> Footprint {
         let mut footprint = Footprint::default();
-        footprint.add(kind, None);
+        footprint.add_doubtful(kind);
         footprint
     }
 
-    fn add(&mut self, kind: &str, assignment: Option<String>) {
-        let kind = kind.to_string();
-        self.stores.push(Store { kind, assignment });
+    fn add(&mut self, kind: String, assignment: Option<String>) {
+        self.stores.push(Store {
+            kind,
+            assignment,
+            is_certain: true,
+        });
     }
 
-    /// Accounts for a part of the call that is not decoded.
-    pub(crate) fn add_unknown(&mut self) {
-        self.add("data", None);
+    pub(crate) fn add_doubtful(&mut self, kind: &str) {
+        self.stores.push(Store {
+            kind: kind.to_string(),
+            assignment: None,
+            is_certain: false,
+        });
     }
 
-    /// Classifies a call to another service. Its name is the service's own choice, so only HTTP's safe methods count.
+    /// Classifies a call to another service. Its name is the service's own choice, so only HTTP's methods count.
     pub(crate) fn of_request(name: &str) -> Footprint {
+        let mut footprint = Footprint::default();
+        let is_id = |part: &str| {
+            part.matches(|it: char| it.is_ascii_digit()).count()
+                > usize::from(part.starts_with('v'))
+        };
+        let parts = name.split('/').map(|it| if is_id(it) { "*" } else { it });
+        let kind = Vec::from_iter(parts).join("/");
         match name.split_once(' ') {
-            Some(("GET" | "HEAD", _)) => Footprint::default(),
-            // The later parts of a path can be ids.
-            Some(_) => Footprint::storing(&Vec::from_iter(name.split('/').take(2)).join("/")),
-            None => Footprint::storing(name),
+            Some(("GET" | "HEAD", _)) => {}
+            Some(("DELETE", _)) => footprint.add(kind, Some(name.to_string())),
+            Some(("POST" | "PATCH", _)) => footprint.add(kind, None),
+            _ => footprint.add_doubtful(&kind),
         }
+        footprint
     }
 
     /// Classifies all statements or commands in a message to a database. `is_read` gets the first word of each.
@@ -87,29 +108,41 @@ impl Footprint {
             let Some(&verb) = words.first() else { continue };
             match verb {
                 _ if !is_sql && REDIS_REMOVALS.contains(&verb) => footprint.removes = true,
-                "blmove" => footprint.add(verb, None),
+                "blmove" => footprint.add_doubtful(verb),
                 "with" | "select" | "delete" if is_sql && calls_function(&lower) => {
-                    footprint.add(verb, None);
+                    footprint.add_doubtful(verb)
                 }
                 "with" if is_sql && has(&["insert", "merge", "update"]) => {
-                    footprint.add(verb, None)
+                    footprint.add_doubtful(verb)
                 }
                 "with" | "delete" if is_sql => footprint.removes |= has(&["delete"]),
                 _ if is_read(verb) || (is_sql && FRAMING.contains(&verb)) => {}
-                _ => {
-                    let (kind, is_assignment) = match is_sql {
-                        true => (words[..words.len().min(3)].join(" "), is_assignment(&lower)),
-                        false => (verb.to_string(), REDIS_ASSIGNMENTS.contains(&verb)),
-                    };
-                    footprint.add(&kind, is_assignment.then(|| without_times(statement)));
+                "insert" | "update" if is_sql => {
+                    let start = lower.split([' ', '(']).filter(|it| !it.is_empty());
+                    let kind = Vec::from_iter(start.take(if verb == "insert" { 3 } else { 2 }));
+                    footprint.add(
+                        kind.join(" "),
+                        is_assignment(&lower).then(|| without_times(statement)),
+                    );
                 }
+                _ if !is_sql && lists(REDIS_ASSIGNMENTS, verb) => {
+                    footprint.add(verb.to_string(), Some(without_times(statement)))
+                }
+                _ if !is_sql && lists(REDIS_ADDITIONS, verb) => {
+                    footprint.add(verb.to_string(), None)
+                }
+                _ => footprint.add_doubtful(verb),
             }
         }
         if text.len() >= TEXT_MAX {
-            footprint.add_unknown();
+            footprint.add_doubtful("data");
         }
         footprint
     }
+}
+
+fn lists(words: &str, word: &str) -> bool {
+    words.split(' ').any(|it| it == word)
 }
 
 fn is_separator(character: char) -> bool {
@@ -121,7 +154,7 @@ fn calls_function(statement: &str) -> bool {
     statement.match_indices('(').any(|(index, _)| {
         let before = statement[..index].trim_end().trim_end_matches(['"', '`']);
         let name = before.rsplit(is_separator).next().unwrap_or_default();
-        !name.is_empty() && !HARMLESS.split(' ').any(|it| it == name)
+        !name.is_empty() && !lists(HARMLESS, name)
     })
 }
 
@@ -149,6 +182,7 @@ fn is_assignment(statement: &str) -> bool {
 /// Removes the values that look like times, which differ between two copies of a request.
 fn without_times(statement: &str) -> String {
     let is_time = |value: &str| {
+        let value = value.trim_matches([':', '{', '}']);
         let digits = value.bytes().take_while(u8::is_ascii_digit).count();
         let is_clock = [4, 2].contains(&digits) && value.matches(':').count() >= 2;
         is_clock || (digits == value.len() && TIME_DIGITS.contains(&digits))
@@ -233,6 +267,7 @@ mod tests {
                 ["1"; 2],
                 false,
             ),
+            (r#"set a {"at":180000000000?}"#, ["1", "2"], true),
             ("hset a gone ?", ["1"; 2], true),
             ("incrby a ?", ["10"; 2], false),
         ] {
@@ -242,7 +277,7 @@ mod tests {
                     .stores
                     .remove(0)
             });
-            assert_eq!(one.kind, other.kind, "{pattern}");
+            assert!(one.is_certain && one.kind == other.kind, "{pattern}");
             assert_eq!(
                 one.assignment.is_some() && one == other,
                 is_repeatable,
@@ -253,11 +288,20 @@ mod tests {
 
     #[test]
     fn the_name_of_a_call_to_a_service_never_makes_it_a_removal() {
-        for (name, kind) in [
-            ("DELETE /tokens/1", "DELETE /tokens"),
-            ("/shop.Tokens/Remove", "/shop.Tokens/Remove"),
+        for (name, kind, is_certain) in [
+            ("DELETE /tokens/1", "DELETE /tokens/*", true),
+            (
+                "POST /v1/charges/a7/refunds",
+                "POST /v1/charges/*/refunds",
+                true,
+            ),
+            ("/shop.Tokens/Remove", "/shop.Tokens/Remove", false),
         ] {
-            assert_eq!(Footprint::of_request(name), Footprint::storing(kind));
+            let Footprint { removes, stores } = Footprint::of_request(name);
+            assert_eq!(
+                (removes, &*stores[0].kind, stores[0].is_certain),
+                (false, kind, is_certain)
+            );
         }
         assert_eq!(Footprint::of_request("GET /tokens/1"), Footprint::default());
     }

@@ -15,6 +15,7 @@ mod account;
 mod compare;
 mod memo;
 mod orders;
+mod repeats;
 mod reruns;
 
 pub(crate) use memo::{Concluded, Memo};
@@ -90,10 +91,12 @@ fn conclude(
         }
         (references, shown) = (examine(reruns, resend, rerun, true)?, rerun);
     }
-    if let Some(reason) = compare::why_blind(resend, &references) {
+    let matching = references.iter().find(|it| it.difference.is_none());
+    let doubt = matching.and_then(|it| repeats::doubt(resend, shown, &it.record));
+    if let Some(reason) = compare::why_blind(resend, &references).or(doubt) {
         return Ok(account::untested(resend, &reason));
     }
-    let agreement = match references.iter().any(|it| it.difference.is_none()) {
+    let agreement = match matching.is_some() {
         true if resend.with.is_some() && has_own_error(shown, &references) => {
             Agreement::SameButError
         }

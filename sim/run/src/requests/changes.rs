@@ -4,15 +4,23 @@ use squall_history::internal::ResendRecord;
 use squall_wire::internal::{CallDecoder, Footprint, Store};
 use std::collections::{BTreeMap, BTreeSet};
 
+/// The changes on one connection whose outcome is open, as indexes of [`Changes::stores`].
+#[derive(Default)]
+struct Open {
+    /// Those that have no result yet. A removal is `None`.
+    awaited: Vec<Option<usize>>,
+    /// During a transaction, those that belong to it.
+    staged: Option<Vec<usize>>,
+}
+
 #[derive(Default)]
 pub(super) struct Changes {
     /// For each request, the number of its changes other than removals.
     counts: [usize; 2],
     has_removal: bool,
-    /// The changes of both. Those that are known to have affected no row are `None`.
+    /// The changes of both. Those that are known to have had no effect are `None`.
     stores: Vec<Option<Store>>,
-    /// For each connection, the index of its last change, if no other call awaits a result.
-    awaited: BTreeMap<u64, Option<usize>>,
+    connections: BTreeMap<u64, Open>,
 }
 
 impl Changes {
@@ -23,7 +31,7 @@ impl Changes {
         footprint: &Footprint,
         is_running: [bool; 2],
     ) {
-        if !is_running.contains(&true) || *footprint == Footprint::default() {
+        if !is_running.contains(&true) {
             return;
         }
         self.has_removal |= footprint.removes;
@@ -31,23 +39,46 @@ impl Changes {
         for (count, is_running) in self.counts.iter_mut().zip(is_running) {
             *count += usize::from(is_running) * footprint.stores.len();
         }
-        if let Some(connection) = connection {
-            let is_alone = !self.awaited.contains_key(&connection)
-                && !footprint.removes
-                && footprint.stores.len() == 1;
-            self.awaited
-                .insert(connection, is_alone.then_some(self.stores.len()));
-        }
+        let first = self.stores.len();
         self.stores
             .extend(footprint.stores.iter().cloned().map(Some));
+        if let Some(connection) = connection {
+            let awaited = &mut self.connections.entry(connection).or_default().awaited;
+            awaited.extend((first..self.stores.len()).map(Some));
+            awaited.extend(footprint.removes.then_some(None));
+        }
     }
 
     /// Takes note of a result on a connection.
     pub(super) fn add_result(&mut self, connection: u64, result: &str) {
-        if let Some(Some(index)) = self.awaited.remove(&connection)
-            && CallDecoder::is_empty_result(result)
-        {
-            self.stores[index] = None;
+        let open = self.connections.entry(connection).or_default();
+        let (awaited, tags) = (
+            std::mem::take(&mut open.awaited),
+            Vec::from_iter(result.split("; ")),
+        );
+        // A function, or a statement with several parts, can make changes that its result does not count.
+        if let [Some(index)] = awaited[..] {
+            let is_empty = tags
+                .last()
+                .is_some_and(|it| CallDecoder::is_empty_result(it));
+            let has_failed = result.trim_start_matches("BEGIN; ").starts_with("ERROR ");
+            self.stores[index].take_if(|it| it.is_certain && (is_empty || has_failed));
+        }
+        if tags.contains(&"BEGIN") || tags.contains(&"START TRANSACTION") {
+            open.staged = Some(vec![]);
+        }
+        if let Some(staged) = &mut open.staged {
+            staged.extend(awaited.into_iter().flatten());
+        }
+        if tags.contains(&"ROLLBACK") {
+            // This may only go back to a savepoint.
+            for index in open.staged.iter().flatten() {
+                self.stores[*index]
+                    .iter_mut()
+                    .for_each(|it| it.is_certain = false);
+            }
+        } else if tags.contains(&"COMMIT") {
+            open.staged = None;
         }
     }
 
@@ -61,7 +92,9 @@ impl Changes {
                 .as_ref()
                 .is_none_or(|it| assignments.insert(it))
             {
-                *record.stores.entry(store.kind.clone()).or_default() += 1;
+                let count = record.stores.entry(store.kind.clone()).or_default();
+                count.possible += 1;
+                count.certain += usize::from(store.is_certain);
             }
         }
     }
@@ -71,10 +104,17 @@ impl Changes {
 mod tests {
     use super::*;
 
-    fn record(changes: &Changes) -> ResendRecord {
+    fn certain(assignment: Option<&str>) -> Footprint {
+        let mut footprint = Footprint::doubtful("a");
+        footprint.stores[0].is_certain = true;
+        footprint.stores[0].assignment = assignment.map(str::to_string);
+        footprint
+    }
+
+    fn counts(changes: &Changes) -> [usize; 2] {
         let mut record = ResendRecord::default();
         changes.write_to(&mut record);
-        record
+        [record.stores["a"].certain, record.stores["a"].possible]
     }
 
     #[test]
@@ -83,9 +123,9 @@ mod tests {
         for (is_running, footprint, counts, has_removal) in [
             ([false, false], Footprint::REMOVAL, [0, 0], false),
             ([true, false], Footprint::default(), [0, 0], false),
-            ([false, true], Footprint::storing("a"), [0, 1], false),
+            ([false, true], Footprint::doubtful("a"), [0, 1], false),
             ([true, false], Footprint::REMOVAL, [0, 1], true),
-            ([true, true], Footprint::storing("a"), [1, 2], true),
+            ([true, true], Footprint::doubtful("a"), [1, 2], true),
         ] {
             changes.add(None, &footprint, is_running);
             assert_eq!((changes.counts, changes.has_removal), (counts, has_removal));
@@ -93,29 +133,36 @@ mod tests {
     }
 
     #[test]
-    fn a_repetition_counts_unless_it_assigns_the_same_or_affects_no_row() {
-        for (assignment, result, count) in [
-            (None, "UPDATE 1", 2),
-            (None, "UPDATE 0", 1),
-            (Some("gone"), "UPDATE 1", 1),
+    fn a_repetition_counts_unless_it_has_had_no_effect() {
+        for (footprint, results, expected) in [
+            (certain(None), &["UPDATE 1"][..], [2, 2]),
+            (certain(None), &["BEGIN; UPDATE 0"], [1, 1]),
+            (certain(None), &["ERROR 23505: duplicate key"], [1, 1]),
+            (certain(None), &["BEGIN; UPDATE 1", "ROLLBACK"], [1, 2]),
+            (
+                certain(None),
+                &["BEGIN; UPDATE 1", "COMMIT", "ROLLBACK"],
+                [2, 2],
+            ),
+            (certain(Some("gone")), &["UPDATE 1"], [1, 1]),
+            (Footprint::doubtful("a"), &["DELETE 0"], [0, 2]),
         ] {
-            let (mut changes, mut footprint) = (Changes::default(), Footprint::storing("a"));
-            footprint.stores[0].assignment = assignment.map(str::to_string);
-            for result in ["UPDATE 1", result] {
+            let mut changes = Changes::default();
+            for results in [&["UPDATE 1"], results] {
                 changes.add(Some(7), &footprint, [true, false]);
-                changes.add_result(7, result);
+                results.iter().for_each(|it| changes.add_result(7, it));
             }
-            assert_eq!(record(&changes).stores["a"], count, "{result}");
+            assert_eq!(counts(&changes), expected, "{results:?}");
         }
     }
 
     #[test]
     fn an_empty_result_of_one_of_several_pending_calls_discounts_none() {
         let mut changes = Changes::default();
-        for footprint in [Footprint::REMOVAL, Footprint::storing("a")] {
+        for footprint in [Footprint::REMOVAL, certain(None)] {
             changes.add(Some(7), &footprint, [true, false]);
         }
         changes.add_result(7, "DELETE 0");
-        assert_eq!(record(&changes).stores["a"], 1);
+        assert_eq!(counts(&changes), [1, 1]);
     }
 }

@@ -198,7 +198,7 @@ impl CallTap {
             FileCall::Sync => (CallKind::Sync, Footprint::default()),
             FileCall::Remove => (CallKind::File, Footprint::REMOVAL),
             FileCall::Write | FileCall::Rename | FileCall::Truncate | FileCall::Create => {
-                (CallKind::File, Footprint::storing(call.name()))
+                (CallKind::File, Footprint::doubtful(call.name()))
             }
         };
         state.changes.add(None, &footprint, state.story.is_running);

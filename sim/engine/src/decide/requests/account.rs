@@ -76,8 +76,8 @@ fn contrast(record: &ResendRecord, reference: &Reference) -> Option<[String; 2]>
     Some(match reference.difference.as_ref()? {
         Difference::Statuses => return None,
         Difference::Stored { kind, counts } => [
-            format!("with `{kind}` {}", times(counts[0])),
-            format!("with it {}", times(counts[1])),
+            format!("and `{kind}` is called {}", times(counts[0])),
+            format!("and it is called {}", times(counts[1])),
         ],
         Difference::Repeated { pattern, values } => {
             let own = &values[1 - reference.record.last..][..1];
@@ -178,7 +178,7 @@ fn cause(resend: &Resend, record: &ResendRecord) -> String {
     }
 }
 
-/// Returns the statuses of the pair, and a result that differs from each reference.
+/// Returns the statuses of the pair, and a result that differs from each reference. There are none if only calls differ.
 fn signs(record: &ResendRecord, references: &[Reference]) -> Vec<(usize, String, Vec<String>)> {
     let answers = Vec::from_iter(record.answers.iter().chain(&record.after));
     let status = |index: usize| {
@@ -198,7 +198,8 @@ fn signs(record: &ResendRecord, references: &[Reference]) -> Vec<(usize, String,
                     .map(|(pattern, [own, _])| (index + 2, pattern, own));
                 all.extend(own.into_iter().chain([status(index + 2)]));
             }
-            Some(Difference::Statuses | Difference::Stored { .. }) | None => {}
+            Some(Difference::Stored { .. }) => return vec![],
+            Some(Difference::Statuses) | None => {}
         }
     }
     Vec::from_iter(all)

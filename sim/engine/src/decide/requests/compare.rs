@@ -6,7 +6,7 @@
 #[cfg(test)]
 mod tests;
 
-use super::Reference;
+use super::{Reference, repeats};
 use squall_collections::internal::DynSort;
 use squall_history::internal::{Answer, ResendRecord, Status};
 use squall_scenario::internal::requests::{
@@ -150,7 +150,7 @@ pub(super) fn difference(
     });
     later
         .or_else(|| repeated_number(resend, run, reference, noise))
-        .or_else(|| repeated_change(resend, run, reference))
+        .or_else(|| repeats::certain(resend, run, reference))
 }
 
 /// True if a reference has refused a request because its data or its login is gone. A service that has its
@@ -211,33 +211,6 @@ fn has_same_statuses(resend: &Resend, run: &ResendRecord, reference: &ResendReco
     };
     let are_copies = resend.request == resend.with && reference.answers.iter().all(Option::is_some);
     (fits(0, 0) && fits(1, 1)) || (are_copies && fits(0, 1) && fits(1, 0))
-}
-
-/// Finds a change, such as a refund, that a request has made because it has succeeded in a way that it does not in turn.
-fn repeated_change(
-    resend: &Resend,
-    run: &ResendRecord,
-    reference: &ResendRecord,
-) -> Option<Difference> {
-    let steps = resend.pair()?;
-    let in_turn = reference.answers.each_ref().map(status);
-    let successes = |statuses: [Option<Status>; 2], wanted: Status| {
-        statuses
-            .iter()
-            .filter(|it| wanted.is_success() && **it == Some(wanted))
-            .count()
-    };
-    let together = run.answers.each_ref().map(status);
-    let is_excused = |index: usize| {
-        together[index].is_some_and(|it| successes(together, it) > successes(in_turn, it))
-            && ["PUT", "DELETE"].contains(&steps[index].method())
-    };
-    (in_turn.iter().all(Option::is_some) && (0..2).any(is_excused)).then_some(())?;
-    run.stores.iter().find_map(|(kind, count)| {
-        let counts = [*count, reference.stores.get(kind).copied().unwrap_or(0)];
-        let kind = kind.clone();
-        (counts[0] > counts[1]).then_some(Difference::Stored { kind, counts })
-    })
 }
 
 /// Finds a number that two copies have both computed from the same old state.

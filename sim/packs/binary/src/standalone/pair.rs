@@ -5,7 +5,7 @@ use squall_history::{Entry, internal::resent};
 use squall_scenario::internal::requests::{Resend, Step};
 use std::collections::BTreeMap;
 
-/// Returns `None` if the runtime cannot send the requests.
+/// Returns `None` if the runtime cannot send the requests, or if no response shows the race.
 pub(super) fn describe(resend: &Resend, history: &[Entry]) -> Option<Json> {
     let describe = |step: &Step| {
         let (to, headers) = (
@@ -36,6 +36,6 @@ pub(super) fn describe(resend: &Resend, history: &[Entry]) -> Option<Json> {
         "after": resend.after.0.iter().map(describe).collect::<Option<Json>>()?,
         "variables": Vec::from_iter(resend.variables().into_keys()),
         "hold": resend.hold.as_secs_f64(),
-        "signs": resent(history)?.1?.signs,
+        "signs": Some(resent(history)?.1?.signs).filter(|it| !it.is_empty())?,
     }))
 }

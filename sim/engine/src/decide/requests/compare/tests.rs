@@ -1,6 +1,7 @@
 //! Tests of the comparison between a run and its references.
 
 use super::{super::orders::candidates, *};
+use squall_history::internal::StoreCount;
 use squall_scenario::parse_value;
 
 fn script(method: &str) -> Resend {
@@ -51,21 +52,29 @@ fn two_successes_need_a_serial_order_unless_the_method_is_idempotent() {
 
 #[test]
 fn a_second_success_of_an_idempotent_method_must_store_nothing_more() {
-    for (method, together, in_turn, refunds, is_same) in [
-        ("DELETE", [204, 204], [204, 404], 1, true),
-        ("DELETE", [204, 204], [204, 404], 2, false),
-        ("DELETE", [200, 200], [200, 204], 2, false),
-        ("PUT", [201, 201], [201, 200], 2, false),
-        // These have a serial order's statuses, and may have retried or rolled back a change.
-        ("DELETE", [404, 204], [204, 404], 2, true),
-        ("DELETE", [204, 500], [204, 404], 2, true),
+    for (method, together, in_turn, [certain, possible], expected) in [
+        ("DELETE", [204, 204], [204, 404], [1, 1], "same"),
+        ("DELETE", [204, 204], [204, 404], [2, 2], "race"),
+        ("DELETE", [204, 204], [204, 404], [1, 2], "untested"),
+        ("DELETE", [200, 200], [200, 204], [2, 2], "race"),
+        ("PUT", [201, 201], [201, 200], [2, 2], "race"),
+        // These have the statuses of a serial order, and may have retried a change.
+        ("DELETE", [404, 204], [204, 404], [1, 2], "same"),
+        ("DELETE", [204, 500], [204, 404], [1, 2], "same"),
     ] {
-        let [run, reference] = [(together, refunds), (in_turn, 1)].map(|it| ResendRecord {
-            stores: [("insert into refunds".to_string(), it.1)].into(),
-            ..record(it.0, "")
-        });
-        let found = difference(&script(method), &run, &reference, &Noise::default());
-        assert_eq!(found.is_none(), is_same, "{method} {together:?} {refunds}");
+        let counts = [(certain, possible), (1, 1)]
+            .map(|(certain, possible)| StoreCount { certain, possible });
+        let [run, reference] =
+            [(together, counts[0]), (in_turn, counts[1])].map(|it| ResendRecord {
+                stores: [("insert into refunds".to_string(), it.1)].into(),
+                ..record(it.0, "")
+            });
+        let script = script(method);
+        let found = match difference(&script, &run, &reference, &Noise::default()) {
+            Some(_) => "race",
+            None => repeats::doubt(&script, &run, &reference).map_or("same", |_| "untested"),
+        };
+        assert_eq!(found, expected, "{method} {together:?}");
     }
 }
 
