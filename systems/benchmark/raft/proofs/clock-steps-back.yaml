@@ -9,4 +9,4 @@ faults:
   - at: 1s
     restart: { target: leader }
   - at: 1050ms
-    clock: { jump: { target: all, by: -30s } }
+    clock: { jump: { target: all, by: -1h } }
