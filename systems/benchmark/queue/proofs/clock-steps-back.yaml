@@ -6,4 +6,4 @@ workloads:
 duration: 500ms
 faults:
   - at: 200ms
-    clock: { jump: { target: all, by: -30s } }
+    clock: { jump: { target: all, by: -1h } }
