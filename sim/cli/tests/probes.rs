@@ -177,7 +177,10 @@ fn full_chains_find_windows_that_the_calibration_reveals() {
             "s.yaml",
             &format!("format: 1\nname: s\n{load}\n{AUTO}\n{swarm}\n"),
         );
-        let sweep = format!("sweep s.yaml --max-fail 1 --count {}", 6 + code * 60);
+        let sweep = format!(
+            "sweep s.yaml --verbose --max-fail 1 --count {}",
+            6 + code * 60
+        );
         project.expect(&sweep, code, &["acknowledged writes"]);
     }
 }
@@ -219,7 +222,7 @@ fn crash_points_find_windows_in_service_and_in_recovery() {
 fn full_shards_together_cover_all_crash_points() {
     let project = Project::new("unsupported_faults: [disk-torn-write]", CRASHES);
     project.expect(
-        "sweep s.yaml --shard 1/2 --reports a",
+        "sweep s.yaml --shard 1/2 --reports a --verbose",
         0,
         &[" of 3 states: between"],
     );
@@ -235,7 +238,7 @@ fn full_shards_together_cover_all_crash_points() {
     assert_eq!(points["covered"], points["total"]);
     assert_eq!(json["runs"], points["total"].as_u64().unwrap() * 3);
     project.expect(
-        "sweep s.yaml --count 1",
+        "sweep s.yaml --count 1 --verbose",
         0,
         &["covered 0 of", "not every crash point"],
     );
