@@ -61,8 +61,9 @@ persy-recovery 1.8.1 no-panic/panic kill
 persy-recovery 1.8.1 no-panic/thread-crash power-loss
 zodb-failed-sync 6.4 no-panic/panic plan
 FINDINGS
-for plan in beanstalkd-binlog/{zero-body,clock-step} ovsdb-read-error/plan; do
+for plan in beanstalkd-binlog/{zero-body,clock-step} ovsdb-disk-errors/read-error; do
   finding=${plan%/*}
   [ -d "$finding" ] || "$root/docs/findings/$finding/install" "$finding"
   reproduce linearizable/ "$plan.yaml" --system "$finding/system.yaml"
 done
+reproduce no-panic/refusal ovsdb-disk-errors/full-disk.yaml --system ovsdb-disk-errors/system.yaml
