@@ -64,7 +64,10 @@ impl Changes {
             let has_failed = result.trim_start_matches("BEGIN; ").starts_with("ERROR ");
             self.stores[index].take_if(|it| it.is_certain && (is_empty || has_failed));
         }
-        if tags.contains(&"BEGIN") || tags.contains(&"START TRANSACTION") {
+        if tags
+            .iter()
+            .any(|it| *it == "BEGIN" || it.starts_with("START"))
+        {
             open.staged = Some(vec![]);
         }
         if let Some(staged) = &mut open.staged {

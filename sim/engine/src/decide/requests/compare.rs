@@ -150,7 +150,10 @@ pub(super) fn difference(
     });
     later
         .or_else(|| repeated_number(resend, run, reference, noise))
-        .or_else(|| repeats::certain(resend, run, reference))
+        .or_else(|| {
+            let (kind, counts) = repeats::certain(resend, run, reference)?;
+            Some(Difference::Stored { kind, counts })
+        })
 }
 
 /// True if a reference has refused a request because its data or its login is gone. A service that has its

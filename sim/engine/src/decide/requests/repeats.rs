@@ -2,7 +2,6 @@
 //!
 //! Those methods may succeed although no serial order lets them, but only if that has no effect.
 
-use super::compare::Difference;
 use squall_history::internal::{ResendRecord, Status, StoreCount};
 use squall_scenario::internal::requests::Resend;
 
@@ -40,20 +39,17 @@ fn find<'r>(
     all.find(|it| is_repeated(it.1))
 }
 
-/// Finds a change that has certainly been repeated.
+/// Returns a kind of change that has certainly been repeated, with its counts in the run and in the reference.
 pub(super) fn certain(
     resend: &Resend,
     run: &ResendRecord,
     reference: &ResendRecord,
-) -> Option<Difference> {
+) -> Option<(String, [usize; 2])> {
     // A change that the reference never makes may be background work.
     let is_repeated =
         |[own, other]: [StoreCount; 2]| other.certain > 0 && own.certain > other.possible;
     let (kind, counts) = find(resend, [run, reference], is_repeated)?;
-    Some(Difference::Stored {
-        kind: kind.clone(),
-        counts: counts.map(|it| it.certain),
-    })
+    Some((kind.clone(), counts.map(|it| it.certain)))
 }
 
 /// Returns the reason why a run that matches `reference` may still have repeated a change.
