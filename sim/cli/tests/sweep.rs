@@ -777,17 +777,18 @@ fn an_interrupted_run_of_many_seeds_prints_a_summary() {
 #[ignore = "slow; CI runs it"]
 fn an_interrupted_shrink_writes_what_it_found() {
     let dir = tempfile::tempdir().unwrap();
+    // Shrinking this failure takes several seconds, so the signal arrives first.
     squall(
         dir.path(),
         &[
             "run",
-            &scenario("canary/txn-revision-per-op.yaml"),
+            &scenario("canary/minority-leader.yaml"),
             "--seed",
             "0",
             "--save",
         ],
     );
-    let saved = "reports/latest/txn-revision-per-op/0";
+    let saved = "reports/latest/minority-leader/0";
     let binary = binary();
     let shrink = [
         binary.to_str().unwrap(),
