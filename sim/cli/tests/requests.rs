@@ -22,7 +22,7 @@ fn bank(except: &str) -> Project {
 fn system(project: &Project, test: &str) {
     let keys = "format: 1\nname: bank\nbinary: /usr/bin/python3\nports: { client: 80 }\nsetup: []\n\
         args: [-S, '{system_dir}/bank.py', '{role}', '{param.bug}']\n\
-        params: { bug: [none, lost-update, moved, half-done, refund] }\n\
+        params: { bug: [none, lost-update, moved, half-done, refund, ledger] }\n\
         nodes: { api: { count: 1 }, store: { count: 1 } }";
     let commands = format!("commands: {{ test: {{ phase: serial, run: {test} }} }}");
     project.write("system.yaml", &format!("{keys}\n{commands}\n"));
@@ -84,19 +84,37 @@ fn a_missing_transaction_is_half_done_unless_its_endpoint_is_exempt() {
     assert!(!out.contains("/transfers"), "{out}");
 }
 
-#[test]
-#[ignore = "slow; CI runs it"]
-fn full_a_deletion_that_refunds_twice_fails_although_no_read_shows_it() {
+fn bank_that_closes_twice() -> Project {
     let project = bank("");
     let closes = r#"send("DELETE", f"/accounts/{payer}", None, token)"#;
     project.write(
         "test_bank.py",
         &format!("{}{closes}\n", include_str!("requests/test_bank.py")),
     );
+    project
+}
+
+#[test]
+#[ignore = "slow; CI runs it"]
+fn full_a_deletion_that_refunds_twice_fails_although_no_read_shows_it() {
+    let project = bank_that_closes_twice();
     let story = "together: 200 and 200, and `POST /set` is called twice; \
          in turn: 200 and 404, and it is called once";
     project.expect("sweep s.yaml --set bug=refund", 1, &[story]);
     project.expect("sweep s.yaml --verbose", 0, &["DELETE /accounts/*"]);
+}
+
+#[test]
+#[ignore = "slow; CI runs it"]
+fn full_a_refund_that_moves_into_a_file_is_not_called_fixed() {
+    let project = bank_that_closes_twice();
+    let doubt = "DELETE /accounts/* had more successes than in turn, and the call";
+    project.expect("sweep s.yaml --set bug=ledger", 0, &[doubt]);
+    project.expect("sweep s.yaml --set bug=refund", 1, &[]);
+    project.expect("keep --name refund", 0, &[]);
+    project.expect("verify --set bug=ledger", 4, &["UNKNOWN", doubt]);
+    project.expect("sweep s.yaml --set bug=ledger", 4, &[doubt]);
+    project.expect("verify --set bug=none", 0, &["FIXED"]);
 }
 
 #[test]

@@ -107,10 +107,19 @@ pub enum Agreement {
     SameButError,
     /// The undisturbed runs could not show a difference.
     Untested,
+    /// The run has a sign of a race, which could be neither confirmed nor ruled out.
+    Doubtful,
     /// No serial order has the results of the pair.
     Race,
     /// The interrupted request is neither done nor not done.
     HalfDone,
+}
+
+impl Agreement {
+    /// Returns whether the comparison has reached a verdict.
+    pub fn is_decided(self) -> bool {
+        !matches!(self, Agreement::Untested | Agreement::Doubtful)
+    }
 }
 
 /// The conclusion about a [`ResendRecord`], which is added after the run.

@@ -9,7 +9,7 @@ use crate::{
 };
 use squall_history::{
     Entry, EntryKind, Event, EventKind, IncidentKind, NodeId, Observation, View,
-    internal::{Agreement, incidents, resent},
+    internal::{incidents, resent},
     target_nodes,
 };
 use std::collections::BTreeSet;
@@ -85,7 +85,7 @@ fn unfinished_command(view: &View<'_>, verdicts: &[(&'static str, Verdict)]) -> 
 fn no_success(history: &[Entry]) -> Option<String> {
     if let Some((_, comparison)) = resent(history) {
         return comparison
-            .filter(|it| it.agreement == Agreement::Untested)
+            .filter(|it| !it.agreement.is_decided())
             .map(|it| it.summary);
     }
     let mut error = "none completed";

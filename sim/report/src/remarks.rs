@@ -111,6 +111,15 @@ impl Endpoints {
             is_limit: false,
         })
     }
+
+    fn doubt_remarks(&self) -> impl Iterator<Item = Remark> {
+        self.doubts.iter().map(|it| Remark {
+            label: "undecided",
+            text: one_line(it, LIST_MAX),
+            details: vec![],
+            is_limit: true,
+        })
+    }
 }
 
 /// The runs in which one thing was late.
@@ -259,6 +268,7 @@ impl Basis {
         let all = tests
             .into_iter()
             .chain(self.endpoints.remark())
+            .chain(self.endpoints.doubt_remarks())
             .chain(late)
             .chain(tolerance);
         all.chain(self.skip_remark(is_single_run)).collect()

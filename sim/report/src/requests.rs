@@ -1,6 +1,9 @@
 //! The endpoints that runs have paired and cut.
 
-use crate::bugs::{Cause, Extent, Place, Signature};
+use crate::{
+    bugs::{Cause, Extent, Place, Signature},
+    result::RunResult,
+};
 use serde::{Deserialize, Serialize};
 use squall_history::{
     Entry,
@@ -8,7 +11,7 @@ use squall_history::{
 };
 use std::collections::BTreeSet;
 
-/// The endpoints that have passed in some runs.
+/// The endpoints that have passed in some runs, and the doubts that remain.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
 pub(crate) struct Endpoints {
@@ -19,6 +22,9 @@ pub(crate) struct Endpoints {
     /// The summaries of the pairs that had a server error without any effect.
     #[serde(skip_serializing_if = "BTreeSet::is_empty")]
     pub(crate) errors: BTreeSet<String>,
+    /// The summaries of the empty runs that may have had a race.
+    #[serde(skip_serializing_if = "BTreeSet::is_empty")]
+    pub(crate) doubts: BTreeSet<String>,
 }
 
 impl Endpoints {
@@ -29,6 +35,7 @@ impl Endpoints {
         };
         match (comparison.agreement, comparison.endpoints.len()) {
             (Agreement::Untested | Agreement::Race | Agreement::HalfDone, _) => {}
+            (Agreement::Doubtful, _) => _ = all.doubts.insert(comparison.summary),
             (_, 1) => all.cut.extend(comparison.endpoints),
             (agreement, _) => {
                 all.paired.extend(comparison.endpoints);
@@ -40,13 +47,21 @@ impl Endpoints {
     }
 
     pub(crate) fn is_empty(&self) -> bool {
-        self.paired.is_empty() && self.cut.is_empty()
+        self.paired.is_empty() && self.cut.is_empty() && self.doubts.is_empty()
     }
 
     pub(crate) fn add(&mut self, other: &Endpoints) {
         self.paired.extend(other.paired.iter().cloned());
         self.cut.extend(other.cut.iter().cloned());
         self.errors.extend(other.errors.iter().cloned());
+        self.doubts.extend(other.doubts.iter().cloned());
+    }
+}
+
+impl RunResult {
+    /// Returns the sign of a race that an empty run could neither confirm nor rule out.
+    pub fn doubt(&self) -> Option<&str> {
+        self.endpoints.doubts.first().map(String::as_str)
     }
 }
 

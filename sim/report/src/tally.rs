@@ -346,6 +346,8 @@ impl Tally {
         if verdict == RunStatus::Valid {
             self.basis.add(&seed, &record);
         }
+        let doubts = &mut self.basis.endpoints.doubts;
+        doubts.extend(record.doubt().map(str::to_string));
         self.ok += record.ops.ok;
         self.sim_ms += thousandths(record.sim_s);
         self.p50_us += thousandths(record.latency_ms.p50);

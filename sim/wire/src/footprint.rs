@@ -31,10 +31,18 @@ const HARMLESS: &str = "all and any array as cast coalesce count exists from in 
 pub struct Store {
     /// Its first words, such as `insert into refunds`, which are the same in every run.
     pub kind: String,
-    /// Its text without times, if repeating that changes nothing more.
+    /// Its text, if repeating that changes nothing more.
     pub assignment: Option<String>,
     /// False if it may also be a read, or have no lasting effect.
     pub is_certain: bool,
+}
+
+impl Store {
+    /// Returns the text of an assignment without the values that look like times. A difference in
+    /// those may be harmless, or may be a second extension of a deadline or a large amount.
+    pub fn assignment_without_times(&self) -> Option<String> {
+        self.assignment.as_deref().map(without_times)
+    }
 }
 
 /// The largest change that a call can make to its dependency.
@@ -122,11 +130,11 @@ impl Footprint {
                     let kind = Vec::from_iter(start.take(if verb == "insert" { 3 } else { 2 }));
                     footprint.add(
                         kind.join(" "),
-                        is_assignment(&lower).then(|| without_times(statement)),
+                        is_assignment(&lower).then(|| statement.trim().to_string()),
                     );
                 }
                 _ if !is_sql && lists(REDIS_ASSIGNMENTS, verb) => {
-                    footprint.add(verb.to_string(), Some(without_times(statement)))
+                    footprint.add(verb.to_string(), Some(statement.trim().to_string()))
                 }
                 _ if !is_sql && lists(REDIS_ADDITIONS, verb) => {
                     footprint.add(verb.to_string(), None)
@@ -179,7 +187,6 @@ fn is_assignment(statement: &str) -> bool {
         && !calls_function(values)
 }
 
-/// Removes the values that look like times, which differ between two copies of a request.
 fn without_times(statement: &str) -> String {
     let is_time = |value: &str| {
         let value = value.trim_matches([':', '{', '}']);
@@ -278,11 +285,9 @@ mod tests {
                     .remove(0)
             });
             assert!(one.is_certain && one.kind == other.kind, "{pattern}");
-            assert_eq!(
-                one.assignment.is_some() && one == other,
-                is_repeatable,
-                "{pattern}"
-            );
+            assert!(one.assignment.is_none() || (one == other) == (values[0] == values[1]));
+            let [one, other] = [one, other].map(|it| it.assignment_without_times());
+            assert_eq!(one.is_some() && one == other, is_repeatable, "{pattern}");
         }
     }
 

@@ -26,7 +26,9 @@ def store(method, path, body, _token):
             was_open = not data.get(body)
             data[body] = 1
             return 200, was_open
-        if path == "/set":
+        if method == "DELETE":
+            data[path] = 1
+        elif path == "/set":
             data.update(body)
         elif method == "POST":
             data.update({key: data.get(key, 0) + amount for key, amount in body.items()})
@@ -49,6 +51,8 @@ def api(method, path, body, token):
             call("POST", "/add", part)
         return 200, {}
     account = path.split("/")[2]
+    if method == "DELETE" and BUG == "ledger":
+        return close_with_ledger(path)
     if method == "DELETE":
         closed = f"closed {account}"
         if call("GET", "/").get(closed) if BUG == "refund" else not call("POST", "/close", closed):
@@ -64,6 +68,15 @@ def api(method, path, body, token):
     else:
         call("POST", "/add", {account: body["amount"]})
     return 200, {}
+
+
+def close_with_ledger(path):
+    is_closed = [call("GET", "/") for _ in range(3)][-1].get(path)
+    if not is_closed:
+        call("DELETE", path)
+    with open("ledger", "a") as ledger:
+        ledger.write("rejected\n" if is_closed else "refunded\n")
+    return 404 if is_closed else 200, {}
 
 
 def add_up():

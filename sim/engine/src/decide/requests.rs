@@ -84,16 +84,18 @@ fn conclude(
     let rerun = may_converge.then(|| reruns.run(patient)).transpose()?;
     if let Some(rerun) = &rerun {
         if let Some(reason) = &rerun.unreached {
-            return Ok(account::untested(
+            return Ok(account::doubtful(
                 resend,
-                &format!("in a second run, {reason}"),
+                &format!("a later response differed, but in a second run, {reason}"),
             ));
         }
         (references, shown) = (examine(reruns, resend, rerun, true)?, rerun);
     }
     let matching = references.iter().find(|it| it.difference.is_none());
-    let doubt = matching.and_then(|it| repeats::doubt(resend, shown, &it.record));
-    if let Some(reason) = compare::why_blind(resend, &references).or(doubt) {
+    if let Some(reason) = matching.and_then(|it| repeats::doubt(resend, shown, &it.record)) {
+        return Ok(account::doubtful(resend, &reason));
+    }
+    if let Some(reason) = compare::why_blind(resend, &references) {
         return Ok(account::untested(resend, &reason));
     }
     let agreement = match matching.is_some() {

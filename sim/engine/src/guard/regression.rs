@@ -157,7 +157,7 @@ pub(crate) fn is_weak(settings: &Regression) -> bool {
 pub(crate) const DIR: &str = "scenarios/regressions";
 
 /// Returns the reason why passing `attempts` prove nothing, if the plan's faults no longer take
-/// effect, its check is gone, or every attempt is an empty run.
+/// effect, its check is gone, every attempt is an empty run, or one may have had a race.
 /// The records must come from [`attempt_record`].
 pub fn ineffective_faults(
     plan: &Plan,
@@ -174,6 +174,9 @@ pub(crate) fn why_untested(
     regression: &Regression,
     attempts: &[RunResult],
 ) -> Option<String> {
+    if let Some(doubt) = attempts.iter().find_map(RunResult::doubt) {
+        return Some(doubt.to_string());
+    }
     if let Some(first) = attempts.first()
         && attempts.iter().all(RunResult::is_empty_run)
     {
@@ -322,9 +325,9 @@ fn combine(
 }
 
 /// Returns true if `result`, which is that of the variation `index`, can show that the regression's
-/// faults still take effect.
+/// faults still take effect, or that its bug may remain.
 fn tests_situation(index: u64, result: &RunResult) -> bool {
-    nearby::keeps_triggers(index) && !is_decisive(result)
+    (nearby::keeps_triggers(index) || result.doubt().is_some()) && !is_decisive(result)
 }
 
 /// Returns true if an attempt failed, or found a canary's planted bug.

@@ -301,7 +301,7 @@ pub fn verify(
             survived,
             needed: enough,
             has_bug: results.iter().any(has_bug),
-            has_failure: results.iter().any(is_new),
+            has_failure: results.iter().any(|it| is_new(it) || it.doubt().is_some()),
         };
         let is_decided = survived >= enough || evidence.has_failure;
         (results.len() as u64 >= count && is_decided)

@@ -24,7 +24,7 @@ pub(super) const RULE: Rule = Rule {
         evidence
             .comparison
             .as_ref()
-            .is_some_and(|it| it.2.agreement != Agreement::Untested)
+            .is_some_and(|it| it.2.agreement.is_decided())
     },
     find,
 };
@@ -36,7 +36,9 @@ fn find(evidence: &Evidence<'_>, found: &mut Vec<Found>) {
     let kind = match comparison.agreement {
         Agreement::Race => REQUEST_KINDS[0],
         Agreement::HalfDone => REQUEST_KINDS[1],
-        Agreement::Same | Agreement::SameButError | Agreement::Untested => return,
+        Agreement::Same | Agreement::SameButError | Agreement::Untested | Agreement::Doubtful => {
+            return;
+        }
     };
     let mut witness = Witness::new(kind, *at, vec![], comparison.summary.clone());
     witness.details.clone_from(&comparison.details);

@@ -88,16 +88,14 @@ impl Changes {
     pub(super) fn write_to(&self, record: &mut ResendRecord) {
         record.fewest_changes = self.counts[0].min(self.counts[1]);
         record.has_removal = self.has_removal;
-        let mut assignments = BTreeSet::new();
+        let (mut assignments, mut without_times) = (BTreeSet::new(), BTreeSet::new());
         for store in self.stores.iter().flatten() {
-            if store
-                .assignment
-                .as_ref()
-                .is_none_or(|it| assignments.insert(it))
-            {
+            if (store.assignment.as_ref()).is_none_or(|it| assignments.insert(it)) {
+                let is_new =
+                    (store.assignment_without_times()).is_none_or(|it| without_times.insert(it));
                 let count = record.stores.entry(store.kind.clone()).or_default();
                 count.possible += 1;
-                count.certain += usize::from(store.is_certain);
+                count.certain += usize::from(store.is_certain && is_new);
             }
         }
     }
@@ -156,6 +154,22 @@ mod tests {
                 results.iter().for_each(|it| changes.add_result(7, it));
             }
             assert_eq!(counts(&changes), expected, "{results:?}");
+        }
+    }
+
+    #[test]
+    fn assignments_that_differ_only_in_what_may_be_a_time_are_doubtful() {
+        for (values, expected) in [
+            (["110", "120"], [2, 2]),
+            (["1800000000010", "1800000000020"], [1, 2]),
+            (["2027-02-01T10:00:00Z", "2027-03-01T10:00:00Z"], [1, 2]),
+            (["1800000000010"; 2], [1, 1]),
+        ] {
+            let mut changes = Changes::default();
+            for value in values {
+                changes.add(None, &certain(Some(&format!("a={value}"))), [true; 2]);
+            }
+            assert_eq!(counts(&changes), expected, "{values:?}");
         }
     }
 

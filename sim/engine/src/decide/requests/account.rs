@@ -33,6 +33,13 @@ pub(super) fn untested(resend: &Resend, reason: &str) -> Comparison {
     }
 }
 
+pub(super) fn doubtful(resend: &Resend, reason: &str) -> Comparison {
+    Comparison {
+        agreement: Agreement::Doubtful,
+        ..untested(resend, reason)
+    }
+}
+
 fn statuses(record: &ResendRecord, separator: &str) -> String {
     let all = record
         .answers

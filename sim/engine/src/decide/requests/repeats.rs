@@ -58,10 +58,15 @@ pub(super) fn doubt(
     run: &ResendRecord,
     reference: &ResendRecord,
 ) -> Option<String> {
-    let (kind, _) = find(resend, [run, reference], |[own, other]| {
-        own.possible > other.possible
-    })?;
+    // Equal counts prove little: a refusal may log where a success pays, and one write may hold two changes.
+    let may_be_repeated = |[own, other]: [StoreCount; 2]| {
+        own.possible > own.certain || own.possible > other.possible.min(1)
+    };
+    let (kind, _) = find(resend, [run, reference], may_be_repeated)?;
+    let mut names = resend.pair()?.map(|it| it.name()).to_vec();
+    names.dedup();
     Some(format!(
-        "both requests succeeded, unlike in turn, and made an additional call `{kind}` whose effect is unknown"
+        "{} had more successes than in turn, and the call `{kind}` may have repeated a change",
+        names.join(" with ")
     ))
 }

@@ -48,6 +48,7 @@ impl Kinds {
         let is_decided = result.verdict <= RunStatus::Invalid
             && !is_unknown(IncidentKind::Aborted.name())
             && !is_unknown("history")
+            && result.doubt().is_none()
             && (result.is_empty_run() || !checker.is_some_and(is_unknown));
         let kind = index % nearby::ROUND;
         if is_decided {

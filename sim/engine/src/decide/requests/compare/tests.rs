@@ -79,6 +79,18 @@ fn a_second_success_of_an_idempotent_method_must_store_nothing_more() {
 }
 
 #[test]
+fn the_calls_of_a_refusal_do_not_excuse_those_of_a_second_success() {
+    for (certain, possible) in [(0, 1), (0, 2), (1, 2), (2, 2)] {
+        let [run, reference] = [204, 404].map(|second| ResendRecord {
+            stores: [("write".to_string(), StoreCount { certain, possible })].into(),
+            ..record([204, second], "")
+        });
+        let doubt = repeats::doubt(&script("DELETE"), &run, &reference);
+        assert!(doubt.is_some(), "{certain} of {possible}");
+    }
+}
+
+#[test]
 fn a_token_is_spent_twice_if_both_copies_store_or_receive_something() {
     for (body, refusal, fewest_changes, response, is_same) in [
         ("", 404, 0, r#"{"ok": true}"#, true),
