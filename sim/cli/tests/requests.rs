@@ -108,7 +108,7 @@ fn full_a_deletion_that_refunds_twice_fails_although_no_read_shows_it() {
 #[ignore = "slow; CI runs it"]
 fn full_a_refund_that_moves_into_a_file_is_not_called_fixed() {
     let project = bank_that_closes_twice();
-    let doubt = "DELETE /accounts/* had more successes than in turn, and the call";
+    let doubt = "DELETE /accounts/* got a success status that it does not get in turn";
     project.expect("sweep s.yaml --set bug=ledger", 0, &[doubt]);
     project.expect("sweep s.yaml --set bug=refund", 1, &[]);
     project.expect("keep --name refund", 0, &[]);

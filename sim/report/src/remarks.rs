@@ -18,6 +18,9 @@ const DEADLINE_ADVICE: &str = "state `liveness.within` to make that a violation"
 /// The label of the remark on pairs and cuts.
 pub(crate) const ENDPOINTS: &str = "endpoints";
 
+/// The label of a remark on a pair or a cut that may have shown a bug.
+pub(crate) const UNDECIDED: &str = "undecided";
+
 /// The most characters of a list of endpoints.
 const LIST_MAX: usize = 4_000;
 
@@ -114,10 +117,10 @@ impl Endpoints {
 
     fn doubt_remarks(&self) -> impl Iterator<Item = Remark> {
         self.doubts.iter().map(|it| Remark {
-            label: "undecided",
+            label: UNDECIDED,
             text: one_line(it, LIST_MAX),
             details: vec![],
-            is_limit: true,
+            is_limit: false,
         })
     }
 }

@@ -11,6 +11,9 @@ use squall_history::{
 };
 use std::collections::BTreeSet;
 
+/// The source of the note on a pair or a cut that is undecided.
+const DOUBT: &str = "doubt";
+
 /// The endpoints that have passed in some runs, and the doubts that remain.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
@@ -22,7 +25,7 @@ pub(crate) struct Endpoints {
     /// The summaries of the pairs that had a server error without any effect.
     #[serde(skip_serializing_if = "BTreeSet::is_empty")]
     pub(crate) errors: BTreeSet<String>,
-    /// The summaries of the empty runs that may have had a race.
+    /// In a tally, the [doubts](RunResult::doubt) of its runs.
     #[serde(skip_serializing_if = "BTreeSet::is_empty")]
     pub(crate) doubts: BTreeSet<String>,
 }
@@ -34,8 +37,10 @@ impl Endpoints {
             return all;
         };
         match (comparison.agreement, comparison.endpoints.len()) {
-            (Agreement::Untested | Agreement::Race | Agreement::HalfDone, _) => {}
-            (Agreement::Doubtful, _) => _ = all.doubts.insert(comparison.summary),
+            (
+                Agreement::Untested | Agreement::Doubtful | Agreement::Race | Agreement::HalfDone,
+                _,
+            ) => {}
             (_, 1) => all.cut.extend(comparison.endpoints),
             (agreement, _) => {
                 all.paired.extend(comparison.endpoints);
@@ -54,14 +59,20 @@ impl Endpoints {
         self.paired.extend(other.paired.iter().cloned());
         self.cut.extend(other.cut.iter().cloned());
         self.errors.extend(other.errors.iter().cloned());
-        self.doubts.extend(other.doubts.iter().cloned());
     }
 }
 
 impl RunResult {
     /// Returns the sign of a race that an empty run could neither confirm nor rule out.
     pub fn doubt(&self) -> Option<&str> {
-        self.endpoints.doubts.first().map(String::as_str)
+        self.notes.get(DOUBT).map(String::as_str)
+    }
+
+    pub(crate) fn note_doubt(&mut self, history: &[Entry]) {
+        let comparison = resent(history).and_then(|it| it.1);
+        let doubtful = comparison.filter(|it| it.agreement == Agreement::Doubtful);
+        self.notes
+            .extend(doubtful.map(|it| (DOUBT.to_string(), it.summary)));
     }
 }
 

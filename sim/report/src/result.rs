@@ -340,6 +340,7 @@ impl RunResult {
             let count = facts.events.get(event).copied().unwrap_or(0);
             result.note_goal(GoalKind::Event, event.name(), count);
         }
+        result.note_doubt(history);
         let unmatched = Coverage::of_unmatched_selectors(&facts.missed, history);
         result.coverage.extend(unmatched);
         let missed = facts.missed.iter().map(|fault| fault.name()).collect_set();

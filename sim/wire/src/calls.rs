@@ -153,6 +153,9 @@ impl CallDecoder {
             }),
             _ => Footprint::of_request(name),
         };
+        if !name.is_empty() {
+            self.footprint.note_idempotency_key(bytes);
+        }
         // The result that would show its effect is not decoded either.
         for store in &mut self.footprint.stores {
             store.is_certain &= !is_guess;

@@ -10,7 +10,7 @@ const REDIS_REMOVALS: [&str; 6] = ["del", "getdel", "hdel", "srem", "unlink", "z
 
 /// The commands of Redis whose result does not depend on the old value.
 const REDIS_ASSIGNMENTS: &str =
-    "expire expireat hmset hset mset pexpire psetex sadd set setex setnx zadd";
+    "expire expireat hmset hset mset pexpire psetex sadd set setex zadd";
 
 /// The commands of Redis that change more whenever they are repeated.
 const REDIS_ADDITIONS: &str =
@@ -102,6 +102,17 @@ impl Footprint {
         footprint
     }
 
+    /// Lets the calls with the same `Idempotency-Key` in their `head` count as one change.
+    pub(crate) fn note_idempotency_key(&mut self, head: &[u8]) {
+        let head = String::from_utf8_lossy(head);
+        let lines = head.lines().take_while(|it| !it.is_empty());
+        let mut headers = lines.filter_map(|it| it.split_once(':'));
+        let key = headers.find(|it| it.0.to_ascii_lowercase().ends_with("idempotency-key"));
+        for (store, (_, key)) in self.stores.iter_mut().zip(key) {
+            store.assignment = Some(format!("{} key:{}", store.kind, key.trim()));
+        }
+    }
+
     /// Classifies all statements or commands in a message to a database. `is_read` gets the first word of each.
     pub(crate) fn of_message(
         text: &str,
@@ -125,6 +136,13 @@ impl Footprint {
                 }
                 "with" | "delete" if is_sql => footprint.removes |= has(&["delete"]),
                 _ if is_read(verb) || (is_sql && FRAMING.contains(&verb)) => {}
+                // A repetition of these may change another row or the old value, or may only wait for a lock.
+                "update" if is_sql && is_assignment(&lower) && has(&["select", "limit"]) => {
+                    footprint.add_doubtful(verb)
+                }
+                "set" | "setnx" | "zadd" if !is_sql && has(&["nx", "setnx", "incr"]) => {
+                    footprint.add_doubtful(verb)
+                }
                 "insert" | "update" if is_sql => {
                     let start = lower.split([' ', '(']).filter(|it| !it.is_empty());
                     let kind = Vec::from_iter(start.take(if verb == "insert" { 3 } else { 2 }));
@@ -289,6 +307,43 @@ mod tests {
             let [one, other] = [one, other].map(|it| it.assignment_without_times());
             assert_eq!(one.is_some() && one == other, is_repeatable, "{pattern}");
         }
+    }
+
+    #[test]
+    fn an_assignment_that_chooses_its_rows_or_takes_a_lock_is_doubtful() {
+        for text in [
+            "UPDATE a SET b = true WHERE id = (SELECT id FROM a WHERE NOT b LIMIT 1)",
+            "zadd a INCR 10 b",
+            "set lock 7 NX PX 500",
+        ] {
+            let is_sql = text.starts_with(char::is_uppercase);
+            let store = Footprint::of_message(text, is_sql, |_| false)
+                .stores
+                .remove(0);
+            assert_eq!(
+                (store.is_certain, store.assignment),
+                (false, None),
+                "{text}"
+            );
+        }
+    }
+
+    #[test]
+    fn only_calls_with_the_same_idempotency_key_are_one_change() {
+        let [one, same, other, in_body] = [
+            "Idempotency-Key: a",
+            "idempotency-key: a",
+            "idempotency-key: b",
+            "\r\nidempotency-key: a",
+        ]
+        .map(|it| {
+            let mut footprint = Footprint::of_request("POST /refunds");
+            let head = format!("POST /refunds HTTP/1.1\r\n{it}");
+            footprint.note_idempotency_key(head.as_bytes());
+            footprint.stores.remove(0).assignment
+        });
+        assert!(one.is_some() && one == same && one != other);
+        assert_eq!(in_body, None);
     }
 
     #[test]

@@ -15,11 +15,15 @@ struct Open {
 
 #[derive(Default)]
 pub(super) struct Changes {
+    /// True from the start of the pair until the service has settled.
+    pub(super) is_following: bool,
     /// For each request, the number of its changes other than removals.
     counts: [usize; 2],
     has_removal: bool,
     /// The changes of both. Those that are known to have had no effect are `None`.
     stores: Vec<Option<Store>>,
+    /// The kinds of the changes that were made while neither request was running.
+    deferred: Vec<String>,
     connections: BTreeMap<u64, Open>,
 }
 
@@ -32,6 +36,9 @@ impl Changes {
         is_running: [bool; 2],
     ) {
         if !is_running.contains(&true) {
+            // This is either work that a request has deferred, or unrelated.
+            let deferred = footprint.stores.iter().filter(|_| self.is_following);
+            self.deferred.extend(deferred.map(|it| it.kind.clone()));
             return;
         }
         self.has_removal |= footprint.removes;
@@ -50,7 +57,7 @@ impl Changes {
     }
 
     /// Takes note of a result on a connection.
-    pub(super) fn add_result(&mut self, connection: u64, result: &str) {
+    pub(super) fn add_result(&mut self, connection: u64, result: &str, is_http: bool) {
         let open = self.connections.entry(connection).or_default();
         let (awaited, tags) = (
             std::mem::take(&mut open.awaited),
@@ -61,7 +68,8 @@ impl Changes {
             let is_empty = tags
                 .last()
                 .is_some_and(|it| CallDecoder::is_empty_result(it));
-            let has_failed = result.trim_start_matches("BEGIN; ").starts_with("ERROR ");
+            let has_failed = result.trim_start_matches("BEGIN; ").starts_with("ERROR ")
+                || (is_http && result.starts_with('4'));
             self.stores[index].take_if(|it| it.is_certain && (is_empty || has_failed));
         }
         if tags
@@ -97,6 +105,9 @@ impl Changes {
                 count.possible += 1;
                 count.certain += usize::from(store.is_certain && is_new);
             }
+        }
+        for kind in &self.deferred {
+            record.stores.entry(kind.clone()).or_default().possible += 1;
         }
     }
 }
@@ -137,6 +148,8 @@ mod tests {
     fn a_repetition_counts_unless_it_has_had_no_effect() {
         for (footprint, results, expected) in [
             (certain(None), &["UPDATE 1"][..], [2, 2]),
+            (certain(None), &["409"], [1, 1]),
+            (certain(None), &["500"], [2, 2]),
             (certain(None), &["BEGIN; UPDATE 0"], [1, 1]),
             (certain(None), &["ERROR 23505: duplicate key"], [1, 1]),
             (certain(None), &["BEGIN; UPDATE 1", "ROLLBACK"], [1, 2]),
@@ -151,7 +164,9 @@ mod tests {
             let mut changes = Changes::default();
             for results in [&["UPDATE 1"], results] {
                 changes.add(Some(7), &footprint, [true, false]);
-                results.iter().for_each(|it| changes.add_result(7, it));
+                results
+                    .iter()
+                    .for_each(|it| changes.add_result(7, it, it.len() == 3));
             }
             assert_eq!(counts(&changes), expected, "{results:?}");
         }
@@ -174,12 +189,22 @@ mod tests {
     }
 
     #[test]
+    fn a_change_after_the_responses_is_doubtful_until_the_service_has_settled() {
+        let mut changes = Changes::default();
+        for is_following in [false, true, false] {
+            changes.is_following = is_following;
+            changes.add(None, &certain(None), [false; 2]);
+        }
+        assert_eq!(counts(&changes), [0, 1]);
+    }
+
+    #[test]
     fn an_empty_result_of_one_of_several_pending_calls_discounts_none() {
         let mut changes = Changes::default();
         for footprint in [Footprint::REMOVAL, certain(None)] {
             changes.add(Some(7), &footprint, [true, false]);
         }
-        changes.add_result(7, "DELETE 0");
+        changes.add_result(7, "DELETE 0", false);
         assert_eq!(counts(&changes), [1, 1]);
     }
 }

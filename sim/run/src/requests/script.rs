@@ -137,6 +137,7 @@ impl Script<'_> {
         };
         context.sleep(self.shift()).await;
         has_begun.notify_one();
+        self.tap.follow_changes(true);
         let pair = [&first, &second];
         let replies = match self.control.order {
             Some(order) => self.in_turn(pair, order).await,
@@ -153,6 +154,7 @@ impl Script<'_> {
             self.record.answers[index] = reply.map(|it| it.answer);
         }
         self.settle(true).await;
+        self.tap.follow_changes(false);
         for step in &resend.after.0 {
             let answer = self
                 .send(step, if resend.with.is_none() { ATTEMPTS } else { 1 })

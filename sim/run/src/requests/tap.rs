@@ -60,6 +60,8 @@ struct State {
     request: String,
     /// True until that has a response.
     is_pending: bool,
+    /// True once that has caused a call.
+    has_called: bool,
     /// The nodes that have received that request, directly or from a proxy.
     servers: BTreeSet<NodeId>,
     /// Those, and the nodes that they have called with HTTP or gRPC.
@@ -159,6 +161,11 @@ impl CallTap {
         state.changes.write_to(record);
     }
 
+    /// Sets whether changes count even while neither request is running.
+    pub(super) fn follow_changes(&self, is_following: bool) {
+        self.lock().changes.is_following = is_following;
+    }
+
     fn fire(&self, state: &mut State, hit: Hit) {
         (state.aim, state.hit) = (None, Some(hit));
         self.has_hit.notify_one();
@@ -189,9 +196,7 @@ impl CallTap {
         let (NodeCall::File(call, paths), state) = (call, &mut *self.lock()) else {
             return false;
         };
-        if !state.servers.contains(&node)
-            || !(state.is_pending || state.story.is_running.contains(&true))
-        {
+        if !state.servers.contains(&node) {
             return false;
         }
         let (kind, footprint) = match call {
@@ -202,6 +207,9 @@ impl CallTap {
             }
         };
         state.changes.add(None, &footprint, state.story.is_running);
+        if !(state.is_pending || state.story.is_running.contains(&true)) {
+            return false;
+        }
         let text = file_text(*call, paths);
         if state.count(kind, false) != Some(Interruption::Kill) {
             state.note(now, None, kind, &text);
@@ -245,9 +253,11 @@ impl CallTap {
         let is_waited_for = state.is_pending || state.story.is_running.contains(&true);
         let how = if is_waited_for && state.callers.contains(&caller) {
             state.callers.extend((!name.is_empty()).then_some(callee));
-            if name == state.request && state.servers.insert(callee) {
+            // A proxy only passes the request on, unless it has first made calls of its own.
+            if name == state.request && state.servers.insert(callee) && !state.has_called {
                 return None;
             }
+            state.has_called = true;
             let how = state.count(kind, false);
             // A held call joins the story when it is released.
             if how != Some(Interruption::HoldCall) {
@@ -285,7 +295,9 @@ impl CallTap {
         let decoder = state.decoders.entry(write.connection).or_default();
         if let Some((text, _)) = decoder.describe(Server, name, write.bytes) {
             state.story.result(write.connection, &text);
-            state.changes.add_result(write.connection, &text);
+            state
+                .changes
+                .add_result(write.connection, &text, !name.is_empty());
         }
         let aim = state.aim.as_mut()?;
         let (.., hit) = aim
@@ -321,6 +333,7 @@ impl Interceptor for CallTap {
                     (state.servers, state.callers) = Default::default();
                 }
                 (state.request, state.is_pending) = (name.to_string(), true);
+                state.has_called = false;
                 state.servers.insert(node);
                 state.callers.insert(node);
                 return None;

@@ -206,7 +206,7 @@ impl Resend {
             turn if turn - calls + 1 < start => turn - calls + 1,
             turn => turn + 1,
         });
-        varied.count_reads = varied.is_read(0);
+        varied.count_reads = varied.is_read(0) || (self.count_reads && !self.is_read(0));
         varied.interrupt = Some(kinds[(index % count) as usize]);
         varied
     }

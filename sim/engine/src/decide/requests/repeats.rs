@@ -1,8 +1,9 @@
 //! Finds the changes, such as a refund, that an additional success of `PUT` or `DELETE` has repeated.
 //!
 //! Those methods may succeed although no serial order lets them, but only if that has no effect.
+//! A request that fails must have none either.
 
-use squall_history::internal::{ResendRecord, Status, StoreCount};
+use squall_history::internal::{Answer, ResendRecord, Status, StoreCount};
 use squall_scenario::internal::requests::Resend;
 
 fn has_additional_success(resend: &Resend, run: &ResendRecord, reference: &ResendRecord) -> bool {
@@ -26,11 +27,9 @@ fn has_additional_success(resend: &Resend, run: &ResendRecord, reference: &Resen
 
 /// Returns the first kind of change whose counts in the run and in the reference satisfy `is_repeated`.
 fn find<'r>(
-    resend: &Resend,
     [run, reference]: [&'r ResendRecord; 2],
     is_repeated: fn([StoreCount; 2]) -> bool,
 ) -> Option<(&'r String, [StoreCount; 2])> {
-    has_additional_success(resend, run, reference).then_some(())?;
     let in_turn = |kind| reference.stores.get(kind).copied().unwrap_or_default();
     let mut all = run
         .stores
@@ -39,16 +38,24 @@ fn find<'r>(
     all.find(|it| is_repeated(it.1))
 }
 
+fn is_repeated([own, other]: [StoreCount; 2]) -> bool {
+    // A change that the reference never makes may be background work.
+    other.certain > 0 && own.certain > other.possible
+}
+
+fn may_be_repeated([own, other]: [StoreCount; 2]) -> bool {
+    // Equal counts prove little: a refusal may log where a success pays, and one write may hold two changes.
+    own.possible > own.certain || own.possible > other.possible.min(1)
+}
+
 /// Returns a kind of change that has certainly been repeated, with its counts in the run and in the reference.
 pub(super) fn certain(
     resend: &Resend,
     run: &ResendRecord,
     reference: &ResendRecord,
 ) -> Option<(String, [usize; 2])> {
-    // A change that the reference never makes may be background work.
-    let is_repeated =
-        |[own, other]: [StoreCount; 2]| other.certain > 0 && own.certain > other.possible;
-    let (kind, counts) = find(resend, [run, reference], is_repeated)?;
+    has_additional_success(resend, run, reference).then_some(())?;
+    let (kind, counts) = find([run, reference], is_repeated)?;
     Some((kind.clone(), counts.map(|it| it.certain)))
 }
 
@@ -58,15 +65,21 @@ pub(super) fn doubt(
     run: &ResendRecord,
     reference: &ResendRecord,
 ) -> Option<String> {
-    // Equal counts prove little: a refusal may log where a success pays, and one write may hold two changes.
-    let may_be_repeated = |[own, other]: [StoreCount; 2]| {
-        own.possible > own.certain || own.possible > other.possible.min(1)
-    };
-    let (kind, _) = find(resend, [run, reference], may_be_repeated)?;
     let mut names = resend.pair()?.map(|it| it.name()).to_vec();
     names.dedup();
+    let names = names.join(" with ");
+    if has_additional_success(resend, run, reference) {
+        let (kind, _) = find([run, reference], may_be_repeated)?;
+        return Some(format!(
+            "{names} got a success status that it does not get in turn, and `{kind}` may have \
+             repeated a change. Check that call, or reject the request that loses"
+        ));
+    }
+    let is_rejected = |it: &Answer| !it.status.is_success() && !it.status.is_unknown();
+    (resend.with.is_some() && run.answers.iter().flatten().any(is_rejected)).then_some(())?;
+    let (kind, _) = find([run, reference], is_repeated)?;
     Some(format!(
-        "{} had more successes than in turn, and the call `{kind}` may have repeated a change",
-        names.join(" with ")
+        "{names} had a rejected request, but made the change `{kind}` more often than in turn. \
+         Reject the request before that call"
     ))
 }

@@ -195,7 +195,7 @@ impl Search<'_, '_> {
             }
         }
         outcome.undecided = kinds.undecided.pop_first().map(|(kind, reason)| {
-            let about = variation(kind).about;
+            let about = variation(range.start + kind).about;
             format!(
                 "the bug may have moved, because the plan has no verdict with {about}: {reason}"
             )

@@ -58,6 +58,8 @@ fn a_second_success_of_an_idempotent_method_must_store_nothing_more() {
         ("DELETE", [204, 204], [204, 404], [1, 2], "untested"),
         ("DELETE", [200, 200], [200, 204], [2, 2], "race"),
         ("PUT", [201, 201], [201, 200], [2, 2], "race"),
+        ("DELETE", [404, 204], [204, 404], [2, 2], "untested"),
+        ("POST", [409, 201], [201, 409], [2, 2], "untested"),
         // These have the statuses of a serial order, and may have retried a change.
         ("DELETE", [404, 204], [204, 404], [1, 2], "same"),
         ("DELETE", [204, 500], [204, 404], [1, 2], "same"),
