@@ -26,10 +26,10 @@ fn has_additional_success(resend: &Resend, run: &ResendRecord, reference: &Resen
 }
 
 /// Returns the first kind of change whose counts in the run and in the reference satisfy `is_repeated`.
-fn find<'r>(
-    [run, reference]: [&'r ResendRecord; 2],
+fn find(
+    [run, reference]: [&ResendRecord; 2],
     is_repeated: fn([StoreCount; 2]) -> bool,
-) -> Option<(&'r String, [StoreCount; 2])> {
+) -> Option<(&String, [StoreCount; 2])> {
     let in_turn = |kind| reference.stores.get(kind).copied().unwrap_or_default();
     let mut all = run
         .stores
