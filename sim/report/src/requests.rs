@@ -1,9 +1,6 @@
 //! The endpoints that runs have paired and cut.
 
-use crate::{
-    bugs::{Cause, Extent, Place, Signature},
-    result::RunResult,
-};
+use crate::bugs::{Cause, Extent, Place, Signature};
 use serde::{Deserialize, Serialize};
 use squall_history::{
     Entry,
@@ -12,7 +9,7 @@ use squall_history::{
 use std::collections::BTreeSet;
 
 /// The source of the note on a pair or a cut that is undecided.
-const DOUBT: &str = "doubt";
+pub(crate) const DOUBT: &str = "doubt";
 
 /// The endpoints that have passed in some runs, and the doubts that remain.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -25,7 +22,7 @@ pub(crate) struct Endpoints {
     /// The summaries of the pairs that had a server error without any effect.
     #[serde(skip_serializing_if = "BTreeSet::is_empty")]
     pub(crate) errors: BTreeSet<String>,
-    /// In a tally, the [doubts](RunResult::doubt) of its runs.
+    /// In a tally, the doubts of its runs.
     #[serde(skip_serializing_if = "BTreeSet::is_empty")]
     pub(crate) doubts: BTreeSet<String>,
 }
@@ -62,18 +59,10 @@ impl Endpoints {
     }
 }
 
-impl RunResult {
-    /// Returns the sign of a race that an empty run could neither confirm nor rule out.
-    pub fn doubt(&self) -> Option<&str> {
-        self.notes.get(DOUBT).map(String::as_str)
-    }
-
-    pub(crate) fn note_doubt(&mut self, history: &[Entry]) {
-        let comparison = resent(history).and_then(|it| it.1);
-        let doubtful = comparison.filter(|it| it.agreement == Agreement::Doubtful);
-        self.notes
-            .extend(doubtful.map(|it| (DOUBT.to_string(), it.summary)));
-    }
+/// Returns the note on a pair or a cut that is undecided, with its source.
+pub(crate) fn doubt_note(history: &[Entry]) -> Option<(String, String)> {
+    let comparison = resent(history)?.1?;
+    (comparison.agreement == Agreement::Doubtful).then(|| (DOUBT.to_string(), comparison.summary))
 }
 
 impl Cause {

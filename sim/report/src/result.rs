@@ -8,7 +8,7 @@ use crate::{
     cause,
     coverage::{Coverage, GoalKind},
     fingerprint, renamed,
-    requests::Endpoints,
+    requests::{DOUBT, Endpoints, doubt_note},
 };
 use serde::{Deserialize, Serialize};
 use squall_collections::internal::{Collect, DynSort};
@@ -340,7 +340,7 @@ impl RunResult {
             let count = facts.events.get(event).copied().unwrap_or(0);
             result.note_goal(GoalKind::Event, event.name(), count);
         }
-        result.note_doubt(history);
+        result.notes.extend(doubt_note(history));
         let unmatched = Coverage::of_unmatched_selectors(&facts.missed, history);
         result.coverage.extend(unmatched);
         let missed = facts.missed.iter().map(|fault| fault.name()).collect_set();
@@ -489,6 +489,11 @@ impl RunResult {
     /// Returns whether the run is `unknown` only because it tested nothing.
     pub fn is_empty_run(&self) -> bool {
         self.is_unknown_by(FindingClass::EmptyRun) || self.is_unknown_by(FindingClass::EarlyFaults)
+    }
+
+    /// Returns the sign of a race that an empty run could neither confirm nor rule out.
+    pub fn doubt(&self) -> Option<&str> {
+        self.notes.get(DOUBT).map(String::as_str)
     }
 
     /// Returns whether the run passed, failed or found a canary's planted bug.
