@@ -19,7 +19,7 @@ const DEADLINE_ADVICE: &str = "state `liveness.within` to make that a violation"
 pub(crate) const ENDPOINTS: &str = "endpoints";
 
 /// The label of a remark on a pair or a cut that may have shown a bug.
-pub(crate) const UNDECIDED: &str = "undecided";
+pub(crate) const DOUBTS: &str = "undecided";
 
 /// The most characters of a list of endpoints.
 const LIST_MAX: usize = 4_000;
@@ -117,7 +117,7 @@ impl Endpoints {
 
     fn doubt_remarks(&self) -> impl Iterator<Item = Remark> {
         self.doubts.iter().map(|it| Remark {
-            label: UNDECIDED,
+            label: DOUBTS,
             text: one_line(it, LIST_MAX),
             details: vec![],
             is_limit: false,

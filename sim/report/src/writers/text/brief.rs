@@ -4,7 +4,7 @@ use crate::{
     Record, RunStatus, Sweep,
     bugs::CauseLine,
     plain::{count, flat, one_line},
-    remarks::{ENDPOINTS, UNDECIDED},
+    remarks::{DOUBTS, ENDPOINTS},
 };
 
 /// The most characters of the example of what was not tested.
@@ -37,7 +37,7 @@ pub(super) fn limits(sweep: &Sweep) -> String {
     let listed = sweep
         .remarks()
         .into_iter()
-        .filter(|(_, it)| it.label == UNDECIDED || (it.label == ENDPOINTS && sweep.passed()));
+        .filter(|(_, it)| it.label == DOUBTS || (it.label == ENDPOINTS && sweep.passed()));
     out.extend(listed.map(|(scenario, it)| it.to_text(scenario)));
     let mut gaps = sweep.missed_goals();
     let remarks = sweep.remarks().into_iter().filter(|(_, it)| it.is_limit);
