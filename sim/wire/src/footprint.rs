@@ -109,7 +109,9 @@ impl Footprint {
         let mut headers = lines.filter_map(|it| it.split_once(':'));
         let key = headers.find(|it| it.0.to_ascii_lowercase().ends_with("idempotency-key"));
         for (store, (_, key)) in self.stores.iter_mut().zip(key) {
-            store.assignment = Some(format!("{} key:{}", store.kind, key.trim()));
+            // A call that can be repeated anyway stays so with a new key.
+            let keyed = format!("{} key:{}", store.kind, key.trim());
+            store.assignment.get_or_insert(keyed);
         }
     }
 
@@ -344,6 +346,13 @@ mod tests {
         });
         assert!(one.is_some() && one == same && one != other);
         assert_eq!(in_body, None);
+    }
+
+    #[test]
+    fn an_idempotency_key_does_not_distinguish_two_deletions() {
+        let mut keyed = Footprint::of_request("DELETE /files/7");
+        keyed.note_idempotency_key(b"DELETE /files/7 HTTP/1.1\r\nIdempotency-Key: a");
+        assert_eq!(keyed, Footprint::of_request("DELETE /files/7"));
     }
 
     #[test]

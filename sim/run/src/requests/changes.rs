@@ -81,7 +81,8 @@ impl Changes {
         if let Some(staged) = &mut open.staged {
             staged.extend(awaited.into_iter().flatten());
         }
-        if tags.contains(&"ROLLBACK") {
+        // A serialization failure also undoes a transaction if it is the result of its `COMMIT`.
+        if tags.contains(&"ROLLBACK") || result.starts_with("ERROR 40001") {
             // This may only go back to a savepoint.
             for index in open.staged.iter().flatten() {
                 self.stores[*index]
@@ -153,6 +154,7 @@ mod tests {
             (certain(None), &["BEGIN; UPDATE 0"], [1, 1]),
             (certain(None), &["ERROR 23505: duplicate key"], [1, 1]),
             (certain(None), &["BEGIN; UPDATE 1", "ROLLBACK"], [1, 2]),
+            (certain(None), &["BEGIN; UPDATE 1", "ERROR 40001"], [1, 2]),
             (
                 certain(None),
                 &["BEGIN; UPDATE 1", "COMMIT", "ROLLBACK"],

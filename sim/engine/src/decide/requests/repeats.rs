@@ -75,11 +75,14 @@ pub(super) fn doubt(
              repeated a change. Check that call, or reject the request that loses"
         ));
     }
-    let is_rejected = |it: &Answer| !it.status.is_success() && !it.status.is_unknown();
-    (resend.with.is_some() && run.answers.iter().flatten().any(is_rejected)).then_some(())?;
-    let (kind, _) = find([run, reference], is_repeated)?;
+    let has_failed = |it: &Answer| !it.status.is_success();
+    (resend.with.is_some() && run.answers.iter().flatten().any(has_failed)).then_some(())?;
+    // The reference's doubtful calls must not excuse a certain one.
+    let (kind, _) = find([run, reference], |[own, other]| {
+        other.certain > 0 && own.certain > other.certain
+    })?;
     Some(format!(
-        "{names} had a rejected request, but made the change `{kind}` more often than in turn. \
+        "{names} had a request that failed, but made the change `{kind}` more often than in turn. \
          Reject the request before that call"
     ))
 }

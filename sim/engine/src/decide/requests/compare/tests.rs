@@ -60,6 +60,7 @@ fn a_second_success_of_an_idempotent_method_must_store_nothing_more() {
         ("PUT", [201, 201], [201, 200], [2, 2], "race"),
         ("DELETE", [404, 204], [204, 404], [2, 2], "untested"),
         ("POST", [409, 201], [201, 409], [2, 2], "untested"),
+        ("DELETE", [204, 500], [204, 404], [2, 2], "untested"),
         // These have the statuses of a serial order, and may have retried a change.
         ("DELETE", [404, 204], [204, 404], [1, 2], "same"),
         ("DELETE", [204, 500], [204, 404], [1, 2], "same"),
@@ -90,6 +91,15 @@ fn the_calls_of_a_refusal_do_not_excuse_those_of_a_second_success() {
         let doubt = repeats::doubt(&script("DELETE"), &run, &reference);
         assert!(doubt.is_some(), "{certain} of {possible}");
     }
+}
+
+#[test]
+fn a_doubtful_call_in_turn_does_not_excuse_a_change_before_a_rejection() {
+    let [run, reference] = [(2, 2), (1, 2)].map(|(certain, possible)| ResendRecord {
+        stores: [("incrby".to_string(), StoreCount { certain, possible })].into(),
+        ..record([204, 404], "")
+    });
+    assert!(repeats::doubt(&script("DELETE"), &run, &reference).is_some());
 }
 
 #[test]
