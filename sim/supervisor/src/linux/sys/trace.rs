@@ -215,12 +215,18 @@ pub(crate) struct SignalFields {
     pub(crate) times: [u64; 2],
 }
 
-/// Returns the details of the signal that a thread is about to receive.
+/// Returns the details of the signal that a thread is about to receive. Fails with `ESRCH` if the
+/// thread has been killed since it stopped.
 pub(crate) fn signal_info(tid: Pid) -> Result<SignalInfo, Errno> {
+    // A killed thread stops once more, with details that look like those of a fault.
+    const EXITING: (i32, i32) = (libc::SIGTRAP, libc::PTRACE_EVENT_EXIT << 8 | libc::SIGTRAP);
     let mut info = SignalInfo::default();
     // SAFETY: the request writes 128 bytes to `info`.
     unsafe { request(libc::PTRACE_GETSIGINFO as _, tid, 0, &raw mut info as usize) }?;
-    Ok(info)
+    match (info.number, info.code) {
+        EXITING => Err(Errno::ESRCH),
+        _ => Ok(info),
+    }
 }
 
 /// Replaces the details of the signal that a thread is about to receive.
@@ -288,4 +294,32 @@ pub(crate) fn interrupt_waits_on(signal: Signal) -> Result<(), Errno> {
     );
     // SAFETY: an empty handler is async-signal-safe.
     unsafe { sigaction(signal, &action) }.map(drop)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use nix::sys::{ptrace, signal::kill};
+
+    #[test]
+    fn a_thread_that_is_killed_in_a_stop_has_no_signal() {
+        let mut child = std::process::Command::new("sleep")
+            .arg("60")
+            .spawn()
+            .unwrap();
+        let pid = Pid::from_raw(child.id() as i32);
+        ptrace::seize(pid, ptrace::Options::PTRACE_O_TRACEEXIT).unwrap();
+        let next = || std::iter::repeat_with(|| wait(pid).unwrap()).find(|it| *it != Event::Tick);
+        let found = [Signal::SIGUSR1, Signal::SIGKILL].map(|signal| {
+            kill(pid, signal).unwrap();
+            (next().unwrap(), signal_info(pid).map(|it| it.number))
+        });
+        resume(pid, Resume::Continue, 0).unwrap();
+        child.wait().unwrap();
+        let expected = [
+            (Event::Signal(libc::SIGUSR1), Ok(libc::SIGUSR1)),
+            (Event::Exiting, Err(Errno::ESRCH)),
+        ];
+        assert_eq!(found, expected);
+    }
 }
