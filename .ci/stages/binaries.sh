@@ -60,6 +60,9 @@ mkdir "$work/own" && cd "$work/own"
 install "$root/sim/init/tests/server.py" my-server
 PATH=$(dirname "$squall"):/usr/bin:/bin
 squall init --binary ./my-server --port 8080 -- --listen 0.0.0.0:8080
+# SQLite repairs a failed sync by writing the pages again, which docs/reference/disk.md shows to be unsafe. Some seeds find that.
+without_failed_syncs='unsupported_faults: [disk-io-error]'
+echo "$without_failed_syncs" >>system.yaml
 squall run
 squall sweep --count 10
 
@@ -73,6 +76,7 @@ squall replay --run-programs failure.zip
 
 echo "The Python client works too, also if it starts before the snapshot"
 squall init --binary ./my-server --client python python -- --listen 0.0.0.0:8080
+echo "$without_failed_syncs" >>python/system.yaml
 expect_exit 0 squall sweep python/scenarios --system python/system.yaml --count 3 --recheck 100%
 
 echo "The scenarios detect a missing sync"
