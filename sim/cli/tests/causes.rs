@@ -51,16 +51,17 @@ fn bugs(output: &str) -> Vec<(String, u64)> {
 #[ignore = "slow; CI runs it"]
 fn bugs_with_one_fingerprint_are_told_apart_by_their_causes() {
     let all = format!("{HARMLESS}, {POWER_LOSS}");
-    let project = project(&[
-        ("a", "k1", &all),
-        ("b", "k2", &all),
-        ("c", "k2", POWER_LOSS),
-    ]);
+    let project = project(&[("a", "k1", &all), ("b", "k2", &all), ("c", "k2", &all)]);
     let whole = bugs(&project.expect(&format!("{SWEEP} --json"), 1, &[]));
     assert_eq!(Vec::from_iter(whole.iter().map(|it| it.1)), [2, 1]);
 
-    let [buffered, unsynced, repeat] = &causes(&project, "reports")[..] else {
+    let [buffered, b, c] = &causes(&project, "reports")[..] else {
         panic!("each plan must have a record");
+    };
+    // The run that took less CPU time is investigated, and the other repeats it.
+    let (name, unsynced, repeat) = match b["extent"] == "repeat" {
+        true => ("c", c, b),
+        false => ("b", b, c),
     };
     assert_eq!(buffered["needs"], json!(["restart"]));
     assert_eq!(buffered["kill_is_enough"], true);
@@ -72,8 +73,8 @@ fn bugs_with_one_fingerprint_are_told_apart_by_their_causes() {
     assert_eq!(unsynced["disk_model"]["ext4"]["failed"], 1);
     assert_eq!(repeat["extent"], "repeat");
     assert!(repeat["runs"].as_u64() <= Some(2), "{repeat}");
-    let replay = "replay reports/latest/b/0/cause --system system.yaml";
-    assert!(!project.expect(replay, 1, &[]).contains("pause n1"));
+    let replay = format!("replay reports/latest/{name}/0/cause --system system.yaml");
+    assert!(!project.expect(&replay, 1, &[]).contains("pause n1"));
 
     for shard in 1..=2 {
         project.expect(
