@@ -11,6 +11,8 @@ struct Open {
     awaited: Vec<Option<usize>>,
     /// During a transaction, those that belong to it.
     staged: Option<Vec<usize>>,
+    /// True if the call that awaits its result commits that.
+    is_committing: bool,
 }
 
 #[derive(Default)]
@@ -35,16 +37,26 @@ impl Changes {
         footprint: &Footprint,
         is_running: [bool; 2],
     ) {
+        self.has_removal |= footprint.removes && is_running.contains(&true);
+        // A shared connection may carry the call of either request.
+        for (count, is_running) in self.counts.iter_mut().zip(is_running) {
+            *count += usize::from(is_running) * footprint.stores.len();
+        }
+        self.add_stores(connection, footprint, is_running);
+    }
+
+    /// Like [`Changes::add`], but the call does not count against a request that only removes data.
+    pub(super) fn add_stores(
+        &mut self,
+        connection: Option<u64>,
+        footprint: &Footprint,
+        is_running: [bool; 2],
+    ) {
         if !is_running.contains(&true) {
             // This is either work that a request has deferred, or unrelated.
             let deferred = footprint.stores.iter().filter(|_| self.is_following);
             self.deferred.extend(deferred.map(|it| it.kind.clone()));
             return;
-        }
-        self.has_removal |= footprint.removes;
-        // A shared connection may carry the call of either request.
-        for (count, is_running) in self.counts.iter_mut().zip(is_running) {
-            *count += usize::from(is_running) * footprint.stores.len();
         }
         let first = self.stores.len();
         self.stores
@@ -54,6 +66,18 @@ impl Changes {
             awaited.extend((first..self.stores.len()).map(Some));
             awaited.extend(footprint.removes.then_some(None));
         }
+    }
+
+    /// Takes note of the text of a call on a connection.
+    pub(super) fn add_text(&mut self, connection: u64, text: &str) {
+        let text = text.to_lowercase();
+        let mut verbs = text
+            .split("; ")
+            .filter_map(|it| it.split([' ', ';']).next());
+        self.connections
+            .entry(connection)
+            .or_default()
+            .is_committing = verbs.any(|it| ["commit", "end"].contains(&it));
     }
 
     /// Takes note of a result on a connection.
@@ -81,15 +105,22 @@ impl Changes {
         if let Some(staged) = &mut open.staged {
             staged.extend(awaited.into_iter().flatten());
         }
-        // A serialization failure also undoes a transaction if it is the result of its `COMMIT`.
-        if tags.contains(&"ROLLBACK") || result.starts_with("ERROR 40001") {
+        let is_committing = std::mem::take(&mut open.is_committing);
+        // A serialization failure undoes a transaction, and so does any error of its `COMMIT`.
+        let error = if is_committing {
+            "ERROR "
+        } else {
+            "ERROR 40001"
+        };
+        if tags.contains(&"ROLLBACK") || tags.iter().any(|it| it.starts_with(error)) {
             // This may only go back to a savepoint.
             for index in open.staged.iter().flatten() {
                 self.stores[*index]
                     .iter_mut()
                     .for_each(|it| it.is_certain = false);
             }
-        } else if tags.contains(&"COMMIT") {
+        }
+        if is_committing || tags.contains(&"COMMIT") {
             open.staged = None;
         }
     }
@@ -155,6 +186,7 @@ mod tests {
             (certain(None), &["ERROR 23505: duplicate key"], [1, 1]),
             (certain(None), &["BEGIN; UPDATE 1", "ROLLBACK"], [1, 2]),
             (certain(None), &["BEGIN; UPDATE 1", "ERROR 40001"], [1, 2]),
+            (certain(None), &["BEGIN; UPDATE 1; ERROR 40001"], [1, 2]),
             (
                 certain(None),
                 &["BEGIN; UPDATE 1", "COMMIT", "ROLLBACK"],
@@ -172,6 +204,24 @@ mod tests {
             }
             assert_eq!(counts(&changes), expected, "{results:?}");
         }
+    }
+
+    #[test]
+    fn a_failed_commit_undoes_only_the_changes_of_its_transaction() {
+        let mut changes = Changes::default();
+        for (call, result) in [
+            ("BEGIN; INSERT", "BEGIN; INSERT 0 1"),
+            ("COMMIT (of INSERT ...)", "ERROR 23503"),
+            ("INSERT", "INSERT 0 1"),
+            ("SELECT", "ERROR 40001"),
+        ] {
+            if call.ends_with("INSERT") {
+                changes.add(Some(7), &certain(None), [true, false]);
+            }
+            changes.add_text(7, call);
+            changes.add_result(7, result, false);
+        }
+        assert_eq!(counts(&changes), [1, 2]);
     }
 
     #[test]

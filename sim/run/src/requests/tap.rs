@@ -60,7 +60,7 @@ struct State {
     request: String,
     /// True until that has a response.
     is_pending: bool,
-    /// True once that has caused a call.
+    /// True once that has caused a call with another name.
     has_called: bool,
     /// The nodes that have received that request, directly or from a proxy.
     servers: BTreeSet<NodeId>,
@@ -80,6 +80,17 @@ pub(crate) struct CallTap {
 }
 
 impl State {
+    /// Follows a request that a client sends to `node`.
+    fn begin_request(&mut self, node: NodeId, name: &str) {
+        if self.story.is_running != [false, true] && self.story.is_running != [true; 2] {
+            (self.servers, self.callers) = Default::default();
+        }
+        (self.request, self.is_pending) = (name.to_string(), true);
+        self.has_called = false;
+        self.servers.insert(node);
+        self.callers.insert(node);
+    }
+
     /// Counts a call, and returns the interruption if it is the wanted one.
     fn count(&mut self, kind: CallKind, is_background: bool) -> Option<Interruption> {
         let aim = self
@@ -229,22 +240,27 @@ impl CallTap {
     /// Follows a message from `caller` to `callee`, and returns the interruption that applies to it.
     fn call(
         &self,
-        write: &RelayedWrite<'_>,
+        (at, connection, bytes): (SimTime, u64, &[u8]),
         name: &str,
         [caller, callee]: [NodeId; 2],
     ) -> Option<Interruption> {
         let state = &mut *self.lock();
-        let decoder = state.decoders.entry(write.connection).or_default();
-        let described = decoder.describe(Client, name, write.bytes);
-        if state.callers.contains(&caller) && name != state.request {
-            state.changes.add(
-                Some(write.connection),
-                decoder.footprint(),
-                state.story.is_running,
-            );
+        let decoder = state.decoders.entry(connection).or_default();
+        let described = decoder.describe(Client, name, bytes);
+        if state.callers.contains(&caller) {
+            let (footprint, is_running) = (decoder.footprint(), state.story.is_running);
+            if name != state.request {
+                state.changes.add(Some(connection), footprint, is_running);
+            } else if state.has_called {
+                // This is either a call of the service's own, or a gateway passes the request on.
+                state
+                    .changes
+                    .add_stores(Some(connection), footprint, is_running);
+            }
         }
         let (text, effect) = described?;
-        let (is_poll, connection) = (decoder.is_poll(), Some(write.connection));
+        state.changes.add_text(connection, &text);
+        let is_poll = decoder.is_poll();
         let kind = match effect {
             CallEffect::Read => CallKind::Read,
             CallEffect::Staged => CallKind::Staged,
@@ -257,11 +273,11 @@ impl CallTap {
             if name == state.request && state.servers.insert(callee) && !state.has_called {
                 return None;
             }
-            state.has_called = true;
+            state.has_called |= name != state.request;
             let how = state.count(kind, false);
             // A held call joins the story when it is released.
             if how != Some(Interruption::HoldCall) {
-                state.note(write.at, connection, kind, &text);
+                state.note(at, Some(connection), kind, &text);
             }
             how
         } else {
@@ -269,21 +285,20 @@ impl CallTap {
             state
                 .recorder
                 .iter_mut()
-                .for_each(|it| it.add_background(write.at));
-            state.story.background(
-                write.connection,
-                &format!("in the background, {caller}: {text}"),
-            );
+                .for_each(|it| it.add_background(at));
+            state
+                .story
+                .background(connection, &format!("in the background, {caller}: {text}"));
             state.count(kind, true)
         };
         let (how, short) = (how?, shortened(&text, TEXT_MAX));
         let hit = Hit {
             caller,
             text: short,
-            call: Some((write.connection, kind, text)),
+            call: Some((connection, kind, text)),
         };
         if matches!(how, Interruption::HoldReply | Interruption::LoseReply) {
-            state.aim.as_mut()?.awaited = Some((write.connection, name.to_string(), hit));
+            state.aim.as_mut()?.awaited = Some((connection, name.to_string(), hit));
             return None;
         }
         self.fire(state, hit);
@@ -325,17 +340,14 @@ impl Interceptor for CallTap {
 
     fn select(&self, write: &RelayedWrite<'_>, name: &str) -> Option<Fate> {
         let how = match (write.by, self.nodes_of(write)) {
-            (Client, [Some(caller), Some(callee)]) => self.call(write, name, [caller, callee])?,
+            (Client, [Some(caller), Some(callee)]) => self.call(
+                (write.at, write.connection, write.bytes),
+                name,
+                [caller, callee],
+            )?,
             (Server, [Some(_), Some(_)]) => self.reply(write, name)?,
             (Client, [None, Some(node)]) => {
-                let state = &mut *self.lock();
-                if state.story.is_running != [false, true] && state.story.is_running != [true; 2] {
-                    (state.servers, state.callers) = Default::default();
-                }
-                (state.request, state.is_pending) = (name.to_string(), true);
-                state.has_called = false;
-                state.servers.insert(node);
-                state.callers.insert(node);
+                self.lock().begin_request(node, name);
                 return None;
             }
             (Server, [Some(_), None]) => {
@@ -353,5 +365,33 @@ impl Interceptor for CallTap {
             fault: FAULT,
             treatment,
         })
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use squall_scenario::parse_value;
+
+    #[test]
+    fn a_call_with_the_name_of_the_request_counts_unless_it_comes_first() {
+        let script = "{ to: 'n1:80', request: { send: POST /a }, interrupt: lose-call }";
+        for (earlier, expected) in [(None, None), (Some("GET /b"), Some(Interruption::LoseCall))] {
+            let tap = CallTap::new(3);
+            let call = |name: &str, callee| {
+                let message = format!("{name} HTTP/1.1\r\n\r\n");
+                let write = (SimTime(0), u64::from(callee), message.as_bytes());
+                tap.call(write, name, [NodeId(1), NodeId(callee)])
+            };
+            tap.aim(&parse_value("script", script).unwrap());
+            tap.with_story(|it| it.is_running = [true; 2]);
+            tap.lock().begin_request(NodeId(1), "POST /a");
+            assert_eq!(earlier.and_then(|it| call(it, 2)), None);
+            assert_eq!(call("POST /a", 3), expected, "after {earlier:?}");
+            let mut record = ResendRecord::default();
+            tap.write_to(&mut record);
+            assert_eq!(record.stores.contains_key("POST /a"), earlier.is_some());
+            assert_eq!(record.fewest_changes, 0);
+        }
     }
 }
