@@ -17,6 +17,8 @@ mod memo;
 mod orders;
 mod repeats;
 mod reruns;
+#[cfg(test)]
+mod tests;
 
 pub(crate) use memo::{Concluded, Memo};
 pub(crate) use reruns::ResendJob;
@@ -32,11 +34,16 @@ use squall_run::{
 use squall_scenario::{Plan, internal::requests::Resend};
 use std::sync::Arc;
 
+/// Runs the plan again with a control.
+type Rerun<'r> = dyn FnMut(Control) -> Result<Arc<ResendRecord>, Error> + 'r;
+
 /// An undisturbed run, and the first way in which the examined run differs from it.
 struct Reference {
     order: Order,
     record: Arc<ResendRecord>,
     difference: Option<Difference>,
+    /// If there is no difference, the reason why the examined run may still have repeated a change.
+    doubt: Option<String>,
 }
 
 /// Adds the conclusion about the plan's `resend` section to the history of `run`.
@@ -55,7 +62,7 @@ pub(crate) fn decide(
     let mut reruns = Reruns::new(plan, change, systems);
     let comparison = match systems.memo().take_conclusion(&run.digest) {
         Some(comparison) => Ok(comparison),
-        None => conclude(&mut reruns, resend, &record),
+        None => conclude(&mut |it| reruns.run(it), resend, &record),
     };
     run.cpu += reruns.cpu;
     further_runs::append(run, vec![Notice::Compared(comparison?.into())]);
@@ -63,14 +70,14 @@ pub(crate) fn decide(
 }
 
 fn conclude(
-    reruns: &mut Reruns<'_>,
+    run_again: &mut Rerun<'_>,
     resend: &Resend,
     record: &ResendRecord,
 ) -> Result<Comparison, Error> {
     if let Some(reason) = &record.unreached {
         return Ok(account::untested(resend, reason));
     }
-    let mut references = examine(reruns, resend, record, false)?;
+    let mut references = examine(run_again, resend, record, false)?;
     let mut shown = record;
     // More time can only change the later responses.
     let may_converge = references.iter().all(|it| it.difference.is_some())
@@ -81,7 +88,7 @@ fn conclude(
         is_patient: true,
         ..Control::default()
     };
-    let rerun = may_converge.then(|| reruns.run(patient)).transpose()?;
+    let rerun = may_converge.then(|| run_again(patient)).transpose()?;
     if let Some(rerun) = &rerun {
         if let Some(reason) = &rerun.unreached {
             return Ok(account::doubtful(
@@ -89,11 +96,12 @@ fn conclude(
                 &format!("a later response differed, but in a second run, {reason}"),
             ));
         }
-        (references, shown) = (examine(reruns, resend, rerun, true)?, rerun);
+        (references, shown) = (examine(run_again, resend, rerun, true)?, rerun);
     }
-    let matching = references.iter().find(|it| it.difference.is_none());
-    if let Some(reason) = matching.and_then(|it| repeats::doubt(resend, shown, &it.record)) {
-        return Ok(account::doubtful(resend, &reason));
+    let matches = references.iter().filter(|it| it.difference.is_none());
+    let matching = matches.min_by_key(|it| it.doubt.is_some());
+    if let Some(reason) = matching.and_then(|it| it.doubt.as_ref()) {
+        return Ok(account::doubtful(resend, reason));
     }
     if let Some(reason) = compare::why_blind(resend, &references) {
         return Ok(account::untested(resend, &reason));
@@ -116,9 +124,9 @@ fn has_own_error(record: &ResendRecord, references: &[Reference]) -> bool {
     has_error(record) && references.first().is_some_and(|it| !has_error(&it.record))
 }
 
-/// Compares `record` with the references that can explain it, up to the first that does.
+/// Compares `record` with the references that can explain it, up to the first that does so without a doubt.
 fn examine(
-    reruns: &mut Reruns<'_>,
+    run_again: &mut Rerun<'_>,
     resend: &Resend,
     record: &ResendRecord,
     is_patient: bool,
@@ -134,24 +142,26 @@ fn examine(
                 is_patient,
                 is_shifted,
             };
-            let mut reference = reruns.run(control(false, false))?;
+            let mut reference = run_again(control(false, false))?;
             let differs = compare::difference(resend, record, &reference, &noise);
             // Waiting is costly, and changes no status of the pair.
             if is_patient && matches!(differs, Some(Difference::Later { .. })) {
-                reference = reruns.run(control(true, false))?;
+                reference = run_again(control(true, false))?;
             }
             let mut difference = compare::difference(resend, record, &reference, &noise);
             if learns && difference.is_some() {
-                let shifted = reruns.run(control(false, true))?;
-                noise.learn(&*reruns.run(control(false, false))?, &shifted);
+                let shifted = run_again(control(false, true))?;
+                noise.learn(&*run_again(control(false, false))?, &shifted);
                 let differs = |other| compare::difference(resend, record, other, &noise);
                 difference = differs(&shifted).and(differs(&reference));
             }
-            let is_match = difference.is_none();
+            let doubt = repeats::doubt(resend, record, &reference).filter(|_| difference.is_none());
+            let is_match = difference.is_none() && doubt.is_none();
             all.push(Reference {
                 order,
                 record: reference,
                 difference,
+                doubt,
             });
             if is_match {
                 return Ok(all);

@@ -45,7 +45,7 @@ fn is_repeated([own, other]: [StoreCount; 2]) -> bool {
 
 fn may_be_repeated([own, other]: [StoreCount; 2]) -> bool {
     // Equal counts prove little: a refusal may log where a success pays, and one write may hold two changes.
-    own.possible > own.certain || own.possible > other.possible.min(1)
+    own.possible > own.certain || own.possible > other.certain.min(1)
 }
 
 /// Returns a kind of change that has certainly been repeated, with its counts in the run and in the reference.
@@ -77,10 +77,9 @@ pub(super) fn doubt(
     }
     let has_failed = |it: &Answer| !it.status.is_success();
     (resend.with.is_some() && run.answers.iter().flatten().any(has_failed)).then_some(())?;
-    // The reference's doubtful calls must not excuse a certain one.
-    let (kind, _) = find([run, reference], |[own, other]| {
-        other.certain > 0 && own.certain > other.certain
-    })?;
+    // The reference's doubtful calls must not excuse a certain one. A change that it never makes is
+    // either the failed request's or background work.
+    let (kind, _) = find([run, reference], |[own, other]| own.certain > other.certain)?;
     Some(format!(
         "{names} had a request that failed, but made the change `{kind}` more often than in turn. \
          Reject the request before that call"

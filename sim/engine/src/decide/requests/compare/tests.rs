@@ -83,13 +83,15 @@ fn a_second_success_of_an_idempotent_method_must_store_nothing_more() {
 
 #[test]
 fn the_calls_of_a_refusal_do_not_excuse_those_of_a_second_success() {
-    for (certain, possible) in [(0, 1), (0, 2), (1, 2), (2, 2)] {
-        let [run, reference] = [204, 404].map(|second| ResendRecord {
-            stores: [("write".to_string(), StoreCount { certain, possible })].into(),
-            ..record([204, second], "")
-        });
+    let equal = [(0, 1), (0, 2), (1, 2), (2, 2)].map(|it| [it; 2]);
+    for [own, other] in equal.into_iter().chain([[(1, 1), (0, 1)]]) {
+        let [run, reference] =
+            [(204, own), (404, other)].map(|(second, (certain, possible))| ResendRecord {
+                stores: [("write".to_string(), StoreCount { certain, possible })].into(),
+                ..record([204, second], "")
+            });
         let doubt = repeats::doubt(&script("DELETE"), &run, &reference);
-        assert!(doubt.is_some(), "{certain} of {possible}");
+        assert!(doubt.is_some(), "{own:?} and {other:?}");
     }
 }
 

@@ -1,0 +1,76 @@
+//! Tests of the conclusion, with reruns that the tests supply.
+
+use super::*;
+use squall_history::internal::{Answer, Status, StoreCount};
+use squall_scenario::parse_value;
+
+fn record(statuses: [u16; 2], read: &str) -> ResendRecord {
+    let answer = |status, body: &str| {
+        Some(Answer {
+            request: String::new(),
+            sent: String::new(),
+            status: Status(status),
+            body: body.to_string(),
+        })
+    };
+    ResendRecord {
+        answers: statuses.map(|it| answer(it, "")),
+        after: vec![answer(200, read)],
+        ..ResendRecord::default()
+    }
+}
+
+/// Concludes on two copies of a request. All references are `in_turn`, and a rerun that waits is `patient`.
+fn agreement(run: &ResendRecord, in_turn: &ResendRecord, patient: &ResendRecord) -> Agreement {
+    let script = "{ to: 'n1:80', request: { send: POST /a }, with: { send: POST /a }, after: [{ send: GET /a }] }";
+    let mut run_again =
+        |control: Control| Ok(Arc::new(control.order.map_or(patient, |_| in_turn).clone()));
+    let resend = parse_value("script", script).unwrap();
+    conclude(&mut run_again, &resend, run).unwrap().agreement
+}
+
+#[test]
+fn a_differing_read_passes_only_if_a_rerun_of_the_same_pair_converges() {
+    let [stale, fresh] = [r#"{"n": 1}"#, r#"{"n": 2}"#].map(|it| record([200, 200], it));
+    let missed = ResendRecord {
+        unreached: Some("it made no such call".to_string()),
+        ..fresh.clone()
+    };
+    assert_eq!(agreement(&stale, &fresh, &fresh), Agreement::Same);
+    assert_eq!(agreement(&stale, &fresh, &stale), Agreement::Race);
+    assert_eq!(agreement(&stale, &fresh, &missed), Agreement::Doubtful);
+}
+
+#[test]
+fn a_change_that_no_reference_makes_is_undecided_if_a_request_has_failed() {
+    for (statuses, certain, expected) in [
+        ([201, 409], 1, Agreement::Doubtful),
+        // This may have been rolled back.
+        ([201, 409], 0, Agreement::Same),
+        ([201, 201], 1, Agreement::Same),
+    ] {
+        let (in_turn, possible) = (record(statuses, ""), 1);
+        let run = ResendRecord {
+            stores: [("insert into fees".into(), StoreCount { certain, possible })].into(),
+            ..in_turn.clone()
+        };
+        assert_eq!(agreement(&run, &in_turn, &run), expected, "{statuses:?}");
+    }
+}
+
+#[test]
+fn a_change_is_accepted_if_any_matching_order_makes_it() {
+    let script = "{ to: 'n1:80', request: { send: POST /a }, with: { send: GET /a }, reading: [with], after: [{ send: GET /a }] }";
+    let (certain, possible) = (1, 1);
+    let read_first = ResendRecord {
+        stores: [("incr".into(), StoreCount { certain, possible })].into(),
+        ..record([201, 404], "")
+    };
+    let mut run_again = |control: Control| match control.order.unwrap().is_swapped {
+        true => Ok(Arc::new(read_first.clone())),
+        false => Ok(Arc::new(record([201, 200], ""))),
+    };
+    let resend = parse_value("script", script).unwrap();
+    let comparison = conclude(&mut run_again, &resend, &read_first).unwrap();
+    assert_eq!(comparison.agreement, Agreement::Same);
+}
