@@ -114,15 +114,6 @@ impl Endpoints {
             is_limit: false,
         })
     }
-
-    fn doubt_remarks(&self) -> impl Iterator<Item = Remark> {
-        self.doubts.iter().map(|it| Remark {
-            label: DOUBTS,
-            text: one_line(it, LIST_MAX),
-            details: vec![],
-            is_limit: false,
-        })
-    }
 }
 
 /// The runs in which one thing was late.
@@ -142,6 +133,8 @@ pub(crate) struct Basis {
     /// Each command's totals, and the seed of its example.
     tests: BTreeMap<String, (TestCounts, Option<Seed>)>,
     pub(crate) endpoints: Endpoints,
+    /// The lowest seed with each doubt about a pair or a cut.
+    doubt_seeds: BTreeMap<String, Seed>,
     late: BTreeMap<Late, LateRuns>,
     /// The first of the sets of nodes whose loss the cluster does not survive even without faults.
     untolerated_loss: Option<Vec<NodeId>>,
@@ -188,6 +181,23 @@ impl Basis {
                 (all.longest_s, all.seed) = (seconds, seed.clone());
             }
         }
+    }
+
+    /// Adds the reason why a pair or a cut is undecided.
+    pub(crate) fn add_doubt(&mut self, seed: &Seed, doubt: &str) {
+        self.endpoints.doubts.insert(doubt.to_string());
+        let lowest = self.doubt_seeds.entry(doubt.to_string());
+        let lowest = lowest.or_insert_with(|| seed.clone());
+        *lowest = seed.min(&*lowest).clone();
+    }
+
+    fn doubt_remarks(&self) -> impl Iterator<Item = Remark> {
+        self.doubt_seeds.iter().map(|(doubt, seed)| Remark {
+            label: DOUBTS,
+            text: one_line(&format!("in seed {seed}, {doubt}"), LIST_MAX),
+            details: vec![],
+            is_limit: false,
+        })
     }
 
     /// Returns the number of tests that passed across a fault, and of explained failures.
@@ -271,7 +281,7 @@ impl Basis {
         let all = tests
             .into_iter()
             .chain(self.endpoints.remark())
-            .chain(self.endpoints.doubt_remarks())
+            .chain(self.doubt_remarks())
             .chain(late)
             .chain(tolerance);
         all.chain(self.skip_remark(is_single_run)).collect()
@@ -329,5 +339,20 @@ impl Remark {
     pub(crate) fn to_text(&self, scenario: &str) -> String {
         let details = self.details.iter().map(|line| format!("  {line}\n"));
         format!("{}\n{}", self.heading(scenario), String::from_iter(details))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_doubt_is_listed_once_with_its_lowest_seed() {
+        let mut basis = Basis::default();
+        for seed in [10, 9, 11] {
+            basis.add_doubt(&Seed::number(seed), "x");
+        }
+        let texts = Vec::from_iter(basis.doubt_remarks().map(|it| it.text));
+        assert_eq!(texts, ["in seed 9, x"]);
     }
 }

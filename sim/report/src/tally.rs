@@ -346,8 +346,9 @@ impl Tally {
         if verdict == RunStatus::Valid {
             self.basis.add(&seed, &record);
         }
-        let doubts = &mut self.basis.endpoints.doubts;
-        doubts.extend(record.doubt().map(str::to_string));
+        if let Some(doubt) = record.doubt() {
+            self.basis.add_doubt(&seed, doubt);
+        }
         self.ok += record.ops.ok;
         self.sim_ms += thousandths(record.sim_s);
         self.p50_us += thousandths(record.latency_ms.p50);
