@@ -62,6 +62,9 @@ pub struct StoreCount {
     pub certain: usize,
     /// Those, and the ones whose effect is unknown.
     pub possible: usize,
+    /// Those of the latter that took effect while neither request was running.
+    #[serde(default)]
+    pub deferred: usize,
 }
 
 /// The results of a plan's `resend` section. A request that was not sent has no response.

@@ -24,8 +24,8 @@ pub(super) struct Changes {
     has_removal: bool,
     /// The changes of both. Those that are known to have had no effect are `None`.
     stores: Vec<Option<Store>>,
-    /// The kinds of the changes that were made while neither request was running.
-    deferred: Vec<String>,
+    /// The indexes of those that were made while neither request was running.
+    deferred: BTreeSet<usize>,
     connections: BTreeMap<u64, Open>,
 }
 
@@ -52,15 +52,17 @@ impl Changes {
         footprint: &Footprint,
         is_running: [bool; 2],
     ) {
-        if !is_running.contains(&true) {
-            // This is either work that a request has deferred, or unrelated.
-            let deferred = footprint.stores.iter().filter(|_| self.is_following);
-            self.deferred.extend(deferred.map(|it| it.kind.clone()));
+        // Such a call is either work that a request has deferred, or unrelated.
+        let is_deferred = !is_running.contains(&true);
+        if is_deferred && !self.is_following {
             return;
         }
         let first = self.stores.len();
         self.stores
             .extend(footprint.stores.iter().cloned().map(Some));
+        if is_deferred {
+            self.deferred.extend(first..self.stores.len());
+        }
         if let Some(connection) = connection {
             let awaited = &mut self.connections.entry(connection).or_default().awaited;
             awaited.extend((first..self.stores.len()).map(Some));
@@ -129,17 +131,19 @@ impl Changes {
         record.fewest_changes = self.counts[0].min(self.counts[1]);
         record.has_removal = self.has_removal;
         let (mut assignments, mut without_times) = (BTreeSet::new(), BTreeSet::new());
-        for store in self.stores.iter().flatten() {
-            if (store.assignment.as_ref()).is_none_or(|it| assignments.insert(it)) {
+        for (index, store) in self.stores.iter().enumerate() {
+            let Some(store) = store else { continue };
+            if self.deferred.contains(&index) {
+                let count = record.stores.entry(store.kind.clone()).or_default();
+                count.possible += 1;
+                count.deferred += usize::from(store.is_certain);
+            } else if (store.assignment.as_ref()).is_none_or(|it| assignments.insert(it)) {
                 let is_new =
                     (store.assignment_without_times()).is_none_or(|it| without_times.insert(it));
                 let count = record.stores.entry(store.kind.clone()).or_default();
                 count.possible += 1;
                 count.certain += usize::from(store.is_certain && is_new);
             }
-        }
-        for kind in &self.deferred {
-            record.stores.entry(kind.clone()).or_default().possible += 1;
         }
     }
 }
@@ -247,7 +251,14 @@ mod tests {
             changes.is_following = is_following;
             changes.add(None, &certain(None), [false; 2]);
         }
+        // A poll that finds no work does not count.
+        changes.is_following = true;
+        changes.add(Some(7), &certain(None), [false; 2]);
+        changes.add_result(7, "UPDATE 0", false);
         assert_eq!(counts(&changes), [0, 1]);
+        let mut record = ResendRecord::default();
+        changes.write_to(&mut record);
+        assert_eq!(record.stores["a"].deferred, 1);
     }
 
     #[test]

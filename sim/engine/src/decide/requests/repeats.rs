@@ -48,6 +48,13 @@ fn may_be_repeated([own, other]: [StoreCount; 2]) -> bool {
     own.possible > own.certain || own.possible > other.certain.min(1)
 }
 
+fn may_be_left_over([own, other]: [StoreCount; 2]) -> bool {
+    // Background work that runs during a hold comes after the responses in the reference.
+    let has_only_moved = own.certain + own.deferred == other.certain + other.deferred;
+    // The reference's other doubtful calls must not excuse a certain one.
+    own.certain > other.certain && !has_only_moved
+}
+
 /// Returns a kind of change that has certainly been repeated, with its counts in the run and in the reference.
 pub(super) fn certain(
     resend: &Resend,
@@ -77,11 +84,10 @@ pub(super) fn doubt(
     }
     let has_failed = |it: &Answer| !it.status.is_success();
     (resend.with.is_some() && run.answers.iter().flatten().any(has_failed)).then_some(())?;
-    // The reference's doubtful calls must not excuse a certain one. A change that it never makes is
-    // either the failed request's or background work.
-    let (kind, _) = find([run, reference], |[own, other]| own.certain > other.certain)?;
+    let (kind, [own, other]) = find([run, reference], may_be_left_over)?;
     Some(format!(
-        "{names} had a request that failed, but made the change `{kind}` more often than in turn. \
-         Reject the request before that call"
+        "{names} had a request that failed, and more calls of `{kind}` than in turn ({} instead of \
+         {}). Check whether the failed request has left that change behind",
+        own.certain, other.certain
     ))
 }

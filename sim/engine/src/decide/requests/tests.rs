@@ -51,7 +51,15 @@ fn a_change_that_no_reference_makes_is_undecided_if_a_request_has_failed() {
     ] {
         let (in_turn, possible) = (record(statuses, ""), 1);
         let run = ResendRecord {
-            stores: [("insert into fees".into(), StoreCount { certain, possible })].into(),
+            stores: [(
+                "insert into fees".into(),
+                StoreCount {
+                    certain,
+                    possible,
+                    deferred: 0,
+                },
+            )]
+            .into(),
             ..in_turn.clone()
         };
         assert_eq!(agreement(&run, &in_turn, &run), expected, "{statuses:?}");
@@ -63,7 +71,15 @@ fn a_change_is_accepted_if_any_matching_order_makes_it() {
     let script = "{ to: 'n1:80', request: { send: POST /a }, with: { send: GET /a }, reading: [with], after: [{ send: GET /a }] }";
     let (certain, possible) = (1, 1);
     let read_first = ResendRecord {
-        stores: [("incr".into(), StoreCount { certain, possible })].into(),
+        stores: [(
+            "incr".into(),
+            StoreCount {
+                certain,
+                possible,
+                deferred: 0,
+            },
+        )]
+        .into(),
         ..record([201, 404], "")
     };
     let mut run_again = |control: Control| match control.order.unwrap().is_swapped {
@@ -73,4 +89,27 @@ fn a_change_is_accepted_if_any_matching_order_makes_it() {
     let resend = parse_value("script", script).unwrap();
     let comparison = conclude(&mut run_again, &resend, &read_first).unwrap();
     assert_eq!(comparison.agreement, Agreement::Same);
+}
+
+#[test]
+fn background_work_may_move_into_a_hold_but_not_grow() {
+    for (own, other, expected) in [
+        ((1, 0), (0, 1), Agreement::Same),
+        ((1, 1), (0, 1), Agreement::Doubtful),
+        ((2, 0), (0, 1), Agreement::Doubtful),
+    ] {
+        let [run, in_turn] = [own, other].map(|(certain, deferred)| {
+            let possible = certain + deferred;
+            let count = StoreCount {
+                certain,
+                possible,
+                deferred,
+            };
+            ResendRecord {
+                stores: [("update jobs".into(), count)].into(),
+                ..record([201, 409], "")
+            }
+        });
+        assert_eq!(agreement(&run, &in_turn, &run), expected, "{own:?}");
+    }
 }

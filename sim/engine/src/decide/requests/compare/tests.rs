@@ -65,8 +65,11 @@ fn a_second_success_of_an_idempotent_method_must_store_nothing_more() {
         ("DELETE", [404, 204], [204, 404], [1, 2], "same"),
         ("DELETE", [204, 500], [204, 404], [1, 2], "same"),
     ] {
-        let counts = [(certain, possible), (1, 1)]
-            .map(|(certain, possible)| StoreCount { certain, possible });
+        let counts = [(certain, possible), (1, 1)].map(|(certain, possible)| StoreCount {
+            certain,
+            possible,
+            deferred: 0,
+        });
         let [run, reference] =
             [(together, counts[0]), (in_turn, counts[1])].map(|it| ResendRecord {
                 stores: [("insert into refunds".to_string(), it.1)].into(),
@@ -87,7 +90,15 @@ fn the_calls_of_a_refusal_do_not_excuse_those_of_a_second_success() {
     for [own, other] in equal.into_iter().chain([[(1, 1), (0, 1)]]) {
         let [run, reference] =
             [(204, own), (404, other)].map(|(second, (certain, possible))| ResendRecord {
-                stores: [("write".to_string(), StoreCount { certain, possible })].into(),
+                stores: [(
+                    "write".to_string(),
+                    StoreCount {
+                        certain,
+                        possible,
+                        deferred: 0,
+                    },
+                )]
+                .into(),
                 ..record([204, second], "")
             });
         let doubt = repeats::doubt(&script("DELETE"), &run, &reference);
@@ -98,7 +109,15 @@ fn the_calls_of_a_refusal_do_not_excuse_those_of_a_second_success() {
 #[test]
 fn a_doubtful_call_in_turn_does_not_excuse_a_change_before_a_rejection() {
     let [run, reference] = [(2, 2), (1, 2)].map(|(certain, possible)| ResendRecord {
-        stores: [("incrby".to_string(), StoreCount { certain, possible })].into(),
+        stores: [(
+            "incrby".to_string(),
+            StoreCount {
+                certain,
+                possible,
+                deferred: 0,
+            },
+        )]
+        .into(),
         ..record([204, 404], "")
     });
     assert!(repeats::doubt(&script("DELETE"), &run, &reference).is_some());
