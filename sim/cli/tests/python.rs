@@ -101,3 +101,40 @@ fn full_clones_of_pytest_draw_other_numbers_unless_the_suite_has_seeded_them() {
         expect(&dir, &command, code, &[text]);
     }
 }
+
+#[test]
+#[ignore = "needs Debian's Python 3.11 or newer; CI runs it"]
+fn a_service_in_a_virtual_environment_has_its_packages_and_not_those_of_the_system() {
+    let dir = tempdir().unwrap();
+    let mut venv = std::process::Command::new(PYTHON);
+    venv.args(["-m", "venv", "--without-pip", "venv"]);
+    expect_exit(&venv.current_dir(&dir).output().unwrap(), 0);
+    let mut versions = fs::read_dir(dir.path().join("venv/lib")).unwrap();
+    let packages = versions
+        .next()
+        .unwrap()
+        .unwrap()
+        .path()
+        .join("site-packages");
+    fs::write(packages.join("a.pth"), "import sys; sys.hooked = True\n").unwrap();
+    for (name, text) in [
+        (
+            "app.py",
+            "import sys, time\nassert sys.hooked and 'dist-packages' not in str(sys.path)\n\
+             print('ready')\ntime.sleep(1000)\n",
+        ),
+        (
+            "system.yaml",
+            "format: 1\nname: app\nbinary: venv/bin/python\nargs: ['{system_dir}/app.py']\n\
+             ready: ready\nchecks: { alive: { run: ['true'] } }\n",
+        ),
+        (
+            "x.yaml",
+            "format: 1\nname: x\ncluster: { nodes: 1 }\nworkloads: []\nduration: 1s\n",
+        ),
+    ] {
+        fs::write(dir.path().join(name), text).unwrap();
+    }
+    let args = ["run", "x.yaml", "--system", "system.yaml"];
+    expect_exit(&squall(dir.path(), &args), 0);
+}

@@ -104,6 +104,11 @@ fn native(found: &Executable, is_test: bool) -> Program {
         }
         let packages = format!("{VENV_DIR}/lib/{version}/site-packages");
         program.env.push(("PYTHONPATH".into(), packages));
+        // This makes Python read `pyvenv.cfg`, whose paths only an installation of the system keeps.
+        if is_system_path(&program.executable) {
+            let own = format!("{VENV_DIR}/bin/python3");
+            program.env.push(("PYTHONEXECUTABLE".into(), own));
+        }
         program.mounts.push((VENV_DIR.into(), venv));
     }
     if has_own_library(&prefix(&program.executable).join("lib")) {
