@@ -1,13 +1,24 @@
 #!/usr/bin/env bash
-# The Compose example fails when its worker is killed, and its fixed version passes. The stage `images` searches for that fault.
+# The Compose example fails when its worker is killed, and its fixed version passes. `programs/images` searches for that fault.
 # shellcheck source=.ci/binary-examples.sh
 source "$(dirname "$0")/../binary-examples.sh"
 
-apt-get update >/dev/null || skip "cannot update the package lists"
-install_debian bzip2 make musl-tools patch wget
 enter_examples
 cd systems/tickets
-python3 builder/build.py
+
+# The images are a build, so they are kept until their sources change.
+images=$tools/tickets-$(find builder app fix.patch -type f -print0 | sort -z | xargs -0 sha256sum | sha256sum | cut -c 1-16)
+if [ ! -d "$images" ]; then
+  apt-get update >/dev/null || skip "cannot update the package lists"
+  install_debian bzip2 make musl-tools patch wget
+  python3 builder/build.py
+  mkdir -p "$tools"
+  rm -rf "$tools"/tickets-*
+  mv images "$images.new"
+  mv "$images.new" "$images"
+fi
+cp -r "$images" images
+
 squall init --compose compose.yaml --test 'bash tests/order.sh'
 cp "$root/.ci/images/worker-killed.yaml" scenarios
 

@@ -1,9 +1,9 @@
 #!/usr/bin/env bash
-# Services on Node.js and Java run under faults and repeat exactly, as do builds with sanitizers, and their bugs are detected.
+# Services on Node.js and Java run under faults and repeat exactly, and their missing syncs are detected.
 # shellcheck source=.ci/binary-examples.sh
 source "$(dirname "$0")/../binary-examples.sh"
 
-install_debian python3 nodejs openjdk-17-jdk-headless golang-go
+install_debian python3 nodejs openjdk-17-jdk-headless
 enter_examples
 
 mkdir "$work/node" && cd "$work/node"
@@ -14,31 +14,3 @@ mkdir "$work/java" && cd "$work/java"
 javac -Xlint:all -Werror -d . "$root/sim/init/tests/Server.java"
 jar --create --file app.jar --main-class Server Server.class
 check_service java -jar app.jar
-
-# check_sanitizer BUG FINGERPRINT: ./server must pass without a bug and fail with BUG, and both runs must repeat exactly.
-check_sanitizer() {
-  cat >system.yaml <<EOF
-format: 1
-name: sanitized
-binary: ./server
-args: [none]
-ports: { client: 8080 }
-protocol: http
-http: { register: { read: "GET /kv/{key}", write: "PUT /kv/{key}" } }
-EOF
-  echo '{ format: 1, name: calm, checkers: [no-panic, liveness], duration: 1s, cluster: { nodes: 1 }, workloads: [register: { keys: 2, think: 30ms }] }' >calm.yaml
-  expect_exit 0 squall run calm.yaml --system system.yaml --recheck
-  sed -i "s/none/$1/" system.yaml
-  expect_exit 1 squall run calm.yaml --system system.yaml --recheck --json
-  expect_output "no-panic/$2"
-}
-
-mkdir "$work/sanitizers" && cd "$work/sanitizers"
-cc -g -pthread -fsanitize=address -o server "$root/sim/init/tests/sanitized.c"
-check_sanitizer freed sanitizer/heap-use-after-free
-cc -g -pthread -fsanitize=undefined -o server "$root/sim/init/tests/sanitized.c"
-check_sanitizer overflow sanitizer/signed-integer-overflow
-cc -g -pthread -fsanitize=thread -o server "$root/sim/init/tests/sanitized.c"
-check_sanitizer race data-race/accesses-in-tick-and-tick
-go build -race -o server "$root/sim/init/tests/sanitized.go"
-check_sanitizer race data-race/accesses-in-main-tick

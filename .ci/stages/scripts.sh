@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Linters (shellcheck, ruff, mypy, ESLint, tsc) on every script that is not listed in .ci/unlinted, and the unit tests of the journeys and of exported scripts.
+# Linters (shellcheck, ruff, mypy, ESLint, tsc) on every script that is not listed in .ci/unlinted, and their unit tests. No slow stage is overdue.
 # shellcheck source=.ci/lib.sh
 source "$(dirname "$0")/../lib.sh"
 
@@ -46,6 +46,8 @@ for directory in "${!python_source[@]}"; do
   MYPYPATH=$directory "$linters/bin/mypy" --strict --scripts-are-modules --config-file .ci/mypy.ini --cache-dir "$linters/mypy" "${files[@]}"
 done
 install_debian python3-yaml
+(cd .ci && python3 -B -m unittest --quiet tests/test_*.py)
+.ci/run --list-slow | xargs .ci/slow_record.py check
 (cd systems/real-bugs && /usr/bin/python3 -B -m unittest --quiet journeys.test_journeys)
 (cd sim/packs/binary/src/standalone && /usr/bin/python3 -B -m unittest --quiet test_rig)
 # The files are copied, so that their imports resolve to the installed packages.

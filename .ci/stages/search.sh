@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# The scenario that `squall init` generates finds eleven bugs of the benchmark, unedited.
+# The scenario that `squall init` generates finds a bug of each service of the benchmark, unedited. `benchmarks/search` tries eleven.
 # shellcheck source=.ci/lib.sh
 source "$(dirname "$0")/../lib.sh"
 
@@ -17,5 +17,7 @@ search() {
   "$squall" score "generated-$1/scenarios/swarm.yaml" --system "$1/system.yaml" --strict --bases 1 --budget 120s "${bugs[@]/#/--bug=}"
 }
 
-search queue 1 take-reply-before-sync segment-name-not-synced segments-removed-before-checkpoint take-releases-lock job-ids-from-clock failed-sync-retried
-search raft 3 follower-skips-sync torn-tail-is-fatal read-without-quorum retry-gets-new-sequence compare-outside-log
+read -ra queue_bugs <<<"${1:-take-reply-before-sync}"
+read -ra raft_bugs <<<"${2:-follower-skips-sync}"
+search queue 1 "${queue_bugs[@]}"
+search raft 3 "${raft_bugs[@]}"

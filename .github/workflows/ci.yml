@@ -11,13 +11,29 @@ concurrency:
   group: ci-${{ github.event_name }}-${{ github.ref }}
   cancel-in-progress: ${{ github.event_name == 'pull_request' }}
 jobs:
-  stages:
+  groups:
     runs-on: ubuntu-24.04
-    timeout-minutes: 300
+    outputs:
+      names: ${{ steps.list.outputs.names }}
+    steps:
+      - uses: actions/checkout@de0fac2e4500dabe0009e67214ff5f5447ce83dd # v6.0.2
+        with: { persist-credentials: false }
+      - name: List the groups, and at night each slow stage
+        id: list
+        run: |
+          names=(lint debug release)
+          case $GITHUB_EVENT_NAME in
+            schedule | workflow_dispatch) mapfile -t -O 3 names < <(.ci/run --list-slow) ;;
+          esac
+          echo "names=$(jq --null-input --compact-output '$ARGS.positional' --args "${names[@]}")" >>"$GITHUB_OUTPUT"
+  stages:
+    needs: groups
+    runs-on: ubuntu-24.04
+    timeout-minutes: 120
     strategy:
       fail-fast: false
       matrix:
-        group: ${{ fromJSON((github.event_name == 'schedule' || github.event_name == 'workflow_dispatch') && '["lint", "debug", "release", "slow"]' || '["lint", "debug", "release"]') }}
+        group: ${{ fromJSON(needs.groups.outputs.names) }}
     env:
       GROUP: ${{ matrix.group }}
     steps:
@@ -40,9 +56,11 @@ jobs:
       # Slow stages also mount file systems, some on new loop devices. They never run for a pull request.
       - name: Run the stages
         run: |
-          access=(--security-opt seccomp=unconfined)
-          [ "$GROUP" != slow ] || access=(--privileged --volume /dev:/dev)
+          case $GROUP in
+            lint | debug | release) access=(--security-opt seccomp=unconfined) ;;
+            *) access=(--privileged --volume /dev:/dev) ;;
+          esac
           docker run --rm --init "${access[@]}" --volume "$PWD:/checkout:ro" \
             --volume "$RUNNER_TEMP/cache/registry:/usr/local/cargo/registry" --volume "$RUNNER_TEMP/cache/target:/squall/target" ci \
-            sh -c "cp -r /checkout/. /squall && /squall/.ci/run $GROUP"
+            sh -c "cp -r /checkout/. /squall && /squall/.ci/run --here $GROUP"
           sudo chown -R "$USER" "$RUNNER_TEMP/cache"

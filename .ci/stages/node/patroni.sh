@@ -1,0 +1,7 @@
+#!/usr/bin/env bash
+# Patroni with PostgreSQL, etcd3gw and promtool work with squall-node.
+# shellcheck source=.ci/lib.sh
+source "$(dirname "$0")/../../lib.sh"
+
+build_release_server
+.ci/http-clients "$node"

@@ -1,0 +1,7 @@
+#!/usr/bin/env bash
+# The HTML report works in Chromium, and third-party readers accept the other formats.
+# shellcheck source=.ci/lib.sh
+source "$(dirname "$0")/../../lib.sh"
+
+build_release
+.ci/page "$squall"

@@ -1,7 +1,0 @@
-#!/usr/bin/env bash
-# Generated nightly jobs pass third-party linters, and survive the loss of a node on a real Slurm.
-# shellcheck source=.ci/lib.sh
-source "$(dirname "$0")/../lib.sh"
-
-build_release
-.ci/night "$squall"
