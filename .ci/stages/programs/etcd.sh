@@ -4,8 +4,10 @@
 source "$(dirname "$0")/../../binary-examples.sh"
 
 fetch_etcd
-enter_examples
-PATH=$SQUALL_ETCD_35:$PATH
+build_release
+mkdir "$work/user" && cd "$work/user"
+PATH=$(dirname "$squall"):$SQUALL_ETCD_35:$PATH
+squall examples
 etcd=(--system systems/etcd.yaml)
 
 squall sweep scenarios/binaries/smoke.yaml --system systems/etcd.yaml --count 4

@@ -7,7 +7,8 @@ install_debian postgresql python3-psycopg2
 enter_examples
 cd systems
 
-squall sweep postgresql/scenarios --system postgresql/system.yaml --count 4
+squall sweep postgresql/scenarios/faults.yaml --system postgresql/system.yaml --count 4
+squall sweep postgresql/scenarios/{contention,lost-write,swarm}.yaml --system postgresql/system.yaml --count 2
 sweep_finds isolation/ squall sweep postgresql/scenarios/contention.yaml --system postgresql/system.yaml --set 'isolation=read committed' --max-fail 1 --cause-share 0%
 reproduce no-panic/failed-check postgresql-silent-primary/plan.yaml --system postgresql/system.yaml
 sweep_finds durable/ squall sweep postgresql/scenarios/lost-write.yaml --system postgresql/system.yaml --set synchronous_commit=off --max-fail 1

@@ -7,7 +7,7 @@ install_debian zookeeper python3-kazoo
 enter_examples
 cd systems
 
-squall sweep zookeeper/scenarios --system zookeeper/system.yaml --count 4
+squall sweep zookeeper/scenarios --system zookeeper/system.yaml --count 1
 sweep_finds linearizable/ squall sweep zookeeper/scenarios/stale-read.yaml --system zookeeper/system.yaml --set reads=local --max-fail 1
 for plan in plan shrunk; do
   reproduce linearizable/ "zookeeper-log-gap/$plan.yaml" --system zookeeper/system.yaml

@@ -19,7 +19,6 @@ const OTHER_INDEXES: &[&str] = &[
     "docs/internals.md",
     "docs/library/README.md",
     "docs/reference/scenario/README.md",
-    "docs/reference/tables.md",
 ];
 
 fn is_page(path: &str) -> bool {

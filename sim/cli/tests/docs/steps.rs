@@ -7,13 +7,14 @@
 //! * A block with `title="PATH"` in its info string is written to that path, relative to the
 //!   shell's current directory.
 //! * A `console` block after the line `<!-- run by: .ci/stages/NAME.sh -->` is not run. That script
-//!   must contain its commands.
+//!   must contain its commands. The line may also name the directory of a slow stage.
 //! * No other block may contain commands.
 
 use super::{
     markdown::{Block, Page},
     repository::{Problem, Repository, assert_none, assert_reported},
 };
+use std::path::Path;
 
 const SHELL_LANGUAGES: &[&str] = &[
     "sh",
@@ -155,12 +156,13 @@ fn check_delegated(repository: &Repository, page: &Page) -> Vec<Problem> {
         let Some(script) = &block.run_by else {
             continue;
         };
-        let is_stage = script.starts_with(".ci/stages/") && repository.has_file(script);
-        let code = if is_stage {
-            normalize(&repository.read(script))
-        } else {
-            String::new()
-        };
+        let parts = repository
+            .files()
+            .filter(|file| file.starts_with(".ci/stages/") && Path::new(file).starts_with(script));
+        let code: Vec<String> = parts
+            .map(|part| normalize(&repository.read(part)))
+            .collect();
+        let is_stage = !code.is_empty();
         for invocation in invocations(block) {
             let command = normalize(&invocation.source);
             if !is_stage {
@@ -169,7 +171,7 @@ fn check_delegated(repository: &Repository, page: &Page) -> Vec<Problem> {
                     invocation.line,
                     format!("run by: {script} is not a CI stage: {command}"),
                 ));
-            } else if !code.contains(&command) {
+            } else if !code.iter().any(|part| part.contains(&command)) {
                 problems.push(Problem::new(
                     &page.path,
                     invocation.line,
@@ -255,13 +257,16 @@ fn untested_commands_and_malformed_blocks_are_reported() {
 fn a_delegated_command_that_its_stage_does_not_run_is_reported() {
     let page = "<!-- run by: .ci/stages/a.sh -->\n```console\n\
          $ cargo test \\\n    --locked  # exits 1\n$ cargo doc\n```\n\n\
-         <!-- run by: .ci/stages/b.sh -->\n```console\n$ cargo test\n```\n";
+         <!-- run by: .ci/stages/b.sh -->\n```console\n$ cargo test\n```\n\n\
+         <!-- run by: .ci/stages/c -->\n```console\n$ cargo fmt\n$ cargo fix\n$ cargo test\n```\n";
     let dir = tempfile::tempdir().unwrap();
     let repository = Repository::create(
         dir.path(),
         &[
             ("p.md", page),
             (".ci/stages/a.sh", "cargo test --locked\n# cargo doc\n"),
+            (".ci/stages/c/one.sh", "cargo fmt\n"),
+            (".ci/stages/c/two.sh", "cargo fix\n"),
         ],
     );
     let page = repository.page("p.md");
@@ -271,6 +276,7 @@ fn a_delegated_command_that_its_stage_does_not_run_is_reported() {
         &[
             "p.md:5: run by: .ci/stages/a.sh does not contain: cargo doc",
             "p.md:10: run by: .ci/stages/b.sh is not a CI stage",
+            "p.md:17: run by: .ci/stages/c does not contain: cargo test",
         ],
     );
 }
