@@ -15,8 +15,8 @@ pub use crate::{
     loss::{Loss, LossRun, LossStep, list_nodes},
     notice::{ExitDetails, Notice, assertions, exit_details, incidents, resent, stalls},
     places::{
-        EXIT_PLACE, Hold, Place, PlaceProfile, REPLY_PLACE, Sharing, TIMER_PLACE, USUAL_STALL_MAX,
-        is_event_place,
+        EXIT_PLACE, Hold, PlaceProfile, REPLY_PLACE, ReachedPlace, Sharing, TIMER_PLACE,
+        USUAL_STALL_MAX, is_event_place,
     },
     resend::{Agreement, Answer, Comparison, ResendRecord, Status, StoreCount},
     view::{attach, attachment, exit_details_in, inherit},

@@ -35,7 +35,7 @@ pub enum Sharing {
 
 /// A place that a run has reached.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Place {
+pub struct ReachedPlace {
     /// A function and a number, as in `main.put#3`, or a file and a line of interpreted code.
     pub name: String,
     /// The number of arrivals that were counted.
@@ -54,7 +54,7 @@ pub struct Place {
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct PlaceProfile {
     /// The places, in the order of their first arrivals.
-    pub places: Vec<Place>,
+    pub places: Vec<ReachedPlace>,
     /// True if the program's own code had several threads or goroutines.
     pub is_concurrent: bool,
     /// True if an interpreter has reported places.

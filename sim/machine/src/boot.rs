@@ -1,7 +1,7 @@
 //! The state of one boot of a host, shared between the host and its process.
 
 use crate::{
-    call_state::Hold, contacts::ContactLog, process_table::ProcessTable, signal_state::Signals,
+    call_state::CallWait, contacts::ContactLog, process_table::ProcessTable, signal_state::Signals,
 };
 use squall_history::SeededStream;
 use std::{
@@ -48,7 +48,7 @@ pub(crate) struct Boot {
     pub(crate) programs: AtomicU32,
     pub(crate) process_table: OnceLock<Box<dyn ProcessTable>>,
     pub(crate) contacts: ContactLog,
-    pub(crate) hold: Hold,
+    pub(crate) call_wait: CallWait,
     /// True once a disk of another host has lost power while the process had a file open there.
     is_evicted: AtomicBool,
     eviction_waker: Mutex<Option<Waker>>,
@@ -70,7 +70,7 @@ impl Boot {
             programs: AtomicU32::new(0),
             process_table: OnceLock::new(),
             contacts: ContactLog::default(),
-            hold: Hold::default(),
+            call_wait: CallWait::default(),
             is_evicted: AtomicBool::new(false),
             eviction_waker: Mutex::new(None),
             alive: AtomicBool::new(true),

@@ -34,7 +34,7 @@ pub trait CallObserver: Send + Sync {
 
 /// The state of a process that waits for the faults of a call.
 #[derive(Default)]
-pub(crate) struct Hold {
+pub(crate) struct CallWait {
     pub(crate) is_active: AtomicBool,
     pub(crate) waiters: spin::Mutex<Vec<Waker>>,
 }

@@ -32,8 +32,8 @@ impl Machine {
     /// Lets the process on a host continue, if it is held at a call.
     pub fn release(&self, host: HostId) {
         let boot = self.lock().1.hosts[host.0].boot.clone();
-        if let Some(boot) = boot.filter(|boot| boot.hold.is_active.swap(false, Relaxed)) {
-            let waiters = std::mem::take(&mut *boot.hold.waiters.lock());
+        if let Some(boot) = boot.filter(|boot| boot.call_wait.is_active.swap(false, Relaxed)) {
+            let waiters = std::mem::take(&mut *boot.call_wait.waiters.lock());
             waiters.into_iter().for_each(Waker::wake);
             self.resume(host);
         }
@@ -110,7 +110,7 @@ impl Process {
             && self.is_alive()
             && observer.observe(node, side, call)
         {
-            self.hold();
+            self.begin_call_wait();
         }
     }
 
@@ -132,7 +132,7 @@ impl Process {
                 .get()
                 .is_some_and(|it| it.reach(host, message))
         {
-            self.hold();
+            self.begin_call_wait();
         }
     }
 
@@ -160,8 +160,8 @@ impl Process {
         }
     }
 
-    fn hold(&self) {
-        if !self.boot.hold.is_active.swap(true, Relaxed) {
+    fn begin_call_wait(&self) {
+        if !self.boot.call_wait.is_active.swap(true, Relaxed) {
             self.machine().finish_blocking_syncs(HostId(self.host));
             self.machine().suspend(HostId(self.host));
         }
@@ -180,7 +180,7 @@ impl Process {
     /// yield, and no other is polled.
     #[inline]
     pub fn is_held(&self) -> bool {
-        self.boot.hold.is_active.load(Relaxed)
+        self.boot.call_wait.is_active.load(Relaxed)
     }
 
     /// Completes once the process is not [held](Self::is_held).
@@ -189,7 +189,7 @@ impl Process {
         if !self.is_held() {
             return Poll::Ready(());
         }
-        self.boot.hold.waiters.lock().push(cx.waker().clone());
+        self.boot.call_wait.waiters.lock().push(cx.waker().clone());
         Poll::Pending
     }
 }

@@ -5,7 +5,7 @@ use crate::{
     coverage::assessment::Standing,
     plain::{count, flat},
     remarks::Remark,
-    tally::Tally,
+    tally::ScenarioTally,
 };
 use squall_collections::internal::{Collect, DynSort};
 
@@ -59,7 +59,8 @@ impl Sweep {
         let causes = findings.filter_map(|it| it.cause.as_ref());
         // Integers make the sum independent of the order of the runs.
         let causes_s = causes.map(|it| (it.cpu_s * 1e3) as u64).sum::<u64>() as f64 / 1e3;
-        let cpu = self.tallies().map(Tally::cpu_s).sum::<f64>() + self.shrinking_cpu_s + causes_s;
+        let cpu =
+            self.tallies().map(ScenarioTally::cpu_s).sum::<f64>() + self.shrinking_cpu_s + causes_s;
         let share = match causes_s > 0.0 {
             true => format!(", {causes_s:.1} of them to find causes"),
             false => String::new(),
@@ -111,7 +112,7 @@ impl Sweep {
     /// Returns whether runs other than those of canaries were made, and none of them passed.
     pub(crate) fn no_run_passed(&self) -> bool {
         let tallies = || self.tallies().filter(|it| it.non_canary_runs > 0);
-        let mut runs = tallies().flat_map(Tally::runs);
+        let mut runs = tallies().flat_map(ScenarioTally::runs);
         tallies().next().is_some()
             && !runs.any(|(_, it)| it.test_result == TestResult::Met && !it.is_empty)
     }

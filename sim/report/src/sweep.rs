@@ -10,7 +10,7 @@ use crate::{
     lines::Lines,
     result::{FindingClass, RunFinding, RunResult},
     seed::Seed,
-    tally::{Frequency, FullRun, Tally, list_systems, slot},
+    tally::{Frequency, FullRun, ScenarioTally, list_systems, slot},
 };
 use serde::{Deserialize, Serialize};
 use sha2::{Digest, Sha256};
@@ -46,7 +46,7 @@ pub struct Sweep {
     /// The selected scenarios, in order.
     pub selected: Vec<SelectedScenario>,
     /// The aggregated runs, by scenario name.
-    tallies: BTreeMap<String, Tally>,
+    tallies: BTreeMap<String, ScenarioTally>,
     /// The failures that do not fail the sweep.
     pub(crate) known: KnownFailures,
     /// The assertions of all runs.
@@ -246,7 +246,7 @@ impl Sweep {
 
     /// Returns the number of runs that [tested nothing](Record::is_empty_run).
     pub fn empty_runs(&self) -> usize {
-        self.tallies().map(Tally::empty_runs).sum()
+        self.tallies().map(ScenarioTally::empty_runs).sum()
     }
 
     /// Returns one of the runs that tested nothing.
@@ -257,7 +257,7 @@ impl Sweep {
 
     /// Returns the number of runs that failed only in known ways.
     pub fn known_runs(&self) -> usize {
-        self.tallies().map(Tally::known_runs).sum()
+        self.tallies().map(ScenarioTally::known_runs).sum()
     }
 
     /// Returns the record of a run that fails the sweep, filed under its first new violation.
@@ -340,18 +340,19 @@ impl Sweep {
     }
 
     /// Returns the aggregated runs of a scenario.
-    pub(crate) fn tally(&self, scenario: &str) -> &Tally {
-        static NONE: std::sync::LazyLock<Tally> = std::sync::LazyLock::new(Tally::default);
+    pub(crate) fn tally(&self, scenario: &str) -> &ScenarioTally {
+        static NONE: std::sync::LazyLock<ScenarioTally> =
+            std::sync::LazyLock::new(ScenarioTally::default);
         self.tallies.get(scenario).unwrap_or(&NONE)
     }
 
-    pub(crate) fn tallies(&self) -> impl Iterator<Item = &Tally> + Clone {
+    pub(crate) fn tallies(&self) -> impl Iterator<Item = &ScenarioTally> + Clone {
         self.tallies.values()
     }
 
     /// Returns the total number of runs.
     pub fn runs(&self) -> usize {
-        self.tallies().map(Tally::len).sum()
+        self.tallies().map(ScenarioTally::len).sum()
     }
 
     /// Returns the number of runs of `scenario`.
@@ -469,7 +470,7 @@ impl Sweep {
     /// Returns two labelled maps of run counts. `faults` counts the runs in which each fault kind
     /// took effect, and `events` counts the runs in which each event occurred.
     pub fn coverage(&self) -> [(&'static str, BTreeMap<&str, usize>); 2] {
-        let runs = |of: fn(&Tally) -> &BTreeMap<String, Frequency>| {
+        let runs = |of: fn(&ScenarioTally) -> &BTreeMap<String, Frequency>| {
             let mut all = BTreeMap::new();
             for (name, seen) in self.tallies().flat_map(of) {
                 *all.entry(name.as_str()).or_default() += seen.runs as usize;

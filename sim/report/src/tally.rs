@@ -137,7 +137,7 @@ impl Reach {
 
 /// The aggregated runs of one scenario.
 #[derive(Clone, Debug, Default)]
-pub(crate) struct Tally {
+pub(crate) struct ScenarioTally {
     runs: BTreeMap<Seed, RunSummary>,
     /// The full records of the runs that failed or found a canary's planted bug.
     full_records: BTreeMap<Seed, FullRun>,
@@ -225,7 +225,7 @@ pub(crate) fn list_systems<'t>(
     })
 }
 
-impl Tally {
+impl ScenarioTally {
     /// Adds a run. `matches` is empty unless the run failed only in known ways.
     pub(crate) fn add(&mut self, record: RunResult, matches: Vec<Match>) -> AddResult {
         let seed = Seed::of(&record.seed);

@@ -94,19 +94,19 @@ pub(crate) const RESPONSE_DRAIN_MAX: Duration = Duration::from_secs(2);
 /// since values that vary belong in `details`.
 pub(crate) const ASSERTIONS_MAX: usize = 50_000;
 
-// Holding faults back while the service looks stuck
+// Suspending the plan while the service looks stuck
 
-/// The number of consecutive failed writes that is suspicious. One failed command is too. Faults
-/// are then held, because a restart could hide that the service is stuck.
+/// The number of consecutive failed writes that is suspicious. One failed command is too. The plan
+/// is then suspended, because a restart could hide that the service is stuck.
 pub(crate) const STUCK_FAILURES_MIN: usize = 3;
 
 /// The number of failovers for which a fault that an event triggers may strike at a recovery. A
 /// fault with a fixed time gets one.
 pub(crate) const AIMED_FAILOVERS: u32 = 3;
 
-/// The time without a failed write after which a hold ends, because the clients have stopped
-/// writing.
-pub(crate) const HOLD_SILENCE_MAX: Duration = Duration::from_secs(5);
+/// The time without a failed write after which a suspension of the plan ends, because the clients
+/// have stopped writing.
+pub(crate) const SUSPENSION_SILENCE_MAX: Duration = Duration::from_secs(5);
 
 // Exits and restarts
 

@@ -51,7 +51,7 @@ static ERROR_LEVEL: LazyLock<Regex> = LazyLock::new(|| {
 
 /// The reason why a program exited, as far as its output shows.
 #[derive(Debug, PartialEq, Eq)]
-pub(crate) enum Cause {
+pub(crate) enum ExitReason {
     /// The program panicked or crashed.
     Panic(String),
     /// An uncaught exception ended the program.
@@ -198,14 +198,14 @@ impl OutputSummary {
     }
 
     /// Returns the reason for `exit`, without the text that differs between occurrences.
-    pub(crate) fn cause(&self, exit: Exit) -> Cause {
+    pub(crate) fn cause(&self, exit: Exit) -> ExitReason {
         if let Some(message) = &self.panic {
-            return Cause::Panic(generalize(message));
+            return ExitReason::Panic(generalize(message));
         }
         if let (Some(message), None, Exit::Code(1..)) =
             (self.exceptions.uncaught(), &self.fatal, exit)
         {
-            return Cause::Exception(generalize(message));
+            return ExitReason::Exception(generalize(message));
         }
         // Programs often log their shutdown after the error that caused it.
         let recent = || self.first.iter().chain(&self.last).rev().take(LINES_SHOWN);
@@ -220,10 +220,10 @@ impl OutputSummary {
         };
         let is_crash = |signal| CRASH_SIGNALS.iter().any(|it| it.0 == signal);
         match exit {
-            Exit::Signal(signal) if is_crash(signal) => Cause::Panic(message),
+            Exit::Signal(signal) if is_crash(signal) => ExitReason::Panic(message),
             // A shell reports the signal that ended its command as 128 plus the signal's number.
-            Exit::Code(code @ 128..) if is_crash(code - 128) => Cause::Panic(message),
-            _ => Cause::Error(message),
+            Exit::Code(code @ 128..) if is_crash(code - 128) => ExitReason::Panic(message),
+            _ => ExitReason::Error(message),
         }
     }
 }
@@ -303,8 +303,8 @@ mod tests {
 
     #[test]
     fn extracts_the_cause_of_an_exit() {
-        let panic = |text: &str| Cause::Panic(text.to_string());
-        let error = |text: &str| Cause::Error(text.to_string());
+        let panic = |text: &str| ExitReason::Panic(text.to_string());
+        let error = |text: &str| ExitReason::Error(text.to_string());
         for (lines, exit, expected) in [
             (
                 "started\npanic: page 0xc000123 of 8e9e05c52164694d is free\n\ngoroutine 1:",
@@ -339,7 +339,7 @@ mod tests {
             (
                 "Traceback (most recent call last):\n  File \"a.py\"\nKeyError: 1",
                 Exit::Code(1),
-                Cause::Exception("KeyError: 1".to_string()),
+                ExitReason::Exception("KeyError: 1".to_string()),
             ),
             (
                 "",

@@ -5,7 +5,7 @@ use crate::{
     RunStatus, SelectedScenario, Sweep,
     plain::{count, flat},
     result::RunResult,
-    tally::Tally,
+    tally::ScenarioTally,
     thresholds::{
         EMPTY_RUNS_PER_TESTED, SEEDS_FOR_SOMETIMES, SWARM_RUNS_FOR_SOMETIMES, SWARM_RUNS_PER_KIND,
         UNSUCCESSFUL_OPS_MIN,
@@ -89,7 +89,7 @@ impl Assessment<'_> {
 struct Assessor<'s, 'l> {
     sweep: &'s Sweep,
     selected: &'s SelectedScenario,
-    tally: &'s Tally,
+    tally: &'s ScenarioTally,
     runs: usize,
     list: &'l mut Vec<Assessment<'s>>,
 }

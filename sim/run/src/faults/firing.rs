@@ -17,10 +17,10 @@ use crate::{
         interpreter::Interpreter,
         lasting_faults::LastingFaults,
         message_faults::{MESSAGE_MATCHED, MessageFaults},
-        overlap::{FaultHolds, Firing, stopped_party},
+        overlap::{Firing, Overlaps, stopped_party},
         preemptions::PreemptedNode,
         process_faults::ProcessFaults,
-        progress_gate::{Admission, HOLD_STEP, ProgressGate},
+        progress_gate::{Admission, ProgressGate, SUSPENSION_STEP},
         unseen::{RESPONSES_ARRIVED, UnseenRestart, UnseenRestarts},
     },
     phases::test_program::TEST_ENDED,
@@ -50,7 +50,7 @@ pub(crate) struct Faults<'r> {
     /// The nodes or clients that each named fault targeted, keyed by the name in the fault's `as:`
     /// key.
     bound: BTreeMap<String, Vec<Party>>,
-    holds: FaultHolds,
+    overlaps: Overlaps,
     graces: GracePeriods,
     lasting: LastingFaults,
     processes: ProcessFaults,
@@ -73,7 +73,7 @@ impl<'r> Faults<'r> {
             agenda: Agenda::new(context.plan.planned_faults()),
             unseen: UnseenRestarts::new(context),
             bound: BTreeMap::new(),
-            holds: FaultHolds::default(),
+            overlaps: Overlaps::default(),
             graces: GracePeriods::default(),
             lasting: LastingFaults::default(),
             processes: ProcessFaults::default(),
@@ -153,8 +153,8 @@ impl<'r> Faults<'r> {
             let due = self.agenda.due_fault(context.now());
             let may_wait = next >= end || due.is_some_and(|it| it.fault.unseen().is_none());
             if may_wait && self.awaits_service() {
-                context.suspend_schedule(HOLD_STEP);
-                self.agenda.suspend(HOLD_STEP);
+                context.suspend_schedule(SUSPENSION_STEP);
+                self.agenda.suspend(SUSPENSION_STEP);
                 continue;
             }
             if next >= end {
@@ -166,9 +166,9 @@ impl<'r> Faults<'r> {
             }
             let (due, is_disturbed) = (self.agenda.due_fault(context.now()), self.is_disturbed());
             match due.map(|it| self.gate.admit(it, is_disturbed)) {
-                Some(Admission::Hold) => {
-                    context.suspend_schedule(HOLD_STEP);
-                    self.agenda.suspend(HOLD_STEP);
+                Some(Admission::Suspend) => {
+                    context.suspend_schedule(SUSPENSION_STEP);
+                    self.agenda.suspend(SUSPENSION_STEP);
                     continue;
                 }
                 Some(Admission::Abandon) => {
@@ -215,9 +215,9 @@ impl<'r> Faults<'r> {
             || (membership.members().into_iter()).any(|it| membership.is_starting(it));
         unseen.is_awaiting_responses()
             && commands.may_send()
-            && (unseen.is_held() || (!is_disturbed && (commands.is_failing() || is_starting())))
+            && (unseen.has_waited() || (!is_disturbed && (commands.is_failing() || is_starting())))
             && self.gate.can_recover()
-            && unseen.hold()
+            && unseen.keep_waiting()
     }
 
     /// Returns whether a fault or a trial may explain a lack of progress.
@@ -335,7 +335,7 @@ impl<'r> Faults<'r> {
             }
         }
         self.end_message_faults(|_, _| true);
-        self.holds = FaultHolds::default();
+        self.overlaps = Overlaps::default();
         for (fault, effect) in self.lasting.take() {
             self.interpreter.perform(&fault, effect);
         }
@@ -420,14 +420,14 @@ impl<'r> Faults<'r> {
         if let (Some(true), Some(Party::Node(node))) = (rolling, stopped_party(&effect)) {
             self.interpreter.membership.state(node).is_upgraded = true;
         }
-        if !self.holds.should_apply(firing, &effect, incarnation) {
+        if !self.overlaps.should_apply(firing, &effect, incarnation) {
             return;
         }
         if let Effect::Stop { node, .. } = effect {
             self.graces.begin(self.interpreter, firing, node);
         }
         if let Some(result) = self.interpreter.perform(fault, effect.clone()) {
-            self.holds
+            self.overlaps
                 .record(firing, &effect, result, incarnation, boots);
             if self.interpreter.clients.commands.is_some() {
                 self.lasting.record(fault, &effect, result);
@@ -533,7 +533,7 @@ impl<'r> Faults<'r> {
             };
             if let Some(later) = later {
                 let firing = self.next_firing();
-                // The machine has already paused or killed the process, so only record the hold.
+                // The machine has already paused or killed the process, so only record that.
                 let incarnation = context.machine.incarnation(hit.host);
                 let done = match effect {
                     Effect::Resume { party } => Effect::Pause { party },
@@ -542,7 +542,7 @@ impl<'r> Faults<'r> {
                         power_loss: None,
                     },
                 };
-                self.holds
+                self.overlaps
                     .record(firing, &done, EffectResult::Started, incarnation, true);
                 self.agenda
                     .schedule(now + later, Action::FollowUp(firing, hit.fault, effect));

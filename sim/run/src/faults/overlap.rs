@@ -32,7 +32,7 @@ pub(crate) fn started_party(effect: &Effect) -> Option<Party> {
 /// Tracks which occurrences of faults are keeping each node or client down or paused, or have sent
 /// it a termination signal.
 #[derive(Default)]
-pub(crate) struct FaultHolds {
+pub(crate) struct Overlaps {
     /// The nodes and clients that are down, each with the occurrences of faults that stopped it and
     /// will restart it.
     down: BTreeMap<Party, BTreeSet<Firing>>,
@@ -48,7 +48,7 @@ pub(crate) struct FaultHolds {
     skipped: Vec<(Firing, Effect)>,
 }
 
-impl FaultHolds {
+impl Overlaps {
     /// Records that `firing`, one occurrence of a fault, applied `effect`. `incarnation` is the
     /// boot count of the target's process, if the target had one. `boots` is true if the same fault
     /// restarts the target later.
@@ -153,29 +153,29 @@ mod tests {
 
     #[test]
     fn node_stays_down_until_last_fault_ends() {
-        let mut holds = FaultHolds::default();
-        holds.record(ONE, &KILL, EffectResult::Started, Some(1), true);
-        holds.record(TWO, &KILL, EffectResult::NoTarget, None, true);
+        let mut overlaps = Overlaps::default();
+        overlaps.record(ONE, &KILL, EffectResult::Started, Some(1), true);
+        overlaps.record(TWO, &KILL, EffectResult::NoTarget, None, true);
         assert!(
-            !holds.should_apply(TWO, &BOOT, None),
+            !overlaps.should_apply(TWO, &BOOT, None),
             "the first fault keeps the node down"
         );
-        assert!(holds.should_apply(ONE, &BOOT, None));
-        holds.record(ONE, &KILL, EffectResult::Started, Some(2), true);
-        holds.record(
+        assert!(overlaps.should_apply(ONE, &BOOT, None));
+        overlaps.record(ONE, &KILL, EffectResult::Started, Some(2), true);
+        overlaps.record(
             TWO,
             &Effect::Wipe { node: N1 },
             EffectResult::Started,
             None,
             true,
         );
-        assert!(!holds.should_apply(ONE, &BOOT, None));
-        assert!(holds.should_apply(TWO, &BOOT, None));
+        assert!(!overlaps.should_apply(ONE, &BOOT, None));
+        assert!(overlaps.should_apply(TWO, &BOOT, None));
     }
 
     #[test]
     fn client_stays_down_until_last_fault_ends() {
-        let (mut holds, client) = (FaultHolds::default(), ClientId(1));
+        let (mut overlaps, client) = (Overlaps::default(), ClientId(1));
         let (end, start) = (
             Effect::EndClient {
                 client,
@@ -183,87 +183,87 @@ mod tests {
             },
             Effect::StartClient { client },
         );
-        holds.record(ONE, &end, EffectResult::Started, None, true);
-        holds.record(TWO, &end, EffectResult::NoTarget, None, true);
-        assert!(!holds.should_apply(TWO, &start, None));
-        assert!(holds.should_apply(ONE, &start, None));
+        overlaps.record(ONE, &end, EffectResult::Started, None, true);
+        overlaps.record(TWO, &end, EffectResult::NoTarget, None, true);
+        assert!(!overlaps.should_apply(TWO, &start, None));
+        assert!(overlaps.should_apply(ONE, &start, None));
     }
 
     #[test]
     fn any_fault_may_boot_node_without_scheduled_restart() {
-        let mut holds = FaultHolds::default();
-        holds.record(ONE, &KILL, EffectResult::Started, Some(1), false);
-        assert!(holds.should_apply(TWO, &BOOT, None));
+        let mut overlaps = Overlaps::default();
+        overlaps.record(ONE, &KILL, EffectResult::Started, Some(1), false);
+        assert!(overlaps.should_apply(TWO, &BOOT, None));
     }
 
     #[test]
     fn resume_applies_only_to_its_own_pause() {
-        let mut holds = FaultHolds::default();
-        holds.record(ONE, &PAUSE, EffectResult::NoTarget, None, false);
-        holds.record(TWO, &PAUSE, EffectResult::Started, Some(1), false);
+        let mut overlaps = Overlaps::default();
+        overlaps.record(ONE, &PAUSE, EffectResult::NoTarget, None, false);
+        overlaps.record(TWO, &PAUSE, EffectResult::Started, Some(1), false);
         assert!(
-            !holds.should_apply(ONE, &RESUME, Some(1)),
+            !overlaps.should_apply(ONE, &RESUME, Some(1)),
             "the pause never started"
         );
-        assert!(holds.should_apply(TWO, &RESUME, Some(1)));
-        holds.record(TWO, &PAUSE, EffectResult::Started, Some(1), false);
+        assert!(overlaps.should_apply(TWO, &RESUME, Some(1)));
+        overlaps.record(TWO, &PAUSE, EffectResult::Started, Some(1), false);
         assert!(
-            !holds.should_apply(TWO, &RESUME, Some(2)),
+            !overlaps.should_apply(TWO, &RESUME, Some(2)),
             "the paused process is dead"
         );
         assert!(
-            !holds.should_apply(TWO, &RESUME, Some(1)),
+            !overlaps.should_apply(TWO, &RESUME, Some(1)),
             "the pause is already over"
         );
     }
 
     #[test]
     fn signalled_process_is_killed_after_grace_unless_it_exited() {
-        let mut holds = FaultHolds::default();
+        let mut overlaps = Overlaps::default();
         let stop = Effect::Stop {
             node: N1,
             signal: Signal::Terminate,
         };
-        holds.record(ONE, &stop, EffectResult::Started, Some(1), true);
+        overlaps.record(ONE, &stop, EffectResult::Started, Some(1), true);
         assert!(
-            holds.should_apply(ONE, &KILL, Some(1)),
+            overlaps.should_apply(ONE, &KILL, Some(1)),
             "the process is still running"
         );
-        holds.record(ONE, &KILL, EffectResult::Started, Some(1), true);
-        assert!(holds.should_apply(ONE, &BOOT, None));
-        holds.record(ONE, &stop, EffectResult::Started, Some(2), false);
+        overlaps.record(ONE, &KILL, EffectResult::Started, Some(1), true);
+        assert!(overlaps.should_apply(ONE, &BOOT, None));
+        overlaps.record(ONE, &stop, EffectResult::Started, Some(2), false);
         assert!(
-            !holds.should_apply(ONE, &KILL, Some(3)),
+            !overlaps.should_apply(ONE, &KILL, Some(3)),
             "the process exited and was restarted"
         );
-        holds.record(ONE, &stop, EffectResult::NoTarget, None, false);
+        overlaps.record(ONE, &stop, EffectResult::NoTarget, None, false);
         assert!(
-            !holds.should_apply(ONE, &KILL, None),
+            !overlaps.should_apply(ONE, &KILL, None),
             "the node was already down"
         );
         assert!(
-            holds.should_apply(TWO, &KILL, Some(3)),
+            overlaps.should_apply(TWO, &KILL, Some(3)),
             "this kill belongs to another fault"
         );
     }
 
     #[test]
     fn spared_disk_fault_is_not_reverted() {
-        let mut holds = FaultHolds::default();
+        let mut overlaps = Overlaps::default();
         let change = DiskChange::Full { leaves: 0 };
         let end = Effect::RestoreDisk {
             node: N1,
             change: change.clone(),
         };
-        holds.record(
+        overlaps.record(
             ONE,
             &Effect::DegradeDisk { node: N1, change },
             EffectResult::Spared,
             Some(1),
             false,
         );
-        assert!(holds.should_apply(TWO, &end, Some(1)));
-        assert!(!holds.should_apply(ONE, &end, Some(1)));
-        assert!(holds.should_apply(ONE, &end, Some(1)));
+        assert!(overlaps.should_apply(TWO, &end, Some(1)));
+        assert!(!overlaps.should_apply(ONE, &end, Some(1)));
+        assert!(overlaps.should_apply(ONE, &end, Some(1)));
     }
 }

@@ -81,7 +81,7 @@ pub(crate) struct UnseenRestarts<'r> {
     /// The number of restarts that have frozen the commands.
     count: usize,
     /// The time since which the plan has been waiting for the responses of the first restart.
-    held: Option<SimTime>,
+    waits_since: Option<SimTime>,
 }
 
 impl<'r> UnseenRestarts<'r> {
@@ -93,7 +93,7 @@ impl<'r> UnseenRestarts<'r> {
             queue: VecDeque::new(),
             stage: Stage::AwaitingResponses,
             count: 0,
-            held: None,
+            waits_since: None,
         })
     }
 
@@ -107,7 +107,10 @@ impl<'r> UnseenRestarts<'r> {
     fn await_responses(&mut self) {
         self.stage = Stage::AwaitingResponses;
         let has_next = !self.queue.is_empty();
-        self.held = self.held.filter(|_| has_next).map(|_| self.context.now());
+        self.waits_since = self
+            .waits_since
+            .filter(|_| has_next)
+            .map(|_| self.context.now());
         let Some(next) = self.queue.front() else {
             return;
         };
@@ -120,20 +123,21 @@ impl<'r> UnseenRestarts<'r> {
     }
 
     /// Returns whether the plan has already waited for the restarts that are due.
-    pub(crate) fn is_held(&self) -> bool {
-        self.held.is_some()
+    pub(crate) fn has_waited(&self) -> bool {
+        self.waits_since.is_some()
     }
 
     /// Returns whether the plan may wait longer for the responses. If a recovery would have ended by
     /// now, this skips the restarts, which could hide a service that is stuck.
-    pub(crate) fn hold(&mut self) -> bool {
+    pub(crate) fn keep_waiting(&mut self) -> bool {
         let (plan, now) = (&self.context.plan, self.context.now());
-        let deadline = *self.held.get_or_insert(now) + plan.liveness.within + plan.overtime();
+        let deadline =
+            *self.waits_since.get_or_insert(now) + plan.liveness.within + plan.overtime();
         if now < deadline || !self.context.machine.cancel_freeze() {
             return true;
         }
         self.skip_from(0);
-        self.held = None;
+        self.waits_since = None;
         false
     }
 

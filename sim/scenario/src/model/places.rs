@@ -5,7 +5,7 @@ use squall_collections::internal::Collect;
 use squall_history::{
     Entry, SeededStream,
     internal::{
-        EXIT_PLACE, Hold, Notice, Place, PlaceProfile, REPLY_PLACE, Sharing, TIMER_PLACE,
+        EXIT_PLACE, Hold, Notice, PlaceProfile, REPLY_PLACE, ReachedPlace, Sharing, TIMER_PLACE,
         USUAL_STALL_MAX, is_event_place, stalls,
     },
     stream,
@@ -42,7 +42,7 @@ pub struct Places {
 }
 
 /// Returns the percentage of the choices that go to all places like this one.
-fn share(place: &Place) -> u64 {
+fn share(place: &ReachedPlace) -> u64 {
     match (place.sharing, place.is_library) {
         (Sharing::Contended, false) => 55,
         (Sharing::Contended, true) => 20,
@@ -91,7 +91,7 @@ impl Places {
                 own.places.push(place);
                 continue;
             };
-            let known: &mut Place = &mut own.places[index];
+            let known: &mut ReachedPlace = &mut own.places[index];
             known.arrivals = known.arrivals.max(place.arrivals);
             known.sharing = known.sharing.max(place.sharing);
             known.is_hot |= place.is_hot;
@@ -190,7 +190,7 @@ impl Places {
             return self.late.clone();
         }
         let all = &self.profile.places;
-        let is_preferred = |it: &Place| it.is_library == (seed / 4 % 3 == 2);
+        let is_preferred = |it: &ReachedPlace| it.is_library == (seed / 4 % 3 == 2);
         let has_preferred = all.iter().any(is_preferred);
         let choice = Vec::from_iter(all.iter().filter(|it| !has_preferred || is_preferred(it)));
         let fraction = (seed / 2).wrapping_mul(GOLDEN_STEP) >> 32;
@@ -250,7 +250,7 @@ impl Places {
     }
 }
 
-fn draw_hold(place: &Place, rng: &mut SeededStream) -> Hold {
+fn draw_hold(place: &ReachedPlace, rng: &mut SeededStream) -> Hold {
     let counted = u64::from(place.arrivals.max(1));
     let arrival = match rng.below(10) {
         0..5 => None,
@@ -275,14 +275,14 @@ mod tests {
     use super::*;
 
     fn places(contended: usize, private: usize) -> Places {
-        let place = |number| Place {
+        let place = |number| ReachedPlace {
             name: format!("f#{number}"),
             arrivals: 2,
             sharing: match number < contended {
                 true => Sharing::Contended,
                 false => Sharing::Private,
             },
-            ..Place::default()
+            ..ReachedPlace::default()
         };
         let mut all = Places::default();
         all.profile.places = (0..contended + private).map(place).collect();

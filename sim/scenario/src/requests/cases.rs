@@ -49,7 +49,7 @@ type Point = (Interruption, u64, bool);
 
 /// One run.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-struct Case {
+struct RequestCase {
     /// The key of its script.
     script: usize,
     /// True if the script's second request is the interrupted one.
@@ -66,7 +66,7 @@ struct Case {
 pub(crate) struct Cases {
     /// The number of all cases. `cases` may have only some.
     pub(crate) total: u64,
-    cases: BTreeMap<u64, Case>,
+    cases: BTreeMap<u64, RequestCase>,
     /// The `resend` sections in YAML, without their interruptions.
     scripts: BTreeMap<usize, String>,
 }
@@ -176,7 +176,7 @@ struct Lister<'s> {
     may_stall: bool,
     within: Duration,
     scripts: BTreeMap<usize, String>,
-    cases: Vec<(Round, Case)>,
+    cases: Vec<(Round, RequestCase)>,
     /// The identities of the pairs so far, with whether they are copies, and both from the suite.
     pairs: BTreeSet<([String; 2], [bool; 2])>,
 }
@@ -195,7 +195,7 @@ impl Lister<'_> {
                 let point = point.map(|(how, call, reads)| (how.name().to_string(), call, reads));
                 (
                     round,
-                    Case {
+                    RequestCase {
                         script: key,
                         is_swapped,
                         is_background: matches!(round, Round::Background | Round::BackgroundKills),

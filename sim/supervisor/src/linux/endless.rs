@@ -17,13 +17,13 @@ const RETURN_WITHIN: Duration = Duration::from_millis(200);
 pub(super) fn examine(k: &mut Kernel, evidence: LoopEvidence) {
     inspect::log_endless(k, DumpReason::Aborted);
     // The loop may wait for a thread that a fault has paused, or whose disk a fault has stalled.
-    let is_held =
+    let is_delayed_by_fault =
         |it: &Thread| it.is_stopped || it.call.as_ref().is_some_and(|it| it.sync.is_some());
     let is_spinning = evidence == LoopEvidence::Spinning;
     if evidence == LoopEvidence::Inconclusive
         || k.output.observer.is_none()
         || (k.commands.is_program_a_test && !is_spinning)
-        || k.threads.iter().any(is_held)
+        || k.threads.iter().any(is_delayed_by_fault)
     {
         return;
     }

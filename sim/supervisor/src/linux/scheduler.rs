@@ -208,7 +208,7 @@ impl Scheduler {
         Ok(())
     }
 
-    /// Lets the current thread run until it is stalled, or has a trap other than a breakpoint.
+    /// Lets the current thread run until it is held, or has a trap other than a breakpoint.
     fn run_past_breakpoints(&mut self) -> Result<(), End> {
         self.kernel.update_breakpoints()?;
         while let Some(turn) = self.begin_turn() {
@@ -233,7 +233,7 @@ impl Scheduler {
     /// Describes the current thread's next turn, or makes it wait if it would enter a known busy wait.
     fn begin_turn(&mut self) -> Option<Turn> {
         let (kernel, mut turn) = (&mut self.kernel, Turn::default());
-        turn.has_stall = kernel.has_stalled_thread();
+        turn.has_stall = kernel.has_held_thread();
         let thread = kernel.thread();
         let (address, (_, [argument, ..])) =
             (thread.traced.instruction_pointer(), thread.traced.call());
@@ -246,7 +246,7 @@ impl Scheduler {
                 kernel.thread().wait =
                     Some(Wait::delay(kernel.clock.after(delay.as_nanos() as u64)));
             }
-            Some(_) => kernel.wait_out_stalls(),
+            Some(_) => kernel.wait_out_holds(),
         }
         None
     }
@@ -316,7 +316,7 @@ impl Scheduler {
         let can_continue = threads.get(*current).is_some_and(Thread::is_runnable);
         let chosen = match runnable.clone().count() {
             0 | 1 => runnable.next(),
-            _ if can_continue && !timing.preempts() => Some(*current),
+            _ if can_continue && !timing.switches() => Some(*current),
             count => runnable.nth(timing.choose(count)),
         };
         *current = chosen.unwrap_or(*current);
@@ -450,7 +450,7 @@ impl Scheduler {
     }
 
     /// Lets the current thread run until its next trap.
-    fn run_thread(&mut self, has_stall: bool) -> Result<Trap, End> {
+    fn run_thread(&mut self, has_hold: bool) -> Result<Trap, End> {
         host_limits::check_file_size()?;
         self.turns += 1;
         if self.turns.is_multiple_of(TURNS_PER_MEASUREMENT) {
@@ -518,7 +518,7 @@ impl Scheduler {
                 thread.call = Some(Call::default());
                 let pause = match has_polled && has_other_threads {
                     true => Some(timing.polling_pause(clock.now())),
-                    false => timing.stall(clock.now()),
+                    false => timing.random_pause(clock.now()),
                 };
                 thread.wait = pause.map(|nanos| Wait::delay(clock.after(nanos)));
                 let (number, _) = thread.traced.call();
@@ -543,7 +543,7 @@ impl Scheduler {
             Trap::HandlerReturned | Trap::SliceEnded(_) => {}
             Trap::Breakpoint(address) => self.kernel.pass_breakpoint(address)?,
             Trap::Edge => self.kernel.pass_edge()?,
-            Trap::Spinning if has_stall => self.kernel.wait_out_stalls(),
+            Trap::Spinning if has_hold => self.kernel.wait_out_holds(),
             Trap::Spinning if thread.yields >= SPINS_MAX => {
                 self.watchdog.note_endless_spin();
                 return Err(End::Stuck(format!(

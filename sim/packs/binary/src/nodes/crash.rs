@@ -1,7 +1,7 @@
 //! Decides from the exit of one process, and from its runtime's report, whether it crashed. Only the
 //! signal and the type of an error classify a crash. Its message does not.
 
-use crate::output::{Cause, OutputSummary, generalize, shorten};
+use crate::output::{ExitReason, OutputSummary, generalize, shorten};
 use regex_lite::Regex;
 use squall_history::internal::{Identity, Subject};
 use squall_supervisor::{Exit, ProcessEnd};
@@ -183,19 +183,21 @@ impl ErrorLog {
                 let (_, name) = SIGNALS.iter().find(|(known, _)| *known == signal)?;
                 let printed = self.lines.back().and_then(|line| ABORT_REASON.find(line));
                 match (cause, printed) {
-                    (Cause::Panic(message), _) if self.summary.has_panicked() => {
+                    (ExitReason::Panic(message), _) if self.summary.has_panicked() => {
                         (Nature::Bug, message)
                     }
                     (_, Some(reason)) => (Nature::Bug, generalize(reason.as_str())),
                     _ => (Nature::Bug, name.to_string()),
                 }
             }
-            (Exit::Code(code), Cause::Panic(message)) if PANIC_CODES.contains(&code) => {
+            (Exit::Code(code), ExitReason::Panic(message)) if PANIC_CODES.contains(&code) => {
                 (Nature::Unhandled, message)
             }
-            (_, Cause::Error(message)) if has_panicked => (Nature::Unhandled, message),
-            (_, Cause::Exception(message)) => (Nature::Unhandled, message),
-            (_, Cause::Panic(message) | Cause::Error(message)) => (Nature::ErrorExit, message),
+            (_, ExitReason::Error(message)) if has_panicked => (Nature::Unhandled, message),
+            (_, ExitReason::Exception(message)) => (Nature::Unhandled, message),
+            (_, ExitReason::Panic(message) | ExitReason::Error(message)) => {
+                (Nature::ErrorExit, message)
+            }
         })
     }
 }

@@ -1,6 +1,6 @@
 //! Decides what a program's exit means for the run.
 
-use crate::{file::Restart, nodes::crash::is_bug, output::Cause};
+use crate::{file::Restart, nodes::crash::is_bug, output::ExitReason};
 
 /// The state of a node at the time when its program exited.
 #[derive(Clone, Copy, Default)]
@@ -50,9 +50,9 @@ pub(crate) enum Conclusion {
     Panic,
 }
 
-pub(crate) fn conclude(cause: &Cause, node: Circumstances) -> Conclusion {
-    let is_panic = matches!(cause, Cause::Panic(_));
-    let is_crash = !matches!(cause, Cause::Error(_));
+pub(crate) fn conclude(cause: &ExitReason, node: Circumstances) -> Conclusion {
+    let is_panic = matches!(cause, ExitReason::Panic(_));
+    let is_crash = !matches!(cause, ExitReason::Error(_));
     // Only `on-exit` declares that exits are by design. The other policies make no failure acceptable.
     let is_accepted = match node.restart {
         Some(Restart::Always) => node.is_success || node.is_explained,
@@ -71,7 +71,7 @@ pub(crate) fn conclude(cause: &Cause, node: Circumstances) -> Conclusion {
         Conclusion::Panic
     } else if node.was_asked_to_stop {
         Conclusion::Expected
-    } else if node.lost_process && !matches!(cause, Cause::Exception(it) if is_bug(it)) {
+    } else if node.lost_process && !matches!(cause, ExitReason::Exception(it) if is_bug(it)) {
         Conclusion::LostProcess
     } else if node.is_joining {
         Conclusion::JoinFailure
@@ -92,7 +92,7 @@ mod tests {
     fn conclusions(change: fn(&mut Circumstances)) -> [Conclusion; 2] {
         let mut node = Circumstances::default();
         change(&mut node);
-        [Cause::Error, Cause::Panic].map(|cause| conclude(&cause(String::new()), node))
+        [ExitReason::Error, ExitReason::Panic].map(|cause| conclude(&cause(String::new()), node))
     }
 
     #[test]
@@ -100,7 +100,7 @@ mod tests {
         let of = |change: fn(&mut Circumstances)| {
             let mut node = Circumstances::default();
             change(&mut node);
-            conclude(&Cause::Exception(String::new()), node)
+            conclude(&ExitReason::Exception(String::new()), node)
         };
         assert_eq!(of(|_| {}), Conclusion::Panic);
         assert_eq!(

@@ -16,7 +16,7 @@ use crate::{
         start_order::{await_dependencies, dependent_role},
         startup,
     },
-    output::{Cause, generalize},
+    output::{ExitReason, generalize},
     suite::{
         test_program::{TestRun, with_output_variable},
         test_selection::{select, with_selection},
@@ -329,7 +329,7 @@ impl Launcher {
             if rejects_data
                 || (kind.is_job
                     && !self.is_calm(lifecycle)
-                    && !matches!(progress.output().cause(exit), Cause::Panic(_)))
+                    && !matches!(progress.output().cause(exit), ExitReason::Panic(_)))
             {
                 lifecycle.restart_soon();
                 return Ok(());
@@ -532,15 +532,18 @@ async fn finish(
         && kind.restart != Restart::Never
         && lifecycle.time_without_faults() >= START_TIMEOUT;
     let nature = match &cause {
-        Cause::Error(_) => Nature::ErrorExit,
-        Cause::Panic(_) if !progress.output().has_panicked() => Nature::Bug,
-        Cause::Panic(message) | Cause::Exception(message) if is_bug(message) => Nature::Bug,
-        Cause::Panic(_) | Cause::Exception(_) => Nature::Unhandled,
+        ExitReason::Error(_) => Nature::ErrorExit,
+        ExitReason::Panic(_) if !progress.output().has_panicked() => Nature::Bug,
+        ExitReason::Panic(message) | ExitReason::Exception(message) if is_bug(message) => {
+            Nature::Bug
+        }
+        ExitReason::Panic(_) | ExitReason::Exception(_) => Nature::Unhandled,
     };
     let function = progress
         .monitor
-        .take_failing_function(matches!(cause, Cause::Panic(_)));
-    let (Cause::Panic(message) | Cause::Exception(message) | Cause::Error(message)) = &cause;
+        .take_failing_function(matches!(cause, ExitReason::Panic(_)));
+    let (ExitReason::Panic(message) | ExitReason::Exception(message) | ExitReason::Error(message)) =
+        &cause;
     let message = match progress.monitor.bind_failure() {
         Some(reason) => format!("{message} ({reason})"),
         None => message.clone(),

@@ -11,7 +11,7 @@ use squall_run::internal::{PanicFate, thread_panic};
 use squall_supervisor::{ProcessEvent, host};
 use std::{collections::BTreeSet, path::Path, sync::LazyLock};
 
-/// The most deaths that are kept of each [`Cause`].
+/// The most deaths that are kept of each [`DeathKind`].
 const DEATHS_MAX: usize = 32;
 
 /// The errors with which containers report a race.
@@ -34,7 +34,7 @@ static PYTEST_WARNING: LazyLock<Regex> =
     LazyLock::new(|| pattern(r"^  \S.*: PytestUnhandledThreadExceptionWarning: (.*)"));
 
 #[derive(Clone, Copy, PartialEq)]
-enum Cause {
+enum DeathKind {
     /// A failed assertion, or an error of the language.
     Bug,
     /// Such a failure in a detached Rust thread of this process. A scope or a pool may pass the panic on.
@@ -45,7 +45,7 @@ enum Cause {
 
 #[derive(Default)]
 pub(crate) struct TestThreads {
-    deaths: Vec<(Cause, DeadThread)>,
+    deaths: Vec<(DeathKind, DeadThread)>,
     /// The place and the process of each other Rust panic, and its fate unless that process catches one.
     panics: BTreeSet<(String, u32, PanicFate)>,
     /// The processes that have caught a panic, as `should_panic` does.
@@ -87,7 +87,7 @@ impl TestThreads {
                 let is_shutdown = CLOSED_CHANNEL.is_match(report)
                     || source.is_some_and(|it| CLOSED_CHANNEL.is_match(&it));
                 if is_detached && is_failure {
-                    self.add(Cause::Panic(pid), thread);
+                    self.add(DeathKind::Panic(pid), thread);
                 } else if !is_shutdown {
                     let place = thread.place.unwrap_or_else(|| "an unknown place".into());
                     let fate = match is_detached {
@@ -124,15 +124,15 @@ impl TestThreads {
         let is_deliberate =
             DELIBERATE.is_match(report) && !thread.error.starts_with("AssertionError");
         if (is_bug(&thread.error) || RACE.is_match(&thread.error)) && !is_deliberate {
-            self.add(Cause::Bug, thread);
+            self.add(DeathKind::Bug, thread);
         } else if !only_if_bug && !report.contains("/java.util.concurrent.") {
-            self.add(Cause::Exception, thread);
+            self.add(DeathKind::Exception, thread);
         }
     }
 
-    fn add(&mut self, cause: Cause, thread: DeadThread) {
-        if self.deaths.iter().filter(|it| it.0 == cause).count() < DEATHS_MAX {
-            self.deaths.push((cause, thread));
+    fn add(&mut self, kind: DeathKind, thread: DeadThread) {
+        if self.deaths.iter().filter(|it| it.0 == kind).count() < DEATHS_MAX {
+            self.deaths.push((kind, thread));
         }
     }
 
@@ -148,10 +148,10 @@ impl TestThreads {
 
     /// Returns the first death that is a failure. `has_runner` is true if a runner has passed a test.
     pub(crate) fn take_failure(&mut self, has_runner: bool) -> Option<Incident> {
-        let found = self.deaths.drain(..).find(|(cause, _)| match cause {
-            Cause::Bug => true,
-            Cause::Panic(pid) => !self.catchers.contains(pid),
-            Cause::Exception => !has_runner,
+        let found = self.deaths.drain(..).find(|(kind, _)| match kind {
+            DeathKind::Bug => true,
+            DeathKind::Panic(pid) => !self.catchers.contains(pid),
+            DeathKind::Exception => !has_runner,
         });
         found.map(|(_, thread)| thread.into_incident())
     }

@@ -38,19 +38,19 @@ pub(crate) fn rule(kind: &str) -> Option<&'static str> {
 }
 
 /// A period in which a client held a lock.
-struct Hold<'v> {
+struct Tenure<'v> {
     acquire: Call<'v>,
     /// The first attempt to release the lock. It is `None` if there was none, or if the client's
-    /// program was restarted before it, which may have ended the hold at any time.
+    /// program was restarted before it, which may have ended the tenure at any time.
     release: Option<Call<'v>>,
 }
 
-fn holds<'v>(view: &'v View<'_>) -> Vec<Hold<'v>> {
+fn tenures<'v>(view: &'v View<'_>) -> Vec<Tenure<'v>> {
     let events = view.stream_events();
     let starts = events.filter(|(.., event)| event.get() == Some(&ClientEvent::ProgramStarted));
     let starts: BTreeSet<OpId> = starts.map(|(_, _, op, _)| op).collect_set();
-    let mut holds: Vec<Hold<'v>> = Vec::new();
-    // The indexes in `holds` of the locks that each client holds.
+    let mut tenures: Vec<Tenure<'v>> = Vec::new();
+    // The indexes in `tenures` of the locks that each client holds.
     let mut held: BTreeMap<ClientId, Vec<usize>> = BTreeMap::new();
     for call in calls(view) {
         let (request, held) = (call.request, held.entry(call.op.client).or_default());
@@ -59,30 +59,33 @@ fn holds<'v>(view: &'v View<'_>) -> Vec<Hold<'v>> {
         }
         let op = request.operation();
         if op.returns == Returns::Grant && call.response.is_some_and(Response::is_granted) {
-            held.push(holds.len());
-            holds.push(Hold {
+            held.push(tenures.len());
+            tenures.push(Tenure {
                 acquire: call,
                 release: None,
             });
         } else if op.action == Action::Free {
             held.retain(|index| {
-                let hold = &mut holds[*index];
-                let acquire = hold.acquire.request;
+                let tenure = &mut tenures[*index];
+                let acquire = tenure.acquire.request;
                 if (&acquire.key, &acquire.owner) == (&request.key, &request.owner) {
-                    hold.release = Some(call);
+                    tenure.release = Some(call);
                 }
-                hold.release.is_none()
+                tenure.release.is_none()
             });
         }
     }
-    holds
+    tenures
 }
 
 /// Returns the acquire and an instantaneous release. Positions are spread out so that it fits.
-fn raw_calls(hold: &Hold<'_>) -> [RawCall; 2] {
-    let mut acquire = raw_call(hold.acquire, Value::text(&hold.acquire.op.id.to_string()));
+fn raw_calls(tenure: &Tenure<'_>) -> [RawCall; 2] {
+    let mut acquire = raw_call(
+        tenure.acquire,
+        Value::text(&tenure.acquire.op.id.to_string()),
+    );
     (acquire.invoked, acquire.returned) = (acquire.invoked * 3, acquire.returned * 3);
-    let released = hold
+    let released = tenure
         .release
         .map_or(acquire.returned, |r| r.op.invoked_at * 3);
     let release = RawCall {
@@ -97,24 +100,24 @@ fn raw_calls(hold: &Hold<'_>) -> [RawCall; 2] {
 }
 
 fn check(view: &View<'_>) -> Verdict {
-    let mut holds = holds(view);
+    let mut tenures = tenures(view);
     loop {
-        let verdict = check_holds(view, &holds);
+        let verdict = check_tenures(view, &tenures);
         let Verdict::Invalid(witness) = &verdict else {
             return verdict;
         };
-        match holds
+        match tenures
             .iter()
-            .rposition(|hold| witness.ops.contains(&hold.acquire.op.id))
+            .rposition(|tenure| witness.ops.contains(&tenure.acquire.op.id))
         {
-            Some(last) if Sink::of(view).push_witness(witness) => holds.remove(last),
+            Some(last) if Sink::of(view).push_witness(witness) => tenures.remove(last),
             _ => return verdict,
         };
     }
 }
 
-fn check_holds(view: &View<'_>, holds: &[Hold<'_>]) -> Verdict {
-    let mut raw: Vec<RawCall> = holds.iter().flat_map(raw_calls).collect();
+fn check_tenures(view: &View<'_>, tenures: &[Tenure<'_>]) -> Verdict {
+    let mut raw: Vec<RawCall> = tenures.iter().flat_map(raw_calls).collect();
     raw.dyn_sort_by_key(|call| call.invoked);
     let history = from_calls(raw);
     let (kind, mut witness) = match check_model(view, "mutex", &history) {
@@ -124,12 +127,12 @@ fn check_holds(view: &View<'_>, holds: &[Hold<'_>]) -> Verdict {
             other => return other,
         },
     };
-    // The model's own explanation refers to the synthetic releases, so describe the holds instead.
-    let involved = holds
+    // The model's own explanation refers to the synthetic releases, so describe the tenures instead.
+    let involved = tenures
         .iter()
-        .filter(|hold| witness.ops.contains(&hold.acquire.op.id));
-    let involved: Vec<&Hold<'_>> = involved.collect();
-    let descriptions: Vec<String> = involved.iter().map(|hold| describe(hold)).collect();
+        .filter(|tenure| witness.ops.contains(&tenure.acquire.op.id));
+    let involved: Vec<&Tenure<'_>> = involved.collect();
+    let descriptions: Vec<String> = involved.iter().map(|tenure| describe(tenure)).collect();
     let problem = match kind {
         "two-holders" => "two clients held a lock at once",
         _ => "a fencing token did not increase",
@@ -140,7 +143,7 @@ fn check_holds(view: &View<'_>, holds: &[Hold<'_>]) -> Verdict {
     };
     let ops = involved
         .iter()
-        .flat_map(|hold| [Some(hold.acquire), hold.release]);
+        .flat_map(|tenure| [Some(tenure.acquire), tenure.release]);
     let ops: Vec<Call<'_>> = ops.flatten().collect();
     witness.at = ops.iter().map(Call::ended).max().unwrap_or(witness.at);
     witness.ops = ops.iter().map(|call| call.op.id).collect();
@@ -148,7 +151,7 @@ fn check_holds(view: &View<'_>, holds: &[Hold<'_>]) -> Verdict {
     Verdict::Invalid(witness)
 }
 
-fn describe(Hold { acquire, release }: &Hold<'_>) -> String {
+fn describe(Tenure { acquire, release }: &Tenure<'_>) -> String {
     let (client, key) = (acquire.op.client, show(&acquire.request.key));
     let mut text = format!("{client} acquired {key} at {}", acquire.ended());
     if let Some(Response::Token(token)) = acquire.response {
@@ -162,11 +165,11 @@ fn describe(Hold { acquire, release }: &Hold<'_>) -> String {
 
 /// Returns the periods in which clients held locks.
 pub(crate) fn lock_owners(view: &View<'_>) -> Vec<Ownership> {
-    let period = |Hold { acquire, release }| Ownership {
+    let period = |Tenure { acquire, release }| Ownership {
         what: acquire.request.key.clone(),
         owner: acquire.op.client.to_string(),
         from: acquire.ended(),
         to: release.map_or(acquire.ended(), |release| release.op.invoked),
     };
-    holds(view).into_iter().map(period).collect()
+    tenures(view).into_iter().map(period).collect()
 }

@@ -10,7 +10,7 @@ use crate::{
     bugs::Bug,
     plain::{count, flat, one_line},
     recovery::distributions,
-    tally::{RunSummary, Tally},
+    tally::{RunSummary, ScenarioTally},
 };
 use maud::{Markup, html};
 use squall_collections::internal::Collect;
@@ -54,7 +54,7 @@ fn run(at: usize, seed: &str, run: &RunSummary) -> Markup {
 
 /// Draws a mark for each run, ordered by seed. If there are too many runs, draws only those that
 /// failed or in which a checker found a planted bug as expected.
-fn runs(tally: &Tally) -> Markup {
+fn runs(tally: &ScenarioTally) -> Markup {
     let few = tally.len() <= RUNS_MAX;
     let drawn: Vec<(String, &RunSummary)> = tally
         .runs()
@@ -227,7 +227,7 @@ fn canaries(sweep: &Sweep) -> Markup {
 }
 
 /// Renders the median and 99th-percentile latency, each averaged over all runs.
-fn latencies(tally: &Tally, slowest: f64) -> Markup {
+fn latencies(tally: &ScenarioTally, slowest: f64) -> Markup {
     let of = |sum: u64| sum as f64 / 1e3 / tally.len().max(1) as f64;
     let [median, late] = [tally.p50_us, tally.p99_us].map(of);
     html! {

@@ -10,7 +10,7 @@ use crate::{
     plain::{count, flat, one_line},
     recovery::distributions,
     stacks::{StackLimits, format_stacks},
-    tally::Tally,
+    tally::ScenarioTally,
 };
 use squall_collections::internal::DynSort;
 use squall_history::Event;
@@ -231,7 +231,7 @@ fn failure(sweep: &Sweep, bug: &Bug<'_>) -> String {
 
 /// Summarizes several runs of one scenario in one line, which follows their bugs.
 pub(super) fn runs(sweep: &Sweep) -> String {
-    let sum = |of: &dyn Fn(&Tally) -> f64| sweep.tallies().map(of).sum::<f64>() + 0.0;
+    let sum = |of: &dyn Fn(&ScenarioTally) -> f64| sweep.tallies().map(of).sum::<f64>() + 0.0;
     let mut happened: BTreeMap<&str, u64> = BTreeMap::new();
     for (event, seen) in sweep.tallies().flat_map(|tally| &tally.events) {
         *happened.entry(event).or_default() += seen.total;
@@ -268,7 +268,7 @@ pub(super) fn runs(sweep: &Sweep) -> String {
         count(sweep.runs() as u64, "run"),
         sum(&|tally| tally.ok as f64),
         sum(&|tally| tally.sim_ms as f64 / 1e3),
-        sum(&Tally::cpu_s),
+        sum(&ScenarioTally::cpu_s),
         sweep.on_systems(),
     )
 }

@@ -1,15 +1,15 @@
-//! Holds the next fault back while the service looks stuck, so that a restart cannot hide that.
+//! Suspends the plan while the service looks stuck, so that a restart cannot hide that.
 //!
 //! A service looks stuck if no fault is active, the nodes that it needs are running, and yet writes
 //! keep failing for longer than a recovery takes. The plan's clock then stops until a write succeeds:
 //!
 //! ```text
-//!   fault │ writes fail │ hold │ a write succeeds │ the remaining faults, later than planned │ heal
-//!   fault │ writes fail │ hold, for as long as a recovery may take │ heal
+//!   fault │ writes fail │ suspension │ a write succeeds │ the remaining faults, late │ heal
+//!   fault │ writes fail │ suspension, for as long as a recovery may take │ heal
 //! ```
 //!
 //! The gate decides no verdict. The heal leaves running nodes alone, so the `liveness` checker finds
-//! a service that is really stuck. A run in which no fault is held is not affected at all.
+//! a service that is really stuck. A run whose plan is never suspended is not affected at all.
 
 mod evidence;
 
@@ -19,7 +19,7 @@ use crate::{
         disk_error_restarts::{nodes_needing_restart, restart},
         timeouts::thinned,
     },
-    thresholds::{AIMED_FAILOVERS, HOLD_SILENCE_MAX},
+    thresholds::{AIMED_FAILOVERS, SUSPENSION_SILENCE_MAX},
 };
 use evidence::Evidence;
 use squall_history::{EntryKind, Event, EventKind, SimTime};
@@ -37,19 +37,20 @@ const NOT_HELD: Event = Event::custom(&EventKind {
     about: "a fault could not wait, although writes kept failing while no fault was active",
 });
 
-/// The time by which each [`Admission::Hold`] delays the plan.
-pub(crate) const HOLD_STEP: Duration = Duration::from_millis(20);
+/// The time by which each [`Admission::Suspend`] delays the plan.
+pub(crate) const SUSPENSION_STEP: Duration = Duration::from_millis(20);
 
 /// The decision about a fault that is due.
 pub(crate) enum Admission {
     Fire,
-    /// Delay this fault, all later ones and the heal by [`HOLD_STEP`].
-    Hold,
+    /// Delay this fault, all later ones and the heal by [`SUSPENSION_STEP`].
+    Suspend,
     /// Fire no more faults, and heal now.
     Abandon,
 }
 
-struct Hold {
+/// A period in which the next fault waits. The history records its start as [`FAULTS_HELD`].
+struct Suspension {
     start: SimTime,
     /// The time at which the clients' latest pause ends, or has ended.
     resumed: SimTime,
@@ -63,9 +64,9 @@ pub(crate) struct ProgressGate<'r> {
     is_enabled: bool,
     /// The ids of the administrative steps that have yet to fire. The service may be waiting for one.
     steps: BTreeSet<String>,
-    /// The longest time that the service has needed to recover when a fault was held.
+    /// The longest time that the service has needed to recover during a suspension.
     slowest: Duration,
-    hold: Option<Hold>,
+    suspension: Option<Suspension>,
     /// True once [`NOT_HELD`] has been recorded.
     has_skipped: bool,
 }
@@ -94,7 +95,7 @@ impl<'r> ProgressGate<'r> {
             is_enabled: !has_script && !is_pinned,
             steps: steps.map(|fault| fault.id.clone()).collect(),
             slowest: Duration::ZERO,
-            hold: None,
+            suspension: None,
             has_skipped: false,
         }
     }
@@ -112,8 +113,8 @@ impl<'r> ProgressGate<'r> {
             && self.has_needed_hosts();
         self.evidence.account(now, is_quiet);
         let evidence = &self.evidence;
-        let looks_stuck = match &self.hold {
-            Some(hold) => evidence.last_success <= Some(hold.start),
+        let looks_stuck = match &self.suspension {
+            Some(suspension) => evidence.last_success <= Some(suspension.start),
             None => evidence.is_failing(now) && evidence.quiet >= self.allowance(fault),
         };
         let may_wait = self.is_enabled && !is_step && self.steps.is_empty();
@@ -128,11 +129,11 @@ impl<'r> ProgressGate<'r> {
         let quiet = self.evidence.quiet;
         let objects = self.objects(fault, has_follow_ups);
         let now = self.interpreter.context.now();
-        match self.hold.take() {
-            Some(hold) if objects => self.continue_hold(hold),
-            Some(hold) => {
+        match self.suspension.take() {
+            Some(suspension) if objects => self.continue_suspension(suspension),
+            Some(suspension) => {
                 self.slowest = self.slowest.max(quiet);
-                self.end_hold(&hold, Admission::Fire)
+                self.end_suspension(&suspension, Admission::Fire)
             }
             None if objects => {
                 let nodes = nodes_needing_restart(self.interpreter);
@@ -143,18 +144,18 @@ impl<'r> ProgressGate<'r> {
                 }
                 self.record(FAULTS_HELD);
                 restart(self.interpreter, &nodes);
-                self.hold = Some(Hold {
+                self.suspension = Some(Suspension {
                     start: now,
                     resumed: now,
                     is_load_paused: false,
                 });
-                Admission::Hold
+                Admission::Suspend
             }
             None => Admission::Fire,
         }
     }
 
-    /// Returns whether the service can recover while the plan is held, without any further fault.
+    /// Returns whether the service can recover while the plan is suspended, without any further fault.
     pub(crate) fn can_recover(&mut self) -> bool {
         let recorder = &self.interpreter.context.recorder;
         recorder.inspect(|it| self.evidence.read(it));
@@ -164,48 +165,48 @@ impl<'r> ProgressGate<'r> {
             && self.has_needed_hosts()
     }
 
-    fn continue_hold(&mut self, mut hold: Hold) -> Admission {
+    fn continue_suspension(&mut self, mut suspension: Suspension) -> Admission {
         let Interpreter {
             context,
             load_factor,
             ..
         } = self.interpreter;
         let (plan, now, last_failure) = (&context.plan, context.now(), self.evidence.last_failure);
-        let held = now.since(hold.start);
+        let waited = now.since(suspension.start);
         // Commands pause for longer and longer while they fail, but they have not stopped.
         let commands = self.interpreter.clients.commands.as_ref();
         let will_retry = commands.is_some_and(|it| it.has_repeated() && it.may_send())
             && load_factor.current().0 > 0
-            && (held < plan.liveness.within + plan.overtime()
-                || last_failure > hold.start + plan.liveness.within);
-        if now.since(last_failure.max(hold.resumed)) > HOLD_SILENCE_MAX
+            && (waited < plan.liveness.within + plan.overtime()
+                || last_failure > suspension.start + plan.liveness.within);
+        if now.since(last_failure.max(suspension.resumed)) > SUSPENSION_SILENCE_MAX
             && !self.evidence.has_pending_writes()
             && !will_retry
         {
             self.evidence.forget(now);
-            return self.end_hold(&hold, Admission::Fire);
+            return self.end_suspension(&suspension, Admission::Fire);
         }
-        if held >= plan.liveness.within + plan.overtime() {
+        if waited >= plan.liveness.within + plan.overtime() {
             self.record(FAULTS_ABANDONED);
-            return self.end_hold(&hold, Admission::Abandon);
+            return self.end_suspension(&suspension, Admission::Abandon);
         }
         // In the overtime, the clients pause for longer and longer, unless a checker would take that
         // for an outage.
-        let overdue = held.saturating_sub(plan.liveness.within);
+        let overdue = waited.saturating_sub(plan.liveness.within);
         let may_pause = plan.available.is_none() && plan.quorum_writes.is_none();
-        if hold.is_load_paused && now >= hold.resumed {
+        if suspension.is_load_paused && now >= suspension.resumed {
             load_factor.remove(0);
-            (hold.is_load_paused, hold.resumed) = (false, now);
-        } else if may_pause && !overdue.is_zero() && last_failure > hold.resumed {
+            (suspension.is_load_paused, suspension.resumed) = (false, now);
+        } else if may_pause && !overdue.is_zero() && last_failure > suspension.resumed {
             load_factor.push(0);
-            (hold.is_load_paused, hold.resumed) = (true, now + thinned(overdue));
+            (suspension.is_load_paused, suspension.resumed) = (true, now + thinned(overdue));
         }
-        self.hold = Some(hold);
-        Admission::Hold
+        self.suspension = Some(suspension);
+        Admission::Suspend
     }
 
-    fn end_hold(&self, hold: &Hold, admission: Admission) -> Admission {
-        if hold.is_load_paused {
+    fn end_suspension(&self, suspension: &Suspension, admission: Admission) -> Admission {
+        if suspension.is_load_paused {
             self.interpreter.load_factor.remove(0);
         }
         admission

@@ -1,6 +1,6 @@
 //! The chains for a stack of services, which fail the calls between its roles.
 //!
-//! The calibration lists a stack's dependencies, so these chains have a finite number of [`Case`]s.
+//! The calibration lists a stack's dependencies, so these chains have a finite number of [`StackCase`]s.
 //! [`StackCases`] gives most seeds one case each, in a fixed order. Such a run ends without a restart,
 //! which would cure a caller that is stuck.
 
@@ -72,19 +72,19 @@ enum Step {
 
 /// One thing that a chain can do in a given stack.
 #[derive(Clone)]
-struct Case {
+struct StackCase {
     /// A name that does not depend on the seed, such as `db silent`.
     name: String,
     step: Step,
 }
 
 /// Returns the cases of `chain`. Every role has a turn before any has its second.
-fn cases(scenario: &Scenario, chain: Chain) -> Vec<Case> {
-    let (dependencies, mut all) = (scenario.dependencies(), Vec::<Case>::new());
+fn cases(scenario: &Scenario, chain: Chain) -> Vec<StackCase> {
+    let (dependencies, mut all) = (scenario.dependencies(), Vec::<StackCase>::new());
     let mut add = |words: &[&str], step| {
         let name = words.join(" ");
         if all.iter().all(|it| it.name != name) {
-            all.push(Case { name, step });
+            all.push(StackCase { name, step });
         }
     };
     if chain == Chain::Dependency {
@@ -197,7 +197,7 @@ pub(in crate::strategy) fn stack_turn(slots: &[Option<Chain>], seed: u64) -> (Op
 }
 
 /// Draws the open settings. All workloads run, because each may take another path through the stack.
-fn draw_load(draft: &mut Draft<'_>, chain: Chain, case: &Case) -> Pace {
+fn draw_load(draft: &mut Draft<'_>, chain: Chain, case: &StackCase) -> Pace {
     let (mut rng, plan) = (draft.stream("swarm stack settings"), &mut draft.plan);
     // A request makes many round trips, so the measured latency holds only on the measured hardware.
     for path in ["workloads", "cluster.network.latency", "cluster.disk.sync"] {
@@ -254,7 +254,7 @@ impl Timeline<'_> {
     }
 
     /// Plans a case that has had `round` earlier turns.
-    fn stack_case(&mut self, case: &Case, round: u64) {
+    fn stack_case(&mut self, case: &StackCase, round: u64) {
         self.aim(&[&case.name]);
         match &case.step {
             Step::Fail(role, Failure::LostReply) => self.lose_replies(role),

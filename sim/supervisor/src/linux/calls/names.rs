@@ -12,7 +12,7 @@ use crate::linux::{
     abi::{AtFlags, Dir, Mode, Ptr, Symbolic, Text, pack},
     fs::{EXECUTE, Location, WRITE, parent},
     kernel::{Kernel, Reply, unavailable},
-    objects::{DataFile, Directory, Object, Place, Status, errno_of},
+    objects::{DataFile, Directory, Object, Status, Storage, errno_of},
 };
 use libc::dirent64;
 use nix::errno::Errno;
@@ -45,11 +45,11 @@ pub(super) fn initialize(
 /// Updates the time of the directory that has gained or lost the entry at `location`, and reports
 /// `event` for that entry, whose metadata is `status`.
 fn entry_changed(k: &mut Kernel, location: &Location, status: Status, event: u32) -> Reply<()> {
-    let (place, path) = k.fs.writable(&location.path())?;
-    let disk = k.fs.volume(place);
-    let dir = place.status(disk.status(parent(&path))?);
+    let (storage, path) = k.fs.writable(&location.path())?;
+    let disk = k.fs.volume(storage);
+    let dir = storage.status(disk.status(parent(&path))?);
     k.fs.store(dir.modified_at(k.clock.wall()))?;
-    disk.set_change_time(place.id(status.inode), WallTime(k.clock.wall() as i64))?;
+    disk.set_change_time(storage.id(status.inode), WallTime(k.clock.wall() as i64))?;
     report_entry(k, location, status, event);
     Ok(())
 }
@@ -64,8 +64,8 @@ pub(super) fn create_file(k: &mut Kernel, location: &Location, mode: u32) -> Rep
         reject_if_shared(k, location, "sockets and named pipes")?;
     }
     k.announce_entries(FileCall::Create, &[location])?;
-    let (place, _) = k.fs.writable(&location.path())?;
-    let file = place.file(open_data(&disk, &path, OpenMode::New)?);
+    let (storage, _) = k.fs.writable(&location.path())?;
+    let file = storage.file(open_data(&disk, &path, OpenMode::New)?);
     initialize(k, file.status()?, Some(location), mode)?;
     entry_changed(k, location, file.status()?, libc::IN_CREATE)?;
     Ok(file)
@@ -124,8 +124,8 @@ pub(super) fn symlinkat(k: &mut Kernel, target: Text, dir: Dir, path: Text) -> R
     }
     let location = locate_new_file(k, dir, path)?;
     let file = create_file(k, &location, libc::S_IFLNK | 0o777)?;
-    let (place, id) = Place::of(file.volume, file.inode);
-    k.fs.volume(place).set_link_target(id, &target)?;
+    let (storage, id) = Storage::of(file.volume, file.inode);
+    k.fs.volume(storage).set_link_target(id, &target)?;
     Ok(0)
 }
 
@@ -287,8 +287,8 @@ pub(super) fn fsync(k: &mut Kernel, fd: i32) -> Reply {
     {
         let path = path.clone();
         // A directory that the disk lacks has no changes.
-        if let Ok((place @ Place::Remote(_), inner)) = k.fs.writable(&path)
-            && let Ok(dir) = k.fs.volume(place).open_dir(&inner)
+        if let Ok((storage @ Storage::Remote(_), inner)) = k.fs.writable(&path)
+            && let Ok(dir) = k.fs.volume(storage).open_dir(&inner)
         {
             k.call().sync = Some(Box::pin(async move { dir.sync().await }));
         }

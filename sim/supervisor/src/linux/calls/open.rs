@@ -15,7 +15,7 @@ use crate::linux::{
     abi::{Dir, Mode, OpenFlags, Text},
     fs::{Location, READ, WRITE},
     kernel::{Kernel, OnSignal, Reply, Wait, unavailable},
-    objects::{DataFile, FileId, Object, Place, ReadOnlyFile, Status},
+    objects::{DataFile, FileId, Object, ReadOnlyFile, Status, Storage},
 };
 use nix::errno::Errno;
 use squall_env::{Disk, OpenMode};
@@ -91,14 +91,15 @@ fn open_as_it_is(k: &mut Kernel, path: &str, status: Status) -> Reply<Object> {
 
 /// Like [`open_for_writing`], for a file that may be on another node's disk.
 fn open_in_place(k: &mut Kernel, path: &str) -> Reply<DataFile> {
-    let (place, _) = k.fs.writable(path)?;
-    Ok(place.file(open_for_writing(k, path)?))
+    let (storage, _) = k.fs.writable(path)?;
+    Ok(storage.file(open_for_writing(k, path)?))
 }
 
 /// Handles `truncate`. A file on another node's disk must be opened in its place.
 pub(super) fn truncate(k: &mut Kernel, path: Text, len: i64) -> Reply {
     let location = locate(k, libc::AT_FDCWD, path, Last::Followed);
-    let is_remote = |it: &Location| matches!(k.fs.writable(&it.path()), Ok((Place::Remote(_), _)));
+    let is_remote =
+        |it: &Location| matches!(k.fs.writable(&it.path()), Ok((Storage::Remote(_), _)));
     let (Some(location), Ok(len)) = (location.ok().filter(is_remote), u64::try_from(len)) else {
         return files::truncate(k, path, len);
     };

@@ -158,7 +158,7 @@ fn view(kernel: &Kernel, thread: &Thread) -> ThreadView {
         pid: thread.pid,
         name: thread.settings.name,
         call: thread.call.is_some().then(|| thread.traced.call().0),
-        is_stalled: thread.stall.is_some(),
+        is_stalled: thread.hold.is_some(),
         inspector: Inspector::of(&thread.traced),
         stall_sites: sites.breakpoints.clone(),
     }

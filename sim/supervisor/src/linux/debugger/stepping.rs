@@ -10,7 +10,7 @@ use gdbstub::{common::Signal, target::ext::breakpoints::WatchKind};
 use std::io;
 
 /// The origin of a `SIGTRAP`.
-enum Cause {
+enum TrapOrigin {
     /// The program or the `preempt` fault.
     Other,
     /// A step that has only returned from a system call so far, or is in the counter of a loop.
@@ -27,7 +27,7 @@ impl Session {
             .filter(|_| request.thread == Some(self.current))
     }
 
-    fn find_cause(&mut self, thread: Inspector, inserted: Inserted) -> io::Result<Cause> {
+    fn find_origin(&mut self, thread: Inspector, inserted: Inserted) -> io::Result<TrapOrigin> {
         let (tid, code) = (tid(self.current), thread.signal_code()?);
         let stepped = Reason::SignalWithThread {
             tid,
@@ -45,7 +45,7 @@ impl Session {
                 thread.set_instruction_pointer(address)?;
                 let ends_step = self.resumed.step_end == Some(address);
                 self.target.points.reported = (!ends_step).then_some(patches.origin(address));
-                Cause::Stop(if ends_step {
+                TrapOrigin::Stop(if ends_step {
                     stepped
                 } else {
                     Reason::SwBreak(tid)
@@ -57,18 +57,18 @@ impl Session {
                 } else {
                     WatchKind::Write
                 };
-                Cause::Stop(Reason::Watch {
+                TrapOrigin::Stop(Reason::Watch {
                     tid,
                     kind,
                     addr: watchpoint.address,
                 })
             }
-            _ if self.step_start().is_none() => Cause::Other,
-            (libc::TRAP_BRKPT, _) => Cause::Unfinished,
-            (libc::TRAP_TRACE, _) if is_in_counter => Cause::Unfinished,
+            _ if self.step_start().is_none() => TrapOrigin::Other,
+            (libc::TRAP_BRKPT, _) => TrapOrigin::Unfinished,
+            (libc::TRAP_TRACE, _) if is_in_counter => TrapOrigin::Unfinished,
             // The second code is that of a step into a signal handler.
-            (libc::TRAP_TRACE | libc::TRAP_UNK, _) => Cause::Stop(stepped),
-            _ => Cause::Other,
+            (libc::TRAP_TRACE | libc::TRAP_UNK, _) => TrapOrigin::Stop(stepped),
+            _ => TrapOrigin::Other,
         })
     }
 }
@@ -115,12 +115,12 @@ impl Interposer for Session {
             return Ok(false);
         };
         match self
-            .find_cause(thread, inserted)
+            .find_origin(thread, inserted)
             .map_err(End::failed("inspect a trap"))?
         {
-            Cause::Other => Ok(false),
-            Cause::Unfinished => Ok(true),
-            Cause::Stop(reason) => self.stop(self.current, reason).map(|()| true),
+            TrapOrigin::Other => Ok(false),
+            TrapOrigin::Unfinished => Ok(true),
+            TrapOrigin::Stop(reason) => self.stop(self.current, reason).map(|()| true),
         }
     }
 

@@ -4,7 +4,7 @@ use super::sdk_paths::SDK_FILE;
 use crate::{
     container::{VolumeKind, VolumeMount},
     layout::{Layout, below, disk_dir, is_system_path, seed_path},
-    linux::objects::Place,
+    linux::objects::Storage,
     program::{DATA_DIR, PROJECT_DIR, PYTHON_HOOK_DIR, Program, Project},
 };
 use squall_image::internal::Image;
@@ -54,7 +54,7 @@ impl Origin {
 /// The directory of a store that holds a mount's changes.
 #[derive(Clone)]
 pub(super) struct Layer {
-    pub(super) place: Place,
+    pub(super) storage: Storage,
     pub(super) dir: String,
 }
 
@@ -96,12 +96,12 @@ impl Mount {
         }
     }
 
-    fn writable(source: Option<Origin>, place: impl Into<Place>, dir: &str) -> Mount {
-        let (place, dir) = (place.into(), dir.trim_start_matches('/').to_string());
+    fn writable(source: Option<Origin>, storage: impl Into<Storage>, dir: &str) -> Mount {
+        let (storage, dir) = (storage.into(), dir.trim_start_matches('/').to_string());
         Mount {
             source,
-            device: format!("{place:?} {dir}"),
-            layer: Some(Layer { place, dir }),
+            device: format!("{storage:?} {dir}"),
+            layer: Some(Layer { storage, dir }),
             ..Mount::default()
         }
     }
@@ -247,12 +247,12 @@ impl MountTable {
 
     fn add_volume(&mut self, volume: &VolumeMount, boot: u32) {
         let (given, at) = (volume.at.trim_end_matches('/'), self.canonical(&volume.at));
-        let (place, dir): (Place, _) = match &volume.kind {
+        let (storage, dir): (Storage, _) = match &volume.kind {
             VolumeKind::Disk => (Store::Disk.into(), disk_dir(given, self.has_image())),
             VolumeKind::Memory => (Store::Memory.into(), of_boot(boot, given)),
             VolumeKind::Shared(name) => (Store::Shared.into(), name.replace('/', "-")),
             VolumeKind::Hosted(it) => (
-                it.home.map_or(Store::Disk.into(), Place::Remote),
+                it.home.map_or(Store::Disk.into(), Storage::Remote),
                 it.dir.clone(),
             ),
         };
@@ -263,7 +263,7 @@ impl MountTable {
         };
         let source = match &self.image {
             _ if volume.from.is_some() => Some(Origin::Outside(seed_path(volume))),
-            _ if place == Store::Memory.into() => temporary(&dir),
+            _ if storage == Store::Memory.into() => temporary(&dir),
             Some(image) if image.find(&at).is_some() => {
                 Some(Origin::Image(image.clone(), at.clone()))
             }
@@ -276,7 +276,7 @@ impl MountTable {
             is_read_only: volume.is_read_only,
             shared_name,
             has_plain_files_only,
-            ..Mount::writable(source, place, &dir)
+            ..Mount::writable(source, storage, &dir)
         };
         self.mounts.insert(at, mount);
     }
@@ -317,7 +317,7 @@ impl MountTable {
             let layer = mount
                 .layer
                 .as_ref()
-                .filter(|it| it.place == store.into() && !mount.is_alias)?;
+                .filter(|it| it.storage == store.into() && !mount.is_alias)?;
             let rest = if layer.dir.is_empty() {
                 path
             } else {
@@ -340,7 +340,7 @@ impl MountTable {
             !mount.is_alias && (self.has_image() || mount.layer.is_some() || *at == "/proc")
         });
         let lines = (1..).zip(listed).map(|(id, (at, mount))| {
-            let kind = match (at, mount.layer.as_ref().map(|it| it.place.store())) {
+            let kind = match (at, mount.layer.as_ref().map(|it| it.storage.store())) {
                 ("/proc", _) => "proc",
                 ("/sys", _) => "sysfs",
                 ("/dev", _) | (_, Some(Store::Memory)) => "tmpfs",

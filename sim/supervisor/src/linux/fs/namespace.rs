@@ -9,7 +9,9 @@ use super::{
 use crate::{
     host,
     layout::{below, is_sdk_library},
-    linux::objects::{DataFile, Directory, NamedPipes, Notifier, Object, Place, Status, errno_of},
+    linux::objects::{
+        DataFile, Directory, NamedPipes, Notifier, Object, Status, Storage, errno_of,
+    },
 };
 use nix::errno::Errno;
 use squall_collections::internal::Collect;
@@ -24,7 +26,7 @@ use std::{collections::BTreeMap, sync::Arc};
 /// The place that has an existing file's metadata.
 enum Holder {
     /// A file system, with the path there.
-    Layer(Place, String),
+    Layer(Storage, String),
     Source(Origin),
 }
 
@@ -52,9 +54,9 @@ impl FileSystem {
         let remote = outside
             .mounts
             .all()
-            .filter_map(|(_, it)| match it.layer.as_ref()?.place {
-                Place::Remote(node) => Some((node, Process::running()?.disk_of(node))),
-                Place::Own(_) => None,
+            .filter_map(|(_, it)| match it.layer.as_ref()?.storage {
+                Storage::Remote(node) => Some((node, Process::running()?.disk_of(node))),
+                Storage::Own(_) => None,
             });
         let fs = FileSystem {
             remote: remote.collect(),
@@ -84,7 +86,7 @@ impl FileSystem {
             return Ok(());
         };
         // The layers of nested volumes are nested too, and must not hide the outer one's files.
-        if self.stored_path(parent(at)) == Some((layer.place, parent(&layer.dir).to_string())) {
+        if self.stored_path(parent(at)) == Some((layer.storage, parent(&layer.dir).to_string())) {
             self.adopt(parent(at))?;
         }
         // As in Docker, a shared volume gets the files of the first image that has any for it.
@@ -92,23 +94,23 @@ impl FileSystem {
             return Ok(());
         }
         self.add_to_layer(
-            (layer.place, &layer.dir),
+            (layer.storage, &layer.dir),
             source.clone(),
             source.status(&self.outside)?,
         )
     }
 
-    pub(crate) fn volume(&self, place: impl Into<Place>) -> &SimDisk {
-        match place.into() {
-            Place::Own(store) => &self.stores[store as usize],
-            Place::Remote(node) => &self.remote[&node],
+    pub(crate) fn volume(&self, storage: impl Into<Storage>) -> &SimDisk {
+        match storage.into() {
+            Storage::Own(store) => &self.stores[store as usize],
+            Storage::Remote(node) => &self.remote[&node],
         }
     }
 
     /// Returns the file system that has the file with this metadata, and the file's id there.
     pub(crate) fn volume_of(&self, status: Status) -> Result<(&SimDisk, u64), Errno> {
-        let (place, id) = Place::of(status.volume.ok_or(Errno::EROFS)?, status.inode);
-        Ok((self.volume(place), id))
+        let (storage, id) = Storage::of(status.volume.ok_or(Errno::EROFS)?, status.inode);
+        Ok((self.volume(storage), id))
     }
 
     /// Returns the name of the volume that has `path`, if it can hold only plain files for this node.
@@ -121,16 +123,16 @@ impl FileSystem {
     }
 
     /// Returns the store that has, or would have, the file at `path`, and its path there.
-    pub(crate) fn stored_path(&self, path: &str) -> Option<(Place, String)> {
+    pub(crate) fn stored_path(&self, path: &str) -> Option<(Storage, String)> {
         let (mount, rest) = self.outside.mounts.find(path);
-        mount.layer.as_ref().map(|it| (it.place, it.path(rest)))
+        mount.layer.as_ref().map(|it| (it.storage, it.path(rest)))
     }
 
     /// Like [`FileSystem::stored_path`], unless the mount is read-only.
-    pub(crate) fn writable(&self, path: &str) -> Result<(Place, String), Errno> {
+    pub(crate) fn writable(&self, path: &str) -> Result<(Storage, String), Errno> {
         let (mount, rest) = self.outside.mounts.find(path);
         let layer = mount.writable_layer().ok_or(Errno::EROFS)?;
-        Ok((layer.place, layer.path(rest)))
+        Ok((layer.storage, layer.path(rest)))
     }
 
     /// Returns the path on the disk under which faults can be aimed at the file, if they can.
@@ -161,12 +163,15 @@ impl FileSystem {
             Some(layer) => {
                 let inner = layer.path(rest);
                 match self
-                    .volume(layer.place)
+                    .volume(layer.storage)
                     .find_in_layer(&inner)
                     .map_err(errno_of)?
                 {
                     LayerLookup::Found(it) => {
-                        return Ok((Holder::Layer(layer.place, inner), layer.place.status(it)));
+                        return Ok((
+                            Holder::Layer(layer.storage, inner),
+                            layer.storage.status(it),
+                        ));
                     }
                     // Squall supplies this library in every directory of the root.
                     _ if is_sdk_library(path) && is_in_root_layer(&inner) => {
@@ -182,7 +187,7 @@ impl FileSystem {
         let examine = |origin: Origin| {
             let status = origin.status(&self.outside)?;
             let status = match &mount.layer {
-                Some(layer) => layer.place.status(status),
+                Some(layer) => layer.storage.status(status),
                 None => Status {
                     volume: None,
                     ..status
@@ -271,7 +276,7 @@ impl FileSystem {
         }
         match self.find(path)? {
             (_, status) if !status.is_dir() => Err(Errno::ENOTDIR),
-            (Holder::Source(_) | Holder::Layer(Place::Remote(_), _), status) => {
+            (Holder::Source(_) | Holder::Layer(Storage::Remote(_), _), status) => {
                 Ok(Directory::Outside(path.to_string(), status))
             }
             (Holder::Layer(store, inner), _) => {
@@ -353,7 +358,7 @@ impl FileSystem {
 
     pub(super) fn add_to_layer(
         &self,
-        (store, inner): (Place, &str),
+        (store, inner): (Storage, &str),
         origin: Origin,
         status: Status,
     ) -> Result<(), Errno> {

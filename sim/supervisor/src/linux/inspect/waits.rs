@@ -22,7 +22,7 @@ pub(super) fn describe(k: &mut Kernel, index: usize) -> String {
     let name = calls::name(thread.traced.call().0);
     let wait = match (&thread.call, thread.wait) {
         _ if thread.is_stopped => return "is stopped by a signal".to_string(),
-        (_, Some(_)) if thread.stall.is_some() => return "is stalled by a fault".to_string(),
+        (_, Some(_)) if thread.hold.is_some() => return "is stalled by a fault".to_string(),
         (Some(call), Some(wait)) if call.has_waited => wait,
         (Some(_), _) => return format!("is running, and calls {name}"),
         (None, _) if thread.yields > 0 => return "spins".to_string(),

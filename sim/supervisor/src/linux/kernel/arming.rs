@@ -179,7 +179,7 @@ impl Kernel {
         if due != stage {
             self.enter_stage(due, false)?;
         }
-        let (has_hold, id) = (self.has_stalled_thread(), self.thread().id);
+        let (has_hold, id) = (self.has_held_thread(), self.thread().id);
         let process = self.processes.get_mut(&self.pid).expect(ALIVE);
         let (sites, mut addresses) = (&mut process.sites, Vec::new());
         while can_race

@@ -46,7 +46,7 @@ impl Kernel {
         let Some((exit, blocked)) = self.process.unwatched(inspect) else {
             return Ok(None);
         };
-        let (tracee, has_stall) = (self.tracee().clone(), self.has_stalled_thread());
+        let (tracee, has_hold) = (self.tracee().clone(), self.has_held_thread());
         let is_profiled = matches!(self.preemption.policy, Policy::Profiled(_));
         let lingers = is_first && is_profiled && process.sites.has_spawned;
         if let (Policy::Profiled(profiler), false) = (&mut self.preemption.policy, is_first) {
@@ -62,7 +62,7 @@ impl Kernel {
         }
         let call = match lingers {
             true => Some(DelayedExit::linger()),
-            false => state.advance(blocked, has_stall, &tracee.memory),
+            false => state.advance(blocked, has_hold, &tracee.memory),
         };
         let Some((function, argument)) = call else {
             return Ok(None);

@@ -16,7 +16,7 @@ const SLEEPS: [u64; 5] = [100, 1_000, 10_000, 100_000, 1_246_000];
 /// The time that the waiters of an opened lock get, in microseconds.
 const RELEASE_TIME: u64 = 25_000;
 
-/// The most locks that are opened, and the most sleeps that are added for stalled threads.
+/// The most locks that are opened, and the most sleeps that are added for held threads.
 const LOCKS_MAX: usize = 8;
 const EXTENSIONS_MAX: usize = 40;
 
@@ -50,13 +50,13 @@ impl DelayedExit {
     pub(super) fn advance(
         &mut self,
         blocked: Vec<Blocked>,
-        has_stall: bool,
+        has_hold: bool,
         memory: &Memory,
     ) -> Option<GoCall> {
         if std::mem::take(&mut self.has_just_opened) {
             return Some(sleep(RELEASE_TIME));
         }
-        if has_stall && self.sleeps == SLEEPS.len() {
+        if has_hold && self.sleeps == SLEEPS.len() {
             self.extensions += 1;
             return (self.extensions <= EXTENSIONS_MAX).then(|| sleep(RELEASE_TIME));
         }

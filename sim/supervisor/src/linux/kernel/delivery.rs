@@ -84,7 +84,11 @@ impl Kernel {
         if let Some(pid) = self.killed.pop_front() {
             return Ok(Some((pid, libc::SIGKILL)));
         }
-        for thread in self.threads.iter().filter(|thread| thread.is_held()) {
+        for thread in self
+            .threads
+            .iter()
+            .filter(|thread| thread.is_uninterruptible())
+        {
             let is_sibling = |other: &Thread| other.pid == thread.pid && other.id != thread.id;
             if let Some(number) = self.processes[&thread.pid].signals.fatal_signal(thread)?
                 && (thread.vfork_child.is_some() || self.threads.iter().any(is_sibling))

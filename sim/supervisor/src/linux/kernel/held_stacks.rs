@@ -77,12 +77,12 @@ impl Kernel {
         let holds = self
             .threads
             .iter()
-            .filter_map(|it| Some((it.id, it.stall.as_ref()?.listed.as_ref()?)));
+            .filter_map(|it| Some((it.id, it.hold.as_ref()?.listed.as_ref()?)));
         let overtaken = holds.filter(|it| it.1.rivals.iter().any(|rival| rival == name));
         for id in Vec::from_iter(overtaken.map(|it| it.0)) {
             self.close_capture(id, Some(self.current), "ran");
         }
-        self.has_stalled_thread()
+        self.has_held_thread()
     }
 
     /// Notes that the current thread continues after a hold.

@@ -18,7 +18,7 @@ use squall_history::{
     internal::{EXIT_PLACE, Hold, TIMER_PLACE, USUAL_STALL_MAX},
 };
 
-/// The time that a stalled thread gets to release a spin lock before its waiters try again.
+/// The time that a held thread gets to release a spin lock before its waiters try again.
 const HEAD_START: u64 = 20_000;
 
 /// The time that makes up for a hold, as a multiple of its length.
@@ -51,7 +51,7 @@ pub(super) fn is_late(listed: Option<&Hold>) -> bool {
 
 impl Thread {
     fn active_hold(&self) -> Option<&Held> {
-        self.stall.as_ref().filter(|_| self.wait.is_some())
+        self.hold.as_ref().filter(|_| self.wait.is_some())
     }
 }
 
@@ -64,7 +64,7 @@ impl Kernel {
     /// Returns whether a thread can run, or will after a delay that does not depend on another thread.
     pub(super) fn is_active(&self, thread: &Thread) -> bool {
         let is_brief = |wait: Wait| match (wait.on_signal, wait.deadline) {
-            _ if thread.stall.is_some() => false,
+            _ if thread.hold.is_some() => false,
             (OnSignal::Defer, deadline) => deadline.is_some() || wait.for_io,
             (_, deadline) => deadline.is_some_and(|it| self.clock.until(it) < MOMENT),
         };
@@ -118,13 +118,13 @@ impl Kernel {
         let mut others = self.threads.iter().filter(|it| it.id != own.id);
         let has_effect = request.wait > 0
             || others.any(|it| {
-                it.stall.is_some() || it.yields > 0 || it.work.is_spinning() || self.is_active(it)
+                it.hold.is_some() || it.yields > 0 || it.work.is_spinning() || self.is_active(it)
             });
         let Some(fault) = self
             .preemption
             .fault
             .clone()
-            .filter(|_| nanos > 0 && has_effect && own.stall.is_none())
+            .filter(|_| nanos > 0 && has_effect && own.hold.is_none())
         else {
             return;
         };
@@ -152,7 +152,7 @@ impl Kernel {
         for other in self
             .threads
             .iter_mut()
-            .filter(|it| request.listed.is_some() && it.stall.is_none())
+            .filter(|it| request.listed.is_some() && it.hold.is_none())
         {
             if other.work.stop_spinning() || other.yields > 0 {
                 other.wait.take_if(|it| {
@@ -163,7 +163,7 @@ impl Kernel {
         }
         let thread = self.thread();
         thread.wait = Some(Wait::delay(Deadline::Monotonic(now + nanos)));
-        thread.stall = Some(Held {
+        thread.hold = Some(Held {
             site: request.site,
             listed: request.listed,
             start: now,
@@ -215,7 +215,7 @@ impl Kernel {
     /// Completes the hold of the current thread, if that is about to continue.
     pub(crate) fn end_hold(&mut self) {
         let (now, thread) = (self.clock.now(), self.thread());
-        if let Some(held) = thread.stall.take_if(|_| thread.wait.is_none()) {
+        if let Some(held) = thread.hold.take_if(|_| thread.wait.is_none()) {
             thread.repaid_at = thread.repaid_at.max(held.start) + REPAYMENT * (now - held.start);
             // The instruction computes with the value that it loaded before the hold.
             if let Some((address, value)) = held.loaded {
@@ -226,13 +226,13 @@ impl Kernel {
         self.preemption.stacks.last_thread = self.thread().id;
     }
 
-    /// Makes the current thread, which was found spinning, wait for all stalled ones. Finding it
-    /// is expensive, so their sites get no further stalls.
-    pub(crate) fn wait_out_stalls(&mut self) {
+    /// Makes the current thread, which was found spinning, wait for all held ones. Finding it
+    /// is expensive, so their sites get no further holds.
+    pub(crate) fn wait_out_holds(&mut self) {
         let (now, mut names) = (self.clock.now(), Vec::new());
         let mut last = now;
         for thread in &mut self.threads {
-            let Some(held) = &thread.stall else {
+            let Some(held) = &thread.hold else {
                 continue;
             };
             last = last.max(held.end.min(held.patient_until));
@@ -250,11 +250,11 @@ impl Kernel {
     }
 
     /// Returns whether the fault keeps a thread other than the current one from running.
-    pub(crate) fn has_stalled_thread(&self) -> bool {
+    pub(crate) fn has_held_thread(&self) -> bool {
         self.preemption.number > 0
             && self
                 .threads
                 .iter()
-                .any(|it| !it.is_stopped && it.stall.is_some())
+                .any(|it| !it.is_stopped && it.hold.is_some())
     }
 }

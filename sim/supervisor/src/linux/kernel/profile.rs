@@ -9,7 +9,7 @@ use super::{
 use crate::linux::tracee::{SiteKind, Use};
 use squall_collections::internal::DynSort;
 use squall_effect::StallPoint;
-use squall_history::internal::{Place, PlaceProfile, Sharing};
+use squall_history::internal::{PlaceProfile, ReachedPlace, Sharing};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// The number of arrivals in a run after which each place gets only the allowance of a library.
@@ -75,9 +75,9 @@ impl Profiler {
         let index = *self.indexes.entry(name.to_string()).or_insert(places.len());
         if index == places.len() {
             let name = name.to_string();
-            places.push(Place {
+            places.push(ReachedPlace {
                 name,
-                ..Place::default()
+                ..ReachedPlace::default()
             });
         }
         let place = &mut places[index];
@@ -103,7 +103,7 @@ impl Profiler {
         );
         let synchronizes = is_lock || arrival.kind == SiteKind::Spawn;
         if index == places.len() {
-            places.push(Place {
+            places.push(ReachedPlace {
                 name: arrival.name.to_string(),
                 is_library: arrival.is_library,
                 sharing: if synchronizes {
@@ -111,7 +111,7 @@ impl Profiler {
                 } else {
                     Sharing::Private
                 },
-                ..Place::default()
+                ..ReachedPlace::default()
             });
         }
         let mut access = datum.zip(arrival.access.map(|it| it.1));

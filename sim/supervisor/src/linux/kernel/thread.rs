@@ -115,7 +115,7 @@ pub(crate) struct Call {
     /// The step whose start has been reported to the triggers of faults.
     pub(super) announced: Option<NodeCall>,
     /// True if the handler has stopped so that a fault can fire.
-    pub(super) is_held: bool,
+    pub(super) awaits_fault: bool,
 }
 
 /// The hold on one thread.
@@ -161,7 +161,7 @@ pub(crate) struct Thread {
     /// The number of the last system call that the thread completed.
     pub(crate) last_call: Option<u64>,
     /// The hold that a fault has put on the thread, until it continues.
-    pub(crate) stall: Option<Held>,
+    pub(crate) hold: Option<Held>,
     /// The time by which a test's thread will have made up for its holds.
     pub(super) repaid_at: u64,
     pub(super) work: Work,
@@ -189,7 +189,7 @@ impl Thread {
             yields: 0,
             all_yields: 0,
             last_call: None,
-            stall: None,
+            hold: None,
             repaid_at: 0,
             work: Work::default(),
             delayed: Duration::ZERO,
@@ -210,7 +210,7 @@ impl Thread {
 
     /// Returns whether the thread is in a wait that neither a handler nor a deadline ends, while
     /// its process is not stopped.
-    pub(super) fn is_held(&self) -> bool {
+    pub(super) fn is_uninterruptible(&self) -> bool {
         let is_open_ended =
             |wait: Wait| wait.on_signal == OnSignal::Defer && wait.deadline.is_none();
         !self.is_stopped && self.wait.is_some_and(is_open_ended)

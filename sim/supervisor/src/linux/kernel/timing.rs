@@ -37,8 +37,8 @@ pub(crate) struct Timing {
     calls_since_idle: u64,
     /// The number of times that the clock readings were used up since all threads last waited.
     reading_batches_since_idle: u64,
-    /// The time at which the last stall of a thread ends.
-    stalled_until: u64,
+    /// The time at which the last pause of a thread ends.
+    paused_until: u64,
     /// True if a fault has requested that the program stop.
     is_stopping: bool,
     /// The number of times that a thread was found spinning since that request.
@@ -56,7 +56,7 @@ impl Timing {
             short_sleep_slack: *rng.pick(&[MILLISECOND / 2, 3 * MILLISECOND, 10 * MILLISECOND]),
             calls_since_idle: 0,
             reading_batches_since_idle: 0,
-            stalled_until: 0,
+            paused_until: 0,
             is_stopping: false,
             spins_while_stopping: 0,
             is_punctual: false,
@@ -81,8 +81,8 @@ impl Timing {
         self.rng.in_range(200 * MICROSECOND..=2 * MILLISECOND)
     }
 
-    /// Decides whether the running thread is preempted.
-    pub(crate) fn preempts(&mut self) -> bool {
+    /// Decides whether to choose again among the runnable threads.
+    pub(crate) fn switches(&mut self) -> bool {
         self.rng.below(self.slice) == 0
     }
 
@@ -165,10 +165,10 @@ impl Timing {
         READING_BATCH_COST_MAX.min(excess * 50 * MICROSECOND)
     }
 
-    /// Notes that all threads wait at the time `now`. Returns false if one of them is only stalled,
+    /// Notes that all threads wait at the time `now`. Returns false if one of them is only paused,
     /// in which case the program still counts as busy.
     pub(crate) fn note_idle(&mut self, now: u64) -> bool {
-        let is_idle = now >= self.stalled_until;
+        let is_idle = now >= self.paused_until;
         if is_idle {
             (self.calls_since_idle, self.reading_batches_since_idle) = (0, 0);
         }
@@ -176,10 +176,10 @@ impl Timing {
     }
 
     /// Decides whether a thread loses its CPU before a system call, and for how long.
-    pub(crate) fn stall(&mut self, now: u64) -> Option<u64> {
-        let stalls = !self.is_punctual && self.rng.below(512) == 0;
-        let nanos = stalls.then(|| self.rng.in_range(10 * MICROSECOND..=2 * MILLISECOND))?;
-        self.stalled_until = self.stalled_until.max(now + nanos);
+    pub(crate) fn random_pause(&mut self, now: u64) -> Option<u64> {
+        let pauses = !self.is_punctual && self.rng.below(512) == 0;
+        let nanos = pauses.then(|| self.rng.in_range(10 * MICROSECOND..=2 * MILLISECOND))?;
+        self.paused_until = self.paused_until.max(now + nanos);
         Some(nanos)
     }
 
@@ -188,7 +188,7 @@ impl Timing {
     pub(crate) fn polling_pause(&mut self, now: u64) -> u64 {
         // The pauses double from 0.1 to 2 ms.
         let nanos = self.backoff(4 + self.reading_batches_since_idle.min(5) as u32);
-        self.stalled_until = self.stalled_until.max(now + nanos);
+        self.paused_until = self.paused_until.max(now + nanos);
         nanos
     }
 

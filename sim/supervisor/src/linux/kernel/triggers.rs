@@ -46,8 +46,8 @@ impl Kernel {
             self.process.report_call(Side::Before, &call);
             self.call().announced = Some(call);
         }
-        self.call().is_held = self.process.is_held();
-        match self.call().is_held {
+        self.call().awaits_fault = self.process.is_held();
+        match self.call().awaits_fault {
             true => Err(Wait::io(None, OnSignal::Defer).into()),
             false => Ok(()),
         }
@@ -125,6 +125,6 @@ impl Kernel {
             .get_mut(self.current)
             .filter(|it| it.is_runnable());
         let call = thread.and_then(|it| it.call.as_mut());
-        call.is_some_and(|call| std::mem::take(&mut call.is_held))
+        call.is_some_and(|call| std::mem::take(&mut call.awaits_fault))
     }
 }

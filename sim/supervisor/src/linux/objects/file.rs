@@ -1,6 +1,6 @@
 //! Open files, directories and devices.
 
-use super::{errors::errno_of, place::Place};
+use super::{errors::errno_of, storage::Storage};
 use nix::{
     errno::Errno,
     sys::memfd::{MFdFlags, memfd_create},
@@ -134,13 +134,13 @@ impl DataFile {
     }
 
     pub(crate) fn status(&self) -> Result<Status, Errno> {
-        let (place, _) = Place::of(self.volume, self.inode);
-        Ok(place.status(self.file.status().map_err(errno_of)?))
+        let (storage, _) = Storage::of(self.volume, self.inode);
+        Ok(storage.status(self.file.status().map_err(errno_of)?))
     }
 }
 
-impl Place {
-    /// Converts the metadata that this place or its source has reported.
+impl Storage {
+    /// Converts the metadata that this storage or its source has reported.
     pub(crate) fn status(self, status: impl Into<Status>) -> Status {
         let status = status.into();
         Status {
@@ -150,7 +150,7 @@ impl Place {
         }
     }
 
-    /// Converts a file that has been opened in this place.
+    /// Converts a file that has been opened in this storage.
     pub(crate) fn file(self, file: DataFile) -> DataFile {
         DataFile {
             volume: self.store(),

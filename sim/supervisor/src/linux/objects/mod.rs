@@ -10,9 +10,9 @@ mod file;
 mod notify;
 mod open_file;
 mod pipe;
-mod place;
 mod signal_fd;
 mod socket;
+mod storage;
 mod table;
 mod timer;
 
@@ -24,11 +24,11 @@ pub(crate) use file::{DataFile, Device, DirEntry, Directory, ReadOnlyFile, Statu
 pub(crate) use notify::{Inotify, Notifier};
 pub(crate) use open_file::{EventFd, Object, OpenFile};
 pub(crate) use pipe::{NamedPipes, Pipe};
-pub(crate) use place::Place;
 pub(crate) use signal_fd::SignalBoard;
 pub(crate) use socket::{
     Address, Header, Incoming, Interface, NAME_SERVER, Network, Outgoing, PassedFile, Socket,
     SocketType, UnixName, handshake_timeouts, interfaces,
 };
+pub(crate) use storage::Storage;
 pub(crate) use table::{FileId, FileTable};
 pub(crate) use timer::{Now, Schedule, TimerFd, TimerFds};

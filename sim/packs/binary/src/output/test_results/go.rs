@@ -1,6 +1,6 @@
 //! The output of a Go test binary, and that of `go test -json`.
 
-use super::{Results, Tally, TestStatus, indentation};
+use super::{Results, TestCounts, TestStatus, indentation};
 use serde_json::Value as Json;
 
 /// The indentation of a subtest's result, and of a message, relative to the test's result.
@@ -20,8 +20,8 @@ pub(super) struct Reader {
 }
 
 impl Reader {
-    pub(super) fn push(&mut self, line: &str, results: &mut Results, tally: &mut Tally) {
-        self.count(line, tally);
+    pub(super) fn push(&mut self, line: &str, results: &mut Results, counts: &mut TestCounts) {
+        self.count(line, counts);
         if let Some(name) = line.strip_prefix("=== RUN ") {
             results.running.insert(name.trim().to_string());
             self.is_verbose = true;
@@ -50,27 +50,27 @@ impl Reader {
     }
 
     /// Derives the totals, which Go does not print.
-    pub(super) fn count(&mut self, line: &str, tally: &mut Tally) {
+    pub(super) fn count(&mut self, line: &str, counts: &mut TestCounts) {
         self.has_crashed |= line.starts_with("panic: ") || line.starts_with("fatal error: ");
         let (indent, text) = indentation(line);
         if let Some((status, _)) = result(text) {
             let parents = usize::from(self.counted.take().is_some_and(|it| it < indent));
             if status == TestStatus::Skipped {
-                tally.skip(parents);
+                counts.skip(parents);
             } else {
                 self.counted = Some(indent);
-                tally.ran = tally.ran.saturating_add(1 - parents);
+                counts.ran = counts.ran.saturating_add(1 - parents);
             }
             if (status, indent) == (TestStatus::Failed, 0) {
-                (tally.has_open_failure, tally.ends_with_failure) = (true, true);
+                (counts.has_open_failure, counts.ends_with_failure) = (true, true);
             }
         } else if line.starts_with("testing: warning: no tests to run") {
-            tally.count(0);
+            counts.count(0);
         } else if line == "PASS" {
-            tally.ends_with_failure = false;
-            tally.has_bare_pass |= !std::mem::take(&mut tally.is_pass_empty);
+            counts.ends_with_failure = false;
+            counts.has_bare_pass |= !std::mem::take(&mut counts.is_pass_empty);
         } else if line == "FAIL" || line.starts_with("FAIL\t") || line.starts_with("panic: ") {
-            tally.has_failed |= tally.has_open_failure;
+            counts.has_failed |= counts.has_open_failure;
         }
     }
 }

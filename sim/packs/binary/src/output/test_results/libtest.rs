@@ -1,6 +1,6 @@
 //! The output of a Rust test binary.
 
-use super::{Results, Tally, TestStatus, total};
+use super::{Results, TestCounts, TestStatus, total};
 
 const OUTCOMES: [&str; 4] = ["passed", "failed", "ignored", "measured"];
 
@@ -23,7 +23,7 @@ pub(super) struct Reader {
 }
 
 impl Reader {
-    pub(super) fn push(&mut self, line: &str, results: &mut Results, tally: &mut Tally) {
+    pub(super) fn push(&mut self, line: &str, results: &mut Results, counts: &mut TestCounts) {
         results.unfinished_runs.extend(announced_tests(line));
         if let Some(totals) = line.strip_prefix("test result: ") {
             // A test may start a runner that dies on purpose. The totals of its own cover that one.
@@ -32,10 +32,10 @@ impl Reader {
             open.truncate(own.unwrap_or(open.len().saturating_sub(1)));
             let [passed, failed] = ["passed", "failed"].map(|it| total(totals, &[it]));
             if totals.starts_with("FAILED") {
-                tally.count(1);
-                tally.fail();
+                counts.count(1);
+                counts.fail();
             } else if totals.starts_with("ok. ") {
-                tally.pass(passed);
+                counts.pass(passed);
             }
             results.has_failed_totals |= failed > 0;
             if self.section != Section::Messages

@@ -7,8 +7,8 @@ mod junit;
 mod libtest;
 mod python;
 mod summaries;
-mod tally;
 mod tap;
+mod test_counts;
 #[cfg(test)]
 mod tests;
 
@@ -21,7 +21,7 @@ use std::{
     collections::{BTreeMap, BTreeSet},
     sync::LazyLock,
 };
-use tally::Tally;
+use test_counts::TestCounts;
 
 /// The sequences with which runners colour their output.
 static COLOUR: LazyLock<Regex> = LazyLock::new(|| pattern(r"\x1b(\[[\d;]*[mK]\x0f?|\(B)"));
@@ -130,7 +130,7 @@ pub(crate) struct Report {
     /// The index of the format that showed the first failure, and the results that the others had by
     /// then. Their later lines may be parts of messages.
     first_failure: Option<(usize, Vec<Test>)>,
-    tally: Tally,
+    counts: TestCounts,
     /// True once the results of one runner have followed the failure of another.
     has_superseded_failure: bool,
     go: go::Reader,
@@ -164,7 +164,7 @@ impl Report {
             output.trim_end().to_string()
         });
         match &output {
-            Some(output) => self.go.count(output, &mut self.tally),
+            Some(output) => self.go.count(output, &mut self.counts),
             None => self.push_text(&without_colour(line)),
         }
         self.note_first_failure();
@@ -174,34 +174,34 @@ impl Report {
     fn push_text(&mut self, line: &str) {
         let had_tap_failed = self.tap.stream.has_failed();
         let had_totals_failed = self.ends_with_failed_totals();
-        let (all, tally) = (&mut self.results, &mut self.tally);
-        let (ran, had_tap_passed) = (tally.ran, self.tap.stream.has_passed());
-        self.go.push(line, &mut all[Format::Go as usize], tally);
+        let (all, counts) = (&mut self.results, &mut self.counts);
+        let (ran, had_tap_passed) = (counts.ran, self.tap.stream.has_passed());
+        self.go.push(line, &mut all[Format::Go as usize], counts);
         self.libtest
-            .push(line, &mut all[Format::Libtest as usize], tally);
+            .push(line, &mut all[Format::Libtest as usize], counts);
         self.pytest
-            .push(line, &mut all[Format::Pytest as usize], tally);
-        self.tap.push(line, &mut all[Format::Tap as usize], tally);
+            .push(line, &mut all[Format::Pytest as usize], counts);
+        self.tap.push(line, &mut all[Format::Tap as usize], counts);
         self.unittest
-            .push(line, &mut all[Format::Unittest as usize], tally);
-        self.summaries.push(line, tally);
+            .push(line, &mut all[Format::Unittest as usize], counts);
+        self.summaries.push(line, counts);
         // What precedes the results of another runner may be the output of one of its tests. Node's
         // totals are comments in its own TAP.
-        if tally.ran > ran && !line.starts_with('#') {
+        if counts.ran > ran && !line.starts_with('#') {
             self.tap.stream = tap::Stream::default();
-            tally.has_failed |= std::mem::take(&mut self.summaries.ends_with_failure);
+            counts.has_failed |= std::mem::take(&mut self.summaries.ends_with_failure);
             self.has_superseded_failure |= had_tap_failed;
-            tally.passes += 1;
+            counts.passes += 1;
         } else if !had_tap_passed && self.tap.stream.has_passed() {
             self.summaries.ends_with_failure = false;
-            tally.passes += 1;
+            counts.passes += 1;
         }
         self.has_superseded_failure |= had_totals_failed && !self.ends_with_failed_totals();
     }
 
     /// Returns whether no passing result has followed the last totals with a failure.
     pub(crate) fn ends_with_failed_totals(&self) -> bool {
-        self.tally.ends_with_failure || self.summaries.ends_with_failure
+        self.counts.ends_with_failure || self.summaries.ends_with_failure
     }
 
     /// Returns whether passing results have followed the failure of a runner. Either a test has
@@ -221,13 +221,13 @@ impl Report {
 
     /// Returns a number that grows with each line that can supersede a failure.
     pub(crate) fn passes(&self) -> usize {
-        self.tally.passes
+        self.counts.passes
     }
 
     /// Returns whether any runner has reported a failure, even if the report yields no test.
     pub(crate) fn has_failed(&self) -> bool {
-        self.tally.has_failed
-            || self.tally.has_open_failure
+        self.counts.has_failed
+            || self.counts.has_open_failure
             || self.ends_with_failure()
             || self.has_unfinished_runner()
             || (self.results.iter()).any(|it| it.has_failed && it.has_failed_totals)
@@ -249,19 +249,19 @@ impl Report {
 
     /// Returns whether the runners' totals show that no test ran.
     pub(crate) fn ran_no_tests(&self) -> bool {
-        (self.tally.has_skipped || self.tap.stream.is_cut_short())
+        (self.counts.has_skipped || self.tap.stream.is_cut_short())
             && !self.ran_some_test()
-            && !self.tally.has_bare_pass
+            && !self.counts.has_bare_pass
     }
 
     /// Returns whether the runners' totals show a test that ran.
     pub(crate) fn ran_some_test(&self) -> bool {
-        self.tally.ran > 0
+        self.counts.ran > 0
     }
 
     /// Returns whether the only result is the one that Go prints without `-test.v`.
     pub(crate) fn may_hide_skips(&self) -> bool {
-        self.tally.has_bare_pass && !self.ran_some_test()
+        self.counts.has_bare_pass && !self.ran_some_test()
     }
 
     /// Returns whether ctest has skipped the test `name`. Its fixtures still count as tests that ran.

@@ -1,6 +1,6 @@
 //! The output of pytest and unittest. Without `-v`, they name only the tests that fail.
 
-use super::{Results, Tally, TestStatus, total};
+use super::{Results, TestCounts, TestStatus, total};
 use crate::nodes::crash::pattern;
 use regex_lite::Regex;
 use std::{collections::BTreeSet, sync::LazyLock};
@@ -55,13 +55,13 @@ pub(super) struct Pytest {
 }
 
 impl Pytest {
-    pub(super) fn push(&mut self, line: &str, results: &mut Results, tally: &mut Tally) {
+    pub(super) fn push(&mut self, line: &str, results: &mut Results, counts: &mut TestCounts) {
         let totals = line
             .contains(" in ")
             .then(|| PYTEST_TOTALS.captures(line))
             .flatten();
         if let Some(totals) = &totals {
-            self.count(line, totals.get(2).map(|it| it.as_str()), tally);
+            self.count(line, totals.get(2).map(|it| it.as_str()), counts);
         }
         let heading = line.starts_with('=').then(|| line.trim_matches(['=', ' ']));
         match (&self.section, heading) {
@@ -113,7 +113,7 @@ impl Pytest {
     }
 
     /// Adds a line of totals, unless its `first` label shows that another program printed it.
-    fn count(&self, line: &str, first: Option<&str>, tally: &mut Tally) {
+    fn count(&self, line: &str, first: Option<&str>, counts: &mut TestCounts) {
         let is_pytest = match first {
             Some("error" | "errors" | "warning" | "warnings") if line.contains(" error") => {
                 line.starts_with('=') || self.section != Section::Progress
@@ -126,12 +126,12 @@ impl Pytest {
         }
         let ran = total(line, &["failed", "passed", "xfailed", "xpassed"]);
         if total(line, &["failed", "error", "errors"]) > 0 {
-            tally.count(ran.max(1));
-            tally.fail();
+            counts.count(ran.max(1));
+            counts.fail();
         } else if total(line, &["passed"]) > 0 {
-            tally.pass(ran);
+            counts.pass(ran);
         } else {
-            tally.count(ran);
+            counts.count(ran);
         }
     }
 }
@@ -153,7 +153,7 @@ pub(super) struct Unittest {
 }
 
 impl Unittest {
-    pub(super) fn push(&mut self, line: &str, results: &mut Results, tally: &mut Tally) {
+    pub(super) fn push(&mut self, line: &str, results: &mut Results, counts: &mut TestCounts) {
         let is_rule = line.len() == 70 && line.bytes().all(|it| it == b'=');
         if std::mem::replace(&mut self.follows_rule, is_rule)
             && let Some(heading) = line.strip_prefix("FAIL: ").or(line.strip_prefix("ERROR: "))
@@ -168,17 +168,17 @@ impl Unittest {
             let failures = total(line, &["failures", "errors", "unexpected successes"]);
             results.close(failures);
             if failures > 0 {
-                tally.fail();
+                counts.fail();
             }
             *self = Unittest::default();
         } else if line.starts_with("Ran ")
             && let Some(ran) = UNITTEST_TOTAL.captures(line)
         {
-            tally.pass(ran[1].parse().unwrap_or(1));
+            counts.pass(ran[1].parse().unwrap_or(1));
         } else if line.starts_with("OK (")
             && let skipped @ 1.. = total(line, &["skipped"])
         {
-            tally.skip(skipped);
+            counts.skip(skipped);
         } else if !self.is_in_messages
             && line.contains(") ... ")
             && let Some(parts) = UNITTEST_RESULT.captures(line)

@@ -1,6 +1,6 @@
 //! The runners of which only the totals are read: Node, Mocha, Jest, JUnit, GoogleTest and ctest.
 
-use super::Tally;
+use super::TestCounts;
 use crate::nodes::crash::pattern;
 use regex_lite::Regex;
 use std::{collections::BTreeSet, sync::LazyLock};
@@ -43,17 +43,17 @@ pub(super) struct Reader {
 }
 
 impl Reader {
-    pub(super) fn push(&mut self, line: &str, tally: &mut Tally) {
+    pub(super) fn push(&mut self, line: &str, counts: &mut TestCounts) {
         if SOME_FAILED.is_match(line) {
-            tally.fail();
+            counts.fail();
         }
         self.ends_with_failure |= LAST_FAILED.is_match(line);
         if NONE_RAN.is_match(line) {
-            tally.count(0);
+            counts.count(0);
             let name = CTEST_SKIP.captures(line).map(|it| it[1].to_string());
             self.ctest_skips.extend(name);
         } else if SOME_RAN.is_match(line) {
-            tally.count(1);
+            counts.count(1);
         }
     }
 }

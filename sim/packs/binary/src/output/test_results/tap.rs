@@ -1,6 +1,6 @@
 //! The Test Anything Protocol, up to version 14.
 
-use super::{Results, Tally, TestStatus, indentation};
+use super::{Results, TestCounts, TestStatus, indentation};
 use crate::nodes::crash::pattern;
 use regex_lite::Regex;
 use std::sync::LazyLock;
@@ -70,7 +70,7 @@ pub(super) struct Reader {
 }
 
 impl Reader {
-    pub(super) fn push(&mut self, line: &str, results: &mut Results, tally: &mut Tally) {
+    pub(super) fn push(&mut self, line: &str, results: &mut Results, counts: &mut TestCounts) {
         let (indent, text) = indentation(line);
         if self.block.is_some() {
             self.block.take_if(|it| *it == indent && text == "...");
@@ -92,7 +92,7 @@ impl Reader {
                 None => self.stream.has_version |= line.starts_with('T'),
             }
             if count == Some(0) {
-                tally.count(0);
+                counts.count(0);
             }
             results.now = None;
             self.early

@@ -9,7 +9,7 @@ use super::{
 use std::ops::RangeInclusive;
 
 /// A requirement on the number of tests that pass.
-pub(super) struct Tally {
+pub(super) struct Quota {
     /// The last gap that affects it.
     pub(super) gap: usize,
     /// Each test that depends on the gaps, as its key and its result at each node.
@@ -19,13 +19,13 @@ pub(super) struct Tally {
     allowed: RangeInclusive<usize>,
 }
 
-impl Tally {
+impl Quota {
     /// Returns `None` if the requirement is met however the gaps are filled.
     pub(super) fn new(
         fact: &Fact<Joint>,
         evidence: &Evidence<'_>,
         graphs: &[Graph],
-    ) -> Result<Option<Tally>, Stop> {
+    ) -> Result<Option<Quota>, Stop> {
         let (tests, allowed, problem) = match &fact.what {
             Joint::Count(count, keys, except) => (
                 keys.clone()
@@ -37,7 +37,7 @@ impl Tally {
             ),
             Joint::Any(tests) => (tests.clone(), 1..=usize::MAX, "every condition was true"),
         };
-        let mut tally = Tally {
+        let mut quota = Quota {
             gap: 0,
             open: vec![],
             passed: 0,
@@ -50,20 +50,20 @@ impl Tally {
             let can_be =
                 |result| (0..results.len()).any(|it| layer.is_alive(it) && results[it] == result);
             if !can_be(false) {
-                tally.passed += 1;
+                quota.passed += 1;
             } else if can_be(true) {
-                tally.gap = tally.gap.max(layer.gap);
-                tally.open.push((key, results));
+                quota.gap = quota.gap.max(layer.gap);
+                quota.open.push((key, results));
             }
         }
-        if !(0..=tally.open.len()).any(|more| tally.allowed.contains(&(tally.passed + more))) {
+        if !(0..=quota.open.len()).any(|more| quota.allowed.contains(&(quota.passed + more))) {
             let why = format!("{problem} at revision {}", fact.revision);
             return Err(Stop::impossible(fact.call, why));
         }
-        Ok((!tally.open.is_empty()).then_some(tally))
+        Ok((!quota.open.is_empty()).then_some(quota))
     }
 
-    /// Returns whether the requirement is met, given each key's node after [`Tally::gap`], or
+    /// Returns whether the requirement is met, given each key's node after [`Quota::gap`], or
     /// `None` if a key has no node.
     pub(super) fn is_met(&self, node: impl Fn(Key) -> Option<usize>) -> Option<bool> {
         let mut passed = self.passed;

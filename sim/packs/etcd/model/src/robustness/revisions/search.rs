@@ -7,7 +7,7 @@ use super::{
     evidence::Evidence,
     gaps::{Gaps, unfilled},
     graph::{Graph, Layer},
-    joint::Tally,
+    joint::Quota,
     keys::Key,
     stop::{Meter, Stop},
 };
@@ -52,7 +52,7 @@ enum Obstacle<'a> {
     Exhausted,
     /// The key would fail a test.
     Key(Key),
-    Tally(&'a Tally),
+    Quota(&'a Quota),
     DeadEnd(&'a DeadEnd),
 }
 
@@ -65,7 +65,7 @@ struct Search<'a> {
     /// For each gap, the keys with a layer for it.
     involved: Vec<Vec<Key>>,
     /// For each gap, the requirements that it decides.
-    tallies: Vec<Vec<Tally>>,
+    quotas: Vec<Vec<Quota>>,
     /// For each gap, the dead ends just after it.
     dead_ends: Vec<Vec<DeadEnd>>,
     /// For each gap, a class that leaves a call for every other gap.
@@ -88,8 +88,8 @@ pub(super) fn fill(
     let mut search = Search::new(gaps, graphs, gaps.assign(evidence, meter)?);
     for fact in &evidence.joints {
         meter.tick()?;
-        if let Some(tally) = Tally::new(fact, evidence, graphs)? {
-            search.tallies[tally.gap].push(tally);
+        if let Some(quota) = Quota::new(fact, evidence, graphs)? {
+            search.quotas[quota.gap].push(quota);
         }
     }
     let mut furthest = 0;
@@ -126,7 +126,7 @@ impl<'a> Search<'a> {
             gaps,
             graphs,
             involved,
-            tallies: gaps.all.iter().map(|_| vec![]).collect(),
+            quotas: gaps.all.iter().map(|_| vec![]).collect(),
             dead_ends: gaps.all.iter().map(|_| vec![]).collect(),
             suggested,
             choices: vec![],
@@ -192,7 +192,7 @@ impl<'a> Search<'a> {
         let stuck = self.involved[gap]
             .iter()
             .filter(move |key| after(**key).is_none());
-        let unmet = self.tallies[gap]
+        let unmet = self.quotas[gap]
             .iter()
             .filter(move |it| it.is_met(after) == Some(false));
         let known = self.dead_ends[gap].iter().rev().filter(move |next| {
@@ -208,7 +208,7 @@ impl<'a> Search<'a> {
             .then_some(Obstacle::Exhausted)
             .into_iter())
         .chain(stuck.map(|key| Obstacle::Key(*key)))
-        .chain(unmet.map(Obstacle::Tally))
+        .chain(unmet.map(Obstacle::Quota))
         .chain(known.map(Obstacle::DeadEnd))
     }
 
@@ -232,8 +232,8 @@ impl<'a> Search<'a> {
         match obstacle {
             Obstacle::Exhausted => _ = found.used.insert(own, self.available(candidate)),
             Obstacle::Key(key) => add(key, &|_| false),
-            Obstacle::Tally(tally) => {
-                for (key, results) in &tally.open {
+            Obstacle::Quota(quota) => {
+                for (key, results) in &quota.open {
                     let present = self.node_after(*key, candidate).map(|node| results[node]);
                     add(*key, &|node| Some(results[node]) == present);
                 }

@@ -10,45 +10,45 @@ use squall_machine::internal::Store;
 const NODE_SHIFT: u32 = 48;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Place {
+pub(crate) enum Storage {
     Own(Store),
     Remote(NodeId),
 }
 
-impl From<Store> for Place {
-    fn from(store: Store) -> Place {
-        Place::Own(store)
+impl From<Store> for Storage {
+    fn from(store: Store) -> Storage {
+        Storage::Own(store)
     }
 }
 
-impl Place {
-    /// Returns the place of the file of `store` that has this inode number, and its id there.
-    pub(crate) fn of(store: Store, inode: u64) -> (Place, u64) {
+impl Storage {
+    /// Returns the storage of the file of `store` that has this inode number, and its id there.
+    pub(crate) fn of(store: Store, inode: u64) -> (Storage, u64) {
         match inode >> NODE_SHIFT {
             node @ 1.. if store == Store::Shared => (
-                Place::Remote(NodeId(node as u32)),
+                Storage::Remote(NodeId(node as u32)),
                 inode & ((1 << NODE_SHIFT) - 1),
             ),
-            _ => (Place::Own(store), inode),
+            _ => (Storage::Own(store), inode),
         }
     }
 
     pub(crate) fn store(self) -> Store {
         match self {
-            Place::Own(store) => store,
-            Place::Remote(_) => Store::Shared,
+            Storage::Own(store) => store,
+            Storage::Remote(_) => Store::Shared,
         }
     }
 
-    /// Returns the id in this place of the file with this inode number.
+    /// Returns the id in this storage of the file with this inode number.
     pub(crate) fn id(self, inode: u64) -> u64 {
-        Place::of(self.store(), inode).1
+        Storage::of(self.store(), inode).1
     }
 
     pub(super) fn inode(self, id: u64) -> u64 {
         match self {
-            Place::Own(_) => id,
-            Place::Remote(node) => id | u64::from(node.0) << NODE_SHIFT,
+            Storage::Own(_) => id,
+            Storage::Remote(node) => id | u64::from(node.0) << NODE_SHIFT,
         }
     }
 }

@@ -2,7 +2,7 @@
 //! runner, whose totals then precede those of its own.
 
 #[derive(Default)]
-pub(super) struct Tally {
+pub(super) struct TestCounts {
     pub(super) has_failed: bool,
     /// True after a failed test that no totals have confirmed. It may be a message in the output of
     /// another runner.
@@ -20,7 +20,7 @@ pub(super) struct Tally {
     pub(super) has_bare_pass: bool,
 }
 
-impl Tally {
+impl TestCounts {
     /// Adds the totals of a run in which a test failed.
     pub(super) fn fail(&mut self) {
         (self.has_failed, self.ends_with_failure) = (true, true);
