@@ -44,8 +44,36 @@ enum Round {
     BackgroundKills,
 }
 
-/// An interruption at the call with this number. The flag is true if reads count too.
-type Point = (Interruption, u64, bool);
+/// An interruption at one call of a request.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+struct Point {
+    interruption: Interruption,
+    /// The number of the call, from 1.
+    call: u64,
+    /// True if that number counts reads as well as changes.
+    counts_reads: bool,
+}
+
+impl Point {
+    /// Returns the point that interrupts the change with the number `call`.
+    fn at_change(interruption: Interruption, call: u64) -> Point {
+        Point {
+            interruption,
+            call,
+            counts_reads: false,
+        }
+    }
+
+    fn hold_change(call: u64) -> Point {
+        Point::at_change(HoldCall, call)
+    }
+
+    /// Returns the form that a [`RequestCase`] stores.
+    fn stored(self) -> (String, u64, bool) {
+        let name = self.interruption.name().to_string();
+        (name, self.call, self.counts_reads)
+    }
+}
 
 /// One run.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -57,7 +85,7 @@ struct RequestCase {
     /// True if the calls of background work count.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     is_background: bool,
-    /// A [`Point`] with the name of its interruption. Without one, threads are stalled.
+    /// A [stored](Point::stored) point. Without one, threads are stalled.
     point: Option<(String, u64, bool)>,
 }
 
@@ -117,7 +145,11 @@ fn holds(request: &Request) -> Vec<Point> {
             .calls
             .iter()
             .rposition(|it| it.kind == CallKind::Read);
-        return Vec::from_iter(last.map(|it| (HoldReply, it as u64 + 1, true)));
+        return Vec::from_iter(last.map(|index| Point {
+            interruption: HoldReply,
+            call: index as u64 + 1,
+            counts_reads: true,
+        }));
     }
     // Until a transaction commits, the other request still reads the old data.
     let is_visible = |it: &usize| matches!(changes[it - 1], CallKind::Lasting | CallKind::File);
@@ -127,12 +159,15 @@ fn holds(request: &Request) -> Vec<Point> {
         .map(|it| it as u64)
         .into_iter()
         .chain(spread(visible.collect()));
-    let mut all = Vec::from_iter(numbers.map(|it| (HoldCall, it, false)));
+    let mut points = Vec::from_iter(numbers.map(Point::hold_change));
     // The other request may need a lock that this one takes with its first change.
-    all.extend(first.filter(|it| *it > 1).map(|_| (HoldCall, 1, false)));
-    let last = changes.last().filter(|it| it.is_on_dependency());
-    all.extend(last.map(|_| (HoldReply, changes.len() as u64, false)));
-    all
+    if first.is_some_and(|call| call > 1) {
+        points.push(Point::hold_change(1));
+    }
+    if changes.last().is_some_and(|kind| kind.is_on_dependency()) {
+        points.push(Point::at_change(HoldReply, changes.len() as u64));
+    }
+    points
 }
 
 /// Returns the points at which the write `request` is cut.
@@ -148,8 +183,9 @@ fn cuts(request: &Request, may_kill: bool) -> Vec<(Round, Point)> {
         Vec::from_iter(numbers.iter().copied().filter(|it| Some(it) > all.first()))
     };
     let mut points = Vec::new();
-    let mut add =
-        |round, how, numbers| points.extend(spread(numbers).map(|it| (round, (how, it, false))));
+    let mut add = |round, how, numbers| {
+        points.extend(spread(numbers).map(|call| (round, Point::at_change(how, call))))
+    };
     add(Round::CutsBetweenChanges, LoseCall, follows(&lasting));
     if let [earlier @ .., last] = &lasting[..] {
         add(Round::CutsBetweenChanges, LoseReply, earlier.to_vec());
@@ -192,7 +228,7 @@ impl Lister<'_> {
             .insert(key, flow(&script.undisturbed().write()));
         self.cases
             .extend(points.into_iter().map(|(round, is_swapped, point)| {
-                let point = point.map(|(how, call, reads)| (how.name().to_string(), call, reads));
+                let point = point.map(Point::stored);
                 (
                     round,
                     RequestCase {
@@ -220,7 +256,8 @@ impl Lister<'_> {
             let mut all = holds(request);
             // Other pairs get only the first and the last moment before a change takes effect.
             if round != Round::Copies && request.is_write {
-                let last = all.iter().copied().filter(|it| it.0 == HoldCall).max();
+                let held_calls = all.iter().filter(|point| point.interruption == HoldCall);
+                let last = held_calls.copied().max();
                 let last = last.filter(|_| !is_local(request));
                 all = Vec::from_iter(all.first().copied().into_iter().chain(last));
                 all.dedup();
@@ -242,31 +279,36 @@ impl Lister<'_> {
         self.add(script, points);
     }
 
+    /// Returns whether the request `first` is worth pairing with `second`, which follows it.
+    fn may_race(&self, first: usize, second: usize) -> bool {
+        let suite = self.builder.suite;
+        let (own, other) = (&suite.requests[first], &suite.requests[second]);
+        // A limit that the second exceeds may belong to data that neither names.
+        let is_over_limit = other.endpoint == own.endpoint && !other.is_accepted;
+        let is_related = suite.are_close(first, second)
+            || is_over_limit
+            || (second == first + 1 && suite.is_unplaced(first) && suite.is_unplaced(second));
+        if !is_related || other.is_exempt {
+            return false;
+        }
+        // Data must exist before it can be used.
+        let is_created = |key: &Key| match key {
+            Key::Name(name) => suite.users[key][0] == first && other.step.send.0.contains(name),
+            Key::Variable(_) => false,
+        };
+        if other.endpoint != own.endpoint && own.is_write && other.keys.iter().any(is_created) {
+            return false;
+        }
+        let has_write = other.is_write || (own.is_write && other.is_accepted);
+        has_write && self.builder.slice(first, Some(second)).is_some()
+    }
+
     /// Pairs the request `first` with the later ones of its test.
     fn neighbours(&mut self, first: usize) {
         let suite = self.builder.suite;
         let (all, own) = (&suite.requests, &suite.requests[first]);
-        let later = (first + 1..all.len().min(first + 1 + DISTANCE_MAX)).filter(|it| {
-            let (other, is_next) = (&all[*it], *it == first + 1);
-            // A limit that the second exceeds may belong to data that neither names.
-            let is_over_limit = other.endpoint == own.endpoint && !other.is_accepted;
-            let is_related = suite.are_close(first, *it)
-                || is_over_limit
-                || (is_next && suite.is_unplaced(first) && suite.is_unplaced(*it));
-            // Data must exist before it can be used.
-            let is_created = |key: &Key| match key {
-                Key::Name(name) => suite.users[key][0] == first && other.step.send.0.contains(name),
-                Key::Variable(_) => false,
-            };
-            let follows =
-                other.endpoint != own.endpoint && own.is_write && other.keys.iter().any(is_created);
-            is_related
-                && !follows
-                && !other.is_exempt
-                && (other.is_write || (own.is_write && other.is_accepted))
-                && self.builder.slice(first, Some(*it)).is_some()
-        });
-        let mut later = Vec::from_iter(later);
+        let nearby = first + 1..all.len().min(first + 1 + DISTANCE_MAX);
+        let mut later = Vec::from_iter(nearby.filter(|second| self.may_race(first, *second)));
         later.dyn_sort_by_key(|it| all[*it].endpoint != own.endpoint);
         let (writes, reads): (Vec<_>, Vec<_>) = later.into_iter().partition(|it| all[*it].is_write);
         let count = if own.is_write { PARTNERS_MAX } else { 1 };
