@@ -1,7 +1,27 @@
 //! Fires the faults of a plan in order, until the plan's duration has passed.
 //!
-//! A swarm cannot know when its service will start to work. If all its faults came earlier, the run
-//! waits for the service and fires them again:
+//! [`Faults::run`] has four phases:
+//!
+//! 1. **Fire** the faults (`fire_until_end`).
+//! 2. **Repeat** them if all came too early (`repeat_early_faults`).
+//! 3. **End** what the heal does not treat: triggers, unseen restarts, `preempt` faults, and faults
+//!    on messages or on single processes.
+//! 4. **Wait** for the end of a trial (`await_trial`). The caller then heals the cluster.
+//!
+//! The first phase is a loop that sleeps until the next event, the [`Agenda`]'s next action or the end
+//! of the period of faults. It then takes the first of these steps that applies:
+//!
+//! 1. Handle an event, which may trigger or end faults (`handle_event`).
+//! 2. Suspend the plan while an unseen restart waits for the service (`awaits_service`).
+//! 3. At the end of the period, return, unless a last unseen restart extends it.
+//! 4. Suspend or abandon the plan if the service looks stuck ([`ProgressGate`]).
+//! 5. Suspend the plan while a node that is due to be killed may still shut down (`delay_kill`).
+//! 6. Perform the action that is due (`perform_action`).
+//!
+//! A suspension delays the faults that have not started, and the heal. Active faults continue.
+//!
+//! The second phase exists because a swarm cannot know when its service will start to work. If all its
+//! faults came earlier, the run waits for the service and fires them again:
 //!
 //! ```text
 //!   0 ── faults ── duration │ wait for the first write │ the same faults │ heal
@@ -24,6 +44,7 @@ use crate::{
         unseen::{RESPONSES_ARRIVED, UnseenRestart, UnseenRestarts},
     },
     phases::test_program::TEST_ENDED,
+    record::recorder::AwaitedEvent,
     recovery::disk_error_restarts::{awaits_remount, restart, restart_read_only_nodes},
 };
 use squall_effect::{DiskChange, Effect, Exemption, FailpointAction, Party, Preemption};
@@ -132,29 +153,13 @@ impl<'r> Faults<'r> {
                 if awaited.event == TEST_ENDED {
                     return false;
                 }
-                if awaited.event == Event::FailpointHit {
-                    self.handle_failpoint_hits();
-                } else if awaited.event == MESSAGE_MATCHED {
-                    self.messages.record_matches();
-                } else if awaited.event == STOP_FAULTS {
-                    self.stop_faults();
-                } else if awaited.event == END_FAULTS {
-                    self.end_faults_early();
-                } else if awaited.event == RESPONSES_ARRIVED
-                    && (self.unseen.as_ref()).is_some_and(UnseenRestarts::is_awaiting_responses)
-                {
-                    self.continue_unseen();
-                }
-                self.end_message_faults(|_, until| until == Some(awaited.event));
-                self.agenda
-                    .on_event(awaited.at, awaited.event, awaited.subject);
+                self.handle_event(awaited);
                 continue;
             }
             let due = self.agenda.due_fault(context.now());
             let may_wait = next >= end || due.is_some_and(|it| it.fault.unseen().is_none());
             if may_wait && self.awaits_service() {
-                context.suspend_schedule(SUSPENSION_STEP);
-                self.agenda.suspend(SUSPENSION_STEP);
+                self.suspend(SUSPENSION_STEP);
                 continue;
             }
             if next >= end {
@@ -167,8 +172,7 @@ impl<'r> Faults<'r> {
             let (due, is_disturbed) = (self.agenda.due_fault(context.now()), self.is_disturbed());
             match due.map(|it| self.gate.admit(it, is_disturbed)) {
                 Some(Admission::Suspend) => {
-                    context.suspend_schedule(SUSPENSION_STEP);
-                    self.agenda.suspend(SUSPENSION_STEP);
+                    self.suspend(SUSPENSION_STEP);
                     continue;
                 }
                 Some(Admission::Abandon) => {
@@ -177,29 +181,64 @@ impl<'r> Faults<'r> {
                 }
                 Some(Admission::Fire) | None => {}
             }
-            if let Some(kill) = self.agenda.due_kill(context.now())
-                && let Some(delay) = self.graces.delay(self.interpreter, kill)
-            {
-                // Later faults expect the node to have restarted.
-                context.suspend_schedule(delay);
-                self.agenda.suspend(delay);
-                self.agenda.postpone(kill.0, delay);
+            if self.delay_kill() {
                 continue;
             }
-            match self.agenda.pop_due(context.now()) {
-                Some(Action::Fire(fault, subject)) => self.fire(&fault, subject),
-                Some(Action::FollowUp(firing, fault, effect)) => {
-                    self.perform(firing, &fault, effect)
-                }
-                Some(Action::AwaitReady(firing, node)) => self.await_ready(firing, node),
-                Some(Action::AwaitRemount { node, was_due }) => self.await_remount(node, was_due),
-                Some(Action::EndPreemption(preempted)) => preempted.finish(context),
-                Some(Action::EndMessageFault(number)) => {
-                    self.end_message_faults(|it, _| it == number)
-                }
-                Some(Action::ContinueUnseen) => self.continue_unseen(),
-                None => {}
+            if let Some(action) = self.agenda.pop_due(context.now()) {
+                self.perform_action(action);
             }
+        }
+    }
+
+    /// Reacts to an event, and passes it to the faults that start or end with it.
+    fn handle_event(&mut self, awaited: AwaitedEvent) {
+        let AwaitedEvent { at, event, subject } = awaited;
+        if event == Event::FailpointHit {
+            self.handle_failpoint_hits();
+        } else if event == MESSAGE_MATCHED {
+            self.messages.record_matches();
+        } else if event == STOP_FAULTS {
+            self.stop_faults();
+        } else if event == END_FAULTS {
+            self.end_faults_early();
+        } else if event == RESPONSES_ARRIVED
+            && (self.unseen.as_ref()).is_some_and(UnseenRestarts::is_awaiting_responses)
+        {
+            self.continue_unseen();
+        }
+        self.end_message_faults(|_, until| until == Some(event));
+        self.agenda.on_event(at, event, subject);
+    }
+
+    /// Delays the faults that have not started, and the end of the period of faults, by `delay`.
+    fn suspend(&mut self, delay: Duration) {
+        self.interpreter.context.suspend_schedule(delay);
+        self.agenda.suspend(delay);
+    }
+
+    /// Returns true, and postpones the next action, if that would kill a node in its grace period.
+    fn delay_kill(&mut self) -> bool {
+        let Some((firing, node)) = self.agenda.due_kill(self.interpreter.context.now()) else {
+            return false;
+        };
+        let Some(delay) = self.graces.delay(self.interpreter, (firing, node)) else {
+            return false;
+        };
+        // Later faults expect the node to have restarted.
+        self.suspend(delay);
+        self.agenda.postpone(firing, delay);
+        true
+    }
+
+    fn perform_action(&mut self, action: Action) {
+        match action {
+            Action::Fire(fault, subject) => self.fire(&fault, subject),
+            Action::FollowUp(firing, fault, effect) => self.perform(firing, &fault, effect),
+            Action::AwaitReady(firing, node) => self.await_ready(firing, node),
+            Action::AwaitRemount { node, was_due } => self.await_remount(node, was_due),
+            Action::EndPreemption(preempted) => preempted.finish(&self.interpreter.context),
+            Action::EndMessageFault(number) => self.end_message_faults(|it, _| it == number),
+            Action::ContinueUnseen => self.continue_unseen(),
         }
     }
 
@@ -251,8 +290,7 @@ impl<'r> Faults<'r> {
             }
         }
         if let Some(wait) = step.wait {
-            context.suspend_schedule(wait);
-            self.agenda.suspend(wait);
+            self.suspend(wait);
             self.agenda
                 .schedule(context.now() + wait, Action::ContinueUnseen);
         }

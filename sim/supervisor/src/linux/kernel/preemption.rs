@@ -1,4 +1,42 @@
-//! The state of a program's `preempt` fault.
+//! The policy for choosing a thread, and the state of a program's `preempt` fault.
+//!
+//! # Choosing a thread
+//!
+//! One thread of a program runs at a time, until it traps: at a system call, a breakpoint or the end of
+//! a time slice. A thread is runnable unless it has a [`Wait`](super::Wait), or a signal has stopped it.
+//! The scheduler ends the waits that are over, and then chooses:
+//!
+//! 1. A thread that was stopped before a call, so that a fault could fire, makes that call (`triggers`).
+//! 2. The current thread continues if it can, except at one in 2, 8 or 64 choices. Each boot draws
+//!    that number (`timing`).
+//! 3. Otherwise all runnable threads are equally likely. If there is none, the program sleeps.
+//!
+//! There are no priorities. Everything else influences the choice only by making a thread wait.
+//!
+//! # Waits without a fault
+//!
+//! * A thread that is not a test's occasionally pauses before a system call (`timing`).
+//! * A thread that yields, polls the clock or spins pauses for longer and longer (`timing`, `work`).
+//! * A loop that has a counter traps at the end of its slice, so that others get a turn (`slices`).
+//!
+//! # Holds
+//!
+//! A `preempt` fault *holds* a thread at a place. Plans, histories and reports call that a stall.
+//!
+//! 1. `arming` sets breakpoints in the processes that can race.
+//! 2. A thread arrives at a breakpoint or a system call (`stalls`), at a place that an interpreter
+//!    reports (`named_places`), at a coverage callback (`coverage`), or at a timer (`events`).
+//! 3. The fault's [`Policy`] decides. It samples the arrivals within a budget of time (`sampling`),
+//!    follows the plan's list (`arrivals`, `schedule`), or only records them (`profile`).
+//! 4. `holds` shortens the hold to the end of the fault, drops it if it could have no effect, and
+//!    otherwise makes the thread wait.
+//! 5. The hold ends at its time limit, or earlier if its `wait` has passed and no other thread can run.
+//!    A sampled hold waits for all of its time, and so by default does a listed one on a server.
+//!
+//! A test has deadlines, so its holds take only a share of the thread's own time, and of any sleep or
+//! timeout. Only a *late* hold ignores those sleeps and timeouts. A test's replies are held in the same
+//! way (`events`). If a thread is found spinning during a hold, it waits for the held threads, whose
+//! places then get no further holds.
 
 use super::{
     profile::Profiler,
