@@ -23,7 +23,13 @@ impl Machine {
     #[doc(hidden)]
     pub fn thaw_host(&self, host: HostId) {
         let (now, mut state) = self.lock();
-        state.hosts[host.0].freezes -= 1;
+        let entry = &mut state.hosts[host.0];
+        assert!(
+            entry.freezes > 0,
+            "cannot thaw {}: it is not frozen",
+            entry.label
+        );
+        entry.freezes -= 1;
         self.update_freeze(&mut state, now, host);
     }
 
@@ -77,7 +83,17 @@ impl Machine {
     /// nothing, while the host is frozen.
     #[doc(hidden)]
     pub fn restore_wall_clock(&self, host: HostId) -> bool {
-        let is_restored = self.lock().1.hosts[host.0].clock.catch_up();
+        let (_, mut state) = self.lock();
+        let entry = &mut state.hosts[host.0];
+        let is_restored = entry.clock.catch_up();
+        assert!(
+            is_restored == (entry.freezes == 0),
+            "{} has {} freezes, but its clocks are {}",
+            entry.label,
+            entry.freezes,
+            if is_restored { "running" } else { "stopped" }
+        );
+        drop(state);
         if is_restored {
             self.notify(host, HostEvent::AfterClockChange);
         }

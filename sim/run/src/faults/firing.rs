@@ -128,6 +128,17 @@ impl<'r> Faults<'r> {
         self.unseen.iter_mut().for_each(UnseenRestarts::cancel);
         self.finish_process_faults();
         self.await_trial().await;
+        // Nothing would perform an action, or release a node, after this.
+        let (next, held) = (self.agenda.next(), calls.take_held());
+        assert!(
+            next.is_none(),
+            "the faults have ended, but an action is scheduled for {next:?}"
+        );
+        assert!(
+            held.is_empty(),
+            "the faults have ended, but {} is held at a call",
+            held[0].host
+        );
     }
 
     /// Delays the heal while a trial freezes the commands or disrupts their traffic.
@@ -237,7 +248,14 @@ impl<'r> Faults<'r> {
             Action::AwaitReady(firing, node) => self.await_ready(firing, node),
             Action::AwaitRemount { node, was_due } => self.await_remount(node, was_due),
             Action::EndPreemption(preempted) => preempted.finish(&self.interpreter.context),
-            Action::EndMessageFault(number) => self.end_message_faults(|it, _| it == number),
+            Action::EndMessageFault(number) => {
+                // A fault that ends in another way cancels this action.
+                let ended = self.messages.end(|it, _| it == number);
+                assert!(
+                    ended == [number],
+                    "message fault {number} is due to end, but {ended:?} ended"
+                );
+            }
             Action::ContinueUnseen => self.continue_unseen(),
         }
     }
@@ -328,6 +346,11 @@ impl<'r> Faults<'r> {
         if has_worked().is_some() {
             let now = context.now();
             for (at, fault, subject) in fired {
+                assert!(
+                    first <= at && at <= now,
+                    "{} fired at {at}, but faults only fired from {first} to {now}",
+                    fault.id
+                );
                 self.agenda
                     .schedule(now + at.since(first), Action::Fire(fault, subject));
             }
@@ -507,6 +530,10 @@ impl<'r> Faults<'r> {
 
     /// Holds back the remaining effects of a rolling restart until `node` is ready or down.
     fn await_ready(&mut self, firing: Firing, node: NodeId) {
+        assert!(
+            self.rolling.contains_key(&firing),
+            "{firing:?} waits for {node}, but is not a rolling restart"
+        );
         if self.interpreter.membership.is_starting(node) {
             let next = self.interpreter.context.now() + READY_POLL;
             self.agenda.schedule(next, Action::AwaitReady(firing, node));
@@ -518,6 +545,12 @@ impl<'r> Faults<'r> {
     fn handle_calls(&mut self, calls: Vec<HeldCall>) {
         let context = &self.interpreter.context;
         for call in &calls {
+            assert!(
+                call.faults.is_sorted_by_key(|(index, _)| *index),
+                "the faults of a call of {} are not in the plan's order: {:?}",
+                call.host,
+                call.faults
+            );
             let subject = Some(call.host);
             for &(index, after) in &call.faults {
                 let fault = &context.plan.planned_faults()[index];

@@ -128,6 +128,12 @@ impl<'r> ProgressGate<'r> {
     pub(crate) fn admit(&mut self, fault: &PlannedFault, has_follow_ups: bool) -> Admission {
         let quiet = self.evidence.quiet;
         let objects = self.objects(fault, has_follow_ups);
+        assert!(
+            !objects || (self.is_enabled && self.steps.is_empty()),
+            "{} must keep its time, but would wait (pending steps: {:?})",
+            fault.id,
+            self.steps
+        );
         let now = self.interpreter.context.now();
         match self.suspension.take() {
             Some(suspension) if objects => self.continue_suspension(suspension),

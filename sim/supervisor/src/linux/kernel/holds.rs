@@ -128,6 +128,18 @@ impl Kernel {
         else {
             return;
         };
+        let (end, fault_end) = (now + nanos, self.preemption.end);
+        assert!(
+            end <= fault_end,
+            "the hold of thread {} would last until {end}, but its fault ends at {fault_end}",
+            own.id
+        );
+        // `has_held_thread` relies on this.
+        assert!(
+            self.preemption.number > 0,
+            "thread {} is held before the first fault",
+            own.id
+        );
         let loaded = match request.access {
             Some((address, Use::Update(len))) if self.cpus > 1 => self
                 .memory()
@@ -162,13 +174,13 @@ impl Kernel {
             }
         }
         let thread = self.thread();
-        thread.wait = Some(Wait::delay(Deadline::Monotonic(now + nanos)));
+        thread.wait = Some(Wait::delay(Deadline::Monotonic(end)));
         thread.hold = Some(Held {
             site: request.site,
             listed: request.listed,
             start: now,
             patient_until: now.saturating_add(request.wait),
-            end: now + nanos,
+            end,
             loaded,
         });
     }
@@ -205,17 +217,33 @@ impl Kernel {
             })
             .min()?;
         self.preemption.reviewed_at = Some(now);
-        Some(match self.tolerance() {
-            // Only late threads are still held.
-            0 => next,
-            tolerance => next.min(now.saturating_add(tolerance)),
-        })
+        let tolerance = self.tolerance();
+        if tolerance > 0 {
+            return Some(next.min(now.saturating_add(tolerance)));
+        }
+        // Only late threads are still held.
+        for held in self.threads.iter().filter_map(Thread::active_hold) {
+            assert!(
+                is_late(held.listed.as_ref()),
+                "the hold from {} to {} is not late, but overtakes a deadline of the test at {now}",
+                held.start,
+                held.end
+            );
+        }
+        Some(next)
     }
 
-    /// Completes the hold of the current thread, if that is about to continue.
+    /// Completes any hold of the current thread, which must be runnable.
     pub(crate) fn end_hold(&mut self) {
         let (now, thread) = (self.clock.now(), self.thread());
-        if let Some(held) = thread.hold.take_if(|_| thread.wait.is_none()) {
+        if let Some(held) = thread.hold.take() {
+            assert!(
+                thread.wait.is_none() && held.start <= now,
+                "thread {}, held since {}, continues at {now} with the wait {:?}",
+                thread.id,
+                held.start,
+                thread.wait
+            );
             thread.repaid_at = thread.repaid_at.max(held.start) + REPAYMENT * (now - held.start);
             // The instruction computes with the value that it loaded before the hold.
             if let Some((address, value)) = held.loaded {
