@@ -80,25 +80,35 @@ install_debian() {
   dpkg -s "$@" >/dev/null 2>&1 || { "${install[@]}" || { apt-get update && "${install[@]}"; }; } >/dev/null || skip "cannot install $*"
 }
 
+# Installs what a stage needs to get packages from PyPI and npm.
+install_package_managers() {
+  install_debian curl python3-venv
+  command -v npm >/dev/null || install_debian npm
+}
+
 # install_conda PACKAGE VERSION: installs a package from conda-forge into $tools/PACKAGE-VERSION, unless it is there.
 install_conda() {
-  compgen -G "$tools/$1-$2/conda-meta/$1-$2*.json" >/dev/null ||
-    micromamba create --yes --quiet --prefix "$tools/$1-$2" --channel conda-forge "$1=$2" || skip "cannot install $1 $2 with micromamba"
+  local prefix=$tools/$1-$2
+  [ ! -e "$prefix/installed" ] || return 0
+  rm -rf "$prefix"
+  micromamba create --yes --quiet --prefix "$prefix" --channel conda-forge "$1=$2" || skip "cannot install $1 $2 with micromamba"
+  touch "$prefix/installed"
 }
 
 # Sets SQUALL_ETCD_34 and SQUALL_ETCD_35 to directories with the etcd of two Debian releases.
 fetch_etcd() {
-  unpack_debian bookworm "$tools/etcd34" usr/bin/etcd etcd-server etcd-client
-  unpack_debian trixie "$tools/etcd35" usr/bin/etcd etcd-server etcd-client
+  unpack_debian bookworm "$tools/etcd34" etcd-server etcd-client
+  unpack_debian trixie "$tools/etcd35" etcd-server etcd-client
   export SQUALL_ETCD_34=$tools/etcd34/usr/bin SQUALL_ETCD_35=$tools/etcd35/usr/bin
 }
 
-# unpack_debian RELEASE DIR PROGRAM PACKAGE...: unless DIR/PROGRAM exists, unpacks packages of a Debian release into DIR. It downloads
-# them from the configured mirror, and installs nothing.
+# unpack_debian RELEASE DIR PACKAGE...: unpacks packages of a Debian release into DIR, unless they are there. It downloads them from the
+# configured mirror, and installs nothing.
 unpack_debian() {
-  local release=$1 dir=$2 program=$3 mirror package
-  shift 3
-  [ ! -x "$dir/$program" ] || return 0
+  local release=$1 dir=$2 mirror package
+  shift 2
+  [ "$(cat "$dir/unpacked" 2>/dev/null)" != "$release $*" ] || return 0
+  rm -rf "$dir"
   mirror=$(debian_mirror)
   [ -n "$mirror" ] || { apt-get update >/dev/null && mirror=$(debian_mirror); } || true
   [ -n "$mirror" ] || skip "apt has no Debian mirror"
@@ -109,6 +119,7 @@ unpack_debian() {
   (cd "$dir" && "${apt[@]}" update >/dev/null && "${apt[@]}" download "$@" >/dev/null) ||
     skip "cannot download $* from Debian $release"
   for package in "$dir"/*.deb; do dpkg -x "$package" "$dir"; done
+  echo "$release $*" >"$dir/unpacked"
 }
 
 # Prints the URL of the main archive, as opposed to that of security updates.

@@ -137,7 +137,7 @@ def size_of(directory: Path) -> int:
 
 
 def reason_to_drop(target: Path, stamp: Path, compiler: str) -> str | None:
-    if not stamp.exists() or stamp.read_text() != compiler:
+    if stamp.read_text() != compiler:
         return "the compiler has changed"
     if stamp.stat().st_mtime > time.time():
         return "the clock was set back, so cargo would take changed files for old ones"
@@ -149,13 +149,17 @@ def reason_to_drop(target: Path, stamp: Path, compiler: str) -> str | None:
 def mirror(source: Path, cache: Path, compiler: str) -> None:
     tree, stamp = cache / "tree", cache / "compiler"
     target = tree / "target"
-    tree.mkdir(parents=True, exist_ok=True)
+    if tree.exists() and not stamp.exists():
+        sys.exit(f"error: {tree} was not made by .ci/run, which would delete its files. Set SQUALL_CI_CACHE to another directory")
     if target.exists():
         remove_results(target)
         if reason := reason_to_drop(target, stamp, compiler):
             print(f"Dropping the builds in {target}: {reason}")
             remove(target)
+    cache.mkdir(parents=True, exist_ok=True)
     stamp.write_text(compiler)
+    # Cargo creates this only when it compiles a test.
+    (target / "tmp").mkdir(parents=True, exist_ok=True)
     copy_files(source, tree, list_files(source, "--cached"))
     copy_commit(source, tree)
 

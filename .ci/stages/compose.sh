@@ -3,14 +3,16 @@
 # shellcheck source=.ci/binary-examples.sh
 source "$(dirname "$0")/../binary-examples.sh"
 
+apt-get update >/dev/null || skip "cannot update the package lists"
+install_debian bzip2 make musl-tools patch wget
 enter_examples
 cd systems/tickets
 
-# The images are a build, so they are kept until their sources change.
-images=$tools/tickets-$(find builder app fix.patch -type f -print0 | sort -z | xargs -0 sha256sum | sha256sum | cut -c 1-16)
+# The images are a build, so they are kept until their sources or main packages change.
+sources=$(find builder app fix.patch -type f -print0 | sort -z | xargs -0 sha256sum)
+versions=$(apt-cache policy base-files busybox libc6 nginx postgresql-15 python3.11 redis-server | grep Candidate)
+images=$tools/tickets-$(sha256sum <<<"$sources $versions" | cut -c 1-16)
 if [ ! -d "$images" ]; then
-  apt-get update >/dev/null || skip "cannot update the package lists"
-  install_debian bzip2 make musl-tools patch wget
   python3 builder/build.py
   mkdir -p "$tools"
   rm -rf "$tools"/tickets-*

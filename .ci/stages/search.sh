@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# The scenario that `squall init` generates finds a bug of each service of the benchmark, unedited. `benchmarks/search` tries eleven.
+# The scenario that `squall init` generates finds a bug of each service of the benchmark, unedited. `programs/search` tries eleven.
 # shellcheck source=.ci/lib.sh
 source "$(dirname "$0")/../lib.sh"
 

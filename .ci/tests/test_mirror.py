@@ -105,6 +105,13 @@ class Files(Checkout):
         self.sync()
         self.assertEqual(self.files(self.tree), tracked | {f"target/{name}" for name in kept})
         self.assertEqual((self.tree / "src/main.rs").read_text(), MAIN)
+        self.assertEqual(list((self.tree / "target/tmp").iterdir()), [])
+
+    def test_a_directory_with_other_files_is_not_used(self):
+        self.write({"precious": ""}, self.tree)
+        with self.assertRaisesRegex(SystemExit, "was not made by .ci/run"):
+            self.sync()
+        self.assertEqual(self.files(self.tree), {"precious"})
 
     def test_edits_and_added_files_count_before_their_commit(self):
         self.write({"src/value.rs": "edited", "added": "", "untracked": "", "ignored": ""})
@@ -139,7 +146,7 @@ class Files(Checkout):
         def keeps_builds(compiler="1"):
             self.write({"target/debug/.fingerprint/a": "a"}, self.tree)
             self.sync(compiler)
-            return (self.tree / "target").exists()
+            return (self.tree / "target/debug").exists()
 
         self.sync()
         self.assertTrue(keeps_builds())

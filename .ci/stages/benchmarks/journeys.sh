@@ -22,7 +22,6 @@ if [ ! -x "$baseline" ]; then
 fi
 build_release
 
-# The results and logs outlast the stage.
-out=$root/target/journeys
-rm -rf "$out"
+out=$(mktemp -d)/journeys
+echo "The results and logs remain in $out"
 /usr/bin/python3 systems/real-bugs/measure-journeys "$commit=$baseline" "current=$squall" --installed "$work/installed" --out "$out" --check

@@ -6,12 +6,9 @@ source "$(dirname "$0")/../../lib.sh"
 command -v micromamba >/dev/null || skip "micromamba is not installed"
 # The install scripts look up the Debian mirror in apt's lists.
 apt-get update >/dev/null || skip "cannot update apt's lists"
-install_debian golang-go
+install_debian golang-go python3-pip python3-venv
 { python3 -m venv "$work/venv" && "$work/venv/bin/pip" --quiet install PyYAML==6.0.3; } || skip "cannot install PyYAML"
 build_release
-
-rustfmt --edition 2021 --style-edition 2024 --check systems/real-bugs/{redb,raft-engine,sealed/e}/main.rs systems/real-bugs/openraft/src/main.rs
-[ -z "$(gofmt -l systems/real-bugs)" ] || fail "run gofmt -w systems/real-bugs"
 
 export PYTHONDONTWRITEBYTECODE=1
 

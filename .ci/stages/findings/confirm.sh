@@ -6,7 +6,7 @@ source "$(dirname "$0")/../../binary-examples.sh"
 [ "$(id -u)" = 0 ] && [ -e /dev/loop-control ] || skip "this needs root and loop devices"
 command -v micromamba >/dev/null || skip "micromamba is not installed"
 apt-get update >/dev/null || skip "cannot update apt's lists"
-install_debian e2fsprogs golang-go iproute2 sudo
+install_debian e2fsprogs golang-go iproute2 python3-pip sudo
 build_release
 PATH=$(dirname "$squall"):$PATH
 # Programs run without privileges.

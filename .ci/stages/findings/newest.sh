@@ -6,7 +6,7 @@ source "$(dirname "$0")/../../binary-examples.sh"
 command -v micromamba >/dev/null || skip "micromamba is not installed"
 # The install scripts look up the Debian mirror in apt's lists.
 apt-get update >/dev/null || skip "cannot update apt's lists"
-install_debian golang-go
+install_debian golang-go python3-pip python3-venv
 build_release
 
 PATH=$(dirname "$squall"):$PATH

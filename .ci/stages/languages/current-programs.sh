@@ -9,7 +9,7 @@ install_conda python 3.15
 install_conda nodejs 26
 install_conda openjdk 25
 uutils=$tools/uutils
-unpack_debian forky "$uutils" usr/bin/coreutils rust-coreutils libc6 libgcc-s1 libpcre2-8-0 libselinux1 libssl3t64 libsystemd0 libzstd1 zlib1g
+unpack_debian forky "$uutils" rust-coreutils libc6 libgcc-s1 libpcre2-8-0 libselinux1 libssl3t64 libsystemd0 libzstd1 zlib1g
 # This release needs /proc/self/auxv, and chooses its utility by AT_EXECFN.
 without_flags cargo install --quiet --debug --locked --root "$tools/uutils-0.8.0" coreutils@0.8.0 --no-default-features --features mkdir
 enter_examples

@@ -3,7 +3,7 @@
 # shellcheck source=.ci/lib.sh
 source "$(dirname "$0")/../../lib.sh"
 
-install_debian golang-go golang-golang-x-sync-dev cmake curl
+install_debian golang-go golang-golang-x-sync-dev cmake curl python3-venv
 build_release
 cd "$work"
 export CARGO_TARGET_DIR=$work/r2d2-0.8.10/target

@@ -4,6 +4,7 @@
 source "$(dirname "$0")/../../lib.sh"
 
 fetch_etcd
+install_package_managers
 build_release_server
 .ci/etcd-client "$node"
 .ci/other-clients "$node"

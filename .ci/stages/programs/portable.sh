@@ -5,8 +5,8 @@
 source "$(dirname "$0")/../../lib.sh"
 
 install_debian postgresql python3-psycopg2
-unpack_debian bookworm "$tools/etcd34" usr/bin/etcd etcd-server etcd-client
-unpack_debian trixie "$tools/trixie" usr/lib/x86_64-linux-gnu/libc.so.6 libc6 libgcc-s1
+fetch_etcd
+unpack_debian trixie "$tools/trixie" libc6 libgcc-s1
 unshare --mount true || skip "cannot create a mount namespace"
 squall=${SQUALL_BINARY:-}
 [ -n "$squall" ] || build_release

@@ -3,5 +3,6 @@
 # shellcheck source=.ci/lib.sh
 source "$(dirname "$0")/../../lib.sh"
 
+install_package_managers
 build_release
 .ci/page "$squall"

@@ -4,7 +4,7 @@
 source "$(dirname "$0")/../../binary-examples.sh"
 
 install_debian python3 python3-pip
-unpack_debian trixie "$tools/nats" usr/sbin/nats-server nats-server
+unpack_debian trixie "$tools/nats" nats-server
 PATH=$tools/nats/usr/sbin:$PATH
 enter_examples
 /usr/bin/python3 -m pip install --target systems/nats/site-packages --requirement systems/nats/requirements.txt ||
