@@ -1,8 +1,8 @@
 //! The reruns that set the verdict on a run.
 
 pub(crate) mod error_control;
+pub(crate) mod failed_tests;
 pub(crate) mod follow_up;
 pub(crate) mod loss_control;
-pub(crate) mod pairs;
 pub(crate) mod requests;
 pub(crate) mod undisturbed;

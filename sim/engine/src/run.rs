@@ -29,7 +29,7 @@ pub(crate) mod seeds;
 pub(crate) mod single;
 mod stacks;
 
-pub(crate) use crate::decide::pairs::TrialJob;
+pub(crate) use crate::decide::failed_tests::TrialJob;
 pub(crate) use detect::first_violation;
 pub use monitor::StopAt;
 pub use recording::Recording;

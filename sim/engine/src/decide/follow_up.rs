@@ -1,6 +1,6 @@
 //! Makes all further runs that the verdict on a run needs.
 
-use super::pairs::{self, TrialJob};
+use super::failed_tests::{self, TrialJob};
 use crate::{
     Error, Systems,
     decide::{
@@ -48,7 +48,7 @@ pub(crate) fn follow_up(
     if matters(IncidentKind::FailedCommand.name()) {
         results.push((
             "a failed command",
-            pairs::decide(plan, change, run, systems),
+            failed_tests::decide(plan, change, run, systems),
         ));
     }
     results.push(("the requests", requests::decide(plan, change, run, systems)));

@@ -25,7 +25,7 @@ pub(crate) use reruns::ResendJob;
 
 use crate::{Error, Systems, lab::change::Change, lab::further_runs};
 use compare::{Difference, Noise};
-use reruns::Reruns;
+use reruns::ReferenceReruns;
 use squall_history::internal::{Agreement, Comparison, Notice, ResendRecord, resent};
 use squall_run::{
     Run,
@@ -59,7 +59,7 @@ pub(crate) fn decide(
     else {
         return Ok(());
     };
-    let mut reruns = Reruns::new(plan, change, systems);
+    let mut reruns = ReferenceReruns::new(plan, change, systems);
     let comparison = match systems.memo().take_conclusion(&run.digest) {
         Some(comparison) => Ok(comparison),
         None => conclude(&mut |it| reruns.run(it), resend, &record),

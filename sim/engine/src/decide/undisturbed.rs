@@ -26,7 +26,7 @@ pub(crate) const UNDISTURBED_RUNS: u64 = 3;
 const WHOLE_MIN: Duration = Duration::from_secs(10);
 
 /// The meaning of an undisturbed run.
-pub(crate) enum Finding {
+pub(crate) enum UndisturbedOutcome {
     Passed,
     CutOff,
     /// The test failed in this many of the undisturbed runs. The run has been saved.
@@ -75,7 +75,7 @@ impl Undisturbed<'_> {
         launcher: &Launcher<'_>,
         (scope, number): (&Scope, u64),
         cutoff: Option<Duration>,
-    ) -> Result<(SeedRun, Finding), Error> {
+    ) -> Result<(SeedRun, UndisturbedOutcome), Error> {
         let loaded = self
             .files
             .scenario(SCHEDULES, scope.test(), launcher.executor.systems())?;
@@ -90,12 +90,12 @@ impl Undisturbed<'_> {
         };
         let run = launcher.run_once(&request(number, cutoff, true))?;
         if run.is_cut_off {
-            return Ok((run, Finding::CutOff));
+            return Ok((run, UndisturbedOutcome::CutOff));
         } else if run.record.test_result() != TestResult::Failed {
-            return Ok((run, Finding::Passed));
+            return Ok((run, UndisturbedOutcome::Passed));
         } else if run.record.verdict != RunStatus::Invalid {
             let reason = run.record.main_reason().to_string();
-            return Ok((run, Finding::Unusable(reason)));
+            return Ok((run, UndisturbedOutcome::Unusable(reason)));
         }
         let mut failed = 1;
         for later in number + 1..UNDISTURBED_RUNS {
@@ -119,7 +119,7 @@ impl Undisturbed<'_> {
             saved = save(true)?;
         }
         saved.test = run.test;
-        Ok((saved, Finding::Failed(failed)))
+        Ok((saved, UndisturbedOutcome::Failed(failed)))
     }
 
     /// Returns the reason why a test that always fails is not at fault, if there is one.
@@ -129,15 +129,15 @@ impl Undisturbed<'_> {
         scope: &Scope,
         run: &SeedRun,
         cutoff: Option<Duration>,
-    ) -> Option<Finding> {
-        let excused = |reason: &str| Some(Finding::Excused(reason.to_string()));
+    ) -> Option<UndisturbedOutcome> {
+        let excused = |reason: &str| Some(UndisturbedOutcome::Excused(reason.to_string()));
         let has = |kind| has(&run.record, kind);
         let missing = Vec::from_iter(run.test.unavailable.difference(&self.harmless).cloned());
         if has(IncidentKind::DataRace) || has(IncidentKind::Sanitizer) {
             return None;
         } else if *scope == Scope::Together && has(IncidentKind::HungTest) {
             let reason = "the tests take longer than --simulated-timeout";
-            return Some(Finding::Unusable(reason.to_string()));
+            return Some(UndisturbedOutcome::Unusable(reason.to_string()));
         } else if self.files.detects_races {
             // For example, the detector changes the number of allocations.
             return excused("it fails in that build, but without a data race. Add -race=false");
@@ -161,6 +161,6 @@ impl Undisturbed<'_> {
         let runner = self.files.runner.filter(|_| has(IncidentKind::FailedTest));
         let has_passed = whole.record.verdict == RunStatus::Valid
             || runner.is_some_and(|it| it.reports_pass(&whole.test.output, test));
-        has_passed.then_some(Finding::DependsOnOrder)
+        has_passed.then_some(UndisturbedOutcome::DependsOnOrder)
     }
 }

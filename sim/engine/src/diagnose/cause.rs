@@ -23,7 +23,7 @@ mod work;
 
 pub(crate) use allowance::{Stage, TimeBudget};
 pub(crate) use jobs::{ObserveJob, OutputJob, SaveCauseJob};
-pub(crate) use ledger::{Case, CauseOptions, Ledger};
+pub(crate) use ledger::{CauseOptions, CauseProgress, Ledger};
 pub(crate) use work::may_vary;
 
 use crate::{
@@ -33,7 +33,7 @@ use crate::{
     violation::Target,
 };
 use bench::{Bench, Notes};
-use faults::Inquiry;
+use faults::Reduction;
 use sha2::{Digest, Sha256};
 use squall_report::internal::{Cause, Extent, Place, Signature};
 use squall_scenario::{Plan, internal::need::POWER_LOSS};
@@ -115,11 +115,11 @@ pub(super) fn weaken(
     budget: Budget<'_>,
 ) -> Result<Option<Plan>, Error> {
     on_bench(lab, target, budget, |bench| {
-        let mut inquiry = Inquiry::start(bench, plan).ok()??;
+        let mut reduction = Reduction::start(bench, plan).ok()??;
         bench.wants_history = false;
         // Each step so far has left a plan that fails.
-        _ = inquiry.find_classes(bench);
-        Some(inquiry.plan).filter(|it| it.faults != plan.faults)
+        _ = reduction.find_classes(bench);
+        Some(reduction.plan).filter(|it| it.faults != plan.faults)
     })
 }
 
@@ -150,20 +150,20 @@ fn inquire(
     plan: &Plan,
     is_new: impl Fn(&Signature) -> bool,
 ) -> Option<Investigation> {
-    let mut inquiry = Inquiry::start(bench, plan).ok()??;
+    let mut reduction = Reduction::start(bench, plan).ok()??;
     let mut cause = Cause::new(Signature::default(), Extent::Complete);
     cause.plan_sha256 = Some(plan_hash(plan));
-    let found = inquiry.reduce(bench);
+    let found = reduction.reduce(bench);
     if found
-        .and_then(|()| files::find_cure(bench, &inquiry, &mut cause))
+        .and_then(|()| files::find_cure(bench, &reduction, &mut cause))
         .is_err()
     {
         cause.extent = Extent::Partial;
     }
     if cause.extent == Extent::Complete {
-        _ = files::resolve_doubts(bench, &mut inquiry, &mut cause);
+        _ = files::resolve_doubts(bench, &mut reduction, &mut cause);
         // Experiments that were cut short must not give a bug the wrong place.
-        if bench.is_paused || place::find(bench, &mut inquiry, &mut cause).is_err() {
+        if bench.is_paused || place::find(bench, &mut reduction, &mut cause).is_err() {
             cause.extent = Extent::Partial;
         }
     }
@@ -171,14 +171,14 @@ fn inquire(
         cause
             .signature
             .place
-            .extend(place::evident(bench.target, &inquiry));
+            .extend(place::evident(bench.target, &reduction));
     }
-    cause.signature.needs = signature::classes(inquiry.classes());
+    cause.signature.needs = signature::classes(reduction.classes());
     if cause.extent == Extent::Complete && is_new(&cause.signature) {
-        cause.disk_model = files::test_ext4(bench, &inquiry.plan, &cause.lost)
+        cause.disk_model = files::test_ext4(bench, &reduction.plan, &cause.lost)
             .ok()
             .flatten();
-        let mut refined = inquiry.clone();
+        let mut refined = reduction.clone();
         // What was shown before the budget ran out still holds.
         _ = refined.refine(bench);
         if signature::classes(refined.classes()) == cause.signature.needs
@@ -189,16 +189,16 @@ fn inquire(
                 ..cause.clone()
             };
             if place::note_failed_calls(bench, &refined, &mut details).is_ok() {
-                (inquiry, cause) = (refined, details);
+                (reduction, cause) = (refined, details);
             }
         }
-        cause.message = messages::needed(bench, &inquiry).ok().flatten();
-        let lateness = lateness::shortest(bench, &inquiry).ok().flatten();
+        cause.message = messages::needed(bench, &reduction).ok().flatten();
+        let lateness = lateness::shortest(bench, &reduction).ok().flatten();
         cause.late_ns = lateness.map(|it| it.as_nanos() as u64);
-        cause.earlier_kill = window::latest_harmless(bench, &inquiry).ok().flatten();
+        cause.earlier_kill = window::latest_harmless(bench, &reduction).ok().flatten();
     }
-    inquiry.describe_in(&mut cause);
-    if let Some(comparison) = &inquiry.run.comparison {
+    reduction.describe_in(&mut cause);
+    if let Some(comparison) = &reduction.run.comparison {
         cause.add_requests(comparison);
     }
     // The run passes if only the data survives, whatever the other timings do.
@@ -207,6 +207,6 @@ fn inquire(
         loss.is_certain |= !cause.signature.files.is_empty();
     }
     bench.charge(&mut cause);
-    let plan = inquiry.plan;
+    let plan = reduction.plan;
     Some(Investigation { cause, plan })
 }

@@ -27,7 +27,7 @@ impl Job for ResendJob {
     }
 }
 
-pub(super) struct Reruns<'r> {
+pub(super) struct ReferenceReruns<'r> {
     plan: &'r Plan,
     change: &'r Change,
     systems: &'r Systems,
@@ -36,12 +36,16 @@ pub(super) struct Reruns<'r> {
     pub(super) cpu: Duration,
 }
 
-impl<'r> Reruns<'r> {
-    pub(super) fn new(plan: &'r Plan, change: &'r Change, systems: &'r Systems) -> Reruns<'r> {
+impl<'r> ReferenceReruns<'r> {
+    pub(super) fn new(
+        plan: &'r Plan,
+        change: &'r Change,
+        systems: &'r Systems,
+    ) -> ReferenceReruns<'r> {
         let resend = plan.resend().expect("the plan has requests").undisturbed();
         let mut calm = plan.clone().into_scenario().with_resend(resend);
         (calm.faults, calm.about, calm.seed, calm.regression) = Default::default();
-        Reruns {
+        ReferenceReruns {
             plan,
             change,
             systems,

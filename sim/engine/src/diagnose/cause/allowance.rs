@@ -2,16 +2,16 @@
 
 use crate::lab::account::{Account, Purpose};
 
-/// The CPU-seconds to which a sweep without a time budget may bring the experiments on a symptom
+/// The CPU-seconds to which a sweep without a time budget may bring the experiments on a manifestation
 /// once its search has ended. This also limits the test of whether one run has a known failure.
 pub(super) const FINISH_S: f64 = 60.0;
 
-/// The number of symptoms that get this time. Further ones are tested while all causes together have
+/// The number of manifestations that get this time. Further ones are tested while all causes together have
 /// taken less than [`CHEAP_S`].
-const SYMPTOMS_MAX: usize = 5;
+const MANIFESTATIONS_MAX: usize = 5;
 const CHEAP_S: f64 = 30.0;
 
-/// The part of that time, over all symptoms, for failures that may only repeat a bug.
+/// The part of that time, over all manifestations, for failures that may only repeat a bug.
 const REPEATS_S: f64 = 30.0;
 
 /// The share of the time that other work may take before it reduces the share of causes.
@@ -43,12 +43,12 @@ pub(super) struct Claim {
     pub(super) share: f64,
     /// The whole and the remaining time budget of all jobs, in seconds.
     pub(super) budget_s: Option<(f64, f64)>,
-    /// True if no failure with this symptom has a cause yet.
+    /// True if no failure with this manifestation has a cause yet.
     pub(super) is_first: bool,
-    /// The number of symptoms that were tested before this one.
+    /// The number of manifestations that were tested before this one.
     pub(super) rank: usize,
-    /// The CPU-seconds of the experiments on this symptom.
-    pub(super) symptom_s: f64,
+    /// The CPU-seconds of the experiments on this manifestation.
+    pub(super) manifestation_s: f64,
     /// If the failure may be a repeat, the CPU-seconds of all tests for repeats.
     pub(super) repeats_s: Option<f64>,
 }
@@ -65,8 +65,8 @@ impl Claim {
                 .is_none_or(|it| it < extra_s + self.share * total_s / 2.0)
         };
         let is_earned = is_in_share && spares_search && is_modest(0.0);
-        let has_floor =
-            (self.rank < SYMPTOMS_MAX || causes_s < CHEAP_S) && self.symptom_s < FINISH_S;
+        let has_floor = (self.rank < MANIFESTATIONS_MAX || causes_s < CHEAP_S)
+            && self.manifestation_s < FINISH_S;
         match (self.stage, self.budget_s) {
             _ if self.share == 0.0 => false,
             (_, Some((_, left_s))) if left_s <= 0.0 => false,
@@ -104,19 +104,19 @@ mod tests {
             ("a budget has no floor", Finishing, [5, 0, 26], Some(69), true, 0, false),
             ("a short sweep finishes", Finishing, [1, 5, 59], None, true, 4, true),
             ("but not for ever", Finishing, [1, 5, 60], None, true, 0, false),
-            ("a sixth symptom, if all are cheap", Finishing, [1, 5, 29], None, true, 5, true),
+            ("a sixth manifestation, if all are cheap", Finishing, [1, 5, 29], None, true, 5, true),
             ("but not otherwise", Finishing, [1, 5, 30], None, true, 5, false),
             ("nor for many repeats", Finishing, [1, 5, 40], None, false, 0, false),
         ];
         for (case, stage, seconds, left_s, is_first, rank, expected) in cases {
-            let ([search_s, calibration_s, symptom_s], mut account) =
+            let ([search_s, calibration_s, manifestation_s], mut account) =
                 (seconds.map(f64::from), Account::default());
             account.charge(Purpose::Search, search_s);
             account.charge(Purpose::Calibration, calibration_s);
-            account.charge(Purpose::Causes, symptom_s);
+            account.charge(Purpose::Causes, manifestation_s);
             let (budget_s, repeats_s) = (
                 left_s.map(|it| (100.0, f64::from(it))),
-                (!is_first).then_some(symptom_s),
+                (!is_first).then_some(manifestation_s),
             );
             let claim = Claim {
                 stage,
@@ -125,7 +125,7 @@ mod tests {
                 budget_s,
                 is_first,
                 rank,
-                symptom_s,
+                manifestation_s,
                 repeats_s,
             };
             assert_eq!(claim.is_granted(), expected, "{case}");

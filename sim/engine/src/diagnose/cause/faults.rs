@@ -56,7 +56,7 @@ struct Evidence {
 
 /// The smallest failing plan so far, and what is known about its faults.
 #[derive(Clone)]
-pub(super) struct Inquiry {
+pub(super) struct Reduction {
     pub(super) plan: Plan,
     /// The plan's run under its own timing.
     pub(super) run: Arc<Observed>,
@@ -101,9 +101,9 @@ pub(super) fn ending_after(plan: &Plan, at: SimTime) -> Option<Plan> {
     cut_off(plan, end).filter(|_| end < plan.duration)
 }
 
-impl Inquiry {
+impl Reduction {
     /// Returns `None` if `plan` does not fail.
-    pub(super) fn start(bench: &mut Bench<'_>, plan: &Plan) -> Result<Option<Inquiry>, Halt> {
+    pub(super) fn start(bench: &mut Bench<'_>, plan: &Plan) -> Result<Option<Reduction>, Halt> {
         let plan = crate::scenario::without_regression(plan.clone());
         bench.skip_overtime(&plan, true);
         bench.wants_history = !plan.runs_test();
@@ -115,7 +115,7 @@ impl Inquiry {
         let mut fired = plan.faults.iter().filter(has_fired);
         let original = fired.clone().map(|it| id_of(it).to_string()).collect();
         let had_power_loss = fired.any(|it| class_of(it) == POWER_LOSS);
-        Ok(run.fails().then(|| Inquiry {
+        Ok(run.fails().then(|| Reduction {
             plan: plan.clone(),
             run: run.clone(),
             original,
@@ -132,7 +132,7 @@ impl Inquiry {
         }))
     }
 
-    /// Makes the plan cheap, and then [finds the classes](Inquiry::find_classes).
+    /// Makes the plan cheap, and then [finds the classes](Reduction::find_classes).
     pub(super) fn reduce(&mut self, bench: &mut Bench<'_>) -> Result<(), Halt> {
         self.try_shortcuts(bench)?;
         let mut best = (self.plan.clone(), self.run.clone());
@@ -391,7 +391,7 @@ impl Inquiry {
         }))
     }
 
-    /// Like [`Inquiry::search`]. If the failure is rare, this also keeps the run as it is until the
+    /// Like [`Reduction::search`]. If the failure is rare, this also keeps the run as it is until the
     /// first changed fault, and varies only the timing of the rest, in which it may be frequent.
     fn insist(
         &mut self,

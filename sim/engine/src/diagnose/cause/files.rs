@@ -2,7 +2,7 @@
 
 use super::{
     bench::{Bench, under},
-    faults::{Inquiry, control},
+    faults::{Reduction, control},
     jobs::Question,
     signature::without,
 };
@@ -51,22 +51,22 @@ pub(super) fn surviving<'s>(plan: &Plan, sites: impl IntoIterator<Item = &'s Fil
 /// operation. The cause is unchanged unless that succeeds.
 pub(super) fn resolve_doubts(
     bench: &mut Bench<'_>,
-    inquiry: &mut Inquiry,
+    reduction: &mut Reduction,
     cause: &mut Cause,
 ) -> Result<(), Halt> {
-    let Some(lost) = cause.lost.first().filter(|_| inquiry.has_doubts()) else {
+    let Some(lost) = cause.lost.first().filter(|_| reduction.has_doubts()) else {
         return Ok(());
     };
-    let mut fired = inquiry.run.fired.iter();
+    let mut fired = reduction.run.fired.iter();
     let aimed = fired.rfind(|it| it.at_ns <= lost.power_loss.0);
-    let mut retested = inquiry.clone();
+    let mut retested = reduction.clone();
     if retested.restart_from(
         bench,
-        aimed.and_then(|it| following(&inquiry.plan, &it.id, lost)),
+        aimed.and_then(|it| following(&reduction.plan, &it.id, lost)),
     )? && retested.has_power_loss()
         && let Some(lost) = guilty_in(bench, &retested.plan, &cause.signature.files)?
     {
-        (*inquiry, cause.lost) = (retested, lost);
+        (*reduction, cause.lost) = (retested, lost);
     }
     Ok(())
 }
@@ -74,13 +74,16 @@ pub(super) fn resolve_doubts(
 /// Adds the guilty files and their lost operations to `cause`, if data must be lost.
 pub(super) fn find_cure(
     bench: &mut Bench<'_>,
-    inquiry: &Inquiry,
+    reduction: &Reduction,
     cause: &mut Cause,
 ) -> Result<(), Halt> {
-    if !inquiry.has_power_loss() {
+    if !reduction.has_power_loss() {
         return Ok(());
     }
-    let (plan, run) = (&inquiry.plan, bench.query(&inquiry.plan, Question::Files)?);
+    let (plan, run) = (
+        &reduction.plan,
+        bench.query(&reduction.plan, Question::Files)?,
+    );
     let sites = Vec::from_iter(run.lost.iter().map(|it| it.0.clone()).collect_set());
     if sites.is_empty() {
         return Ok(());

@@ -1,6 +1,6 @@
 //! Measures the margin of a failure that needs only one thread to be late.
 
-use super::{bench::Bench, faults::Inquiry, signature::replaced};
+use super::{bench::Bench, faults::Reduction, signature::replaced};
 use crate::lab::series::Halt;
 use std::time::Duration;
 
@@ -15,8 +15,8 @@ fn round_times(limit: Duration) -> Vec<Duration> {
 }
 
 /// Returns the `wait` of the plan's only hold, if that is its only fault.
-fn only_wait(inquiry: &Inquiry) -> Option<Duration> {
-    let [fault] = &inquiry.plan.faults[..] else {
+fn only_wait(reduction: &Reduction) -> Option<Duration> {
+    let [fault] = &reduction.plan.faults[..] else {
         return None;
     };
     match fault.fault.planned()?.preemption()?.holds()? {
@@ -28,14 +28,17 @@ fn only_wait(inquiry: &Inquiry) -> Option<Duration> {
 /// Returns the shortest time that was found to be enough for the only hold of a reduced plan.
 ///
 /// The plan keeps its own time, so that a slightly wider margin does not pass for a fix.
-pub(super) fn shortest(bench: &mut Bench<'_>, inquiry: &Inquiry) -> Result<Option<Duration>, Halt> {
-    let Some(mut enough) = only_wait(inquiry).filter(|_| inquiry.has_shortest_schedule) else {
+pub(super) fn shortest(
+    bench: &mut Bench<'_>,
+    reduction: &Reduction,
+) -> Result<Option<Duration>, Halt> {
+    let Some(mut enough) = only_wait(reduction).filter(|_| reduction.has_shortest_schedule) else {
         return Ok(None);
     };
     let times = round_times(enough);
     let mut open = &times[..];
     while let (shorter, [middle, longer @ ..]) = open.split_at(open.len() / 2) {
-        let Some(plan) = replaced(&inquiry.plan, |it| it.fault.with_wait(*middle)) else {
+        let Some(plan) = replaced(&reduction.plan, |it| it.fault.with_wait(*middle)) else {
             return Ok(None);
         };
         match bench.fails(plan)? {

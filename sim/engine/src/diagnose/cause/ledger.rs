@@ -48,7 +48,7 @@ pub(crate) struct CauseOptions {
 
 /// The experiments on one failed run, which can pause and continue.
 #[derive(Default)]
-pub(crate) struct Case {
+pub(crate) struct CauseProgress {
     /// With `None`, they only test whether the failure is known.
     pub(crate) stage: Option<Stage>,
     /// True if the budget has stopped them.
@@ -56,7 +56,7 @@ pub(crate) struct Case {
     /// True once the failure has proved not to be a repeat.
     pub(crate) is_new: bool,
     repeats: Notes,
-    inquiry: Notes,
+    reduction: Notes,
 }
 
 #[derive(Default)]
@@ -67,7 +67,7 @@ struct State {
     /// A later end of that budget, in milliseconds since the Unix epoch.
     postponed_end: u64,
     /// For each manifestation, the number of earlier ones and the CPU-seconds of its experiments.
-    symptoms: BTreeMap<String, (usize, f64)>,
+    manifestations: BTreeMap<String, (usize, f64)>,
     /// The part of those that went into possible repeats.
     repeats_s: f64,
     bugs: BTreeSet<BugKey>,
@@ -142,8 +142,8 @@ impl Ledger {
         let (is_first, state) = (self.is_first(finding), self.state());
         let mut account = state.account;
         account.charge(Purpose::Causes, own_s);
-        let spent = state.symptoms.get(finding.manifestation());
-        let (rank, spent_s) = spent.copied().unwrap_or((state.symptoms.len(), 0.0));
+        let spent = state.manifestations.get(finding.manifestation());
+        let (rank, spent_s) = spent.copied().unwrap_or((state.manifestations.len(), 0.0));
         let budget_s = self.budget.map(|it| {
             let seconds = |ms: u64| ms as f64 / 1e3 * it.jobs as f64;
             let end = it.deadline.max(state.postponed_end);
@@ -159,13 +159,13 @@ impl Ledger {
             budget_s,
             is_first,
             rank,
-            symptom_s: spent_s + own_s,
+            manifestation_s: spent_s + own_s,
             repeats_s: (!is_first && !is_new).then_some(state.repeats_s + own_s),
         };
         stage.is_some_and(|it| claim(it).is_granted())
     }
 
-    /// Returns whether no failure with the symptom of `finding` has a cause yet.
+    /// Returns whether no failure with the manifestation of `finding` has a cause yet.
     pub(crate) fn is_first(&self, finding: &RunFinding) -> bool {
         self.state().bugs.iter().all(|it| !finding.resembles(it))
     }
@@ -188,11 +188,11 @@ impl Ledger {
         self.state().account
     }
 
-    fn charge_symptom(&self, finding: &RunFinding, cpu_s: f64) {
+    fn charge_manifestation(&self, finding: &RunFinding, cpu_s: f64) {
         self.charge(Purpose::Causes, cpu_s);
-        let symptoms = &mut self.state().symptoms;
-        let rank = symptoms.len();
-        symptoms
+        let manifestations = &mut self.state().manifestations;
+        let rank = manifestations.len();
+        manifestations
             .entry(finding.manifestation().to_string())
             .or_insert((rank, 0.0))
             .1 += cpu_s;
@@ -251,10 +251,15 @@ impl Ledger {
     }
 
     /// Returns whether experiments could change anything about `result` now.
-    pub(crate) fn may_test(&self, result: &RunResult, known: &KnownFailures, case: &Case) -> bool {
+    pub(crate) fn may_test(
+        &self,
+        result: &RunResult,
+        known: &KnownFailures,
+        progress: &CauseProgress,
+    ) -> bool {
         open_finding(result, known).is_some_and(|index| {
             let finding = &result.findings[index];
-            self.allows(finding, (case.stage, true), 0.0) || !listed(known, finding).is_empty()
+            self.allows(finding, (progress.stage, true), 0.0) || !listed(known, finding).is_empty()
         })
     }
 
@@ -263,7 +268,7 @@ impl Ledger {
     pub(crate) fn match_repeats(
         &self,
         (executor, known): (&Executor<'_>, &KnownFailures),
-        (plan, case): (&Plan, &mut Case),
+        (plan, progress): (&Plan, &mut CauseProgress),
         result: &mut RunResult,
     ) -> Result<bool, Error> {
         while let Some(index) = open_finding(result, known) {
@@ -277,14 +282,14 @@ impl Ledger {
             found.retain(|it| !listed.contains(it) && restricted(plan, it).is_some());
             let (manifestation, terms) = (
                 finding.manifestation().to_string(),
-                (case.stage, case.is_new),
+                (progress.stage, progress.is_new),
             );
             // A known failure decides the verdict, so its test does not depend on the budget.
             let may_run = |own_s| {
                 self.allows(finding, terms, own_s) || (!listed.is_empty() && own_s < FINISH_S)
             };
             let target = Target::of_finding(finding);
-            let mut bench = Bench::new(executor, &target, &may_run, &mut case.repeats);
+            let mut bench = Bench::new(executor, &target, &may_run, &mut progress.repeats);
             // Nothing may hide behind a known failure, so its whole run is tested with all checkers.
             bench.alike = (!listed.is_empty()).then(|| manifestation.clone());
             let recovery_s = (plan.duration + plan.liveness.within).as_secs_f64();
@@ -297,18 +302,19 @@ impl Ledger {
             if !listed.is_empty() {
                 self.charge(Purpose::Rechecks, bench.used_s());
             } else if !found.is_empty() {
-                self.charge_symptom(finding, bench.used_s());
+                self.charge_manifestation(finding, bench.used_s());
                 self.state().repeats_s += bench.used_s();
             }
             let Some(signature) = matched else {
-                case.is_paused = bench.is_paused && listed.is_empty();
-                case.is_new |= !case.is_paused;
-                return bench.finish().map(|()| !case.is_paused);
+                progress.is_paused = bench.is_paused && listed.is_empty();
+                progress.is_new |= !progress.is_paused;
+                return bench.finish().map(|()| !progress.is_paused);
             };
             let mut cause = repeat_of(signature);
             bench.charge(&mut cause);
             let outcome = bench.finish();
-            (result.findings[index].cause, case.repeats) = (Some(cause.into()), Notes::default());
+            (result.findings[index].cause, progress.repeats) =
+                (Some(cause.into()), Notes::default());
             outcome?;
         }
         Ok(false)
@@ -319,28 +325,28 @@ impl Ledger {
     pub(crate) fn investigate(
         &self,
         (executor, known): (&Executor<'_>, &KnownFailures),
-        (plan, case): (&Plan, &mut Case),
+        (plan, progress): (&Plan, &mut CauseProgress),
         result: &mut RunResult,
     ) -> Result<(), Error> {
         let Some(index) = open_finding(result, known) else {
             return Ok(());
         };
-        let (finding, stage) = (&result.findings[index].clone(), case.stage);
+        let (finding, stage) = (&result.findings[index].clone(), progress.stage);
         let may_be_known = !listed(known, finding).is_empty();
         let may_run = |own_s| {
             self.allows(finding, (stage, true), own_s) || (may_be_known && own_s < FINISH_S)
         };
         let target = Target::of_finding(finding);
-        let mut bench = Bench::new(executor, &target, &may_run, &mut case.inquiry);
+        let mut bench = Bench::new(executor, &target, &may_run, &mut progress.reduction);
         let is_new = |it: &Signature| {
             !signatures(&self.state().bugs, finding).contains(&Signature::at(it.place.clone()))
         };
         let found = inquire(&mut bench, plan, is_new);
-        case.is_paused = bench.is_paused;
-        let is_lost = found.is_none() && !case.is_paused;
+        progress.is_paused = bench.is_paused;
+        let is_lost = found.is_none() && !progress.is_paused;
         if let Some(mut found) = found {
             let is_complete = found.cause.extent == Extent::Complete;
-            let is_final = is_complete && !(case.is_paused && stage == Some(Stage::Searching));
+            let is_final = is_complete && !(progress.is_paused && stage == Some(Stage::Searching));
             if is_complete && !is_new(&found.cause.signature) {
                 // A stored entry may still name these needs.
                 if !may_be_known {
@@ -352,7 +358,7 @@ impl Ledger {
             }
             result.findings[index].cause = Some(found.cause.into());
         }
-        self.charge_symptom(finding, bench.used_s());
+        self.charge_manifestation(finding, bench.used_s());
         bench.finish()?;
         match is_lost && !executor.is_cancelled() {
             true => Err(Error::NonDeterminism(
@@ -371,15 +377,15 @@ impl Ledger {
     ) -> Result<(), Error> {
         // Once a violation has proved to be known, the next one needs its test.
         for _ in 0..result.findings.len() {
-            let case = &mut Case::default();
-            if !self.may_test(result, context.1, case)
-                || !self.match_repeats(context, (plan, case), result)?
-                || !self.may_test(result, context.1, case)
+            let progress = &mut CauseProgress::default();
+            if !self.may_test(result, context.1, progress)
+                || !self.match_repeats(context, (plan, progress), result)?
+                || !self.may_test(result, context.1, progress)
             {
                 break;
             }
-            self.investigate(context, (plan, case), result)?;
-            if case.is_paused {
+            self.investigate(context, (plan, progress), result)?;
+            if progress.is_paused {
                 break;
             }
         }

@@ -2,7 +2,7 @@
 
 use super::{
     bench::Bench,
-    faults::{Inquiry, id_of},
+    faults::{Reduction, id_of},
     jobs::Question,
     signature::{class_of, without},
 };
@@ -88,14 +88,14 @@ impl Outage<'_> {
     }
 }
 
-/// Describes the fewest messages that can replace the last needed outage of `inquiry`.
-pub(super) fn needed(bench: &mut Bench<'_>, inquiry: &Inquiry) -> Result<Option<String>, Halt> {
-    let (plan, mut faults) = (&inquiry.plan, inquiry.fired());
-    let is_needed = |class| inquiry.certain_classes().any(|it| it == class);
+/// Describes the fewest messages that can replace the last needed outage of `reduction`.
+pub(super) fn needed(bench: &mut Bench<'_>, reduction: &Reduction) -> Result<Option<String>, Halt> {
+    let (plan, mut faults) = (&reduction.plan, reduction.fired());
+    let is_needed = |class| reduction.certain_classes().any(|it| it == class);
     let fault =
         faults.rfind(|it| [OUTAGE, RESET].contains(&class_of(it)) && is_needed(class_of(it)));
     let fault = fault.filter(|it| plan.nodes() > 1 && !selects_messages(&*it.fault));
-    let Some((fault, fired)) = fault.and_then(|it| Some((it, inquiry.run.fault(id_of(it))?)))
+    let Some((fault, fired)) = fault.and_then(|it| Some((it, reduction.run.fault(id_of(it))?)))
     else {
         return Ok(None);
     };

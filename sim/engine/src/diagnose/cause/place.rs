@@ -4,7 +4,7 @@
 
 use super::{
     bench::{Bench, under},
-    faults::Inquiry,
+    faults::Reduction,
     files::surviving,
     jobs::{Observed, Question},
     signature::{class_of, replaced, without},
@@ -74,10 +74,10 @@ fn own_place(target: &Target) -> Option<Place> {
 
 /// Returns the place of a failure whose plan has been reduced so far, if no further experiment can
 /// change it.
-pub(super) fn evident(target: &Target, inquiry: &Inquiry) -> Option<Place> {
+pub(super) fn evident(target: &Target, reduction: &Reduction) -> Option<Place> {
     match Place::is_rule(&target.violation.checker, target.family()) {
         true => Some(Place::Rule),
-        false => own_place(target).filter(|_| !inquiry.classes().any(is_on_disk)),
+        false => own_place(target).filter(|_| !reduction.classes().any(is_on_disk)),
     }
 }
 
@@ -117,16 +117,16 @@ fn is_local_read(bench: &mut Bench<'_>, plan: &Plan, run: &Observed) -> Result<b
 /// Lists the calls that the needed disk errors made fail in `cause`, one for each class.
 pub(super) fn note_failed_calls(
     bench: &mut Bench<'_>,
-    inquiry: &Inquiry,
+    reduction: &Reduction,
     cause: &mut Cause,
 ) -> Result<(), Halt> {
-    let classes = inquiry
+    let classes = reduction
         .classes()
         .filter(|it| !accesses(it).is_empty())
         .collect_set();
     let calls = match classes.is_empty() {
         true => vec![],
-        false => failed_calls(bench, &inquiry.plan, inquiry.run.violated_at)?,
+        false => failed_calls(bench, &reduction.plan, reduction.run.violated_at)?,
     };
     let first = |class: &&str| {
         calls
@@ -141,14 +141,14 @@ pub(super) fn note_failed_calls(
 /// Sets the place of `cause`, whose needed classes and guilty files are known.
 pub(super) fn find(
     bench: &mut Bench<'_>,
-    inquiry: &mut Inquiry,
+    reduction: &mut Reduction,
     cause: &mut Cause,
 ) -> Result<(), Halt> {
-    note_failed_calls(bench, inquiry, cause)?;
-    let (certain, mut place) = (inquiry.certain_classes().collect_set(), BTreeSet::new());
+    note_failed_calls(bench, reduction, cause)?;
+    let (certain, mut place) = (reduction.certain_classes().collect_set(), BTreeSet::new());
     // With replicas, data that survives also shifts the timing of the others, and so can cure by chance.
     let is_replicated =
-        inquiry.plan.nodes() > 1 && inquiry.plan.roles(inquiry.plan.nodes()).len() <= 1;
+        reduction.plan.nodes() > 1 && reduction.plan.roles(reduction.plan.nodes()).len() <= 1;
     if certain.contains(POWER_LOSS) || !is_replicated {
         place.extend(cause.signature.files.iter().cloned().map(Place::Lost));
     }
@@ -159,7 +159,7 @@ pub(super) fn find(
             .filter(|it| accesses(class).contains(&it.access()));
         place.extend(match accesses(class) {
             [] => DAMAGE.contains(class).then_some(Place::Damage),
-            [only] if inquiry.plan.system_file().is_none() => Some(Place::Failed(*only, None)),
+            [only] if reduction.plan.system_file().is_none() => Some(Place::Failed(*only, None)),
             _ => calls.next().map(place_of),
         });
     }
@@ -167,10 +167,10 @@ pub(super) fn find(
         place.extend(own_place(bench.target));
     }
     if place.is_empty() && certain.contains(STALL) {
-        inquiry.find_function(bench)?;
+        reduction.find_function(bench)?;
         // A function without a symbol is named by its address.
         place.extend(
-            inquiry
+            reduction
                 .function
                 .clone()
                 .filter(|it| !it.contains("+0x"))
@@ -178,14 +178,14 @@ pub(super) fn find(
         );
     }
     if place.is_empty() {
-        let is_local = is_local_read(bench, &inquiry.plan, &inquiry.run)?;
+        let is_local = is_local_read(bench, &reduction.plan, &reduction.run)?;
         place.insert(if is_local {
             Place::LocalRead
         } else {
             Place::Unknown
         });
     }
-    cause.signature.place = evident(bench.target, inquiry).map_or(place, |it| [it].into());
+    cause.signature.place = evident(bench.target, reduction).map_or(place, |it| [it].into());
     Ok(())
 }
 

@@ -1,6 +1,6 @@
 //! Finds the file operation that opens the window in which a kill does harm.
 
-use super::{bench::Bench, faults::Inquiry, jobs::Question};
+use super::{bench::Bench, faults::Reduction, jobs::Question};
 use crate::lab::series::Halt;
 use squall_history::calls::{CallPoint, Side};
 use squall_scenario::{Plan, When, internal::need::KILL};
@@ -12,9 +12,9 @@ const STEPS_MAX: u32 = 8;
 /// description of the first with which the run passes.
 pub(super) fn latest_harmless(
     bench: &mut Bench<'_>,
-    inquiry: &Inquiry,
+    reduction: &Reduction,
 ) -> Result<Option<String>, Halt> {
-    let [kill] = &inquiry.plan.faults[..] else {
+    let [kill] = &reduction.plan.faults[..] else {
         return Ok(None);
     };
     // With any other trigger, an earlier kill would skip calls, and blame the wrong one.
@@ -26,7 +26,7 @@ pub(super) fn latest_harmless(
         return Ok(None);
     };
     for count in (1..trigger.count).rev().take(STEPS_MAX as usize) {
-        let mut scenario = inquiry.plan.clone().into_scenario();
+        let mut scenario = reduction.plan.clone().into_scenario();
         trigger.count = count;
         scenario.faults[0].when = When::On(trigger);
         let Ok(earlier) = Plan::try_from(scenario) else {

@@ -28,7 +28,7 @@ arguments! {
 
 arguments! {
     /// The bug that experiments must find behind a violation.
-    struct Cause, "a cause" {
+    struct CauseSection, "a cause" {
         /// the family of the bug's symptoms, or else its fingerprint
         manifestation: Fingerprint,
         /// the place in the program that identifies the bug
@@ -69,7 +69,7 @@ arguments! {
         /// the violation's fingerprint, or its leading parts
         fingerprint: Values<Fingerprint>,
         /// the bug that experiments must find behind the violation
-        cause: Option<Cause>,
+        cause: Option<CauseSection>,
         /// the accepted rate in each scenario
         rates: Values<Rate>,
         /// the issue that tracks the failure
@@ -101,8 +101,8 @@ arguments! {
     }
 }
 
-impl From<Cause> for BugKey {
-    fn from(cause: Cause) -> BugKey {
+impl From<CauseSection> for BugKey {
+    fn from(cause: CauseSection) -> BugKey {
         let site = |text| FileSite::try_from(text).expect("the site has been validated");
         let place = |text| Place::try_from(text).expect("the place has been validated");
         let signature = Signature {

@@ -3,7 +3,7 @@
 use super::{event::SweepEvent, launcher::Launcher, request::Request};
 use crate::{
     Error,
-    diagnose::cause::{Case, Ledger, Stage},
+    diagnose::cause::{CauseProgress, Ledger, Stage},
 };
 use squall_collections::internal::{Collect, DynSort};
 use squall_report::internal::{RunFinding, RunResult};
@@ -12,14 +12,14 @@ use std::collections::{BTreeMap, BTreeSet};
 /// The most failures with one appearance that wait. The others stay untested.
 const WAITING_MAX: usize = 200;
 
-/// The number of runs that the search must have paid for before a known symptom is tested again.
+/// The number of runs that the search must have paid for before a known manifestation is tested again.
 const RUNS_MIN: f64 = 2.0;
 
 /// A recorded failure, whose first finding is the one to test.
 pub(super) struct Pending {
     request: Request,
     result: RunResult,
-    case: Case,
+    progress: CauseProgress,
     is_announced: bool,
 }
 
@@ -31,7 +31,7 @@ impl Pending {
     /// Started experiments come first, and then saved runs and cheap ones.
     fn order(&self) -> impl Ord + use<> {
         (
-            !self.case.is_paused,
+            !self.progress.is_paused,
             self.result.kept.is_none(),
             (self.result.cpu_s * 1e3) as u64,
         )
@@ -40,7 +40,7 @@ impl Pending {
     /// Runs experiments until they end or pause. Returns the result with its cause so far.
     pub(super) fn test(&mut self, launcher: &Launcher<'_>) -> RunResult {
         let mut result = self.result.clone();
-        self.case.is_paused = false;
+        self.progress.is_paused = false;
         if let Err(error) = self.try_test(launcher, &mut result) {
             launcher.warn(&result, &error);
         }
@@ -50,9 +50,9 @@ impl Pending {
     fn try_test(&mut self, launcher: &Launcher<'_>, result: &mut RunResult) -> Result<(), Error> {
         let (context, ledger) = ((&launcher.executor, &launcher.known), &launcher.causes);
         let (_, plan) = self.request.task.load(launcher.executor.systems())?;
-        let is_new = ledger.match_repeats(context, (&plan, &mut self.case), result);
+        let is_new = ledger.match_repeats(context, (&plan, &mut self.progress), result);
         if is_new.map_err(|error| launcher.warn(result, &error)) == Ok(false)
-            || self.case.is_paused
+            || self.progress.is_paused
             || launcher.executor.is_cancelled()
         {
             return Ok(());
@@ -64,7 +64,7 @@ impl Pending {
                 self.result.kept.clone_from(&result.kept);
             }
         }
-        ledger.investigate(context, (&plan, &mut self.case), result)
+        ledger.investigate(context, (&plan, &mut self.progress), result)
     }
 }
 
@@ -79,7 +79,7 @@ struct Group {
 #[derive(Default)]
 pub(super) struct Backlog {
     groups: BTreeMap<String, Group>,
-    /// The symptoms of the failures that are being tested.
+    /// The manifestations of the failures that are being tested.
     busy: BTreeSet<String>,
     /// The CPU-seconds of the sweep when experiments last paused. They continue only after other work.
     paused_at_s: f64,
@@ -92,7 +92,7 @@ impl Backlog {
             self.insert(Pending {
                 request,
                 result,
-                case: Case::default(),
+                progress: CauseProgress::default(),
                 is_announced: false,
             });
         }
@@ -111,8 +111,8 @@ impl Backlog {
         waiting.truncate(WAITING_MAX);
     }
 
-    /// Returns the number of symptoms without a cause whose failures wait to be tested.
-    pub(super) fn waiting_symptoms(&self, ledger: &Ledger) -> usize {
+    /// Returns the number of manifestations without a cause whose failures wait to be tested.
+    pub(super) fn waiting_manifestations(&self, ledger: &Ledger) -> usize {
         let next = self.groups.values().filter_map(|it| it.waiting.first());
         let new = next.map(Pending::finding).filter(|it| ledger.is_first(it));
         new.map(RunFinding::manifestation).collect_set().len()
@@ -134,11 +134,11 @@ impl Backlog {
                 0.0
             };
             let is_due = !self.busy.contains(finding.manifestation())
-                && ledger.allows(finding, (Some(stage), next.case.is_new), needed_s);
+                && ledger.allows(finding, (Some(stage), next.progress.is_new), needed_s);
             is_due.then_some(((!is_first, tested, next.order()), group))
         });
         let mut pending = candidates.min_by(|a, b| a.0.cmp(&b.0))?.1.waiting.remove(0);
-        pending.case.stage = Some(stage);
+        pending.progress.stage = Some(stage);
         self.busy
             .insert(pending.finding().manifestation().to_string());
         Some(pending)
@@ -147,7 +147,7 @@ impl Backlog {
     /// Takes back a failure whose test has returned `result`.
     pub(super) fn put_back(&mut self, ledger: &Ledger, pending: Pending, result: &RunResult) {
         self.busy.remove(pending.finding().manifestation());
-        if pending.case.is_paused && pending.case.stage == Some(Stage::Searching) {
+        if pending.progress.is_paused && pending.progress.stage == Some(Stage::Searching) {
             self.paused_at_s = ledger.account().total_s();
             self.insert(pending);
         } else {

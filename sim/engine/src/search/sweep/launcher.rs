@@ -10,7 +10,7 @@ use crate::{
     artifacts::{SavedRun, save_plan},
     build_info,
     clock::unix_ms,
-    diagnose::cause::{Case, Ledger, Stage},
+    diagnose::cause::{CauseProgress, Ledger, Stage},
     history::first_difference,
     inputs::InputLog,
     lab::{
@@ -184,18 +184,18 @@ impl<'a> Launcher<'a> {
         let mut request = request.clone();
         (request.task.trace, request.task.concluded) = (first.trace, first.concluded.take());
         let (request, context) = (&request, (&self.executor, &self.known));
-        let case = &mut Case::default();
-        case.stage = self.stage;
-        let may_test = self.causes.may_test(&first.record, &self.known, case);
+        let progress = &mut CauseProgress::default();
+        progress.stage = self.stage;
+        let may_test = self.causes.may_test(&first.record, &self.known, progress);
         let plan = may_test.then(|| request.task.load(self.executor.systems()).ok());
         let plan = plan.flatten().map(|(_, plan)| plan);
 
         let unexplained = plan.filter(|it| {
             let is_new = self
                 .causes
-                .match_repeats(context, (it, case), &mut first.record);
+                .match_repeats(context, (it, progress), &mut first.record);
             is_new.map_err(|error| self.warn(&first.record, &error)) != Ok(false)
-                && self.causes.may_test(&first.record, &self.known, case)
+                && self.causes.may_test(&first.record, &self.known, progress)
         });
         let (is_unsaved, tested) = (
             first_try.task.is_probable_repeat(&first.record)
@@ -219,8 +219,8 @@ impl<'a> Launcher<'a> {
         if let Some(plan) = unexplained {
             (self.on_event)(SweepEvent::FindingCause(&run.record.to_record()));
             let (causes, record) = (&self.causes, &mut run.record);
-            let mut outcome = causes.investigate(context, (&plan, case), record);
-            if outcome.is_ok() && !case.is_paused {
+            let mut outcome = causes.investigate(context, (&plan, progress), record);
+            if outcome.is_ok() && !progress.is_paused {
                 outcome = causes.recognize(context, &plan, record);
             }
             if let Err(error) = outcome {

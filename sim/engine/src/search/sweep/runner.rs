@@ -120,12 +120,19 @@ impl Runner<'_> {
             if executor.is_cancelled() {
                 state.stop.get_or_insert(StopReason::Cancelled);
             }
-            (!executor.is_cancelled() && state.error.is_none()).then_some(())?;
-            let mut cause = |stage| Some(Work::Cause(backlog.take(ledger, stage)?.into()));
+            if executor.is_cancelled() || state.error.is_some() {
+                return None;
+            }
+            // A cause goes before the next seed only if the search has earned its time.
             let is_searching = state.stop.is_none() && !indexes.is_empty();
-            (is_searching.then(|| cause(Stage::Searching)).flatten())
-                .or_else(|| self.next_run(state, &mut indexes))
-                .or_else(|| cause(Stage::Finishing))
+            if is_searching && let Some(failure) = backlog.take(ledger, Stage::Searching) {
+                return Some(Work::Cause(failure.into()));
+            }
+            if let Some(run) = self.next_run(state, &mut indexes) {
+                return Some(run);
+            }
+            let failure = backlog.take(ledger, Stage::Finishing)?;
+            Some(Work::Cause(failure.into()))
         };
         let execute = |work| match work {
             Work::Run(index, seed) => self.run(index, seed),
@@ -296,7 +303,7 @@ impl Runner<'_> {
         done: Done,
     ) -> Result<(), Error> {
         let (log, ledger) = (&mut state.log, &self.launcher.causes);
-        let costs = match backlog.waiting_symptoms(ledger) {
+        let costs = match backlog.waiting_manifestations(ledger) {
             0 => ledger.account().to_string(),
             count => format!("{}; {} to find", ledger.account(), plural(count, "cause")),
         };

@@ -10,7 +10,7 @@ use super::{
 use crate::{
     Error,
     clock::unix_ms,
-    decide::undisturbed::{Finding, UNDISTURBED_RUNS, Undisturbed},
+    decide::undisturbed::{UNDISTURBED_RUNS, Undisturbed, UndisturbedOutcome},
     scenario::LoadedScenario,
     search::sweep::{
         PreparedSweep, Selection, SweepEvent, SweepOutcome, prepared::open::OpenSweep,
@@ -77,7 +77,7 @@ enum Work {
 }
 
 enum Done {
-    Profile(u64, Finding),
+    Profile(u64, UndisturbedOutcome),
     Schedule(Schedule, Option<LateRun>),
 }
 
@@ -175,8 +175,8 @@ impl<'a> Search<'a> {
             (&self.sweep.launcher, &mut self.sweep.log, &self.undisturbed);
         let execute = |work, cutoff| match work {
             Work::Profile(scope, number) => {
-                let (run, finding) = undisturbed.run(launcher, (&scope, number), cutoff)?;
-                Ok((run, Done::Profile(number, finding)))
+                let (run, meaning) = undisturbed.run(launcher, (&scope, number), cutoff)?;
+                Ok((run, Done::Profile(number, meaning)))
             }
             Work::Schedule {
                 scenario,
@@ -387,7 +387,7 @@ impl Tests<'_> {
         }
         (unit.spent_ms, unit.longest_ms) = (unit.spent_ms + took_ms, unit.longest_ms.max(took_ms));
         match done {
-            Done::Profile(number, finding) => self.profiled(index, (number, finding), run, log)?,
+            Done::Profile(number, meaning) => self.profiled(index, (number, meaning), run, log)?,
             Done::Schedule(schedule, late) => {
                 unit.late_run = unit.late_run.take().or(late);
                 self.scheduled(index, schedule, run, log)?
@@ -423,43 +423,52 @@ impl Tests<'_> {
     fn profiled(
         &mut self,
         index: usize,
-        (number, finding): (u64, Finding),
+        (number, meaning): (u64, UndisturbedOutcome),
         run: SeedRun,
         log: &mut RecordLog,
     ) -> Result<(), Error> {
         let (files, is_command) = (self.program.files, self.is_command(index));
         self.may_run_together &= !matches!(
-            finding,
-            Finding::Failed(_) | Finding::Excused(_) | Finding::Unusable(_)
+            meaning,
+            UndisturbedOutcome::Failed(_)
+                | UndisturbedOutcome::Excused(_)
+                | UndisturbedOutcome::Unusable(_)
         );
         let unit = &mut self.units[index];
-        unit.has_finished_run |= !matches!(finding, Finding::CutOff | Finding::Unusable(_));
-        unit.has_excused_failure |=
-            matches!(finding, Finding::Excused(_) | Finding::DependsOnOrder);
+        unit.has_finished_run |= !matches!(
+            meaning,
+            UndisturbedOutcome::CutOff | UndisturbedOutcome::Unusable(_)
+        );
+        unit.has_excused_failure |= matches!(
+            meaning,
+            UndisturbedOutcome::Excused(_) | UndisturbedOutcome::DependsOnOrder
+        );
         let is_too_long = unit.scope == Scope::Together
             && (run.record.cpu_s * 1e3 > TOGETHER_MAX_MS as f64
                 || run.record.sim_s > files.command.timeout.as_secs_f64() / 2.0);
-        match finding {
-            Finding::CutOff => return Ok(()),
-            Finding::Excused(_) | Finding::Unusable(_) if is_command => {
+        match meaning {
+            UndisturbedOutcome::CutOff => return Ok(()),
+            UndisturbedOutcome::Excused(_) | UndisturbedOutcome::Unusable(_) if is_command => {
                 return self.undecided(index, run.record, log);
             }
-            Finding::Excused(reason) | Finding::Unusable(reason) => {
+            UndisturbedOutcome::Excused(reason) | UndisturbedOutcome::Unusable(reason) => {
                 unit.end(TestVerdict::Unknown, reason)
             }
-            Finding::DependsOnOrder => unit.end(
+            UndisturbedOutcome::DependsOnOrder => unit.end(
                 TestVerdict::Unknown,
                 "it fails alone but passes in the whole program, so it depends on another test",
             ),
-            Finding::Passed if run.record.is_empty_run() => match unit.scope {
+            UndisturbedOutcome::Passed if run.record.is_empty_run() => match unit.scope {
                 Scope::Test(_) => unit.end(TestVerdict::Skip, "skipped or ignored"),
                 Scope::Program | Scope::Together => {
                     unit.end(TestVerdict::Skip, run.record.main_reason())
                 }
             },
-            Finding::Passed if is_too_long => unit.end(TestVerdict::Skip, "too slow for schedules"),
-            Finding::Passed => {}
-            Finding::Failed(count) => {
+            UndisturbedOutcome::Passed if is_too_long => {
+                unit.end(TestVerdict::Skip, "too slow for schedules")
+            }
+            UndisturbedOutcome::Passed => {}
+            UndisturbedOutcome::Failed(count) => {
                 let mut summary = format!(
                     "{count} of {UNDISTURBED_RUNS} runs failed even without stalls or crashes"
                 );

@@ -59,12 +59,12 @@ struct List {
 struct Suite {
     binary_path: String,
     cwd: PathBuf,
-    testcases: BTreeMap<String, Case>,
+    testcases: BTreeMap<String, ListedTest>,
 }
 
 #[derive(Deserialize)]
 #[serde(rename_all = "kebab-case")]
-struct Case {
+struct ListedTest {
     ignored: bool,
     filter_match: Match,
 }
@@ -109,7 +109,7 @@ fn program(suite: Suite, calls: &[Program]) -> Option<Program> {
         .values()
         .any(|it| it.ignored && it.filter_match.reason.is_none());
     // An ignored test stays, so that the results name it.
-    let is_selected = |case: &Case| {
+    let is_selected = |case: &ListedTest| {
         let reason = case.filter_match.reason.as_deref();
         reason.is_none_or(|it| it == "ignored" && case.ignored && !runs_ignored)
     };

@@ -56,7 +56,7 @@ impl Job for TrialJob {
     }
 }
 
-pub(super) struct Reruns<'l> {
+pub(super) struct TrialReruns<'l> {
     plan: &'l Plan,
     change: &'l Change,
     systems: &'l Systems,
@@ -67,9 +67,9 @@ pub(super) struct Reruns<'l> {
     pub(super) fragile: BTreeSet<String>,
 }
 
-impl<'l> Reruns<'l> {
-    pub(super) fn new(plan: &'l Plan, change: &'l Change, systems: &'l Systems) -> Reruns<'l> {
-        Reruns {
+impl<'l> TrialReruns<'l> {
+    pub(super) fn new(plan: &'l Plan, change: &'l Change, systems: &'l Systems) -> TrialReruns<'l> {
+        TrialReruns {
             plan,
             change,
             systems,

@@ -2,7 +2,7 @@
 
 use super::{
     facts::Facts,
-    inquiry::{Doubt, Finding},
+    inquiry::{Doubt, TestRuling},
 };
 use squall_history::{
     Incident, IncidentKind, SimTime,
@@ -16,7 +16,11 @@ use squall_history::{
 const EXPERIMENTS_SHOWN: usize = 8;
 
 /// Returns the incident that records `finding`.
-pub(super) fn incident(execution: &ExecutionRecord, finding: &Finding, facts: &Facts) -> Incident {
+pub(super) fn incident(
+    execution: &ExecutionRecord,
+    finding: &TestRuling,
+    facts: &Facts,
+) -> Incident {
     let (ruling, name) = (finding.ruling, &execution.command.name);
     // The run's own output may show only the outage that came first.
     let hidden = finding.hidden.as_ref().filter(|it| {
@@ -62,7 +66,7 @@ pub(super) fn incident(execution: &ExecutionRecord, finding: &Finding, facts: &F
     concluded(in_test(incident, finding.test.clone()), conclusion)
 }
 
-fn reason(finding: &Finding, execution: &ExecutionRecord) -> &'static str {
+fn reason(finding: &TestRuling, execution: &ExecutionRecord) -> &'static str {
     let mut experiments = finding.experiments.iter();
     let has_twin = experiments.any(|it| {
         matches!(

@@ -7,10 +7,10 @@
 mod trials;
 
 use super::{
-    case::Case,
+    case::FailureCase,
     facts::Facts,
     moments::{LEAD, Moment, Next, RESET, moments},
-    reruns::Reruns,
+    reruns::TrialReruns,
 };
 use crate::{Error, lab::series::Halt};
 use squall_history::{
@@ -35,7 +35,7 @@ const LONG_RECOVERY: Duration = Duration::from_secs(60);
 const STARTUP: Duration = Duration::from_millis(20);
 
 /// The conclusion about one test.
-pub(super) struct Finding {
+pub(super) struct TestRuling {
     pub(super) ruling: Ruling,
     pub(super) test: Option<String>,
     pub(super) experiments: Vec<ExperimentResult>,
@@ -55,7 +55,7 @@ pub(super) enum Doubt {
 }
 
 /// The reason why a test fails although it is frozen at a moment.
-enum Cause {
+enum Blame {
     /// The freeze itself, with the loss of connections and time.
     Freeze,
     /// Something that precedes the moment.
@@ -64,20 +64,20 @@ enum Cause {
 }
 
 pub(super) struct Inquiry<'i, 'l> {
-    case: Case<'i, 'l>,
+    case: FailureCase<'i, 'l>,
     doubt: Option<Doubt>,
     hidden: Option<ExecutionRecord>,
 }
 
 impl<'i, 'l> Inquiry<'i, 'l> {
     pub(super) fn new(
-        reruns: &'i mut Reruns<'l>,
+        reruns: &'i mut TrialReruns<'l>,
         facts: &'i Facts,
         execution: &'i ExecutionRecord,
         test: &'i FailedTest,
     ) -> Self {
         Inquiry {
-            case: Case {
+            case: FailureCase {
                 reruns,
                 facts,
                 execution,
@@ -89,7 +89,7 @@ impl<'i, 'l> Inquiry<'i, 'l> {
         }
     }
 
-    pub(super) fn conclude(mut self) -> Result<Finding, Error> {
+    pub(super) fn conclude(mut self) -> Result<TestRuling, Error> {
         let (facts, execution) = (self.case.facts, self.case.execution);
         let ruling = match self.locate() {
             Ok(Ruling::Outage | Ruling::Leftovers) if facts.is_last_chance(execution) => {
@@ -100,7 +100,7 @@ impl<'i, 'l> Inquiry<'i, 'l> {
             Err(Halt::Aborted) => self.unclear(Doubt::ExperimentAborted),
             Err(Halt::Interrupted) => return Err(Error::Interrupted),
         };
-        Ok(Finding {
+        Ok(TestRuling {
             ruling,
             test: self.case.test.name.clone(),
             experiments: self.case.experiments,
@@ -170,12 +170,12 @@ impl<'i, 'l> Inquiry<'i, 'l> {
             }
             let cause = all.get(to).map(|it| self.compare(it, before.is_some()));
             match cause.transpose()? {
-                Some(Cause::Decided(ruling)) => return Ok(ruling),
-                Some(Cause::Freeze) if all[to].next == Next::UnseenRestart => {
+                Some(Blame::Decided(ruling)) => return Ok(ruling),
+                Some(Blame::Freeze) if all[to].next == Next::UnseenRestart => {
                     return Ok(Ruling::Outage);
                 }
-                Some(Cause::Freeze) => (from, to) = (to + 1, all.len()),
-                Some(Cause::Earlier) | None => {
+                Some(Blame::Freeze) => (from, to) = (to + 1, all.len()),
+                Some(Blame::Earlier) | None => {
                     return match before {
                         Some(moment) => self.judge_responses(moment),
                         None => self.case.judge_lasting_failure(),
@@ -305,17 +305,17 @@ impl<'i, 'l> Inquiry<'i, 'l> {
 
     /// Finds out why the test fails although it is frozen at `moment`. If `is_avoidable`, it passes
     /// with an earlier freeze, so the error responses that it gets do not last.
-    fn compare(&mut self, moment: &Moment<'_>, is_avoidable: bool) -> Result<Cause, Halt> {
+    fn compare(&mut self, moment: &Moment<'_>, is_avoidable: bool) -> Result<Blame, Halt> {
         let hidden = self.hide(moment)?;
         let is_unserved = hidden.has_outage_after_thaw();
         if is_unserved && self.case.facts.is_unserved {
             // The `liveness` checker reports an outage that never ends.
-            return Ok(Cause::Decided(Ruling::Outage));
+            return Ok(Blame::Decided(Ruling::Outage));
         } else if is_unserved && self.hits_any_test(moment, &hidden)? {
-            return Ok(Cause::Decided(Ruling::Outage));
+            return Ok(Blame::Decided(Ruling::Outage));
         }
         let Some(thaw) = hidden.outcome.thawed.filter(|_| moment.next != Next::Start) else {
-            return Ok(Cause::Earlier);
+            return Ok(Blame::Earlier);
         };
         let twin = self.freeze(moment, thaw, false)?;
         if !twin.passes() {
@@ -328,23 +328,23 @@ impl<'i, 'l> Inquiry<'i, 'l> {
                         && it.from <= moment.until
                 });
             if !spared.passes() && !is_inseparable {
-                return Ok(Cause::Earlier);
+                return Ok(Blame::Earlier);
             }
             let name = &self.case.execution.command.name;
             self.case.reruns.fragile.insert(name.clone());
-            return Ok(Cause::Freeze);
+            return Ok(Blame::Freeze);
         } else if hidden.has_failed.is_none() {
             // Another test has ended the execution, so this one passes as far as is known.
-            return Ok(Cause::Freeze);
+            return Ok(Blame::Freeze);
         } else if self.case.is_due_to_restart()? {
-            return Ok(Cause::Decided(Ruling::Restart));
+            return Ok(Blame::Decided(Ruling::Restart));
         } else if is_unserved && self.needs_rest_of_response(moment, &hidden, &twin, thaw)? {
             // A test that continues may have repeated a request that had already taken effect.
             let rest = moment.period.until..self.case.test.ended.unwrap_or(SimTime::MAX);
             let continues = |it: &Period| !it.is_outage() && rest.contains(&it.from);
             return Ok(match self.case.execution.periods.iter().any(continues) {
-                true => Cause::Decided(self.unclear(Doubt::UnknownProtocol)),
-                false => Cause::Freeze,
+                true => Blame::Decided(self.unclear(Doubt::UnknownProtocol)),
+                false => Blame::Freeze,
             });
         }
         let thaw = thaw
@@ -355,12 +355,12 @@ impl<'i, 'l> Inquiry<'i, 'l> {
             };
         let again = self.freeze(moment, thaw, true)?;
         if again.passes() && is_unserved {
-            return Ok(Cause::Freeze);
+            return Ok(Blame::Freeze);
         } else if again.passes() || !self.freeze(moment, thaw, false)?.passes() {
-            return Ok(Cause::Decided(self.unclear(Doubt::TimingsDisagree)));
+            return Ok(Blame::Decided(self.unclear(Doubt::TimingsDisagree)));
         }
         self.hidden = hidden.record;
-        Ok(Cause::Decided(Ruling::Fault))
+        Ok(Blame::Decided(Ruling::Fault))
     }
 
     /// Classifies a failure that an outage caused, although the test continued and survives the

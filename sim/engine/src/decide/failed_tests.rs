@@ -28,9 +28,9 @@ use crate::{
     lab::{change::Change, executor::clones::Checkpoints, further_runs},
 };
 use facts::Facts;
-use inquiry::{Finding, Inquiry};
+use inquiry::{Inquiry, TestRuling};
 use moments::pause_period;
-use reruns::Reruns;
+use reruns::TrialReruns;
 use squall_history::{
     Party,
     internal::{ExecutionRecord, ExecutionStatus, Notice, Ruling},
@@ -46,7 +46,7 @@ const OUTPUTS_MAX: u32 = 16;
 const UNCLEAR_MAX: u32 = 3;
 
 #[derive(Default)]
-struct Tally {
+struct CommandRulings {
     explained: u32,
     unclear: u32,
     /// True if further conclusions could not change the verdict on the command.
@@ -66,8 +66,8 @@ pub(crate) fn decide(
         return Ok(());
     }
     let facts = Facts::of(plan, &run.history);
-    let mut reruns = Reruns::new(plan, change, systems);
-    let (mut tallies, mut notices) = (BTreeMap::<&str, Tally>::new(), Vec::new());
+    let mut reruns = TrialReruns::new(plan, change, systems);
+    let (mut tallies, mut notices) = (BTreeMap::<&str, CommandRulings>::new(), Vec::new());
     let is_undecided = |it: &&ExecutionRecord| it.status == ExecutionStatus::Undecided;
     let undecided = || facts.executions.iter().filter(is_undecided);
     let pack = systems.get(&plan.system)?;
@@ -115,17 +115,17 @@ pub(crate) fn decide(
 
 /// Returns the worst finding about the failed tests of an execution.
 fn examine(
-    reruns: &mut Reruns<'_>,
+    reruns: &mut TrialReruns<'_>,
     facts: &Facts,
     execution: &ExecutionRecord,
-) -> Result<Finding, Error> {
-    let mut worst: Option<Finding> = None;
+) -> Result<TestRuling, Error> {
+    let mut worst: Option<TestRuling> = None;
     for test in &execution.failed {
         let finding = Inquiry::new(reruns, facts, execution, test).conclude()?;
         if finding.ruling.is_violation() {
             return Ok(finding);
         }
-        let is_worse = |it: &Finding| it.ruling.is_explained() && !finding.ruling.is_explained();
+        let is_worse = |it: &TestRuling| it.ruling.is_explained() && !finding.ruling.is_explained();
         if worst.as_ref().is_none_or(is_worse) {
             worst = Some(finding);
         }

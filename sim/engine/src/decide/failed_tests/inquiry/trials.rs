@@ -2,7 +2,7 @@
 
 use super::Inquiry;
 use crate::{
-    decide::pairs::{
+    decide::failed_tests::{
         moments::{LEAD, Moment, Next, cuts, is_one_reset},
         reruns::Outcome,
     },

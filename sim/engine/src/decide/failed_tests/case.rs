@@ -4,7 +4,7 @@
 use super::{
     facts::Facts,
     moments::{LEAD, Next, cuts, moments},
-    reruns::Reruns,
+    reruns::TrialReruns,
 };
 use crate::lab::series::Halt;
 use squall_history::{
@@ -27,15 +27,15 @@ const CLEANUP: Duration = Duration::from_millis(20);
 const SPARE_EXECUTIONS: u32 = 3;
 
 /// One failed test, and the experiments that have been made about it.
-pub(super) struct Case<'i, 'l> {
-    pub(super) reruns: &'i mut Reruns<'l>,
+pub(super) struct FailureCase<'i, 'l> {
+    pub(super) reruns: &'i mut TrialReruns<'l>,
     pub(super) facts: &'i Facts,
     pub(super) execution: &'i ExecutionRecord,
     pub(super) test: &'i FailedTest,
     pub(super) experiments: Vec<ExperimentResult>,
 }
 
-impl Case<'_, '_> {
+impl FailureCase<'_, '_> {
     pub(super) fn note(&mut self, variation: Variation, from: Option<SimTime>, has_failed: bool) {
         let result = ExperimentResult {
             variation,
