@@ -100,6 +100,11 @@ impl<'i, 'l> Inquiry<'i, 'l> {
             Err(Halt::Aborted) => self.unclear(Doubt::ExperimentAborted),
             Err(Halt::Interrupted) => return Err(Error::Interrupted),
         };
+        assert_eq!(
+            ruling == Ruling::Unclear,
+            self.doubt.is_some(),
+            "exactly the unclear rulings have a doubt"
+        );
         Ok(TestRuling {
             ruling,
             test: self.case.test.name.clone(),
@@ -329,10 +334,15 @@ impl<'i, 'l> Inquiry<'i, 'l> {
                 });
             if !spared.passes() && !is_inseparable {
                 return Ok(Blame::Earlier);
+            } else if twin.record.is_none() {
+                return Ok(Blame::Decided(self.unclear(Doubt::ExperimentAborted)));
             }
             let name = &self.case.execution.command.name;
             self.case.reruns.fragile.insert(name.clone());
             return Ok(Blame::Freeze);
+        } else if hidden.record.is_none() {
+            // The execution never ended, and the fault may be the reason.
+            return Ok(Blame::Decided(self.unclear(Doubt::ExperimentAborted)));
         } else if hidden.has_failed.is_none() {
             // Another test has ended the execution, so this one passes as far as is known.
             return Ok(Blame::Freeze);
@@ -368,6 +378,9 @@ impl<'i, 'l> Inquiry<'i, 'l> {
     fn judge_outage(&mut self, moment: &Moment<'_>) -> Result<Ruling, Halt> {
         let (period, hidden) = (moment.period, self.hide(moment)?.record);
         let lost = self.cut_off(moment, false, Duration::ZERO)?;
+        if lost.record.is_none() {
+            return Ok(self.unclear(Doubt::ExperimentAborted));
+        }
         let known = hidden.map_or(Vec::new(), |it| it.failed);
         let is_new = |it: &FailedTest| known.iter().all(|other| other.name != it.name);
         // A suite that gives up on a request cannot know whether it has taken effect.
