@@ -15,11 +15,12 @@
 
 mod account;
 mod case;
-
 mod facts;
 mod inquiry;
 mod moments;
 mod reruns;
+#[cfg(test)]
+mod tests;
 
 pub(crate) use reruns::TrialJob;
 
@@ -30,10 +31,10 @@ use crate::{
 use facts::Facts;
 use inquiry::{Inquiry, TestRuling};
 use moments::pause_period;
-use reruns::TrialReruns;
+use reruns::{Simulator, TrialReruns};
 use squall_history::{
     Party,
-    internal::{ExecutionRecord, ExecutionStatus, Notice, Ruling},
+    internal::{ExecutionRecord, Notice, Ruling},
 };
 use squall_run::Run;
 use squall_scenario::Plan;
@@ -45,6 +46,7 @@ const OUTPUTS_MAX: u32 = 16;
 /// The number of one command's unclear failures after which its others are not examined.
 const UNCLEAR_MAX: u32 = 3;
 
+/// The rulings on one command's executions so far.
 #[derive(Default)]
 struct CommandRulings {
     explained: u32,
@@ -66,15 +68,19 @@ pub(crate) fn decide(
         return Ok(());
     }
     let facts = Facts::of(plan, &run.history);
-    let mut reruns = TrialReruns::new(plan, change, systems);
-    let (mut tallies, mut notices) = (BTreeMap::<&str, CommandRulings>::new(), Vec::new());
-    let is_undecided = |it: &&ExecutionRecord| it.status == ExecutionStatus::Undecided;
-    let undecided = || facts.executions.iter().filter(is_undecided);
+    let mut simulator = Simulator {
+        plan,
+        change,
+        systems,
+        checkpoints: None,
+    };
     let pack = systems.get(&plan.system)?;
     if pack.may_share_process() && systems.clones().is_enabled() {
-        let periods = undecided().map(|it| pause_period(it, &facts.frozen));
+        let periods = facts
+            .undecided()
+            .map(|execution| pause_period(execution, &facts.frozen));
         let before = systems.clones().last_boot().div_duration_f64(run.cpu) as u32;
-        reruns.checkpoints = Some(Checkpoints::new(
+        simulator.checkpoints = Some(Checkpoints::new(
             plan,
             change,
             pack,
@@ -82,35 +88,41 @@ pub(crate) fn decide(
             before,
         ));
     }
-    for execution in undecided() {
-        let tally = tallies.entry(&execution.command.name).or_default();
-        let finding = (!tally.is_closed).then(|| examine(&mut reruns, &facts, execution));
-        reruns
-            .checkpoints
-            .iter_mut()
-            .for_each(Checkpoints::next_execution);
+    let mut reruns = TrialReruns::new(&mut simulator);
+    let notices = conclusions(&mut reruns, &facts)?;
+    let series = reruns.series;
+    run.cpu += Duration::from_secs_f64(series.cpu_s);
+    if let Some(checkpoints) = &mut simulator.checkpoints {
+        run.cpu += checkpoints.stop();
+    }
+    further_runs::append(run, notices);
+    series.error.map_or(Ok(()), Err)
+}
+
+/// Returns the conclusions about the undecided executions. Fails only if it is interrupted.
+fn conclusions(reruns: &mut TrialReruns<'_>, facts: &Facts) -> Result<Vec<Notice>, Error> {
+    let mut by_command = BTreeMap::<&str, CommandRulings>::new();
+    let mut notices = Vec::new();
+    for execution in facts.undecided() {
+        let rulings = by_command.entry(&execution.command.name).or_default();
+        let finding = (!rulings.is_closed).then(|| examine(reruns, facts, execution));
+        reruns.runner.next_execution();
         let Some(finding) = finding.transpose()? else {
             continue;
         };
-        let mut incident = account::incident(execution, &finding, &facts);
-        tally.explained += u32::from(finding.ruling.is_explained());
-        tally.unclear += u32::from(finding.ruling == Ruling::Unclear);
-        tally.is_closed = finding.ruling.is_violation()
+        let mut incident = account::incident(execution, &finding, facts);
+        rulings.explained += u32::from(finding.ruling.is_explained());
+        rulings.unclear += u32::from(finding.ruling == Ruling::Unclear);
+        rulings.is_closed = finding.ruling.is_violation()
             || finding.ruling == Ruling::CannotRepeat
-            || tally.unclear >= UNCLEAR_MAX;
-        if incident.is_expected && tally.explained > OUTPUTS_MAX {
+            || rulings.unclear >= UNCLEAR_MAX;
+        if incident.is_expected && rulings.explained > OUTPUTS_MAX {
             incident.output.clear();
         }
         let host = Party::Client(execution.client);
         notices.push(Notice::Incident { host, incident });
     }
-    run.cpu += Duration::from_secs_f64(reruns.series.cpu_s)
-        + reruns
-            .checkpoints
-            .as_mut()
-            .map_or(Duration::ZERO, Checkpoints::stop);
-    further_runs::append(run, notices);
-    reruns.series.error.map_or(Ok(()), Err)
+    Ok(notices)
 }
 
 /// Returns the worst finding about the failed tests of an execution.

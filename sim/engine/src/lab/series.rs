@@ -7,7 +7,7 @@ use crate::Error;
 use std::sync::Arc;
 
 /// The most runs in one series, however large the budget is.
-const RUNS_MAX: usize = 200;
+pub(crate) const RUNS_MAX: usize = 200;
 
 /// The reason why an experiment has no result. It proves nothing then.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

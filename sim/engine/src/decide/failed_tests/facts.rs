@@ -8,6 +8,7 @@ use squall_run::internal::{CLOCK_RESTORED, frozen_periods};
 use squall_scenario::Plan;
 use std::{ops::Range, time::Duration};
 
+#[cfg_attr(test, derive(Clone, Default))]
 pub(super) struct Facts {
     /// The executions after time 0, in the order of their ends.
     pub(super) executions: Vec<ExecutionRecord>,
@@ -18,9 +19,9 @@ pub(super) struct Facts {
     /// The times at which nodes stopped, unless the service guarantees that its data survives that.
     pub(super) data_losses: Vec<SimTime>,
     pub(super) first_fault: Option<SimTime>,
-    healed: Option<SimTime>,
+    pub(super) healed: Option<SimTime>,
     /// The periods in which a node was down, or a fault did more than slow the clients' links.
-    service_faults: Vec<Range<SimTime>>,
+    pub(super) service_faults: Vec<Range<SimTime>>,
     /// True if some command still met an outage when the time for the recovery had passed.
     pub(super) is_unserved: bool,
     /// The time that a slow recovery may take beyond `liveness.within`.
@@ -66,6 +67,12 @@ impl Facts {
         };
         facts.first_fault = facts.executions.iter().filter_map(disturbed).min();
         facts
+    }
+
+    /// Returns the executions that need a conclusion.
+    pub(super) fn undecided(&self) -> impl Iterator<Item = &ExecutionRecord> {
+        let all = self.executions.iter();
+        all.filter(|execution| execution.status == ExecutionStatus::Undecided)
     }
 
     /// Returns all executions of the command of `execution`, including itself.

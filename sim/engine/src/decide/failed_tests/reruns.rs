@@ -29,7 +29,7 @@ pub(crate) struct Outcome {
     pub(super) executions: Vec<ExecutionRecord>,
     /// The end of the last freeze.
     pub(super) thawed: Option<SimTime>,
-    cpu: Duration,
+    pub(super) cpu: Duration,
 }
 
 impl Outcome {
@@ -56,36 +56,62 @@ impl Job for TrialJob {
     }
 }
 
-pub(super) struct TrialReruns<'l> {
-    plan: &'l Plan,
-    change: &'l Change,
-    systems: &'l Systems,
-    pub(super) series: Series<Trial, Outcome>,
+/// The source of the results of trials.
+pub(super) trait TrialRunner {
+    fn run(&mut self, trial: &Trial) -> Result<Outcome, Error>;
+
+    /// Notes that the following trials are about the next undecided execution.
+    fn next_execution(&mut self);
+}
+
+/// Simulates each trial, in a clone of the run if possible.
+pub(super) struct Simulator<'l> {
+    pub(super) plan: &'l Plan,
+    pub(super) change: &'l Change,
+    pub(super) systems: &'l Systems,
     /// This is `None` if the run cannot be cloned.
     pub(super) checkpoints: Option<Checkpoints<'l>>,
+}
+
+impl TrialRunner for Simulator<'_> {
+    fn run(&mut self, trial: &Trial) -> Result<Outcome, Error> {
+        if let Some(checkpoints) = &mut self.checkpoints
+            && let Some(run) = checkpoints.run(trial)
+        {
+            simulate::require_finished(&run)?;
+            return Ok(Outcome::of(run));
+        }
+        let job = TrialJob(self.change.with_trial(trial.clone()));
+        further_runs::launch(job, self.plan, self.systems)
+    }
+
+    fn next_execution(&mut self) {
+        if let Some(checkpoints) = &mut self.checkpoints {
+            checkpoints.next_execution();
+        }
+    }
+}
+
+/// The trials of one run so far.
+pub(super) struct TrialReruns<'l> {
+    pub(super) runner: &'l mut dyn TrialRunner,
+    pub(super) series: Series<Trial, Outcome>,
     /// The commands that have failed only because a freeze cost them their connections or their time.
     pub(super) fragile: BTreeSet<String>,
 }
 
 impl<'l> TrialReruns<'l> {
-    pub(super) fn new(plan: &'l Plan, change: &'l Change, systems: &'l Systems) -> TrialReruns<'l> {
+    pub(super) fn new(runner: &'l mut dyn TrialRunner) -> TrialReruns<'l> {
         TrialReruns {
-            plan,
-            change,
-            systems,
+            runner,
             series: Series::default(),
-            checkpoints: None,
             fragile: BTreeSet::new(),
         }
     }
 
     pub(super) fn run(&mut self, trial: &Trial) -> Result<Arc<Outcome>, Halt> {
         let execute = || {
-            let job = TrialJob(self.change.with_trial(trial.clone()));
-            let outcome = match self.checkpoints.as_mut().and_then(|it| it.run(trial)) {
-                Some(run) => simulate::require_finished(&run).map(|()| Outcome::of(run))?,
-                None => further_runs::launch(job, self.plan, self.systems)?,
-            };
+            let outcome = self.runner.run(trial)?;
             let cpu_s = outcome.cpu.as_secs_f64();
             Ok((outcome, cpu_s))
         };
