@@ -132,10 +132,21 @@ impl Search<'_, '_> {
         if outcome.found.is_none() {
             match plan.resend().filter(|it| it.request.is_some()) {
                 Some(resend) => self.vary_calls(resend.least_rounds(), &mut outcome)?,
-                None => _ = self.vary(work, 0..count, &mut outcome)?,
+                None => self.vary_faults(work, count, &mut outcome)?,
             }
         }
         Ok(outcome)
+    }
+
+    /// Runs `count` variations of the plan's work and faults. Some may be empty runs, such as those whose
+    /// faults come too early, but not all.
+    fn vary_faults(&mut self, work: u64, count: u64, outcome: &mut Outcome) -> Result<(), Error> {
+        let last_tested = self.vary(work, 0..count, outcome)?;
+        if last_tested.is_none() && outcome.variations >= nearby::ROUND {
+            let reason = "no variation of the plan tested anything, so the bug may have moved";
+            outcome.undecided.get_or_insert(reason.to_string());
+        }
+        Ok(())
     }
 
     /// Interrupts the plan's requests at all their calls, however many they now make.
