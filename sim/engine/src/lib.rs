@@ -74,6 +74,8 @@ pub mod scenario;
 mod search;
 mod stamp;
 mod systems;
+#[cfg(test)]
+mod tests;
 mod tool;
 mod tools;
 mod violation;

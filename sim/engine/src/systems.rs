@@ -14,6 +14,11 @@ use std::{
     sync::{Arc, OnceLock},
 };
 
+/// A function that returns the output of a job with a plan, without any run.
+#[cfg(test)]
+pub(crate) type MadeUpJobs =
+    dyn Fn(&dyn std::any::Any, &Plan) -> Result<Box<dyn std::any::Any>, Error> + Send + Sync;
+
 /// The registry of systems that scenarios can test. Each system is represented by a [`Pack`].
 #[derive(Clone)]
 pub struct Systems {
@@ -23,6 +28,9 @@ pub struct Systems {
     on_measured: OnceLock<fn(&str)>,
     pub(crate) on_probe_note: Option<fn(&str)>,
     pub(crate) limits: Limits,
+    /// The function that takes the place of every job of an executor.
+    #[cfg(test)]
+    pub(crate) made_up: Option<Arc<MadeUpJobs>>,
 }
 
 impl Systems {
@@ -35,6 +43,8 @@ impl Systems {
             on_measured: OnceLock::new(),
             on_probe_note: None,
             limits: Limits::default(),
+            #[cfg(test)]
+            made_up: None,
         }
     }
 

@@ -18,6 +18,8 @@ mod place;
 mod repeat;
 mod requests;
 mod signature;
+#[cfg(test)]
+pub(crate) mod tests;
 mod window;
 mod work;
 
@@ -167,6 +169,10 @@ fn inquire(
             cause.extent = Extent::Partial;
         }
     }
+    assert!(
+        cause.extent != Extent::Complete || !cause.signature.place.is_empty(),
+        "a complete cause has a place"
+    );
     if cause.extent == Extent::Partial {
         cause
             .signature
@@ -207,6 +213,7 @@ fn inquire(
         loss.is_certain |= !cause.signature.files.is_empty();
     }
     bench.charge(&mut cause);
+    assert!(reduction.run.fails(), "a reduced plan still fails");
     let plan = reduction.plan;
     Some(Investigation { cause, plan })
 }

@@ -14,6 +14,8 @@ mod file;
 mod values;
 
 pub(crate) use file::append_all;
+#[cfg(test)]
+pub(crate) use file::parse;
 pub use file::{append, read};
 pub use values::parse_end_of_day;
 

@@ -5,6 +5,8 @@
 mod evidence;
 mod moved;
 mod search;
+#[cfg(test)]
+mod tests;
 
 use crate::{
     Error, Exit, Systems,

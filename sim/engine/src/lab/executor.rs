@@ -182,6 +182,10 @@ impl<'a> Executor<'a> {
     /// Executes `job` with `plan`. A run that exceeds a limit, or whose process dies, fails with
     /// [`Error::Unfinished`].
     pub(crate) fn run<J: Job>(&self, job: J, plan: &Plan) -> Result<J::Output, Error> {
+        #[cfg(test)]
+        if let Some(made_up) = &self.systems.made_up {
+            return Ok(*made_up(&job, plan)?.downcast().expect(J::NAME));
+        }
         let may_share = self.systems.get(&plan.system)?.may_share_process();
         if self.stays_here(may_share) {
             let (plan, systems) = (plan.clone(), self.systems.clone());

@@ -145,7 +145,7 @@ impl From<Entry> for KnownFailure {
     }
 }
 
-fn parse(name: &str, source: &str) -> Result<Vec<KnownFailure>, Error> {
+pub(crate) fn parse(name: &str, source: &str) -> Result<Vec<KnownFailure>, Error> {
     let document: Document = squall_scenario::parse_value(name, source)?;
     Ok(document
         .known_failures

@@ -132,6 +132,12 @@ impl OwnRun {
         }
     }
 
+    #[cfg(test)]
+    pub(crate) fn made_up(result: RunResult) -> OwnRun {
+        let observed = None;
+        OwnRun { result, observed }
+    }
+
     fn unrecorded(plan: &Plan, checked: &CheckedRun) -> OwnRun {
         let mut result = attempt_result(plan, checked);
         if check_fault_times(&checked.run.history).is_some() {

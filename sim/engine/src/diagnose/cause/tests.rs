@@ -1,0 +1,189 @@
+//! Tests of whether a failure has the cause of a known one, with made-up experiments.
+
+use super::{
+    jobs::{ObserveJob, Observed},
+    ledger::Ledger,
+};
+use crate::{
+    Error,
+    clock::unix_ms,
+    guard::known,
+    lab::executor::Executor,
+    tests::{Load, invalid, known_text, plan_text, systems, timed_out},
+};
+use squall_history::SimTime;
+use squall_report::{KnownFailures, internal::FiredFault};
+use squall_scenario::{Plan, internal::what_if};
+use std::{
+    any::Any,
+    sync::atomic::{AtomicBool, AtomicUsize, Ordering},
+};
+
+/// Returns the output of a `job` of the reducer, if `fails` decides whether `plan` has the violation.
+/// All faults take effect.
+pub(crate) fn observed(
+    job: &dyn Any,
+    plan: &Plan,
+    fails: impl FnOnce() -> Result<bool, Error>,
+) -> Result<Box<dyn Any>, Error> {
+    // A cause holds without the runs that describe it.
+    if !job.is::<ObserveJob>() {
+        return Err(timed_out());
+    }
+    let fired = plan.planned_faults().iter().map(|fault| FiredFault {
+        id: fault.id.clone(),
+        at_ns: 0,
+        text: String::new(),
+        until_ns: None,
+        links: vec![],
+        paused: vec![],
+    });
+    Ok(Box::new(Observed {
+        violated_at: fails()?.then_some(SimTime(0) + plan.duration),
+        fired: fired.collect(),
+        ..Observed::default()
+    }))
+}
+
+const KILL: &str = "{ id: kill, at: 100ms, kill: { target: n1, restart_after: 100ms } }";
+const POWER_LOSS: &str =
+    "{ id: power, at: 500ms, disk: { lose-unsynced: { target: n1, restart_after: 100ms } } }";
+const WIPE: &str = "{ id: wipe, at: 1s, wipe: { target: n1, restart_after: 100ms } }";
+
+fn has(plan: &Plan, kind: &str) -> bool {
+    plan.faults
+        .iter()
+        .any(|scheduled| scheduled.fault.kind() == kind)
+}
+
+/// Returns whether a power loss undoes writes to the file `name`.
+fn loses(plan: &Plan, name: &str) -> bool {
+    has(plan, "disk-lose-unsynced") && what_if(plan).contents.iter().all(|file| file != name)
+}
+
+/// A known failure, and a run with the same manifestation.
+#[derive(Clone, Copy)]
+struct Row {
+    name: &'static str,
+    /// The keys of the entry's `cause`, besides its manifestation.
+    cause: &'static str,
+    faults: &'static [&'static str],
+    /// Returns whether an edited plan still has the violation.
+    fails: fn(&Plan) -> bool,
+}
+
+fn row(
+    name: &'static str,
+    cause: &'static str,
+    faults: &'static [&'static str],
+    fails: fn(&Plan) -> bool,
+) -> Row {
+    Row {
+        name,
+        cause,
+        faults,
+        fails,
+    }
+}
+
+impl Row {
+    /// Returns whether a run with these `violations` proves to be known. All experiments after the first
+    /// `finished` ones end with `error`.
+    fn is_known(self, violations: &[&str], finished: usize, error: fn() -> Error) -> bool {
+        let started = AtomicUsize::new(0);
+        let systems = systems(Load::Clients, move |job, plan| {
+            if started.fetch_add(1, Ordering::Relaxed) >= finished {
+                return Err(error());
+            }
+            observed(job, plan, || Ok((self.fails)(plan)))
+        });
+        let keys = format!(
+            "allow_data_loss: true\nfaults: [{}]",
+            self.faults.join(", ")
+        );
+        let plan = systems
+            .parse_plan(&plan_text(Load::Clients, &keys))
+            .unwrap();
+        let entry = format!("cause: {{ manifestation: durable/lost, {} }}", self.cause);
+        let entries = known::parse("known", &known_text(&entry)).unwrap();
+        let known = KnownFailures::new(entries, unix_ms());
+        let cancel = AtomicBool::new(false);
+        let executor = Executor::new(&systems, 1, &cancel);
+        let mut result = invalid(violations);
+        // A sweep only warns about an error, so the result alone decides.
+        _ = Ledger::default().recognize((&executor, &known), &plan, &mut result);
+        result.is_known(&known)
+    }
+
+    fn matches(self) -> bool {
+        self.is_known(&["durable/lost"], usize::MAX, timed_out)
+    }
+}
+
+const LOST_LOG: &str = "place: lost contents of log";
+const DAMAGE: &str = "place: damaged file";
+
+#[rustfmt::skip]
+fn repeats() -> [Row; 5] {
+    [
+        row("lost data", LOST_LOG, &[POWER_LOSS], |plan| loses(plan, "log")),
+        row("lost data, with a harmless fault", LOST_LOG, &[POWER_LOSS, WIPE], |plan| loses(plan, "log")),
+        row("damage", DAMAGE, &[KILL, WIPE], |plan| has(plan, "wipe")),
+        row("no place", "place: unknown", &[KILL, WIPE], |plan| has(plan, "kill")),
+        row("needs without a place", "needs: restart", &[KILL], |plan| has(plan, "kill")),
+    ]
+}
+
+#[test]
+fn a_failure_with_the_listed_cause_is_known() {
+    for row in repeats() {
+        assert!(row.matches(), "{}", row.name);
+    }
+}
+
+#[test]
+#[rustfmt::skip]
+fn a_failure_with_another_cause_is_not_known() {
+    for row in [
+        row("another file is lost", LOST_LOG, &[POWER_LOSS], |plan| loses(plan, "index")),
+        row("the plan has no power loss", LOST_LOG, &[KILL], |plan| has(plan, "kill")),
+        row("the power loss is harmless", LOST_LOG, &[POWER_LOSS], |_| true),
+        row("a second bug remains", LOST_LOG, &[POWER_LOSS, WIPE], |plan| loses(plan, "log") || has(plan, "wipe")),
+        row("the damage is harmless", DAMAGE, &[KILL, WIPE], |plan| has(plan, "kill")),
+        row("it has a place, unlike the entry", "place: unknown", &[KILL, WIPE], |plan| has(plan, "wipe")),
+        row("it needs no fault", "needs: restart", &[KILL], |_| true),
+        row("it needs a stronger fault", "needs: restart", &[KILL, WIPE], |plan| has(plan, "wipe")),
+    ] {
+        assert!(!row.matches(), "{}", row.name);
+    }
+}
+
+#[test]
+fn an_experiment_without_a_result_is_not_a_cure() {
+    let errors: [fn() -> Error; 2] = [timed_out, || Error::Interrupted];
+    for row in repeats() {
+        for error in errors {
+            assert!(
+                !row.is_known(&["durable/lost"], 0, error),
+                "{}: {}",
+                row.name,
+                error()
+            );
+        }
+    }
+    // The plan still fails without its harmless fault, but the test of the cure has no result.
+    assert!(!repeats()[1].is_known(&["durable/lost"], 1, timed_out));
+}
+
+#[test]
+fn a_known_cause_does_not_cover_another_violation_of_its_run() {
+    for violations in [
+        ["durable/lost", "other/wrong"],
+        ["other/wrong", "durable/lost"],
+    ] {
+        assert!(
+            !repeats()[0].is_known(&violations, usize::MAX, timed_out),
+            "{violations:?}"
+        );
+    }
+}
