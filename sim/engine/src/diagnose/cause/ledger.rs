@@ -59,6 +59,14 @@ pub(crate) struct CauseProgress {
     reduction: Notes,
 }
 
+/// The cost of the experiments on one manifestation.
+#[derive(Clone, Copy)]
+struct Spending {
+    /// The number of manifestations that were tested before this one.
+    rank: usize,
+    cpu_s: f64,
+}
+
 #[derive(Default)]
 struct State {
     account: Account,
@@ -66,15 +74,30 @@ struct State {
     reserved_ms: u64,
     /// A later end of that budget, in milliseconds since the Unix epoch.
     postponed_end: u64,
-    /// For each manifestation, the number of earlier ones and the CPU-seconds of its experiments.
-    manifestations: BTreeMap<String, (usize, f64)>,
-    /// The part of those that went into possible repeats.
+    /// The experiments on each manifestation.
+    manifestations: BTreeMap<String, Spending>,
+    /// The part of their CPU-seconds that went into possible repeats.
     repeats_s: f64,
     bugs: BTreeSet<BugKey>,
     /// The number of saved runs with each appearance, and their CPU-seconds.
     saved: BTreeMap<String, (usize, f64)>,
     /// The appearances at an endpoint whose run is saved, or about to be.
     claimed: BTreeSet<String>,
+}
+
+impl State {
+    /// Returns what `manifestation` has cost so far. One that is untested ranks last.
+    fn spending(&self, manifestation: &str) -> Spending {
+        let count = self.manifestations.len();
+        let Some(spent) = self.manifestations.get(manifestation) else {
+            return Spending {
+                rank: count,
+                cpu_s: 0.0,
+            };
+        };
+        assert!(spent.rank < count, "a rank counts earlier manifestations");
+        *spent
+    }
 }
 
 /// The bugs that a sweep has found, and the cost of its experiments. The default one only tests for
@@ -142,8 +165,7 @@ impl Ledger {
         let (is_first, state) = (self.is_first(finding), self.state());
         let mut account = state.account;
         account.charge(Purpose::Causes, own_s);
-        let spent = state.manifestations.get(finding.manifestation());
-        let (rank, spent_s) = spent.copied().unwrap_or((state.manifestations.len(), 0.0));
+        let spent = state.spending(finding.manifestation());
         let budget_s = self.budget.map(|it| {
             let seconds = |ms: u64| ms as f64 / 1e3 * it.jobs as f64;
             let end = it.deadline.max(state.postponed_end);
@@ -158,8 +180,8 @@ impl Ledger {
             share: self.options.percent as f64 / 100.0,
             budget_s,
             is_first,
-            rank,
-            manifestation_s: spent_s + own_s,
+            rank: spent.rank,
+            manifestation_s: spent.cpu_s + own_s,
             repeats_s: (!is_first && !is_new).then_some(state.repeats_s + own_s),
         };
         stage.is_some_and(|it| claim(it).is_granted())
@@ -190,12 +212,12 @@ impl Ledger {
 
     fn charge_manifestation(&self, finding: &RunFinding, cpu_s: f64) {
         self.charge(Purpose::Causes, cpu_s);
-        let manifestations = &mut self.state().manifestations;
-        let rank = manifestations.len();
-        manifestations
-            .entry(finding.manifestation().to_string())
-            .or_insert((rank, 0.0))
-            .1 += cpu_s;
+        let mut state = self.state();
+        let mut spent = state.spending(finding.manifestation());
+        spent.cpu_s += cpu_s;
+        state
+            .manifestations
+            .insert(finding.manifestation().to_string(), spent);
     }
 
     /// Notes the bug of a finished run, which may be one from before the sweep was resumed.
@@ -297,8 +319,13 @@ impl Ledger {
             let at = finding.at_s.filter(|_| listed.is_empty());
             let shorter = at.and_then(|at_s| ending_after(plan, SimTime((at_s * 1e9) as u64)));
             let plan = shorter.as_ref().unwrap_or(plan);
+            let earlier_runs = bench.notes.runs;
             let mut all = listed.iter().chain(&found);
             let matched = all.find(|it| has_signature(&mut bench, plan, it).unwrap_or(false));
+            assert!(
+                progress.stage.is_some() || !listed.is_empty() || bench.notes.runs == earlier_runs,
+                "without a stage, experiments only test whether a failure is known"
+            );
             if !listed.is_empty() {
                 self.charge(Purpose::Rechecks, bench.used_s());
             } else if !found.is_empty() {
@@ -313,8 +340,12 @@ impl Ledger {
             let mut cause = repeat_of(signature);
             bench.charge(&mut cause);
             let outcome = bench.finish();
-            (result.findings[index].cause, progress.repeats) =
-                (Some(cause.into()), Notes::default());
+            let replaced = result.findings[index].cause.replace(cause.into());
+            assert!(
+                replaced.is_none(),
+                "each round gives another finding its cause"
+            );
+            progress.repeats = Notes::default();
             outcome?;
         }
         Ok(false)

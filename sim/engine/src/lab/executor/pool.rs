@@ -101,6 +101,10 @@ impl Pool {
         };
         let mut ended = Ended::Complete;
         self.drive(&mut ended, next, |(index, item)| (index, work(item)), done);
+        assert!(
+            ended != Ended::Complete || early.is_empty(),
+            "a complete stream has delivered every result"
+        );
         ended
     }
 }

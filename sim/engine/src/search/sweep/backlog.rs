@@ -122,8 +122,10 @@ impl Backlog {
     pub(super) fn take(&mut self, ledger: &Ledger, stage: Stage) -> Option<Pending> {
         let is_searching = stage == Stage::Searching;
         // Parallel experiments would each count on the same unspent time.
-        (!is_searching || (self.busy.is_empty() && ledger.account().total_s() > self.paused_at_s))
-            .then_some(())?;
+        let may_start = self.busy.is_empty() && ledger.account().total_s() > self.paused_at_s;
+        if is_searching && !may_start {
+            return None;
+        }
         let candidates = self.groups.values_mut().filter_map(|group| {
             let (next, tested) = (group.waiting.first()?, group.tested);
             let finding = next.finding();
@@ -139,14 +141,20 @@ impl Backlog {
         });
         let mut pending = candidates.min_by(|a, b| a.0.cmp(&b.0))?.1.waiting.remove(0);
         pending.progress.stage = Some(stage);
-        self.busy
+        let was_idle = self
+            .busy
             .insert(pending.finding().manifestation().to_string());
+        assert!(
+            was_idle,
+            "one failure of a manifestation is tested at a time"
+        );
         Some(pending)
     }
 
     /// Takes back a failure whose test has returned `result`.
     pub(super) fn put_back(&mut self, ledger: &Ledger, pending: Pending, result: &RunResult) {
-        self.busy.remove(pending.finding().manifestation());
+        let was_busy = self.busy.remove(pending.finding().manifestation());
+        assert!(was_busy, "only a failure that was taken is put back");
         if pending.progress.is_paused && pending.progress.stage == Some(Stage::Searching) {
             self.paused_at_s = ledger.account().total_s();
             self.insert(pending);
