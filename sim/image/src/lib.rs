@@ -1,7 +1,7 @@
 //! Reads container images into a cache. Nothing in this crate is part of the API.
 //!
 //! `Store::fetch` finds an image, unpacks it if necessary, and returns its directory in the cache.
-//! `Image::at` opens that directory. See `docs/reference/images.md` for the design.
+//! `Image::at` opens that directory. See `docs/reference/containers.md#images` for the limits.
 
 mod cache;
 mod catalog;

@@ -2,6 +2,9 @@
 //!
 //! The layers are read twice. The first pass verifies them and builds the tree, so nothing is written
 //! for an image that is damaged or too large. The second stores the files that remain.
+//!
+//! Layers are applied as by `umoci unpack`, but their links, devices, owners and special permissions
+//! never reach the host. An entry whose own path leaves the root with `..` is an error.
 
 use crate::{
     catalog::Listed,

@@ -2,7 +2,7 @@
 //!
 //! This runs only after a checker has found a violation, and changes neither the verdict nor the
 //! fingerprint. A symptom holds whatever became of the operations with unknown outcomes.
-//! `docs/reference/symptoms.md` has the definitions.
+//! `docs/reference/checkers.md#symptoms` has the definitions.
 
 mod collection;
 mod counter;

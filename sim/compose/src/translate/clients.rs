@@ -1,4 +1,12 @@
 //! Chooses the services to which clients connect.
+//!
+//! Without `compose.port`, the candidates are the first of these groups that is not empty. Jobs are
+//! never candidates, and one that another candidate depends on is left out.
+//!
+//! 1. The services whose published port occurs in the test's command.
+//! 2. The services with a published port.
+//! 3. The services with any port.
+//! 4. With a test, all services.
 
 use super::{
     ports::Port,

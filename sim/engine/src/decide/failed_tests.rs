@@ -12,6 +12,18 @@
 //! ```
 //!
 //! The conclusions are added to the history, so that the checkers need nothing else.
+//!
+//! An experiment omits the faults after its moment, and stops when the execution ends. A freeze
+//! stops the commands and their clocks, and a freeze alone also closes their connections. A cut
+//! lasts as long as the outage did. If only one request failed in the run, the cut spares its
+//! retries. There are four further experiments:
+//!
+//! * Early responses: the commands are frozen only during the outage, and continue with the first
+//!   responses after it.
+//! * Delay: the service has no fault, but responses are as slow as in the run. If only the
+//!   commands' links were slow and one execution ran, the run itself is this experiment.
+//! * Earlier execution interrupted: an earlier execution meets its outage, without the fault.
+//! * Serial: the run has no faults, and one execution at a time.
 
 mod account;
 mod case;

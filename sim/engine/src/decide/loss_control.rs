@@ -3,6 +3,10 @@
 //! A short control run without faults shows whether the cluster ever survives that loss. Only if it
 //! does, the plan runs again with a long wait after the loss, and then with one before it. Those
 //! distinguish a slow node from a stuck one.
+//!
+//! The control run keeps its own leader, and so may lose other nodes. A command may know only one
+//! address, so with commands the control must also survive the loss of the same nodes. The wait
+//! before the loss is for a node that needs a quorum to rejoin.
 
 use crate::{
     Error, Systems,

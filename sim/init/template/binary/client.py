@@ -2,7 +2,7 @@
 """Performs Squall's operations on a key-value service that speaks HTTP.
 
 Change `read` and `write` to match your service. They may use any client library, as long as it
-does not resend writes. See docs/reference/client-protocol.md in Squall's manual.
+does not resend writes. See docs/reference/workloads.md#client-programs in Squall's manual.
 """
 
 from __future__ import annotations

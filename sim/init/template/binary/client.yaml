@@ -7,7 +7,7 @@ client:
   # workloads: [list-append: [txn]]
 
 # For a plain HTTP service, request templates are faster and need no Python. To use them,
-# replace `protocol` and `client` with the following (see docs/reference/http-clients.md):
+# replace `protocol` and `client` with the following (see docs/reference/workloads.md#http-clients):
 #
 # protocol: http
 # http:

@@ -5,7 +5,7 @@ name: @NAME@
 # Each run reads these files as Compose does, and makes a role of each service.
 compose: { @SOURCES@ }
 
-# The changes to those roles (see docs/reference/compose.md).
+# The changes to those roles (see docs/reference/containers.md#compose-files).
 @ROLES@
 # The date on which every run starts. TLS certificates must be valid on it.
 date: @DATE@

@@ -1,4 +1,4 @@
-# Squall sends these requests. Edit them to match your service (see docs/reference/http-clients.md).
+# Squall sends these requests. Edit them to match your service (see docs/reference/workloads.md#http-clients).
 # For TLS or another protocol, `squall init --client python` writes a program that does.
 protocol: http
 http:

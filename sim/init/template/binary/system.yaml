@@ -13,7 +13,7 @@ args: @ARGS@
 ports: { client: @PORT@ }
 # peers: { each: "{name}:{client_port}", separator: "," }
 
-# A scenario starts once these steps are done and all nodes are ready (see docs/reference/setup.md).
+# A scenario starts once these steps are done and all nodes are ready (see docs/reference/system-file.md#commands-on-nodes).
 # A step is a command such as `{ on: n1, run: [./create-tables.sh] }`.
 setup: []
 # prepare: { run: [./init-data-dir.sh] }

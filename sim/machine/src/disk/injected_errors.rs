@@ -1,4 +1,9 @@
 //! Decides which accesses a fault makes fail, and which reads and writes it cuts short.
+//!
+//! Where ext4's reaction to a failed sync depends on the kernel's version or its free memory, the
+//! seed decides. After 3 of 4 failures, a block whose first write failed reads as zeros even if it
+//! is written again, as on Linux 6.18. After 1 of 4, a program's next read finds the pages evicted.
+//! 1 of 8 aborts the journal.
 
 use super::{BLOCK, DiskState, inode::Aftermath};
 use squall_effect::{DiskAccess, DiskChange, Errno};

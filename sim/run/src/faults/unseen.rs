@@ -8,6 +8,9 @@
 //! clients' requests still reach their sockets, so no request is in flight at the restart.
 //!
 //! If the service is not serving yet, the later faults and the heal wait for the responses too.
+//!
+//! That wait ends after `liveness.within` and the overtime, and the restart is then skipped. So is
+//! one that still waits when the faults end, unless it is the run's first.
 
 use crate::{
     context::RunContext,

@@ -8,6 +8,12 @@
 //! follows the final reads and is not recorded, so its writes cannot hide a lost one. Only errors
 //! that outlast the deadline enter the history. The engine then reruns the plan without faults, and
 //! that run measures the same requests.
+//!
+//! The survey uses new values, and starts with the keys that had errors. If none of its requests
+//! fails, the test ends. Failed requests are repeated in rounds, until enough succeed in a row, or
+//! they fail no more often than before the first fault, or the deadline and the minimum of rounds
+//! have passed. They are then measured afresh. The rerun sends twice as many requests, and the
+//! checker compares the two with Fisher's exact test. The numbers are in `thresholds`.
 
 mod requests;
 pub(crate) mod rounds;

@@ -7,6 +7,12 @@
 //!
 //! The history has only the steps of each trial. The writes and the nodes' reactions are omitted, so
 //! the other checkers are not affected. The engine concludes a stalled trial with further runs.
+//!
+//! A trial of a tier cuts off up to all but one of its nodes, a leader included, so that each node
+//! is needed in turn. A swarm's run chooses at random between that and the trial of a minority. A
+//! role is not tried while a fault has left another role short of a node, because a run without
+//! faults could not reproduce that. The built-in cluster is tried too: equal final states show that
+//! a follower receives the log, but not that the leader counts its acknowledgements.
 
 mod choice;
 mod evidence;

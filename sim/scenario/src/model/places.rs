@@ -1,4 +1,11 @@
 //! The places of a test program, and the choice of those at which a seed holds threads.
+//!
+//! The places come from the profiles of a test's undisturbed runs. A seed takes one to three of
+//! them, and half of the seeds also hold the exit. Three quarters of the choices go to contended
+//! places, at which several threads used one address and one of them wrote.
+//!
+//! A quarter of the seeds instead make one thread late, or half of them if the longest stall
+//! exceeds the usual limit.
 
 use serde::{Deserialize, Serialize};
 use squall_collections::internal::Collect;

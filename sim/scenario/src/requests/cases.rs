@@ -1,5 +1,9 @@
 //! Lists the pairs and the cuts of a suite. Each write gets a bounded number, and those that most often
 //! find a bug come first.
+//!
+//! Writes with the same endpoint, fields and calls count once, so the number of cases is at most
+//! linear in the suite. A write gets up to three kinds of cut: a lost call, a lost reply, and a
+//! kill of the caller.
 
 use super::{
     leaves::has_digit,

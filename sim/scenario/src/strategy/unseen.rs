@@ -1,5 +1,8 @@
 //! The strategy that turns any write-then-read test into a check of durability. With
 //! `swarm.chains: all`, every third seed of a system with commands has only unseen restarts.
+//!
+//! A run gets two to four restarts, depending on their cost. If the load makes the service write a
+//! file, about half of them follow the response to such a request.
 
 use super::{Strategy, pace::Pace, settings};
 use crate::{

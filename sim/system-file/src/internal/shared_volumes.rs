@@ -1,4 +1,16 @@
 //! Chooses the node on whose disk each shared volume lies, so that it has that node's faults and locks.
+//!
+//! The candidates are the roles that mount the volume for writing and are not jobs. These
+//! properties rank them, in this order:
+//!
+//! 1. The role cannot finish, or a role without its volumes waits for it and for no other writer.
+//! 2. Another writer waits for it.
+//! 3. Any role waits for it.
+//! 4. It has a client port.
+//! 5. It has a health check.
+//!
+//! After a tie, or if the best role is unfit, the volume lies in the machine's shared store, which
+//! has no faults.
 
 use super::{lifecycle::Condition, nodes::NodeKind, sections::Restart};
 use squall_history::NodeId;

@@ -3,6 +3,26 @@
 //! A freeze at a moment hides everything that the service did to the test from then on. If the test
 //! passes when it is frozen at one moment, and fails when it is frozen at the next, the stretch between
 //! them made it fail. That is either an outage, or responses that it rejected.
+//!
+//! A binary search finds that stretch. The conclusion then depends on what the test does:
+//!
+//! * It passes with the hidden fault, and ends with the outage or fails with a lost request: the
+//!   outage explains it.
+//! * It gets an error after the hidden fault, which a new execution gets instead if that request is
+//!   lost: the fault left that error behind, and the failure is accepted.
+//! * It fails with the hidden fault, and passes with the freeze alone: the fault did damage.
+//! * It fails with the freeze alone, and passes with no fault: it cannot survive a lost connection,
+//!   so the freeze proves nothing.
+//! * It passes with the freeze alone only because the rest of an unclassified response arrives
+//!   meanwhile: the outage explains it if the test ends there, and otherwise the result is unknown.
+//! * It passes with a lost request, and fails with a lost reply: the outage triggers a violation.
+//! * It passes with both, and the service had responded with an error: the outage explains it.
+//! * It fails on ordinary responses, which a recovered service avoids: a violation, unless a delay
+//!   is enough. Unclassified responses make the result unknown.
+//! * It fails however it is frozen: the cause lies outside this execution, and `case` looks for it.
+//!
+//! A violation that rests on two runs is repeated under another timing, and is unknown if the
+//! results disagree.
 
 mod trials;
 

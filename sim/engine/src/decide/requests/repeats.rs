@@ -2,6 +2,11 @@
 //!
 //! Those methods may succeed although no serial order lets them, but only if that has no effect.
 //! A request that fails must have none either.
+//!
+//! A kind of change is certainly repeated if it takes effect in turn, and more often in the pair.
+//! The run is undecided if a call has an unknown effect, or if a kind of change takes effect only
+//! in the pair, or twice both in the pair and in turn. After a failed request, it is undecided if
+//! a change takes effect more often than in turn, unless background work has only moved.
 
 use squall_history::internal::{Answer, ResendRecord, Status, StoreCount};
 use squall_scenario::internal::requests::Resend;

@@ -3,6 +3,15 @@
 //! One failing run proves that a fault is harmless. A passing run proves little, because any change
 //! also shifts the timing of all that follows. A fault therefore counts as needed only after it has
 //! been left out under as many timings as the plan's failure rate calls for.
+//!
+//! The plan first ends just after its violation, and is tried without faults. From the strongest
+//! class down, each class is then weakened or else removed, and a change that still fails is kept.
+//! A disk error, damage to a file, a failpoint or a graceful stop is tried as a kill, in case it
+//! only ended the process. Faults are then removed in chunks, and for a new bug one by one. A list
+//! of holds is shortened and simplified, and other stalls are limited to one function at a time.
+//!
+//! If a failure is too rare for the allowed timings to show that a fault is needed, the timing is
+//! varied only from the changed fault on. A fault that is still in doubt is reported as `unsure`.
 
 use super::{
     bench::{Bench, under},

@@ -1,4 +1,10 @@
 //! Finds the lost file operations that cure a failure by surviving, and the disk model that it needs.
+//!
+//! The plan key `what_if` makes sites survive every power loss, while the other files make the same
+//! random choices. QuickXplain finds a smallest set of sites that cures the failure, under up to
+//! three failing timings. A cure must not merely change the symptom. `what_if` also selects the
+//! ext4 model: the power loss is repeated on both models with other random choices, until ext4
+//! fails once or the system's own model has failed often enough.
 
 use super::{
     bench::{Bench, under},

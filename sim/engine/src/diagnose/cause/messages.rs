@@ -1,4 +1,7 @@
 //! Finds the messages whose delay or loss is enough, in place of a needed fault on links or a pause.
+//!
+//! The fault is narrowed to the requests or the responses of one of the most frequent methods, and
+//! then to one direction.
 
 use super::{
     bench::Bench,

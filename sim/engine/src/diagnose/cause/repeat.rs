@@ -1,5 +1,8 @@
 //! Tests whether a failure has a given bug, with far fewer runs than finding its cause takes. A bug
 //! that release 75e0ba9b stored has no place, and is tested by its needs.
+//!
+//! A failure repeats a bug if it still fails without the faults that lead to other places, and
+//! passes without those that lead to this one.
 
 use super::{
     bench::{Bench, under},

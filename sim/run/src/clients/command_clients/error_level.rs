@@ -1,5 +1,10 @@
 //! Tests whether the errors that passing commands hide, by retrying, return to their level without
 //! faults. It shares its [`rounds`] with other workloads, and its executions are not recorded either.
+//!
+//! A command is tested only if the signs of an outage after the faults, in its passes and its late
+//! failures, are at least 1.5 times as frequent as before the first fault. After the final checks,
+//! it is repeated until the rate is back to normal or the deadline passes. If the errors remain,
+//! the engine measures them in a rerun without faults.
 
 use super::{CommandClients, is_repeated, traffic::Errors};
 use crate::{

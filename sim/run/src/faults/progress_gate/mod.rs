@@ -10,6 +10,11 @@
 //!
 //! The gate decides no verdict. The heal leaves running nodes alone, so the `liveness` checker finds
 //! a service that is really stuck. A run whose plan is never suspended is not affected at all.
+//!
+//! Faults must still be able to strike at a recovery. After a restart, and in a cluster after any
+//! fault but a disk fault, a suspension starts only after one failover time without a success.
+//! That is three failover times for a fault with a trigger, and at least `liveness.within` while a
+//! node is starting. An unseen restart gets no such time.
 
 mod evidence;
 

@@ -83,7 +83,7 @@ fn tcp_kind_of(name: i32) -> Option<Kind> {
     })
 }
 
-/// Returns the type of an option that can be set. `docs/reference/limits.md#sockets` lists them.
+/// Returns the type of an option that can be set. `docs/reference/system-calls.md` lists them.
 fn kind_of(socket: SocketType, level: i32, name: i32) -> Reply<Kind> {
     let unknown = || unavailable(Errno::ENOPROTOOPT, format!("level {level}, option {name}"));
     Ok(match (level, name) {

@@ -1,4 +1,4 @@
-//! The file system that a program sees. See docs/reference/file-system.md.
+//! The file system that a program sees. See docs/reference/containers.md#a-nodes-file-system.
 
 mod bytecode;
 mod executables;

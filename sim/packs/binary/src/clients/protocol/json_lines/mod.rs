@@ -1,5 +1,5 @@
 //! The `json-lines` protocol: a supervised program reads operations on its standard input and prints
-//! their outcomes. `docs/reference/client-protocol.md` specifies it.
+//! their outcomes. `docs/reference/workloads.md#client-programs` specifies it.
 
 mod messages;
 mod process;
