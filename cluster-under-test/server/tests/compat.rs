@@ -22,7 +22,9 @@ use tempfile::TempDir;
 
 const NODE: &str = env!("CARGO_BIN_EXE_squall-node");
 const CTL: &str = env!("CARGO_BIN_EXE_squall-ctl");
-const RELEASES: [&str; 5] = ["1657bdb", "6ceb66f", "eedefd9c", "3c40734a", "75e0ba9b"];
+const RELEASES: [&str; 6] = [
+    "1657bdb", "6ceb66f", "eedefd9c", "3c40734a", "75e0ba9b", "d832eaf0",
+];
 
 fn fixture(release: &str, name: &str) -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR"))
@@ -296,6 +298,11 @@ async fn a_data_directory_of_3c40734a_is_served() {
 #[tokio::test]
 async fn a_data_directory_of_75e0ba9b_is_served() {
     assert_sessions_and_leases_are_served("75e0ba9b", 51854).await;
+}
+
+#[tokio::test]
+async fn a_data_directory_of_d832eaf0_is_served() {
+    assert_sessions_and_leases_are_served("d832eaf0", 51855).await;
 }
 
 async fn assert_sessions_and_leases_are_served(release: &str, founding_port: u16) {

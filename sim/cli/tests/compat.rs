@@ -3,10 +3,13 @@
 
 mod binaries;
 mod formats;
+mod inputs;
 mod interface;
 mod json_keys;
 mod key_listing;
 mod listings;
+mod places;
+mod plans;
 mod sweeps;
 
 use crate::support::{expect_exit, squall, text};
@@ -26,7 +29,8 @@ const SECOND: &str = "6ceb66f";
 const THIRD: &str = "eedefd9c";
 const FOURTH: &str = "3c40734a";
 const FIFTH: &str = "75e0ba9b";
-const RELEASES: [&str; 5] = [FIRST, SECOND, THIRD, FOURTH, FIFTH];
+const SIXTH: &str = "d832eaf0";
+const RELEASES: [&str; 6] = [FIRST, SECOND, THIRD, FOURTH, FIFTH, SIXTH];
 const LATEST: &str = RELEASES[RELEASES.len() - 1];
 
 fn fixture(release: &str, name: &str) -> PathBuf {
@@ -38,25 +42,38 @@ fn fixture(release: &str, name: &str) -> PathBuf {
 
 fn unpack(release: &str, archive: &str) -> TempDir {
     let dir = tempfile::tempdir().unwrap();
+    unpack_into(&dir, release, archive);
+    dir
+}
+
+fn unpack_into(dir: &TempDir, release: &str, archive: &str) {
     assert!(
         Command::new("tar")
             .arg("xzf")
             .arg(fixture(release, archive))
-            .current_dir(&dir)
+            .current_dir(dir)
             .status()
             .unwrap()
             .success()
     );
-    dir
 }
 
-/// Returns a temporary directory with a release's stored files and inputs.
+/// Returns a temporary directory with a release's stored files and inputs, including those that
+/// it shares with earlier releases.
 fn stored(release: &str) -> TempDir {
     let dir = unpack(release, "stored.tar.gz");
-    let inherited = (release == FIFTH).then_some(FOURTH);
+    let inherited: &[&str] = match release {
+        FIFTH => &[FOURTH],
+        SIXTH => &[FOURTH, FIFTH],
+        _ => &[],
+    };
+    if release == SIXTH {
+        unpack_into(&dir, FIFTH, "stored.tar.gz");
+    }
     let inputs = |release| fs::read_dir(fixture(release, "inputs")).unwrap();
     for input in inherited
-        .into_iter()
+        .iter()
+        .copied()
         .chain([release])
         .flat_map(inputs)
         .map(Result::unwrap)
@@ -111,6 +128,12 @@ fn packs() -> [&'static dyn Pack; 3] {
 }
 
 #[test]
+fn every_listed_release_is_tested() {
+    let listed = fs::read_to_string(fixture("", "releases.txt")).unwrap();
+    assert_eq!(Vec::from_iter(listed.lines()), RELEASES);
+}
+
+#[test]
 #[ignore = "parses about 1,300 files"]
 fn released_scenarios_and_plans_parse() {
     let vocabulary = Vocabulary {
@@ -122,6 +145,7 @@ fn released_scenarios_and_plans_parse() {
         (THIRD, 185, 223),
         (FOURTH, 194, 236),
         (FIFTH, 7, 61),
+        (SIXTH, 18, 30),
     ] {
         let dir = unpack(release, "scenarios.tar.gz");
         let mut counts = (0, 0);
@@ -132,7 +156,7 @@ fn released_scenarios_and_plans_parse() {
             let source = fs::read_to_string(path).unwrap();
             let name = path.display().to_string();
             // Since 3c40734a, scenarios set parameters that only a pack's profile declares.
-            let scenario = if [FOURTH, FIFTH].contains(&release) {
+            let scenario = if [FOURTH, FIFTH, SIXTH].contains(&release) {
                 squall_scenario::parse_with_profiles(&name, &source, &vocabulary, &|service| {
                     let pack = packs().into_iter().find(|it| it.name() == service.name);
                     pack.unwrap().profile()

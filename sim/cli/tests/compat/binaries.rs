@@ -1,7 +1,7 @@
 //! Tests that released system files, client programs and saved runs of binaries still work.
 
 use super::{
-    FIFTH, FOURTH, THIRD, compile_programs, documents, json, read, stdout, stored, unpack,
+    FIFTH, FOURTH, SIXTH, THIRD, compile_programs, documents, json, read, stdout, stored, unpack,
 };
 use crate::support::{expect_exit, squall, text};
 
@@ -22,6 +22,23 @@ fn released_system_files_accept_their_scenarios() {
         0,
     );
     stdout(&dir, "lint systems/seaweedfs", 0);
+
+    let dir = unpack(SIXTH, "systems.tar.gz");
+    for (scenarios, system, count) in [
+        ("scenarios plans", "systems/etcd", "2 files"),
+        ("systems/nats/scenarios", "systems/nats/system", "1 file"),
+        (
+            "systems/postgresql/scenarios",
+            "systems/postgresql/system",
+            "4 files",
+        ),
+        ("systems/redis/scenarios", "systems/redis/system", "2 files"),
+        ("systems/sqlkv/scenarios", "systems/sqlkv/system", "1 file"),
+        ("starter/scenarios", "starter/system", "4 files"),
+    ] {
+        let linted = stdout(&dir, &format!("lint {scenarios} --system {system}.yaml"), 0);
+        assert_eq!(linted, format!("{count}, 0 errors\n"));
+    }
 }
 
 fn system_files_accept_their_scenarios(release: &str) {

@@ -7,7 +7,7 @@ use squall_report::{FailureSummary, internal::RunResult};
 use std::fs;
 
 /// Asserts that `now` has every value of `recorded`. Its objects may have further keys.
-fn assert_contains(now: &Value, recorded: &Value, path: &str) {
+pub(super) fn assert_contains(now: &Value, recorded: &Value, path: &str) {
     match (now, recorded) {
         (Value::Object(_), Value::Object(entries)) => {
             for (key, value) in entries {
@@ -23,7 +23,7 @@ fn assert_contains(now: &Value, recorded: &Value, path: &str) {
     }
 }
 
-fn assert_record_is_read_whole(record: &Value) {
+pub(super) fn assert_record_is_read_whole(record: &Value) {
     let result = RunResult::from_line(record.to_string().as_bytes()).unwrap();
     let mut expected = record.clone();
     expected.as_object_mut().unwrap().remove("format");
