@@ -7,19 +7,21 @@ frozen=$root/target/frozen
 rm -rf "$frozen"
 mkdir -p "$root/target"
 cp -r .ci/fixtures/6ceb66f/programs "$frozen"
-for release in eedefd9c 3c40734a; do cp -r ".ci/fixtures/$release/programs" "$frozen/$release"; done
+later=(eedefd9c 3c40734a d832eaf0)
+for release in "${later[@]}"; do cp -r ".ci/fixtures/$release/programs" "$frozen/$release"; done
 
 # Only the manifests change. Their paths point to this checkout, and all programs join one workspace, so that Squall and its
 # dependencies are checked once. Packages get their release as a suffix where their names would collide.
 cd "$frozen"
 find . -name Cargo.toml -exec sed -i "s|\"SQUALL/|\"$root/|; s|\"\.\./\.\./|\"$root/sim/|; /^\[profile/,\$d" {} +
-sed -i '/^\[workspace\]$/d' {pack,linear-docs}/Cargo.toml
-for release in eedefd9c 3c40734a; do
+sed -i '/^\[workspace\]$/d' {pack,linear-docs,d832eaf0/harness}/Cargo.toml
+for release in "${later[@]}"; do
+  rm "$release/Cargo.toml"
   sed -i -E "/^\[package\]/,/^name/s/^(name = \"[^\"]*)/\1-$release/; s/^ledger = \{/& package = \"ledger-$release\",/" "$release"/*/Cargo.toml
 done
 members=$(find . -name Cargo.toml -exec grep -l '^\[package\]' {} + | sed 's|^\./\(.*\)/Cargo.toml|"\1",|' | tr -d '\n')
 sed "s|^members = .*|members = [$members]|; s|path = \"service\"|path = \"template/service\"|" template/Cargo.toml >Cargo.toml
-rm {template,worked,eedefd9c,3c40734a}/Cargo.toml
+rm {template,worked}/Cargo.toml
 # Dependencies have the checkout's versions, or else those that the worked example locked.
 awk -F '"' -v RS= -v ORS='\n\n' '{ split($4, version, ".") } !seen[$2, version[1], version[1] ? "" : version[2]]++' \
   "$root/Cargo.lock" worked/Cargo.lock >Cargo.lock
