@@ -31,5 +31,5 @@ awk '/^\[/ { is_dev = /^\[profile\.dev[].]/ } is_dev' "$root/Cargo.toml" >"$work
 cargo check --quiet --config "$work/profile.toml" --workspace --lib --bins --examples
 cargo test --quiet --package linear-docs --doc
 
-# The slow stage `extras` passes this argument, because a build without the simulator shares no dependency with the others.
+# `library/features` passes this argument, because a build without the simulator shares no dependency with the others.
 [ "${1:-}" != production ] || without_flags cargo check --quiet --package ledger --package raftkv --package quorumkv
