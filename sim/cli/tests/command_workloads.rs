@@ -1,6 +1,6 @@
 //! Tests of a system file's `commands` and `templates`.
 
-mod pairs;
+mod failed_tests;
 
 use crate::support::{expect_exit, files_below, squall, text};
 use std::{fs, os::unix::fs::PermissionsExt, process::Command};
