@@ -838,6 +838,34 @@ mod tests {
     }
 
     #[test]
+    fn a_busy_service_misses_the_rest_of_its_overtime() {
+        let line = |t, what| Entry {
+            t: SimTime(t),
+            what,
+        };
+        let (client, op) = (ClientId(1), OpId(1));
+        for (is_busy, expected) in [(false, "valid"), (true, "invalid")] {
+            let (within, nodes) = (100, vec![NodeId(1)]);
+            let ask = Untyped("get".into()).into();
+            let mut history = vec![
+                line(10, EntryKind::Healed { within, nodes }),
+                line(20, EntryKind::Invoke { client, op, ask }),
+            ];
+            if is_busy {
+                let (event, node) = (BUSY_WITHOUT_PROGRESS, None);
+                history.push(line(40, EntryKind::Event { event, node }));
+            }
+            let response = EntryKind::Ok {
+                op,
+                output: Untyped("got".into()).into(),
+                position: None,
+            };
+            history.push(line(50, response));
+            assert_eq!(check(&View::new(&history)).as_str(), expected);
+        }
+    }
+
+    #[test]
     fn requires_timely_response_and_caught_up_replicas() {
         assert_eq!(verdict(50, 20, [Some(5), Some(5)]), "valid");
         assert_eq!(verdict(111, 20, [Some(5), Some(5)]), "invalid", "too late");

@@ -289,11 +289,11 @@ mod tests {
     /// to `end`, and the time limit is 50 ns.
     fn verdict(end: u64, writes: &[(u64, u32, bool)]) -> &'static str {
         let (event, node) = (QUORUM_DISTURBED, None);
-        verdict_until((end, EntryKind::Event { event, node }), writes)
+        verdict_with(vec![(end, EntryKind::Event { event, node })], writes)
     }
 
-    /// Like [`verdict`], with the time and the entry that end the period.
-    fn verdict_until(end: (u64, EntryKind), writes: &[(u64, u32, bool)]) -> &'static str {
+    /// Like [`verdict`], with further entries and their times in place of the period's end.
+    fn verdict_with(entries: Vec<(u64, EntryKind)>, writes: &[(u64, u32, bool)]) -> &'static str {
         let event = |event, node: Option<u32>| EntryKind::Event {
             event,
             node: node.map(NodeId),
@@ -307,7 +307,8 @@ mod tests {
         };
         let mut history = vec![(0, booted(1)), (0, booted(2)), (0, booted(3))];
         history.extend([2, 3].map(|node| (10, event(QUORUM_CONNECTED, Some(node)))));
-        history.extend([(60, event(QUORUM_DUE, None)), end]);
+        history.push((60, event(QUORUM_DUE, None)));
+        history.extend(entries);
         for (op, &(at, node, succeeds)) in (1..).map(OpId).zip(writes) {
             let end = match succeeds {
                 true => EntryKind::Ok {
@@ -361,7 +362,22 @@ mod tests {
             let (within, nodes) = (1_000, vec![]);
             let heal = (100, EntryKind::Healed { within, nodes });
             let writes = [(20, 2, false), (80, 2, false), (at, 3, succeeds)];
-            assert_eq!(verdict_until(heal, &writes), expected, "{at}");
+            assert_eq!(verdict_with(vec![heal], &writes), expected, "{at}");
+        }
+    }
+
+    #[test]
+    fn a_late_attempt_counts_only_after_a_quick_error() {
+        // The last write turns to n3 at 94 ns, and fails at 95 ns.
+        let writes = [(20, 2, false), (80, 2, false), (90, 2, false)];
+        for (is_quick, expected) in [(false, "valid"), (true, "invalid")] {
+            let (client, node) = (ClientId(1), NodeId(3));
+            let mut entries = vec![(94, EntryKind::Asks { client, node })];
+            if is_quick {
+                let (event, node) = (QUICK_ERROR, None);
+                entries.push((95, EntryKind::Event { event, node }));
+            }
+            assert_eq!(verdict_with(entries, &writes), expected);
         }
     }
 

@@ -2,6 +2,7 @@
 
 use super::{
     Call, CallKind, Cases, Recorded, Recording, RequestsSection, Resend, leaves, pattern_of,
+    variables::Values, varying::Varying,
 };
 use crate::{
     language::Value,
@@ -106,6 +107,24 @@ fn ids_and_tokens_become_variables_but_equal_constants_and_own_names_do_not() {
     }
     let before = Vec::from_iter(copy.before.0.iter().map(|it| &*it.send.0));
     assert_eq!(before, ["POST /login", "POST /aabf"]);
+}
+
+#[test]
+fn an_amount_that_adds_up_is_not_taken_for_a_generated_value() {
+    let [first, second] = [
+        r#"{"id": 1, "stock": 9, "time": 1700000000}"#,
+        r#"{"id": 2, "stock": 8, "time": 1700000001}"#,
+    ]
+    .map(|response| {
+        request(
+            "GET /item".into(),
+            String::new(),
+            String::new(),
+            response.into(),
+        )
+    });
+    let varying = Varying::learn(&[("GET /item", [&first, &second])], &Values::default());
+    assert_eq!(Vec::from_iter(varying.everywhere), ["id", "time"]);
 }
 
 #[test]
