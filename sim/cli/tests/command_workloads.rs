@@ -230,7 +230,7 @@ fn the_work_of_one_command_does_not_hide_an_idle_one() {
 
 #[test]
 #[ignore = "slow; CI runs it"]
-fn full_a_go_test_passes_only_if_it_runs() {
+fn a_go_test_passes_only_if_it_runs() {
     let project = Project::new("workloads: []");
     project.write(
         "a_test.go",
@@ -285,7 +285,7 @@ fn full_a_go_test_passes_only_if_it_runs() {
             "but reported a failed test",
         ),
     ] {
-        let args = [&["test", "--count=8", "--"], command].concat();
+        let args = [&["test", "--count=8", "--budget=1h", "--"], command].concat();
         let report = expect_exit(&squall(project.0.path(), &args), code);
         assert!(report.contains(part), "{report}");
     }
@@ -339,7 +339,7 @@ fn a_failed_command_is_swept_replayed_and_shrunk() {
 }
 
 #[test]
-#[ignore = "slow; CI runs it"]
+#[ignore = "slow; the slow stage `exhaustive` runs it"]
 fn full_templates_follow_their_schedules() {
     let project = Project::new("");
     project.system(&format!(

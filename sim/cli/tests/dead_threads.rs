@@ -79,6 +79,14 @@ fn a_rust_thread_fails_only_if_nothing_catches_its_panic() {
 
 #[test]
 #[ignore = "slow; CI runs it"]
+fn a_silent_panic_is_found_in_a_stripped_program() {
+    let node = Node::build("rustc --edition 2021 -C strip=symbols node.rs");
+    let result = node.result("exec {system_dir}/node dies silently", "");
+    assert!(result.starts_with("no-panic/thread-crash/"), "{result}");
+}
+
+#[test]
+#[ignore = "slow; the slow stage `exhaustive` runs it"]
 fn full_a_stripped_rust_program_needs_no_symbols() {
     let node = Node::build("rustc --edition 2021 -O -C lto -C strip=symbols node.rs");
     let modes = [

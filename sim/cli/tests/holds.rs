@@ -130,7 +130,7 @@ fn a_late_thread_is_reported_with_the_margin_of_the_sleep() {
 }
 
 #[test]
-#[ignore = "slow; CI runs it"]
+#[ignore = "slow; the slow stage `exhaustive` runs it"]
 fn full_busy_threads_take_turns_and_are_not_charged_as_polling() {
     let cases = Cases::new();
     for (options, case) in [
@@ -160,7 +160,7 @@ fn slices_repeat_exactly_even_while_gdb_steps_through_a_counter() {
 }
 
 #[test]
-#[ignore = "slow; CI runs it"]
+#[ignore = "slow; the slow stage `exhaustive` runs it"]
 fn full_one_thread_gets_other_seeds_timers_and_replies() {
     let cases = Cases::of("alone.c");
     cases.test("--count=60 --cause-share=0%", "random", 1);
@@ -204,11 +204,15 @@ fn the_shards_of_a_test_that_depends_on_time_merge() {
 
 #[test]
 #[ignore = "slow; CI runs it"]
-fn full_a_late_row_does_not_hide_a_memory_error_that_needs_another_late_thread() {
+fn a_late_row_does_not_hide_a_memory_error_that_needs_another_late_thread() {
     let cases = Cases::new();
     cases.compile("-fsanitize=address");
     for seeds in ["40..120", "80..160"] {
-        let report = cases.test(&format!("--seeds={seeds} --cause-share=0%"), "freed", 1);
+        let report = cases.test(
+            &format!("--seeds={seeds} --budget=1h --cause-share=0%"),
+            "freed",
+            1,
+        );
         assert!(report.contains("heap-use-after-free"), "{report}");
     }
 }

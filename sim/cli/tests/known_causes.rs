@@ -62,6 +62,29 @@ fn each_bug_gets_one_draft_and_an_entry_that_covers_only_its_cause() {
 }
 
 #[test]
+#[cfg(all(target_os = "linux", target_arch = "x86_64"))]
+fn the_entry_for_a_failed_check_covers_only_its_scenario() {
+    let temporary = tempfile::tempdir().unwrap();
+    let dir = temporary.path();
+    let system = "format: 1\nname: s\nbinary: sh\nargs: [-c, 'echo up; exec sleep 1d']\n\
+        ready: up\nchecks: { a: { run: ['false'] } }\n";
+    fs::write(dir.join("system.yaml"), system).unwrap();
+    let scenario = "format: 1\nname: first\nduration: 1s\ncluster: { nodes: 1 }\n";
+    fs::write(dir.join("s.yaml"), scenario).unwrap();
+    let sweep = "sweep s.yaml --system system.yaml --count 1 --cause-share 0%";
+    expect(dir, sweep, 1);
+    let records = fs::read_to_string(dir.join("reports/latest/records.jsonl")).unwrap();
+    set_causes(dir, &serde_json::from_str(&records).unwrap(), &["log"]);
+    let mark = "night mark-known no-panic/failed-check --link T-1 --until 2999-01-01";
+    expect(dir, mark, 0);
+    let list = fs::read_to_string(dir.join("known-failures.yaml")).unwrap();
+    assert!(
+        list.contains("cause:") && list.contains("scenario: first"),
+        "{list}"
+    );
+}
+
+#[test]
 fn errors_in_a_cause_or_a_rate_have_a_location() {
     let dir = tempfile::tempdir().unwrap();
     for (keys, expected) in [

@@ -313,7 +313,7 @@ fn a_misspelt_entry_or_file_name_is_pointed_out() {
 
 #[test]
 #[ignore = "slow; CI runs it"]
-fn full_a_frequent_known_failure_neither_hides_nor_replaces_one_on_another_key() {
+fn a_frequent_known_failure_neither_hides_nor_replaces_one_on_another_key() {
     let project = store_project(2);
     let dir = project.path();
     set_store_bugs(dir, "forgetful");

@@ -1,6 +1,6 @@
 //! Whole runs with learners, with removed nodes that return, and with roles in partitions.
 
-use crate::support::parse;
+use crate::support::{expect_exit, parse, scenario, squall};
 use squall_history::{BootData, EntryKind, Event, History, NodeId, Observation, View};
 use squall_judge::{VerdictKind, check_history};
 use squall_run::{Pack, run};
@@ -95,4 +95,16 @@ fn as_names_the_side_of_the_subject() {
     let restarted = nodes_with(&history, is_restart);
     assert_eq!(restarted.len(), 2);
     assert!(restarted.contains(&subject.unwrap()));
+}
+
+#[test]
+#[ignore = "simulates four nodes; CI runs it"]
+fn a_node_that_leaves_without_a_request_is_a_violation() {
+    let dir = tempfile::tempdir().unwrap();
+    let canary = scenario("canary/wrong-member-leaves.yaml");
+    let report = expect_exit(&squall(dir.path(), &["run", &canary, "--seed", "0"]), 0);
+    assert!(
+        report.contains("left the cluster without a request"),
+        "{report}"
+    );
 }

@@ -171,7 +171,7 @@ fn three_nights_on_github() {
 }
 
 #[test]
-#[ignore = "slow; CI runs it"]
+#[ignore = "slow; the slow stage `exhaustive` runs it"]
 fn full_three_nights_with_an_installed_binary() {
     SCHEDULERS
         .iter()
@@ -179,7 +179,7 @@ fn full_three_nights_with_an_installed_binary() {
 }
 
 #[test]
-#[ignore = "slow; CI runs it"]
+#[ignore = "slow; the slow stage `exhaustive` runs it"]
 fn full_three_nights_in_a_checkout() {
     SCHEDULERS
         .iter()
@@ -187,7 +187,7 @@ fn full_three_nights_in_a_checkout() {
 }
 
 #[test]
-#[ignore = "slow; CI runs it"]
+#[ignore = "slow; the slow stage `exhaustive` runs it"]
 fn full_three_nights_in_a_project_with_a_harness() {
     SCHEDULERS
         .iter()
@@ -195,7 +195,7 @@ fn full_three_nights_in_a_project_with_a_harness() {
 }
 
 #[test]
-#[ignore = "slow; CI runs it"]
+#[ignore = "slow; the slow stage `exhaustive` runs it"]
 fn full_three_nights_with_the_workflow_of_a_new_project() {
     let site = Site::new(Program::Harness);
     let mut github = github::GitHub::new(&site, "squall.yml", "reports");
@@ -205,7 +205,7 @@ fn full_three_nights_with_the_workflow_of_a_new_project() {
 
 #[test]
 #[ignore = "slow; CI runs it"]
-fn full_a_lost_runner_fails_the_nightly_run() {
+fn a_lost_runner_fails_the_nightly_run() {
     let site = Site::new(Program::Checkout);
     commit_scenarios(&site, None);
     site.generate("github");

@@ -236,20 +236,29 @@ fn only_a_plan_that_states_its_overtime_has_one() {
     project.expect(RUN, 1, &["not-served"]);
 }
 
+/// Returns a project whose workload is a command that retries its requests.
+fn with_retrying_command(mode: &str) -> Project {
+    let load = "workloads: [commands: { clients: 1, think: 200ms }]\n";
+    let project = project(&[mode], "n1", &[load, STATED]);
+    let run = "[curl, -s, --retry, '2', 'http://{first.ip}/k[1-10]']";
+    let system = format!(
+        "format: 1\nname: r\nbinary: ./register\nports: {{ client: 80 }}\n\
+         nodes: {{ r0: {{ count: 1, args: [{mode}] }} }}\ncommands: {{ a: {{ run: {run} }} }}\n"
+    );
+    project.write("system.yaml", &system);
+    project
+}
+
 #[test]
 #[ignore = "slow; CI runs it"]
-fn full_the_retries_of_a_command_do_not_hide_lasting_errors() {
-    let load = "workloads: [commands: { clients: 1, think: 200ms }]\n";
-    let project = project(&["tenth"], "n1", &[load, STATED]);
-    let run = "[curl, -s, --retry, '2', 'http://{first.ip}/k[1-10]']";
-    for (mode, code, part) in [("tenth", 1, "lasting-errors"), ("always-tenth", 0, "VALID")] {
-        let system = format!(
-            "format: 1\nname: r\nbinary: ./register\nports: {{ client: 80 }}\n\
-             nodes: {{ r0: {{ count: 1, args: [{mode}] }} }}\ncommands: {{ a: {{ run: {run} }} }}\n"
-        );
-        project.write("system.yaml", &system);
-        project.expect(RUN, code, &[part]);
-    }
+fn the_retries_of_a_command_do_not_hide_lasting_errors() {
+    with_retrying_command("tenth").expect(RUN, 1, &["lasting-errors"]);
+}
+
+#[test]
+#[ignore = "slow; the slow stage `exhaustive` runs it"]
+fn full_a_command_may_retry_errors_that_need_no_fault() {
+    with_retrying_command("always-tenth").expect(RUN, 0, &["VALID"]);
 }
 
 #[test]

@@ -39,7 +39,7 @@ fn a_correct_service_passes_despite_ids_times_and_a_read_that_lags() {
 }
 
 #[test]
-#[ignore = "slow; CI runs it"]
+#[ignore = "slow; the slow stage `exhaustive` runs it"]
 fn full_a_lost_update_is_explained_kept_and_not_fixed_by_moving_it() {
     let project = bank("");
     let story = [
@@ -95,7 +95,7 @@ fn bank_that_closes_twice() -> Project {
 }
 
 #[test]
-#[ignore = "slow; CI runs it"]
+#[ignore = "slow; the slow stage `exhaustive` runs it"]
 fn full_a_deletion_that_refunds_twice_fails_although_no_read_shows_it() {
     let project = bank_that_closes_twice();
     let story = "together: 200 and 200, and `POST /set` is called twice; \
@@ -105,7 +105,7 @@ fn full_a_deletion_that_refunds_twice_fails_although_no_read_shows_it() {
 }
 
 #[test]
-#[ignore = "slow; CI runs it"]
+#[ignore = "slow; the slow stage `exhaustive` runs it"]
 fn full_a_refund_that_moves_into_a_file_is_not_called_fixed() {
     let project = bank_that_closes_twice();
     let doubt = "DELETE /accounts/* got a success status that it does not get in turn";
@@ -115,6 +115,78 @@ fn full_a_refund_that_moves_into_a_file_is_not_called_fixed() {
     project.expect("verify --set bug=ledger", 4, &["UNKNOWN", doubt]);
     project.expect("sweep s.yaml --set bug=ledger", 4, &[doubt]);
     project.expect("verify --set bug=none", 0, &["FIXED"]);
+}
+
+/// Writes the plan `kept.yaml`, which sends a request together with its copy. `request` has the
+/// request's keys, and `rest` is appended to the plan.
+fn write_pair(project: &Project, request: &str, rest: &str) {
+    let token = "headers: ['token: ${token}']";
+    let plan = format!(
+        "format: 1
+name: kept
+seed: '0'
+world_seed: 1
+system_file: bank
+node_roles: [api, store]
+cluster: {{ nodes: 2 }}
+workloads: [commands: {{ clients: 1, seed: 1 }}]
+duration: 600s
+allow_early_faults: true
+checkers: [no-panic]
+resend:
+  interrupt: hold-call
+  to: 'n1:80'
+  before: [{{ send: POST /sessions, keep: ['token = /token'] }}]
+  request: {{ {request}, {token} }}
+  with: {{ {request}, {token} }}
+  after: [{{ send: GET /accounts/1, {token} }}]
+{rest}
+"
+    );
+    project.write("kept.yaml", &plan);
+}
+
+const MEASURED: &str = "attempts: 1, violation: no-panic/request-race, failed: 20, timings: 20";
+const VERIFY: &str = "verify kept.yaml --count 1 --jobs 1 --budget 1h";
+
+#[test]
+#[ignore = "slow; CI runs it"]
+fn a_second_refund_fails_and_is_not_fixed_by_moving_it_into_a_file() {
+    let project = bank("");
+    let regression = format!("regression: {{ {MEASURED} }}");
+    write_pair(&project, "send: DELETE /accounts/1", &regression);
+    let doubt = "got a success status that it does not get in turn";
+    project.expect(&format!("{VERIFY} --set bug=refund"), 1, &["NOT FIXED"]);
+    project.expect(
+        &format!("{VERIFY} --set bug=ledger"),
+        4,
+        &["UNKNOWN", doubt],
+    );
+    project.expect("sweep kept.yaml --recheck 0% --set bug=ledger", 4, &[doubt]);
+}
+
+#[test]
+#[ignore = "slow; CI runs it"]
+fn a_lost_update_is_not_fixed_by_moving_it_or_by_blaming_another_endpoint() {
+    let project = bank("");
+    let deposit = r#"send: POST /accounts/1/deposits, body: '{"amount": 50}'"#;
+    let regression = format!("regression: {{ {MEASURED}, cause: post-transfers-0000 }}");
+    write_pair(&project, deposit, &regression);
+    let parts = ["NOT FIXED", "`hold-call` at call 2"];
+    project.expect(&format!("{VERIFY} --set bug=moved"), 1, &parts);
+}
+
+#[test]
+#[ignore = "starts Python; CI runs it"]
+fn a_check_that_fails_after_a_pair_is_a_violation() {
+    let project = bank("");
+    let system = std::fs::read_to_string(project.path().join("system.yaml")).unwrap();
+    project.write(
+        "system.yaml",
+        &format!("{system}checks: {{ c: {{ run: ['false'] }} }}\n"),
+    );
+    write_pair(&project, "send: DELETE /accounts/1", "");
+    project.expect("run kept.yaml", 1, &["failed a check"]);
 }
 
 #[test]

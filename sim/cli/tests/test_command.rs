@@ -174,7 +174,7 @@ fn only_an_explored_command_passes() {
 
 #[test]
 #[ignore = "slow; CI runs it"]
-fn full_a_run_without_workloads_needs_a_passing_check() {
+fn a_run_without_workloads_needs_a_passing_check() {
     let dir = tempdir().unwrap();
     fs::write(
         dir.path().join("x.yaml"),

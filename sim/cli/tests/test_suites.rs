@@ -3,7 +3,7 @@
 use crate::support::{expect_exit, squall};
 use serde_json::Value;
 use std::{fs, process::Command};
-use tempfile::{TempDir, tempdir};
+use tempfile::{NamedTempFile, TempDir, tempdir};
 
 const RUST_TESTS: &str = r#"
 use std::{sync::{Mutex, atomic::{AtomicBool, Ordering::SeqCst}}, thread};
@@ -118,17 +118,42 @@ fn with_failure(dir: &TempDir, row: &Value, command: &str, code: i32) -> String 
     )
 }
 
+/// Builds [`RUST_TESTS`]. Also returns the file outside the project that `needs_file` reads.
+fn rust_suite() -> (TempDir, NamedTempFile) {
+    let outside = NamedTempFile::new().unwrap();
+    let build = format!(
+        "OUTSIDE={} rustc --edition 2021 --test suite.rs",
+        outside.path().display()
+    );
+    (project(&[("suite.rs", RUST_TESTS)], &build), outside)
+}
+
 #[test]
 #[ignore = "slow; CI runs it"]
+fn shards_with_a_test_that_has_no_result_do_not_merge_into_a_pass() {
+    let (dir, _outside) = rust_suite();
+    // A test without a result has no record, but a merge must still report it.
+    for (tests, code) in [("ok_t", 0), ("ok_t needs_file", 4)] {
+        let reports = tempdir().unwrap();
+        let shards = reports.path().to_str().unwrap();
+        for n in [1, 2] {
+            let line = format!(
+                "--count 24 --budget 1h --shard {n}/2 --reports {shards}/{n} -- ./suite {tests}"
+            );
+            _ = fs::remove_file(dir.path().join("junit.xml"));
+            rows(&dir, &line, code);
+        }
+        let merged = squall(dir.path(), &["merge", shards]);
+        assert_eq!(merged.status.success(), code == 0, "{merged:?}");
+        let report = String::from_utf8_lossy(&merged.stdout);
+        assert_eq!(report.contains("Fix what its row"), code != 0, "{merged:?}");
+    }
+}
+
+#[test]
+#[ignore = "slow; the slow stage `exhaustive` runs it"]
 fn full_each_rust_test_has_its_own_result() {
-    let outside = tempfile::NamedTempFile::new().unwrap();
-    let dir = project(
-        &[("suite.rs", RUST_TESTS)],
-        &format!(
-            "OUTSIDE={} rustc --edition 2021 --test suite.rs",
-            outside.path().display()
-        ),
-    );
+    let (dir, _outside) = rust_suite();
     let found = rows(&dir, "--count 12 -- ./suite ok_", 0);
     assert_eq!(
         results(&found),
@@ -155,22 +180,6 @@ fn full_each_rust_test_has_its_own_result() {
         "{found:?}"
     );
 
-    // A test without a result has no record, but a merge must still report it.
-    for (tests, code) in [("ok_t", 0), ("ok_t needs_file", 4)] {
-        let reports = tempdir().unwrap();
-        let shards = reports.path().to_str().unwrap();
-        for n in [1, 2] {
-            let line =
-                format!("--count 24 --shard {n}/2 --reports {shards}/{n} -- ./suite {tests}");
-            _ = fs::remove_file(dir.path().join("junit.xml"));
-            rows(&dir, &line, code);
-        }
-        let merged = squall(dir.path(), &["merge", shards]);
-        assert_eq!(merged.status.success(), code == 0, "{merged:?}");
-        let report = String::from_utf8_lossy(&merged.stdout);
-        assert_eq!(report.contains("Fix what its row"), code != 0, "{merged:?}");
-    }
-
     let line = "-- ./suite endless racy";
     let found = rows(&dir, line, 1);
     assert_eq!(results(&found), "a_endless=unfinished racy=fail");
@@ -183,7 +192,7 @@ fn full_each_rust_test_has_its_own_result() {
 }
 
 #[test]
-#[ignore = "needs Go; CI runs it"]
+#[ignore = "needs Go; the slow stage `exhaustive` runs it"]
 fn full_go_tests_are_found_behind_make_and_run_with_the_race_detector() {
     let makefile = "test:\n\t@echo testing\n\tgo test -race=false -coverprofile=c.out -run 'Sub/good|Skip'\n\
         more: test\n\ttouch made $(shell touch evaluated)\n";
@@ -212,7 +221,7 @@ fn full_go_tests_are_found_behind_make_and_run_with_the_race_detector() {
 #[test]
 #[ignore = "slow; CI runs it"]
 fn an_excused_failure_or_a_new_panic_prevents_a_pass() {
-    let outside = tempfile::NamedTempFile::new().unwrap();
+    let outside = NamedTempFile::new().unwrap();
     let build = format!(
         "OUTSIDE={} rustc --edition 2021 -g --test suite.rs",
         outside.path().display()

@@ -82,6 +82,16 @@ fn configure_command(project: &Project, behavior: &str, phase: &str) {
 
 #[test]
 #[ignore = "slow; CI runs it"]
+fn commands_also_find_a_follower_that_is_left_out() {
+    let project = project();
+    let load = "cluster: { nodes: 3 }\nworkloads: [commands: { clients: 1, think: 500ms }]\n";
+    project.scenario(3, &[load, PARTITION, "repeat_early_faults: true\n"]);
+    configure_command(&project, "left-out", "during");
+    project.expect(RUN, 1, &["no longer survives the loss of n2"]);
+}
+
+#[test]
+#[ignore = "slow; the slow stage `exhaustive` runs it"]
 fn full_every_run_of_a_swarm_of_commands_tests_a_loss() {
     let project = project();
     let load = "cluster: { nodes: 3 }\nworkloads: [commands: { clients: 1, think: 500ms }]\n";

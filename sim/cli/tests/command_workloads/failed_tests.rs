@@ -131,7 +131,18 @@ fn experiments_continue_from_a_pause_and_agree_with_reruns() {
 
 #[test]
 #[ignore = "slow; CI runs it"]
-fn full_experiments_find_the_cause_of_a_failure() {
+fn experiments_excuse_no_failure_that_an_outage_does_not_explain() {
+    check_experiments(|code| code != 0);
+}
+
+#[test]
+#[ignore = "slow; the slow stage `exhaustive` runs it"]
+fn full_experiments_excuse_the_failures_of_an_outage() {
+    check_experiments(|code| code == 0);
+}
+
+/// Runs the cases whose expected exit code `is_selected`.
+fn check_experiments(is_selected: fn(i32) -> bool) {
     let project = project();
     let (patient, none) = (&*retrying(READ_BACK), ("", ""));
     let cleans_up = &*retrying(&format!("trap \"s DELETE $k || :\" EXIT; {READ_BACK}"));
@@ -221,9 +232,11 @@ fn full_experiments_find_the_cause_of_a_failure() {
             "This is a race",
         ),
     ] {
-        set_up(&project, mode, fault, script, keys);
-        eprintln!("{mode}: {script}");
-        project.expect(RUN, code, &[part]);
+        if is_selected(code) {
+            set_up(&project, mode, fault, script, keys);
+            eprintln!("{mode}: {script}");
+            project.expect(RUN, code, &[part]);
+        }
     }
 }
 
@@ -270,11 +283,11 @@ fn the_words_of_a_failure_never_change_the_verdict() {
 
 #[test]
 #[ignore = "slow; CI runs it"]
-fn full_every_command_reaches_the_same_verdict() {
+fn every_command_reaches_the_same_verdict() {
     let project = project();
     set_up(&project, "forget", RESTART, &retrying(READ_BACK), ("", ""));
     project.expect(
-        "sweep s.yaml --count 2 --recheck 100%",
+        "sweep s.yaml --count 2 --recheck 100% --cause-share 0%",
         INVALID,
         &["no-panic/failed-command/a"],
     );
@@ -283,5 +296,9 @@ fn full_every_command_reaches_the_same_verdict() {
     let run = plan.parent().unwrap().display();
     project.expect(&format!("replay {run}"), INVALID, &[SAME_OUTAGE]);
     project.expect(&format!("check {run}"), INVALID, &[SAME_OUTAGE]);
-    project.expect(&format!("verify {run} --timings 2"), INVALID, &[]);
+    project.expect(
+        &format!("verify {run} --timings 2 --budget 1h"),
+        INVALID,
+        &[],
+    );
 }

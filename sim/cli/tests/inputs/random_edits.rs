@@ -1,6 +1,6 @@
 //! Edits a random input between two commands. The second must test the new content, or name the input.
 
-use super::{EDITS, Edit, Project, RUN, SWEEP, service};
+use super::{EDITS, Edit, MOUNTED, Project, RUN, SWEEP, service};
 use crate::support::in_parallel;
 use squall_history::stream;
 use std::ops::Range;
@@ -66,7 +66,7 @@ fn fail_and_repair<'e>(project: &Project, edit: Option<&'e Edit>, then: &str) ->
 }
 
 fn verify(project: &Project, edit: Option<&Edit>) {
-    let line = "verify failure --count 1 --jobs 1 --budget 300ms";
+    let line = "verify failure --count 1 --jobs 1 --budget 1h";
     let cause = fail_and_repair(project, edit, line);
     let (_, all) = project.run(line);
     assert!(all.contains("0 of 1 timings now"), "{all}");
@@ -78,7 +78,7 @@ fn verify(project: &Project, edit: Option<&Edit>) {
 }
 
 fn regression(project: &Project, edit: Option<&Edit>) {
-    let keep = "keep failure --exact --name kept --budget 200ms --max-cost 1ms --jobs 1";
+    let keep = "keep failure --exact --name kept --budget 1h --max-cost 1ms --jobs 1";
     let cause = fail_and_repair(project, edit, keep);
     let line = "sweep scenarios/regressions --jobs 1 --recheck 0% --cause-share 0%";
     project.expect(line, 0, "PASS");
@@ -98,13 +98,34 @@ fn check(seeds: Range<u64>) {
 }
 
 #[test]
+#[ignore = "runs ten commands; CI runs it"]
+fn a_restored_bug_fails_verify_and_its_regression() {
+    verify(&service(), Some(&MOUNTED));
+    regression(&service(), Some(&MOUNTED));
+}
+
+#[test]
+#[ignore = "resumes a sweep after each edit; CI runs it"]
+fn a_resumed_sweep_notices_each_kind_of_edit() {
+    let project = service();
+    project.expect(SWEEP, 0, "PASS");
+    for edit in &EDITS {
+        project.shell(edit.spoil);
+        let (code, part) = outcome(Some(edit), 0);
+        project.expect("sweep --resume", code, part);
+        project.shell(edit.repair);
+    }
+    project.expect("sweep --resume", 0, "PASS");
+}
+
+#[test]
 #[ignore = "runs a dozen commands; CI runs it"]
 fn no_command_gives_a_verdict_on_old_content() {
     check(0..5);
 }
 
 #[test]
-#[ignore = "runs hundreds of commands"]
+#[ignore = "runs hundreds of commands; the slow stage `exhaustive` runs it"]
 fn full_no_command_gives_a_verdict_on_old_content() {
     check(5..105);
 }
