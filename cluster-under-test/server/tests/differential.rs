@@ -589,7 +589,7 @@ async fn grpc_responses_match_etcd() {
 }
 
 #[tokio::test]
-#[ignore = "needs etcd 3.5; set SQUALL_ETCD_35"]
+#[ignore = "needs etcd 3.5; set SQUALL_ETCD_35; the slow stage `exhaustive` runs it"]
 async fn full_sharded_grpc_responses_match_etcd_within_one_tag() {
     let program = program("etcd", "SQUALL_ETCD_35");
     for seed in 0..2 {

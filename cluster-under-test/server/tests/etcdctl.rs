@@ -524,7 +524,7 @@ fn works_with_etcdctl_3_5() {
 }
 
 #[test]
-#[ignore = "needs etcdctl 3.4; set SQUALL_ETCD_34"]
+#[ignore = "needs etcdctl 3.4; set SQUALL_ETCD_34; the slow stage `exhaustive` runs it"]
 fn full_works_with_etcdctl_3_4() {
     checks(program("etcdctl", "SQUALL_ETCD_34"));
 }

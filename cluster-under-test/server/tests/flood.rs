@@ -231,7 +231,7 @@ async fn normal_clients_are_served_during_flood() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "slow; CI runs it"]
+#[ignore = "slow; the slow stage `exhaustive` runs it"]
 async fn full_normal_clients_are_served_during_flood() {
     flood(10_000, 50).await;
 }
@@ -331,7 +331,7 @@ async fn a_node_survives_running_out_of_files() {
 /// if its listener keeps failing for 5 s, so a lack of descriptors must not count as a listener
 /// failure.
 #[tokio::test]
-#[ignore = "slow; CI runs it"]
+#[ignore = "slow; the slow stage `exhaustive` runs it"]
 async fn full_a_node_survives_running_out_of_files() {
     out_of_files(Duration::from_secs(8)).await;
 }

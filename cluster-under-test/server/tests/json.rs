@@ -620,7 +620,7 @@ async fn compare(program: &Path, seed: u64, requests: usize) {
 }
 
 #[tokio::test]
-#[ignore = "needs etcd 3.5; set SQUALL_ETCD_35"]
+#[ignore = "needs etcd 3.5; set SQUALL_ETCD_35; the slow stage `exhaustive` runs it"]
 async fn full_json_responses_match_etcd() {
     let program = program("etcd", "SQUALL_ETCD_35");
     let setting =
@@ -637,7 +637,7 @@ async fn full_json_responses_match_etcd() {
 }
 
 #[tokio::test]
-#[ignore = "needs etcd 3.5; set SQUALL_ETCD_35"]
+#[ignore = "needs etcd 3.5; set SQUALL_ETCD_35; the slow stage `exhaustive` runs it"]
 async fn full_json_responses_of_three_nodes_match_etcd() {
     let program = program("etcd", "SQUALL_ETCD_35");
     compare(&program, 0, 1000).await;

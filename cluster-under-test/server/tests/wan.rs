@@ -103,13 +103,13 @@ async fn an_idle_cluster_writes_and_expires_leases(one_way: Duration) {
 }
 
 #[tokio::test]
-#[ignore = "slow; CI runs it"]
+#[ignore = "slow; the slow stage `exhaustive` runs it"]
 async fn full_an_idle_cluster_takes_writes_at_50_ms_one_way() {
     an_idle_cluster_writes_and_expires_leases(Duration::from_millis(50)).await;
 }
 
 #[tokio::test]
-#[ignore = "slow; CI runs it"]
+#[ignore = "slow; the slow stage `exhaustive` runs it"]
 async fn full_an_idle_cluster_takes_writes_at_150_ms_one_way() {
     an_idle_cluster_writes_and_expires_leases(Duration::from_millis(150)).await;
 }

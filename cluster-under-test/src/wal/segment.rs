@@ -228,7 +228,7 @@ mod tests {
     }
 
     #[test]
-    #[ignore = "exhaustive; CI runs it"]
+    #[ignore = "tries many cases; the slow stage `exhaustive` runs it"]
     fn full_any_flipped_bit_is_rejected_or_harmless() {
         flip_bits(&[3, 700]);
     }
@@ -296,7 +296,7 @@ mod tests {
     }
 
     #[test]
-    #[ignore = "exhaustive; CI runs it"]
+    #[ignore = "tries many cases; the slow stage `exhaustive` runs it"]
     fn full_recovers_all_durable_records_after_power_loss() {
         lose_power(20_000);
     }

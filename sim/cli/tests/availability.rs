@@ -48,7 +48,7 @@ fn a_connected_quorum_serves_writes() {
 }
 
 #[test]
-#[ignore = "slow; CI runs it"]
+#[ignore = "slow; the slow stage `exhaustive` runs it"]
 fn full_a_connected_quorum_serves_writes() {
     canaries_pass_without_their_bug(5);
 }

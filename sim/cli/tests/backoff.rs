@@ -48,7 +48,7 @@ fn waiting_requests_resume_as_soon_as_a_leader_is_known() {
 }
 
 #[test]
-#[ignore = "slow; CI runs it"]
+#[ignore = "slow; the slow stage `exhaustive` runs it"]
 fn full_waiting_requests_resume_as_soon_as_a_leader_is_known() {
     wait_for_a_leader(4);
 }

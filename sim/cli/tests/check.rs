@@ -392,7 +392,7 @@ fn time_limit_stops_the_search_but_not_early() {
 }
 
 #[test]
-#[ignore = "slow; CI runs it"]
+#[ignore = "slow; the slow stage `exhaustive` runs it"]
 fn full_time_and_memory_limits_apply_in_every_phase() {
     let dir = tempfile::tempdir().unwrap();
     // On a busy machine the thread that enforces the limits may be scheduled late, so the best of

@@ -108,7 +108,7 @@ fn the_files_of_the_setup_phase_survive_an_immediate_power_loss() {
 }
 
 #[test]
-#[ignore = "slow; CI runs it"]
+#[ignore = "slow; the slow stage `exhaustive` runs it"]
 fn full_a_failure_is_confirmed_from_scratch_and_shrinks_in_clones() {
     let project = project(LOSSY);
     let sweep = "sweep s.yaml --count 20 --recheck 0% --jobs 1 --max-fail 1 --reports r";
@@ -139,7 +139,7 @@ fn full_a_failure_is_confirmed_from_scratch_and_shrinks_in_clones() {
 }
 
 #[test]
-#[ignore = "slow; CI runs it"]
+#[ignore = "slow; the slow stage `exhaustive` runs it"]
 fn full_experiments_on_later_timings_share_the_start_of_their_run() {
     let project = project(&format!(
         "{LOSSY}- {{ at: 10ms, action: {{ name: look, target: n1 }} }}\n"

@@ -39,7 +39,7 @@ fn a_violation_in_a_prefix_is_also_found_in_the_whole_history() {
 }
 
 #[test]
-#[ignore = "slow; CI runs it"]
+#[ignore = "slow; the slow stage `exhaustive` runs it"]
 fn full_a_violation_in_a_prefix_is_also_found_in_the_whole_history() {
     let canaries = std::fs::read_dir(scenarios().join("canary"))
         .unwrap()

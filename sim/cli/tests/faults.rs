@@ -759,7 +759,7 @@ fn failpoints_are_reachable() {
 }
 
 #[test]
-#[ignore = "slow; CI runs it"]
+#[ignore = "slow; the slow stage `exhaustive` runs it"]
 fn full_every_failpoint_is_reachable() {
     assert_failpoints_are_hit(squall_run::Pack::failpoints(&squall_etcd::Etcd));
 }

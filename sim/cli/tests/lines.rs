@@ -134,7 +134,7 @@ fn a_program_without_line_tables_is_named_with_the_fix() {
 }
 
 #[test]
-#[ignore = "needs Go"]
+#[ignore = "needs Go; the slow stage `exhaustive` runs it"]
 fn full_lines_of_go_and_rust_leave_out_the_standard_library() {
     Server::new("server.go", &["go build -trimpath -o server server.go"]).check_sweep();
     let rust = Server::new("server.rs", &["rustc --edition=2021 -g server.rs"]);

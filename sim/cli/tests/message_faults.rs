@@ -160,7 +160,7 @@ fn a_selector_that_never_matches_is_reported_with_what_was_sent() {
 }
 
 #[test]
-#[ignore = "slow; CI runs it"]
+#[ignore = "slow; the slow stage `exhaustive` runs it"]
 fn full_a_failure_shrinks_to_the_faults_on_messages_that_it_needs() {
     let project = Project::new();
     let source = fs::read_to_string(scenario("canary/stale-vote-counts.yaml")).unwrap();
@@ -181,7 +181,7 @@ fn full_a_failure_shrinks_to_the_faults_on_messages_that_it_needs() {
 }
 
 #[test]
-#[ignore = "slow; CI runs it"]
+#[ignore = "slow; the slow stage `exhaustive` runs it"]
 fn full_the_classics_of_raft_fail_with_their_bugs_in_nine_of_ten_seeds() {
     let cases = [
         ("figure-8-step-by-step", "commit-old-term"),

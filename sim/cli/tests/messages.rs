@@ -180,7 +180,7 @@ fn reports_are_readable() {
 }
 
 #[test]
-#[ignore = "slow; CI runs it"]
+#[ignore = "slow; the slow stage `exhaustive` runs it"]
 fn full_reports_are_readable() {
     in_parallel(
         [

@@ -205,13 +205,13 @@ fn every_output_of_a_sweep_reproduces_a_planted_bug() {
 }
 
 #[test]
-#[ignore = "slow; CI runs it"]
+#[ignore = "slow; the slow stage `exhaustive` runs it"]
 fn full_commands_survive_control_characters_and_shrinking() {
     check_every_output("a\n::error::b\x1b[31m  |<c>.yaml", "-rep\tdir", true);
 }
 
 #[test]
-#[ignore = "slow; CI runs it"]
+#[ignore = "slow; the slow stage `exhaustive` runs it"]
 fn full_the_commands_of_run_and_replay_reproduce_a_planted_bug() {
     let dir = tempfile::tempdir().unwrap();
     fs::write(dir.path().join("a b.yaml"), SCENARIO).unwrap();
@@ -296,7 +296,7 @@ fn plans_that_share_a_name_and_uncaught_canaries_get_their_own_commands() {
 }
 
 #[test]
-#[ignore = "slow; CI runs it"]
+#[ignore = "slow; the slow stage `exhaustive` runs it"]
 fn full_runs_without_a_verdict_are_reproduced_with_their_limits() {
     let dir = tempfile::tempdir().unwrap();
     for (system, option, code) in [

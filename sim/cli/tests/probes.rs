@@ -153,7 +153,7 @@ fn the_runs_report_a_bug_that_disturbs_the_probes() {
 }
 
 #[test]
-#[ignore = "slow; CI runs it"]
+#[ignore = "slow; the slow stage `exhaustive` runs it"]
 fn full_the_built_in_cluster_has_a_leader_and_a_failover() {
     let dir = tempfile::tempdir().unwrap();
     let keys = "format: 1\nname: s\ncluster: { nodes: 3 }\nworkloads: [register: {}]\nduration: 1s";
@@ -167,7 +167,7 @@ fn full_the_built_in_cluster_has_a_leader_and_a_failover() {
 }
 
 #[test]
-#[ignore = "slow; CI runs it"]
+#[ignore = "slow; the slow stage `exhaustive` runs it"]
 fn full_chains_find_windows_that_the_calibration_reveals() {
     for (mode, code) in [("correct", 0), ("crash-window", 1), ("recovery-window", 1)] {
         let project = Project::new(&format!("args: [{mode}]"), "");
@@ -218,7 +218,7 @@ fn crash_points_find_windows_in_service_and_in_recovery() {
 }
 
 #[test]
-#[ignore = "slow; CI runs it"]
+#[ignore = "slow; the slow stage `exhaustive` runs it"]
 fn full_shards_together_cover_all_crash_points() {
     let project = Project::new("unsupported_faults: [disk-torn-write]", CRASHES);
     project.expect(

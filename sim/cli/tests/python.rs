@@ -60,7 +60,7 @@ fn correct_programs_do_not_notice_the_hook() {
 }
 
 #[test]
-#[ignore = "needs pytest; CI runs it"]
+#[ignore = "needs pytest; the slow stage `exhaustive` runs it"]
 fn full_a_race_that_a_clone_of_pytest_finds_replays_from_scratch() {
     let (dir, command) = (
         project(),
@@ -88,7 +88,7 @@ fn a_test_without_places_gets_no_advice_to_run_more_schedules() {
 }
 
 #[test]
-#[ignore = "needs pytest; CI runs it"]
+#[ignore = "needs pytest; the slow stage `exhaustive` runs it"]
 fn full_clones_of_pytest_draw_other_numbers_unless_the_suite_has_seeded_them() {
     let (dir, command) = (
         project(),

@@ -211,7 +211,7 @@ fn sampled_fault_examples_have_an_effect() {
 }
 
 #[test]
-#[ignore = "slow; CI runs it"]
+#[ignore = "slow; the slow stage `exhaustive` runs it"]
 fn full_set_of_fault_examples_has_an_effect() {
     in_parallel(faults::REGISTRY, assert_example_has_an_effect);
 }

@@ -248,7 +248,7 @@ fn control_characters_in_a_key_stay_text_in_every_saved_report() {
 }
 
 #[test]
-#[ignore = "slow; CI runs it"]
+#[ignore = "slow; the slow stage `exhaustive` runs it"]
 fn full_the_story_of_a_shrunk_run_ends_with_the_violating_action() {
     let dir = tempfile::tempdir().unwrap();
     let canary = fs::read_to_string(scenario("canary/truncate-one-too-many.yaml")).unwrap();

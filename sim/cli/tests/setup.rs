@@ -157,7 +157,7 @@ fn a_wiped_disk_is_prepared_again() {
 }
 
 #[test]
-#[ignore = "slow; CI runs it"]
+#[ignore = "slow; the slow stage `exhaustive` runs it"]
 fn full_an_action_that_breaks_a_check_is_found_and_shrunk() {
     let project = Project::new(
         "actions:\n  spoil: { on: b, run: [touch, spoiled] }\n  slow: { run: [sleep, 9] }\n  \

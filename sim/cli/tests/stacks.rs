@@ -168,7 +168,7 @@ fn separate_debug_files_add_names_but_change_neither_digest_nor_fingerprint() {
 }
 
 #[test]
-#[ignore = "slow; CI runs it"]
+#[ignore = "slow; the slow stage `exhaustive` runs it"]
 fn full_a_stuck_node_shows_what_each_thread_waits_for() {
     let node = Node::in_c("-g");
     let line = node.position("node.c", "from == NULL");
@@ -204,7 +204,7 @@ fn full_a_stuck_node_shows_what_each_thread_waits_for() {
 }
 
 #[test]
-#[ignore = "needs Go"]
+#[ignore = "needs Go; the slow stage `exhaustive` runs it"]
 fn full_a_go_program_has_lines_and_goroutines_even_if_it_is_stripped() {
     for flags in ["", "-ldflags='-s -w'", "-buildmode=pie -ldflags='-s -w'"] {
         let node = Node::build(&format!("go build {flags} -o node node.go"));

@@ -595,7 +595,7 @@ fn two_processes_on_one_sweep_lose_nothing_and_count_nothing_twice() {
 }
 
 #[test]
-#[ignore = "slow; CI runs it"]
+#[ignore = "slow; the slow stage `exhaustive` runs it"]
 fn full_two_processes_on_one_sweep_lose_nothing_and_count_nothing_twice() {
     kill_one_of_two_processes(0..10);
 }
@@ -1630,7 +1630,7 @@ fn bisect_finds_the_first_failing_commit() {
 }
 
 #[test]
-#[ignore = "slow; CI runs it"]
+#[ignore = "slow; the slow stage `exhaustive` runs it"]
 fn full_saved_regressions_run_first_in_every_sweep() {
     let dir = tempfile::tempdir().unwrap();
     write(
@@ -1701,7 +1701,7 @@ fn full_saved_regressions_run_first_in_every_sweep() {
 }
 
 #[test]
-#[ignore = "slow; CI runs it"]
+#[ignore = "slow; the slow stage `exhaustive` runs it"]
 fn full_the_bug_of_the_readme_is_shrunk_to_two_clients_within_the_budget() {
     let dir = tempfile::tempdir().unwrap();
     expect_exit(
@@ -1825,7 +1825,7 @@ fn ambiguous_or_impossible_input_is_rejected() {
 }
 
 #[test]
-#[ignore = "slow; CI runs it"]
+#[ignore = "slow; the slow stage `exhaustive` runs it"]
 fn full_a_regression_with_a_planted_bug_becomes_a_canary() {
     let dir = tempfile::tempdir().unwrap();
     let source = "format: 1\nname: planted\ncluster: { nodes: 3 }\n\

@@ -276,7 +276,7 @@ mod supervised {
     }
 
     #[test]
-    #[ignore = "slow; CI runs it"]
+    #[ignore = "slow; the slow stage `exhaustive` runs it"]
     fn full_an_upgrade_survives_saving_shrinking_and_replaying() {
         let faults = "faults:\n  - { at: 500ms, pause: { target: n1, for: 100ms } }\n  \
             - { at: 1s, rolling-restart: { upgrade: true, grace: 0.1s, down: 0.1s, gap: 0.1s } }\n";

@@ -172,7 +172,7 @@ fn only_goroutines_that_wait_for_each_other_are_a_deadlock() {
 }
 
 #[test]
-#[ignore = "needs Go"]
+#[ignore = "needs Go; the slow stage `exhaustive` runs it"]
 fn full_a_profile_has_unstarted_and_leaked_goroutines_but_not_the_runner() {
     let project = Project::new("go test -c -o background.test $SOURCES/background_test.go");
     let test = "squall test --jobs=1 --count=60 --json -- ./background.test -test.run";
@@ -226,7 +226,7 @@ fn a_passing_test_may_raise_an_exception_on_purpose() {
 }
 
 #[test]
-#[ignore = "slow; CI runs it"]
+#[ignore = "slow; the slow stage `exhaustive` runs it"]
 fn full_an_endless_loop_is_a_violation_unless_it_may_be_a_long_start_or_test() {
     let project = Project::new("cc -g -o loops $SOURCES/loops.c");
     let (server, limit) = ("ready: ready", "export SQUALL_WATCHDOG=0.5;");

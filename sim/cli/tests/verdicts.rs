@@ -124,7 +124,7 @@ fn session_attempts_follow_the_client_timeout() {
 }
 
 #[test]
-#[ignore = "slow; CI runs it"]
+#[ignore = "slow; the slow stage `exhaustive` runs it"]
 fn full_slow_links_raise_no_false_alarm() {
     for workload in [
         "register",

@@ -91,7 +91,7 @@ fn clones_start_no_client_and_have_the_digests_of_runs_from_scratch() {
 }
 
 #[test]
-#[ignore = "it shrinks twice; CI runs it"]
+#[ignore = "it shrinks twice; the slow stage `exhaustive` runs it"]
 fn full_the_final_reads_find_the_loss_of_a_warm_up_and_shrinking_keeps_only_a_needed_one() {
     for (op, is_needed) in [("read", true), ("write", false)] {
         let scenario = format!(

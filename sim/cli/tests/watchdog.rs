@@ -72,7 +72,7 @@ fn an_invalid_watchdog_limit_is_reported() {
 }
 
 #[test]
-#[ignore = "slow; CI runs it"]
+#[ignore = "slow; the slow stage `exhaustive` runs it"]
 fn full_a_killed_run_reports_its_cpu_time() {
     let dir = tempfile::tempdir().unwrap();
     let (code, output) = squall(

@@ -18,7 +18,7 @@ fn assert_has_stacks(project: &Project) {
 }
 
 #[test]
-#[ignore = "slow; CI runs it"]
+#[ignore = "slow; the slow stage `exhaustive` runs it"]
 fn full_a_busy_service_loses_its_overtime_and_its_run_ends() {
     let project = project(
         &["busy"],
@@ -49,7 +49,7 @@ fn assert_is_checked(command: &str, mode: &str, reason: &str) {
 }
 
 #[test]
-#[ignore = "slow; CI runs it"]
+#[ignore = "slow; the slow stage `exhaustive` runs it"]
 fn full_a_run_is_checked_and_saved_at_its_time_limit() {
     for command in [SWEEP, &format!("{RUN} --recheck")] {
         let command = format!("{command} --run-timeout 4s");
@@ -58,7 +58,7 @@ fn full_a_run_is_checked_and_saved_at_its_time_limit() {
 }
 
 #[test]
-#[ignore = "slow; CI runs it"]
+#[ignore = "slow; the slow stage `exhaustive` runs it"]
 fn full_a_run_is_checked_and_saved_at_its_memory_limit() {
     for command in [SWEEP, RUN] {
         let command = format!("{command} --memory-limit 160MiB");

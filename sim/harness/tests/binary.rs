@@ -175,7 +175,7 @@ workloads: [get-put: { clients: 2, think: 50ms }]
 ";
 
 #[test]
-#[ignore = "slow; CI runs it"]
+#[ignore = "slow; the slow stage `exhaustive` runs it"]
 fn full_the_command_line_finds_replays_and_shrinks_a_lost_write() {
     system_file(
         "main",

@@ -85,7 +85,7 @@ fn a_correct_service_is_valid_and_deterministic() {
 }
 
 #[test]
-#[ignore = "slow; CI runs it"]
+#[ignore = "slow; the slow stage `exhaustive` runs it"]
 fn full_a_planted_bug_is_found_by_the_model_and_shrunk_to_a_script() {
     let dir = project(&[("faults.yaml", FAULTS)]);
     let found = run(

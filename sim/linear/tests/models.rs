@@ -1266,7 +1266,7 @@ fn indeterminate_writes_of_few_values_are_decided_within_budget() {
 }
 
 #[test]
-#[ignore = "exhaustive; CI runs it"]
+#[ignore = "tries many cases; the slow stage `exhaustive` runs it"]
 fn full_indeterminate_writes_of_few_values_are_decided_within_budget() {
     check_few_values(12, 1_000);
 }

@@ -551,7 +551,7 @@ faults:
     }
 
     #[test]
-    #[ignore = "exhaustive; CI runs it"]
+    #[ignore = "tries many cases; the slow stage `exhaustive` runs it"]
     fn full_the_longest_plan_can_be_read_back() {
         read_back_a_long_plan(999);
     }

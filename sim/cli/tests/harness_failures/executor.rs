@@ -172,7 +172,7 @@ fn a_resumed_sweep_keeps_its_limits() {
 }
 
 #[test]
-#[ignore = "slow; CI runs it"]
+#[ignore = "slow; the slow stage `exhaustive` runs it"]
 fn full_shrinking_gives_the_same_plan_in_workers() {
     let dir = Scenarios::new();
     dir.expect("run broken.yaml", 1);
@@ -189,7 +189,7 @@ fn full_shrinking_gives_the_same_plan_in_workers() {
 }
 
 #[test]
-#[ignore = "slow; CI runs it"]
+#[ignore = "slow; the slow stage `exhaustive` runs it"]
 #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
 fn full_test_has_the_options_of_a_sweep() {
     let dir = Scenarios::new();

@@ -44,7 +44,7 @@ fn shards_merge_unless_a_run_used_a_name_that_another_lacked() {
 }
 
 #[test]
-#[ignore = "needs pytest; CI runs it"]
+#[ignore = "needs pytest; the slow stage `exhaustive` runs it"]
 fn full_pytest_shards_merge_unless_they_collected_different_tests() {
     let test = "import threading\ndef test_a():\n    threading.Thread(target=int).start()\n";
     let project = Project::new(&[("test_a.py", test), ("shard1.log", "")]);

@@ -94,13 +94,13 @@ fn check(scheduler: &str) {
 }
 
 #[test]
-#[ignore = "slow; CI runs it"]
+#[ignore = "slow; the slow stage `exhaustive` runs it"]
 fn full_pods_get_the_files_of_a_system_and_install_it() {
     check("kubernetes");
 }
 
 #[test]
-#[ignore = "slow; CI runs it"]
+#[ignore = "slow; the slow stage `exhaustive` runs it"]
 fn full_every_scheduler_runs_a_system_file() {
     for scheduler in SCHEDULERS {
         check(scheduler);
@@ -111,7 +111,7 @@ fn full_every_scheduler_runs_a_system_file() {
 }
 
 #[test]
-#[ignore = "slow; CI runs it"]
+#[ignore = "slow; the slow stage `exhaustive` runs it"]
 fn full_a_replaced_pod_resumes_with_the_system_file() {
     let site = project();
     assert_eq!(run(&site, "kubernetes", &[]).exit, 0);

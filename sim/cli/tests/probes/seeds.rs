@@ -163,7 +163,7 @@ fn seeds_keep_their_plans() {
 }
 
 #[test]
-#[ignore = "slow; CI runs it"]
+#[ignore = "slow; the slow stage `exhaustive` runs it"]
 fn full_many_seeds_keep_their_plans() {
     compare("seeds.full.digests", |case| case.seeds.1);
 }

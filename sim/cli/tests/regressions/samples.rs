@@ -22,7 +22,7 @@ fn rate(failed: u64, timings: u64) -> Value {
 }
 
 #[test]
-#[ignore = "runs ten commands; CI runs it"]
+#[ignore = "runs ten commands; the slow stage `exhaustive` runs it"]
 fn full_each_command_continues_from_the_samples_of_the_last() {
     let project = project(&broken_store("store", ""));
     let dir = project.path();
@@ -93,7 +93,7 @@ fn full_each_command_continues_from_the_samples_of_the_last() {
 }
 
 #[test]
-#[ignore = "shrinks a plan; CI runs it"]
+#[ignore = "shrinks a plan; the slow stage `exhaustive` runs it"]
 fn full_shrink_passes_on_its_result_without_comments() {
     let project = project(&broken_store("store", ""));
     let dir = project.path();

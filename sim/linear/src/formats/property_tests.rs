@@ -230,7 +230,7 @@ fn exported_histories_read_back_the_same() {
 }
 
 #[test]
-#[ignore = "exhaustive; CI runs it"]
+#[ignore = "tries many cases; the slow stage `exhaustive` runs it"]
 fn full_exported_histories_read_back_the_same() {
     round_trips(5_000);
 }
@@ -342,7 +342,7 @@ fn mutated_histories_are_read_or_rejected() {
 }
 
 #[test]
-#[ignore = "exhaustive; CI runs it"]
+#[ignore = "tries many cases; the slow stage `exhaustive` runs it"]
 fn full_mutated_histories_are_read_or_rejected() {
     fuzz(150..15_150);
 }

@@ -21,7 +21,7 @@ fn corrupted_histories_agree_with_brute_force() {
 }
 
 #[test]
-#[ignore = "exhaustive; CI runs it"]
+#[ignore = "tries many cases; the slow stage `exhaustive` runs it"]
 fn full_corrupted_histories_agree_with_brute_force() {
     compare(
         std::env::var("SQUALL_DIFFERENTIAL").map_or(16_000, |count| {
@@ -197,7 +197,7 @@ fn histories_of_a_correct_database_are_valid() {
 }
 
 #[test]
-#[ignore = "exhaustive; CI runs it"]
+#[ignore = "tries many cases; the slow stage `exhaustive` runs it"]
 fn full_histories_of_a_correct_database_are_valid() {
     check_correct_databases(8_000);
 }

@@ -129,7 +129,7 @@ fn calibration_after_getcpu_ends_at_once() {
 }
 
 #[test]
-#[ignore = "slow; CI runs it"]
+#[ignore = "slow; the slow stage `exhaustive` runs it"]
 fn full_empty_loop_is_diagnosed() {
     let abort = abort_of(program("isolation", "loop_forever"));
     assert_eq!(abort.kind, AbortKind::NoProgress);

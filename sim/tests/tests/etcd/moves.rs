@@ -105,7 +105,7 @@ fn moving_a_shard_under_writes_loses_nothing() {
 }
 
 #[test]
-#[ignore = "slow; CI runs it"]
+#[ignore = "slow; the slow stage `exhaustive` runs it"]
 fn full_moving_a_shard_under_writes_loses_nothing() {
     move_under_writes(5);
 }

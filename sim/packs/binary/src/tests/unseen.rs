@@ -218,7 +218,7 @@ fn the_keys_of_an_unseen_restart_are_checked() {
 }
 
 #[test]
-#[ignore = "slow; CI runs it"]
+#[ignore = "slow; the slow stage `exhaustive` runs it"]
 fn full_a_suite_runs_a_few_times_for_each_fault() {
     let counter = Counter::new();
     let system = system(

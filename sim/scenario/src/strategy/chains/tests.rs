@@ -59,7 +59,7 @@ fn plans_can_be_read_back() {
 }
 
 #[test]
-#[ignore = "exhaustive; CI runs it"]
+#[ignore = "tries many cases; the slow stage `exhaustive` runs it"]
 fn full_plans_can_be_read_back() {
     read_back(500);
 }

@@ -126,7 +126,7 @@ fn workloads_set_every_request_field() {
 }
 
 #[test]
-#[ignore = "slow; CI runs it"]
+#[ignore = "slow; the slow stage `exhaustive` runs it"]
 fn full_checkers_notice_each_ignored_kv_request_field() {
     let fields = fields(Direction::Request, |method| {
         method.parent_service().name() == "KV"
@@ -145,7 +145,7 @@ fn full_checkers_notice_each_ignored_kv_request_field() {
 }
 
 #[test]
-#[ignore = "slow; CI runs it"]
+#[ignore = "slow; the slow stage `exhaustive` runs it"]
 fn full_checkers_notice_each_wrong_response_field() {
     let fields = fields(Direction::Response, |_| true);
     let evidence = |field: &FieldDescriptor| is_noticed(Direction::Response, field, corrupt);

@@ -134,7 +134,7 @@ fn verdicts_agree_with_brute_force() {
 }
 
 #[test]
-#[ignore = "an exhaustive set"]
+#[ignore = "tries many cases; the slow stage `exhaustive` runs it"]
 fn full_verdicts_agree_with_brute_force() {
     compare_seeds(150..2_000);
 }

@@ -134,7 +134,7 @@ mod tests {
     }
 
     #[test]
-    #[ignore = "exhaustive; CI runs it"]
+    #[ignore = "tries many cases; the slow stage `exhaustive` runs it"]
     fn full_reports_partial_results_when_stopped() {
         stop_at_each_poll(40_000, 40);
     }
@@ -221,7 +221,7 @@ mod tests {
     }
 
     #[test]
-    #[ignore = "exhaustive; CI runs it"]
+    #[ignore = "tries many cases; the slow stage `exhaustive` runs it"]
     fn full_minimizes_long_history_by_affected_keys() {
         let good = valid_history(30_000);
         minimize_an_unwritten_value(&good);

@@ -448,7 +448,7 @@ mod tests {
     }
 
     #[test]
-    #[ignore = "exhaustive; CI runs it"]
+    #[ignore = "tries many cases; the slow stage `exhaustive` runs it"]
     fn full_columns_agree_with_the_checker() {
         compare_with_the_checker(0..60);
     }

@@ -404,7 +404,7 @@ fn decides_requests_sent_during_a_stall() {
 }
 
 #[test]
-#[ignore = "exhaustive; CI runs it"]
+#[ignore = "tries many cases; the slow stage `exhaustive` runs it"]
 fn full_decides_requests_sent_during_a_stall() {
     decide_stalls(200);
 }
@@ -706,7 +706,7 @@ fn decides_writes_with_stale_conditions() {
 }
 
 #[test]
-#[ignore = "exhaustive; CI runs it"]
+#[ignore = "tries many cases; the slow stage `exhaustive` runs it"]
 fn full_decides_writes_with_stale_conditions() {
     decide_conditional_writes(20, 60);
 }
@@ -730,7 +730,7 @@ fn pruning_agrees_with_generic_search() {
 }
 
 #[test]
-#[ignore = "exhaustive; CI runs it"]
+#[ignore = "tries many cases; the slow stage `exhaustive` runs it"]
 fn full_pruning_agrees_with_generic_search() {
     compare_on_corrupted_reads(6_000);
 }
