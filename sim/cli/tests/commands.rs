@@ -34,6 +34,7 @@ mod fail_fast;
 mod faults;
 mod feedback;
 mod formats;
+mod guards;
 mod harness_failures;
 mod history_input;
 #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
