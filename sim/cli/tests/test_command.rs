@@ -173,8 +173,8 @@ fn only_an_explored_command_passes() {
 }
 
 #[test]
-#[ignore = "slow; CI runs it"]
-fn a_run_without_workloads_needs_a_passing_check() {
+#[ignore = "slow; the slow stage `exhaustive` runs it"]
+fn full_a_run_without_workloads_needs_a_passing_check() {
     let dir = tempdir().unwrap();
     fs::write(
         dir.path().join("x.yaml"),

@@ -30,8 +30,8 @@ fn a_size_that_stops_later_writes_is_a_finding_until_a_limit_is_declared() {
 }
 
 #[test]
-#[ignore = "slow; CI runs it"]
-fn every_command_reports_a_failed_probe_once() {
+#[ignore = "slow; the slow stage `exhaustive` runs it"]
+fn full_every_command_reports_a_failed_probe_once() {
     let project = project("args: [jams]\nworkload_options: { register: { keys: 1 } }");
     let parts = ["large values fail", "INVALID  s (seed probe-value-size"];
     project.expect("run s.yaml", 1, &parts);
