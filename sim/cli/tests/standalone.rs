@@ -1,4 +1,4 @@
-//! Tests the files of `export --standalone`. The stage `confirm` runs such scripts, which needs root.
+//! Tests the files of `export --standalone`. The stage `findings` runs such scripts, as root.
 
 use crate::empty_runs::Project;
 use crate::support::{expect_exit, squall};
