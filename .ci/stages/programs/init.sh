@@ -4,17 +4,33 @@
 source "$(dirname "$0")/../../binary-examples.sh"
 
 build_release
+
+# SQLite repairs a failed sync by writing the pages again, which docs/reference/disk.md shows to be unsafe. Which generated seeds find
+# that depends on the processor, so a sweep may have this bug, but no other.
+fails_only_by_failed_syncs() {
+  squall sweep "$@" --json >"$work/sweep.json" || [ $? = 1 ] || fail "the sweep has no verdict: $(cat "$work/sweep.json")"
+  python3 - "$work/sweep.json" <<'PYTHON'
+import json, pathlib, sys
+bugs = json.load(open(sys.argv[1]))["bugs"]
+others = [bug for bug in bugs if "failed-sync" not in (bug.get("cause") or {}).get("needs", [])]
+records = [json.loads(line) for line in pathlib.Path("reports/latest/records.jsonl").read_text().splitlines()]
+others += [run for run in records if run["verdict"] != "valid" and "disk-io-error" not in run["faults"]]
+sys.exit(f"error: these failures are not those of a failed sync: {others}" if others else 0)
+PYTHON
+}
+
 echo "An HTTP service gets a verdict from the files of squall init, without a Rust toolchain"
 install_debian python3 openssl
 mkdir "$work/own" && cd "$work/own"
 install "$root/sim/init/tests/server.py" my-server
 PATH=$(dirname "$squall"):/usr/bin:/bin
 squall init --binary ./my-server --port 8080 -- --listen 0.0.0.0:8080
-# SQLite repairs a failed sync by writing the pages again, which docs/reference/disk.md shows to be unsafe. Some seeds find that.
-without_failed_syncs='unsupported_faults: [disk-io-error]'
-echo "$without_failed_syncs" >>system.yaml
 squall run
-squall sweep --count 10
+fails_only_by_failed_syncs --count 10
+
+echo "SQLite's database is damaged after the sync of a checkpoint fails"
+expect_exit 1 squall run "$root/.ci/programs/failed-checkpoint.yaml" --seeds 0..10
+expect_output 'database disk image is malformed'
 
 echo "A saved run opens in gdb, and replays from a portable export"
 install_debian gdb
@@ -26,8 +42,7 @@ squall replay --run-programs failure.zip
 
 echo "The Python client works too, also if it starts before the snapshot"
 squall init --binary ./my-server --client python python -- --listen 0.0.0.0:8080
-echo "$without_failed_syncs" >>python/system.yaml
-expect_exit 0 squall sweep python/scenarios --system python/system.yaml --count 3 --recheck 100%
+fails_only_by_failed_syncs python/scenarios --system python/system.yaml --count 3 --recheck 100%
 
 echo "The scenarios detect a missing sync"
 sed -i 's/^args: \[/&--no-sync, /' system.yaml
