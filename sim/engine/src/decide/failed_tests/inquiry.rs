@@ -354,13 +354,13 @@ impl<'i, 'l> Inquiry<'i, 'l> {
                 });
             if !spared.passes() && !is_inseparable {
                 return Ok(Blame::Earlier);
-            } else if twin.record.is_none() {
+            } else if !twin.has_ended() {
                 return Ok(Blame::Decided(self.unclear(Doubt::ExperimentAborted)));
             }
             let name = &self.case.execution.command.name;
             self.case.reruns.fragile.insert(name.clone());
             return Ok(Blame::Freeze);
-        } else if hidden.record.is_none() {
+        } else if !hidden.has_ended() {
             // The execution never ended, and the fault may be the reason.
             return Ok(Blame::Decided(self.unclear(Doubt::ExperimentAborted)));
         } else if hidden.has_failed.is_none() {
@@ -398,7 +398,7 @@ impl<'i, 'l> Inquiry<'i, 'l> {
     fn judge_outage(&mut self, moment: &Moment<'_>) -> Result<Ruling, Halt> {
         let (period, hidden) = (moment.period, self.hide(moment)?.record);
         let lost = self.cut_off(moment, false, Duration::ZERO)?;
-        if lost.record.is_none() {
+        if !lost.has_ended() && !self.case.execution.declares_outage {
             return Ok(self.unclear(Doubt::ExperimentAborted));
         }
         let known = hidden.map_or(Vec::new(), |it| it.failed);

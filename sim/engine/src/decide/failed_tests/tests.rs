@@ -193,6 +193,14 @@ fn never_ends() -> Executions {
     vec![]
 }
 
+fn is_killed() -> Executions {
+    vec![ExecutionRecord {
+        status: ExecutionStatus::Killed,
+        failed: vec![],
+        ..failure(&[])
+    }]
+}
+
 fn run_with(execution: ExecutionRecord) -> Facts {
     Facts {
         executions: vec![execution],
@@ -632,6 +640,27 @@ fn a_rerun_in_which_the_execution_never_ends_excuses_nothing() {
         row("without a restart", follows_restart(), Ruling::Fault, |rerun| match rerun {
             NoFault => never_ends(),
             _ => passes(),
+        }),
+    ]);
+}
+
+#[test]
+#[rustfmt::skip]
+fn a_rerun_that_kills_the_execution_excuses_nothing() {
+    check(vec![
+        row("with the hidden fault", ends_in_outage(), Ruling::Unclear, |rerun| match rerun {
+            Hidden(_) => is_killed(),
+            _ => passes(),
+        }),
+        row("with the freeze alone", ends_in_outage(), Ruling::Unclear, |rerun| match rerun {
+            FreezeAlone(_) => is_killed(),
+            NoFault => passes(),
+            _ => fails(),
+        }),
+        row("with a lost request", continues_after(Reply::Lost), Ruling::Unclear, |rerun| match rerun {
+            Hidden(FAULT) => passes(),
+            LostRequest(_) => is_killed(),
+            _ => fails(),
         }),
     ]);
 }

@@ -88,7 +88,9 @@ pub(super) struct Outcome {
     pub(super) missing_call: Option<String>,
     /// The number of variations that reached a verdict.
     pub(super) variations: u64,
-    /// The reason why some kind of variation never did.
+    /// True if one of those was not an empty run.
+    pub(super) has_tested_variation: bool,
+    /// The reason why some kind of variation never reached a verdict.
     pub(super) undecided: Option<String>,
     /// The run that has the bug.
     pub(super) found: Option<(Variation, RunResult)>,
@@ -141,8 +143,8 @@ impl Search<'_, '_> {
     /// Runs `count` variations of the plan's work and faults. Some may be empty runs, such as those whose
     /// faults come too early, but not all.
     fn vary_faults(&mut self, work: u64, count: u64, outcome: &mut Outcome) -> Result<(), Error> {
-        let last_tested = self.vary(work, 0..count, outcome)?;
-        if last_tested.is_none() && outcome.variations >= nearby::ROUND {
+        self.vary(work, 0..count, outcome)?;
+        if !outcome.has_tested_variation && outcome.variations >= nearby::ROUND {
             let reason = "no variation of the plan tested anything, so the bug may have moved";
             outcome.undecided.get_or_insert(reason.to_string());
         }
@@ -190,7 +192,9 @@ impl Search<'_, '_> {
             let mut done = 0;
             let plans = indexes.iter().map(|it| variation(*it));
             outcome.found = self.find(plans, 1.0, |result| {
-                outcome.variations += u64::from(kinds.add(indexes[done], &result, checker));
+                let is_decided = kinds.add(indexes[done], &result, checker);
+                outcome.variations += u64::from(is_decided);
+                outcome.has_tested_variation |= is_decided && !result.is_empty_run();
                 last = last.max((retry == 0 && !result.is_empty_run()).then_some(indexes[done]));
                 done += 1;
                 done as u64 >= nearby::ROUND && optional.is_spent()

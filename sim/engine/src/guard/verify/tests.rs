@@ -379,6 +379,11 @@ fn a_variation_without_a_verdict_is_not_one_without_the_bug() {
             3 => doubtful(),
             _ => empty(),
         }).pair()),
+        ("one is undecided, and the others are empty", "no variation of the plan tested anything", with(|attempt, _| match attempt {
+            Timing(_) => passes(),
+            Nearby(5) => undecided("durable"),
+            Nearby(_) => empty(),
+        })),
         ("all are empty", "no variation of the plan tested anything", with(|attempt, _| match attempt {
             Timing(_) => passes(),
             Nearby(_) => empty(),

@@ -10,7 +10,7 @@ use crate::{
 };
 use squall_history::{
     SimTime,
-    internal::{ExecutionRecord, Period, Reply, Variation},
+    internal::{ExecutionRecord, ExecutionStatus, Period, Reply, Variation},
 };
 use squall_run::internal::{Cut, CutKind, Freeze, Stop, Trial};
 use std::{ops::Range, sync::Arc, time::Duration};
@@ -35,6 +35,11 @@ pub(super) struct Observed {
 impl Observed {
     pub(super) fn passes(&self) -> bool {
         self.has_failed == Some(false)
+    }
+
+    /// Returns whether the execution reached its own end, as opposed to a kill or the end of the trial.
+    pub(super) fn has_ended(&self) -> bool {
+        (self.record.as_ref()).is_some_and(|record| record.status != ExecutionStatus::Killed)
     }
 
     pub(super) fn outages(&self) -> impl Iterator<Item = &Period> {
