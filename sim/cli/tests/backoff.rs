@@ -43,6 +43,7 @@ fn leader_backs_off_from_a_follower_with_a_full_disk() {
 }
 
 #[test]
+#[ignore = "slow; CI runs it"]
 fn waiting_requests_resume_as_soon_as_a_leader_is_known() {
     wait_for_a_leader(1);
 }

@@ -54,6 +54,7 @@ impl Project {
 }
 
 #[test]
+#[ignore = "slow; CI runs it"]
 fn a_saved_run_has_the_output_as_text_and_identifies_the_binary() {
     let project = Project::with_saved_run();
     let log = project.read("nodes/n2.log");
@@ -81,6 +82,7 @@ fn a_saved_run_has_the_output_as_text_and_identifies_the_binary() {
 }
 
 #[test]
+#[ignore = "slow; CI runs it"]
 fn an_identical_replay_prints_no_warning() {
     let project = Project::with_saved_run();
     let all = project.expect(

@@ -88,6 +88,7 @@ fn bugs_with_one_fingerprint_are_told_apart_by_their_causes() {
 }
 
 #[test]
+#[ignore = "slow; CI runs it"]
 fn a_new_name_is_lost_only_under_strict_posix() {
     let project = project(&[("a", "k3", POWER_LOSS)]);
     project.system("disk: { journaled_names: false }");
@@ -154,6 +155,7 @@ fn a_fault_that_waits_for_a_removed_one_does_not_end_the_experiments() {
 }
 
 #[test]
+#[ignore = "slow; CI runs it"]
 fn failures_are_reported_before_any_cause_and_a_resumed_sweep_finishes_those() {
     let project = project(&[("a", "k2", POWER_LOSS), ("b", "k2", POWER_LOSS)]);
     let sweep = |line: &str| text(&squall(project.path(), &Vec::from_iter(line.split(' '))).stderr);

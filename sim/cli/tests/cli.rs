@@ -210,6 +210,7 @@ fn list_prints_every_topic() {
 }
 
 #[test]
+#[ignore = "slow; CI runs it"]
 fn replay_stops_steps_traces_and_diffs() {
     let dir = tempfile::tempdir().unwrap();
     write_short_first(dir.path());
@@ -429,6 +430,7 @@ fn a_saved_run_has_all_its_files() {
 }
 
 #[test]
+#[ignore = "slow; CI runs it"]
 fn new_lint_and_completions_work() {
     let dir = tempfile::tempdir().unwrap();
     expect_exit(&squall(dir.path(), &["new", "my-first.yaml"]), 0);

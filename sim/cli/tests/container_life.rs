@@ -101,6 +101,7 @@ checks: { log: { on: all, run: [sh, -c, 'echo order $(cat /shared/log).'] } }"#,
 }
 
 #[test]
+#[ignore = "slow; CI runs it"]
 fn a_plan_is_rejected_if_its_nodes_have_other_roles() {
     const SWAPPED: &str = "n1 was `db` and is now `web`, n3 was `web` and is now `db`";
     let db = "db: { count: 1, args: [-c, 'test -e ran && exit 3; : > ran; sleep 999'] }";
@@ -296,6 +297,7 @@ fn shared_volume(others: &str, check: &str) -> Project {
 const LOSE_DB: &str = "faults: [{ at: 3s, disk: { lose-unsynced: { target: db } } }]";
 
 #[test]
+#[ignore = "slow; CI runs it"]
 fn a_shared_volume_has_the_faults_and_the_locks_of_its_lasting_writer() {
     let backup = |keys: &str| {
         format!(

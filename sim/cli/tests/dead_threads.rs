@@ -43,6 +43,7 @@ impl Node {
 }
 
 #[test]
+#[ignore = "slow; CI runs it"]
 fn a_rust_thread_fails_only_if_nothing_catches_its_panic() {
     let (node, program) = (
         Node::build("rustc --edition 2021 node.rs"),

@@ -129,6 +129,7 @@ fn a_program_applies_a_write_whose_response_is_lost() {
 
 #[test]
 #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
+#[ignore = "slow; CI runs it"]
 fn a_selector_that_never_matches_is_reported_with_what_was_sent() {
     let project = Project::new();
     project.system("");

@@ -97,6 +97,7 @@ fn json(text: &str) -> serde_json::Value {
 }
 
 #[test]
+#[ignore = "slow; CI runs it"]
 fn a_bug_is_found_kept_and_verified_from_a_subdirectory_without_flags() {
     let (project, dir) = (Project::failing(), "src/deep");
     project.expect(

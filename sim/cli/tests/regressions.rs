@@ -97,6 +97,7 @@ fn keep_prefers_a_plan_that_fails_under_more_timings() {
 }
 
 #[test]
+#[ignore = "slow; CI runs it"]
 fn verify_compares_the_failure_rates_before_and_now() {
     let project = project(&broken_store("store", ""));
     let (dir, verify) = (project.path(), format!("verify {KEPT} --timings 4"));

@@ -60,6 +60,7 @@ fn assert_no_secret(name: &str, bytes: &[u8]) {
 }
 
 #[test]
+#[ignore = "slow; CI runs it"]
 fn a_test_reaches_published_ports_and_nothing_stores_a_secret() {
     let public = [
         ("compose.yaml", COMPOSE),

@@ -137,6 +137,7 @@ fn recheck_takes_an_optional_percentage() {
 }
 
 #[test]
+#[ignore = "slow; CI runs it"]
 fn limits_end_a_run_in_the_command_or_in_a_worker() {
     let dir = Scenarios::new();
     for seeds in ["--seed 0", "--count 2"] {
@@ -157,6 +158,7 @@ fn limits_end_a_run_in_the_command_or_in_a_worker() {
 }
 
 #[test]
+#[ignore = "slow; CI runs it"]
 fn a_resumed_sweep_keeps_its_limits() {
     let dir = Scenarios::new();
     dir.expect(

@@ -57,6 +57,7 @@ fn a_sweep_enforces_its_memory_limit() {
 
 #[cfg(target_os = "linux")]
 #[test]
+#[ignore = "slow; CI runs it"]
 fn each_run_of_a_sweep_has_a_new_process() {
     // Each run logs the number of earlier runs in its process.
     let dir = tempfile::tempdir().unwrap();

@@ -93,6 +93,7 @@ fn a_failed_probe_detects_a_bug_and_catches_a_canary() {
 }
 
 #[test]
+#[ignore = "slow; CI runs it"]
 fn run_seeds_stops_at_a_probe_that_fails_again() {
     let systems = Systems::new(vec![Arc::new(squall_primary_backup::PrimaryBackup)]);
     let parse = |text: &str| scenario::parse("s", text, &systems).unwrap();

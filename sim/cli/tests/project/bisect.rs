@@ -11,6 +11,7 @@ fn git(project: &Project, args: &[&str]) -> String {
 }
 
 #[test]
+#[ignore = "slow; CI runs it"]
 fn the_commit_that_broke_a_service_is_found() {
     let project = Project::failing();
     git(&project, &["init", "-q"]);

@@ -33,6 +33,7 @@ fn build(project: &Project, args: &str) {
 }
 
 #[test]
+#[ignore = "slow; CI runs it"]
 fn a_regression_with_fixed_times_is_varied() {
     let project = project(
         "bug.yaml",
