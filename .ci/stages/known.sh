@@ -4,4 +4,4 @@
 source "$(dirname "$0")/../lib.sh"
 
 build_release
-.ci/known-nights "$squall" --count 4 --pairs 1 --least 1 forget-vote lease-never-expires
+.ci/known-nights "$squall" --count 4 --pairs 1 --least 1 lease-never-expires watch-resume-off-by-one

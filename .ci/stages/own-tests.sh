@@ -10,7 +10,7 @@ echo "The shop, with the Python SDK and pytest"
 cd systems/shop
 /usr/bin/python3 -m pip install --target site-packages --requirement requirements.txt || skip "cannot install the Python SDK"
 squall sweep scenarios --system system.yaml --count 1
-expect_exit 1 squall sweep scenarios --system system.yaml --set keys=random --max-fail 1
+expect_exit 1 squall sweep scenarios --system system.yaml --set keys=random --max-fail 1 --cause-share 0%
 expect_output 'FAIL  no-panic/assertion/'
 expect_output 'an order is charged once'
 

@@ -1,12 +1,12 @@
 #!/usr/bin/env bash
-# A strict sweep of the tutorial and smoke scenarios, and checks of determinism.
+# The tutorial and smoke scenarios and the cluster's regressions pass, and a plan has one digest everywhere.
 # shellcheck source=.ci/lib.sh
 source "$(dirname "$0")/../lib.sh"
 
 build_release
 
-# --strict fails a scenario whose `sometimes` events never happen. That is checked from 20 runs on.
-"$squall" sweep scenarios/tutorial scenarios/smoke --count 20 --strict --reports "$work/reports"
+# `cluster/swarms` runs more seeds, and checks their coverage.
+"$squall" sweep scenarios/{regressions,tutorial,smoke} --count 2 --reports "$work/reports"
 
 echo "A plan has one digest on one core, on all cores and in a debug build"
 build_debug

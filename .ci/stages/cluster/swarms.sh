@@ -1,12 +1,13 @@
 #!/usr/bin/env bash
-# Twenty seeds of every classic and nightly scenario pass, and leave no gap in coverage. They find a sample of the planted bugs.
+# Twenty seeds of every tutorial, classic and nightly scenario pass, and leave no gap in coverage. They find a sample of the planted bugs.
 # shellcheck source=.ci/lib.sh
 source "$(dirname "$0")/../../lib.sh"
 
 build_release
 sweep=("$squall" sweep --reports "$work/reports")
 
-"${sweep[@]}" scenarios/classics --count 20 --strict --no-regressions
+# --strict fails a scenario whose `sometimes` events never happen. That is checked from 20 runs on.
+"${sweep[@]}" scenarios/{tutorial,smoke,classics} --count 20 --strict --no-regressions
 
 # A swarm does not draw every fault in so few runs, which --strict would demand. Its other conditions are checked in the JSON report.
 check_swarms() {
