@@ -46,14 +46,13 @@ for directory in "${!python_source[@]}"; do
 done
 install_debian python3-yaml
 (cd .ci && python3 -B -m unittest --quiet tests/test_*.py)
-.ci/run --list-slow | xargs .ci/slow_record.py check
 (cd systems/real-bugs && /usr/bin/python3 -B -m unittest --quiet journeys.test_journeys)
 (cd sim/packs/binary/src/standalone && /usr/bin/python3 -B -m unittest --quiet test_rig)
 # The files are copied, so that their imports resolve to the installed packages.
 mkdir "$work/js"
 ln -s "$linters/js/node_modules" "$work/js"
 cp --parents "${javascript[@]}" "$work/js"
-cd "$work/js"
-node_modules/.bin/eslint --config .ci/eslint.config.mjs --max-warnings 0 "${javascript[@]}"
-node_modules/.bin/tsc --noEmit --allowJs --checkJs --strict --skipLibCheck --module nodenext "${javascript[@]}"
+(cd "$work/js" && node_modules/.bin/eslint --config .ci/eslint.config.mjs --max-warnings 0 "${javascript[@]}")
+(cd "$work/js" && node_modules/.bin/tsc --noEmit --allowJs --checkJs --strict --skipLibCheck --module nodenext "${javascript[@]}")
 echo "checked ${#shell[@]} shell scripts, ${#python[@]} Python files and ${#javascript[@]} JavaScript files"
+.ci/run --list-slow | xargs .ci/slow_record.py check

@@ -4,10 +4,11 @@
 //!
 //! These failures need no experiment:
 //!
-//! * An execution that a fault has killed, paused or given another clock has an unknown outcome.
+//! * An execution that a fault has killed has an unknown outcome.
 //! * Any other failure of a `strict` command is a violation, except for a timeout in the load.
 //! * A failure is explained if a fault hit its host, if it exited with 75 during a fault or the
-//!   recovery, or if it met or declared an outage and received no ordinary response.
+//!   recovery, or if it met or declared an outage and received no ordinary response. The last
+//!   attempt of the recovery has no such excuse: it shows that the service does not serve.
 //! * A failure without an outage is a violation in an initial command, in a final command of a
 //!   durable service, and in the first execution of the load, alone and before any fault.
 
