@@ -1,9 +1,9 @@
 #!/usr/bin/env python3
-"""Reads and writes .ci/slow-stages.tsv, the record of when each slow stage last passed.
+"""Reads and writes .ci/slow-stages.tsv, the record of when each part of a slow stage last passed.
 
-    .ci/slow_record.py oldest STAGE...                  prints the one that passed longest ago
-    .ci/slow_record.py check STAGE...                   fails if one has not passed since the release before the last
-    .ci/slow_record.py passed STAGE SECONDS CPU-SECONDS  records a pass of the present commit
+    .ci/slow_record.py oldest                   prints the stage with the part that passed longest ago
+    .ci/slow_record.py check                    fails if a part has not passed since the release before the last
+    .ci/slow_record.py passed PART CPU-SECONDS  records a pass of the present commit
 """
 
 import dataclasses
@@ -15,8 +15,8 @@ from pathlib import Path
 HERE = Path(__file__).resolve().parent
 RECORD = HERE / "slow-stages.tsv"
 HEADER = """\
-# When each slow stage last passed. `.ci/run` writes this file.
-# stage\ttime (UTC)\tcommit\tlatest release\tseconds\tCPU-seconds
+# When each part of a slow stage last passed. `.ci/run` writes this file.
+# part\ttime (UTC)\tcommit\tlatest release\tCPU-seconds, with the builds that it needed
 """
 
 
@@ -26,7 +26,6 @@ class Pass:
     commit: str
     # The latest release at that time. Unlike the commit, it can be compared after a rebase and in a shallow clone.
     release: str
-    seconds: str
     cpu_seconds: str
 
 
@@ -35,40 +34,41 @@ def parse(text: str) -> dict[str, Pass]:
     for number, line in enumerate(text.splitlines(), 1):
         if line.startswith("#") or not line.strip():
             continue
-        stage, *fields = line.split("\t")
+        part, *fields = line.split("\t")
         if len(fields) != len(dataclasses.fields(Pass)):
-            sys.exit(f"error: {RECORD}:{number}: expected six fields with tabs between them. Restore the line, or delete it and run its stage")
-        record[stage] = Pass(*fields)
+            sys.exit(f"error: {RECORD}:{number}: expected five fields with tabs between them. Restore the line, or delete it and run its part")
+        record[part] = Pass(*fields)
     return record
 
 
 def render(record: dict[str, Pass]) -> str:
-    return HEADER + "".join("\t".join([stage, *dataclasses.astuple(record[stage])]) + "\n" for stage in sorted(record))
+    return HEADER + "".join("\t".join([part, *dataclasses.astuple(record[part])]) + "\n" for part in sorted(record))
 
 
-def oldest(record: dict[str, Pass], stages: list[str]) -> str:
-    return min(stages, key=lambda stage: record[stage].time if stage in record else "")
+def oldest(record: dict[str, Pass], parts: list[str]) -> str:
+    return min(parts, key=lambda part: record[part].time if part in record else "").split("/")[0]
 
 
-def overdue(record: dict[str, Pass], stages: list[str], releases: list[str]) -> list[str]:
-    return [stage for stage in stages if stage not in record or record[stage].release not in releases[-2:]]
+def overdue(record: dict[str, Pass], parts: list[str], releases: list[str]) -> list[str]:
+    return [part for part in parts if part not in record or record[part].release not in releases[-2:]]
 
 
 def main(arguments: list[str]) -> None:
     record = parse(RECORD.read_text())
     releases = (HERE / "fixtures/releases.txt").read_text().split()
+    parts = sorted(f"{path.parent.name}/{path.stem}" for path in HERE.glob("stages/*/*.sh") if path.parent.name != "benchmarks")
     match arguments:
-        case ["oldest", *stages] if stages:
-            print(oldest(record, stages))
-        case ["check", *stages] if stages:
+        case ["oldest"]:
+            print(oldest(record, parts))
+        case ["check"]:
             if unlisted := {path.name for path in (HERE / "fixtures").iterdir() if path.is_dir()} - set(releases):
                 sys.exit(f"error: add {', '.join(sorted(unlisted))} to .ci/fixtures/releases.txt")
-            if late := " ".join(overdue(record, stages, releases)):
-                sys.exit(f"error: these slow stages have not passed since the release {releases[-2]}. Run `.ci/run {late}`, and commit {RECORD.name}")
-        case ["passed", stage, seconds, cpu_seconds]:
+            if late := " ".join(overdue(record, parts, releases)):
+                sys.exit(f"error: these parts have not passed since the release {releases[-2]}. Run `.ci/run {late}`, and commit {RECORD.name}")
+        case ["passed", part, cpu_seconds]:
             commit = subprocess.check_output(["git", "rev-parse", "--short=8", "HEAD"], cwd=HERE, text=True).strip()
-            record[stage] = Pass(f"{datetime.now(UTC):%Y-%m-%d %H:%M}", commit, releases[-1], seconds, cpu_seconds)
-            RECORD.write_text(render(record))
+            record[part] = Pass(f"{datetime.now(UTC):%Y-%m-%d %H:%M}", commit, releases[-1], cpu_seconds)
+            RECORD.write_text(render({part: record[part] for part in parts if part in record}))
         case _:
             sys.exit(__doc__)
 

@@ -55,4 +55,4 @@ cp --parents "${javascript[@]}" "$work/js"
 (cd "$work/js" && node_modules/.bin/eslint --config .ci/eslint.config.mjs --max-warnings 0 "${javascript[@]}")
 (cd "$work/js" && node_modules/.bin/tsc --noEmit --allowJs --checkJs --strict --skipLibCheck --module nodenext "${javascript[@]}")
 echo "checked ${#shell[@]} shell scripts, ${#python[@]} Python files and ${#javascript[@]} JavaScript files"
-.ci/run --list-slow | xargs .ci/slow_record.py check
+.ci/slow_record.py check

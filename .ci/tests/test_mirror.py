@@ -168,15 +168,15 @@ class Runs(Checkout):
         command = [self.source / ".ci/run", *arguments]
         return self.enterContext(subprocess.Popen(command, env=environment, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True))
 
-    def test_a_slow_stage_is_recorded_in_the_checkout_only_if_all_its_parts_pass(self):
-        stages = {"a/one": "exit 3", "a/two": "pwd", "b/one": "true", "b/two": "true", "c/one": "echo SKIPPED: no tool", "d/one": "true"}
-        run = self.start(stages, "a", "b", "c", "d/one")
+    def test_only_the_slow_parts_that_pass_are_recorded_in_the_checkout(self):
+        stages = {"a/one": "exit 3", "a/two": "pwd", "b": "true", "benchmarks/one": "true", "c/one": "echo SKIPPED: no tool", "d/one": "true"}
+        run = self.start(stages, "a", "b", "benchmarks/one", "c", "d/one")
         output = run.communicate()[0]
         self.assertEqual(run.returncode, 1, output)
         self.assertIn(f"\n{self.tree.resolve()}\n", output)
         self.assertIn("stages: 4 passed, 2 failed", output)
         lines = (self.source / ".ci/slow-stages.tsv").read_text().splitlines()
-        self.assertEqual([line.split("\t")[0] for line in lines if not line.startswith("#")], ["b"])
+        self.assertEqual([line.split("\t")[0] for line in lines if not line.startswith("#")], ["a/two", "d/one"])
 
     def test_a_signal_ends_the_stage_and_the_run(self):
         run = self.start({"a/one": "echo $$ started; exec sleep 1000"}, "oldest")
