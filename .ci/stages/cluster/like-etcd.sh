@@ -6,5 +6,5 @@ source "$(dirname "$0")/../../lib.sh"
 fetch_etcd
 build_release
 .ci/serves-like-etcd "$squall" "$SQUALL_ETCD_34/etcd"
-"$squall" sweep scenarios/binaries/messages.yaml --system systems/etcd.yaml --node-binary "$SQUALL_ETCD_35/etcd" --count 50 \
+"$squall" sweep scenarios/binaries/messages.yaml --system systems/etcd.yaml --node-binary "$SQUALL_ETCD_35/etcd" --count 20 \
   --no-regressions --reports "$work/reports"

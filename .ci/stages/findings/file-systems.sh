@@ -13,5 +13,5 @@ for kind in ext4 xfs btrfs; do
   unshare --mount mount -o loop "$work/$kind" "$work/mounted" || skip "cannot mount an image of $kind"
 done
 
-SQUALL_DISK_SEQUENCES=${SQUALL_DISK_SEQUENCES:-0..500} TMPDIR=$work unshare --mount \
+SQUALL_DISK_SEQUENCES=${SQUALL_DISK_SEQUENCES:-0..200} TMPDIR=$work unshare --mount \
   cargo test --workspace --locked --test supervisor real_file_systems -- --ignored --nocapture

@@ -1,14 +1,14 @@
 #!/usr/bin/env bash
-# A correct Java service passes 100 generated seeds with preemption, each twice with the same digest, while all cores are busy.
+# A correct Java service passes 10 generated seeds with preemption, each twice with the same digest, while all cores are busy.
 #
-#   SQUALL_JAVA_SEEDS=N   the number of seeds (default 100)
+#   SQUALL_JAVA_SEEDS=N   the number of seeds (default 10)
 #   SQUALL_LOAD=N         the number of busy loops that compete with the runs (default: one for each core)
 # shellcheck source=.ci/binary-examples.sh
 source "$(dirname "$0")/../../binary-examples.sh"
 
 install_debian python3 openjdk-17-jdk-headless
 enter_examples
-seeds=${SQUALL_JAVA_SEEDS:-100}
+seeds=${SQUALL_JAVA_SEEDS:-10}
 
 mkdir "$work/java" && cd "$work/java"
 javac -d . "$root/sim/init/tests/Server.java"

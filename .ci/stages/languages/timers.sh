@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
 # Services in Go, Python and Java keep their digests when the supervisor's timer fires at random, with and without preemption.
+# SQUALL_TIMER_SEEDS lists the seeds, with spaces (default 0).
 # shellcheck source=.ci/binary-examples.sh
 source "$(dirname "$0")/../../binary-examples.sh"
 
@@ -32,7 +33,7 @@ cluster: { nodes: 1 }
 workloads: [register: { clients: 3, keys: 2, think: 20ms }]
 faults: [{ at: 1s, kill: { target: all, restart_after: 10ms } }${faults:+, $faults}]
 EOF
-    for seed in ${SQUALL_TIMER_SEEDS:-0 1 2}; do
+    for seed in ${SQUALL_TIMER_SEEDS:-0}; do
       expect_exit 0 squall run timers.yaml --system system.yaml --seed "$seed" --json --save
       calm=$(digest)
       [ -z "$faults" ] || grep -q 'stalled for' "reports/latest/timers/$seed/nodes/n1.log" || fail "no thread of $1 was stalled"

@@ -23,10 +23,13 @@ check_installation() (
 )
 
 echo "From a git URL"
-export CARGO_INSTALL_ROOT=$work/git
-expect_exit 101 without_flags cargo install --locked --git "file://$PWD" squall
-expect_output "RUSTFLAGS=\"--cfg madsim\" cargo install --locked --git file://$PWD squall"
-RUSTFLAGS="--cfg madsim" cargo install --locked --git "file://$PWD" squall
+(
+  # Only the tarball and the wheel are optimised, because they reuse the release build.
+  export CARGO_INSTALL_ROOT=$work/git CARGO_TARGET_DIR=$root/target/install CARGO_PROFILE_RELEASE_OPT_LEVEL=0
+  expect_exit 101 without_flags cargo install --locked --git "file://$PWD" squall
+  expect_output "RUSTFLAGS=\"--cfg madsim\" cargo install --locked --git file://$PWD squall"
+  RUSTFLAGS="--cfg madsim" cargo install --locked --git "file://$PWD" squall
+)
 check_installation "$work/git/bin"
 "$work/git/bin/squall" init "$work/project"
 grep -F "git = \"file://$PWD\", rev = \"$(git rev-parse HEAD)\"" "$work/project/harness/Cargo.toml"
@@ -59,8 +62,6 @@ python3 -m venv "$work/venv"
 )
 
 echo "From the packages"
-# Packages have no profile settings. Unoptimised builds keep this stage short.
-export CARGO_INSTALL_ROOT=$work/packages
 rm -f target/package/*.crate
 # Cargo's own verification builds each package separately, which takes minutes. The two builds below cover every published crate.
 cargo package --workspace --locked --allow-dirty --no-verify
@@ -75,7 +76,8 @@ from_packages() {
   RUSTFLAGS="--cfg madsim" cargo "$@" --config 'source.crates-io.replace-with="packages"' --config "source.packages.directory=\"$registry\""
 }
 cd "$work"
-from_packages install --locked --debug squall
+export CARGO_TARGET_DIR=$work/target
+from_packages install --locked --debug --root "$work/packages" squall
 check_installation "$work/packages/bin"
 cargo new --quiet --vcs none consumer
 printf 'squall = { version = "0.1", default-features = false, features = ["tonic"] }\nsquall-server = "0.1"\n' >>consumer/Cargo.toml

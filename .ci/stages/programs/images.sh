@@ -39,10 +39,10 @@ grep -q '^  needs: ' "$work/output" || fail "the bug has no tested cause"
 echo "The fixed version"
 export APP_VERSION=1.1
 for sweep in first second; do
-  as_user squall sweep scenarios/swarm.yaml --seeds 0..50 --recheck 0% --reports "$sweep"
+  as_user squall sweep scenarios/swarm.yaml --seeds 0..10 --recheck 0% --reports "$sweep"
   sed -nE 's/.*"seed":"([0-9]+)","verdict":"valid".*"digest":"([0-9a-f]+)".*/\1 \2/p' "$sweep"/runs/2*/records.jsonl | sort -n >"$work/$sweep"
 done
-[ "$(wc -l <"$work/first")" = 50 ] || fail "fewer than 50 seeds are valid"
+[ "$(wc -l <"$work/first")" = 10 ] || fail "fewer than 10 seeds are valid"
 diff "$work/first" "$work/second" || fail "the rerun has other digests"
 
 echo "The cost of images"

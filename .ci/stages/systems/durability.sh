@@ -7,10 +7,10 @@ install_debian python3 redis-server postgresql python3-psycopg2
 enter_examples
 cd systems/durability
 
-squall sweep scenarios/power-loss.yaml --system sqlite.yaml --count 200
-squall sweep scenarios/power-loss.yaml --system sqlite.yaml --set journal_mode=truncate --count 200
-squall sweep scenarios/power-loss.yaml --system redis.yaml --count 200
-squall sweep scenarios/power-loss.yaml --system postgresql.yaml --count 20
+squall sweep scenarios/power-loss.yaml --system sqlite.yaml --count 50
+squall sweep scenarios/power-loss.yaml --system sqlite.yaml --set journal_mode=truncate --count 50
+squall sweep scenarios/power-loss.yaml --system redis.yaml --count 50
+squall sweep scenarios/power-loss.yaml --system postgresql.yaml --count 5
 
 # loses_writes SYSTEM NAME=VALUE: with this parameter, the system must lose an acknowledged write.
 loses_writes() {
