@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# The findings in the newest releases of databases and libraries reproduce.
+# The findings in the newest releases of databases and libraries reproduce. Those of d-engine are in systems/d-engine.
 # shellcheck source=.ci/binary-examples.sh
 source "$(dirname "$0")/../../binary-examples.sh"
 
@@ -10,7 +10,7 @@ install_debian golang-go python3-pip python3-venv
 build_release
 
 PATH=$(dirname "$squall"):$PATH
-for system in redis-aof/8.8.0 etcd/3.5.30 zookeeper/3.9.6 raft-engine/0.4.2 goleveldb/20200815 buntdb/1.1.7 pysyncobj/0.3.17 d-engine/0.2.4; do
+for system in redis-aof/8.8.0 etcd/3.5.30 zookeeper/3.9.6 raft-engine/0.4.2 goleveldb/20200815 buntdb/1.1.7 pysyncobj/0.3.17; do
   "systems/real-bugs/${system%/*}/install" "${system#*/}" "$work/installed/${system/\//-}"
 done
 for version in 2.6.0 2.6.0-sync; do systems/real-bugs/sealed/a/install "$version" "$work/installed/tarantool-$version"; done
@@ -26,12 +26,6 @@ reproduce linearizable/ failed-syncs/goleveldb.yaml --system goleveldb-20200815/
 reproduce no-panic/refusal failed-syncs/buntdb.yaml --system buntdb-1.1.7/system.yaml
 reproduce liveness/not-served redis-config-read/plan.yaml --system redis-aof-8.8.0/system.yaml
 reproduce liveness/not-rejoined pysyncobj-stuck-follower/plan.yaml --system pysyncobj-0.3.17/system.yaml
-reproduce linearizable/ d-engine-unwritten-entries/plan.yaml --system d-engine-0.2.4/system.yaml
-reproduce linearizable/ d-engine-stale-read/late-response.yaml --system d-engine-0.2.4/system.yaml
-for plan in replication/{lagging-follower,isolated-leader} unwritten-entries/partial-record; do
-  reproduce linearizable/ "d-engine-$plan.yaml" --system d-engine-0.2.4/system.yaml
-done
-reproduce liveness/not-served d-engine-unwritten-entries/failed-apply.yaml --system d-engine-0.2.4/system.yaml
 reproduce no-panic/refusal raft-engine-recovery/failed-rotation.yaml --system raft-engine-0.4.2/system.yaml
 reproduce no-panic/refusal failed-syncs/redis.yaml --system redis-aof-8.8.0/posix.yaml
 install_conda seaweedfs 4.18

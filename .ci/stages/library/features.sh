@@ -3,8 +3,8 @@
 # shellcheck source=.ci/lib.sh
 source "$(dirname "$0")/../../lib.sh"
 
-cargo clippy --workspace --all-targets --features squall/compare,xtask/protogen --locked -- -D warnings
-for feature in '' harness cluster cli; do
+cargo clippy --package xtask --all-targets --features protogen --locked -- -D warnings
+for feature in '' harness cluster compare cli; do
   cargo clippy --package squall --no-default-features --features "$feature" --locked -- -D warnings
 done
 
