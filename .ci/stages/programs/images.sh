@@ -30,7 +30,7 @@ as_user SQUALL_IMAGES="$PWD/images" squall run ../../checks/idle.yaml --system .
 echo "From compose.yaml to the bug"
 as_user squall init --compose compose.yaml --test 'bash tests/order.sh'
 ! grep -r only-an-example system.yaml scenarios || fail "init copied the password"
-expect_exit 1 as_user squall sweep scenarios/swarm.yaml --max-fail 1 --cause-share 100%
+expect_exit 1 as_user squall sweep scenarios/swarm.yaml --count 100 --max-fail 1 --cause-share 100%
 expect_failure no-panic/failed-command/test
 expect_output 'ordered 2 tickets, but got'
 cat "$work/output"

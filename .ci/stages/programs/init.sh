@@ -30,7 +30,7 @@ fails_only_by_failed_syncs --count 10
 
 echo "SQLite's database is damaged after the sync of a checkpoint fails"
 expect_exit 1 squall run "$root/.ci/programs/failed-checkpoint.yaml" --seeds 0..10
-expect_output 'database disk image is malformed'
+grep -m 1 'database disk image is malformed' reports/latest/failed-checkpoint/*/nodes/n1.log
 
 echo "A saved run opens in gdb, and replays from a portable export"
 install_debian gdb
