@@ -82,7 +82,7 @@ def run_module(squall: str, module: str) -> dict[str, Result]:
 def main() -> None:
     squall, modules = str(Path(sys.argv[1]).resolve()), sys.argv[2:] or MODULES
     listed = tomllib.loads((HERE / "failures.toml").read_text())
-    entries = [(kind, test, entry["error"]) for kind in ("rejected", "different") for entry in listed[kind] for test in entry["tests"]]
+    entries = [(kind, test, entry["error"]) for kind in ("rejected", "different") for entry in listed.get(kind, []) for test in entry["tests"]]
     unused = {test for _, test, _ in entries if test.split(".")[0] in modules}
     counts: Counter[str] = Counter()
     for module in modules:
