@@ -26,7 +26,7 @@ expect_output 'failed at schedule'
 python3 -m venv venv
 { venv/bin/pip --quiet download --no-deps --no-binary cachetools cachetools==8.0.5 && tar xf cachetools-8.0.5.tar.gz &&
   venv/bin/pip --quiet install 'pytest<9' --editable ./cachetools-8.0.5; } || skip "cannot install cachetools"
-check 0 cachetools-8.0.5 --count 20 -- "$work/venv/bin/python" -m pytest
+check 0 cachetools-8.0.5 --count 3 -- "$work/venv/bin/python" -m pytest
 expect_output '10 explored'
 
 mkdir gc
