@@ -76,7 +76,6 @@ from_packages() {
   RUSTFLAGS="--cfg madsim" cargo "$@" --config 'source.crates-io.replace-with="packages"' --config "source.packages.directory=\"$registry\""
 }
 cd "$work"
-export CARGO_TARGET_DIR=$work/target
 from_packages install --locked --debug --root "$work/packages" squall
 check_installation "$work/packages/bin"
 cargo new --quiet --vcs none consumer
