@@ -44,7 +44,8 @@ for directory in "${!python_source[@]}"; do
   # For a script without an extension, mypy does not look for the modules beside it.
   MYPYPATH=$directory "$linters/bin/mypy" --strict --scripts-are-modules --config-file .ci/mypy.ini --cache-dir "$linters/mypy" "${files[@]}"
 done
-install_debian python3-yaml
+# valgrind is for the stage `instructions`, which runs in the background and must not wait for apt.
+install_debian python3-yaml valgrind
 (cd .ci && python3 -B -m unittest --quiet tests/test_*.py)
 (cd systems/real-bugs && /usr/bin/python3 -B -m unittest --quiet journeys.test_journeys)
 (cd sim/packs/binary/src/standalone && /usr/bin/python3 -B -m unittest --quiet test_rig)

@@ -3,8 +3,7 @@
 # shellcheck source=.ci/lib.sh
 source "$(dirname "$0")/../lib.sh"
 
-# valgrind is for the stage `instructions`, which runs in the background and must not wait for apt.
-install_debian cmake gdb golang-go openjdk-17-jdk-headless python3-pytest valgrind
+install_debian cmake gdb golang-go openjdk-17-jdk-headless python3-pytest
 fetch_etcd
 build_debug
 build_release
