@@ -106,6 +106,9 @@ def copy_commit(source: Path, tree: Path) -> None:
     # An interrupted command may have left its lock.
     for lock in (tree / ".git").rglob("*.lock"):
         lock.unlink()
+    # Cargo cannot fetch from a shallow repository, which an earlier source may have left.
+    if (tree / ".git/shallow").exists():
+        git(tree, "fetch", "--quiet", "--no-tags", "--no-auto-gc", "--update-shallow", "--unshallow", str(source), "HEAD")
     # A release build watches the log of HEAD, which must not grow without a reason.
     if git(tree, "for-each-ref", "--format=%(objectname)", "refs/heads/main").strip() != commit:
         git(tree, "fetch", "--quiet", "--no-tags", "--no-auto-gc", "--update-shallow", str(source), "HEAD")

@@ -53,6 +53,15 @@ def overdue(record: dict[str, Pass], parts: list[str], releases: list[str]) -> l
     return [part for part in parts if part not in record or record[part].release not in releases[-2:]]
 
 
+def tested_commit(checkout: Path) -> str:
+    """Returns the commit, followed by `+` if any file but the record differs from it. Outside git, returns `-`."""
+    head = subprocess.run(["git", "rev-parse", "--short=8", "HEAD"], cwd=checkout, capture_output=True, text=True, check=False)
+    if head.returncode != 0:
+        return "-"
+    diff = subprocess.run(["git", "diff", "--quiet", "HEAD", "--", ".", f":!.ci/{RECORD.name}"], cwd=checkout, check=False)
+    return head.stdout.strip() + ("+" if diff.returncode != 0 else "")
+
+
 def main(arguments: list[str]) -> None:
     record = parse(RECORD.read_text())
     releases = (HERE / "fixtures/releases.txt").read_text().split()
@@ -66,8 +75,7 @@ def main(arguments: list[str]) -> None:
             if late := " ".join(overdue(record, parts, releases)):
                 sys.exit(f"error: these parts have not passed since the release {releases[-2]}. Run `.ci/run {late}`, and commit {RECORD.name}")
         case ["passed", part, cpu_seconds]:
-            commit = subprocess.check_output(["git", "rev-parse", "--short=8", "HEAD"], cwd=HERE, text=True).strip()
-            record[part] = Pass(f"{datetime.now(UTC):%Y-%m-%d %H:%M}", commit, releases[-1], cpu_seconds)
+            record[part] = Pass(f"{datetime.now(UTC):%Y-%m-%d %H:%M}", tested_commit(HERE.parent), releases[-1], cpu_seconds)
             RECORD.write_text(render({part: record[part] for part in parts if part in record}))
         case _:
             sys.exit(__doc__)

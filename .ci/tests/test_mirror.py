@@ -12,6 +12,7 @@ from pathlib import Path
 from unittest import mock
 
 import mirror
+from slow_record import tested_commit
 
 CI = Path(mirror.__file__).parent
 MANIFEST = '[package]\nname = "tiny"\nedition = "2021"\n[workspace]\n'
@@ -29,7 +30,8 @@ class Checkout(unittest.TestCase):
         self.commit({"Cargo.toml": MANIFEST, ".gitignore": "/target\n/ignored\n", "src/main.rs": MAIN, "src/value.rs": "pub const VALUE: u8 = 1;"})
 
     def git(self, *arguments):
-        return mirror.git(self.source, "-c", "user.name=test", "-c", "advice.detachedHead=false", "-c", "user.email=test@example.org", *arguments)
+        settings = ["user.name=test", "user.email=test@example.org", "advice.detachedHead=false", "init.defaultBranch=work"]
+        return mirror.git(self.source, *(word for setting in settings for word in ("-c", setting)), *arguments)
 
     def write(self, files, directory=None):
         for name, text in files.items():
@@ -42,6 +44,24 @@ class Checkout(unittest.TestCase):
 
     def sync(self, compiler="1"):
         mirror.mirror(self.source, self.cache, compiler)
+
+
+class Commits(Checkout):
+    def test_a_shallow_source_does_not_leave_the_mirror_shallow(self):
+        self.commit({"more": ""})
+        self.git("clone", "--quiet", "--depth", "1", self.source.as_uri(), str(self.top / "shallow"))
+        for _ in range(2):
+            mirror.mirror(self.top / "shallow", self.cache, "1")
+        self.sync()
+        self.assertEqual(mirror.git(self.tree, "rev-list", "--count", "HEAD").strip(), "2")
+
+    def test_the_record_marks_a_commit_whose_files_were_edited(self):
+        self.commit({".ci/slow-stages.tsv": ""})
+        commit = self.git("rev-parse", "--short=8", "HEAD").strip()
+        self.write({".ci/slow-stages.tsv": "a pass"})
+        self.assertEqual(tested_commit(self.source), commit)
+        self.write({"src/value.rs": ""})
+        self.assertEqual([tested_commit(self.source), tested_commit(self.top)], [f"{commit}+", "-"])
 
 
 class Builds(Checkout):
