@@ -33,9 +33,12 @@ fn a_spent_budget_allows_only_the_first_run() {
     let dir = tempfile::tempdir().unwrap();
     failing_plan(dir.path());
     for command in ["shrink", "explain", "keep"] {
-        let output = squall(dir.path(), &[command, "plan.yaml", "--budget", "1ms"]);
-        let shown = expect_exit(&output, 0).replace(['(', '\n'], " ");
-        assert!(shown.contains(" 1 run, "), "{shown}");
+        for budget in ["1ms", "1-unit"] {
+            _ = fs::remove_dir_all(dir.path().join("scenarios"));
+            let output = squall(dir.path(), &[command, "plan.yaml", "--budget", budget]);
+            let shown = expect_exit(&output, 0).replace(['(', '\n'], " ");
+            assert!(shown.contains(" 1 run, "), "{shown}");
+        }
     }
     assert!(!dir.path().join("small").exists());
 }

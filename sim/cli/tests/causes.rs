@@ -9,12 +9,12 @@ use std::fs;
 
 const SWEEP: &str = "sweep plans --jobs 1 --system system.yaml";
 
-const POWER_LOSS: &str = "{ id: cut, at: 500ms, disk: { lose-unsynced: { target: n1 } } }";
+pub const POWER_LOSS: &str = "{ id: cut, at: 500ms, disk: { lose-unsynced: { target: n1 } } }";
 const HARMLESS: &str = "{ id: nap, at: 200ms, pause: { target: n1, for: 10ms } }, \
     { id: skew, at: 300ms, clock: { jump: { target: n1, by: 1s } } }";
 
 /// Creates a plan for each name, which writes a key and then has these faults.
-fn project(plans: &[(&str, &str, &str)]) -> Project {
+pub fn project(plans: &[(&str, &str, &str)]) -> Project {
     let project = Project::with_program(include_str!("causes/store.c"));
     project.system("");
     fs::create_dir(project.path().join("plans")).unwrap();
@@ -58,7 +58,7 @@ fn bugs_with_one_fingerprint_are_told_apart_by_their_causes() {
     let [buffered, b, c] = &causes(&project, "reports")[..] else {
         panic!("each plan must have a record");
     };
-    // The run that took less CPU time is investigated, and the other repeats it.
+    // The run that did less work is investigated, and the other repeats it.
     let (name, unsynced, repeat) = match b["extent"] == "repeat" {
         true => ("c", c, b),
         false => ("b", b, c),
@@ -159,7 +159,7 @@ fn a_fault_that_waits_for_a_removed_one_does_not_end_the_experiments() {
 fn failures_are_reported_before_any_cause_and_a_resumed_sweep_finishes_those() {
     let project = project(&[("a", "k2", POWER_LOSS), ("b", "k2", POWER_LOSS)]);
     let sweep = |line: &str| text(&squall(project.path(), &Vec::from_iter(line.split(' '))).stderr);
-    // The recheck of the first run has taken more than this share.
+    // The search has not earned a run at this share.
     let progress = sweep(&format!("{SWEEP} --cause-share 1%"));
     let [saved, tested] =
         ["b seed 0: invalid", "testing its cause"].map(|it| progress.find(it).expect(&progress));

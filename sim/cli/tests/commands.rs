@@ -83,6 +83,7 @@ mod regressions;
 mod reports;
 #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
 mod requests;
+mod same_sweeps;
 mod scenario_input;
 mod score;
 mod setup;

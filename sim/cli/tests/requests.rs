@@ -4,7 +4,7 @@ use crate::empty_runs::Project;
 
 const RACE: &str = "FAIL  no-panic/request-race/post-accounts-deposits-";
 
-fn bank(except: &str) -> Project {
+pub fn bank(except: &str) -> Project {
     let project = Project::with_program("int main(void) {}");
     project.write("bank.py", include_str!("requests/bank.py"));
     project.write("test_bank.py", include_str!("requests/test_bank.py"));

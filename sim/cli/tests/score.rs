@@ -261,3 +261,65 @@ fn unsuitable_selections_are_rejected() {
         assert!(log.contains(message), "{args}: {log}");
     }
 }
+
+#[test]
+#[ignore = "slow; CI runs it"]
+fn a_search_that_wastes_half_of_its_seeds_is_worse_than_a_stored_one() {
+    let dir = project();
+    let rates = format!("--bug {EASY} --bases 2 --rates=40 --jobs 2");
+    let (json, _) = score(dir.path(), &format!("scenarios/b.yaml {rates} --json"), 0);
+    write(dir.path(), "whole.json", &json);
+    let whole: Value = serde_json::from_str(&json).unwrap();
+    assert_eq!(whole["score"]["summary"]["rate"]["detections"], 80);
+    assert_ne!(first_trial(&whole)["detection"]["seed"], 0);
+
+    let (table, _) = score(
+        dir.path(),
+        &format!("{rates} --against whole.json --strict"),
+        1,
+    );
+    assert!(
+        table.contains("Worse: the ratio of the rates is 0."),
+        "{table}"
+    );
+    let again =
+        format!("scenarios/b.yaml {rates} --seeds-from other --against whole.json --strict");
+    assert_eq!(
+        score_json(dir.path(), &again, 0)["comparison"]["conclusion"],
+        "not-shown"
+    );
+    let reverse = format!("scenarios/b.yaml {rates} --against scenarios");
+    assert_eq!(
+        score_json(dir.path(), &reverse, 0)["comparison"]["conclusion"],
+        "better"
+    );
+}
+
+#[test]
+fn an_unsuitable_stored_score_is_rejected_before_any_run() {
+    let dir = project();
+    let bugs = |rate| format!(r#"{{"rates":10,"score":{{"bugs":[{{"name":"other"{rate}}}]}}}}"#);
+    for (json, flag, message) in [
+        (
+            bugs(r#","rate":{"detections":1,"work":9}"#),
+            "--rates",
+            "none of the selected bugs",
+        ),
+        (bugs(""), "--rates", "missing field `rate`"),
+        (bugs(""), "", "needs --rates"),
+        (
+            r#"{"score":{}}"#.to_string(),
+            "--rates",
+            "not measured with --rates",
+        ),
+        (r#"{"score":"#.to_string(), "--rates", "line 1 column 9"),
+    ] {
+        write(dir.path(), "old.json", &json);
+        let (_, log) = score(
+            dir.path(),
+            &format!("--bug {EASY} {flag} --against old.json"),
+            2,
+        );
+        assert!(log.contains(message), "{log}");
+    }
+}

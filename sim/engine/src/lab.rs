@@ -13,3 +13,4 @@ pub(crate) mod further_runs;
 pub(crate) mod jobs;
 pub(crate) mod series;
 pub(crate) mod simulate;
+pub(crate) mod work;

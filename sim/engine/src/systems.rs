@@ -28,6 +28,8 @@ pub struct Systems {
     on_measured: OnceLock<fn(&str)>,
     pub(crate) on_probe_note: Option<fn(&str)>,
     pub(crate) limits: Limits,
+    /// The work that a command may do, besides the time that its options allow.
+    pub(crate) work_budget: Option<u64>,
     /// The function that takes the place of every job of an executor.
     #[cfg(test)]
     pub(crate) made_up: Option<Arc<MadeUpJobs>>,
@@ -43,6 +45,7 @@ impl Systems {
             on_measured: OnceLock::new(),
             on_probe_note: None,
             limits: Limits::default(),
+            work_budget: None,
             #[cfg(test)]
             made_up: None,
         }

@@ -85,6 +85,18 @@ impl Process {
         }
     }
 
+    /// Counts the work of reading or writing `len` bytes.
+    #[doc(hidden)]
+    #[inline]
+    pub fn count_transfer(&self, len: usize) {
+        let machine = self.machine();
+        let units = machine.progress.work.units_of_transfer(len as u64);
+        if units > 0 {
+            let is_node = machine.node_of(HostId(self.host)).is_some();
+            (machine.progress.work).add(units, is_node, || machine.elapsed());
+        }
+    }
+
     /// Describes a send to `ip`, unless it reaches no other host.
     pub fn send_call(&self, ip: IpAddr) -> Option<NodeCall> {
         let (machine, ip) = (self.machine(), ip.to_canonical());

@@ -56,6 +56,12 @@ impl Machine {
         _ = self.progress.work.observer.set(observer);
     }
 
+    /// Counts the work so far as that of the setup phase.
+    #[doc(hidden)]
+    pub fn end_work_of_setup(&self) {
+        self.progress.work.end_setup();
+    }
+
     /// Returns the factor by which `SQUALL_WATCHDOG` scales the limits. It is infinite if they are off.
     #[doc(hidden)]
     pub fn limit_factor(&self) -> f64 {

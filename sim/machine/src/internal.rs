@@ -11,5 +11,5 @@ pub use crate::{
     file_call_log::FileCallLog,
     net::{CutOff, CutOffKind, Interceptor, MessageSelector, RelayedWrite, SentMessage},
     pause::Pauses,
-    work::{Work, WorkObserver},
+    work::{RunWork, Work, WorkObserver, take_run_work},
 };

@@ -140,6 +140,7 @@ impl Machine {
             Err(abort) => (Ok(Duration::ZERO), Some(abort)),
         };
         PROGRAM_MEMORY.set(progress.child_memory());
+        progress.work.finish();
         let Some(abort) = abort else { return ended };
         let message = abort.to_string();
         abort::set_last(Some(abort));

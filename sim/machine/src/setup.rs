@@ -80,6 +80,7 @@ impl Machine {
     pub fn freeze(&self) {
         self.progress.is_frozen.store(true, Relaxed);
         self.progress.child_cpu.store(0, Relaxed);
+        self.progress.work.end_prefix();
     }
 
     /// Ends the run in a copy of the OS process, which has no caller to return to. Returns the CPU
@@ -88,6 +89,7 @@ impl Machine {
         self.power_off().await;
         self.assert_not_poisoned();
         let progress = &self.progress;
+        progress.work.finish();
         let cpu = Duration::from_nanos(progress.child_cpu.load(Relaxed));
         (progress.aborted().is_none()).then(|| (cpu, progress.child_memory()))
     }

@@ -1,13 +1,19 @@
 //! Counts the work of a run, in a way that does not depend on the computer.
 
 use squall_history::SimTime;
-use std::sync::{
-    OnceLock,
-    atomic::{AtomicU64, Ordering::Relaxed},
+use std::{
+    cell::Cell,
+    sync::{
+        OnceLock,
+        atomic::{AtomicU64, Ordering::Relaxed},
+    },
 };
 
 /// The number of task polls that cost about as much as one system call.
 pub(crate) const POLLS_PER_CALL: u64 = 16;
+
+/// The number of bytes whose transfer costs about as much as one system call.
+const BYTES_PER_CALL: u64 = 64 << 10;
 
 /// The work between two reports to the observer.
 const INTERVAL: u64 = 128;
@@ -23,6 +29,26 @@ pub struct Work {
     pub elapsed: SimTime,
 }
 
+/// The work of a finished run, in the order of its parts.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct RunWork {
+    /// The work of the setup phase.
+    pub setup: u64,
+    /// The further work up to the last time at which the OS process could be copied.
+    pub prefix: u64,
+    /// The work after that.
+    pub rest: u64,
+}
+
+thread_local! {
+    static FINISHED: Cell<RunWork> = Cell::default();
+}
+
+/// Takes the work of the runs that have ended on this thread, or that it has waited for.
+pub fn take_run_work() -> RunWork {
+    FINISHED.take()
+}
+
 /// Receives the work at regular intervals. It runs within a task's poll, and must not use the machine.
 pub type WorkObserver = Box<dyn Fn(Work) + Send + Sync>;
 
@@ -31,10 +57,45 @@ pub type WorkObserver = Box<dyn Fn(Work) + Send + Sync>;
 pub(crate) struct WorkCounter {
     total: AtomicU64,
     of_nodes: AtomicU64,
+    /// The transferred bytes that do not yet amount to a unit.
+    bytes: AtomicU64,
+    /// The total at the end of the setup phase.
+    after_setup: AtomicU64,
+    /// The total at the last time at which the OS process could be copied.
+    after_prefix: AtomicU64,
     pub(crate) observer: OnceLock<WorkObserver>,
 }
 
 impl WorkCounter {
+    /// Returns the units that a transfer of `len` bytes completes.
+    #[inline]
+    pub(crate) fn units_of_transfer(&self, len: u64) -> u64 {
+        let bytes = self.bytes.load(Relaxed) + len;
+        self.bytes.store(bytes % BYTES_PER_CALL, Relaxed);
+        bytes / BYTES_PER_CALL
+    }
+
+    pub(crate) fn end_setup(&self) {
+        self.after_setup.store(self.total.load(Relaxed), Relaxed);
+        self.end_prefix();
+    }
+
+    pub(crate) fn end_prefix(&self) {
+        self.after_prefix.store(self.total.load(Relaxed), Relaxed);
+    }
+
+    /// Adds the work so far to the result of [`take_run_work`].
+    pub(crate) fn finish(&self) {
+        let [setup, prefix, total] =
+            [&self.after_setup, &self.after_prefix, &self.total].map(|it| it.load(Relaxed));
+        let earlier = FINISHED.get();
+        FINISHED.set(RunWork {
+            setup: earlier.setup + setup,
+            prefix: earlier.prefix + prefix - setup,
+            rest: earlier.rest + total - prefix,
+        });
+    }
+
     #[inline]
     pub(crate) fn add(&self, amount: u64, is_node: bool, elapsed: impl FnOnce() -> SimTime) {
         let total = self.total.load(Relaxed) + amount;
@@ -50,5 +111,38 @@ impl WorkCounter {
                 elapsed: elapsed(),
             });
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn small_transfers_add_up_to_the_units_of_a_large_one() {
+        let (small, large) = (WorkCounter::default(), WorkCounter::default());
+        let units: u64 = (0..1_024).map(|_| small.units_of_transfer(1_024)).sum();
+        assert_eq!((units, large.units_of_transfer(1 << 20)), (16, 16));
+    }
+
+    #[test]
+    fn the_work_of_a_run_is_divided_at_its_setup_and_its_last_pause() {
+        let counter = WorkCounter::default();
+        let add = |amount| counter.add(amount, true, || SimTime(0));
+        add(1);
+        counter.end_setup();
+        for amount in [10, 20] {
+            add(amount);
+            counter.end_prefix();
+        }
+        add(400);
+        counter.finish();
+        let RunWork {
+            setup,
+            prefix,
+            rest,
+        } = take_run_work();
+        assert_eq!((setup, prefix, rest), (1, 30, 400));
+        assert_eq!(take_run_work(), RunWork::default());
     }
 }

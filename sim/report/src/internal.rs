@@ -16,7 +16,7 @@ pub use crate::{
     new_lines::LogTemplates,
     nightly::{FailureDetails, Marking, details_of, mark_line, system_of},
     plain::escape_for_log,
-    result::{FindingClass, RunFinding, RunResult},
+    result::{FindingClass, RunFinding, RunResult, WORK_PER_SECOND},
     sweep::SweepResults,
     symptoms::{Symptoms, symptoms_of},
     test_rows::{TestRow, TestVerdict},

@@ -244,6 +244,9 @@ pub struct RunResult {
     pub nodes: u32,
     pub sim_s: f64,
     pub cpu_s: f64,
+    /// The counted work of its first execution, or 0 if that is not known.
+    #[serde(default)]
+    pub work: u64,
     pub rss_mb: f64,
     pub ops: OpCounts,
     pub kinds: BTreeMap<String, OpCounts>,
@@ -254,6 +257,9 @@ pub struct RunResult {
     pub made: Option<Provenance>,
     pub kept: Option<String>,
 }
+
+/// The units of work that usually take a CPU-second on a 2 GHz processor.
+pub const WORK_PER_SECOND: u64 = 10_000;
 
 fn rounded(x: f64) -> f64 {
     (x * 1000.0).round() / 1000.0
@@ -287,6 +293,7 @@ impl RunResult {
             nodes: 0,
             sim_s: 0.0,
             cpu_s: 0.0,
+            work: 0,
             rss_mb: 0.0,
             ops: OpCounts::default(),
             kinds: BTreeMap::new(),
@@ -374,6 +381,14 @@ impl RunResult {
             leaderless_s: rounded(facts.leaderless_s),
             recovery: facts.recovery.clone(),
             ..result
+        }
+    }
+
+    /// Returns the work of the run. Without a count, as in an earlier release, its CPU time stands in.
+    pub fn cost(&self) -> u64 {
+        match self.work {
+            0 => (self.cpu_s * WORK_PER_SECOND as f64) as u64,
+            work => work,
         }
     }
 

@@ -51,8 +51,8 @@ pub struct Sweep {
     pub(crate) known: KnownFailures,
     /// The assertions of all runs.
     pub(crate) assertions: AssertionSummary,
-    /// The CPU-seconds that were spent on shrinking failures.
-    pub(crate) shrinking_cpu_s: f64,
+    /// The CPU-seconds that belong to no record, such as those of shrinking and of interrupted runs.
+    pub(crate) other_cpu_s: f64,
     /// The lines that the runs have reached, if they were measured.
     pub(crate) lines: Option<Lines>,
     /// The reason why the sweep stopped early, if it did.
@@ -94,7 +94,7 @@ pub struct FailureGroup<'s> {
     pub scenarios: BTreeSet<&'s str>,
     /// The number of failed runs.
     pub count: u64,
-    /// The failed run that used the least CPU time, among the saved ones if there are any.
+    /// The failed run that did the least work, among the saved ones if there are any.
     pub cheapest: &'s Record,
 }
 
@@ -139,11 +139,18 @@ pub trait SweepResults {
 
     /// Sets the result of [`SweepResults::lines`].
     fn set_lines(&mut self, lines: Lines);
+
+    /// Adds CPU-seconds that belong to no record to the sweep's total cost.
+    fn add_other_cost(&mut self, cpu_s: f64);
 }
 
 impl SweepResults for Sweep {
     fn amend(&mut self, scenario: &str, seed: &str, change: &dyn Fn(&mut RunResult)) {
         slot(&mut self.tallies, scenario).amend(&Seed::of(seed), change);
+    }
+
+    fn add_other_cost(&mut self, cpu_s: f64) {
+        self.other_cpu_s += cpu_s;
     }
 
     fn lines(&self) -> Option<&Lines> {
@@ -213,7 +220,7 @@ impl Sweep {
 
     /// Adds the CPU-seconds of shrinking failures to the sweep's total cost.
     pub fn add_shrinking_cost(&mut self, cpu_s: f64) {
-        self.shrinking_cpu_s += cpu_s;
+        self.add_other_cost(cpu_s);
     }
 
     /// Returns the failures that do not fail this sweep.
@@ -483,8 +490,9 @@ impl Sweep {
 
     /// Returns the failures grouped by fingerprint, the most frequent first.
     pub fn groups(&self) -> Vec<FailureGroup<'_>> {
-        let (mut groups, cost) = (BTreeMap::new(), |it: &Record| (it.kept.is_none(), it.cpu_s));
-        for FullRun { result, record } in self.failed_runs() {
+        let (mut groups, mut runs) = (BTreeMap::new(), Vec::from_iter(self.failed_runs()));
+        runs.dyn_sort_by_key(|it| (it.result.kept.is_none(), it.result.cost()));
+        for FullRun { result, record } in runs {
             let group = groups.entry(result.group()).or_insert(FailureGroup {
                 fingerprint: result.group().to_string(),
                 scenarios: BTreeSet::new(),
@@ -493,9 +501,6 @@ impl Sweep {
             });
             group.scenarios.insert(&record.scenario);
             group.count += 1;
-            if cost(record) < cost(group.cheapest) {
-                group.cheapest = record;
-            }
         }
         let mut groups = Vec::from_iter(groups.into_values());
         groups.dyn_sort_by_key(|group| std::cmp::Reverse(group.count));

@@ -23,6 +23,7 @@ pub(crate) struct RunSummary {
     /// True if the run tested nothing, and is not the run of a canary.
     pub(crate) is_empty: bool,
     pub(crate) cpu_ms: u32,
+    work: u64,
     digest: Box<str>,
     pub(crate) saved_dir: Option<Box<str>>,
 }
@@ -380,6 +381,7 @@ impl ScenarioTally {
             is_empty: self.count_evidence(&record),
             is_known: !matches.is_empty(),
             cpu_ms: thousandths(record.cpu_s) as u32,
+            work: record.work,
             digest: record.digest.as_str().into(),
             saved_dir: record.kept.as_deref().map(Into::into),
         };
@@ -448,6 +450,10 @@ impl ScenarioTally {
 
     pub(crate) fn count(&self, ending: RunStatus) -> usize {
         self.runs.values().filter(|it| it.verdict == ending).count()
+    }
+
+    pub(crate) fn work(&self) -> u64 {
+        self.runs.values().map(|run| run.work).sum()
     }
 
     pub(crate) fn cpu_s(&self) -> f64 {

@@ -5,12 +5,13 @@ use crate::seed_range;
 use clap::{Arg, value_parser};
 use squall_engine::{
     Error, Exit,
+    internal::executor::Allowance,
     known::KnownSources,
     sweep::{Shard, SweepOptions, seed_from_text},
 };
-use squall_input::{internal::atomic, units};
+use squall_input::internal::atomic;
 use squall_report::{Format, Sweep};
-use std::{ffi::OsString, fs, ops::Range, path::PathBuf, time::Duration};
+use std::{ffi::OsString, fs, ops::Range, path::PathBuf};
 
 /// Returns a function for `mut_arg` that states an option's default in its help.
 pub(crate) fn default(value: &'static str) -> impl FnOnce(Arg) -> Arg {
@@ -83,9 +84,10 @@ pub(crate) struct Search {
     /// Stop after this many failures, not counting known ones
     #[arg(long, value_name = "COUNT", value_parser = value_parser!(u64).range(1..))]
     pub(crate) max_fail: Option<u64>,
-    /// Start no new runs after this much time, such as 30m
-    #[arg(long, alias = "time-budget", value_name = "TIME", value_parser = units::time_limit)]
-    budget: Option<Duration>,
+    /// Start no new runs after this much time, such as 30m. A sweep also accepts an amount of work,
+    /// such as 2M-units, which gives the same result on any computer
+    #[arg(long, alias = "time-budget", value_name = "TIME", value_parser = crate::budget::parse_limit)]
+    budget: Option<Allowance>,
     /// Split the seeds into N parts and run only part I, such as 1/4. `auto` reads I and N from
     /// Slurm, Kubernetes, GitLab, or SQUALL_SHARD_INDEX and SQUALL_SHARDS
     #[arg(long, value_name = "I/N")]
@@ -95,22 +97,26 @@ pub(crate) struct Search {
     #[arg(long, value_name = "PERCENT", value_parser = parse_percent)]
     #[arg(num_args = 0..=1, default_missing_value = "100%")]
     recheck: Option<u64>,
-    /// The share of the CPU time so far that experiments may use to find the causes of failures.
-    /// Without --budget, each of the first five symptoms then gets up to a CPU-minute after the
+    /// The share of the work so far that experiments may use to find the causes of failures.
+    /// Without --budget, each of the first five symptoms then gets up to 600k units, or about a CPU-minute, after the
     /// search [default: 25%]
     #[arg(long, value_name = "PERCENT", value_parser = parse_percent)]
     pub(crate) cause_share: Option<u64>,
-    /// For each bug, shrink the failing run that used the least CPU time
+    /// For each bug, shrink the failing run that did the least work
     #[arg(long)]
     shrink: bool,
 }
 
 impl Search {
+    pub(crate) fn work_budget(&self) -> Option<u64> {
+        self.budget?.work
+    }
+
     pub(crate) fn options(&self) -> SweepOptions {
         SweepOptions {
             jobs: self.jobs,
             max_fail: self.max_fail,
-            time_budget: self.budget,
+            time_budget: self.budget.filter(|it| it.work.is_none()).map(|it| it.time),
             recheck_percent: self.recheck,
             shrink: self.shrink,
             ..SweepOptions::default()

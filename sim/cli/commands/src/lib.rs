@@ -8,6 +8,7 @@ mod streams;
 
 #[cfg(feature = "binary")]
 mod archive;
+mod budget;
 mod command_line;
 mod commands;
 mod defaults;

@@ -27,9 +27,9 @@ use squall_run::{Destination, RunOptions, TraceEvent, internal::Traffic};
 use squall_scenario::Plan;
 use std::{fs, io, path::Path};
 
-/// The CPU time, in seconds, above which a run is not simulated a second time to trace its
-/// messages. A system with several roles is exempt, because its story needs them.
-const MAX_RETRACE_CPU_S: f64 = 10.0;
+/// The work above which a run is not simulated a second time to trace its messages. A system with
+/// several roles is exempt, because its story needs them.
+const MAX_RETRACE_WORK: u64 = 100_000;
 
 /// The time by which an entry may move in the second simulation. A program that lists the project's
 /// directory takes slightly longer once the reports' directory exists.
@@ -323,8 +323,11 @@ fn with_trace(
     let Some(window) = window.filter(|_| report.told.is_empty()) else {
         return (report, None);
     };
-    let is_affordable = !stop::was_requested()
-        && (report.cpu_s <= MAX_RETRACE_CPU_S || (!failing.is_empty() && has_time_for_rerun()));
+    // A caller of the library may have made the run without this recording.
+    let estimate = (report.cpu_s * squall_report::internal::WORK_PER_SECOND as f64) as u64;
+    let is_cheap = *recording.work.get().unwrap_or(&estimate) <= MAX_RETRACE_WORK;
+    let is_affordable =
+        !stop::was_requested() && (is_cheap || (!failing.is_empty() && has_time_for_rerun()));
     let recorded = recording.traffic_in(window).cloned().map(Ok);
     match recorded.or_else(|| is_affordable.then(|| retrace(plan, checked, window))) {
         Some(Ok(traffic)) => failing.add_messages(traffic, history, summary, &mut report, details),

@@ -38,7 +38,7 @@ pub(crate) use reruns::TrialJob;
 
 use crate::{
     Error, Systems,
-    lab::{change::Change, executor::clones::Checkpoints, further_runs},
+    lab::{change::Change, executor::clones::Checkpoints, further_runs, work},
 };
 use facts::Facts;
 use inquiry::{Inquiry, TestRuling};
@@ -91,19 +91,18 @@ pub(crate) fn decide(
         let periods = facts
             .undecided()
             .map(|execution| pause_period(execution, &facts.frozen));
-        let before = systems.clones().last_boot().div_duration_f64(run.cpu) as u32;
         simulator.checkpoints = Some(Checkpoints::new(
             plan,
             change,
             pack,
             periods.collect(),
-            before,
+            work::runs_per_boot(),
         ));
     }
     let mut reruns = TrialReruns::new(&mut simulator);
     let notices = conclusions(&mut reruns, &facts)?;
     let series = reruns.series;
-    run.cpu += Duration::from_secs_f64(series.cpu_s);
+    run.cpu += Duration::from_secs_f64(series.cost.cpu_s);
     if let Some(checkpoints) = &mut simulator.checkpoints {
         run.cpu += checkpoints.stop();
     }

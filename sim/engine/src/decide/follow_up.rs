@@ -12,6 +12,7 @@ use crate::{
         change::Change,
         executor::{Job, stop},
         further_runs::{append, malformed},
+        work,
     },
 };
 use squall_history::{Incident, IncidentKind, NodeId, Party, internal::Notice};
@@ -72,7 +73,8 @@ pub(crate) fn follow_up(
 pub fn serve(request: &str, systems: &Systems) -> Result<String, Error> {
     fn execute<J: Job>(job: &str, plan: &Plan, systems: &Systems) -> Result<String, Error> {
         let job: J = serde_json::from_str(job).map_err(malformed)?;
-        serde_json::to_string(&job.execute(plan, systems)?).map_err(malformed)
+        let (output, spent) = work::metered(|| job.execute(plan, systems));
+        serde_json::to_string(&(output?, spent)).map_err(malformed)
     }
     let (name, job, plan): (String, String, String) =
         serde_json::from_str(request).map_err(malformed)?;

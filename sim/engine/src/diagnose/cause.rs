@@ -8,6 +8,7 @@
 
 mod allowance;
 mod bench;
+mod bill;
 mod faults;
 mod files;
 mod jobs;
@@ -23,7 +24,8 @@ pub(crate) mod tests;
 mod window;
 mod work;
 
-pub(crate) use allowance::{Stage, TimeBudget};
+pub(crate) use allowance::{Stage, SweepBudget};
+pub(crate) use bill::Bill;
 pub(crate) use jobs::{ObserveJob, OutputJob, SaveCauseJob};
 pub(crate) use ledger::{CauseOptions, CauseProgress, Ledger};
 pub(crate) use work::may_vary;

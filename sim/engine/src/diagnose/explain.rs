@@ -158,7 +158,7 @@ pub fn explain(
     cancel: &AtomicBool,
     on_event: &(dyn Fn(ExplainEvent<'_>) + Sync),
 ) -> Result<Explanation, Error> {
-    let budget = Budget::start(options.budget, cancel);
+    let budget = Budget::start(options.budget, cancel).with_work(systems.work_budget);
     let input = RunInput::open(path)?;
     let path = smallest_plan_path(&input.path)?;
     let mut name = input.display_name(&path);
@@ -244,7 +244,7 @@ pub fn explain(
         damage,
         runs: runner.lab.runs,
         cpu_s: budget.used_s(),
-        budget_spent: budget.used_s() >= budget.limit_s,
+        budget_spent: budget.used_share() >= 1.0,
         cancelled: budget.is_cancelled(),
         cause,
         plan_name: name,

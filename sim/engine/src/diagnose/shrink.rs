@@ -180,7 +180,7 @@ pub fn shrink(
     cancel: &AtomicBool,
     on_progress: &(dyn Fn(ShrinkProgress) + Sync),
 ) -> Result<ShrinkReport, Error> {
-    let budget = Budget::start(options.budget, cancel);
+    let budget = Budget::start(options.budget, cancel).with_work(systems.work_budget);
     if !bundle::is_archive(path) {
         return shrink_within(path, options, systems, budget, on_progress);
     }

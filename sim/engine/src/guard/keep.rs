@@ -74,6 +74,9 @@ pub struct MeasureOptions {
     /// If true, the given plan is kept with its fixed times, even if a similar one fails under
     /// more timings.
     pub exact: bool,
+    /// The work that those attempts may do in each sweep.
+    #[doc(hidden)]
+    pub max_work: Option<u64>,
 }
 
 impl Default for MeasureOptions {
@@ -83,6 +86,7 @@ impl Default for MeasureOptions {
             max_cost: Duration::from_secs(60),
             jobs: 2,
             exact: false,
+            max_work: None,
         }
     }
 }
@@ -121,7 +125,7 @@ pub fn keep_measured(
     cancel: &AtomicBool,
     on_progress: &(dyn Fn(AttemptProgress) + Sync),
 ) -> Result<KeepReport, Error> {
-    let budget = Budget::start(limits.budget, cancel);
+    let budget = Budget::start(limits.budget, cancel).with_work(systems.work_budget);
     let opened = RunInput::open(path)?;
     let file = smallest_plan_path(&opened.path)?;
     let (plan, source) = (load_plan(&file, systems)?, input::read(&file)?);
@@ -250,8 +254,12 @@ pub fn keep_measured(
     );
     let runs: Vec<&RunResult> = kept.sample.results.iter().chain(own_run).collect();
     let attempt_cpu_s = runs.iter().map(|run| run.cpu_s).sum::<f64>() / runs.len() as f64;
+    let attempt_work = runs.iter().map(|run| run.cost()).sum::<u64>() / runs.len().max(1) as u64;
     let (failing, others): (Vec<_>, Vec<_>) = runs.into_iter().partition(|run| target.is_in(run));
-    let affordable = (limits.max_cost.as_secs_f64() / attempt_cpu_s) as u64;
+    let by_work = limits
+        .max_work
+        .map_or(u64::MAX, |it| it / attempt_work.max(1));
+    let affordable = by_work.min((limits.max_cost.as_secs_f64() / attempt_cpu_s) as u64);
     let mut regression = settings(kept, &target, &failing, affordable);
     let place = cause
         .iter()

@@ -266,6 +266,7 @@ pub(crate) fn sweep_attempts(
         }
     }
     let mut cpu_s: f64 = results.iter().map(|result| result.cpu_s).sum();
+    let mut work: u64 = results.iter().map(|result| result.work).sum();
     let varied = variations(plan, regression).filter(|_| !results.iter().any(is_decisive));
     for (target, index) in varied
         .iter()
@@ -274,7 +275,7 @@ pub(crate) fn sweep_attempts(
         let Some(mut result) = attempt(nearby::FIRST + index)? else {
             return Ok(None);
         };
-        cpu_s += result.cpu_s;
+        (cpu_s, work) = (cpu_s + result.cpu_s, work + result.work);
         if target.is_in(&result) {
             let about = describe_attempt(plan, regression, nearby::FIRST + index);
             let note = result.notes.entry("harness".to_string());
@@ -292,7 +293,7 @@ pub(crate) fn sweep_attempts(
     made.iter_mut()
         .for_each(|it| it.took_s = unix_ms().saturating_sub(it.at) as f64 / 1e3);
     let mut result = combine(plan, regression, results, known);
-    (result.made, result.cpu_s) = (made, round_cpu_s(cpu_s));
+    (result.made, result.cpu_s, result.work) = (made, round_cpu_s(cpu_s), work);
     Ok(Some(result))
 }
 

@@ -243,7 +243,7 @@ pub fn verify(
     cancel: &AtomicBool,
     on_progress: &(dyn Fn(AttemptProgress) + Sync),
 ) -> Result<Verification, Error> {
-    let budget = Budget::start(options.budget, cancel);
+    let budget = Budget::start(options.budget, cancel).with_work(systems.work_budget);
     let limit = match options.is_budget_flexible {
         true => budget.share(OVERRUN_MAX),
         false => budget,
@@ -307,7 +307,7 @@ pub fn verify(
         };
         let is_decided = survived >= enough || evidence.has_failure;
         (results.len() as u64 >= count && is_decided)
-            || evidence.suffices(options, budget.used_s() / budget.limit_s)
+            || evidence.suffices(options, budget.used_share())
     })?;
 
     let (excused, failed): (Vec<_>, Vec<_>) = (0..)

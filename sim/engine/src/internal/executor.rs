@@ -2,7 +2,10 @@
 
 pub use crate::{
     artifacts::writer::save_unfinished,
-    lab::executor::limits::{Limits, Watchdog},
+    lab::{
+        budget::Allowance,
+        executor::limits::{Limits, Watchdog},
+    },
     run::{seeds::SeedSearch, single::run_within_limits},
     search::{
         sweep::{
@@ -25,6 +28,13 @@ use crate::Systems;
 pub fn with_limits(systems: &Systems, limits: Limits) -> Systems {
     let mut systems = systems.clone();
     systems.limits = limits;
+    systems
+}
+
+/// Returns `systems` with the limit on work of `allowance`, for `shrink`, `explain`, `keep` and `verify`.
+pub fn with_work_budget(systems: &Systems, allowance: Allowance) -> Systems {
+    let mut systems = systems.clone();
+    systems.work_budget = allowance.work;
     systems
 }
 

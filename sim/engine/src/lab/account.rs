@@ -1,6 +1,7 @@
-//! The CPU time of a sweep, by its purpose.
+//! The cost of a sweep, by its purpose.
 
-use std::fmt;
+use super::work::Cost;
+use std::{fmt, ops::AddAssign};
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Purpose {
@@ -8,39 +9,57 @@ pub(crate) enum Purpose {
     Search,
     Calibration,
     Regressions,
-    /// The executions that save a failure, test whether it is known, or check determinism.
+    /// The executions that check determinism.
     Rechecks,
+    /// The executions that save a failure, or test whether it is known.
+    Confirmations,
     Causes,
 }
 
 /// The name of each [`Purpose`], in the order of the variants.
-const NAMES: [&str; 5] = ["search", "calibration", "regressions", "rechecks", "causes"];
+const NAMES: [&str; 6] = [
+    "search",
+    "calibration",
+    "regressions",
+    "rechecks",
+    "confirmations",
+    "causes",
+];
 
-/// CPU-seconds for each purpose. It displays as `80 CPU-s: 75% search, 25% causes`.
+/// The cost of each purpose. It displays as `80 CPU-s: 75% search, 25% causes`.
 #[derive(Clone, Copy, Debug, Default)]
-pub(crate) struct Account([f64; NAMES.len()]);
+pub(crate) struct Account([Cost; NAMES.len()]);
 
 impl Account {
-    pub(crate) fn charge(&mut self, purpose: Purpose, cpu_s: f64) {
-        self.0[purpose as usize] += cpu_s;
+    pub(crate) fn charge(&mut self, purpose: Purpose, cost: Cost) {
+        self.0[purpose as usize] += cost;
     }
 
-    pub(crate) fn of(&self, purpose: Purpose) -> f64 {
+    pub(crate) fn of(&self, purpose: Purpose) -> Cost {
         self.0[purpose as usize]
     }
 
-    pub(crate) fn total_s(&self) -> f64 {
-        self.0.iter().sum()
+    pub(crate) fn total(&self) -> Cost {
+        self.0.iter().fold(Cost::default(), |sum, it| sum + *it)
+    }
+}
+
+impl AddAssign for Account {
+    fn add_assign(&mut self, other: Account) {
+        for (own, cost) in self.0.iter_mut().zip(other.0) {
+            *own += cost;
+        }
     }
 }
 
 impl fmt::Display for Account {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{:.0} CPU-s", self.total_s())?;
+        let total_s = self.total().cpu_s;
+        write!(f, "{total_s:.0} CPU-s")?;
         let shares = self
             .0
             .iter()
-            .map(|it| 100.0 * it / self.total_s())
+            .map(|it| 100.0 * it.cpu_s / total_s)
             .zip(NAMES);
         for (index, (percent, name)) in shares.filter(|it| it.0 >= 1.0).enumerate() {
             write!(
@@ -59,10 +78,10 @@ mod tests {
 
     #[test]
     fn only_the_purposes_that_took_time_are_shown() {
-        let mut account = Account::default();
+        let (mut account, cost) = (Account::default(), |cpu_s| Cost { cpu_s, work: 0 });
         assert_eq!(account.to_string(), "0 CPU-s");
-        account.charge(Purpose::Causes, 20.0);
-        account.charge(Purpose::Search, 60.0);
+        account.charge(Purpose::Causes, cost(20.0));
+        account.charge(Purpose::Search, cost(60.0));
         assert_eq!(account.to_string(), "80 CPU-s: 75% search, 25% causes");
     }
 }

@@ -1,10 +1,12 @@
-//! Measures and limits the CPU time of a command.
+//! Measures and limits the CPU time and the [work](super::work) of a command.
 //!
 //! The time comes from the kernel's totals for this process and its children, as `time` reports it.
 //! It therefore includes planning, saving, worker processes and supervised programs.
 
+use super::work;
 use crate::clock::unix_ms;
 use squall_machine::internal::platform;
+use squall_report::internal::WORK_PER_SECOND;
 use std::{
     sync::atomic::{AtomicBool, AtomicI64, AtomicU64, Ordering},
     time::Duration,
@@ -43,11 +45,46 @@ pub(crate) fn round_cpu_s(cpu_s: f64) -> f64 {
     (cpu_s * 1e3).round() / 1e3
 }
 
-/// A limit on CPU time, counted from the budget's creation, and the flag that ends the work early.
+/// The value of a `--budget`.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct Allowance {
+    /// The limit on time.
+    pub time: Duration,
+    /// The limit in units of work, if there is one.
+    pub work: Option<u64>,
+}
+
+impl Allowance {
+    /// Returns a limit on time alone.
+    pub fn of_time(time: Duration) -> Allowance {
+        Allowance { time, work: None }
+    }
+
+    /// Returns a limit on work alone.
+    pub fn of_work(units: u64) -> Allowance {
+        Allowance {
+            time: Duration::MAX,
+            work: Some(units),
+        }
+    }
+
+    /// Returns a default allowance: the work that usually takes `time`, with a safety net.
+    pub fn usual(time: Duration) -> Allowance {
+        Allowance {
+            time: time * work::SAFETY_FACTOR,
+            work: Some(time.as_secs() * WORK_PER_SECOND),
+        }
+    }
+}
+
+/// A limit on CPU time and on work, counted from the budget's creation, and the flag that ends the work early.
 #[derive(Clone, Copy)]
 pub(crate) struct Budget<'a> {
     start_s: f64,
-    pub(crate) limit_s: f64,
+    limit_s: f64,
+    start_work: u64,
+    work_limit: Option<f64>,
     /// A wall-clock time at which the budget is also spent, in milliseconds since the Unix epoch.
     deadline: Option<u64>,
     pub(crate) cancel: &'a AtomicBool,
@@ -58,9 +95,16 @@ impl<'a> Budget<'a> {
         Budget {
             start_s: process_cpu_s(),
             limit_s: limit.as_secs_f64(),
+            start_work: work::of_process(),
+            work_limit: None,
             deadline: None,
             cancel,
         }
+    }
+
+    pub(crate) fn with_work(self, units: Option<u64>) -> Budget<'a> {
+        let work_limit = units.map(|it| it as f64);
+        Budget { work_limit, ..self }
     }
 
     pub(crate) fn with_deadline(self, deadline: Option<u64>) -> Budget<'a> {
@@ -73,6 +117,7 @@ impl<'a> Budget<'a> {
         let earlier = |end: u64| now + (end.saturating_sub(now) as f64 * fraction) as u64;
         Budget {
             limit_s: self.limit_s * fraction,
+            work_limit: self.work_limit.map(|it| it * fraction),
             deadline: self.deadline.map(earlier),
             ..self
         }
@@ -82,6 +127,31 @@ impl<'a> Budget<'a> {
         process_cpu_s() - self.start_s
     }
 
+    fn used_work(&self) -> f64 {
+        (work::of_process() - self.start_work) as f64
+    }
+
+    /// Returns the fraction that has been used. With a limit on work, time counts only once it has
+    /// run out.
+    pub(crate) fn used_share(&self) -> f64 {
+        let share = |used: f64, limit: f64| if limit > 0.0 { used / limit } else { 1.0 };
+        let of_time = share(self.used_s(), self.limit_s);
+        match self.work_limit {
+            Some(limit) if of_time < 1.0 => share(self.used_work(), limit),
+            _ => of_time,
+        }
+    }
+
+    /// Returns the CPU-seconds that the whole budget is expected to take.
+    pub(crate) fn expected_s(&self) -> f64 {
+        let per_unit_s = match self.used_work() {
+            0.0 => 1.0 / WORK_PER_SECOND as f64,
+            used => self.used_s() / used,
+        };
+        let of_work = self.work_limit.map_or(f64::INFINITY, |it| it * per_unit_s);
+        self.limit_s.min(of_work)
+    }
+
     pub(crate) fn is_cancelled(&self) -> bool {
         self.cancel.load(Ordering::Relaxed)
     }
@@ -89,7 +159,7 @@ impl<'a> Budget<'a> {
     /// Returns true if no further run may start.
     pub(crate) fn is_spent(&self) -> bool {
         self.is_cancelled()
-            || self.used_s() >= self.limit_s
+            || self.used_share() >= 1.0
             || self.deadline.is_some_and(|deadline| unix_ms() >= deadline)
     }
 }

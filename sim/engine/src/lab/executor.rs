@@ -19,7 +19,10 @@ pub(crate) use pool::{Ended, Pool};
 pub(crate) use protocol::Task;
 pub(crate) use serve::{Handler, has_time_for_rerun, job_cpu_s};
 
-use crate::{Error, Systems, lab::budget::Budget};
+use crate::{
+    Error, Systems,
+    lab::{budget::Budget, work},
+};
 use protocol::Terms;
 use serde::{Deserialize, Serialize, de::DeserializeOwned};
 use squall_report::RunStatus;
@@ -35,7 +38,7 @@ use std::{
     },
     time::Duration,
 };
-use worker::{Worker, WorkerOptions};
+use worker::{OnLongRun, Worker, WorkerOptions};
 
 /// The interval at which a run in this process checks for cancellation.
 const CANCEL_INTERVAL: Duration = Duration::from_millis(4);
@@ -126,6 +129,7 @@ impl<'a> Executor<'a> {
                     .is_some_and(|it| it.setup_wait.is_some() && it.test_stall.is_none()),
                 cancel,
                 lines_dir: None,
+                on_long_run: None,
             },
             idle: Mutex::default(),
             can_fork: AtomicBool::new(true),
@@ -210,7 +214,7 @@ impl<'a> Executor<'a> {
 
     /// Like [`Executor::run`], for a task that finds its own plan.
     pub(crate) fn call<T: Task>(&self, task: T, isolation: Isolation) -> Result<T::Output, Error> {
-        self.call_within(task, isolation, None)
+        self.call_within(task, isolation, None, None)
     }
 
     /// Like [`Executor::call`], but a `cutoff` replaces the worker's limit on wall-clock time. The task
@@ -220,9 +224,11 @@ impl<'a> Executor<'a> {
         task: T,
         isolation: Isolation,
         cutoff: Option<(Duration, bool)>,
+        on_long_run: Option<OnLongRun<'_>>,
     ) -> Result<T::Output, Error> {
         let (Isolation::Pooled { may_share } | Isolation::Fresh { may_share }) = isolation;
         let (clones, mut options) = (self.systems.clones(), self.options);
+        options.on_long_run = on_long_run;
         let time_limit = options.limits.wall_time;
         if let Some((limit, ignores_load)) = cutoff {
             (options.limits.wall_time, options.limits.ignores_load) = (Some(limit), ignores_load);
@@ -307,17 +313,20 @@ impl<'a> Executor<'a> {
     }
 }
 
-/// Runs `work` on a new thread, and waits for its result. If `cancel` is set first, the thread is
+/// Runs `task` on a new thread, and waits for its result. If `cancel` is set first, the thread is
 /// left to finish by itself.
 pub(crate) fn on_thread<T: Send + 'static>(
-    work: impl FnOnce() -> Result<T, Error> + Send + 'static,
+    task: impl FnOnce() -> Result<T, Error> + Send + 'static,
     cancel: &AtomicBool,
 ) -> Result<T, Error> {
     let (sender, receiver) = mpsc::channel();
-    std::thread::spawn(move || _ = sender.send(work()));
+    std::thread::spawn(move || _ = sender.send(work::metered(task)));
     while !cancel.load(Ordering::Relaxed) {
         match receiver.recv_timeout(CANCEL_INTERVAL) {
-            Ok(result) => return result,
+            Ok((result, spent)) => {
+                work::adopt(spent);
+                return result;
+            }
             Err(RecvTimeoutError::Timeout) => {}
             Err(RecvTimeoutError::Disconnected) => return Err(Error::harness("a run panicked")),
         }

@@ -1,6 +1,9 @@
 //! Starts the further runs that the verdict on a run needs, and adds their results to its history.
 
-use crate::{Error, Systems, lab::executor::Job};
+use crate::{
+    Error, Systems,
+    lab::{executor::Job, work},
+};
 use squall_history::{
     Entry,
     internal::{Notice, assertions},
@@ -25,6 +28,7 @@ pub(crate) fn malformed(error: serde_json::Error) -> Error {
 
 /// Executes `job` in this process if the system allows that, and otherwise in a new one. The request
 /// of a [`Launcher`] is a JSON array of the job's name, the job in JSON and the plan in YAML.
+/// The response is one of the output and the work.
 pub(crate) fn launch<J: Job>(job: J, plan: &Plan, systems: &Systems) -> Result<J::Output, Error> {
     if systems.get(&plan.system)?.may_share_process() {
         return job.execute(plan, systems);
@@ -34,7 +38,10 @@ pub(crate) fn launch<J: Job>(job: J, plan: &Plan, systems: &Systems) -> Result<J
     };
     let job = serde_json::to_string(&job).map_err(malformed)?;
     let request = serde_json::to_string(&(J::NAME, job, plan.to_yaml_text())).map_err(malformed)?;
-    serde_json::from_str(&launcher(request).map_err(Error::harness)?).map_err(malformed)
+    let response = launcher(request).map_err(Error::harness)?;
+    let (output, spent) = serde_json::from_str(&response).map_err(malformed)?;
+    work::charge(spent);
+    Ok(output)
 }
 
 /// Adds `notices` to the history of a finished run. The summary of the assertions and the end of the

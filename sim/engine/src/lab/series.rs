@@ -3,6 +3,7 @@
 //! No experiment runs twice. A procedure that ran out of budget can therefore start again later, and
 //! reaches the same point without a run.
 
+use super::work::{self, Cost};
 use crate::Error;
 use std::sync::Arc;
 
@@ -22,7 +23,7 @@ pub(crate) enum Halt {
 /// The result `V` of each change `K`.
 pub(crate) struct Series<K, V> {
     done: Vec<(K, Option<Arc<V>>)>,
-    pub(crate) cpu_s: f64,
+    pub(crate) cost: Cost,
     /// The first error, which the owner must report.
     pub(crate) error: Option<Error>,
 }
@@ -31,7 +32,7 @@ impl<K, V> Default for Series<K, V> {
     fn default() -> Self {
         Series {
             done: Vec::new(),
-            cpu_s: 0.0,
+            cost: Cost::default(),
             error: None,
         }
     }
@@ -51,17 +52,22 @@ impl<K: PartialEq, V> Series<K, V> {
         } else if self.done.len() >= RUNS_MAX || !may_start() {
             return Err(Halt::Exhausted);
         }
-        let result = self.count(execute()).map(Arc::new);
+        let result = self.count(execute).map(Arc::new);
         if !matches!(result, Err(Halt::Interrupted)) {
             self.done.push((change, result.clone().ok()));
         }
         result
     }
 
-    /// Notes the cost or the error of a run.
-    pub(crate) fn count<T>(&mut self, result: Result<(T, f64), Error>) -> Result<T, Halt> {
+    /// Executes a run, and notes its cost or its error.
+    pub(crate) fn count<T>(
+        &mut self,
+        execute: impl FnOnce() -> Result<(T, f64), Error>,
+    ) -> Result<T, Halt> {
+        let (result, spent) = work::metered(execute);
+        self.cost.work += spent.own;
         if let Ok((_, cpu_s)) | Err(Error::Unfinished { cpu_s, .. }) = &result {
-            self.cpu_s += cpu_s;
+            self.cost.cpu_s += cpu_s;
         }
         match result {
             Ok((value, _)) => Ok(value),
@@ -99,7 +105,7 @@ mod tests {
             let found = series.run(change, || may_start, || result.map(|it| (it, 1.5)));
             assert_eq!(found.map(|it| *it), expected);
         }
-        assert_eq!(series.cpu_s, 1.5);
+        assert_eq!(series.cost.cpu_s, 1.5);
         assert!(series.error.unwrap().to_string().contains("first"));
     }
 }

@@ -1,6 +1,6 @@
 //! Simulates a plan in this process, from the latest state that it shares with an earlier run.
 
-use super::change::Change;
+use super::{change::Change, work};
 use crate::{Error, Systems};
 use squall_history::{IncidentKind, SimTime, internal::incidents};
 use squall_machine::StackLog;
@@ -18,7 +18,7 @@ pub(crate) fn from_start(
     pack: Arc<dyn Pack>,
     options: RunOptions,
 ) -> Result<(Run, Traffic), Error> {
-    Ok(run_with_traffic(plan, pack, options)?)
+    Ok(work::from_start(|| run_with_traffic(plan, pack, options))?)
 }
 
 /// Like [`from_start`], and returns the state at the time `at`.
@@ -28,12 +28,13 @@ pub(crate) fn up_to(
     at: SimTime,
     stacks: Option<Arc<StackLog>>,
 ) -> Result<(Run, Option<RunSnapshot>), Error> {
-    Ok(squall_run::run_to_with_stacks(plan, pack, at, stacks)?)
+    let run = || squall_run::run_to_with_stacks(plan, pack, at, stacks);
+    Ok(work::from_start(run)?)
 }
 
 /// Like [`from_start`], and returns all packets.
 pub(crate) fn captured(plan: &Plan, pack: Arc<dyn Pack>) -> Result<(Run, PacketCapture), Error> {
-    Ok(squall_run::run_captured(plan, pack)?)
+    Ok(work::from_start(|| squall_run::run_captured(plan, pack))?)
 }
 
 /// Runs `plan` in a clone of its setup phase, if that is possible. Also returns the bytes that its
@@ -68,7 +69,10 @@ pub(crate) fn monitored(
         .flatten()
     {
         Some((run, _)) => Ok(run),
-        None if by_phases => Ok(squall_run::run_by_phases(plan, pack.clone(), monitor())?),
+        None if by_phases => {
+            let run = || squall_run::run_by_phases(plan, pack.clone(), monitor());
+            Ok(work::from_start(run)?)
+        }
         None => {
             let mut options = change.options();
             options.should_continue = Some(monitor());
@@ -77,9 +81,7 @@ pub(crate) fn monitored(
     };
     let can_pause = pack.runs_binaries() && pack.may_share_process() && clones.is_enabled();
     match change.reseed.filter(|_| can_pause) {
-        Some((at, _)) => clones
-            .prefix
-            .run(branch(), (at, clones.last_boot()), &pack, &whole),
+        Some((at, _)) => clones.prefix.run(branch(), at, &pack, &whole),
         None => whole(),
     }
 }

@@ -52,6 +52,8 @@ pub struct Recording {
     pub(crate) window: Option<(SimTime, SimTime)>,
     pub(crate) is_brief: bool,
     traffic: OnceLock<Traffic>,
+    /// The work of the run and its reruns, once they have ended.
+    pub(crate) work: OnceLock<u64>,
 }
 
 impl Recording {

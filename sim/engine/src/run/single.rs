@@ -11,7 +11,7 @@ use crate::{
     lab::{
         change::Change,
         executor::stop::{self, Exceeded},
-        simulate,
+        simulate, work,
     },
     process::peak_rss_mb,
 };
@@ -200,7 +200,9 @@ impl Recording {
         stop_at: Option<StopAt>,
         systems: &Systems,
     ) -> Result<CheckedRun, Error> {
-        let ran = run_with(plan, (&Change::default(), self.options()), stop_at, systems);
+        let run = || run_with(plan, (&Change::default(), self.options()), stop_at, systems);
+        let (ran, spent) = work::metered(run);
+        _ = self.work.set(spent.own);
         let (checked, traffic) = ran.map_err(|it| self.explain(it))?;
         self.keep_traffic(traffic);
         Ok(checked)

@@ -6,6 +6,9 @@
 //! a draw among its seeds that favours untried aims. Always taking the least tried would override
 //! the chains' own odds, in favour of the variants with the most details. Shares and weights count
 //! the estimated cost of a run, so that a few long runs cannot use up a sweep's time.
+//!
+//! A result counts only after a fixed number of further choices, which grows with the search. That
+//! many runs can be in progress, and the seeds are the same however many of them are.
 
 mod repeats;
 #[cfg(test)]
@@ -16,14 +19,18 @@ use crate::{
     search::sweep::{goals::trigger_name, schedule::ScenarioEntry},
 };
 use repeats::Repeats;
-use squall_collections::internal::{Collect, DynSort};
+use squall_collections::internal::DynSort;
 use squall_history::stream;
 use squall_report::{
     TestResult,
-    internal::{GoalKind, RunResult, UNGUIDED_EVERY},
+    internal::{BugKey, GoalKind, RunResult, UNGUIDED_EVERY},
 };
 use squall_scenario::internal::{CANDIDATES_PER_RUN, Outline, Outliner};
-use std::{cmp::Reverse, collections::BTreeMap, ops::Range};
+use std::{
+    cmp::Reverse,
+    collections::{BTreeMap, VecDeque},
+    ops::Range,
+};
 
 /// The number of seeds that are outlined for each run.
 const COMPARED: usize = 10;
@@ -43,6 +50,10 @@ const DOMINANCE: u32 = 5;
 
 /// The number of attempts after which an aim that was never reached is no longer preferred.
 const ATTEMPTS_MAX: u32 = 3;
+
+/// The number of runs whose results do not count yet, and the further choices that add one to it.
+const LAG: usize = 8;
+const CHOICES_PER_LAG: usize = 8;
 
 /// Returns whether the runs numbered below `end` have seeds to choose from.
 pub(crate) fn has_candidates(end: u64) -> bool {
@@ -81,6 +92,21 @@ impl Attempts {
     }
 }
 
+/// A run whose result does not count yet.
+struct Recent {
+    seed: u64,
+    outline: Outline,
+    lesson: Option<Lesson>,
+}
+
+/// The part of a result from which the search learns.
+struct Lesson {
+    /// The names of the triggers that fired.
+    fired: Vec<String>,
+    /// The bug of a run that failed or tested nothing.
+    wasted_on: Option<BugKey>,
+}
+
 /// The state of the search in one scenario.
 pub(crate) struct Feedback {
     outliner: Outliner,
@@ -88,8 +114,10 @@ pub(crate) struct Feedback {
     turns: BTreeMap<&'static str, f64>,
     /// The attempts at each aim, and at each of its more general forms.
     aims: BTreeMap<Vec<String>, Attempts>,
-    /// The runs that were chosen, and have no result yet.
-    started: BTreeMap<u64, Outline>,
+    /// The latest runs, in the order in which they were chosen.
+    recent: VecDeque<Recent>,
+    chosen: usize,
+    has_lag: bool,
     repeats: Repeats,
 }
 
@@ -111,13 +139,60 @@ impl Feedback {
             outliner,
             turns: BTreeMap::new(),
             aims: BTreeMap::new(),
-            started: BTreeMap::new(),
+            recent: VecDeque::new(),
+            chosen: 0,
+            has_lag: true,
             repeats: Repeats::default(),
+        }
+    }
+
+    /// Makes each result count as soon as it is known. The seeds then depend on the order of the results.
+    pub(crate) fn learn_at_once(&mut self) {
+        self.has_lag = false;
+    }
+
+    /// Returns the number of the recent runs whose results count for the next choice.
+    fn due(&self) -> usize {
+        match self.has_lag {
+            true => (self.recent.len() + 1).saturating_sub(LAG + self.chosen / CHOICES_PER_LAG),
+            false => self.recent.len(),
+        }
+    }
+
+    /// Returns false if the next choice should wait for the result of an earlier run.
+    pub(crate) fn can_choose(&self) -> bool {
+        self.recent
+            .iter()
+            .take(self.due())
+            .all(|it| it.lesson.is_some())
+    }
+
+    /// Applies the results that count for the next choice.
+    fn catch_up(&mut self) {
+        let due = Vec::from_iter(self.recent.drain(..self.due()));
+        let (known, awaited): (Vec<_>, Vec<_>) =
+            due.into_iter().partition(|it| it.lesson.is_some());
+        awaited
+            .into_iter()
+            .rev()
+            .for_each(|it| self.recent.push_front(it));
+        for Recent {
+            outline, lesson, ..
+        } in known
+        {
+            let Lesson { fired, wasted_on } = lesson.expect("the run has a result");
+            for (form, is_reached) in forms(&outline, |name| fired.iter().any(|it| it == name)) {
+                self.aims.entry(form.to_vec()).or_default().missed += u32::from(!is_reached);
+            }
+            if self.repeats.add(outline.features, wasted_on) {
+                *self.turns.entry(outline.chain).or_default() += TURNS_IF_REPEATED;
+            }
         }
     }
 
     /// Returns the seed for the run with this number, and counts it as started.
     pub(crate) fn choose(&mut self, number: u64) -> u64 {
+        self.catch_up();
         let seeds = number * CANDIDATES_PER_RUN..(number + 1) * CANDIDATES_PER_RUN;
         let mut rng = stream(number, "feedback");
         let plain = seeds.start + rng.below(CANDIDATES_PER_RUN);
@@ -128,8 +203,7 @@ impl Feedback {
             .then(|| self.draw(seeds, plain, &mut rng))
             .flatten();
         let (seed, outline) = guided.unwrap_or_else(|| (plain, self.outliner.outline(plain)));
-        self.count(&outline);
-        self.started.insert(seed, outline);
+        self.count(seed, outline);
         seed
     }
 
@@ -188,7 +262,7 @@ impl Feedback {
         (1.0 + gain) * avoids.powi(3) / outline.cost
     }
 
-    fn count(&mut self, outline: &Outline) {
+    fn count(&mut self, seed: u64, outline: Outline) {
         let new = (outline.aims.iter()).filter(|it| !self.aims.contains_key(&it.parts[..1]));
         let is_call = new.map(|it| it.trigger.is_some()).max();
         *self.turns.entry(outline.chain).or_default() += match is_call {
@@ -197,9 +271,15 @@ impl Feedback {
             Some(false) => TURNS_IF_NEW,
             None => outline.cost.min(TURNS_MAX),
         };
-        for form in forms(outline, |_| true).into_keys() {
+        for form in forms(&outline, |_| true).into_keys() {
             self.aims.entry(form.to_vec()).or_default().made += 1;
         }
+        self.chosen += 1;
+        self.recent.push_back(Recent {
+            seed,
+            outline,
+            lesson: None,
+        });
     }
 
     /// Learns from a run, which an earlier or another process may have chosen.
@@ -207,23 +287,21 @@ impl Feedback {
         let Ok(seed) = result.seed.parse() else {
             return;
         };
-        let outline = self.started.remove(&seed).unwrap_or_else(|| {
-            let outline = self.outliner.outline(seed);
-            self.count(&outline);
-            outline
+        let is_awaited = |it: &Recent| it.seed == seed && it.lesson.is_none();
+        let index = self.recent.iter().position(is_awaited).unwrap_or_else(|| {
+            self.catch_up();
+            self.count(seed, self.outliner.outline(seed));
+            self.recent.len() - 1
         });
         let goals = result.coverage.iter();
         let fired = goals.filter(|it| it.goal == GoalKind::Trigger && it.count > 0);
-        let fired = fired.map(|it| it.name.as_str()).collect_set();
-        for (form, is_reached) in forms(&outline, |name| fired.contains(name)) {
-            self.aims.entry(form.to_vec()).or_default().missed += u32::from(!is_reached);
-        }
         let is_wasted = result.test_result() == TestResult::Failed || result.is_empty_run();
         // The choice of seeds must not depend on when a cause is tested.
         let mut bug = result.bug();
         bug.signature = None;
-        if self.repeats.add(outline.features, is_wasted.then_some(bug)) {
-            *self.turns.entry(outline.chain).or_default() += TURNS_IF_REPEATED;
-        }
+        self.recent[index].lesson = Some(Lesson {
+            fired: fired.map(|it| it.name.clone()).collect(),
+            wasted_on: is_wasted.then_some(bug),
+        });
     }
 }

@@ -1,8 +1,9 @@
 //! Measures how many runs and CPU-seconds a set of scenarios needs to detect each planted bug.
 //!
 //! A *trial* enables one bug and runs the scenarios in turn, seed by seed, until a run has a
-//! violation or the CPU budget is spent. The violation counts only if the same plan passes without
+//! violation or the budget is spent. The violation counts only if the same plan passes without
 //! the bug. Each bug gets one trial for each *base*, a range of seeds that overlaps no other.
+//! To measure [rates](ScoreOptions::rates), a trial continues after a detection.
 //!
 //! Results are stored as they arrive, so a later call with the same program and scenarios executes
 //! only the missing runs. The program must call [`serve_if_worker`](crate::serve_if_worker) first.
@@ -23,14 +24,17 @@
 
 mod bug_param;
 mod classes;
+mod earlier;
 mod error;
 mod measured;
+mod rates;
 mod report;
 mod selection;
 mod store;
 mod trial;
 
 pub use error::ScoreError;
+pub use rates::{BugRatio, Estimate, Rate, RateComparison, RateConclusion};
 pub use report::{
     Bound, BugScore, ClassScore, Comparison, Ratio, Score, ScoreReport, Spread, Summary,
 };
@@ -52,7 +56,7 @@ use std::{
     time::Duration,
 };
 use store::Store;
-use trial::Step;
+use trial::{Limit, Step};
 
 /// The options of [`score`].
 #[derive(Clone, Debug)]
@@ -64,7 +68,8 @@ pub struct ScoreOptions {
     /// `scenarios/nightly`, or in `scenarios` if that directory does not exist. If any of them has
     /// a `swarm`, only those with a `swarm` are used.
     pub paths: Vec<PathBuf>,
-    /// A second set of scenarios to compare with. If this is empty, there is no comparison.
+    /// A second set of scenarios to compare with. If this is empty, there is no comparison. With
+    /// `rates`, it may instead be the JSON file of an earlier report.
     pub against: Vec<PathBuf>,
     /// The planted bugs to measure. If this is empty, all bugs of the system are measured, except
     /// its [`bug_settings`](squall_run::Pack::bug_settings).
@@ -80,6 +85,11 @@ pub struct ScoreOptions {
     pub first_seed: u64,
     /// The CPU time within which a trial must detect its bug. The default is 60 seconds.
     pub budget: Duration,
+    /// The units of work within which it must do so, in addition.
+    pub work_budget: Option<u64>,
+    /// If this is set, each bug has its own seeds, and a trial continues until it has this many
+    /// detections.
+    pub rates: Option<u32>,
     /// The number of parallel trials. The default is the number of cores.
     pub jobs: Option<u64>,
     /// The wall-clock limit for one run. The default is that of a sweep.
@@ -103,6 +113,8 @@ impl Default for ScoreOptions {
             bases: 5,
             first_seed: 0,
             budget: Duration::from_secs(60),
+            work_budget: None,
+            rates: None,
             jobs: None,
             timeout: None,
             memory_limit: None,
@@ -168,7 +180,8 @@ pub fn score(
         systems,
         on_event,
     )?];
-    if !options.against.is_empty() {
+    let (earlier, limit) = (earlier::read(options)?, Limit::of(options));
+    if !options.against.is_empty() && earlier.is_none() {
         sets.push(ScenarioSet::load(
             &options.against,
             options,
@@ -177,6 +190,14 @@ pub fn score(
         )?);
     }
     let bugs = selection::bugs(&sets, &options.bugs, systems)?;
+    if let Some(earlier) = &earlier
+        && !bugs
+            .iter()
+            .any(|bug| earlier.get(bug).is_some_and(|it| it.work > 0))
+    {
+        let reason = "this score has none of the selected bugs: measure both with the same ones";
+        return Err(Error::invalid_file(&options.against[0], reason));
+    }
     let classes = match &options.classes {
         Some(path) => classes::read(path, &selection::bugs(&sets, &[], systems)?)?,
         None => classes::Classes::new(),
@@ -196,7 +217,7 @@ pub fn score(
         }
     }
     let total = trials.len();
-    trials.retain(|(set, trial)| !trial.is_finished(&sets[*set], options.budget));
+    trials.retain(|(set, trial)| !trial.is_finished(&sets[*set], limit));
     let stored = total - trials.len();
     on_event(ScoreEvent::Started { total, stored });
     let queue = Queue {
@@ -214,15 +235,16 @@ pub fn score(
 
     let score_of = |set: usize| {
         let (store, set) = (stores.get(set)?, &sets[set]);
-        Some(Score::new(set, store, &bugs, &first_seeds, options.budget).with_classes(&classes))
+        Some(Score::new(set, store, &bugs, &first_seeds, limit).with_classes(&classes))
     };
     let score = score_of(0).expect("the first set is always loaded");
     let is_complete = queue.done.into_inner() == total;
     Ok(ScoreReport::new(
         score,
         score_of(1),
+        earlier,
         first_seeds,
-        options.budget,
+        options,
         is_complete,
     ))
 }
@@ -345,12 +367,19 @@ impl Queue<'_> {
                 let (mut step, started) = (trial.next_step(&scenarios), ThreadTime::now());
                 step.choose_seed(&mut feedback);
                 trial.cpu_s += started.elapsed().as_secs_f64();
+                let hits = trial.hits.len();
                 trial.advance(step, |step, bugs| {
                     let search = feedback.get_mut(&step.entry.expected.scenario);
                     let search = search.filter(|_| !bugs.is_empty());
                     let param = set.param.as_ref().map(|it| it.choice(&bug, bugs.first()));
                     let bugs = if param.is_some() { &[] } else { bugs };
-                    match launcher.run(&request(step, bugs, param, systems)?, false) {
+                    let request = request(step, bugs, param, systems)?;
+                    // The first detection has shown that clones fail as runs from scratch do.
+                    let run = match hits {
+                        0 => launcher.run(&request, false),
+                        _ => launcher.run_once(&request),
+                    };
+                    match run {
                         Err(Error::Interrupted) => Ok(None),
                         run => {
                             let record = run?.record;
@@ -359,7 +388,10 @@ impl Queue<'_> {
                         }
                     }
                 })?;
-                is_finished = trial.is_finished(set, self.options.budget);
+                is_finished = trial.is_finished(set, Limit::of(self.options));
+                if !is_finished && trial.hits.len() > hits {
+                    feedback = trial.feedback(&scenarios, systems)?;
+                }
                 if !is_finished {
                     on_event(ScoreEvent::Progress(&trial));
                 }
@@ -368,7 +400,7 @@ impl Queue<'_> {
             store.save(&trial)?;
             if is_finished {
                 on_event(ScoreEvent::TrialFinished {
-                    trial: &trial.within(set, self.options.budget),
+                    trial: &trial.within(set, Limit::of(self.options)),
                     is_against: *index > 0,
                     done: self.done.fetch_add(1, Ordering::Relaxed) + 1,
                     total: self.total,

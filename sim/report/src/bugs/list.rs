@@ -50,7 +50,7 @@ fn rank(run: &RunResult) -> impl Ord {
         !cause.is_some_and(|it| it.is_saved),
         faults().any(|it| !it.is_certain),
         faults().count(),
-        (run.cpu_s * 1e3) as u64,
+        run.cost(),
         identity(run),
     )
 }

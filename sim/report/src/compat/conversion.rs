@@ -112,6 +112,8 @@ impl RunResult {
             untolerated_loss: &'r [NodeId],
             #[serde(skip_serializing_if = "Endpoints::is_empty")]
             endpoints: &'r Endpoints,
+            #[serde(skip_serializing_if = "Option::is_none")]
+            work: Option<u64>,
         }
         Line {
             released: record.with_standard_names(),
@@ -125,6 +127,7 @@ impl RunResult {
             late_s: &self.late_s,
             untolerated_loss: &self.untolerated_loss,
             endpoints: &self.endpoints,
+            work: Some(self.work).filter(|it| *it > 0),
         }
     }
 }
@@ -155,6 +158,7 @@ impl From<&Record> for RunResult {
             late_s: BTreeMap::new(),
             untolerated_loss: vec![],
             endpoints: Endpoints::default(),
+            work: 0,
             checkers: checkers.map(|(name, word)| (name.clone(), status(word))).collect(),
             coverage: coverage.chain(writes).collect(),
             unexamined: unexamined.into_iter().flatten().map(String::from).collect(),

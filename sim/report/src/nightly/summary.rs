@@ -80,11 +80,7 @@ impl<'s> Groups<'s> {
         let (bugs, mut runs) = (sweep.bugs(), Vec::from_iter(sweep.failed_runs()));
         runs.sort_by_cached_key(|FullRun { result, .. }| {
             let is_example = bugs.iter().any(|bug| std::ptr::eq(bug.example, result));
-            (
-                !is_example,
-                result.kept.is_none(),
-                (result.cpu_s * 1e3) as u64,
-            )
+            (!is_example, result.kept.is_none(), result.cost())
         });
         for run in runs {
             let (result, bug) = (&run.result, run.result.bug());

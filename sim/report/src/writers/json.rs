@@ -120,6 +120,7 @@ fn scenario(sweep: &Sweep, selected: &SelectedScenario) -> Value {
         "recovery": tally.times.to_json(),
         "sim_s": tally.sim_ms as f64 / 1e3,
         "cpu_s": tally.cpu_s(),
+        "work": tally.work(),
     });
     tally.basis.write_json(&mut all);
     if let Some(coverage) = sweep.crash_coverage(&selected.scenario) {

@@ -264,6 +264,7 @@ fn attempt(
         let membership = Arc::new(Membership::new(context.clone(), pack.clone()));
         if context.plan.setup.is_some() {
             set_up(&context, &membership, &pack).await;
+            context.machine.end_work_of_setup();
         }
         let simulation = Simulation {
             context,

@@ -1,24 +1,30 @@
 //! `squall explain`: finds the faults and timing that a failure depends on, by rerunning its plan
 //! with one change at a time.
 
-use crate::terminal::{Progress, show};
+use crate::{
+    budget,
+    terminal::{Progress, show},
+};
 use squall_engine::{
     Error, Exit, Systems,
     explain::{ExplainEvent, ExplainOptions, Finding, explain},
-    internal::experiment::explain_json,
+    internal::{
+        executor::{Allowance, with_work_budget},
+        experiment::explain_json,
+    },
     interrupt,
 };
-use std::{path::PathBuf, sync::OnceLock, time::Duration};
+use std::{path::PathBuf, sync::OnceLock};
 
 #[derive(clap::Args)]
 pub(crate) struct Args {
     /// The failing plan: a plan file, an exported zip, or a saved run's directory (uses
     /// plan.min.yaml if present, otherwise plan.yaml)
     pub(crate) plan: PathBuf,
-    /// The CPU time to spend on rerunning the plan; a number without a unit means seconds
-    #[arg(long, value_name = "TIME", default_value = "120s")]
-    #[arg(value_parser = squall_input::units::budget)]
-    budget: Duration,
+    /// The CPU time or the work to spend on rerunning the plan; a bare number is seconds [default:
+    /// 1.2M-units, about 120s]
+    #[arg(long, value_name = "TIME", value_parser = budget::parse)]
+    budget: Option<Allowance>,
     /// Number of parallel runs
     #[arg(long, default_value_t = 2, value_parser = clap::value_parser!(u64).range(1..=64))]
     jobs: u64,
@@ -31,15 +37,21 @@ pub(crate) struct Args {
 }
 
 pub(crate) fn run(args: &Args, systems: &Systems) -> Result<Exit, Error> {
+    let allowance = budget::or_usual(args.budget, 120);
+    let systems = &with_work_budget(systems, allowance);
     let options = ExplainOptions {
-        budget: args.budget,
+        budget: allowance.time,
         jobs: args.jobs as usize,
     };
-    let (progress, budget_s) = (Progress::new(), args.budget.as_secs_f64());
+    let progress = Progress::new();
+    let limit = match allowance.work {
+        Some(_) => String::new(),
+        None => format!(" of {:.0}", allowance.time.as_secs_f64()),
+    };
     let system = OnceLock::new();
     let on_event = |event: ExplainEvent<'_>| match event {
         ExplainEvent::Progress { runs, cpu_s } => {
-            progress.update(|| format!("{runs} runs, {cpu_s:.0} of {budget_s:.0} CPU-seconds"))
+            progress.update(|| format!("{runs} runs, {cpu_s:.0}{limit} CPU-seconds"))
         }
         ExplainEvent::System(name) => _ = system.set(name.to_string()),
         ExplainEvent::Finding(finding) if !args.json && (args.verbose || !finding.is_detail()) => {

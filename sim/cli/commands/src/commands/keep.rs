@@ -1,14 +1,20 @@
 //! `squall keep`: saves a failing plan as a regression test.
 
-use crate::terminal::{Progress, warn_about_environment};
+use crate::{
+    budget,
+    terminal::{Progress, warn_about_environment},
+};
 use squall_engine::{
     Error, Exit, Systems, artifacts,
     bundle::{self, RunInput},
-    internal::experiment::keep_json,
+    internal::{
+        executor::{Allowance, with_work_budget},
+        experiment::keep_json,
+    },
     interrupt,
     keep::{KeepOptions, MeasureOptions, keep_measured},
 };
-use std::{path::PathBuf, time::Duration};
+use std::path::PathBuf;
 
 #[derive(clap::Args)]
 pub(crate) struct Args {
@@ -21,14 +27,14 @@ pub(crate) struct Args {
     /// The directory in which to save the regression test
     #[arg(long, value_name = "DIR", default_value = "scenarios/regressions")]
     into: PathBuf,
-    /// The CPU time to spend on measuring how often the plan fails; a bare number is seconds
-    #[arg(long, value_name = "TIME", default_value = "120s")]
-    #[arg(value_parser = squall_input::units::budget)]
-    budget: Duration,
-    /// The CPU time that the regression may take in each sweep
-    #[arg(long, value_name = "TIME", default_value = "60s")]
-    #[arg(value_parser = squall_input::units::budget)]
-    max_cost: Duration,
+    /// The CPU time or the work to spend on measuring how often the plan fails; a bare number is
+    /// seconds [default: 1.2M-units, about 120s]
+    #[arg(long, value_name = "TIME", value_parser = budget::parse)]
+    budget: Option<Allowance>,
+    /// The CPU time or the work that the regression may take in each sweep [default: 600k-units,
+    /// about 60s]
+    #[arg(long, value_name = "TIME", value_parser = budget::parse)]
+    max_cost: Option<Allowance>,
     /// Keep this plan with its fixed times, even if a similar one fails under more timings
     #[arg(long)]
     exact: bool,
@@ -51,8 +57,13 @@ pub(crate) fn run(args: &Args, systems: &Systems) -> Result<Exit, Error> {
         dir: args.into.clone(),
     };
     let mut limits = MeasureOptions::default();
-    limits.budget = args.budget;
-    limits.max_cost = args.max_cost;
+    let (allowance, max_cost) = (
+        budget::or_usual(args.budget, 120),
+        budget::or_usual(args.max_cost, 60),
+    );
+    let systems = &with_work_budget(systems, allowance);
+    limits.budget = allowance.time;
+    (limits.max_cost, limits.max_work) = (max_cost.time, max_cost.work);
     limits.exact = args.exact;
     limits.jobs = args.jobs as usize;
     let (progress, cancel) = (Progress::new(), interrupt::flag());

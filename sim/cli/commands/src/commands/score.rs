@@ -1,11 +1,14 @@
 //! `squall score`: measures how quickly scenarios detect each planted bug.
 
+mod rates;
 mod table;
 
-use crate::terminal::Progress;
+use crate::{budget, terminal::Progress};
 use clap::value_parser;
 use squall_engine::{
-    Error, Exit, Systems, interrupt,
+    Error, Exit, Systems,
+    internal::executor::Allowance,
+    interrupt,
     score::{ScoreEvent, ScoreOptions, score},
     sweep::seed_from_text,
 };
@@ -30,13 +33,19 @@ pub(crate) struct Args {
     /// Search for each bug this many times, with disjoint ranges of seeds
     #[arg(long, value_name = "N", default_value_t = 5, value_parser = value_parser!(u32).range(1..=1000))]
     bases: u32,
-    /// CPU time within which each search must detect its bug
-    #[arg(long, value_name = "TIME", default_value = "60s", value_parser = units::time_limit)]
-    budget: Duration,
+    /// CPU time or work that each search may take [default: 600k-units, about 60s]
+    #[arg(long, value_name = "TIME", value_parser = budget::parse_limit)]
+    budget: Option<Allowance>,
+    /// Measure detections for each million units of work. Each bug gets its own seeds, and a search
+    /// continues until it has this many detections [default: 10]
+    #[arg(long, value_name = "N", num_args = 0..=1, require_equals = true, default_missing_value = "10")]
+    #[arg(value_parser = value_parser!(u32).range(1..=100_000))]
+    rates: Option<u32>,
     /// Derive the first seed from this text, such as a date or a commit hash [default: start at 0]
     #[arg(long, value_name = "TEXT")]
     seeds_from: Option<String>,
-    /// Also score these scenarios, and compare the CPU times
+    /// Also score these scenarios, and compare the two. With --rates, this may be the saved --json
+    /// output of another build
     #[arg(long, value_name = "PATHS", num_args = 1..)]
     against: Vec<PathBuf>,
     /// Number of parallel searches [default: the number of cores]
@@ -60,7 +69,8 @@ pub(crate) struct Args {
     /// Short for --format json
     #[arg(long, conflicts_with = "format")]
     json: bool,
-    /// Exit with code 1 unless every bug is detected from more than half of the bases
+    /// Exit with code 1 unless every bug is detected from more than half of the bases or, with
+    /// --rates and --against, if the search is worse
     #[arg(long)]
     strict: bool,
 }
@@ -85,7 +95,9 @@ impl Args {
         options.classes = self.classes.clone().or_else(default_classes);
         options.bases = self.bases;
         options.first_seed = self.seeds_from.as_deref().map_or(0, seed_from_text);
-        options.budget = self.budget;
+        let allowance = budget::or_usual(self.budget, 60);
+        (options.budget, options.work_budget) = (allowance.time, allowance.work);
+        options.rates = self.rates;
         options.jobs = self.jobs;
         options.timeout = self.run_timeout;
         options.memory_limit = self.memory_limit;
@@ -155,10 +167,10 @@ fn print_event(event: ScoreEvent<'_>, progress: &Progress) {
             trial.bug,
             trial.first_seed,
             if is_against { " (--against)" } else { "" },
-            if trial.detection.is_some() {
-                "detected"
-            } else {
-                "missed"
+            match trial.rate().detections {
+                0 => "missed".to_string(),
+                1 => "detected".to_string(),
+                count => format!("detected {count} times"),
             },
             table::cost(trial),
         ),

@@ -1,24 +1,29 @@
 //! `squall shrink`: finds the smallest plan that fails in the same way.
 
-use crate::terminal::{Progress, warn_about_environment};
+use crate::{
+    budget,
+    terminal::{Progress, warn_about_environment},
+};
 use squall_engine::{
     Error, Exit, Systems, artifacts,
     bundle::{self, RunInput},
-    internal::experiment::shrink_json,
+    internal::{
+        executor::{Allowance, with_work_budget},
+        experiment::shrink_json,
+    },
     interrupt,
     shrink::{ShrinkOptions, shrink},
 };
-use std::{path::PathBuf, time::Duration};
+use std::path::PathBuf;
 
 #[derive(clap::Args)]
 pub(crate) struct Args {
     /// The failing run to shrink: a saved run, an exported zip or a plan file
     pub(crate) plan: PathBuf,
-    /// The CPU time to spend in total, including the runs that measure how often the result fails;
-    /// a bare number is seconds
-    #[arg(long, value_name = "TIME", default_value = "60s")]
-    #[arg(value_parser = squall_input::units::budget)]
-    budget: Duration,
+    /// The CPU time or the work to spend in total, including the runs that measure how often the
+    /// result fails; a bare number is seconds [default: 600k-units, about 60s]
+    #[arg(long, value_name = "TIME", value_parser = budget::parse)]
+    budget: Option<Allowance>,
     /// Number of parallel runs
     #[arg(long, default_value_t = 2, value_parser = clap::value_parser!(u64).range(1..=64))]
     jobs: u64,
@@ -37,8 +42,10 @@ pub(crate) fn run(args: &Args, systems: &Systems) -> Result<Exit, Error> {
         .transpose()?;
     let run = unpacked.as_ref().map_or(&args.plan, |it| &it.path);
     warn_about_environment(&artifacts::plan_path(run), systems);
+    let allowance = budget::or_usual(args.budget, 60);
+    let systems = &with_work_budget(systems, allowance);
     let options = ShrinkOptions {
-        budget: args.budget,
+        budget: allowance.time,
         jobs: args.jobs as usize,
         out: args.out.clone(),
     };

@@ -157,6 +157,7 @@ pub(crate) fn run(args: &Args, systems: &Systems) -> Result<Exit, Error> {
         let sweep = sweep.with_reports(&output.reports());
         let sweep = sweep.with_lines(args.lines.as_deref());
         let sweep = sweep.with_causes(args.search.cause_share, args.cheap_repeats == Some(true));
+        let sweep = sweep.with_work_budget(args.search.work_budget());
         if systems.binary_system().is_some() {
             for selected in sweep.scenarios() {
                 let loaded = squall_engine::scenario::load_unmeasured(
@@ -216,7 +217,7 @@ impl<'a> EventPrinter<'a> {
                 CommandLine::quote(dir)
             ),
             SweepEvent::BudgetAlreadySpent => eprintln!(
-                "note: the time budget is spent; to run more seeds, resume with a new --budget"
+                "note: the budget is spent; to run more seeds, resume with a new --budget"
             ),
             SweepEvent::DamagedRecord(path) => eprintln!(
                 "warning: {}: skipped a damaged record; its seed will run again",
@@ -245,6 +246,7 @@ impl<'a> EventPrinter<'a> {
                 });
                 eprintln!("{scenario} seed {seed}: {verdict} ({fingerprint}){saved}")
             }),
+            SweepEvent::Note(line) => self.bar.suspend(|| eprintln!("{line}")),
             SweepEvent::Costs(costs) => self.bar.set_prefix(format!("({costs})")),
             SweepEvent::Progress {
                 done,

@@ -189,6 +189,10 @@ fn search(args: &Args, builtin: &Systems) -> Result<SuiteOutcome, Error> {
         let message = "--simulated-timeout and --max-stall must be at most 30m";
         return Err(Error::Usage(message.to_string()));
     }
+    if args.search.work_budget().is_some() {
+        let message = "the --budget of `test` is a time, such as 10m; to fix the work, use --count";
+        return Err(Error::Usage(message.to_string()));
+    }
     squall_supervisor::internal::check_platform().map_err(|why| Error::Usage(why.to_string()))?;
     let programs = args.test_command()?.write_builds(&args.reports, true)?;
     let search = TestRun {

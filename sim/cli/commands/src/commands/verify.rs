@@ -1,17 +1,21 @@
 //! `squall verify`: reports whether the bug of a failing plan is fixed.
 
 use crate::{
+    budget,
     groups::{Junit, KnownArgs},
     terminal::Progress,
 };
 use squall_engine::{
     Error, Exit, Systems,
-    internal::experiment::{verify_json, verify_junit},
+    internal::{
+        executor::{Allowance, with_work_budget},
+        experiment::{verify_json, verify_junit},
+    },
     interrupt,
     verify::{VerifyOptions, verify},
 };
 use squall_scenario::ATTEMPTS_MAX;
-use std::{path::PathBuf, time::Duration};
+use std::path::PathBuf;
 
 #[derive(clap::Args)]
 pub(crate) struct Args {
@@ -22,11 +26,10 @@ pub(crate) struct Args {
     #[arg(long, alias = "timings", value_name = "N")]
     #[arg(value_parser = clap::value_parser!(u64).range(1..=ATTEMPTS_MAX))]
     count: Option<u64>,
-    /// The CPU time after which no more runs are started; a bare number is seconds [default: as
-    /// much as the conclusion needs, up to 20m]
-    #[arg(long, value_name = "TIME")]
-    #[arg(value_parser = squall_input::units::budget)]
-    budget: Option<Duration>,
+    /// The CPU time or the work after which no more runs are started; a bare number is seconds
+    /// [default: as much as the conclusion needs, up to 12M-units, about 20m]
+    #[arg(long, value_name = "TIME", value_parser = budget::parse)]
+    budget: Option<Allowance>,
     /// Number of parallel runs
     #[arg(long, default_value_t = 2, value_parser = clap::value_parser!(u64).range(1..=64))]
     jobs: u64,
@@ -45,9 +48,11 @@ pub(crate) struct Args {
 pub(crate) fn run(args: &Args, systems: &Systems) -> Result<Exit, Error> {
     let mut options = VerifyOptions::default();
     options.timings = args.count;
-    match args.budget {
-        Some(budget) => options.budget = budget,
-        None => options.make_budget_flexible(),
+    let allowance = budget::or_usual(args.budget, options.budget.as_secs());
+    let systems = &with_work_budget(systems, allowance);
+    options.budget = allowance.time;
+    if args.budget.is_none() {
+        options.make_budget_flexible();
     }
     options.jobs = args.jobs as usize;
     options.reports.clone_from(&args.reports);

@@ -2,7 +2,7 @@
 
 use crate::{
     Error, Systems,
-    lab::{change::Change, executor::Job, further_runs, simulate},
+    lab::{change::Change, executor::Job, further_runs, simulate, work},
 };
 use serde::{Deserialize, Serialize};
 use sha2::{Digest, Sha256};
@@ -72,7 +72,8 @@ impl<'r> ReferenceReruns<'r> {
         if let Some(known) = self.systems.memo().find(&key) {
             return Ok(known);
         }
-        let (record, cpu) = further_runs::launch(ResendJob(change), plan, self.systems)?;
+        let launch = || further_runs::launch(ResendJob(change), plan, self.systems);
+        let (record, cpu) = work::shared(launch)?;
         let record = Arc::<ResendRecord>::from(record);
         self.cpu += cpu;
         self.systems.memo().store(key, record.clone());

@@ -1,20 +1,26 @@
 //! Decides whether a sweep can afford another experiment on a cause.
+//!
+//! The allowances are amounts of work, written as the CPU-seconds that it usually takes. Only a sweep
+//! with a budget in seconds divides measured time.
 
-use crate::lab::account::{Account, Purpose};
+use crate::lab::{
+    account::{Account, Purpose},
+    work::Cost,
+};
 
-/// The CPU-seconds to which a sweep without a time budget may bring the experiments on a manifestation
-/// once its search has ended. This also limits the test of whether one run has a known failure.
+/// The cost to which a sweep without a budget may bring the experiments on a manifestation once its
+/// search has ended. This also limits the test of whether one run has a known failure.
 pub(super) const FINISH_S: f64 = 60.0;
 
-/// The number of manifestations that get this time. Further ones are tested while all causes together have
-/// taken less than [`CHEAP_S`].
-const MANIFESTATIONS_MAX: usize = 5;
+/// The number of manifestations that get this allowance. Further ones are tested while all causes
+/// together have cost less than [`CHEAP_S`].
+pub(super) const MANIFESTATIONS_MAX: usize = 5;
 const CHEAP_S: f64 = 30.0;
 
-/// The part of that time, over all manifestations, for failures that may only repeat a bug.
+/// The part of that allowance, over all manifestations, for failures that may only repeat a bug.
 const REPEATS_S: f64 = 30.0;
 
-/// The share of the time that other work may take before it reduces the share of causes.
+/// The share of a time budget that other work may take before it reduces the share of causes.
 const OVERHEAD: f64 = 0.02;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -27,11 +33,15 @@ pub(crate) enum Stage {
 
 /// The `--budget` of a sweep.
 #[derive(Clone, Copy)]
-pub(crate) struct TimeBudget {
-    pub(crate) length_ms: u64,
-    /// Its end, in milliseconds since the Unix epoch.
-    pub(crate) deadline: u64,
-    pub(crate) jobs: usize,
+pub(crate) enum SweepBudget {
+    Time {
+        length_ms: u64,
+        /// Its end, in milliseconds since the Unix epoch.
+        deadline: u64,
+        jobs: usize,
+    },
+    /// The units that this process may spend.
+    Work(u64),
 }
 
 /// A request for an experiment, with all that decides it.
@@ -39,46 +49,61 @@ pub(crate) struct TimeBudget {
 pub(super) struct Claim {
     pub(super) stage: Stage,
     pub(super) account: Account,
-    /// The share of the time that causes may take.
+    /// The share of the cost that causes may take.
     pub(super) share: f64,
-    /// The whole and the remaining time budget of all jobs, in seconds.
+    /// The whole and the remaining budget of all jobs, in seconds.
     pub(super) budget_s: Option<(f64, f64)>,
+    /// True if those are measured seconds.
+    pub(super) is_timed: bool,
     /// True if no failure with this manifestation has a cause yet.
     pub(super) is_first: bool,
     /// The number of manifestations that were tested before this one.
     pub(super) rank: usize,
-    /// The CPU-seconds of the experiments on this manifestation.
-    pub(super) manifestation_s: f64,
-    /// If the failure may be a repeat, the CPU-seconds of all tests for repeats.
-    pub(super) repeats_s: Option<f64>,
+    /// The cost of the experiments on this manifestation.
+    pub(super) manifestation: Cost,
+    /// If the failure may be a repeat, the cost of all tests for repeats.
+    pub(super) repeats: Option<Cost>,
 }
 
 impl Claim {
     pub(super) fn is_granted(&self) -> bool {
-        let (total_s, causes_s) = (self.account.total_s(), self.account.of(Purpose::Causes));
-        let is_in_share = causes_s < self.share * total_s;
-        let spares_search =
-            total_s - self.account.of(Purpose::Search) < (self.share + OVERHEAD) * total_s;
-        // Repeats get half of the share, so that a later bug is still tested.
-        let is_modest = |extra_s| {
-            self.repeats_s
-                .is_none_or(|it| it < extra_s + self.share * total_s / 2.0)
+        let seconds = |cost: Cost| match self.is_timed {
+            true => cost.cpu_s,
+            false => cost.usual_s(),
         };
-        let is_earned = is_in_share && spares_search && is_modest(0.0);
-        let has_floor = (self.rank < MANIFESTATIONS_MAX || causes_s < CHEAP_S)
-            && self.manifestation_s < FINISH_S;
+        let (search, causes) = (
+            self.account.of(Purpose::Search),
+            self.account.of(Purpose::Causes),
+        );
+        // Confirmations never count, or a service with more bugs would get fewer causes. Whether
+        // probes and regressions run at all depends on a cache.
+        let total_s = match self.is_timed {
+            true => (self.account.total() - self.account.of(Purpose::Confirmations)).cpu_s,
+            false => seconds(search + causes),
+        };
+        let causes_s = seconds(causes);
+        let is_in_share = causes_s < self.share * total_s;
+        let spares_search = total_s - seconds(search) < (self.share + OVERHEAD) * total_s;
+        // Repeats get half of the share, so that a later bug is still tested.
+        let half_s = self.share * total_s / 2.0;
+        let is_earned =
+            is_in_share && spares_search && self.repeats.is_none_or(|it| seconds(it) < half_s);
+        let is_modest = self.repeats.is_none_or(|it| match self.is_timed {
+            true => it.cpu_s < REPEATS_S + half_s,
+            false => it.usual_s() < half_s || it.is_within(REPEATS_S + half_s),
+        });
+        let has_floor = (self.rank < MANIFESTATIONS_MAX || causes.is_within(CHEAP_S))
+            && self.manifestation.is_within(FINISH_S);
         match (self.stage, self.budget_s) {
             _ if self.share == 0.0 => false,
             (_, Some((_, left_s))) if left_s <= 0.0 => false,
             (Stage::Searching, None) => is_earned,
-            // Nothing may follow a time budget, so its last part finishes the causes.
+            // Nothing may follow a budget, so its last part finishes the causes.
             (Stage::Searching, Some((all_s, left_s))) => {
                 is_earned || (self.is_first && causes_s + left_s < (self.share + OVERHEAD) * all_s)
             }
-            (Stage::Finishing, Some((all_s, _))) => {
-                causes_s < self.share * all_s && is_modest(REPEATS_S)
-            }
-            (Stage::Finishing, None) => (is_in_share || has_floor) && is_modest(REPEATS_S),
+            (Stage::Finishing, Some((all_s, _))) => causes_s < self.share * all_s && is_modest,
+            (Stage::Finishing, None) => (is_in_share || has_floor) && is_modest,
         }
     }
 }
@@ -86,16 +111,18 @@ impl Claim {
 #[cfg(test)]
 mod tests {
     use super::{Stage::*, *};
+    use squall_report::internal::WORK_PER_SECOND;
 
     #[test]
-    fn causes_get_their_share_of_the_time_so_far_and_a_limited_finish() {
+    fn causes_get_their_share_of_the_cost_so_far_and_a_limited_finish() {
         // The seconds are those of the search, the calibration and the causes. A budget has 100.
         #[rustfmt::skip]
         let cases = [
-            ("an early failure waits", Searching, [1, 5, 0], None, true, 0, false),
+            ("an early failure waits", Searching, [1, 5, 1], None, true, 0, false),
             ("the search has earned it", Searching, [80, 0, 20], None, true, 0, true),
             ("the share is used", Searching, [74, 0, 26], None, true, 0, false),
-            ("the calibration counts", Searching, [70, 20, 10], None, true, 0, false),
+            ("a cached calibration makes no difference", Searching, [70, 20, 10], None, true, 0, true),
+            ("in a time budget, it counts", Searching, [70, 20, 10], Some(90), true, 0, false),
             ("repeats get half", Searching, [80, 0, 20], None, false, 0, false),
             ("early in a budget", Searching, [10, 30, 0], Some(60), true, 0, false),
             ("late in a budget", Searching, [50, 30, 0], Some(20), true, 0, true),
@@ -109,34 +136,38 @@ mod tests {
             ("nor for many repeats", Finishing, [1, 5, 40], None, false, 0, false),
         ];
         for (case, stage, seconds, left_s, is_first, rank, expected) in cases {
-            let ([search_s, calibration_s, manifestation_s], mut account) =
-                (seconds.map(f64::from), Account::default());
-            account.charge(Purpose::Search, search_s);
-            account.charge(Purpose::Calibration, calibration_s);
-            account.charge(Purpose::Causes, manifestation_s);
-            let (budget_s, repeats_s) = (
-                left_s.map(|it| (100.0, f64::from(it))),
-                (!is_first).then_some(manifestation_s),
-            );
-            let claim = Claim {
-                stage,
-                account,
-                share: 0.25,
-                budget_s,
-                is_first,
-                rank,
-                manifestation_s,
-                repeats_s,
+            // Neither confirmations nor, without a time budget, the speed of the computer matter.
+            let slowdowns: &[f64] = if left_s.is_some() {
+                &[1.0]
+            } else {
+                &[0.3, 1.0, 2.9]
             };
-            assert_eq!(claim.is_granted(), expected, "{case}");
-            assert!(
-                !Claim {
-                    share: 0.0,
-                    ..claim
-                }
-                .is_granted(),
-                "{case}"
-            );
+            for (slowdown, confirmations) in slowdowns.iter().flat_map(|it| [(it, 0), (it, 500)]) {
+                let cost = |seconds: u32| Cost {
+                    cpu_s: f64::from(seconds) * slowdown,
+                    work: u64::from(seconds) * WORK_PER_SECOND,
+                };
+                let ([search, calibration, causes], mut account) =
+                    (seconds.map(cost), Account::default());
+                account.charge(Purpose::Search, search);
+                account.charge(Purpose::Calibration, calibration);
+                account.charge(Purpose::Confirmations, cost(confirmations));
+                account.charge(Purpose::Causes, causes);
+                let mut claim = Claim {
+                    stage,
+                    account,
+                    share: 0.25,
+                    budget_s: left_s.map(|it| (100.0, f64::from(it))),
+                    is_timed: left_s.is_some(),
+                    is_first,
+                    rank,
+                    manifestation: causes,
+                    repeats: (!is_first).then_some(causes),
+                };
+                assert_eq!(claim.is_granted(), expected, "{case}");
+                claim.share = 0.0;
+                assert!(!claim.is_granted(), "{case}");
+            }
         }
     }
 }

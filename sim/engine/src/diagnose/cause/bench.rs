@@ -11,6 +11,7 @@ use crate::{
         executor::Executor,
         experiment::{Experiment, Timings},
         series::{Halt, Series},
+        work::Cost,
     },
     violation::Target,
 };
@@ -32,8 +33,8 @@ pub(super) struct Notes {
 pub(super) struct Bench<'a> {
     pub(super) executor: &'a Executor<'a>,
     pub(super) target: &'a Target,
-    /// Given the CPU-seconds that this bench has used, returns whether another run may start.
-    may_run: &'a dyn Fn(f64) -> bool,
+    /// Given the cost of this bench so far, returns whether another run may start.
+    may_run: &'a dyn Fn(Cost) -> bool,
     /// See [`ObserveJob::alike`].
     pub(super) alike: Option<String>,
     /// If true, any violation of the target's kind counts, whatever its symptom or crash.
@@ -43,8 +44,8 @@ pub(super) struct Bench<'a> {
     /// If true, a failing run comes with its history.
     pub(super) wants_history: bool,
     pub(super) notes: &'a mut Notes,
-    /// The CPU-seconds that `notes` had at the start.
-    earlier_s: f64,
+    /// The cost that `notes` had at the start.
+    earlier: Cost,
     /// True once `may_run` has prevented a run.
     pub(super) is_paused: bool,
 }
@@ -59,7 +60,7 @@ impl<'a> Bench<'a> {
     pub(super) fn new(
         executor: &'a Executor<'a>,
         target: &'a Target,
-        may_run: &'a dyn Fn(f64) -> bool,
+        may_run: &'a dyn Fn(Cost) -> bool,
         notes: &'a mut Notes,
     ) -> Bench<'a> {
         Bench {
@@ -70,7 +71,7 @@ impl<'a> Bench<'a> {
             is_broad: false,
             skips_overtime: false,
             wants_history: false,
-            earlier_s: notes.series.cpu_s,
+            earlier: notes.series.cost,
             notes,
             is_paused: false,
         }
@@ -127,9 +128,9 @@ impl<'a> Bench<'a> {
             question,
             alike: self.alike.clone(),
         };
-        let (used_s, notes) = (self.used_s(), &mut *self.notes);
+        let (used, notes) = (self.used(), &mut *self.notes);
         let may_start = || {
-            self.is_paused |= !(self.may_run)(used_s);
+            self.is_paused |= !(self.may_run)(used);
             !self.is_paused
         };
         notes.series.run(key, may_start, || {
@@ -143,9 +144,9 @@ impl<'a> Bench<'a> {
         })
     }
 
-    /// Returns the CPU-seconds of the runs of this bench.
-    pub(super) fn used_s(&self) -> f64 {
-        self.notes.series.cpu_s - self.earlier_s
+    /// Returns the cost of the runs of this bench.
+    pub(super) fn used(&self) -> Cost {
+        self.notes.series.cost - self.earlier
     }
 
     /// Adds the code behind the failure to the cause of `found`, and saves its run below the failed run
@@ -157,7 +158,11 @@ impl<'a> Bench<'a> {
             cause: found.cause.clone(),
             dir: dir.map(|it| it.join(Cause::DIR).into()),
         };
-        if let Ok(code) = self.notes.series.count(self.executor.run(job, &found.plan)) {
+        if let Ok(code) = self
+            .notes
+            .series
+            .count(|| self.executor.run(job, &found.plan))
+        {
             self.notes.runs += 1;
             found.cause.is_saved = code.is_some() && dir.is_some();
             found.cause.code = code.unwrap_or_default();
@@ -180,18 +185,15 @@ impl<'a> Bench<'a> {
             .iter()
             .max_by_key(shared)
             .filter(|_| pack.runs_binaries())?;
-        let templates = self
-            .notes
-            .series
-            .count(self.executor.run(OutputJob, closest))
-            .ok()?;
+        let run = || self.executor.run(OutputJob, closest);
+        let templates = self.notes.series.count(run).ok()?;
         self.notes.runs += 1;
         templates
     }
 
     /// Notes the cost so far in `cause`.
     pub(super) fn charge(&self, cause: &mut Cause) {
-        (cause.runs, cause.cpu_s) = (self.notes.runs, round_cpu_s(self.notes.series.cpu_s));
+        (cause.runs, cause.cpu_s) = (self.notes.runs, round_cpu_s(self.notes.series.cost.cpu_s));
     }
 
     /// Returns the first error of an experiment.

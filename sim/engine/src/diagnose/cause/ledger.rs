@@ -1,8 +1,9 @@
 //! Gives the failures of a sweep their causes, within the sweep's budget for experiments.
 
 use super::{
-    allowance::{Claim, FINISH_S, Stage, TimeBudget},
+    allowance::{Claim, FINISH_S, MANIFESTATIONS_MAX, Stage, SweepBudget},
     bench::{Bench, Notes},
+    bill::Bill,
     faults::ending_after,
     inquire, is_enabled, place,
     repeat::{has_signature, order, restricted},
@@ -13,6 +14,7 @@ use crate::{
     lab::{
         account::{Account, Purpose},
         executor::Executor,
+        work::Cost,
     },
     violation::Target,
 };
@@ -33,8 +35,8 @@ use std::{
 /// The number of runs with one appearance that are saved even if repeats are cheap.
 const SAVED_MIN: usize = 3;
 
-/// The CPU-seconds of such runs after which no more of them are saved. Each starts from scratch.
-const SAVED_MAX_S: f64 = 5.0;
+/// The work of such runs after which no more of them are saved. Each starts from scratch.
+const SAVED_WORK_MAX: u64 = 50_000;
 
 /// The options for the experiments on a sweep's failures.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -55,6 +57,10 @@ pub(crate) struct CauseProgress {
     pub(crate) is_paused: bool,
     /// True once the failure has proved not to be a repeat.
     pub(crate) is_new: bool,
+    /// If true, they take no account of the bugs that the sweep has found so far.
+    pub(crate) ignores_bugs: bool,
+    /// Their costs, until the owner [pays](Ledger::pay) them.
+    pub(crate) bill: Bill,
     repeats: Notes,
     reduction: Notes,
 }
@@ -64,7 +70,7 @@ pub(crate) struct CauseProgress {
 struct Spending {
     /// The number of manifestations that were tested before this one.
     rank: usize,
-    cpu_s: f64,
+    cost: Cost,
 }
 
 #[derive(Default)]
@@ -76,11 +82,11 @@ struct State {
     postponed_end: u64,
     /// The experiments on each manifestation.
     manifestations: BTreeMap<String, Spending>,
-    /// The part of their CPU-seconds that went into possible repeats.
-    repeats_s: f64,
+    /// The part of their cost that went into possible repeats.
+    repeats: Cost,
     bugs: BTreeSet<BugKey>,
-    /// The number of saved runs with each appearance, and their CPU-seconds.
-    saved: BTreeMap<String, (usize, f64)>,
+    /// The number of saved runs with each appearance, and their work.
+    saved: BTreeMap<String, (usize, u64)>,
     /// The appearances at an endpoint whose run is saved, or about to be.
     claimed: BTreeSet<String>,
 }
@@ -92,11 +98,17 @@ impl State {
         let Some(spent) = self.manifestations.get(manifestation) else {
             return Spending {
                 rank: count,
-                cpu_s: 0.0,
+                cost: Cost::default(),
             };
         };
         assert!(spent.rank < count, "a rank counts earlier manifestations");
         *spent
+    }
+
+    fn charge(&mut self, manifestation: &str, cost: Cost) {
+        let mut spent = self.spending(manifestation);
+        spent.cost += cost;
+        self.manifestations.insert(manifestation.to_string(), spent);
     }
 }
 
@@ -105,7 +117,7 @@ impl State {
 #[derive(Default)]
 pub(crate) struct Ledger {
     options: CauseOptions,
-    budget: Option<TimeBudget>,
+    budget: Option<SweepBudget>,
     state: Mutex<State>,
 }
 
@@ -142,7 +154,7 @@ fn listed(known: &KnownFailures, finding: &RunFinding) -> Vec<Signature> {
 }
 
 impl Ledger {
-    pub(crate) fn new(mut options: CauseOptions, budget: Option<TimeBudget>) -> Ledger {
+    pub(crate) fn new(mut options: CauseOptions, budget: Option<SweepBudget>) -> Ledger {
         options.percent *= u64::from(is_enabled());
         Ledger {
             options,
@@ -155,36 +167,62 @@ impl Ledger {
         self.state.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// Returns whether the experiments on `finding` may continue once they have used a further `own_s`.
+    /// Returns whether the experiments on `finding` may continue at a `stage`, once they have cost
+    /// `own` in addition to their `bill`.
     pub(crate) fn allows(
         &self,
         finding: &RunFinding,
         (stage, is_new): (Option<Stage>, bool),
-        own_s: f64,
+        (bill, own): (&Bill, Cost),
     ) -> bool {
+        let Some(stage) = stage else {
+            return false;
+        };
         let (is_first, state) = (self.is_first(finding), self.state());
         let mut account = state.account;
-        account.charge(Purpose::Causes, own_s);
+        account += bill.account;
+        account.charge(Purpose::Causes, own);
         let spent = state.spending(finding.manifestation());
-        let budget_s = self.budget.map(|it| {
-            let seconds = |ms: u64| ms as f64 / 1e3 * it.jobs as f64;
-            let end = it.deadline.max(state.postponed_end);
-            (
-                seconds(it.length_ms),
-                seconds(end.saturating_sub(unix_ms() + state.reserved_ms)),
-            )
+        let budget_s = self.budget.map(|budget| match budget {
+            SweepBudget::Time {
+                length_ms,
+                deadline,
+                jobs,
+            } => {
+                let seconds = |ms: u64| ms as f64 / 1e3 * jobs as f64;
+                let end = deadline.max(state.postponed_end);
+                let left_ms = end.saturating_sub(unix_ms() + state.reserved_ms);
+                (seconds(length_ms), seconds(left_ms))
+            }
+            SweepBudget::Work(work) => {
+                let all_s = Cost { cpu_s: 0.0, work }.usual_s();
+                (all_s, all_s - account.total().usual_s())
+            }
         });
-        let claim = |stage| Claim {
+        let claim = Claim {
             stage,
             account,
             share: self.options.percent as f64 / 100.0,
             budget_s,
+            is_timed: matches!(self.budget, Some(SweepBudget::Time { .. })),
             is_first,
             rank: spent.rank,
-            manifestation_s: spent.cpu_s + own_s,
-            repeats_s: (!is_first && !is_new).then_some(state.repeats_s + own_s),
+            manifestation: spent.cost + bill.of(finding.manifestation()) + own,
+            repeats: (!is_first && !is_new).then_some(state.repeats + bill.repeats + own),
         };
-        stage.is_some_and(|it| claim(it).is_granted())
+        claim.is_granted()
+    }
+
+    /// Returns whether the manifestation of `finding` has an allowance of its own after the search.
+    pub(crate) fn has_floor(&self, finding: &RunFinding) -> bool {
+        let rank = self.state().spending(finding.manifestation()).rank;
+        self.budget.is_none() && rank < MANIFESTATIONS_MAX
+    }
+
+    /// Gives the manifestation of `finding` the next rank, unless it has one.
+    pub(crate) fn enlist(&self, finding: &RunFinding) {
+        self.state()
+            .charge(finding.manifestation(), Cost::default());
     }
 
     /// Returns whether no failure with the manifestation of `finding` has a cause yet.
@@ -192,8 +230,25 @@ impl Ledger {
         self.state().bugs.iter().all(|it| !finding.resembles(it))
     }
 
-    pub(crate) fn charge(&self, purpose: Purpose, cpu_s: f64) {
-        self.state().account.charge(purpose, cpu_s);
+    pub(crate) fn charge(&self, purpose: Purpose, cost: Cost) {
+        self.state().account.charge(purpose, cost);
+    }
+
+    pub(crate) fn pay(&self, bill: Bill) {
+        let mut state = self.state();
+        state.account += bill.account;
+        state.repeats += bill.repeats;
+        for (manifestation, cost) in &bill.manifestations {
+            state.charge(manifestation, *cost);
+        }
+    }
+
+    /// Returns the work that remains of the budget, if that is one of work.
+    pub(crate) fn work_left(&self) -> Option<u64> {
+        let Some(SweepBudget::Work(all)) = self.budget else {
+            return None;
+        };
+        Some(all.saturating_sub(self.account().total().work))
     }
 
     /// Keeps the experiments out of the last milliseconds of the time budget.
@@ -210,14 +265,12 @@ impl Ledger {
         self.state().account
     }
 
-    fn charge_manifestation(&self, finding: &RunFinding, cpu_s: f64) {
-        self.charge(Purpose::Causes, cpu_s);
-        let mut state = self.state();
-        let mut spent = state.spending(finding.manifestation());
-        spent.cpu_s += cpu_s;
-        state
-            .manifestations
-            .insert(finding.manifestation().to_string(), spent);
+    /// Returns the signatures of the sweep's bugs that `finding` may have.
+    fn found(&self, finding: &RunFinding, ignores_bugs: bool) -> Vec<Signature> {
+        match ignores_bugs {
+            true => vec![],
+            false => signatures(&self.state().bugs, finding),
+        }
     }
 
     /// Notes the bug of a finished run, which may be one from before the sweep was resumed.
@@ -229,15 +282,17 @@ impl Ledger {
             .extend(tested.filter(|it| it.signature.is_some()));
     }
 
-    /// Like [`Ledger::note_bugs`], and counts the run if it is saved.
-    pub(crate) fn note(&self, result: &RunResult) {
+    /// Like [`Ledger::note_bugs`], and pays for the run and counts it if it is saved.
+    pub(crate) fn note(&self, result: &RunResult, bill: Bill) {
+        let work = bill.account.total().work.max(result.work);
+        self.pay(bill);
         self.note_bugs(result);
         let mut state = self.state();
         if result.kept.is_some() {
             let saved = state.saved.entry(Ledger::appearance(result)).or_default();
             *saved = (
                 saved.0 + if is_at_endpoint(result) { SAVED_MIN } else { 1 },
-                saved.1 + result.cpu_s,
+                saved.1 + work,
             );
         }
     }
@@ -257,10 +312,14 @@ impl Ledger {
         format!("{} {checkers:?}", result.bug().manifestation)
     }
 
+    pub(crate) fn has_cheap_repeats(&self) -> bool {
+        self.options.cheap_repeats
+    }
+
     /// Returns the appearances whose runs need saving only if they have a new bug.
     pub(crate) fn saved_enough(&self) -> Vec<String> {
-        let is_enough = |(count, cpu_s): (usize, f64)| {
-            self.options.cheap_repeats && (count >= SAVED_MIN || cpu_s >= SAVED_MAX_S)
+        let is_enough = |(count, work): (usize, u64)| {
+            self.options.cheap_repeats && (count >= SAVED_MIN || work >= SAVED_WORK_MAX)
         };
         let state = self.state();
         let all = state.saved.iter().filter(|(_, saved)| is_enough(**saved));
@@ -281,7 +340,11 @@ impl Ledger {
     ) -> bool {
         open_finding(result, known).is_some_and(|index| {
             let finding = &result.findings[index];
-            self.allows(finding, (progress.stage, true), 0.0) || !listed(known, finding).is_empty()
+            self.allows(
+                finding,
+                (progress.stage, true),
+                (&progress.bill, Cost::default()),
+            ) || !listed(known, finding).is_empty()
         })
     }
 
@@ -296,7 +359,7 @@ impl Ledger {
         while let Some(index) = open_finding(result, known) {
             let finding = &result.findings[index];
             let listed = listed(known, finding);
-            let mut found = signatures(&self.state().bugs, finding);
+            let mut found = self.found(finding, progress.ignores_bugs);
             // Only an investigation finds the needs that an entry of release 75e0ba9b names.
             if listed.iter().any(|it| it.place.is_empty()) {
                 found.clear();
@@ -307,8 +370,10 @@ impl Ledger {
                 (progress.stage, progress.is_new),
             );
             // A known failure decides the verdict, so its test does not depend on the budget.
-            let may_run = |own_s| {
-                self.allows(finding, terms, own_s) || (!listed.is_empty() && own_s < FINISH_S)
+            let unpaid = progress.bill.clone();
+            let may_run = |own: Cost| {
+                self.allows(finding, terms, (&unpaid, own))
+                    || (!listed.is_empty() && own.is_within(FINISH_S))
             };
             let target = Target::of_finding(finding);
             let mut bench = Bench::new(executor, &target, &may_run, &mut progress.repeats);
@@ -327,10 +392,13 @@ impl Ledger {
                 "without a stage, experiments only test whether a failure is known"
             );
             if !listed.is_empty() {
-                self.charge(Purpose::Rechecks, bench.used_s());
+                progress
+                    .bill
+                    .account
+                    .charge(Purpose::Confirmations, bench.used());
             } else if !found.is_empty() {
-                self.charge_manifestation(finding, bench.used_s());
-                self.state().repeats_s += bench.used_s();
+                progress.bill.charge_cause(&manifestation, bench.used());
+                progress.bill.repeats += bench.used();
             }
             let Some(signature) = matched else {
                 progress.is_paused = bench.is_paused && listed.is_empty();
@@ -364,13 +432,17 @@ impl Ledger {
         };
         let (finding, stage) = (&result.findings[index].clone(), progress.stage);
         let may_be_known = !listed(known, finding).is_empty();
-        let may_run = |own_s| {
-            self.allows(finding, (stage, true), own_s) || (may_be_known && own_s < FINISH_S)
+        let (unpaid, ignores_bugs) = (progress.bill.clone(), progress.ignores_bugs);
+        let may_run = |own: Cost| {
+            self.allows(finding, (stage, true), (&unpaid, own))
+                || (may_be_known && own.is_within(FINISH_S))
         };
         let target = Target::of_finding(finding);
         let mut bench = Bench::new(executor, &target, &may_run, &mut progress.reduction);
         let is_new = |it: &Signature| {
-            !signatures(&self.state().bugs, finding).contains(&Signature::at(it.place.clone()))
+            !self
+                .found(finding, ignores_bugs)
+                .contains(&Signature::at(it.place.clone()))
         };
         let found = inquire(&mut bench, plan, is_new);
         progress.is_paused = bench.is_paused;
@@ -389,7 +461,9 @@ impl Ledger {
             }
             result.findings[index].cause = Some(found.cause.into());
         }
-        self.charge_manifestation(finding, bench.used_s());
+        progress
+            .bill
+            .charge_cause(finding.manifestation(), bench.used());
         bench.finish()?;
         match is_lost && !executor.is_cancelled() {
             true => Err(Error::NonDeterminism(
@@ -406,17 +480,35 @@ impl Ledger {
         plan: &Plan,
         result: &mut RunResult,
     ) -> Result<(), Error> {
+        self.recognize_within(context, (plan, &mut CauseProgress::default()), result)
+    }
+
+    /// Like [`Ledger::recognize`], as a part of the experiments in `whole`.
+    pub(crate) fn recognize_within(
+        &self,
+        context: (&Executor<'_>, &KnownFailures),
+        (plan, whole): (&Plan, &mut CauseProgress),
+        result: &mut RunResult,
+    ) -> Result<(), Error> {
         // Once a violation has proved to be known, the next one needs its test.
         for _ in 0..result.findings.len() {
-            let progress = &mut CauseProgress::default();
-            if !self.may_test(result, context.1, progress)
-                || !self.match_repeats(context, (plan, progress), result)?
-                || !self.may_test(result, context.1, progress)
-            {
-                break;
-            }
-            self.investigate(context, (plan, progress), result)?;
-            if progress.is_paused {
+            let mut progress = CauseProgress {
+                ignores_bugs: whole.ignores_bugs,
+                ..CauseProgress::default()
+            };
+            let mut test = || -> Result<bool, Error> {
+                if !self.may_test(result, context.1, &progress)
+                    || !self.match_repeats(context, (plan, &mut progress), result)?
+                    || !self.may_test(result, context.1, &progress)
+                {
+                    return Ok(false);
+                }
+                self.investigate(context, (plan, &mut progress), result)?;
+                Ok(!progress.is_paused)
+            };
+            let continues = test();
+            whole.bill.add(progress.bill);
+            if !continues? {
                 break;
             }
         }

@@ -41,7 +41,7 @@ pub struct ShrinkProgress {
     pub runs: u64,
     /// The CPU-seconds used so far.
     pub cpu_s: f64,
-    /// The total CPU-seconds that may be used.
+    /// The total CPU-seconds that may be used. With a budget of work, this is an estimate.
     pub budget_s: f64,
     /// The number of timing seeds with which a candidate must now fail to be accepted.
     pub required_failures: usize,
@@ -216,7 +216,7 @@ impl<'a> TrialOracle<'a> {
         ShrinkProgress {
             runs: self.runs,
             cpu_s: self.budget.used_s(),
-            budget_s: self.budget.limit_s,
+            budget_s: self.budget.expected_s(),
             required_failures: self.required_failures,
             seeds: self.seeds.len(),
         }

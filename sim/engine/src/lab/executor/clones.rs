@@ -14,7 +14,7 @@ mod trials;
 pub(crate) use parent::within;
 pub(crate) use trials::Checkpoints;
 
-use crate::lab::budget::note_idle_programs;
+use crate::lab::{budget::note_idle_programs, work};
 use parent::Failure;
 use prefix::SharedPrefix;
 use squall_run::{Branch, Pack, Run, setup_key};
@@ -56,7 +56,6 @@ struct Pool {
     busy: Vec<String>,
     booting: usize,
     boot_time: Duration,
-    last_boot: Duration,
     run_time: Duration,
     failures: u32,
 }
@@ -74,11 +73,6 @@ impl Clones {
     /// Returns true if a booted cluster is waiting to be cloned.
     pub(super) fn has_template(&self) -> bool {
         !self.pool().idle.is_empty()
-    }
-
-    /// Returns the real time that the latest template took to boot, or zero if there was none.
-    pub(crate) fn last_boot(&self) -> Duration {
-        self.pool().last_boot
     }
 
     /// Makes all later runs start from scratch, and reports the reason once.
@@ -105,7 +99,9 @@ impl Clones {
             true => SPARE_VARIED_TEMPLATES,
             false => SPARE_TEMPLATES,
         };
-        let mut template = match self.acquire(&key, spare) {
+        let idle = self.acquire(&key, spare);
+        let boots = idle.is_none();
+        let mut template = match idle {
             Some(template) => Ok(template),
             None => self.boot(&branch, pack),
         };
@@ -133,7 +129,9 @@ impl Clones {
         }
         note_idle_programs();
         self.returned.notify_all();
-        result.ok()
+        let cloned = result.ok()?;
+        work::charge_clone(cloned.work, boots);
+        Some((cloned.run, cloned.memory))
     }
 
     /// Takes a template with this key, or returns `None` if the caller must [`boot`](Self::boot) one.
@@ -165,7 +163,6 @@ impl Clones {
         let mut pool = self.pool();
         pool.booting -= 1;
         pool.boot_time += took;
-        pool.last_boot = took;
         template
     }
 

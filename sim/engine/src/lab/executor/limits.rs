@@ -15,6 +15,9 @@ pub(super) const CHECK_INTERVAL: Duration = Duration::from_millis(20);
 /// The interval at which a process's children, such as supervised programs, are listed.
 const LIST_INTERVAL: Duration = Duration::from_millis(100);
 
+/// The time after which a run is first reported as long. It is reported again whenever that doubles.
+const FIRST_MILESTONE: Duration = Duration::from_secs(15);
+
 /// The most time that is charged between two checks. A longer gap means that the command was
 /// suspended, or that the clock was set.
 const GAP_MAX: Duration = Duration::from_millis(100);
@@ -79,6 +82,8 @@ pub(super) struct Meter {
     pub(super) pid: Option<u32>,
     checked_ms: u64,
     waited: Duration,
+    /// The number of times that the run has been reported as long.
+    milestones: u32,
     clock: Clock,
     programs: Vec<u32>,
     listed_at: Duration,
@@ -131,7 +136,7 @@ impl Meter {
         };
         let most = (self.limits.memory).map(|it| it.saturating_add(it / MEMORY_GRACE_DIVISOR));
         match self.waited >= *end || most.is_some_and(|it| self.exceeds_memory(it)) {
-            true => Err(limit.clone().into_error(self.total_cpu().as_secs_f64())),
+            true => Err(limit.clone().into_error(self.cpu_s())),
             false => Ok(()),
         }
     }
@@ -150,6 +155,20 @@ impl Meter {
             reason: format!("the run used more than {} MiB", limit >> 20),
         };
         Some((exceeded, GRACE_MAX))
+    }
+
+    /// Returns the time so far if the run should now be reported as long.
+    pub(super) fn take_milestone(&mut self) -> Option<Duration> {
+        let milestone = FIRST_MILESTONE * 2_u32.saturating_pow(self.milestones);
+        if self.waited < milestone {
+            return None;
+        }
+        self.milestones += 1;
+        Some(milestone)
+    }
+
+    pub(super) fn cpu_s(&self) -> f64 {
+        self.total_cpu().as_secs_f64()
     }
 
     /// Returns whether the run has exceeded its memory limit.

@@ -10,7 +10,7 @@
 //! [`Message::Ready`], and then forks a child to act as above. When that child has exited, it sends
 //! [`Message::Exited`] and forks again for the next request.
 
-use crate::{Aborted, Error, Exit, Systems};
+use crate::{Aborted, Error, Exit, Systems, lab::work::Spent};
 use serde::{Deserialize, Serialize, de::DeserializeOwned};
 use squall_run::RunError;
 use std::time::Duration;
@@ -67,6 +67,7 @@ pub(super) struct Reply<T> {
     pub(super) result: Result<T, Failure>,
     /// The CPU time of the process since its last reply.
     pub(super) cpu_s: f64,
+    pub(super) work: Spent,
     /// True if the process holds a booted cluster, from which it clones runs.
     pub(super) has_template: bool,
     /// The reason why the worker has stopped using clones.

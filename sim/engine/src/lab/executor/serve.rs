@@ -4,7 +4,12 @@ use super::{
     protocol::{Failure, Message, Reply, Task, Terms, to_line},
     stop,
 };
-use crate::{Error, Systems, clock::unix_ms, lab::budget::process_cpu_s, process::die_with_parent};
+use crate::{
+    Error, Systems,
+    clock::unix_ms,
+    lab::{budget::process_cpu_s, work},
+    process::die_with_parent,
+};
 use rustix::process::{Pid, WaitOptions, getpid, getppid, waitpid};
 use squall_machine::internal::{inputs, platform};
 use std::{
@@ -73,7 +78,8 @@ fn respond<T: Task>(json: &str, systems: &Systems) -> Result<String, Error> {
             platform::current().use_huge_pages();
         }
     }
-    let result = match task.execute(systems) {
+    let (result, work) = work::metered(|| task.execute(systems));
+    let result = match result {
         Err(error) if terms.is_contained => return Err(error),
         result => result.map_err(Failure::from),
     };
@@ -83,6 +89,7 @@ fn respond<T: Task>(json: &str, systems: &Systems) -> Result<String, Error> {
     to_line(&Message::Done(Reply {
         result,
         cpu_s,
+        work,
         has_template: clones.has_template(),
         cannot_clone: cannot_clone.map(String::from),
         inputs: inputs::take_new(),

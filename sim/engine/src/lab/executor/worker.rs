@@ -7,7 +7,11 @@ use super::{
     spawn::{FORKING_MODE, FRESH_MODE, worker_command},
     stop::{self, Exceeded},
 };
-use crate::{Error, lab::budget::add_worker_cpu_s, process::write_unlocked};
+use crate::{
+    Error,
+    lab::{budget::add_worker_cpu_s, work},
+    process::write_unlocked,
+};
 use rustix::process::{Pid, Signal, kill_process_group};
 use serde::de::DeserializeOwned;
 use squall_machine::internal::{inputs, platform};
@@ -47,6 +51,9 @@ const EXIT_TIMEOUT: Duration = Duration::from_secs(5);
 /// The variable from which the supervisor reads [`WorkerOptions::lines_dir`].
 const LINES_VARIABLE: &str = "SQUALL_LINES_DIR";
 
+/// A function that is called now and then during a long run, with the time that it has taken.
+pub(crate) type OnLongRun<'a> = &'a (dyn Fn(Duration) + Sync);
+
 /// The settings that all workers of an executor share.
 #[derive(Clone, Copy)]
 pub(super) struct WorkerOptions<'a> {
@@ -59,6 +66,7 @@ pub(super) struct WorkerOptions<'a> {
     pub(super) cancel: &'a AtomicBool,
     /// The directory in which the supervisor records the lines that programs reach.
     pub(super) lines_dir: Option<&'a Path>,
+    pub(super) on_long_run: Option<OnLongRun<'a>>,
 }
 
 /// The handle to a worker process. Dropping it ends the process.
@@ -164,6 +172,7 @@ impl Worker {
             Ok(Message::Done(reply)) => {
                 (self.runs, self.cpu_s) = (runs + 1, self.cpu_s + reply.cpu_s);
                 add_worker_cpu_s(reply.cpu_s);
+                work::charge(reply.work);
                 inputs::extend(reply.inputs.iter().cloned());
                 (observed.lock().unwrap_or_else(PoisonError::into_inner)).extend(reply.inputs);
                 reply.cannot_clone.iter().for_each(|it| clones.disable(it));
@@ -186,8 +195,13 @@ impl Worker {
             }
             Err(error) => {
                 // The kernel's totals omit a forked process that was killed with its parent.
-                if let (Error::Unfinished { cpu_s, .. }, true) = (&error, self.forks) {
-                    add_worker_cpu_s(*cpu_s);
+                match &error {
+                    Error::Unfinished { cpu_s, .. } if self.forks => add_worker_cpu_s(*cpu_s),
+                    Error::Interrupted if self.forks => add_worker_cpu_s(meter.cpu_s()),
+                    _ => {}
+                }
+                if let Error::Unfinished { cpu_s, .. } = &error {
+                    work::charge_killed(*cpu_s);
                 }
                 return Some(Err(error));
             }
@@ -205,6 +219,7 @@ impl Worker {
         let mut stderr = String::from_utf8_lossy(tail).into_owned();
         stderr.extend((runs > 0).then(|| format!("(it was run {} of that process)", runs + 1)));
         let reason = format!("its process {ending}: {}", stderr.trim());
+        work::charge_run(0, 0);
         Some(Err(meter.crashed(reason)))
     }
 
@@ -290,6 +305,11 @@ impl Worker {
             false => meter.check(|limit| self.request_stop(limit)),
         };
         checked.inspect_err(|_| _ = self.reap())?;
+        if let Some(on_long_run) = options.on_long_run
+            && let Some(waited) = meter.take_milestone()
+        {
+            on_long_run(waited);
+        }
         let stderr = self.stderr.as_ref().map_or(-1, AsRawFd::as_raw_fd);
         let awaited = [
             (self.socket.get_ref().as_raw_fd(), event),
@@ -360,6 +380,7 @@ impl Drop for Worker {
             holds_clusters: false,
             cancel: &AtomicBool::new(false),
             lines_dir: None,
+            on_long_run: None,
         });
         self.reap();
     }

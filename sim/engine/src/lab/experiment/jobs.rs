@@ -6,6 +6,7 @@ use crate::{
     lab::{
         change::Change,
         executor::{Executor, Job, job_cpu_s},
+        work,
     },
     later::{THOROUGH, add_later_violations},
     run::{CheckedRun, Recording, run_changed},
@@ -215,10 +216,11 @@ impl Job for ResultJob {
             Start::Scratch | Start::Recorded => recording.run_until(plan, None, systems),
         };
         // A known failure is recognized by its summary, which minimization can change.
-        let checked = match self.finds_later {
-            true => run()?,
-            false => without_minimization(run)?,
-        };
+        let (checked, spent) = work::metered(|| match self.finds_later {
+            true => run(),
+            false => without_minimization(run),
+        });
+        let checked = checked?;
         let mut run = match self.start {
             Start::Recorded => OwnRun::recorded(plan, &checked, &recording),
             Start::Clone | Start::Scratch => OwnRun::unrecorded(plan, &checked),
@@ -226,7 +228,7 @@ impl Job for ResultJob {
         if self.finds_later {
             add_later_violations(&mut run.result, &checked, THOROUGH);
         }
-        run.result.cpu_s = job_cpu_s(run.result.cpu_s);
+        (run.result.cpu_s, run.result.work) = (job_cpu_s(run.result.cpu_s), spent.own);
         Ok(run)
     }
 }

@@ -74,7 +74,11 @@ fn the_cases_of_a_stack_keep_their_share_from_the_start() {
     let scenario = parse_for_binaries("x", text, &Vocabulary { services }, &Arc::new(binary));
     let mut feedback = Feedback::new(Outliner::new(scenario.unwrap_or_else(|it| panic!("{it}"))));
     let seeds = Vec::from_iter((0..12).map(|number| feedback.choose(number)));
-    let chains = Vec::from_iter(seeds.iter().map(|seed| feedback.started[seed].chain));
+    let chains = Vec::from_iter(
+        seeds
+            .iter()
+            .map(|seed| feedback.outliner.outline(*seed).chain),
+    );
     let cases = chains
         .iter()
         .filter(|it| ["dependency", "between-calls"].contains(it));
@@ -140,4 +144,27 @@ fn a_resumed_search_continues_as_the_original_would() {
     for number in 12..16 {
         assert_eq!(original.choose(number), resumed.choose(number));
     }
+}
+
+#[test]
+fn the_seeds_do_not_depend_on_how_many_runs_are_in_progress() {
+    let seeds = |jobs: usize| {
+        let (mut feedback, mut running) = (
+            Feedback::new(outliner("[crash-at-call, disk-error]")),
+            vec![],
+        );
+        let choose = |number| {
+            // The latest runs end first.
+            while running.len() >= jobs || !feedback.can_choose() {
+                let seed = running.pop().unwrap();
+                let outline = feedback.outliner.outline(seed);
+                feedback.learn(&result(seed, &outline, loses_power(&outline)));
+            }
+            running.push(feedback.choose(number));
+            running[running.len() - 1]
+        };
+        Vec::from_iter((0..24).map(choose))
+    };
+    let alone = seeds(1);
+    assert_eq!((seeds(2), seeds(64)), (alone.clone(), alone));
 }

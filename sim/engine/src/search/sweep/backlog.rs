@@ -4,6 +4,7 @@ use super::{event::SweepEvent, launcher::Launcher, request::Request};
 use crate::{
     Error,
     diagnose::cause::{CauseProgress, Ledger, Stage},
+    lab::work::Cost,
 };
 use squall_collections::internal::{Collect, DynSort};
 use squall_report::internal::{RunFinding, RunResult};
@@ -12,15 +13,14 @@ use std::collections::{BTreeMap, BTreeSet};
 /// The most failures with one appearance that wait. The others stay untested.
 const WAITING_MAX: usize = 200;
 
-/// The number of runs that the search must have paid for before a known manifestation is tested again.
-const RUNS_MIN: f64 = 2.0;
-
 /// A recorded failure, whose first finding is the one to test.
 pub(super) struct Pending {
     request: Request,
     result: RunResult,
     progress: CauseProgress,
     is_announced: bool,
+    /// The number of tests that were running when this one was last taken.
+    position: usize,
 }
 
 impl Pending {
@@ -33,7 +33,7 @@ impl Pending {
         (
             !self.progress.is_paused,
             self.result.kept.is_none(),
-            (self.result.cpu_s * 1e3) as u64,
+            self.result.cost(),
         )
     }
 
@@ -60,7 +60,7 @@ impl Pending {
         if !std::mem::replace(&mut self.is_announced, true) {
             (launcher.on_event)(SweepEvent::FindingCause(&result.to_record()));
             if result.kept.is_none() {
-                result.kept = launcher.save(&self.request, result)?;
+                result.kept = launcher.save(&self.request, result, &mut self.progress.bill)?;
                 self.result.kept.clone_from(&result.kept);
             }
         }
@@ -81,8 +81,10 @@ pub(super) struct Backlog {
     groups: BTreeMap<String, Group>,
     /// The manifestations of the failures that are being tested.
     busy: BTreeSet<String>,
-    /// The CPU-seconds of the sweep when experiments last paused. They continue only after other work.
-    paused_at_s: f64,
+    /// The tests that have ended while others were still running, in the order of their start.
+    ended: BTreeMap<usize, (Pending, RunResult)>,
+    /// The work of the sweep when experiments last paused. They continue only after other work.
+    paused_at: Option<u64>,
 }
 
 impl Backlog {
@@ -94,6 +96,7 @@ impl Backlog {
                 result,
                 progress: CauseProgress::default(),
                 is_announced: false,
+                position: 0,
             });
         }
     }
@@ -118,29 +121,50 @@ impl Backlog {
         new.map(RunFinding::manifestation).collect_set().len()
     }
 
-    /// Takes the most urgent failure that the sweep can afford to test now.
-    pub(super) fn take(&mut self, ledger: &Ledger, stage: Stage) -> Option<Pending> {
+    pub(super) fn is_testing(&self) -> bool {
+        !self.busy.is_empty()
+    }
+
+    /// Takes the most urgent failures that the sweep can afford to test now, unless a test is running.
+    /// During the search that is at most one, because each would count on the same unspent allowance.
+    pub(super) fn take(&mut self, ledger: &Ledger, stage: Stage) -> Vec<Pending> {
         let is_searching = stage == Stage::Searching;
-        // Parallel experiments would each count on the same unspent time.
-        let may_start = self.busy.is_empty() && ledger.account().total_s() > self.paused_at_s;
-        if is_searching && !may_start {
-            return None;
+        let has_paused = self.paused_at == Some(ledger.account().total().work);
+        if self.is_testing() || (is_searching && has_paused) {
+            return vec![];
         }
+        let mut batch = Vec::from_iter(self.take_one(ledger, stage));
+        while !is_searching && let Some(pending) = self.take_one(ledger, stage) {
+            batch.push(pending);
+        }
+        batch
+    }
+
+    fn take_one(&mut self, ledger: &Ledger, stage: Stage) -> Option<Pending> {
         let candidates = self.groups.values_mut().filter_map(|group| {
             let (next, tested) = (group.waiting.first()?, group.tested);
             let finding = next.finding();
             let is_first = ledger.is_first(finding);
-            let needed_s = if is_searching && !is_first {
-                RUNS_MIN * next.result.cpu_s
-            } else {
-                0.0
+            // The search must have earned a run, or two for a manifestation that has a cause.
+            let (cpu_s, work) = (next.result.cpu_s, next.result.cost());
+            let needed = match stage {
+                Stage::Searching if is_first => Cost { cpu_s, work },
+                Stage::Searching => Cost { cpu_s, work } + Cost { cpu_s, work },
+                Stage::Finishing => Cost::default(),
             };
+            let terms = (Some(stage), next.progress.is_new);
             let is_due = !self.busy.contains(finding.manifestation())
-                && ledger.allows(finding, (Some(stage), next.progress.is_new), needed_s);
+                && ledger.allows(finding, terms, (&next.progress.bill, needed));
             is_due.then_some(((!is_first, tested, next.order()), group))
         });
-        let mut pending = candidates.min_by(|a, b| a.0.cmp(&b.0))?.1.waiting.remove(0);
-        pending.progress.stage = Some(stage);
+        let waiting = &mut candidates.min_by(|a, b| a.0.cmp(&b.0))?.1.waiting;
+        // Parallel tests do not see each other's costs, so each needs an allowance of its own.
+        if !self.busy.is_empty() && !ledger.has_floor(waiting[0].finding()) {
+            return None;
+        }
+        let mut pending = waiting.remove(0);
+        ledger.enlist(pending.finding());
+        (pending.progress.stage, pending.position) = (Some(stage), self.busy.len());
         let was_idle = self
             .busy
             .insert(pending.finding().manifestation().to_string());
@@ -151,16 +175,25 @@ impl Backlog {
         Some(pending)
     }
 
-    /// Takes back a failure whose test has returned `result`.
-    pub(super) fn put_back(&mut self, ledger: &Ledger, pending: Pending, result: &RunResult) {
-        let was_busy = self.busy.remove(pending.finding().manifestation());
-        assert!(was_busy, "only a failure that was taken is put back");
-        if pending.progress.is_paused && pending.progress.stage == Some(Stage::Searching) {
-            self.paused_at_s = ledger.account().total_s();
-            self.insert(pending);
-        } else {
-            self.group(&pending).tested += 1;
-            ledger.note_bugs(result);
+    /// Takes back a failure whose test has returned `result`. The ledger changes only once all tests
+    /// that were taken together have ended, so that none of them depends on the speed of another.
+    pub(super) fn put_back(&mut self, ledger: &Ledger, pending: Pending, result: RunResult) {
+        let is_busy = self.busy.contains(pending.finding().manifestation());
+        assert!(is_busy, "only a failure that was taken is put back");
+        self.ended.insert(pending.position, (pending, result));
+        if self.ended.len() < self.busy.len() {
+            return;
+        }
+        self.busy.clear();
+        for (mut pending, result) in std::mem::take(&mut self.ended).into_values() {
+            ledger.pay(std::mem::take(&mut pending.progress.bill));
+            if pending.progress.is_paused && pending.progress.stage == Some(Stage::Searching) {
+                self.paused_at = Some(ledger.account().total().work);
+                self.insert(pending);
+            } else {
+                self.group(&pending).tested += 1;
+                ledger.note_bugs(&result);
+            }
         }
     }
 }

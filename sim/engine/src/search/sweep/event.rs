@@ -66,6 +66,9 @@ pub enum SweepEvent<'a> {
     /// The CPU time so far and its division, as text.
     #[doc(hidden)]
     Costs(&'a str),
+    /// A run is taking long, or could not be confirmed. The text is a whole line.
+    #[doc(hidden)]
+    Note(&'a str),
     /// A run has been recorded.
     Progress {
         /// The number of recorded runs.

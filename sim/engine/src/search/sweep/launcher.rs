@@ -1,24 +1,25 @@
 //! Executes one run of a sweep, and repeats it to confirm a clone's failure or to check determinism.
+//! [`settle`](super::settle) decides which of these executions a run needs.
 
 use super::{
     event::{OnEvent, SweepEvent},
     request::Request,
-    seed::{Notice, Save, SeedRun, calls_path, set_system},
+    seed::{Notice, Save, SeedRun, calls_path},
+    settle::Scope,
 };
 use crate::{
     Error, Exit,
     artifacts::{SavedRun, save_plan},
-    build_info,
     clock::unix_ms,
-    diagnose::cause::{CauseProgress, Ledger, Stage},
+    diagnose::cause::{Bill, Ledger, Stage},
     history::first_difference,
     inputs::InputLog,
     lab::{
         account::Purpose,
         budget::round_cpu_s,
         executor::{Executor, Isolation},
+        work::{self, Cost},
     },
-    process::hostname,
     run::{
         differs_from_clone,
         recording::{compare_calls, describe_divergence, open_calls},
@@ -26,19 +27,14 @@ use crate::{
 };
 use squall_history::{Codec, read_jsonl};
 use squall_machine::internal::platform::process_exists;
-use squall_report::{
-    CanaryResult, KnownFailures, Provenance, RunStatus, TestResult, internal::RunResult,
-};
+use squall_report::{KnownFailures, RunStatus, TestResult, internal::RunResult};
 use squall_run::CallDifference;
 use std::{
     collections::BTreeSet,
     fs::{self, File},
     io::BufReader,
     path::{Path, PathBuf},
-    sync::{
-        Mutex, PoisonError,
-        atomic::{AtomicU64, Ordering},
-    },
+    sync::{Mutex, atomic::AtomicU64},
     time::Duration,
 };
 
@@ -60,10 +56,11 @@ pub(crate) struct Launcher<'a> {
     /// from that budget, and so does not depend on the machine's load either.
     pub(crate) default_deadline: Option<u64>,
     /// The directory for the histories that are compared.
-    dir: PathBuf,
-    /// The fingerprints of the failures that have been confirmed from scratch.
-    confirmed: Mutex<BTreeSet<Option<String>>>,
-    launched: AtomicU64,
+    pub(super) dir: PathBuf,
+    /// The fingerprints of the known failures, and of those at a limit, that have been confirmed from
+    /// scratch. Those of a run that is settled [alone](Scope::Alone) have its scenario.
+    pub(super) confirmed: Mutex<BTreeSet<(Option<String>, Option<String>)>>,
+    pub(super) launched: AtomicU64,
 }
 
 impl<'a> Launcher<'a> {
@@ -83,38 +80,11 @@ impl<'a> Launcher<'a> {
         }
     }
 
-    /// Executes a run. It is repeated from scratch if `recheck` is set, or if it has a new failure in
-    /// a clone. Fails with [`Error::Interrupted`] if it is cancelled.
+    /// Executes a run, and all further runs that its record needs. Fails with
+    /// [`Error::Interrupted`] if it is cancelled.
     pub(crate) fn run(&self, request: &Request, recheck: bool) -> Result<SeedRun, Error> {
-        // The names include the process id, because another process may run the same seed.
-        let (pid, index) = (
-            std::process::id(),
-            self.launched.fetch_add(1, Ordering::Relaxed),
-        );
-        let files = ['a', 'b'].map(|c| self.dir.join(format!(".{c}-{pid}-{index}.jsonl")));
-        let started = unix_ms();
-        let result = self.settle(request, recheck, &files);
-        for file in &files {
-            _ = fs::remove_file(file);
-            _ = fs::remove_file(calls_path(file));
-        }
-        let mut run = result?;
-        set_system(
-            &mut run.record,
-            &*self.executor.systems().get(&request.system)?,
-        );
-        let uncaught = |checker| CanaryResult {
-            checker,
-            caught: false,
-        };
-        run.record.canary = run.record.canary.or(request.canary.clone().map(uncaught));
-        run.record.made = Some(Provenance {
-            at: started,
-            took_s: unix_ms().saturating_sub(started) as f64 / 1e3,
-            commit: build_info::current().commit.clone(),
-            machine: hostname().to_string(),
-            twice: recheck,
-        });
+        let (run, bill) = self.finish(self.start(request, recheck)?, Scope::Sweep)?;
+        self.causes.note(&run.record, bill);
         Ok(run)
     }
 
@@ -123,8 +93,11 @@ impl<'a> Launcher<'a> {
         &self,
         request: &Request,
         first: &RunResult,
+        bill: &mut Bill,
     ) -> Result<Option<String>, Error> {
-        let again = self.execute(request, None, true)?.record;
+        let again = self
+            .execute(request, None, Some(Purpose::Confirmations), bill)?
+            .record;
         match first.digest.is_empty() || again.digest.is_empty() || again.digest == first.digest {
             true => Ok(again.kept),
             false => {
@@ -160,85 +133,22 @@ impl<'a> Launcher<'a> {
 
     /// Executes a run, and neither confirms nor investigates its failure.
     pub(crate) fn run_once(&self, request: &Request) -> Result<SeedRun, Error> {
-        self.execute(request, None, false)
+        let mut bill = Bill::default();
+        let run = self.execute(request, None, None, &mut bill);
+        self.causes.pay(bill);
+        run
     }
 
-    /// Executes a run, and all further runs that its record needs.
-    fn settle(
-        &self,
-        request: &Request,
-        recheck: bool,
-        files: &[PathBuf; 2],
-    ) -> Result<SeedRun, Error> {
-        let mut first_try = request.clone();
-        // A known failure may hide a new one, under which the run must then be saved.
-        let may_stay_unsaved = !recheck && self.known.is_empty();
-        if may_stay_unsaved {
-            first_try.task.saved_enough = self.causes.saved_enough();
-        }
-        let mut first = self.execute(&first_try, recheck.then_some(&files[0]), false)?;
-
-        if first.is_cut_off {
-            return Ok(first);
-        }
-        let mut request = request.clone();
-        (request.task.trace, request.task.concluded) = (first.trace, first.concluded.take());
-        let (request, context) = (&request, (&self.executor, &self.known));
-        let progress = &mut CauseProgress::default();
-        progress.stage = self.stage;
-        let may_test = self.causes.may_test(&first.record, &self.known, progress);
-        let plan = may_test.then(|| request.task.load(self.executor.systems()).ok());
-        let plan = plan.flatten().map(|(_, plan)| plan);
-
-        let unexplained = plan.filter(|it| {
-            let is_new = self
-                .causes
-                .match_repeats(context, (it, progress), &mut first.record);
-            is_new.map_err(|error| self.warn(&first.record, &error)) != Ok(false)
-                && self.causes.may_test(&first.record, &self.known, progress)
-        });
-        let (is_unsaved, tested) = (
-            first_try.task.is_probable_repeat(&first.record)
-                || (may_stay_unsaved && first.is_cloned && self.causes.is_claimed(&first.record)),
-            first.record.clone(),
-        );
-        let mut run = match (is_unsaved, first.is_cloned) {
-            (true, _) if unexplained.is_none() => first,
-            (true, _) => self.confirm(request, &tested, files)?,
-            (_, true) if recheck || self.is_new_failure(&tested) => {
-                self.confirm(request, &tested, files)?
-            }
-            (_, false) if recheck => self.repeat(request, first, files)?,
-            _ => first,
-        };
-        if run.record.digest == tested.digest {
-            for (finding, earlier) in run.record.findings.iter_mut().zip(tested.findings) {
-                finding.cause = earlier.cause.filter(|_| earlier.label == finding.label);
-            }
-        }
-        if let Some(plan) = unexplained {
-            (self.on_event)(SweepEvent::FindingCause(&run.record.to_record()));
-            let (causes, record) = (&self.causes, &mut run.record);
-            let mut outcome = causes.investigate(context, (&plan, progress), record);
-            if outcome.is_ok() && !progress.is_paused {
-                outcome = causes.recognize(context, &plan, record);
-            }
-            if let Err(error) = outcome {
-                self.warn(&run.record, &error);
-            }
-        }
-        self.causes.note(&run.record);
-        Ok(run)
-    }
-
-    /// Executes a run once. A repetition starts from scratch, and not in a forked process, so that it
-    /// does not inherit the first run's hash keys or heap.
-    fn execute(
+    /// Executes a run once. A repetition, which has the purpose `again`, starts from scratch and not in
+    /// a forked process, so that it does not inherit the first run's hash keys or heap.
+    pub(super) fn execute(
         &self,
         request: &Request,
         history: Option<&Path>,
-        is_repeated: bool,
+        again: Option<Purpose>,
+        bill: &mut Bill,
     ) -> Result<SeedRun, Error> {
+        let is_repeated = again.is_some();
         let may_share = self
             .executor
             .systems()
@@ -259,11 +169,26 @@ impl<'a> Launcher<'a> {
         let strict = cutoff.filter(|(_, ignores_load)| !ignores_load);
         task.clone_limit = strict.and_then(|(limit, _)| limit.checked_sub(self.startup));
         task.stops_at_limits = cutoff.is_none();
-        let result = self.executor.call_within(task, isolation, cutoff);
+        let on_long_run = |waited: Duration| {
+            let (scenario, seed, seconds) = (&request.scenario, &request.seed, waited.as_secs());
+            let what = if is_repeated {
+                "its rerun is"
+            } else {
+                "the run is"
+            };
+            let text =
+                format!("{scenario} seed {seed}: {what} still in progress after {seconds} s");
+            (self.on_event)(SweepEvent::Note(&text));
+        };
+        let call = || {
+            self.executor
+                .call_within(task, isolation, cutoff, Some(&on_long_run))
+        };
+        let (result, spent) = work::metered(call);
         self.inputs
             .iter()
             .try_for_each(|it| it.update(&self.executor))?;
-        let run = result.or_else(|error| {
+        let mut run = result.or_else(|error| {
             let record = error.to_result(&request.scenario, &request.seed);
             let is_cut_off = cutoff.is_some()
                 && matches!(
@@ -280,36 +205,28 @@ impl<'a> Launcher<'a> {
                 })
                 .ok_or(error)
         })?;
+        // A run without a verdict could not count its own work.
+        if run.record.work == 0 {
+            run.record.work = spent.own;
+        }
         let purpose = match request.task.attempt {
             Some(_) => Purpose::Regressions,
-            None if is_repeated => Purpose::Rechecks,
-            None => Purpose::Search,
+            None => again.unwrap_or(Purpose::Search),
         };
-        self.causes.charge(purpose, run.record.cpu_s);
+        let (cpu_s, work) = (run.record.cpu_s, run.record.work);
+        bill.account.charge(purpose, Cost { cpu_s, work });
         Ok(run)
-    }
-
-    /// Returns true for a failure that is not known, and for the first instance of a known one or of
-    /// one at a limit.
-    fn is_new_failure(&self, record: &RunResult) -> bool {
-        let mut confirmed = self
-            .confirmed
-            .lock()
-            .unwrap_or_else(PoisonError::into_inner);
-        record.test_result() != TestResult::Met
-            && (confirmed.insert(record.fingerprint.clone())
-                || !(record.is_known(&self.known) || is_at_limit(record)))
     }
 
     /// Repeats the run of a clone from scratch, which also saves a failure. If the two differ, a
     /// third run shows whether the system is deterministic at all.
-    fn confirm(
+    pub(super) fn confirm(
         &self,
-        request: &Request,
-        cloned: &RunResult,
+        (request, cloned): (&Request, &RunResult),
         histories: &[PathBuf; 2],
+        (purpose, bill): (Purpose, &mut Bill),
     ) -> Result<SeedRun, Error> {
-        let mut run = self.execute(request, Some(&histories[0]), true)?;
+        let mut run = self.execute(request, Some(&histories[0]), Some(purpose), bill)?;
         run.record.cpu_s = round_cpu_s(run.record.cpu_s + cloned.cpu_s);
         // From scratch, a limit may come before the clone's violation.
         if is_at_limit(&run.record) && cloned.verdict == RunStatus::Invalid {
@@ -338,16 +255,17 @@ impl<'a> Launcher<'a> {
         }
         let clones = self.executor.systems().clones();
         clones.disable(&differs_from_clone(&request.seed));
-        self.repeat(request, run, histories)
+        self.repeat(request, run, histories, bill)
     }
 
     /// Executes a run again and compares the digests and, for binaries, the system calls. The two
     /// executions write their histories to the two files in `histories`.
-    fn repeat(
+    pub(super) fn repeat(
         &self,
         request: &Request,
         first: SeedRun,
         histories: &[PathBuf; 2],
+        bill: &mut Bill,
     ) -> Result<SeedRun, Error> {
         if first.record.digest.is_empty() {
             return Ok(first);
@@ -357,7 +275,7 @@ impl<'a> Launcher<'a> {
         if first.record.kept.is_some() {
             again.task.save = Save::Nowhere;
         }
-        let second = self.execute(&again, Some(&histories[1]), true)?;
+        let second = self.execute(&again, Some(&histories[1]), Some(Purpose::Rechecks), bill)?;
         let comparison = cpu_time::ThreadTime::now();
         let [a, b] = histories.each_ref().map(|history| calls_path(history));
         let calls = match second.record.digest.as_str() {
@@ -414,7 +332,7 @@ impl<'a> Launcher<'a> {
     }
 }
 
-fn is_at_limit(record: &RunResult) -> bool {
+pub(super) fn is_at_limit(record: &RunResult) -> bool {
     matches!(record.verdict, RunStatus::TimedOut | RunStatus::OutOfMemory)
 }
 

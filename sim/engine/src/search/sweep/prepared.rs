@@ -21,16 +21,17 @@ use crate::{
     Error, Systems,
     artifacts::create_report_dir,
     clock::unix_ms,
-    diagnose::cause::{CauseOptions, Ledger},
+    diagnose::cause::{CauseOptions, Ledger, SweepBudget},
     guard::known::KnownSources,
     inputs::{Changes, Host, InputLog, Scope},
     lab::{
         account::Purpose,
         budget::process_cpu_s,
         executor::{Executor, spawn},
+        work::Cost,
     },
     scenario,
-    search::feedback,
+    search::feedback::{self, Feedback},
 };
 use squall_report::{
     SelectedScenario, Sweep,
@@ -244,6 +245,19 @@ impl PreparedSweep {
         self
     }
 
+    /// Limits the sweep to these `units` of work, if there are any, in place of its former budget.
+    #[doc(hidden)]
+    pub fn with_work_budget(mut self, units: Option<u64>) -> PreparedSweep {
+        if units.is_some() {
+            (self.settings.work_budget, self.settings.time_budget_ms) = (units, None);
+            if self.resumed_dir.is_some() {
+                (self.settings.budget_since, self.is_budget_spent) = (unix_ms(), false);
+            }
+            self.manifest.options = Some(self.settings.clone());
+        }
+        self
+    }
+
     /// Returns the scenarios that have runs in this sweep or shard, with their numbers of runs.
     pub fn scenarios(&self) -> Vec<SelectedScenario> {
         expectations(self.manifest.runs(self.manifest.shard))
@@ -275,7 +289,10 @@ impl PreparedSweep {
         if let (Some(selection), None) = (&self.lines, &self.resumed_dir) {
             lines::start(&dir, selection)?;
         }
-        let feedback = feedback::of_all(&self.manifest.scenarios, systems)?;
+        let mut feedback = feedback::of_all(&self.manifest.scenarios, systems)?;
+        if self.settings.time_budget_ms.is_some() {
+            feedback.values_mut().for_each(Feedback::learn_at_once);
+        }
         let mut log = RecordLog::open(&dir, known, feedback, on_event)?;
         let selected = self.scenarios();
         if selected.is_empty() && self.manifest.shard.is_some() {
@@ -334,9 +351,15 @@ impl PreparedSweep {
         sweep.context = self.manifest.context();
         sweep.context.strict = self.settings.strict;
         match stop {
-            Some(StopReason::MaxFailures | StopReason::TimeBudget | StopReason::Quiet) => {
+            Some(
+                reason @ (StopReason::MaxFailures
+                | StopReason::TimeBudget
+                | StopReason::WorkBudget
+                | StopReason::Quiet),
+            ) => {
                 self.manifest.ended.clone_from(&sweep.cut_short);
-                self.manifest.budget_spent = stop == Some(StopReason::TimeBudget);
+                self.manifest.budget_spent =
+                    matches!(reason, StopReason::TimeBudget | StopReason::WorkBudget);
                 self.manifest.ended_after = Some(sweep.runs());
                 self.manifest.save(&dir)?;
             }
@@ -380,6 +403,23 @@ impl PreparedSweep {
         Some(unix_ms().saturating_add(remaining_ms))
     }
 
+    /// Returns the part of the budget that the runs in `log` have left, if it is one of work.
+    fn work_left(&self, log: &RecordLog, on_event: OnEvent<'_>) -> Option<u64> {
+        let (all, used) = (
+            self.settings.work_budget?,
+            log.usage.work(self.settings.budget_since),
+        );
+        let left = if self.is_budget_spent {
+            0
+        } else {
+            all.saturating_sub(used)
+        };
+        if left == 0 {
+            on_event(SweepEvent::BudgetAlreadySpent);
+        }
+        Some(left)
+    }
+
     /// Executes the runs that are not yet in `log`.
     fn execute(
         &self,
@@ -409,10 +449,15 @@ impl PreparedSweep {
         let lines_dir = lines::lines_dir(dir);
         let executor = executor.measuring_lines(lines_dir.as_deref());
         let mut launcher = Launcher::new(executor, log.sweep.known_failures().clone(), dir);
-        launcher.causes = Ledger::new(self.settings.causes, self.settings.budget(deadline));
+        let budget = self.work_left(&log, on_event).map(SweepBudget::Work);
+        launcher.causes = Ledger::new(
+            self.settings.causes,
+            budget.or(self.settings.budget(deadline)),
+        );
+        let (cpu_s, start_s) = (self.calibration_s, process_cpu_s());
         launcher
             .causes
-            .charge(Purpose::Calibration, self.calibration_s);
+            .charge(Purpose::Calibration, Cost { cpu_s, work: 0 });
         (launcher.on_event, launcher.inputs) = (on_event, Some(log.input_log(dir)));
 
         let runner = Runner {
@@ -426,6 +471,11 @@ impl PreparedSweep {
         };
         let mut execution = runner.execute(log);
         execution.error = execution.error.or(launcher.check_inputs().err());
+        if execution.stop == Some(StopReason::Cancelled) {
+            let charged_s = launcher.causes.account().total().cpu_s - self.calibration_s;
+            let interrupted_s = process_cpu_s() - start_s - charged_s;
+            execution.log.sweep.add_other_cost(interrupted_s.max(0.0));
+        }
         execution
     }
 }

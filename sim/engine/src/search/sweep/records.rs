@@ -11,6 +11,7 @@ use super::{
     legacy,
     manifest::Manifest,
     schedule::{ScheduledRun, expectations},
+    settle::remove_saved,
     usage::Usage,
 };
 use crate::{
@@ -185,6 +186,16 @@ impl RecordLog {
         Ok(())
     }
 
+    /// Returns whether any process has recorded the seed of `run`.
+    pub(super) fn has_record(
+        &mut self,
+        run: &RunResult,
+        on_event: OnEvent<'_>,
+    ) -> Result<bool, Error> {
+        self.refresh(on_event)?;
+        Ok(self.sweep.has(&run.scenario, &run.seed))
+    }
+
     /// Stores a finished run. If it fails the sweep, this announces it and returns true.
     pub(crate) fn report(
         &mut self,
@@ -193,7 +204,7 @@ impl RecordLog {
     ) -> Result<bool, Error> {
         // A frequent known failure would otherwise fill the disk.
         if record.kept.is_some() && self.sweep.repeats_known(&record) {
-            record.kept.take_if(|dir| fs::remove_dir_all(dir).is_ok());
+            remove_saved(&mut record);
         }
         let failure = self.append(record)?;
         Ok(failure
@@ -239,6 +250,12 @@ impl RecordLog {
             }
         }
         Ok(())
+    }
+
+    /// Returns whether the search of `run` has all results on which the choice of its seed depends.
+    pub(super) fn can_choose(&self, run: &ScheduledRun<'_>) -> bool {
+        let feedback = run.seed.and(self.feedback.get(run.scenario()));
+        feedback.is_none_or(Feedback::can_choose)
     }
 
     /// Returns the seed with which to start `run`, or 0 if it needs none.

@@ -1,37 +1,52 @@
 //! Executes a sweep's schedule until it is done or a limit is reached, and tests the causes of its
-//! failures in the time that the search can spare.
+//! failures with the work that the search can spare.
+//!
+//! The result does not depend on the number of jobs or on their speed. Seeds run in parallel, but
+//! their results are *recorded* in the order of the schedule. All that depends on other runs happens
+//! at that point, and delays the next record: saving a first failure, testing a cause, and reaching a
+//! limit. The runs that had started beyond a limit are discarded.
+//!
+//! A budget in seconds depends on speed anyway, so such a sweep records each result as it arrives.
+
+mod step;
 
 use super::{
     backlog::{Backlog, Pending},
     event::{OnEvent, SweepEvent},
-    launcher::{Launcher, without_leading_dash},
+    launcher::Launcher,
+    queue::{Queue, Ticket},
     records::{RecordLog, is_done},
     request::Request,
     schedule::ScheduledRun,
-    seed::{Save, SeedRun},
     settings::Settings,
+    settle::remove_saved,
     shrinking::reserved_ms,
     usage::Usage,
 };
 use crate::{
-    Error, artifacts::SavedRun, clock::unix_ms, diagnose::cause::Stage, guard::regression,
-    plural::plural, scenario,
+    Error,
+    artifacts::SavedRun,
+    clock::unix_ms,
+    diagnose::cause::{Bill, Stage},
+    guard::regression,
+    plural::plural,
 };
 use squall_report::{
     TestResult,
     internal::{Extent, RunResult, SweepResults},
 };
-use squall_scenario::{Plan, Regression};
-use std::{ops::Range, path::Path};
+use std::{collections::BTreeSet, fs, ops::Range, path::Path};
+use step::{Arrived, Step};
 
-/// The key of the notes in a record that reports show with its failure.
-const NOTE_SOURCE: &str = "harness";
+/// The most runs that may have started and still await their record, besides one for each job.
+const AHEAD_MAX: usize = 1_000;
 
 /// The reason why a sweep stopped starting runs before the end of its schedule.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(crate) enum StopReason {
     MaxFailures,
     TimeBudget,
+    WorkBudget,
     /// The last `until_quiet` runs produced no event, fault or failure that had not been seen
     /// before.
     Quiet,
@@ -45,6 +60,7 @@ impl StopReason {
         match self {
             StopReason::MaxFailures => "reached --max-fail".to_string(),
             StopReason::TimeBudget => "the time budget is spent".to_string(),
+            StopReason::WorkBudget => "the budget of work is spent".to_string(),
             StopReason::Quiet => format!(
                 "nothing new in {} runs; the last new result was {}",
                 usage.quiet_runs, usage.last_new
@@ -71,19 +87,31 @@ impl Execution {
     }
 }
 
-/// The work of one job.
+/// The task of one job.
 enum Work {
-    /// The run with this index in the schedule, and its seed.
-    Run(usize, u64),
+    /// A step of the run with this place in the queue, and this index in the schedule.
+    Run(Ticket, usize, Step),
     Cause(Box<Pending>),
 }
 
-/// The result of some [`Work`], and what is needed to test its cause further.
+/// The result of some [`Work`].
 enum Done {
-    Run(RunResult, Box<Request>),
-    Cause(RunResult, Box<Pending>),
-    /// The time budget ended between the attempts of a regression.
-    OutOfTime,
+    Run(Ticket, usize, Result<Arrived, Error>),
+    Cause(Box<RunResult>, Box<Pending>),
+}
+
+/// The state that only the sweep's own thread has.
+struct State {
+    execution: Execution,
+    backlog: Backlog,
+    /// The tests of causes that have been granted, and wait for a job. The next one is last.
+    granted: Vec<Pending>,
+    /// The indexes of the runs that have not started.
+    indexes: Range<usize>,
+    /// The runs that have, with their indexes.
+    queue: Queue<(usize, Arrived)>,
+    /// True once the schedule's last run has been recorded.
+    is_at_end: bool,
 }
 
 /// The settings and state that all runs of a sweep share.
@@ -115,50 +143,140 @@ impl Runner<'_> {
         }
         let (total, executor) = (self.runs.len(), &self.launcher.executor);
         (self.on_event)(SweepEvent::Started { total });
-        let (mut indexes, ledger) = (0..total, &self.launcher.causes);
-        let next = |(state, backlog): &mut (Execution, Backlog)| {
-            if executor.is_cancelled() {
-                state.stop.get_or_insert(StopReason::Cancelled);
-            }
-            if executor.is_cancelled() || state.error.is_some() {
-                return None;
-            }
-            // A cause goes before the next seed only if the search has earned its time.
-            let is_searching = state.stop.is_none() && !indexes.is_empty();
-            if is_searching && let Some(failure) = backlog.take(ledger, Stage::Searching) {
-                return Some(Work::Cause(failure.into()));
-            }
-            if let Some(run) = self.next_run(state, &mut indexes) {
-                return Some(run);
-            }
-            let failure = backlog.take(ledger, Stage::Finishing)?;
-            Some(Work::Cause(failure.into()))
-        };
-        let execute = |work| match work {
-            Work::Run(index, seed) => self.run(index, seed),
-            Work::Cause(mut pending) => Ok(Done::Cause(pending.test(self.launcher), pending)),
-        };
-        let done =
-            |(state, backlog): &mut (Execution, Backlog), result: Result<Done, Error>| match result
-                .and_then(|it| self.record(state, backlog, it))
-            {
-                Ok(()) | Err(Error::Interrupted) => {}
-                Err(error) => state.fail(error),
-            };
-        let backlog = self.earlier_backlog(&log);
-        let mut both = (
-            Execution {
+        let mut state = State {
+            backlog: self.earlier_backlog(&log),
+            execution: Execution {
                 log,
                 stop: None,
                 error: None,
             },
-            backlog,
-        );
-        executor.pool().drive(&mut both, next, execute, done);
-        let (mut state, _) = both;
-        state.log.store_causes().unwrap_or_else(|it| state.fail(it));
+            granted: vec![],
+            indexes: 0..total,
+            queue: Queue::default(),
+            is_at_end: false,
+        };
+        let next = |state: &mut State| {
+            let work = self.next(state);
+            work.map_err(|it| state.execution.fail(it)).ok().flatten()
+        };
+        let execute = |work| match work {
+            Work::Run(ticket, index, step) => Done::Run(ticket, index, self.take_step(index, step)),
+            Work::Cause(mut pending) => Done::Cause(pending.test(self.launcher).into(), pending),
+        };
+        let done = |state: &mut State, done| match self.receive(state, done) {
+            Ok(()) | Err(Error::Interrupted) => {}
+            Err(error) => state.execution.fail(error),
+        };
+        executor.pool().drive(&mut state, next, execute, done);
+        let mut execution = state.execution;
+        execution
+            .log
+            .store_causes()
+            .unwrap_or_else(|it| execution.fail(it));
+        // Discarded runs may have left the directories of their scenarios empty.
+        for scenario in BTreeSet::from_iter(self.runs.iter().map(ScheduledRun::scenario)) {
+            _ = fs::remove_dir(self.dir.join(scenario));
+        }
         (self.on_event)(SweepEvent::RunsEnded);
-        state
+        execution
+    }
+
+    fn is_ordered(&self) -> bool {
+        self.settings.time_budget_ms.is_none()
+    }
+
+    /// Records the results that are due, and returns the work for a free job.
+    fn next(&self, state: &mut State) -> Result<Option<Work>, Error> {
+        let ledger = &self.launcher.causes;
+        loop {
+            if self.launcher.executor.is_cancelled() || state.execution.error.is_some() {
+                return self.record_after_abort(state).map(|()| None);
+            }
+            // A cause goes before the next record only if the search has earned it.
+            if state.execution.stop.is_none() && !state.is_at_end {
+                state
+                    .granted
+                    .extend(state.backlog.take(ledger, Stage::Searching));
+            }
+            if let Some(pending) = state.granted.pop() {
+                return Ok(Some(Work::Cause(pending.into())));
+            } else if self.is_ordered()
+                && state.backlog.is_testing()
+                && state.execution.stop.is_none()
+            {
+                break;
+            }
+            let skips = !self.is_ordered() || state.execution.stop.is_some();
+            let Some((ticket, (index, arrived))) = state.queue.take(skips) else {
+                break;
+            };
+            if self.is_ordered() && !self.admits(&mut state.execution, index) {
+                self.discard(&mut state.execution.log, arrived)?;
+            } else if let Some(step) = self.record(state, index, arrived)? {
+                state.queue.rejoin(ticket);
+                return Ok(Some(Work::Run(ticket, index, step)));
+            }
+        }
+        if let Some(run) = self.next_run(state)? {
+            return Ok(Some(run));
+        }
+        let has_stopped = state.execution.stop.is_some();
+        let has_all_records = match self.is_ordered() {
+            true => has_stopped || (state.indexes.is_empty() && state.queue.is_empty()),
+            false => has_stopped || state.indexes.is_empty(),
+        };
+        if has_all_records {
+            state.granted = state.backlog.take(ledger, Stage::Finishing);
+            state.granted.reverse();
+        }
+        Ok(state.granted.pop().map(|it| Work::Cause(it.into())))
+    }
+
+    /// Records the finished runs of a sweep that was interrupted or has failed, despite any gaps.
+    fn record_after_abort(&self, state: &mut State) -> Result<(), Error> {
+        let stop = *state.execution.stop.get_or_insert(StopReason::Cancelled);
+        let is_beyond_limit =
+            self.is_ordered() && !matches!(stop, StopReason::Cancelled | StopReason::Error);
+        while let Some((_, (index, arrived))) = state.queue.take(true) {
+            if is_beyond_limit {
+                self.discard(&mut state.execution.log, arrived)?;
+                continue;
+            }
+            let about = arrived
+                .record()
+                .map(|it| format!("{} seed {}: {}", it.scenario, it.seed, it.verdict.as_str()));
+            // Most of the remaining steps need no execution, and so succeed even now.
+            let step = self.record(state, index, arrived)?;
+            match (step.map(|it| self.take_step(index, it)), about) {
+                (Some(Ok(finished)), _) => _ = self.record(state, index, finished)?,
+                (Some(Err(_)), Some(about)) => (self.on_event)(SweepEvent::Note(&format!(
+                    "{about}, but not yet confirmed; --resume repeats it"
+                ))),
+                _ => {}
+            }
+        }
+        Ok(())
+    }
+
+    /// Removes the files of a run that gets no record, unless another process has recorded it.
+    fn discard(&self, log: &mut RecordLog, mut arrived: Arrived) -> Result<(), Error> {
+        if let Some(record) = arrived.record_mut().filter(|it| it.kept.is_some())
+            && !log.has_record(record, self.on_event)?
+        {
+            remove_saved(record);
+        }
+        Ok(())
+    }
+
+    /// Returns whether the run at `index` would have started if all earlier ones had been recorded
+    /// first. If a limit would have prevented it, the sweep stops.
+    fn admits(&self, execution: &mut Execution, index: usize) -> bool {
+        let (run, log) = (&self.runs[index], &execution.log);
+        let is_caught = run.entry.expected.canary.is_some() && log.sweep.is_caught(run.scenario());
+        if execution.stop.is_none() && !is_caught {
+            execution.stop = self.limit_reached(log, index);
+        }
+        execution.stop.is_none() && !is_caught
     }
 
     /// Returns the saved failures whose causes an earlier process has not finished.
@@ -173,7 +291,7 @@ impl Runner<'_> {
                     .cause
                     .take_if(|it| it.extent != Extent::Repeat && !it.is_saved);
             }
-            launcher.causes.note(&result);
+            launcher.causes.note(&result, Bill::default());
             let saved = result
                 .kept
                 .as_ref()
@@ -191,69 +309,58 @@ impl Runner<'_> {
         backlog
     }
 
-    /// Returns the next of the runs with these `indexes`, unless the search has ended.
-    fn next_run(&self, state: &mut Execution, indexes: &mut Range<usize>) -> Option<Work> {
-        loop {
-            let index = indexes.next().filter(|_| state.stop.is_none())?;
+    /// Starts the next run, unless the search has ended or must wait for earlier results.
+    fn next_run(&self, state: &mut State) -> Result<Option<Work>, Error> {
+        while state.execution.stop.is_none()
+            && let Some(index) = state.indexes.clone().next()
+        {
             let run = &self.runs[index];
-            match self.is_needed(&mut state.log, run) {
-                Ok(false) => {}
-                Ok(true) => {
-                    state.stop = self.limit_reached(&state.log, run, index);
-                    return state
-                        .stop
-                        .is_none()
-                        .then(|| Work::Run(index, state.log.seed_for(run)));
-                }
-                Err(error) => state.fail(error),
+            if !self.is_needed(&mut state.execution.log, run)? {
+                state.indexes.next();
+                continue;
+            }
+            let limit = self.limit_reached(&state.execution.log, index);
+            let is_ahead =
+                self.is_ordered() && (!state.queue.is_empty() || state.backlog.is_testing());
+            if is_ahead && (limit.is_some() || self.must_wait(state, run)) {
+                break;
+            }
+            state.execution.stop = limit;
+            if limit.is_none() {
+                state.indexes.next();
+                let step = Step::Start(state.execution.log.seed_for(run));
+                return Ok(Some(Work::Run(state.queue.join(), index, step)));
             }
         }
+        Ok(None)
     }
 
-    /// Executes the run at `index`, twice if it is chosen for a determinism check.
-    fn run(&self, index: usize, seed: u64) -> Result<Done, Error> {
-        let run = &self.runs[index];
-        let mut request = match run.probe {
-            Some(probe) => Request::of_probe(run.entry, probe),
-            None => Request::of(run.entry, seed, self.bugs, None),
+    /// Returns true if the seed of `run` depends on results that have no record yet, or if those will
+    /// probably reach a limit.
+    fn must_wait(&self, state: &State, run: &ScheduledRun<'_>) -> bool {
+        let log = &state.execution.log;
+        let waiting = || state.queue.results().filter_map(|(_, it)| it.record());
+        let is_new = |it: &&RunResult| {
+            it.test_result() == TestResult::Failed && !it.is_known(&self.launcher.known)
         };
-        request.task.save = Save::In(without_leading_dash(self.dir).into());
-        let recheck = request.is_rechecked(index == 0, self.settings.recheck_percent);
-        let Some((plan, settings)) = self.regression(run) else {
-            let SeedRun {
-                mut record, trace, ..
-            } = self.launcher.run(&request, recheck)?;
-            request.task.trace = trace;
-            if let Some(probe) = run
-                .probe
-                .filter(|_| record.test_result() == TestResult::Failed)
-            {
-                let note = record.notes.entry(NOTE_SOURCE.to_string());
-                note.or_insert_with(|| probe.about.clone());
-            }
-            return Ok(Done::Run(record, request.into()));
-        };
-        let record =
-            regression::sweep_attempts((&plan, &settings), &self.launcher.known, |number| {
-                if number > 0 && self.deadline.is_some_and(|deadline| unix_ms() >= deadline) {
-                    return Ok(None);
-                }
-                request.task.attempt = Some(number);
-                let run = self.launcher.run(&request, recheck && number == 0)?;
-                Ok(Some(run.record))
-            })?;
-        // A new failure is that of the last attempt.
-        Ok(record.map_or(Done::OutOfTime, |it| Done::Run(it, request.into())))
+        let work_left = self.launcher.causes.work_left();
+        !log.can_choose(run)
+            || state
+                .queue
+                .results()
+                .any(|it| matches!(it.1, Arrived::Failed(_)))
+            || state.queue.len() >= AHEAD_MAX + self.launcher.executor.jobs()
+            || self.failures(log) + waiting().filter(is_new).count() as u64
+                >= self.settings.max_fail
+            || work_left.is_some_and(|left| waiting().map(|it| it.work).sum::<u64>() >= left)
     }
 
-    /// Returns the plan and the settings of `run` if it is a regression. An error in the file is
-    /// left for the worker to report.
-    fn regression(&self, run: &ScheduledRun<'_>) -> Option<(Plan, Regression)> {
-        run.entry.plan.as_ref()?;
-        let systems = self.launcher.executor.systems();
-        let loaded = scenario::load_unmeasured(&run.entry.path, self.bugs, systems).ok()?;
-        let settings = regression::settings(&loaded, &run.entry.path)?;
-        Some((loaded.plan(0), settings))
+    /// Returns the number of failures that count towards their limit.
+    fn failures(&self, log: &RecordLog) -> u64 {
+        match self.settings.causes.cheap_repeats {
+            true => log.sweep.distinct_failures() as u64,
+            false => log.sweep.failures().len() as u64,
+        }
     }
 
     /// Returns false if this process or another has already done `run`.
@@ -265,20 +372,10 @@ impl Runner<'_> {
         Ok(!is_done(&log.sweep, run))
     }
 
-    /// Returns the limit that prevents starting `run`, if one has been reached. `index` is the
-    /// run's position in the schedule.
-    fn limit_reached(
-        &self,
-        log: &RecordLog,
-        run: &ScheduledRun<'_>,
-        index: usize,
-    ) -> Option<StopReason> {
-        let settings = self.settings;
-        let failures = match settings.causes.cheap_repeats {
-            true => log.sweep.distinct_failures(),
-            false => log.sweep.failures().len(),
-        };
-        if failures as u64 >= settings.max_fail {
+    /// Returns the limit that prevents starting the run at `index`, if one has been reached.
+    fn limit_reached(&self, log: &RecordLog, index: usize) -> Option<StopReason> {
+        let (run, settings) = (&self.runs[index], self.settings);
+        if self.failures(log) >= settings.max_fail {
             return Some(StopReason::MaxFailures);
         }
         // The first run starts however small the budget is.
@@ -286,6 +383,9 @@ impl Runner<'_> {
         let is_due = |deadline| unix_ms() + reserved_ms(&log.sweep, settings) >= deadline;
         if !is_first && self.deadline.is_some_and(is_due) {
             return Some(StopReason::TimeBudget);
+        }
+        if !is_first && self.launcher.causes.work_left() == Some(0) {
+            return Some(StopReason::WorkBudget);
         }
         // Each scenario runs at least once, whatever happened in the others.
         let may_skip = run.is_ordinary() && log.sweep.runs_of(run.scenario()) > 0;
@@ -296,47 +396,85 @@ impl Runner<'_> {
             .then_some(StopReason::Quiet)
     }
 
-    fn record(
-        &self,
-        state: &mut Execution,
-        backlog: &mut Backlog,
-        done: Done,
-    ) -> Result<(), Error> {
-        let (log, ledger) = (&mut state.log, &self.launcher.causes);
-        let costs = match backlog.waiting_manifestations(ledger) {
+    /// Stores the result of a job.
+    fn receive(&self, state: &mut State, done: Done) -> Result<(), Error> {
+        let (result, pending) = match done {
+            Done::Run(ticket, index, result) => {
+                let arrived = match result {
+                    Err(Error::Interrupted) => None,
+                    result => Some(result.unwrap_or_else(|it| Arrived::Failed(it.into()))),
+                };
+                state.queue.deliver(ticket, arrived.map(|it| (index, it)));
+                return Ok(());
+            }
+            Done::Cause(result, pending) => (result, pending),
+        };
+        state
+            .backlog
+            .put_back(&self.launcher.causes, *pending, (*result).clone());
+        self.show_costs(state);
+        let log = &mut state.execution.log;
+        log.add_cause(&result);
+        let causes = result.findings.iter().take(1).flat_map(|it| &it.cause);
+        if let Some(line) = causes
+            .filter(|it| it.is_saved)
+            .flat_map(|it| it.lines())
+            .next()
+        {
+            // A new bug must outlast a kill of the sweep.
+            log.store_causes()?;
+            (self.on_event)(SweepEvent::CauseFound(
+                &result.to_record(),
+                &line.to_string(),
+            ));
+        }
+        Ok(())
+    }
+
+    fn show_costs(&self, state: &State) {
+        let ledger = &self.launcher.causes;
+        let costs = match state.backlog.waiting_manifestations(ledger) {
             0 => ledger.account().to_string(),
             count => format!("{}; {} to find", ledger.account(), plural(count, "cause")),
         };
         (self.on_event)(SweepEvent::Costs(&costs));
-        let (record, request) = match done {
-            Done::Run(record, request) => (record, request),
-            Done::Cause(result, pending) => {
-                backlog.put_back(ledger, *pending, &result);
-                log.add_cause(&result);
-                let causes = result.findings.iter().take(1).flat_map(|it| &it.cause);
-                if let Some(line) = causes
-                    .filter(|it| it.is_saved)
-                    .flat_map(|it| it.lines())
-                    .next()
-                {
-                    // A new bug must outlast a kill of the sweep.
-                    log.store_causes()?;
-                    (self.on_event)(SweepEvent::CauseFound(
-                        &result.to_record(),
-                        &line.to_string(),
-                    ));
+    }
+
+    /// Records the run at `index`, or returns the step that it still needs.
+    fn record(
+        &self,
+        state: &mut State,
+        index: usize,
+        arrived: Arrived,
+    ) -> Result<Option<Step>, Error> {
+        let (record, request, bill) = match arrived {
+            Arrived::Finished(finished) => *finished,
+            Arrived::Started(mut started) => {
+                let (log, record) = (&mut state.execution.log, &started.first.record);
+                // The files are then those of another process too.
+                if record.kept.is_some() && log.has_record(record, self.on_event)? {
+                    started.may_stay_unsaved = false;
                 }
-                return Ok(());
+                return Ok(Some(Step::Finish(started)));
             }
-            Done::OutOfTime => {
-                state.stop.get_or_insert(StopReason::TimeBudget);
-                return Ok(());
+            Arrived::Failed(error) => {
+                state.execution.fail(*error);
+                return Ok(None);
+            }
+            Arrived::OutOfTime => {
+                state.execution.stop.get_or_insert(StopReason::TimeBudget);
+                return Ok(None);
             }
         };
+        let ledger = &self.launcher.causes;
+        ledger.note(&record, bill);
+        self.show_costs(state);
+        state.is_at_end |= index + 1 == self.runs.len();
         let (scenario, seed) = (record.scenario.clone(), record.seed.clone());
+        let log = &mut state.execution.log;
         log.report(record, self.on_event)?;
         if let Some(failure) = log.sweep.failed_result(&scenario, &seed) {
-            backlog.add(self.launcher, *request, failure.clone());
+            state.backlog.add(self.launcher, request, failure.clone());
             ledger.reserve(reserved_ms(&log.sweep, self.settings));
         }
         (self.on_event)(SweepEvent::Progress {
@@ -344,6 +482,6 @@ impl Runner<'_> {
             total: self.runs.len(),
             failures: log.sweep.failures().len(),
         });
-        Ok(())
+        Ok(None)
     }
 }

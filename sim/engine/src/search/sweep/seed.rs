@@ -18,6 +18,7 @@ use crate::{
             stop::{self, Exceeded},
         },
         experiment::attempt_result,
+        work,
     },
     later::{BRIEF, THOROUGH, add_later_violations},
     run::{CheckedRun, Recording, StopAt, run_in_clone},
@@ -356,7 +357,8 @@ impl Task for SeedTask {
         systems.memo().expect(self.concluded.clone());
         let mut recording = Recording::new(&plan, systems)?;
         recording.window = self.trace.filter(|_| !matches!(self.save, Save::Nowhere));
-        let (ran, exceeded) = stop::accepting(|| self.simulate(&plan, &recording, systems));
+        let simulate = || stop::accepting(|| self.simulate(&plan, &recording, systems));
+        let ((ran, exceeded), spent) = work::metered(simulate);
         let Some((result, is_cloned)) = ran else {
             let (seed, reason) = (
                 plan.seed.as_deref().unwrap_or_default(),
@@ -394,6 +396,8 @@ impl Task for SeedTask {
             recording.write_calls(&calls).map_err(Error::io(&calls))?;
         }
         let (mut record, mut notice) = (self.record(&loaded.scenario, &plan, &checked), None);
+        // Whether a run is saved depends on others, so the work of that is left out.
+        record.work = spent.own;
         if exceeded.is_some() {
             // Another execution would stop elsewhere.
             record.digest.clear();
@@ -420,7 +424,8 @@ impl Task for SeedTask {
                 replay: replay_hint(&saved),
             });
         }
-        let may_be_repeated = record.kept.is_none()
+        // Even a saved run may prove to be a repeat, and lose its files.
+        let may_be_repeated = (record.kept.is_none() || (self.may_clone && self.history.is_none()))
             && record.verdict == RunStatus::Invalid
             && !matches!(self.save, Save::Nowhere);
         let trace = may_be_repeated.then(|| trace_window(&plan, &checked));

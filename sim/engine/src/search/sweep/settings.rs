@@ -1,7 +1,7 @@
 //! The options of a sweep, and their stored form.
 
 use crate::{
-    diagnose::cause::{CauseOptions, TimeBudget},
+    diagnose::cause::{CauseOptions, SweepBudget},
     lab::executor::Limits,
 };
 use serde::{Deserialize, Serialize};
@@ -33,7 +33,7 @@ pub struct SweepOptions {
     /// The memory limit for one run, in bytes. The default is 2 GiB.
     pub memory_limit: Option<u64>,
     /// If true, the sweep ends by shrinking one run from each group of failures with the same
-    /// fingerprint. It picks the run that used the least CPU time.
+    /// fingerprint. It picks the run that did the least work.
     pub shrink: bool,
     /// If true, a gap in coverage, such as a fault that never fired or a `sometimes` event that
     /// never occurred, makes the sweep's result inconclusive.
@@ -63,6 +63,9 @@ impl Default for SweepOptions {
 pub(crate) struct Settings {
     pub(super) jobs: Option<u64>,
     pub(super) time_budget_ms: Option<u64>,
+    /// The budget in units of work. It excludes a time budget.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(super) work_budget: Option<u64>,
     /// The start of the current time budget, in milliseconds since the Unix epoch. Runs that
     /// started earlier do not count against this budget.
     pub(super) budget_since: u64,
@@ -84,6 +87,7 @@ impl Default for Settings {
         Settings {
             jobs: None,
             time_budget_ms: None,
+            work_budget: None,
             budget_since: 0,
             until_quiet: None,
             max_fail: 20,
@@ -104,6 +108,7 @@ impl Settings {
         Settings {
             jobs: options.jobs.or(self.jobs),
             time_budget_ms: options.time_budget.map(millis).or(self.time_budget_ms),
+            work_budget: self.work_budget.filter(|_| options.time_budget.is_none()),
             budget_since: self.budget_since,
             until_quiet: options.until_quiet.or(self.until_quiet),
             max_fail: options.max_fail.unwrap_or(self.max_fail),
@@ -124,8 +129,8 @@ impl Settings {
     }
 
     /// Returns the time budget, which ends at `deadline`.
-    pub(super) fn budget(&self, deadline: Option<u64>) -> Option<TimeBudget> {
-        Some(TimeBudget {
+    pub(super) fn budget(&self, deadline: Option<u64>) -> Option<SweepBudget> {
+        Some(SweepBudget::Time {
             length_ms: self.time_budget_ms?,
             deadline: deadline.unwrap_or(u64::MAX),
             jobs: self.jobs(),

@@ -8,7 +8,7 @@ use crate::{
     Error, Systems,
     clock::unix_ms,
     diagnose::shrink::{ShrinkOptions, shrink_within},
-    lab::budget::Budget,
+    lab::budget::{Allowance, Budget},
 };
 use squall_report::Sweep;
 use std::{path::Path, sync::atomic::AtomicBool};
@@ -45,7 +45,10 @@ pub(super) fn shrink_examples(
     for (index, dir) in examples.iter().enumerate() {
         let (now, remaining) = (unix_ms(), (examples.len() - index) as u64);
         let deadline = deadline.map(|end| now + end.saturating_sub(now) / remaining);
-        let budget = Budget::start(options.budget, cancel).with_deadline(deadline);
+        let Allowance { time, work } = Allowance::usual(options.budget);
+        let budget = Budget::start(time, cancel)
+            .with_work(work)
+            .with_deadline(deadline);
         if budget.is_cancelled() {
             return;
         }

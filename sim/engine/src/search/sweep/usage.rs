@@ -10,6 +10,8 @@ use std::collections::BTreeSet;
 pub(super) struct Usage {
     /// The start and end of each run, in milliseconds since the Unix epoch.
     intervals: Vec<(u64, u64)>,
+    /// The start and the work of each run.
+    work: Vec<(u64, u64)>,
     /// The descriptions of the events, faults and failures observed so far.
     seen: BTreeSet<String>,
     /// A description of the last new event, fault or failure.
@@ -23,6 +25,7 @@ impl Usage {
         if let Some(made) = &record.made {
             let end = made.at.saturating_add((made.took_s * 1e3).ceil() as u64);
             self.intervals.push((made.at, end));
+            self.work.push((made.at, record.work));
         }
         // A canary's runs are alike until it is caught, so they do not count as quiet.
         if record.canary.is_some() {
@@ -47,6 +50,12 @@ impl Usage {
                 self.quiet_runs = 0;
             }
         }
+    }
+
+    /// Returns the work of the runs that started at `since` or later.
+    pub(super) fn work(&self, since: u64) -> u64 {
+        let later = self.work.iter().filter(|(start, _)| *start >= since);
+        later.map(|(_, work)| work).sum()
     }
 
     /// Returns the milliseconds during which at least one run was in progress, counting the runs

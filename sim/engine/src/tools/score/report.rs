@@ -1,11 +1,18 @@
 //! The statistics of finished trials.
 
-use super::{FailedRun, Trial, classes::Classes, selection::ScenarioSet, store::Store};
+use super::{
+    FailedRun, ScoreOptions, Trial,
+    classes::Classes,
+    rates::{Rate, RateComparison, RateConclusion},
+    selection::ScenarioSet,
+    store::Store,
+    trial::{Hit, Limit},
+};
 use crate::Exit;
 use serde::Serialize;
 use squall_collections::internal::{Collect, DynSort};
-use squall_report::RunStatus;
-use std::time::Duration;
+use squall_report::{RunStatus, internal::WORK_PER_SECOND};
+use std::collections::BTreeMap;
 
 /// The result of [`score`](super::score). It serializes to the object that `--json` prints.
 #[derive(Clone, Debug, Serialize)]
@@ -13,8 +20,12 @@ use std::time::Duration;
 pub struct ScoreReport {
     /// The version of the JSON format.
     pub format: u32,
-    /// The CPU budget of each trial, in seconds.
+    /// The CPU budget of each trial, in seconds. For a budget of work, it is the usual time.
     pub budget_s: f64,
+    /// The budget of each trial in units of work, if it has one.
+    pub budget_work: Option<u64>,
+    /// The number of detections after which a trial ends, if rates were measured.
+    pub rates: Option<u32>,
     /// The first seed of each base.
     pub bases: Vec<u64>,
     /// False if some trials are unfinished, because the call was cancelled.
@@ -23,6 +34,8 @@ pub struct ScoreReport {
     pub score: Score,
     /// The comparison with a second set of scenarios, if one was given.
     pub against: Option<Comparison>,
+    /// The comparison of the rates with those of that set, or of an earlier score.
+    pub comparison: Option<RateComparison>,
 }
 
 /// The results of one set of scenarios.
@@ -66,6 +79,8 @@ pub struct Summary {
     pub median_runs: Option<f64>,
     /// The median of the bugs' median CPU-seconds, or `None` unless most bugs were found.
     pub median_cpu_s: Option<f64>,
+    /// All detections of the bugs, and all work.
+    pub rate: Rate,
 }
 
 /// The results for one bug.
@@ -83,6 +98,8 @@ pub struct BugScore {
     pub runs: Spread,
     /// The CPU-seconds to detection.
     pub cpu_s: Spread,
+    /// The detections and the work of all trials.
+    pub rate: Rate,
     /// The finished trials, in the order of their bases.
     pub trials: Vec<Trial>,
 }
@@ -139,11 +156,26 @@ impl ScoreReport {
     pub(super) fn new(
         score: Score,
         against: Option<Score>,
+        earlier: Option<BTreeMap<String, Rate>>,
         bases: Vec<u64>,
-        budget: Duration,
+        options: &ScoreOptions,
         complete: bool,
     ) -> ScoreReport {
-        let budget_s = budget.as_secs_f64();
+        let budget_s = options.budget.as_secs_f64();
+        let rates_of = |it: &Score| {
+            it.bugs
+                .iter()
+                .map(|bug| (bug.name.clone(), bug.rate))
+                .collect()
+        };
+        let others = earlier.or(against.as_ref().map(rates_of));
+        let comparison = others.filter(|_| options.rates.is_some()).map(|others| {
+            let both = score
+                .bugs
+                .iter()
+                .filter_map(|it| Some((&*it.name, [it.rate, *others.get(&it.name)?])));
+            RateComparison::of(both)
+        });
         let against = against.map(|against| {
             let pairs = score.bugs.iter().zip(&against.bugs);
             let ratios: Vec<_> = pairs
@@ -155,9 +187,15 @@ impl ScoreReport {
                 score: against,
             }
         });
+        let usual_s = options
+            .work_budget
+            .map(|it| it as f64 / WORK_PER_SECOND as f64);
         ScoreReport {
             format: 1,
-            budget_s,
+            budget_s: budget_s.min(usual_s.unwrap_or(budget_s)),
+            budget_work: options.work_budget,
+            rates: options.rates,
+            comparison,
             bases,
             complete,
             score,
@@ -187,13 +225,17 @@ impl ScoreReport {
     }
 
     /// Returns the exit code. A failed control run is always an error. If `strict` is true, so is a
-    /// bug that the first set of scenarios did not find.
+    /// bug that the first set of scenarios did not find or, in a comparison of rates, a worse one.
     pub fn exit(&self, strict: bool) -> Exit {
         let (controls, summary) = (self.failed_controls(), &self.score.summary);
+        let has_missed = match &self.comparison {
+            Some(comparison) => comparison.conclusion == RateConclusion::Worse,
+            None => summary.found < summary.total,
+        };
         if !self.complete {
             Exit::Interrupted
         } else if controls.iter().any(|run| run.verdict == RunStatus::Invalid)
-            || (strict && summary.found < summary.total)
+            || (strict && has_missed)
         {
             Exit::Violation
         } else if controls.is_empty() {
@@ -210,14 +252,14 @@ impl Score {
         store: &Store,
         bugs: &[String],
         first_seeds: &[u64],
-        budget: Duration,
+        limit: Limit,
     ) -> Score {
         let score_bug = |bug: &String| {
             let trials = first_seeds.iter().map(|seed| store.trial(bug, *seed));
-            let finished = trials.filter(|trial| trial.is_finished(set, budget));
+            let finished = trials.filter(|trial| trial.is_finished(set, limit));
             BugScore::new(
                 bug,
-                finished.map(|trial| trial.within(set, budget)).collect(),
+                finished.map(|trial| trial.within(set, limit)).collect(),
             )
         };
         let bugs: Vec<BugScore> = bugs.iter().map(score_bug).collect();
@@ -260,19 +302,15 @@ impl Summary {
             always_found: measured().filter(|bug| bug.runs.worst.is_some()).count(),
             median_runs: Spread::of(measured().map(|bug| bug.runs.median)).median,
             median_cpu_s: Spread::of(measured().map(|bug| bug.cpu_s.median)).median,
+            rate: measured().map(|bug| bug.rate).sum(),
         }
     }
 }
 
 impl BugScore {
     fn new(name: &str, trials: Vec<Trial>) -> BugScore {
-        let spread = |cost: fn(&Trial) -> f64| {
-            Spread::of(
-                trials
-                    .iter()
-                    .map(|trial| trial.detection.as_ref().map(|_| cost(trial))),
-            )
-        };
+        let spread =
+            |cost: fn(&Hit) -> f64| Spread::of(trials.iter().map(|it| it.hits.first().map(cost)));
         BugScore {
             name: name.to_string(),
             class: None,
@@ -280,8 +318,9 @@ impl BugScore {
                 .iter()
                 .filter(|trial| trial.detection.is_some())
                 .count(),
-            runs: spread(|trial| trial.runs as f64),
-            cpu_s: spread(|trial| trial.cpu_s),
+            runs: spread(|hit| hit.runs as f64),
+            cpu_s: spread(|hit| hit.cpu_s),
+            rate: trials.iter().map(Trial::rate).sum(),
             trials,
         }
     }
@@ -331,10 +370,15 @@ impl Ratio {
         if first.trials.is_empty() || second.trials.is_empty() {
             return None;
         }
+        // A budget of work may have ended the misses earlier.
+        let spent_s = |bug: &BugScore| {
+            let misses = bug.trials.iter().filter(|it| it.detection.is_none());
+            misses.map(|it| it.cpu_s).fold(budget_s, f64::min)
+        };
         let (dividend, divisor, bound) = match (first.cpu_s.median, second.cpu_s.median) {
             (Some(first), Some(second)) => (first, second, Bound::Exact),
-            (Some(first), None) => (first, budget_s, Bound::AtMost),
-            (None, Some(second)) => (budget_s, second, Bound::AtLeast),
+            (Some(median), None) => (median, spent_s(second), Bound::AtMost),
+            (None, Some(median)) => (spent_s(first), median, Bound::AtLeast),
             (None, None) => return None,
         };
         Some(Ratio {
@@ -364,7 +408,11 @@ mod tests {
     #[test]
     fn a_ratio_with_a_miss_is_a_bound() {
         let bug = |median| {
-            let mut bug = BugScore::new("bug", vec![Trial::new("bug", 0)]);
+            let trial = Trial {
+                cpu_s: 11.0,
+                ..Trial::new("bug", 0)
+            };
+            let mut bug = BugScore::new("bug", vec![trial]);
             bug.cpu_s.median = median;
             bug
         };

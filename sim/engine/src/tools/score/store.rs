@@ -21,7 +21,7 @@ use std::{
 
 /// The version of the stored lines. It is part of the directory's name, so a program never reads
 /// another version.
-const FORMAT: u32 = 1;
+const FORMAT: u32 = 2;
 
 /// The latest state of each trial, by bug and first seed.
 type Trials = BTreeMap<(String, u64), Trial>;
@@ -32,6 +32,8 @@ pub(super) struct Store {
     file: File,
     scenarios: Vec<ScenarioEntry>,
     trials: Mutex<Trials>,
+    /// The first seed of the first base, if each bug has its own seeds.
+    rates_from: Option<u64>,
     pub(super) inputs: InputLog,
 }
 
@@ -88,6 +90,7 @@ impl Store {
             file,
             scenarios,
             trials: Mutex::new(trials),
+            rates_from: options.rates.map(|_| options.first_seed),
             inputs: InputLog::new(&dir, 1, inputs),
         })
     }
@@ -106,7 +109,10 @@ impl Store {
     /// Returns the latest state of a trial, which has no runs if none is stored.
     pub(super) fn trial(&self, bug: &str, first_seed: u64) -> Trial {
         let stored = self.lock().get(&(bug.to_string(), first_seed)).cloned();
-        stored.unwrap_or_else(|| Trial::new(bug, first_seed))
+        stored.unwrap_or_else(|| match self.rates_from {
+            Some(first) => Trial::new(bug, first_seed).with_own_seeds(first == first_seed),
+            None => Trial::new(bug, first_seed),
+        })
     }
 
     /// Appends the state of a trial to the file.
@@ -134,7 +140,11 @@ fn directory_name(set: &ScenarioSet, options: &ScoreOptions) -> String {
         FORMAT,
         (&build_info::current().fingerprint, size),
         (process::hostname(), &set.environment),
-        (options.timeout, options.memory_limit),
+        (
+            options.timeout,
+            options.memory_limit,
+            options.rates.is_some(),
+        ),
         (&set.sources, set.param.as_ref().map(|param| &param.name)),
     );
     let json = serde_json::to_vec(&inputs).expect("strings and numbers serialize to JSON");

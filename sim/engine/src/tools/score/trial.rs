@@ -1,11 +1,11 @@
 //! The search for one bug from one seed base.
 
-use super::selection::ScenarioSet;
+use super::{ScoreOptions, rates::Rate, selection::ScenarioSet};
 use crate::{
     Error, Systems,
     search::{
         feedback::{self, Feedback},
-        sweep::schedule::ScenarioEntry,
+        sweep::{schedule::ScenarioEntry, seed_from_text},
     },
 };
 use serde::{Deserialize, Serialize};
@@ -29,16 +29,58 @@ pub struct Trial {
     pub bug: String,
     /// The first seed of the base.
     pub first_seed: u64,
-    /// The number of runs with the bug, including the one that detected it.
+    /// The number of runs with the bug, including those that detected it.
     pub runs: u64,
     /// The CPU time of those runs, their checkers and the control runs, in seconds.
     pub cpu_s: f64,
-    /// The run that has a violation with the bug, and passes without it.
+    /// The units of work of the runs with the bug.
+    #[serde(default)]
+    pub work: u64,
+    /// The first run that has a violation with the bug, and passes without it.
     pub detection: Option<FailedRun>,
+    /// The trial's costs up to each such run.
+    #[serde(default)]
+    pub(super) hits: Vec<Hit>,
+    /// The distance of the trial's first seed from that of the base.
+    #[serde(default)]
+    pub(super) offset: u64,
+    /// True if another trial of its bug repeats the probes.
+    #[serde(default)]
+    pub(super) skips_probes: bool,
     /// The runs with the bug that crashed, exceeded a limit or had the verdict `unknown`.
     pub errors: Vec<FailedRun>,
     /// The control runs that did not pass. A control run repeats a failing plan without the bug.
     pub failed_controls: Vec<FailedRun>,
+}
+
+/// The costs of a trial at a detection.
+#[derive(Clone, Copy, Debug, PartialEq, Serialize, Deserialize)]
+pub(super) struct Hit {
+    pub(super) runs: u64,
+    pub(super) cpu_s: f64,
+    work: u64,
+}
+
+/// The point at which a trial ends.
+#[derive(Clone, Copy)]
+pub(super) struct Limit {
+    time: Duration,
+    work: u64,
+    detections: usize,
+}
+
+impl Limit {
+    pub(super) fn of(options: &ScoreOptions) -> Limit {
+        Limit {
+            time: options.budget,
+            work: options.work_budget.unwrap_or(u64::MAX),
+            detections: options.rates.unwrap_or(1).max(1) as usize,
+        }
+    }
+
+    fn allows(self, cpu_s: f64, work: u64) -> bool {
+        cpu_s <= self.time.as_secs_f64() && work <= self.work
+    }
 }
 
 /// A run that did not pass.
@@ -153,15 +195,35 @@ impl Trial {
             first_seed,
             runs: 0,
             cpu_s: 0.0,
+            work: 0,
             detection: None,
+            hits: Vec::new(),
+            offset: 0,
+            skips_probes: false,
             errors: Vec::new(),
             failed_controls: Vec::new(),
         }
     }
 
-    pub(super) fn is_finished(&self, set: &ScenarioSet, budget: Duration) -> bool {
-        self.detection.is_some()
-            || self.cpu_s > budget.as_secs_f64()
+    /// Moves the start of a new trial to a seed that depends on its bug. Otherwise one lucky seed
+    /// would count for every bug. Likewise, a probe counts only for the first base.
+    pub(super) fn with_own_seeds(self, is_first_base: bool) -> Trial {
+        let offset = seed_from_text(&self.bug) % SEEDS_PER_BASE;
+        Trial {
+            offset,
+            skips_probes: !is_first_base,
+            ..self
+        }
+    }
+
+    /// Returns the trial's detections and the work in which it made them.
+    pub fn rate(&self) -> Rate {
+        Rate::new(self.hits.len() as u64, self.work)
+    }
+
+    pub(super) fn is_finished(&self, set: &ScenarioSet, limit: Limit) -> bool {
+        self.hits.len() >= limit.detections
+            || !limit.allows(self.cpu_s, self.work)
             || self.errors.len() + self.failed_controls.len() >= MAX_FAILURES
             || self.runs >= SEEDS_PER_BASE * set.entries.len() as u64
     }
@@ -169,7 +231,8 @@ impl Trial {
     /// Returns the next run. As in a sweep, the probes that broke the service come first.
     pub(super) fn next_step<'a>(&self, scenarios: &'a [ScenarioEntry]) -> Step<'a> {
         let seed = self.first_seed;
-        let probes = Vec::from_iter(scenarios.iter().flat_map(|entry| {
+        let with_probes = scenarios.iter().filter(|_| !self.skips_probes);
+        let probes = Vec::from_iter(with_probes.flat_map(|entry| {
             (entry.failed_probes()).map(move |it| Step {
                 entry,
                 seed,
@@ -182,12 +245,13 @@ impl Trial {
         let count = scenarios.len() as u64;
         Step {
             entry: &scenarios[(index % count) as usize],
-            seed: seed + index / count,
+            seed: seed + (self.offset + index / count) % SEEDS_PER_BASE,
             probe: None,
         }
     }
 
-    /// Returns the search of each scenario with feedback, as far as the trial has got.
+    /// Returns the search of each scenario with feedback, as far as the trial has got. It starts
+    /// anew after each detection, because it would otherwise avoid the bug.
     pub(super) fn feedback(
         &self,
         scenarios: &[ScenarioEntry],
@@ -201,7 +265,8 @@ impl Trial {
             .for_each(|it| *it = has_seeds);
         let mut all = feedback::of_all(&scenarios, systems)?;
         // Only the number of the earlier runs is stored, and not what they reached.
-        let mut earlier = Trial::new(&self.bug, self.first_seed);
+        let mut earlier = self.clone();
+        earlier.runs = self.hits.last().map_or(0, |it| it.runs);
         while earlier.runs < self.runs && !all.is_empty() {
             earlier.next_step(&scenarios).choose_seed(&mut all);
             earlier.runs += 1;
@@ -219,7 +284,7 @@ impl Trial {
         let Some(record) = run(step, std::slice::from_ref(&self.bug))? else {
             return Ok(());
         };
-        let mut cpu_s = record.cpu_s;
+        let (mut cpu_s, mut is_hit) = (record.cpu_s, false);
         match record.verdict {
             RunStatus::Valid => {}
             RunStatus::Unknown if record.is_empty_run() => {}
@@ -228,8 +293,9 @@ impl Trial {
                     return Ok(());
                 };
                 cpu_s += control.cpu_s;
-                if control.verdict == RunStatus::Valid || control.is_empty_run() {
-                    self.detection = Some(FailedRun::new(&record, step));
+                is_hit = control.verdict == RunStatus::Valid || control.is_empty_run();
+                if is_hit {
+                    self.detection.get_or_insert(FailedRun::new(&record, step));
                 } else {
                     self.failed_controls.push(FailedRun::new(&control, step));
                 }
@@ -239,16 +305,26 @@ impl Trial {
         self.runs += 1;
         // Whole microseconds are unchanged by being stored as JSON and read again.
         self.cpu_s = ((self.cpu_s + cpu_s) * 1e6).round() / 1e6;
+        self.work += record.work;
+        let (runs, cpu_s, work) = (self.runs, self.cpu_s, self.work);
+        self.hits
+            .extend(is_hit.then_some(Hit { runs, cpu_s, work }));
         Ok(())
     }
 
-    /// Returns the trial as it is reported: with commands, and without a detection that took longer
-    /// than `budget`.
-    pub(super) fn within(&self, set: &ScenarioSet, budget: Duration) -> Trial {
+    /// Returns the trial as it is reported: with commands, and without the detections and the work
+    /// beyond `limit`.
+    pub(super) fn within(&self, set: &ScenarioSet, limit: Limit) -> Trial {
         let mut trial = self.clone();
-        trial
-            .detection
-            .take_if(|_| self.cpu_s > budget.as_secs_f64());
+        trial.hits.retain(|it| limit.allows(it.cpu_s, it.work));
+        trial.hits.truncate(limit.detections);
+        trial.detection.take_if(|_| trial.hits.is_empty());
+        if let Some(last) = trial.hits.get(limit.detections - 1) {
+            (trial.runs, trial.cpu_s, trial.work) = (last.runs, last.cpu_s, last.work);
+        } else {
+            let in_time = (limit.time.as_secs_f64() / self.cpu_s).min(1.0);
+            trial.work = limit.work.min((self.work as f64 * in_time) as u64);
+        }
         for run in trial.detection.iter_mut().chain(&mut trial.errors) {
             run.set_command(set, Some(&self.bug));
         }
@@ -305,7 +381,7 @@ mod tests {
                 requested.push(format!("{name}{seed}{}", "+".repeat(bugs.len())));
                 Ok(status.map(|status| {
                     let mut result = RunResult::without_verdict(name, "", status, String::new());
-                    result.cpu_s = 1.0;
+                    (result.cpu_s, result.work) = (1.0, 100);
                     result
                 }))
             };
@@ -323,14 +399,60 @@ mod tests {
         let (trial, requested) = trial_with(&statuses.map(Some));
         assert_eq!(requested.join(" "), "a10+ b10+ a11+ b11+ b11 a12+ b12+ b12");
         assert_eq!((trial.runs, trial.cpu_s, trial.errors.len()), (6, 8.0, 3));
-        let reported = trial.within(&set(), Duration::from_secs(8));
+        let reported = trial.within(&set(), limit(8, u64::MAX, 1));
         assert_eq!(
             reported.failed_controls[0].command,
             "squall run b.yaml --seed 11"
         );
         let command = reported.detection.unwrap().command;
         assert_eq!(command, "squall run b.yaml --seed 12 --bug bug");
-        assert_eq!(trial.within(&set(), Duration::from_secs(7)).detection, None);
+        assert_eq!(trial.within(&set(), limit(7, u64::MAX, 1)).detection, None);
+    }
+
+    fn limit(seconds: u64, work: u64, detections: usize) -> Limit {
+        let time = Duration::from_secs(seconds);
+        Limit {
+            time,
+            work,
+            detections,
+        }
+    }
+
+    #[test]
+    fn a_rate_has_only_the_search_within_the_limit() {
+        // The runs 2 and 4 of 5 are detections. The others have no control.
+        let statuses = [Valid, Invalid, Valid, Valid, Invalid, Valid, Valid];
+        let (trial, _) = trial_with(&statuses.map(Some));
+        for (limit, expected, is_finished) in [
+            (limit(99, 999, 3), (2, 500), false),
+            (limit(99, 999, 2), (2, 400), true),
+            (limit(99, 999, 1), (1, 200), true),
+            (limit(99, 350, 3), (1, 350), true),
+            (limit(99, 150, 3), (0, 150), true),
+        ] {
+            let rate = trial.within(&set(), limit).rate();
+            assert_eq!((rate.detections, rate.work), expected);
+            assert_eq!(
+                trial.is_finished(&set(), limit),
+                is_finished,
+                "{expected:?}"
+            );
+        }
+        assert_eq!(trial.detection.unwrap().seed, 10);
+    }
+
+    #[test]
+    fn bugs_with_their_own_seeds_start_apart_and_stay_within_the_base() {
+        let entries = set().entries;
+        let seed = |bug, runs| {
+            let trial = Trial {
+                runs,
+                ..Trial::new(bug, 10).with_own_seeds(true)
+            };
+            trial.next_step(&entries).seed
+        };
+        assert!(seed("a", 0).abs_diff(seed("b", 0)) > 1_000);
+        assert!((10..10 + SEEDS_PER_BASE).contains(&seed("a", 2 * SEEDS_PER_BASE - 1)));
     }
 
     #[test]
@@ -342,7 +464,7 @@ mod tests {
     fn gives_up_after_too_many_errors() {
         let is_finished = |errors| {
             let (trial, _) = trial_with(&vec![Some(Crashed); errors]);
-            trial.is_finished(&set(), Duration::MAX)
+            trial.is_finished(&set(), limit(u64::MAX, u64::MAX, 1))
         };
         assert!(!is_finished(MAX_FAILURES - 1) && is_finished(MAX_FAILURES));
     }

@@ -200,6 +200,7 @@ fn read_file(k: &mut Kernel, request: &Request) -> Reply {
         request.check_alignment(k, offset)?;
     }
     k.memory().scatter(&request.buffers, &bytes)?;
+    k.process.count_transfer(bytes.len());
     if request.offset.is_none() {
         k.file(request.fd)?.offset += bytes.len() as u64;
     }
@@ -232,6 +233,7 @@ pub(super) fn receive(k: &mut Kernel, request: Request) -> Reply {
         received => received?,
     };
     k.memory().scatter(&request.buffers, &bytes)?;
+    k.process.count_transfer(bytes.len());
     Ok(bytes.len() as i64)
 }
 
@@ -298,6 +300,7 @@ fn take_messages(k: &mut Kernel, mut request: Request) -> Reply<(i64, Incoming)>
         if !(truncates && is_tcp) {
             k.memory()
                 .scatter(&request.buffers, &message.bytes[..copied])?;
+            k.process.count_transfer(copied);
         }
         k.call().transferred += if truncates {
             message.bytes.len()
@@ -349,7 +352,9 @@ fn write_file(k: &mut Kernel, request: &Request, file: DataFile) -> Reply {
         start_sync_of(k, vec![(file, written.clone())], is_full)?;
     }
     await_sync(k)?;
-    Ok((written.end - written.start) as i64)
+    let len = written.end - written.start;
+    k.process.count_transfer(len as usize);
+    Ok(len as i64)
 }
 
 pub(super) fn send(k: &mut Kernel, request: Request) -> Reply {
@@ -409,6 +414,7 @@ fn send_buffers(k: &mut Kernel, mut request: Request) -> Reply {
             sent => sent?,
         };
         k.call().transferred += sent;
+        k.process.count_transfer(sent);
         if sent == len {
             return Ok(k.call().transferred as i64);
         }

@@ -1,5 +1,6 @@
 //! Renders a score as text or Markdown.
 
+use super::rates;
 use squall_engine::score::{Bound, BugScore, Comparison, FailedRun, Score, ScoreReport, Trial};
 use squall_report::escape_markdown;
 use tabled::{
@@ -52,6 +53,9 @@ pub(super) fn cost(trial: &Trial) -> String {
 }
 
 fn table(report: &ScoreReport, escape: fn(&str) -> String) -> Table {
+    if report.rates.is_some() {
+        return rates::table(report, escape);
+    }
     let mut header = vec!["bug", "found", "runs", "worst runs", "CPU-s", "worst CPU-s"];
     if report.against.is_some() {
         header.extend(["against: found", "runs", "CPU-s", "ratio"]);
@@ -121,13 +125,20 @@ fn ratio(against: &Comparison, bug: &str) -> String {
 }
 
 fn summary(report: &ScoreReport) -> Vec<String> {
-    let mut lines = vec![format!(
-        "{}, {} CPU-s for each bug and base. Runs and CPU-s are medians over the bases.",
-        count(report.bases.len(), "seed base"),
-        report.budget_s
-    )];
-    lines.extend(totals(&report.score, ""));
-    if let Some(against) = &report.against {
+    let budget = match report.budget_work {
+        Some(work) => format!("{work} units of work"),
+        None => format!("{} CPU-s", report.budget_s),
+    };
+    let bases = count(report.bases.len(), "seed base");
+    let mut lines = vec![format!("{bases}, {budget} for each bug and base. ")];
+    if let Some(detections) = report.rates {
+        lines[0] += &format!("A search ends at detection {detections}.");
+        lines.extend(rates::summary(report));
+    } else {
+        lines[0] += "Runs and CPU-s are medians over the bases.";
+        lines.extend(totals(&report.score, ""));
+    }
+    if let Some(against) = report.against.as_ref().filter(|_| report.rates.is_none()) {
         lines.extend(totals(&against.score, " (against)"));
         lines.extend(against.median_ratio.map(|ratio| {
             let bugs = count(against.ratios.len(), "bug");
@@ -216,7 +227,7 @@ fn command_lists(report: &ScoreReport) -> Vec<(String, Vec<String>)> {
     lists
 }
 
-fn count(count: usize, noun: &str) -> String {
+pub(super) fn count(count: usize, noun: &str) -> String {
     format!("{count} {noun}{}", if count == 1 { "" } else { "s" })
 }
 

@@ -2,11 +2,12 @@
 
 use super::{
     child,
-    parent::{follow, socket_pair},
+    parent::{Cloned, follow, socket_pair},
 };
+use crate::lab::work::{self, Spent};
 use squall_history::SimTime;
 use squall_run::{
-    Branch, Pack, Run,
+    Branch, Pack,
     internal::{Resumption, run_with_pauses},
 };
 use std::{
@@ -40,8 +41,8 @@ enum Status {
 pub(crate) struct Checkpoint {
     requests: Sender<Request>,
     statuses: Receiver<Status>,
-    /// The thread returns the CPU time of the run.
-    thread: Option<JoinHandle<Duration>>,
+    /// The thread returns the CPU time and the work of the run.
+    thread: Option<JoinHandle<(Duration, Spent)>>,
     pack: Arc<dyn Pack>,
     /// The time of the pause, unless the run has ended.
     time: Option<SimTime>,
@@ -63,10 +64,11 @@ impl Checkpoint {
             resumption.unwrap_or(Resumption::Stop)
         };
         let thread = thread::spawn(move || {
-            let run = run_with_pauses(branch, own_pack, period, Box::new(on_pause));
+            let run = || run_with_pauses(branch, own_pack, period, Box::new(on_pause));
+            let (run, spent) = work::metered(|| work::from_start(run));
             // A simulation that is stuck never drops its sender.
             _ = last_status.send(Status::Ended);
-            run.map_or(Duration::ZERO, |it| it.cpu)
+            (run.map_or(Duration::ZERO, |it| it.cpu), spent)
         });
         let mut checkpoint = Checkpoint {
             requests,
@@ -89,7 +91,7 @@ impl Checkpoint {
 
     /// Continues a clone as `branch`, whose first change is at the time `from`. Returns `None` if that
     /// is too early, or the clone fails.
-    pub(crate) fn run(&mut self, mut branch: Branch, from: SimTime) -> Option<Run> {
+    pub(super) fn run(&mut self, mut branch: Branch, from: SimTime) -> Option<Cloned> {
         self.time.filter(|now| *now < from)?;
         let monitor = branch.should_continue.take();
         let (own_end, socket) = socket_pair().ok()?;
@@ -99,7 +101,7 @@ impl Checkpoint {
         let pid = self.await_status()?;
         let result = follow(&*self.pack, pid, own_end, monitor);
         self.await_status();
-        result.ok().map(|(run, _)| run)
+        result.ok()
     }
 
     /// Receives the next status, and returns the id of the new clone, if there is one.
@@ -112,8 +114,8 @@ impl Checkpoint {
         None
     }
 
-    /// Ends the run, and returns its CPU time without that of the clones.
-    pub(crate) fn stop(&mut self) -> Duration {
+    /// Ends the run, and returns its CPU time and its work without those of the clones.
+    pub(crate) fn stop(&mut self) -> (Duration, Spent) {
         _ = self.requests.send(Request::Stop);
         self.time = None;
         let thread = self.thread.take();

@@ -4,7 +4,7 @@ use crate::history;
 use serde::{Deserialize, Serialize};
 use signal_hook::low_level::exit;
 use squall_history::Entry;
-use squall_machine::internal::inputs;
+use squall_machine::internal::{RunWork, inputs, take_run_work};
 use squall_run::{Branch, BranchEnd, Pack, Run};
 use std::{
     io::{Read, Write},
@@ -29,6 +29,8 @@ pub(super) enum Message {
         overflowed: bool,
         stopped: bool,
         memory: u64,
+        /// The parts of its [`RunWork`], in order.
+        work: [u64; 3],
         /// The keys of what its programs have observed of the host since the fork.
         inputs: Vec<String>,
     },
@@ -86,6 +88,11 @@ fn report_end(socket: Arc<UnixStream>, pack: Arc<dyn Pack>) -> BranchEnd {
             }
             is_same
         });
+        let RunWork {
+            setup,
+            prefix,
+            rest,
+        } = take_run_work();
         let message = match is_readable {
             true => Message::Finished {
                 digest: run.digest,
@@ -94,6 +101,7 @@ fn report_end(socket: Arc<UnixStream>, pack: Arc<dyn Pack>) -> BranchEnd {
                 overflowed: run.overflowed,
                 stopped: run.stopped,
                 memory,
+                work: [setup, prefix, rest],
                 inputs: inputs::take_new(),
             },
             false => Message::Unreadable,

@@ -3,6 +3,7 @@
 use super::child::Message;
 use crate::{clock::unix_ms, history};
 use rustix::process::{Pid, Signal, kill_process};
+use squall_machine::internal::RunWork;
 use squall_run::{ContinueFn, Pack, Run};
 use std::{
     cell::Cell,
@@ -25,6 +26,14 @@ pub(crate) fn within<T>(limit: Option<Duration>, run: impl FnOnce() -> T) -> Opt
     LIMIT.set(limit);
     let result = run();
     (LIMIT.take() == limit).then_some(result)
+}
+
+/// The result of a clone.
+pub(super) struct Cloned {
+    pub(super) run: Run,
+    /// The memory of its programs, in bytes.
+    pub(super) memory: u64,
+    pub(super) work: RunWork,
 }
 
 /// The reason why a clone gave no run.
@@ -52,14 +61,13 @@ pub(super) fn socket_pair() -> Result<(UnixStream, UnixStream), Failure> {
     Ok((own_end, socket))
 }
 
-/// Handles the messages of the clone `pid` until its run ends. Returns the run, and its programs'
-/// memory in bytes.
+/// Handles the messages of the clone `pid` until its run ends.
 pub(super) fn follow(
     pack: &dyn Pack,
     pid: u32,
     socket: UnixStream,
     should_continue: Option<ContinueFn>,
-) -> Result<(Run, u64), Failure> {
+) -> Result<Cloned, Failure> {
     let result = read_run(pack, pid, &socket, should_continue);
     // Clones hold copies of this descriptor, so closing it would have no effect.
     _ = socket.shutdown(std::net::Shutdown::Both);
@@ -71,7 +79,7 @@ fn read_run(
     pid: u32,
     mut socket: &UnixStream,
     mut should_continue: Option<ContinueFn>,
-) -> Result<(Run, u64), Failure> {
+) -> Result<Cloned, Failure> {
     let (mut reader, mut history) = (BufReader::new(socket), Vec::new());
     let decode = |lines: &str| history::decode(lines, pack).map_err(impossible);
     loop {
@@ -89,11 +97,12 @@ fn read_run(
                 overflowed,
                 stopped,
                 memory,
+                work: [setup, prefix, rest],
                 inputs,
             } => {
                 squall_machine::internal::inputs::extend(inputs);
-                return Ok((
-                    Run {
+                return Ok(Cloned {
+                    run: Run {
                         history,
                         digest,
                         sim,
@@ -102,7 +111,12 @@ fn read_run(
                         stopped,
                     },
                     memory,
-                ));
+                    work: RunWork {
+                        setup,
+                        prefix,
+                        rest,
+                    },
+                });
             }
             Message::Unreadable => {
                 return Err(impossible(

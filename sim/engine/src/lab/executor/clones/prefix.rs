@@ -4,13 +4,13 @@
 //! cost as much as that.
 
 use super::checkpoint::Checkpoint;
-use crate::{Error, lab::budget::note_idle_programs};
+use crate::{
+    Error,
+    lab::{budget::note_idle_programs, work},
+};
 use squall_history::SimTime;
 use squall_run::{Branch, Overrides, Pack, Run};
-use std::{
-    sync::{Arc, Mutex, MutexGuard, PoisonError},
-    time::Duration,
-};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 /// The prefix of the latest experiments, unless a run is using it.
 #[derive(Default)]
@@ -21,8 +21,9 @@ struct Prefix {
     key: String,
     /// The time of its last entry, which is known after one run.
     last_entry: Option<SimTime>,
-    /// The estimated CPU time of simulating it so far.
-    cost: Duration,
+    /// The estimated cost of simulating it so far, and that of the setup phase, in whole runs.
+    cost: f64,
+    boot: u32,
     checkpoint: Option<Checkpoint>,
 }
 
@@ -38,12 +39,11 @@ impl SharedPrefix {
         }
     }
 
-    /// Runs `branch`, which is reseeded at the time `at`, in a clone or else with `whole`. `boot` is
-    /// the cost of its setup phase.
+    /// Runs `branch`, which is reseeded at the time `at`, in a clone or else with `whole`.
     pub(crate) fn run(
         &self,
         branch: Branch,
-        (at, boot): (SimTime, Duration),
+        at: SimTime,
         pack: &Arc<dyn Pack>,
         whole: &dyn Fn() -> Result<Run, Error>,
     ) -> Result<Run, Error> {
@@ -65,19 +65,28 @@ impl SharedPrefix {
             key,
             ..Prefix::default()
         });
-        if let Some(from) = prefix.last_entry.filter(|_| prefix.cost >= boot) {
+        if let Some(from) = prefix
+            .last_entry
+            .filter(|_| prefix.cost >= f64::from(prefix.boot))
+        {
             prefix
                 .checkpoint
                 .get_or_insert_with(|| Checkpoint::start(trunk, pack.clone(), from..at));
         }
         let cloned = prefix.checkpoint.as_mut().and_then(|it| it.run(branch, at));
-        let run = cloned.map_or_else(whole, Ok)?;
+        let run = match cloned {
+            // Which runs share a prefix depends on the number of jobs, so each is charged for it.
+            Some(cloned) => {
+                work::charge_clone(cloned.work, false);
+                cloned.run
+            }
+            None => whole()?,
+        };
         let after_setup = &run.history[run.history.partition_point(|it| it.t == SimTime(0))..];
         if let shared @ [.., last] = &after_setup[..after_setup.partition_point(|it| it.t < at)] {
             prefix.last_entry = Some(last.t);
-            prefix.cost += run
-                .cpu
-                .mul_f64(shared.len() as f64 / after_setup.len() as f64);
+            prefix.cost += shared.len() as f64 / after_setup.len() as f64;
+            prefix.boot = work::runs_per_boot();
         }
         *self.slot() = Some(prefix);
         note_idle_programs();

@@ -2,9 +2,9 @@
 
 use super::{
     child,
-    parent::{Failure, follow, impossible, socket_pair},
+    parent::{Cloned, Failure, follow, impossible, socket_pair},
 };
-use squall_run::{Branch, BranchEnd, Pack, Run, run_template};
+use squall_run::{Branch, BranchEnd, Pack, run_template};
 use squall_scenario::Plan;
 use std::{
     io,
@@ -74,8 +74,8 @@ impl Template {
         }
     }
 
-    /// Runs `branch` in a new clone. Returns the run, and its programs' memory in bytes.
-    pub(super) fn run(&mut self, mut branch: Branch) -> Result<(Run, u64), Failure> {
+    /// Runs `branch` in a new clone.
+    pub(super) fn run(&mut self, mut branch: Branch) -> Result<Cloned, Failure> {
         let (own_end, socket) = socket_pair()?;
         let should_continue = branch.should_continue.take();
         _ = self.requests.send(Some(Request {

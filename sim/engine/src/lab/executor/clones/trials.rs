@@ -4,7 +4,7 @@
 //! that pause. Their results are the same as those of reruns from the start.
 
 use super::checkpoint::Checkpoint;
-use crate::lab::change::Change;
+use crate::lab::{change::Change, work};
 use squall_history::SimTime;
 use squall_run::{Pack, Run, internal::Trial};
 use squall_scenario::Plan;
@@ -64,13 +64,16 @@ impl<'c> Checkpoints<'c> {
         let branch = Change::default()
             .with_trial(trial.clone())
             .branch(self.plan);
-        self.checkpoint.as_mut()?.run(branch, trial.start())
+        let cloned = self.checkpoint.as_mut()?.run(branch, trial.start())?;
+        work::charge_run(cloned.work.setup, cloned.work.rest);
+        Some(cloned.run)
     }
 
     /// Ends the repeated run, and returns its CPU time.
     pub(crate) fn stop(&mut self) -> Duration {
-        self.checkpoint
-            .as_mut()
-            .map_or(Duration::ZERO, Checkpoint::stop)
+        let stopped = self.checkpoint.as_mut().map(Checkpoint::stop);
+        let (cpu, spent) = stopped.unwrap_or_default();
+        work::adopt(spent);
+        cpu
     }
 }

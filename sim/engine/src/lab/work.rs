@@ -1,0 +1,193 @@
+//! Counts the work of runs, which decides wherever CPU time would depend on the computer.
+//!
+//! A unit is about one system call; `squall_machine` counts them. Every function that simulates
+//! charges the calling thread and the process, and so does the reply of a worker. [`metered`] therefore
+//! gives the work of any procedure, with all of its reruns.
+//!
+//! Work is *shared* if a process does it once for many runs, as it boots a template. How often that
+//! happens depends on the number of jobs, so no decision of a sweep rests on it.
+
+use serde::{Deserialize, Serialize};
+use squall_machine::internal::{RunWork, take_run_work};
+use squall_report::internal::WORK_PER_SECOND;
+use std::{
+    cell::Cell,
+    ops::{Add, AddAssign, Sub},
+    sync::atomic::{AtomicU64, Ordering},
+};
+
+/// The work of planning, starting and checking any run.
+const PER_RUN: u64 = 100;
+
+/// The multiple of its usual CPU time at which a default allowance of work ends anyway. Units
+/// undercount a program that mostly computes.
+pub const SAFETY_FACTOR: u32 = 3;
+
+/// An amount of work.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct Spent {
+    pub(crate) own: u64,
+    shared: u64,
+}
+
+thread_local! {
+    static OF_THREAD: Cell<Spent> = Cell::default();
+    /// The work of the setup phase that the latest run was spared, and that run's own.
+    static LATEST: Cell<(u64, u64)> = const { Cell::new((0, 0)) };
+}
+
+static OF_PROCESS: AtomicU64 = AtomicU64::new(0);
+
+/// Returns all work of this process and its workers so far.
+pub(crate) fn of_process() -> u64 {
+    OF_PROCESS.load(Ordering::Relaxed)
+}
+
+/// Charges work that the process has not counted yet.
+pub(crate) fn charge(spent: Spent) {
+    OF_PROCESS.fetch_add(spent.own + spent.shared, Ordering::Relaxed);
+    adopt(spent);
+}
+
+/// Charges this thread for the work of another one.
+pub(crate) fn adopt(spent: Spent) {
+    let earlier = OF_THREAD.get();
+    OF_THREAD.set(Spent {
+        own: earlier.own + spent.own,
+        shared: earlier.shared + spent.shared,
+    });
+}
+
+/// Calls `procedure`, and also returns the work that it was charged.
+pub(crate) fn metered<T>(procedure: impl FnOnce() -> T) -> (T, Spent) {
+    let before = OF_THREAD.get();
+    let (result, after) = (procedure(), OF_THREAD.get());
+    let (own, shared) = (after.own - before.own, after.shared - before.shared);
+    (result, Spent { own, shared })
+}
+
+/// Calls `procedure`, and counts all of its work as shared.
+pub(crate) fn shared<T>(procedure: impl FnOnce() -> T) -> T {
+    let ((result, spent), all) = (metered(procedure), OF_THREAD.get());
+    OF_THREAD.set(Spent {
+        own: all.own - spent.own,
+        shared: all.shared + spent.own,
+    });
+    result
+}
+
+/// Calls `simulate`, which runs a plan from its start, and charges that run.
+pub(crate) fn from_start<T>(simulate: impl FnOnce() -> T) -> T {
+    take_run_work();
+    let (result, work) = (simulate(), take_run_work());
+    charge_run(0, work.setup + work.prefix + work.rest);
+    result
+}
+
+/// Charges a run in a clone for all that follows its setup phase. `has_booted` is true if the
+/// template was made for it.
+pub(crate) fn charge_clone(work: RunWork, has_booted: bool) {
+    let shared = if has_booted { work.setup } else { 0 };
+    charge(Spent { own: 0, shared });
+    charge_run(work.setup, work.prefix + work.rest);
+}
+
+/// Charges a run that has done `work` itself, after a setup phase of which it was `spared`.
+pub(crate) fn charge_run(spared: u64, work: u64) {
+    let own = work + PER_RUN;
+    LATEST.set((spared, own));
+    charge(Spent { own, shared: 0 });
+}
+
+/// Charges a run that was killed at a limit, and so has reported no work.
+pub(crate) fn charge_killed(cpu_s: f64) {
+    charge_run(0, (cpu_s * WORK_PER_SECOND as f64) as u64);
+}
+
+/// Returns the number of runs like this thread's latest that cost as much as its template.
+pub(crate) fn runs_per_boot() -> u32 {
+    let (setup, own) = LATEST.get();
+    u32::try_from(setup / own.max(1)).unwrap_or(u32::MAX)
+}
+
+/// The cost of some runs, as measured and as counted.
+#[derive(Clone, Copy, Debug, Default, PartialEq)]
+pub(crate) struct Cost {
+    pub(crate) cpu_s: f64,
+    pub(crate) work: u64,
+}
+
+impl Cost {
+    /// Returns the CPU-seconds that the work usually takes.
+    pub(crate) fn usual_s(self) -> f64 {
+        self.work as f64 / WORK_PER_SECOND as f64
+    }
+
+    /// Returns whether this is less than the work that usually takes `allowance_s`. See
+    /// [`SAFETY_FACTOR`].
+    pub(crate) fn is_within(self, allowance_s: f64) -> bool {
+        self.usual_s() < allowance_s && self.cpu_s < allowance_s * f64::from(SAFETY_FACTOR)
+    }
+}
+
+impl Add for Cost {
+    type Output = Cost;
+
+    fn add(self, other: Cost) -> Cost {
+        Cost {
+            cpu_s: self.cpu_s + other.cpu_s,
+            work: self.work + other.work,
+        }
+    }
+}
+
+impl AddAssign for Cost {
+    fn add_assign(&mut self, other: Cost) {
+        *self = *self + other;
+    }
+}
+
+impl Sub for Cost {
+    type Output = Cost;
+
+    fn sub(self, earlier: Cost) -> Cost {
+        Cost {
+            cpu_s: self.cpu_s - earlier.cpu_s,
+            work: self.work - earlier.work,
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_run_costs_the_same_whether_or_not_it_boots_the_template() {
+        let work = RunWork {
+            setup: 9_000,
+            prefix: 0,
+            rest: 900,
+        };
+        let [first, later] = [true, false].map(|it| metered(|| charge_clone(work, it)).1);
+        assert_eq!((first.own, first.shared), (1_000, 9_000));
+        assert_eq!((later.own, later.shared), (1_000, 0));
+        assert_eq!(runs_per_boot(), 9);
+    }
+
+    #[test]
+    fn shared_work_is_not_part_of_the_run_that_needed_it() {
+        let ((), spent) = metered(|| {
+            charge_run(0, 400);
+            shared(|| charge_run(0, 1_900));
+        });
+        assert_eq!((spent.own, spent.shared), (500, 2_000));
+    }
+
+    #[test]
+    fn cpu_time_ends_an_allowance_only_as_a_safety_net() {
+        let is_within = |cpu_s, work| Cost { cpu_s, work }.is_within(60.0);
+        assert!(is_within(179.0, 599_000) && is_within(0.0, 599_000));
+        assert!(!is_within(1.0, 600_000) && !is_within(180.0, 1));
+    }
+}

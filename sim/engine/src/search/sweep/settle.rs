@@ -1,0 +1,248 @@
+//! Decides which further executions a run of a sweep needs, and makes its final record.
+//!
+//! There are two steps, so that a sweep can take the second in the order of its seeds. The outcome of
+//! [`Launcher::start`] is the same whenever it is called. [`Launcher::finish`] depends on the earlier
+//! runs: only the first failures of a kind are saved and confirmed.
+
+use super::{
+    event::SweepEvent,
+    launcher::{Launcher, is_at_limit},
+    request::Request,
+    seed::{SeedRun, calls_path, set_system},
+};
+use crate::{
+    Error, build_info,
+    clock::unix_ms,
+    diagnose::cause::{Bill, CauseProgress},
+    lab::account::Purpose,
+    process::hostname,
+};
+use squall_report::{CanaryResult, Provenance, TestResult, internal::RunResult};
+use squall_scenario::Plan;
+use std::{
+    fs,
+    path::PathBuf,
+    sync::{PoisonError, atomic::Ordering},
+};
+
+/// The runs on which the second step may depend.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Scope {
+    /// All that the ledger has noted.
+    Sweep,
+    /// No run of another scenario.
+    Alone,
+}
+
+/// The files for two histories that are compared. Dropping this removes them.
+struct Histories([PathBuf; 2]);
+
+impl Drop for Histories {
+    fn drop(&mut self) {
+        for file in &self.0 {
+            _ = fs::remove_file(file);
+            _ = fs::remove_file(calls_path(file));
+        }
+    }
+}
+
+/// A run after its first execution.
+pub(super) struct Started {
+    pub(super) request: Request,
+    pub(super) first: SeedRun,
+    recheck: bool,
+    /// True if the run is saved only if too few like it are.
+    pub(super) may_stay_unsaved: bool,
+    /// Its plan, if it has a violation that is not known and that experiments may test now.
+    unexplained: Option<Plan>,
+    progress: CauseProgress,
+    histories: Histories,
+    /// The start of the first execution in milliseconds since the Unix epoch, and its duration.
+    period_ms: (u64, u64),
+}
+
+impl Launcher<'_> {
+    /// Executes a run once, and tests whether its failures are known. It is repeated later if
+    /// `recheck` is set.
+    pub(super) fn start(&self, request: &Request, recheck: bool) -> Result<Started, Error> {
+        // The names include the process id, because another process may run the same seed.
+        let (pid, index) = (
+            std::process::id(),
+            self.launched.fetch_add(1, Ordering::Relaxed),
+        );
+        let histories =
+            Histories(['a', 'b'].map(|c| self.dir.join(format!(".{c}-{pid}-{index}.jsonl"))));
+        let (at, mut request, mut progress) =
+            (unix_ms(), request.clone(), CauseProgress::default());
+        // A known failure may hide a new one, under which the run must then be saved.
+        let may_stay_unsaved = self.causes.has_cheap_repeats()
+            && !recheck
+            && self.known.is_empty()
+            && request.task.attempt.is_none();
+        if may_stay_unsaved {
+            request.task.saved_enough = self.causes.saved_enough();
+        }
+        let history = recheck.then_some(&*histories.0[0]);
+        let mut first = self.execute(&request, history, None, &mut progress.bill)?;
+        request.task.saved_enough.clear();
+        (request.task.trace, request.task.concluded) = (first.trace, first.concluded.take());
+        // With a stage, the caller does not order its runs.
+        (progress.stage, progress.ignores_bugs) = (self.stage, self.stage.is_none());
+        let may_test =
+            !first.is_cut_off && self.causes.may_test(&first.record, &self.known, &progress);
+        let plan = may_test.then(|| request.task.load(self.executor.systems()).ok());
+        let plan = plan.flatten().map(|(_, plan)| plan);
+        let unexplained =
+            plan.filter(|it| self.is_unexplained((it, &mut progress), &mut first.record));
+        Ok(Started {
+            request,
+            first,
+            recheck,
+            may_stay_unsaved,
+            unexplained,
+            progress,
+            histories,
+            period_ms: (at, unix_ms().saturating_sub(at)),
+        })
+    }
+
+    /// Tests whether the failures of a run are repeats. Returns true if one needs an investigation.
+    fn is_unexplained(
+        &self,
+        (plan, progress): (&Plan, &mut CauseProgress),
+        record: &mut RunResult,
+    ) -> bool {
+        let is_new =
+            self.causes
+                .match_repeats((&self.executor, &self.known), (plan, progress), record);
+        is_new.map_err(|error| self.warn(record, &error)) != Ok(false)
+            && self.causes.may_test(record, &self.known, progress)
+    }
+
+    /// Returns whether the second step of this run depends on the runs before it.
+    pub(super) fn depends_on_order(&self, started: &Started) -> bool {
+        let record = &started.first.record;
+        record.test_result() != TestResult::Met
+            && (started.may_stay_unsaved
+                || started.unexplained.is_some()
+                || self.is_confirmed_once(record))
+    }
+
+    /// Makes the further executions of a run. The caller must [note](crate::diagnose::cause::Ledger::note)
+    /// the result, or discard it.
+    pub(super) fn finish(
+        &self,
+        mut started: Started,
+        scope: Scope,
+    ) -> Result<(SeedRun, Bill), Error> {
+        let (resumed, (at, first_ms), twice) = (unix_ms(), started.period_ms, started.recheck);
+        let (request, work) = (started.request.clone(), started.first.record.work);
+        if started.progress.stage.is_none() && scope == Scope::Sweep {
+            started.progress.ignores_bugs = false;
+            let (progress, record) = (&mut started.progress, &mut started.first.record);
+            started.unexplained =
+                (started.unexplained).filter(|it| self.is_unexplained((it, progress), record));
+        }
+        let (mut run, bill) = match started.first.is_cut_off {
+            true => (started.first, started.progress.bill),
+            false => self.settle(started, scope)?,
+        };
+        let record = &mut run.record;
+        set_system(record, &*self.executor.systems().get(&request.system)?);
+        let uncaught = |checker| CanaryResult {
+            checker,
+            caught: false,
+        };
+        record.canary = record.canary.take().or(request.canary.map(uncaught));
+        record.work = work;
+        record.made = Some(Provenance {
+            at,
+            took_s: (first_ms + unix_ms().saturating_sub(resumed)) as f64 / 1e3,
+            commit: build_info::current().commit.clone(),
+            machine: hostname().to_string(),
+            twice,
+        });
+        Ok((run, bill))
+    }
+
+    fn settle(&self, started: Started, scope: Scope) -> Result<(SeedRun, Bill), Error> {
+        let Started {
+            mut request,
+            mut first,
+            recheck,
+            may_stay_unsaved,
+            unexplained,
+            mut progress,
+            histories,
+            ..
+        } = started;
+        let mut is_unsaved = false;
+        if may_stay_unsaved {
+            request.task.saved_enough = self.causes.saved_enough();
+            is_unsaved = request.task.is_probable_repeat(&first.record)
+                || (first.is_cloned && self.causes.is_claimed(&first.record));
+            request.task.saved_enough.clear();
+        }
+        if is_unsaved {
+            // The runs that make it a repeat had not ended when it started.
+            remove_saved(&mut first.record);
+        }
+        let (tested, files, bill) = (first.record.clone(), &histories.0, &mut progress.bill);
+        let purpose = match recheck && tested.test_result() == TestResult::Met {
+            true => Purpose::Rechecks,
+            false => Purpose::Confirmations,
+        };
+        let mut run = match (is_unsaved, first.is_cloned) {
+            (true, _) if unexplained.is_none() => first,
+            (true, _) => self.confirm((&request, &tested), files, (purpose, bill))?,
+            (_, true) if recheck || self.needs_confirmation(&tested, scope) => {
+                self.confirm((&request, &tested), files, (purpose, bill))?
+            }
+            (_, false) if recheck => self.repeat(&request, first, files, bill)?,
+            _ => first,
+        };
+        if run.record.digest == tested.digest {
+            for (finding, earlier) in run.record.findings.iter_mut().zip(tested.findings) {
+                finding.cause = earlier.cause.filter(|_| earlier.label == finding.label);
+            }
+        }
+        if let Some(plan) = unexplained {
+            (self.on_event)(SweepEvent::FindingCause(&run.record.to_record()));
+            let (context, record) = ((&self.executor, &self.known), &mut run.record);
+            let mut outcome = self
+                .causes
+                .investigate(context, (&plan, &mut progress), record);
+            if outcome.is_ok() && !progress.is_paused {
+                outcome = self
+                    .causes
+                    .recognize_within(context, (&plan, &mut progress), record);
+            }
+            if let Err(error) = outcome {
+                self.warn(&run.record, &error);
+            }
+        }
+        Ok((run, progress.bill))
+    }
+
+    fn is_confirmed_once(&self, record: &RunResult) -> bool {
+        record.is_known(&self.known) || is_at_limit(record)
+    }
+
+    /// Returns true for a failure that is not known, and for the first instance of a known one or of
+    /// one at a limit.
+    fn needs_confirmation(&self, record: &RunResult, scope: Scope) -> bool {
+        let mut confirmed = self
+            .confirmed
+            .lock()
+            .unwrap_or_else(PoisonError::into_inner);
+        let scenario = (scope == Scope::Alone).then(|| record.scenario.clone());
+        record.test_result() != TestResult::Met
+            && (!self.is_confirmed_once(record)
+                || confirmed.insert((scenario, record.fingerprint.clone())))
+    }
+}
+
+/// Removes the saved files of a run, if it has any.
+pub(super) fn remove_saved(record: &mut RunResult) {
+    record.kept.take_if(|dir| fs::remove_dir_all(dir).is_ok());
+}
