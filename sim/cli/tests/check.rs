@@ -563,3 +563,33 @@ fn errors_explain_the_fix() {
     let (code, text) = code_and_output(squall(&["check", "/no/such/file", "--model", "register"]));
     assert!(code == 2 && text.contains("/no/such/file"), "{code} {text}");
 }
+
+#[test]
+fn several_histories_are_all_checked_and_the_worst_decides() {
+    let dir = tempfile::tempdir().unwrap();
+    fs::write(dir.path().join("bad.log"), STALE).unwrap();
+    fs::write(
+        dir.path().join("good.log"),
+        STALE.replace(":read\t1", ":read\t2"),
+    )
+    .unwrap();
+    for (files, code, verdicts) in [
+        ("good.log good.log", 0, "valid valid"),
+        ("bad.log good.log", 1, "invalid valid"),
+        ("missing.log good.log", 2, "valid"),
+        ("good.log missing.log bad.log", 1, "valid invalid"),
+        ("- -", 2, ""),
+    ] {
+        let line = format!("check {files} --model cas-register --json");
+        let output = squall_in(dir.path(), &Vec::from_iter(line.split(' ')));
+        let verdict =
+            |line| serde_json::from_str::<serde_json::Value>(line).unwrap()["verdict"].take();
+        let printed = crate::support::expect_exit(&output, code);
+        assert_eq!(
+            Vec::from_iter(printed.lines().map(verdict)),
+            Vec::from_iter(verdicts.split_whitespace())
+        );
+    }
+    let (code, text) = code_and_output(squall(&["check", "a", "b", "--export", "edn"]));
+    assert!(code == 2 && text.contains("one at a time"), "{text}");
+}

@@ -3,7 +3,7 @@
 use crate::{
     format::{EXPORTS, FormatOf},
     system_file,
-    terminal::Progress,
+    terminal::{Progress, print_error},
 };
 use serde_json::Value;
 use squall_engine::{
@@ -21,6 +21,7 @@ use squall_report::{
     CheckReport, CommandLine, Format, ReportKind, internal::Symptoms, internal::run::system_label,
 };
 use std::{
+    collections::BTreeSet,
     panic::{AssertUnwindSafe, catch_unwind},
     path::{Path, PathBuf},
     sync::atomic::{AtomicBool, Ordering},
@@ -40,8 +41,9 @@ const RECORDS_CHECKER: Option<RecordsChecker> = None;
 #[derive(clap::Args)]
 pub(crate) struct Args {
     /// A saved run, an exported zip, or a history: Squall's history.jsonl, EDN, JSON, or a Jepsen or
-    /// Porcupine log. A history may be gzipped, or `-` for standard input
-    plan: PathBuf,
+    /// Porcupine log. A history may be gzipped, or `-` for standard input. Several are checked in turn
+    #[arg(required = true)]
+    plan: Vec<PathBuf>,
     /// The system that a Squall history came from, by its name or its system file [default: that
     /// of the saved run, or the first system that can parse the history's operations]
     #[arg(long, value_name = "NAME|FILE")]
@@ -59,7 +61,7 @@ pub(crate) struct Args {
     /// For a valid history, print an order of the calls that explains every response
     #[arg(long, requires = "model")]
     witness: bool,
-    /// Stop after this much CPU time, including parsing and explanation: `10s`, `500ms`
+    /// Stop after this much CPU time for one history, including parsing and explanation: `10s`, `500ms`
     #[arg(long, alias = "time-limit", value_name = "TIME", value_parser = units::time_limit)]
     budget: Option<Duration>,
     /// Stop when the process uses this much memory: `256MB`, `2GB`
@@ -132,12 +134,87 @@ impl Args {
         eprintln!("warning: `check --format {name}` is deprecated; use `check --export {name}`");
         Ok(true)
     }
+
+    /// Fails unless the histories can be checked by one command.
+    fn require_separable(&self, format: &Format) -> Result<(), Error> {
+        let is_listable = [Format::TEXT.name, Format::JSON.name].contains(&format.name);
+        let runs = self.plan.iter().filter_map(|it| Subject::of(it));
+        let systems = runs
+            .filter(|it| it.is_plan)
+            .map(|it| (it.system, it.system_file));
+        let message = if self.export.is_some() || !is_listable {
+            "several histories need --format text or json: for another output, name one at a time"
+        } else if self.plan.iter().filter(|it| *it == "-").count() > 1 {
+            "standard input has only one history: pass `-` once"
+        } else if systems.collect::<BTreeSet<_>>().len() > 1 {
+            "these runs belong to different systems: check the runs of each system by themselves"
+        } else {
+            return Ok(());
+        };
+        Err(Error::Usage(message.to_string()))
+    }
 }
 
 pub(crate) fn run(args: &Args, systems: &Systems) -> Result<Exit, Error> {
     let format = if args.json { Format::JSON } else { args.format };
     let (system, systems) = &system_file::name_or_file(args.system.as_deref(), systems)?;
-    let input = Input::open(&args.plan)?;
+    let mut turn = Turn {
+        index: 0,
+        exit: Exit::Ok,
+    };
+    if args.plan.len() == 1 {
+        return check_one(args, turn, format, (*system, systems));
+    }
+    args.require_separable(format)?;
+    while turn.index < args.plan.len() && !interrupt::flag().load(Ordering::Relaxed) {
+        let exit = check_one(args, turn, format, (*system, systems)).unwrap_or_else(|error| {
+            print_error(&error);
+            error.exit()
+        });
+        (turn.index, turn.exit) = (turn.index + 1, worse(turn.exit, exit));
+    }
+    match turn.index < args.plan.len() {
+        true => Ok(worse(give_up(&args.plan[turn.index..]), Exit::Interrupted)),
+        false => Ok(turn.exit),
+    }
+}
+
+/// The position of a history among the arguments, and the exit code for those before it.
+#[derive(Clone, Copy)]
+struct Turn {
+    index: usize,
+    exit: Exit,
+}
+
+/// Returns the exit code for two histories.
+fn worse(a: Exit, b: Exit) -> Exit {
+    std::cmp::max_by_key(a, b, |exit| match exit {
+        Exit::Ok => 0,
+        Exit::Inconclusive => 1,
+        Exit::Violation => 3,
+        Exit::Interrupted => 4,
+        _ => 2,
+    })
+}
+
+/// Reports that these histories stay unchecked, and returns their exit code.
+fn give_up(paths: &[PathBuf]) -> Exit {
+    let Some(next) = paths.first() else {
+        return Exit::Ok;
+    };
+    let (count, next) = (paths.len(), CommandLine::quote(next));
+    eprintln!("warning: {count} of the histories were not checked, starting with {next}");
+    Exit::Inconclusive
+}
+
+fn check_one(
+    args: &Args,
+    turn: Turn,
+    format: &'static Format,
+    (system, systems): (Option<&str>, &Systems),
+) -> Result<Exit, Error> {
+    let (path, rest) = (&args.plan[turn.index], &args.plan[turn.index + 1..]);
+    let input = Input::open(path)?;
     let saved = input.subject.as_ref();
     let system = system.or(saved
         .and_then(|it| it.system.as_deref())
@@ -155,7 +232,7 @@ pub(crate) fn run(args: &Args, systems: &Systems) -> Result<Exit, Error> {
         witness: args.witness,
         omit_call_details: !format.shows_calls(),
         time_limit: args.budget,
-        count_startup_time: true,
+        count_startup_time: turn.index == 0,
         memory_limit: args.memory_limit,
         independent: args.independent,
         nil_means_absent: args.nil_means_absent,
@@ -171,7 +248,9 @@ pub(crate) fn run(args: &Args, systems: &Systems) -> Result<Exit, Error> {
     }
     let printer = Printer {
         format,
-        name: args.plan.display().to_string(),
+        name: path.display().to_string(),
+        earlier: turn.exit,
+        rest,
         system: name.map(|it| (it.to_string(), file)),
         progress: Progress::new(),
         head_printed: AtomicBool::new(false),
@@ -186,7 +265,9 @@ pub(crate) fn run(args: &Args, systems: &Systems) -> Result<Exit, Error> {
     )?;
     let exit = printer.print(&outcome);
     // The process is about to exit, and freeing a long history takes as long as checking it.
-    std::mem::forget(outcome);
+    if rest.is_empty() {
+        std::mem::forget(outcome);
+    }
     exit
 }
 
@@ -241,17 +322,20 @@ fn json_with(report: &CheckReport<'_>, symptoms: &Symptoms, system: &str) -> Res
 }
 
 /// Prints a report in two parts: the verdict as soon as it is known, and the explanation later.
-struct Printer {
+struct Printer<'p> {
     format: &'static Format,
     /// The input, as the user named it.
     name: String,
+    /// The exit code for the earlier inputs, and the later ones.
+    earlier: Exit,
+    rest: &'p [PathBuf],
     /// The name of the system and that of its system file, if they are known.
     system: Option<(String, Option<String>)>,
     progress: Progress,
     head_printed: AtomicBool,
 }
 
-impl Printer {
+impl Printer<'_> {
     fn report<'a>(&self, outcome: &'a CheckOutcome) -> CheckReport<'a> {
         CheckReport {
             file: self.name.clone(),
@@ -276,6 +360,7 @@ impl Printer {
                     Ok(result) => result.unwrap_or_else(|error| error.exit()),
                     Err(_) => Exit::Harness,
                 };
+                let exit = worse(worse(self.earlier, exit), give_up(self.rest));
                 let written = crate::streams::check().inspect_err(crate::terminal::print_error);
                 std::process::exit(written.map_or(Exit::Usage, |()| exit) as i32);
             }
