@@ -144,7 +144,7 @@ fn pairs_have_the_same_examples_and_saved_runs() {
     let project = crate::requests::bank("POST /transfers");
     let records = assert_same(project.path(), "sweep s.yaml --set bug=lost-update", 3, 1);
     assert!(
-        count(&records, "/findings/0/cause") > count(&records, "/kept"),
+        count(&records, "/kept") > 0 && count(&records, "/endpoints") > 1,
         "{records:?}"
     );
 }
