@@ -109,10 +109,11 @@ impl Store {
     /// Returns the latest state of a trial, which has no runs if none is stored.
     pub(super) fn trial(&self, bug: &str, first_seed: u64) -> Trial {
         let stored = self.lock().get(&(bug.to_string(), first_seed)).cloned();
-        stored.unwrap_or_else(|| match self.rates_from {
-            Some(first) => Trial::new(bug, first_seed).with_own_seeds(first == first_seed),
-            None => Trial::new(bug, first_seed),
-        })
+        let trial = stored.unwrap_or_else(|| Trial::new(bug, first_seed));
+        match self.rates_from {
+            Some(first) => trial.with_own_seeds(first == first_seed),
+            None => trial,
+        }
     }
 
     /// Appends the state of a trial to the file.

@@ -42,10 +42,10 @@ pub struct Trial {
     #[serde(default)]
     pub(super) hits: Vec<Hit>,
     /// The distance of the trial's first seed from that of the base.
-    #[serde(default)]
+    #[serde(skip)]
     pub(super) offset: u64,
     /// True if another trial of its bug repeats the probes.
-    #[serde(default)]
+    #[serde(skip)]
     pub(super) skips_probes: bool,
     /// The runs with the bug that crashed, exceeded a limit or had the verdict `unknown`.
     pub errors: Vec<FailedRun>,
@@ -205,7 +205,7 @@ impl Trial {
         }
     }
 
-    /// Moves the start of a new trial to a seed that depends on its bug. Otherwise one lucky seed
+    /// Moves the start of the trial to a seed that depends on its bug. Otherwise one lucky seed
     /// would count for every bug. Likewise, a probe counts only for the first base.
     pub(super) fn with_own_seeds(self, is_first_base: bool) -> Trial {
         let offset = seed_from_text(&self.bug) % SEEDS_PER_BASE;
