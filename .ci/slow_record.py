@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """Reads and writes .ci/slow-stages.tsv, the record of when each part of a slow stage last passed.
 
-    .ci/slow_record.py oldest                   prints the stage with the part that passed longest ago
+    .ci/slow_record.py oldest                   prints the part that passed longest ago, and as much of its stage as fits in 15 minutes
     .ci/slow_record.py check                    fails if a part has not passed since the release before the last
     .ci/slow_record.py passed PART CPU-SECONDS  records a pass of the present commit
 """
@@ -18,6 +18,8 @@ HEADER = """\
 # When each part of a slow stage last passed. `.ci/run` writes this file.
 # part\ttime (UTC)\tcommit\tlatest release\tCPU-seconds, with the builds that it needed
 """
+# The CPU-seconds that two cores provide in about 15 minutes.
+TURN_CPU_SECONDS = 1650
 
 
 @dataclasses.dataclass(frozen=True)
@@ -45,8 +47,14 @@ def render(record: dict[str, Pass]) -> str:
     return HEADER + "".join("\t".join([part, *dataclasses.astuple(record[part])]) + "\n" for part in sorted(record))
 
 
-def oldest(record: dict[str, Pass], parts: list[str]) -> str:
-    return min(parts, key=lambda part: record[part].time if part in record else "").split("/")[0]
+def oldest(record: dict[str, Pass], parts: list[str]) -> list[str]:
+    first, *others = sorted(parts, key=lambda part: record[part].time if part in record else "")
+    costs = {part: int(passed.cpu_seconds) for part, passed in record.items() if passed.cpu_seconds.isdigit()}
+    chosen = [first]
+    for part in others:
+        if part.split("/")[0] == first.split("/")[0] and sum(costs.get(each, 0) for each in [*chosen, part]) <= TURN_CPU_SECONDS:
+            chosen.append(part)
+    return chosen
 
 
 def overdue(record: dict[str, Pass], parts: list[str], releases: list[str]) -> list[str]:
@@ -68,7 +76,7 @@ def main(arguments: list[str]) -> None:
     parts = sorted(f"{path.parent.name}/{path.stem}" for path in HERE.glob("stages/*/*.sh") if path.parent.name != "benchmarks")
     match arguments:
         case ["oldest"]:
-            print(oldest(record, parts))
+            print(*oldest(record, parts))
         case ["check"]:
             if unlisted := {path.name for path in (HERE / "fixtures").iterdir() if path.is_dir()} - set(releases):
                 sys.exit(f"error: add {', '.join(sorted(unlisted))} to .ci/fixtures/releases.txt")
