@@ -24,8 +24,10 @@ pub enum LossStep {
     Began,
     /// A write has succeeded at this time.
     Survived(u64),
-    /// No write has succeeded until this time. One of the following steps concludes the trial.
+    /// No write has succeeded until this time. A conclusion follows.
     Stalled(u64),
+    /// Like `Stalled`, but the wait has ended early, because the nodes stayed busy.
+    Busy(u64),
     /// The cluster does not survive this loss even without faults.
     NotTolerated,
     /// In a rerun, the service rejected the writes even before the loss.
@@ -34,6 +36,8 @@ pub enum LossStep {
     Late(u64),
     /// The cluster survives this loss without faults, but not in a rerun that waited until this time.
     Stuck(u64),
+    /// Like `Stuck`, but the nodes stayed busy until this time.
+    Livelocked(u64),
     /// One of the further runs could not finish.
     Undecided,
 }
@@ -43,7 +47,7 @@ impl LossStep {
     pub fn is_conclusion(self) -> bool {
         !matches!(
             self,
-            LossStep::Began | LossStep::Survived(_) | LossStep::Stalled(_)
+            LossStep::Began | LossStep::Survived(_) | LossStep::Stalled(_) | LossStep::Busy(_)
         )
     }
 }
@@ -100,6 +104,13 @@ impl Loss {
                     time(wait)
                 )
             }
+            LossStep::Busy(wait) => {
+                write!(
+                    f,
+                    "is still cut off, and the nodes have been busy for {} without a write",
+                    time(wait)
+                )
+            }
             LossStep::NotTolerated => f.write_str("is needed for writes even without faults"),
             LossStep::Undecided => {
                 write!(f, "was needed, and a run to find out why did not finish")
@@ -114,7 +125,9 @@ impl Loss {
                     time(after)
                 )
             }
-            LossStep::Stuck(_) => f.write_str("is not needed for writes in a run without faults"),
+            LossStep::Stuck(_) | LossStep::Livelocked(_) => {
+                f.write_str("is not needed for writes in a run without faults")
+            }
         }
     }
 }

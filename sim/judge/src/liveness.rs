@@ -56,11 +56,15 @@ pub const FINAL_READ_FAILED: Event = Event::custom(&EventKind {
     about: "every attempt of a final read failed",
 });
 
-/// The event with which a service loses the rest of its overtime.
+/// The end of the summary of a violation whose wait was cut short.
+pub(crate) const LIVELOCK: &str =
+    ". The nodes stayed busy without progress, as in a livelock, so the wait ended early";
+
+/// The event with which a service loses the rest of its time to recover.
 pub const BUSY_WITHOUT_PROGRESS: Event = Event::custom(&EventKind {
     name: "busy-without-progress",
     subject: None,
-    about: "the nodes stayed busy after `liveness.within`, but did not serve their clients",
+    about: "the nodes stayed far busier than when they served their clients, but did not recover",
 });
 
 pub(crate) const CHECKER: Checker = Checker {
@@ -90,10 +94,10 @@ fn check(view: &View<'_>) -> Verdict {
             ))
         }
         Verdict::Invalid(mut witness)
-            if busy_since(view).is_some() && is_missed_deadline(&witness) =>
+            if busy_since(view).is_some_and(|at| at <= witness.at)
+                && witness.kind != crate::tolerance::LOST_TOLERANCE =>
         {
-            witness.summary +=
-                ". The nodes stayed busy without progress, so the overtime ended early";
+            witness.summary += LIVELOCK;
             Verdict::Invalid(witness)
         }
         verdict => verdict,

@@ -18,8 +18,11 @@ pub(crate) fn check_tolerance(view: &View<'_>) -> Verdict {
         };
         match step {
             LossStep::Undecided => undecided.push(loss),
-            LossStep::Stuck(wait) => {
-                let summary = summary(&loss, Duration::from_nanos(wait));
+            LossStep::Stuck(wait) | LossStep::Livelocked(wait) => {
+                let mut summary = summary(&loss, Duration::from_nanos(wait));
+                if let LossStep::Livelocked(_) = step {
+                    summary += crate::liveness::LIVELOCK;
+                }
                 return Witness::new(LOST_TOLERANCE, entry.t, vec![], summary).into();
             }
             // The engine concludes every stall. By itself one shows nothing, because many clusters
@@ -73,6 +76,8 @@ mod tests {
         for (steps, expected) in [
             (&[(2, Began), (2, Survived(1))][..], "valid"),
             (&[(2, Stalled(1))], "valid"),
+            (&[(2, Busy(1))], "valid"),
+            (&[(2, Busy(1)), (2, Livelocked(1))], "invalid"),
             (&[(2, Stalled(1)), (2, Undecided)], "unknown"),
             (&[(2, Stalled(1)), (2, NotTolerated)], "valid"),
             (&[(2, Stalled(1)), (2, Late(2))], "valid"),

@@ -93,7 +93,7 @@ impl Process {
         let units = machine.progress.work.units_of_transfer(len as u64);
         if units > 0 {
             let is_node = machine.node_of(HostId(self.host)).is_some();
-            (machine.progress.work).add(units, is_node, || machine.elapsed());
+            (machine.progress.work).add_transfer(units, is_node, || machine.elapsed());
         }
     }
 

@@ -25,6 +25,8 @@ pub struct Work {
     pub total: u64,
     /// The part that the nodes have done.
     pub of_nodes: u64,
+    /// The part of that which they spent on transferring bytes.
+    pub of_transfers: u64,
     /// The simulated time since the machine started.
     pub elapsed: SimTime,
 }
@@ -57,6 +59,7 @@ pub type WorkObserver = Box<dyn Fn(Work) + Send + Sync>;
 pub(crate) struct WorkCounter {
     total: AtomicU64,
     of_nodes: AtomicU64,
+    of_transfers: AtomicU64,
     /// The transferred bytes that do not yet amount to a unit.
     bytes: AtomicU64,
     /// The total at the end of the setup phase.
@@ -96,6 +99,18 @@ impl WorkCounter {
         });
     }
 
+    /// Adds the result of [`WorkCounter::units_of_transfer`].
+    pub(crate) fn add_transfer(
+        &self,
+        units: u64,
+        is_node: bool,
+        elapsed: impl FnOnce() -> SimTime,
+    ) {
+        self.of_transfers
+            .fetch_add(if is_node { units } else { 0 }, Relaxed);
+        self.add(units, is_node, elapsed);
+    }
+
     #[inline]
     pub(crate) fn add(&self, amount: u64, is_node: bool, elapsed: impl FnOnce() -> SimTime) {
         let total = self.total.load(Relaxed) + amount;
@@ -108,6 +123,7 @@ impl WorkCounter {
             observer(Work {
                 total,
                 of_nodes,
+                of_transfers: self.of_transfers.load(Relaxed),
                 elapsed: elapsed(),
             });
         }

@@ -1,10 +1,12 @@
 //! Limits the work that a run may do. Work is counted, so a replay ends at the same point.
 
+mod livelock;
 mod meter;
 
-use crate::record::recorder::Recorder;
+use crate::{context::RunContext, record::recorder::Recorder, thresholds::BUSY_WAIT_MIN};
+use livelock::Livelock;
 use meter::{Meter, State};
-use squall_history::{Entry, EntryKind, Event, EventKind};
+use squall_history::{Entry, EntryKind, Event, EventKind, SimTime};
 use squall_machine::{Machine, internal::Work};
 use std::{
     sync::{Arc, Mutex, MutexGuard, OnceLock},
@@ -42,6 +44,7 @@ pub fn has_reached_work_limit(history: &[Entry]) -> bool {
 #[derive(Default)]
 pub(crate) struct WorkLimit {
     meter: Mutex<Meter>,
+    livelock: Mutex<Livelock>,
     busy: Notify,
     pub(crate) exhausted: Notify,
     pub(crate) stop_requested: Notify,
@@ -56,6 +59,7 @@ impl WorkLimit {
         duration: Duration,
     ) {
         *self.meter() = Meter::new(nodes, duration, machine.limit_factor());
+        *self.livelock() = Livelock::new(nodes);
         let limit = self.clone();
         machine.observe_work(Box::new(move |work| limit.observe(work, &recorder)));
     }
@@ -64,22 +68,75 @@ impl WorkLimit {
         self.meter.lock().expect("this mutex is never poisoned")
     }
 
+    fn livelock(&self) -> MutexGuard<'_, Livelock> {
+        self.livelock.lock().expect("this mutex is never poisoned")
+    }
+
     fn observe(&self, work: Work, recorder: &Recorder) {
-        let state = self.meter().advance(work, recorder.take_success());
-        match state {
-            State::Normal => {}
-            State::Busy => self.busy.notify_waiters(),
-            State::Exhausted => self.exhausted.notify_one(),
+        let (has_served, is_calm) = (recorder.take_success(), !recorder.has_effect());
+        self.livelock().advance(work, has_served, is_calm);
+        if self.meter().advance(work, has_served) == State::Exhausted {
+            self.exhausted.notify_one();
+        } else if self.livelock().is_shown() {
+            self.busy.notify_waiters();
         }
         if MUST_STOP.get().is_some_and(|it| it()) {
             self.stop_requested.notify_one();
         }
     }
 
-    /// Completes once the nodes have stayed busy for too long, counting from `delay` after this call.
-    pub(crate) async fn busy_after(&self, machine: &Machine, delay: Duration) {
-        let due = machine.elapsed() + delay;
-        self.meter().expect_recovery(due);
-        self.busy.notified().await;
+    /// Keeps the work so far from counting as a livelock, as when a node boots.
+    pub(crate) fn forgive(&self) {
+        self.livelock().forgive();
     }
+}
+
+/// Watches for a livelock while the run waits for its service. A run has at most one at a time.
+pub(crate) struct Watch(Arc<WorkLimit>);
+
+impl Watch {
+    /// Starts a wait in which the clients may be at full speed until the time `due`. Only a plan with an
+    /// overtime lets it end before that.
+    pub(crate) fn start(context: &RunContext, due: SimTime) -> Watch {
+        let (plan, left) = (&context.plan, due.since(context.now()));
+        // The default of `within` is three failovers.
+        let least = match plan.overtime().is_zero() {
+            true => left,
+            false => left.min(BUSY_WAIT_MIN.max(plan.liveness.within / 3)),
+        };
+        let now = context.machine.elapsed();
+        context.work.livelock().begin_wait(now + least, now + left);
+        Watch(context.work.clone())
+    }
+
+    /// Returns true once the nodes have stayed busy for too long.
+    pub(crate) fn is_busy(&self) -> bool {
+        self.0.livelock().is_shown()
+    }
+
+    /// Completes when that is next observed.
+    pub(crate) async fn busy(&self) {
+        self.0.busy.notified().await;
+    }
+
+    /// Sleeps until `end`, but wakes early and returns true if the nodes have stayed busy.
+    pub(crate) async fn sleep_until(&self, context: &RunContext, end: SimTime) -> bool {
+        tokio::select! {
+            biased;
+            () = context.machine.sleep_until(end) => false,
+            () = self.busy() => true,
+        }
+    }
+}
+
+impl Drop for Watch {
+    fn drop(&mut self) {
+        self.0.livelock().end_wait();
+    }
+}
+
+/// Records that a wait after the heal has ended early.
+pub(crate) fn note_busy(context: &RunContext) {
+    let event = squall_judge::internal::BUSY_WITHOUT_PROGRESS;
+    context.record(EntryKind::Event { event, node: None });
 }

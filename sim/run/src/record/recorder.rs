@@ -118,6 +118,7 @@ struct RecorderState {
     overflowed: bool,
     /// See [`Recorder::take_success`].
     has_success: bool,
+    has_effect: bool,
     /// True while entries only update the recorder's state, and are left out of the history.
     is_muted: bool,
     /// The callback that may stop the run early.
@@ -232,6 +233,7 @@ impl Recorder {
             harness_failure: None,
             overflowed: false,
             has_success: false,
+            has_effect: false,
             is_muted: false,
             monitor: None,
             stopped: false,
@@ -275,6 +277,11 @@ impl Recorder {
     /// Returns whether an operation has succeeded since the last call.
     pub(crate) fn take_success(&self) -> bool {
         std::mem::take(&mut self.lock().has_success)
+    }
+
+    /// Returns whether a fault has fired or the heal has begun, without a search of the history.
+    pub(crate) fn has_effect(&self) -> bool {
+        self.lock().has_effect
     }
 
     /// Returns whether any fault has fired so far.
@@ -517,6 +524,7 @@ impl RecorderState {
         if let EntryKind::Node { node, saw } = &what {
             self.elections.observe(t, *node, saw);
         }
+        self.has_effect |= matches!(what, EntryKind::Effect(_));
         self.has_success |= matches!(what, EntryKind::Ok { .. });
         let mut events = self.events.derive(&what, any_cut);
         if let Some(inferred) = &mut self.inferred {

@@ -5,6 +5,7 @@
 
 use crate::{
     faults::interpreter::Interpreter,
+    phases::work_limit::{Watch, note_busy},
     recovery::{
         disk_error_restarts::{nodes_needing_restart, restart},
         load_meter::{LoadMeter, were_clients_congested},
@@ -33,8 +34,8 @@ pub(crate) struct Healer<'r> {
     within: OnceLock<Duration>,
     /// The further time in which a recovery is late, but no violation.
     overtime: OnceLock<Duration>,
-    /// The part of it that a busy service gets.
-    shortened: OnceLock<Duration>,
+    /// The time at which the wait for a busy service has ended, and the part of the overtime before it.
+    shortened: OnceLock<(SimTime, Duration)>,
 }
 
 impl<'r> Healer<'r> {
@@ -157,8 +158,8 @@ impl<'r> Healer<'r> {
     /// Returns `liveness.overtime`. A service that has served nothing although it met no fault gets
     /// none, because it is misconfigured and not recovering.
     pub(crate) fn overtime(&self) -> Duration {
-        if let Some(shortened) = self.shortened.get() {
-            return *shortened;
+        if let Some((_, overtime)) = self.shortened.get() {
+            return *overtime;
         }
         let context = &self.interpreter.context;
         *self.overtime.get_or_init(|| {
@@ -170,28 +171,24 @@ impl<'r> Healer<'r> {
         })
     }
 
-    /// Ends the overtime, and completes, once the nodes have stayed busy in it for too long. Waiting is
-    /// cheap only for a service that waits too.
-    pub(crate) async fn end_overtime_if_busy(
-        &self,
-        healed: SimTime,
-        is_failing: impl Fn() -> bool,
-    ) {
+    /// Returns whether the recovery has lost the rest of its time.
+    pub(crate) fn is_cut_short(&self) -> bool {
+        self.shortened.get().is_some()
+    }
+
+    /// Ends the time for the recovery, and completes, once the nodes have stayed busy for too long.
+    pub(crate) async fn end_if_busy(&self, healed: SimTime, is_failing: impl Fn() -> bool) {
         let context = &self.interpreter.context;
         loop {
             let due = self.recovery_due(healed);
-            context
-                .work
-                .busy_after(&context.machine, due.since(context.now()))
-                .await;
+            Watch::start(context, due).busy().await;
             // A node that has exited because of an injected error gets the full time again.
             if due == self.recovery_due(healed) && is_failing() {
-                _ = self
-                    .shortened
-                    .set(context.now().since(due).min(self.overtime()));
-                let event = squall_judge::internal::BUSY_WITHOUT_PROGRESS;
-                return context.record(EntryKind::Event { event, node: None });
+                let overtime = context.now().since(due).min(self.overtime());
+                _ = self.shortened.set((context.now(), overtime));
+                return note_busy(context);
             }
+            context.work.forgive();
         }
     }
 
@@ -258,7 +255,11 @@ impl<'r> Healer<'r> {
             .late_error
             .lock()
             .expect("this mutex is never poisoned");
-        last.map_or(healed, |at| at.max(healed)) + self.within()
+        let due = last.map_or(healed, |at| at.max(healed)) + self.within();
+        match self.shortened.get() {
+            Some((cut, _)) if last < Some(*cut) => due.min(*cut),
+            _ => due,
+        }
     }
 
     /// Runs `meanwhile`, and restarts any node that exits during that time because of an injected

@@ -1,7 +1,11 @@
 //! Prolongs a run while leaders keep changing, so that the `liveness` checker can tell whether
 //! leadership settles.
 
-use crate::{context::RunContext, recovery::timeouts};
+use crate::{
+    context::RunContext,
+    phases::work_limit::{Watch, note_busy},
+    recovery::timeouts,
+};
 use squall_history::{EntryKind, SimTime};
 use squall_judge::{Elections, LEADERSHIP_DUE};
 use std::time::Duration;
@@ -18,7 +22,7 @@ pub(crate) async fn await_stable_leaders(context: &RunContext, deadline: SimTime
         return;
     };
     let deadline = deadline.max(context.now() + tenure);
-    let mut due = None;
+    let (watch, mut due) = (Watch::start(context, deadline), None);
     loop {
         let now = context.now();
         let is_undecided = |elections: &Elections| {
@@ -31,8 +35,11 @@ pub(crate) async fn await_stable_leaders(context: &RunContext, deadline: SimTime
         if !context.recorder.with_elections(is_undecided) {
             return;
         }
-        if due.is_none() && now >= deadline {
+        if due.is_none() && (now >= deadline || watch.is_busy()) {
             due = Some(now);
+            if now < deadline {
+                note_busy(context);
+            }
             context.note_stuck();
             context.record(EntryKind::Event {
                 event: LEADERSHIP_DUE,

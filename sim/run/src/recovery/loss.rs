@@ -23,6 +23,7 @@ use crate::{
     context::RunContext,
     faults::{inferred_leader::InferredLeader, interpreter::Interpreter},
     pack::Pack,
+    phases::work_limit::Watch,
     recovery::timeouts,
     trial::Trial,
 };
@@ -148,19 +149,21 @@ async fn trial(
         context.record(Notice::Loss { loss, step }.into_entry());
         context.recorder.set_muted(true);
     };
-    let mut wait = plan.liveness.within + timeouts::slack(plan);
+    let usual = plan.liveness.within + timeouts::slack(plan);
+    let mut wait = usual;
     if is_extended {
         wait += plan.overtime();
     }
     let start = context.now();
     let elapsed = || context.now().since(start);
     if let Some(LossRun::Postponed(_)) = rerun {
+        let watch = Watch::start(context, start + usual);
         while elapsed() < wait {
             writer.attempt().await;
-            let pause = PAUSE.max(elapsed());
-            context
-                .sleep(pause.min(wait.saturating_sub(elapsed())))
-                .await;
+            let pause = PAUSE.max(elapsed()).min(wait.saturating_sub(elapsed()));
+            if watch.sleep_until(context, context.now() + pause).await {
+                wait = elapsed();
+            }
         }
         wait += timeouts::settling(plan);
     }
@@ -171,6 +174,9 @@ async fn trial(
         true => (PAUSE * 10, 1),
         false => (PAUSE, 4),
     };
+    // A control run that gave up early would excuse the loss.
+    let is_control = matches!(plan.loss_run(), Some(LossRun::Control(_)));
+    let (watch, mut is_busy) = (Watch::start(context, context.now() + usual), false);
     let has_survived = loop {
         let is_last = elapsed() >= wait;
         if writer.attempt().await {
@@ -179,13 +185,22 @@ async fn trial(
         }
         if is_last {
             context.note_stuck();
-            record(LossStep::Stalled(wait.as_nanos() as u64));
+            let step = if is_busy {
+                LossStep::Busy
+            } else {
+                LossStep::Stalled
+            };
+            record(step(wait.as_nanos() as u64));
             break false;
         }
-        let pause = shortest.max(elapsed() / share);
-        context
-            .sleep(pause.min(wait.saturating_sub(elapsed())))
-            .await;
+        let pause = shortest
+            .max(elapsed() / share)
+            .min(wait.saturating_sub(elapsed()));
+        if is_control {
+            context.sleep(pause).await;
+        } else if watch.sleep_until(context, context.now() + pause).await {
+            (is_busy, wait) = (true, wait.min(elapsed()));
+        }
     };
     context.machine.heal_all_links();
     Some(has_survived)

@@ -9,6 +9,7 @@ use crate::{
     hosting::Hosting,
     membership::Membership,
     pack::{Client, ClientContext, Pack, StreamSink},
+    phases::work_limit::{Watch, note_busy},
     recovery::{
         servers::{Servers, interchangeable_nodes, repeated_operations},
         timeouts,
@@ -126,8 +127,9 @@ fn requests(context: &RunContext, driver: &Driver<SimEnv>, may_write: bool) -> V
 }
 
 impl Probe<'_> {
-    async fn run(mut self, mut suspects: Vec<NodeId>, deadline: SimTime) {
+    async fn run(mut self, mut suspects: Vec<NodeId>, mut deadline: SimTime) {
         let context = self.context;
+        let (watch, mut is_busy) = (Watch::start(context, deadline), false);
         for round in 0.. {
             let has_tried_all = (round + 1) * PROBE_ROUND_REQUESTS >= self.requests.len();
             let is_last = has_tried_all && context.now() >= deadline;
@@ -142,10 +144,13 @@ impl Probe<'_> {
             let tried = PROBE_ROUND_REQUESTS % self.requests.len();
             self.requests.rotate_left(tried);
             let next = context.now() + PAUSE * (1 << round.min(8));
-            context
-                .machine
-                .sleep_until(next.min(deadline).max(context.now()))
-                .await;
+            let end = next.min(deadline).max(context.now());
+            if watch.sleep_until(context, end).await {
+                (is_busy, deadline) = (true, context.now());
+            }
+        }
+        if is_busy && !suspects.is_empty() {
+            note_busy(context);
         }
         for node in suspects {
             context.note_stuck();

@@ -3,13 +3,14 @@
 use crate::{
     context::RunContext,
     membership::Membership,
+    phases::work_limit::{Watch, note_busy},
     recovery::{
         timeouts::{settling, thinned},
         unready::unready_nodes,
     },
     thresholds::PROCESS_STABLE_AFTER,
 };
-use squall_history::{EffectChange as Change, Entry, EntryKind, NodeId, SimTime};
+use squall_history::{EffectChange as Change, Entry, EntryKind, NodeId, Observation, SimTime};
 use squall_judge::{FAULTS_UNNOTICED, FINAL_STATE_MISSING};
 use std::time::Duration;
 
@@ -77,20 +78,33 @@ pub(crate) enum Replicas {
     Straggling,
 }
 
+/// Returns whether all `states` are those of one position in a log. If they differ, no further
+/// entry or snapshot will make them equal.
+fn are_at_one_index<'s>(mut states: impl Iterator<Item = Option<&'s [Observation]>>) -> bool {
+    let index = |state: Option<&[Observation]>| match state {
+        Some(&[Observation::Final { applied, .. }]) if applied > 0 => Some(applied),
+        _ => None,
+    };
+    let first = states.next().and_then(index);
+    first.is_some() && states.all(|it| index(it) == first)
+}
+
 /// Waits until all running replicas are ready and have the same state, or the deadline passes. Then
 /// records the state of each.
 ///
-/// `deadline` includes the overtime, which is spent only if the run would otherwise not be valid.
+/// `deadline` includes the overtime, which is spent only if the run would otherwise not be valid, and
+/// may yet become so.
 pub(crate) async fn settle(
     context: &RunContext,
     membership: &Membership,
-    deadline: SimTime,
+    mut deadline: SimTime,
 ) -> Replicas {
     let usual = deadline
         .since(context.now())
         .saturating_sub(context.plan.overtime());
     let due = deadline.min(context.now() + usual.max(settling(&context.plan)));
     await_stable_processes(context, membership, due).await;
+    let (watch, mut is_busy) = (Watch::start(context, due), false);
     loop {
         membership.query_final_states(deadline).await;
         let finals = membership.final_states();
@@ -112,7 +126,19 @@ pub(crate) async fn settle(
             && states
                 .iter()
                 .all(|(_, saw)| saw.is_some() && *saw == states[0].1);
-        if is_done || context.now() >= if is_valid { due } else { deadline } {
+        let has_diverged =
+            unready.is_empty() && are_at_one_index(states.iter().map(|it| it.1.as_deref()));
+        if is_done
+            || context.now()
+                >= if is_valid || has_diverged {
+                    due
+                } else {
+                    deadline
+                }
+        {
+            if is_busy && !is_valid {
+                note_busy(context);
+            }
             if !is_done {
                 context.note_stuck();
             }
@@ -137,6 +163,11 @@ pub(crate) async fn settle(
         // The last query must start before the deadline.
         let (now, last) = (context.now(), deadline.since(context.now()));
         let pause = thinned(now.since(due)).min(last.saturating_sub(POLL_INTERVAL));
-        context.sleep(pause.max(POLL_INTERVAL)).await;
+        let end = now + pause.max(POLL_INTERVAL);
+        if is_valid || has_diverged || is_busy {
+            context.machine.sleep_until(end).await;
+        } else if watch.sleep_until(context, end).await {
+            (is_busy, deadline) = (true, deadline.min(context.now() + settling(&context.plan)));
+        }
     }
 }

@@ -20,6 +20,7 @@ mod evidence;
 
 use crate::{
     faults::interpreter::Interpreter,
+    phases::work_limit::Watch,
     recovery::{
         disk_error_restarts::{nodes_needing_restart, restart},
         timeouts::thinned,
@@ -60,6 +61,7 @@ struct Suspension {
     /// The time at which the clients' latest pause ends, or has ended.
     resumed: SimTime,
     is_load_paused: bool,
+    watch: Watch,
 }
 
 pub(crate) struct ProgressGate<'r> {
@@ -159,6 +161,10 @@ impl<'r> ProgressGate<'r> {
                     start: now,
                     resumed: now,
                     is_load_paused: false,
+                    watch: Watch::start(
+                        &self.interpreter.context,
+                        now + self.interpreter.context.plan.liveness.within,
+                    ),
                 });
                 Admission::Suspend
             }
@@ -197,7 +203,7 @@ impl<'r> ProgressGate<'r> {
             self.evidence.forget(now);
             return self.end_suspension(&suspension, Admission::Fire);
         }
-        if waited >= plan.liveness.within + plan.overtime() {
+        if waited >= plan.liveness.within + plan.overtime() || suspension.watch.is_busy() {
             self.record(FAULTS_ABANDONED);
             return self.end_suspension(&suspension, Admission::Abandon);
         }

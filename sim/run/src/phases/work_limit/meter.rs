@@ -1,18 +1,12 @@
 //! Decides from a run's work and its successes whether it has reached a limit.
 
-use crate::thresholds::{
-    BUSY_RATE_FACTOR, BUSY_WORK_MAX, IDLE_WORK_PER_SECOND, SERVING_WORK_PER_SECOND,
-    STALLED_WORK_MAX,
-};
-use squall_history::SimTime;
+use crate::thresholds::{IDLE_WORK_PER_SECOND, SERVING_WORK_PER_SECOND, STALLED_WORK_MAX};
 use squall_machine::internal::Work;
 use std::time::Duration;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum State {
     Normal,
-    /// The nodes have done far more work since their recovery was due than they need when they serve.
-    Busy,
     /// The run must end.
     Exhausted,
 }
@@ -36,14 +30,10 @@ impl Excess {
 #[derive(Default)]
 pub(super) struct Meter {
     latest: Work,
-    /// The work at the last success.
-    served: Work,
-    /// The work since then.
+    /// The work since the last success.
     stalled: Excess,
     /// The work since the setup phase.
     whole: Excess,
-    /// The time at which the recovery is due, and the nodes' work since.
-    late: Option<(SimTime, Excess)>,
 }
 
 impl Meter {
@@ -61,17 +51,6 @@ impl Meter {
         }
     }
 
-    pub(super) fn expect_recovery(&mut self, due: SimTime) {
-        let seconds = self.served.elapsed.since(SimTime(0)).as_secs_f64();
-        let usual = self.served.of_nodes as f64 / seconds.max(1.0);
-        let excess = Excess {
-            amount: 0.0,
-            per_second: self.stalled.per_second.max(usual * BUSY_RATE_FACTOR),
-            limit: BUSY_WORK_MAX + self.served.of_nodes as f64,
-        };
-        self.late = Some((due, excess));
-    }
-
     /// `has_served` is true if an operation has succeeded since the last call.
     pub(super) fn advance(&mut self, work: Work, has_served: bool) -> State {
         let before = std::mem::replace(&mut self.latest, work);
@@ -80,15 +59,11 @@ impl Meter {
         if before.total > 0 && self.whole.add(work.total - before.total, seconds) {
             return State::Exhausted;
         } else if has_served || before.total == 0 {
-            (self.served, self.stalled.amount) = (work, 0.0);
+            self.stalled.amount = 0.0;
         } else if self.stalled.add(work.total - before.total, seconds) {
             return State::Exhausted;
         }
-        let late = self.late.as_mut().filter(|(due, _)| before.elapsed >= *due);
-        match late.is_some_and(|(_, it)| it.add(work.of_nodes - before.of_nodes, seconds)) {
-            true => State::Busy,
-            false => State::Normal,
-        }
+        State::Normal
     }
 }
 
@@ -99,7 +74,7 @@ mod tests {
     #[test]
     fn a_run_that_serves_gets_more_work_than_one_that_does_not() {
         const SECOND: u64 = 1_000_000_000;
-        // One node serves for 10 s, and then not for some seconds. Its recovery is due after 10.
+        // One node serves for 10 s, and then not for some seconds.
         for (case, serving, of_node, of_clients, seconds, expected) in [
             ("slow", 5_000, 500, 0, 3_600, Normal),
             ("always restless", 50_000, 50_000, 0, 190, Normal),
@@ -113,7 +88,6 @@ mod tests {
                 Normal,
             ),
             ("busy clients", 5_000, 500, 40_000, 190, Normal),
-            ("a livelock", 5_000, 40_000, 0, 30, Busy),
             ("a spinning client", 5_000, 500, 500_000, 21, Exhausted),
             ("a heavy run that serves", 1_500_000, 0, 0, 1, Normal),
             ("an excessive one", 5_000_000, 0, 0, 0, Exhausted),
@@ -121,9 +95,6 @@ mod tests {
             let mut meter = Meter::new(1, Duration::from_secs(100), 1.0);
             let (mut work, mut state) = (Work::default(), Normal);
             for second in 0..10 + seconds {
-                if second == 10 {
-                    meter.expect_recovery(SimTime(20 * SECOND));
-                }
                 let own = if second < 10 { serving } else { of_node };
                 work.of_nodes += own;
                 work.total += own + of_clients;
