@@ -15,6 +15,12 @@ pub(super) const CHECK_INTERVAL: Duration = Duration::from_millis(20);
 /// The interval at which a process's children, such as supervised programs, are listed.
 const LIST_INTERVAL: Duration = Duration::from_millis(100);
 
+/// The longest interval at which a run is measured. That reads many files in `/proc`.
+const MEASURE_INTERVAL_MAX: Duration = Duration::from_millis(500);
+
+/// The bytes per second by which a run's memory is assumed to grow at most.
+const GROWTH_MAX: f64 = (4_u64 << 30) as f64;
+
 /// The time after which a run is first reported as long. It is reported again whenever that doubles.
 const FIRST_MILESTONE: Duration = Duration::from_secs(15);
 
@@ -43,6 +49,17 @@ pub struct Limits {
     pub ignores_load: bool,
     /// The limit on resident memory in bytes, including that of the run's programs.
     pub memory: Option<u64>,
+}
+
+impl Limits {
+    /// Returns the time for which a run that has `waited` and uses `resident` bytes need not be measured.
+    fn headroom(self, waited: Duration, resident: u64) -> Duration {
+        let to_fill =
+            |it: u64| Duration::from_secs_f64(it.saturating_sub(resident) as f64 / GROWTH_MAX);
+        let to_wait = self.wall_time.map(|it| it.saturating_sub(waited));
+        let times = [self.memory.map(to_fill), to_wait].into_iter().flatten();
+        times.fold(MEASURE_INTERVAL_MAX, Duration::min)
+    }
 }
 
 /// The time that a run has taken.
@@ -87,6 +104,8 @@ pub(super) struct Meter {
     clock: Clock,
     programs: Vec<u32>,
     listed_at: Duration,
+    /// The value of `waited` before which the run cannot reach a limit.
+    safe_until: Duration,
     /// A reused process has already spent CPU time on earlier runs.
     cpu_at_start: Option<Duration>,
     cpu: Duration,
@@ -114,6 +133,9 @@ impl Meter {
             return Ok(());
         }
         (self.checked_ms, self.waited) = (now, self.waited + gap.min(GAP_MAX));
+        if self.waited < self.safe_until {
+            return Ok(());
+        }
         if let Some(total) = self.pid.and_then(|pid| platform.cpu_time(pid)) {
             self.cpu = total.saturating_sub(*self.cpu_at_start.get_or_insert(total));
         }
@@ -132,6 +154,11 @@ impl Meter {
             self.exceeded = Some((limit, self.waited + grace));
         }
         let Some((limit, end)) = &self.exceeded else {
+            // The programs must first be listed, so that their earlier CPU time is known.
+            if self.programs_cpu_at_start.is_some() {
+                let resident = self.memory(&|it| platform.resident_bytes(it));
+                self.safe_until = self.waited + self.limits.headroom(self.waited, resident);
+            }
             return Ok(());
         };
         let most = (self.limits.memory).map(|it| it.saturating_add(it / MEMORY_GRACE_DIVISOR));
@@ -195,15 +222,17 @@ impl Meter {
 
     /// Returns whether the process and its programs together use more than `limit` bytes.
     fn exceeds_memory(&self, limit: u64) -> bool {
-        let (Some(pid), platform) = (self.pid, platform::current()) else {
-            return false;
-        };
-        let own = platform.resident_bytes(pid).unwrap_or(0);
-        let total = |measure: &dyn Fn(u32) -> Option<u64>| {
-            own + (self.programs.iter().copied().filter_map(measure)).sum::<u64>()
-        };
-        total(&|child| platform.resident_bytes(child)) > limit
-            && total(&|child| platform.proportional_bytes(child)) > limit
+        let platform = platform::current();
+        self.memory(&|child| platform.resident_bytes(child)) > limit
+            && self.memory(&|child| platform.proportional_bytes(child)) > limit
+    }
+
+    /// Returns the bytes of the process, and those of its programs as `measure` gives them.
+    fn memory(&self, measure: &dyn Fn(u32) -> Option<u64>) -> u64 {
+        let own = self
+            .pid
+            .and_then(|it| platform::current().resident_bytes(it));
+        own.unwrap_or(0) + (self.programs.iter().copied().filter_map(measure)).sum::<u64>()
     }
 }
 
@@ -234,6 +263,25 @@ impl Watchdog {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_run_is_measured_more_often_near_a_limit() {
+        let limits = Limits {
+            wall_time: Some(Duration::from_secs(10)),
+            ignores_load: true,
+            memory: Some(4 << 30),
+        };
+        for (waited_ms, resident_mib, expected_ms) in [
+            (0, 100, 500),
+            (9_900, 100, 100),
+            (11_000, 100, 0),
+            (0, 3_584, 125),
+            (0, 5_000, 0),
+        ] {
+            let headroom = limits.headroom(Duration::from_millis(waited_ms), resident_mib << 20);
+            assert_eq!(headroom, Duration::from_millis(expected_ms));
+        }
+    }
 
     #[test]
     fn the_default_time_limit_does_not_count_the_wait_for_a_processor() {
