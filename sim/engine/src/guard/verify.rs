@@ -263,6 +263,8 @@ pub fn verify(
 
     let needed = earlier.attempts_needed().unwrap_or(0).max(before.attempts);
     let least = match options.is_budget_flexible {
+        // The variations of a pair or a cut are further timings of its requests.
+        true if earlier.is_certain() && plan.resend().is_some() => 0,
         true => TIMINGS_IF_FAILING as u64,
         false => DEFAULT_TIMINGS,
     };
@@ -303,6 +305,8 @@ pub fn verify(
             survived,
             needed: enough,
             has_bug: results.iter().any(has_bug),
+            is_unchanged: earlier.is_certain()
+                && Tally::of(results.iter().map(has_bug)).is_certain(),
             has_failure: results.iter().any(|it| is_new(it) || it.doubt().is_some()),
         };
         let is_decided = survived >= enough || evidence.has_failure;

@@ -101,7 +101,7 @@ impl Measurement<'_, '_> {
             best = self.anchor(&mut other, lost)?.or(Some(other));
         }
         let kept = best.as_mut().unwrap_or(start);
-        let is_complete = |tally: Tally| tally.failed >= FAILURES_MIN;
+        let is_complete = |tally: Tally| tally.failed >= FAILURES_MIN || tally.is_certain();
         self.lab.measure(
             self.target,
             (&kept.plan, &mut kept.sample),

@@ -16,6 +16,8 @@ pub(super) struct Evidence {
     /// The number of such runs that FIXED needs.
     pub(super) needed: u64,
     pub(super) has_bug: bool,
+    /// True if the failure was certain before, and still is.
+    pub(super) is_unchanged: bool,
     /// True after any run that rules out FIXED.
     pub(super) has_failure: bool,
 }
@@ -25,7 +27,8 @@ impl Evidence {
     pub(super) fn suffices(&self, options: &VerifyOptions, spent: f64) -> bool {
         let has_survived = self.survived >= self.needed;
         let is_decided = has_survived || self.has_bug || self.has_failure;
-        let is_clear = self.runs >= TIMINGS_IF_FAILING && (self.survived == 0 || self.has_bug);
+        let is_clear = self.is_unchanged
+            || (self.runs >= TIMINGS_IF_FAILING && (self.survived == 0 || self.has_bug));
         (options.is_budget_flexible && spent >= 1.0 && is_decided)
             || (options.timings.is_none() && (is_clear || (has_survived && spent >= TIMINGS_SHARE)))
     }
@@ -58,6 +61,7 @@ mod tests {
                 survived,
                 needed: 10,
                 has_bug,
+                is_unchanged: false,
                 has_failure: has_bug,
             };
             assert_eq!(evidence.suffices(&options, spent), suffices, "{row:?}");

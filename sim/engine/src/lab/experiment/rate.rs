@@ -10,6 +10,9 @@ use std::fmt;
 /// The probability with which a set of runs should detect a bug.
 pub(crate) const CONFIDENCE: f64 = 0.99;
 
+/// The number of runs after which a failure that all of them have is not measured further.
+const CERTAIN_RUNS: usize = 4;
+
 /// The number of failed runs and of all runs in one experiment. It displays as `3 of 8`.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Tally {
@@ -28,6 +31,11 @@ impl Tally {
     /// Returns true if there was at least one run, and no run failed.
     pub fn none_failed(self) -> bool {
         self.total > 0 && self.failed == 0
+    }
+
+    /// Returns true if so many runs have all failed that more would save hardly any attempts.
+    pub(crate) fn is_certain(self) -> bool {
+        self.all_failed() && self.total >= CERTAIN_RUNS
     }
 
     pub(crate) fn of(runs: impl IntoIterator<Item = bool>) -> Tally {
