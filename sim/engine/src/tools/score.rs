@@ -30,6 +30,7 @@ mod measured;
 mod rates;
 mod report;
 mod selection;
+mod stages;
 mod store;
 mod trial;
 
@@ -38,6 +39,7 @@ pub use rates::{BugRatio, Estimate, Rate, RateComparison, RateConclusion};
 pub use report::{
     Bound, BugScore, ClassScore, Comparison, Ratio, Score, ScoreReport, Spread, Summary,
 };
+pub use stages::Stages;
 pub use trial::{FailedRun, MAX_FAILURES, SEEDS_PER_BASE, Trial};
 
 use crate::{
@@ -67,6 +69,8 @@ pub struct ScoreOptions {
     /// If this is empty, the general scenarios are scored: the files directly in
     /// `scenarios/nightly`, or in `scenarios` if that directory does not exist. If any of them has
     /// a `swarm`, only those with a `swarm` are used.
+    ///
+    /// With `rates`, it may instead be the JSON file of an earlier report, and nothing is run.
     pub paths: Vec<PathBuf>,
     /// A second set of scenarios to compare with. If this is empty, there is no comparison. With
     /// `rates`, it may instead be the JSON file of an earlier report.
@@ -174,13 +178,19 @@ pub fn score(
 ) -> Result<ScoreReport, Error> {
     spawn::require_workers()?;
     let first_seeds = first_seeds(options)?;
+    let (earlier, limit) = (
+        earlier::read(&options.against, options)?,
+        Limit::of(options),
+    );
+    if let Some(stored) = earlier::read(&options.paths, options)? {
+        return earlier::report(stored, earlier, options);
+    }
     let mut sets = vec![ScenarioSet::load(
         &options.paths,
         options,
         systems,
         on_event,
     )?];
-    let (earlier, limit) = (earlier::read(options)?, Limit::of(options));
     if !options.against.is_empty() && earlier.is_none() {
         sets.push(ScenarioSet::load(
             &options.against,
@@ -190,14 +200,8 @@ pub fn score(
         )?);
     }
     let bugs = selection::bugs(&sets, &options.bugs, systems)?;
-    if let Some(earlier) = &earlier
-        && !bugs
-            .iter()
-            .any(|bug| earlier.get(bug).is_some_and(|it| it.work > 0))
-    {
-        let reason = "this score has none of the selected bugs: measure both with the same ones";
-        return Err(Error::invalid_file(&options.against[0], reason));
-    }
+    let earlier = earlier.map(|it| earlier::rates_of(it, &bugs, options));
+    let earlier = earlier.transpose()?;
     let classes = match &options.classes {
         Some(path) => classes::read(path, &selection::bugs(&sets, &[], systems)?)?,
         None => classes::Classes::new(),

@@ -8,6 +8,12 @@ use std::{
     sync::{Arc, Mutex, MutexGuard},
 };
 
+/// The assertion with which a service reports that the condition of its planted bug has arisen.
+pub const BUG_REACHED: &str = "planted bug reached";
+
+/// The assertion with which it reports that the bug has done damage.
+pub const BUG_TRIGGERED: &str = "planted bug triggered";
+
 /// The time between two samples of the number of system calls, in nanoseconds.
 const SAMPLE_INTERVAL: u64 = 100_000_000;
 
@@ -87,6 +93,10 @@ impl CallSurvey {
     }
 
     pub(crate) fn reach(&self, at: SimTime, host: Party, message: &str) {
+        // A search that aimed at these would know where the bug is.
+        if [BUG_REACHED, BUG_TRIGGERED].contains(&message) {
+            return;
+        }
         let (all, key) = (&mut self.lock().reached, (message.to_string(), host));
         if all.len() < MESSAGES_MAX || all.contains_key(&key) {
             let times = all.entry(key).or_default();

@@ -1,6 +1,7 @@
 //! `squall score`: measures how quickly scenarios detect each planted bug.
 
 mod rates;
+mod stages;
 mod table;
 
 use crate::{budget, terminal::Progress};

@@ -1,20 +1,29 @@
 //! Reads the rates from the output of `score --rates --json`, which another build may have printed.
+//! A benchmark that attributes failures to bugs by itself writes the same keys.
 
-use super::{ScoreOptions, rates::Rate};
+use super::{Score, ScoreOptions, ScoreReport, rates::Rate};
 use crate::{Error, input};
 use serde::Deserialize;
 use serde_json::Value;
-use std::collections::BTreeMap;
+use squall_input::escape;
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    path::PathBuf,
+};
 
 #[derive(Deserialize)]
-struct Bug {
-    name: String,
-    rate: Rate,
+pub(super) struct StoredBug {
+    pub(super) name: String,
+    pub(super) class: Option<String>,
+    pub(super) rate: Rate,
 }
 
-/// Returns the rate of each bug, if [`ScoreOptions::against`] is such a file.
-pub(super) fn read(options: &ScoreOptions) -> Result<Option<BTreeMap<String, Rate>>, Error> {
-    let [path] = &options.against[..] else {
+/// Returns the bugs of a score, if `paths` is one such file.
+pub(super) fn read(
+    paths: &[PathBuf],
+    options: &ScoreOptions,
+) -> Result<Option<Vec<StoredBug>>, Error> {
+    let [path] = paths else {
         return Ok(None);
     };
     if path.extension().is_none_or(|it| it != "json") {
@@ -32,14 +41,82 @@ pub(super) fn read(options: &ScoreOptions) -> Result<Option<BTreeMap<String, Rat
             _ => return Ok(None),
         };
     if options.rates.is_none() {
-        return Err(Error::Usage(
-            "a comparison with an earlier score needs --rates".into(),
-        ));
+        return Err(Error::Usage("an earlier score needs --rates".into()));
     } else if report["rates"].is_null() {
         return Err(invalid("this score was not measured with --rates"));
     }
-    let bugs = Vec::<Bug>::deserialize(&report["score"]["bugs"]);
-    let bugs = bugs.map_err(|error| invalid(&format!("score.bugs: {error}")))?;
-    let rate = |Bug { name, rate }| (name, Rate::new(rate.detections, rate.work));
-    Ok(Some(bugs.into_iter().map(rate).collect()))
+    let bugs = Vec::<StoredBug>::deserialize(&report["score"]["bugs"]);
+    let mut bugs = bugs.map_err(|error| invalid(&format!("score.bugs: {error}")))?;
+    let mut names = BTreeSet::new();
+    for bug in &mut bugs {
+        if !names.insert(bug.name.clone()) {
+            return Err(invalid(&format!(
+                "score.bugs has `{}` twice",
+                escape(&bug.name)
+            )));
+        }
+        bug.rate = Rate::new(bug.rate.detections, bug.rate.work);
+    }
+    Ok(Some(bugs))
+}
+
+/// Returns the rates of the score in [`ScoreOptions::against`], which must have one of the `selected` bugs.
+pub(super) fn rates_of(
+    stored: Vec<StoredBug>,
+    selected: &[String],
+    options: &ScoreOptions,
+) -> Result<BTreeMap<String, Rate>, Error> {
+    if !stored
+        .iter()
+        .any(|it| it.rate.work > 0 && selected.contains(&it.name))
+    {
+        let reason = "this score has none of the selected bugs: measure both with the same ones";
+        return Err(Error::invalid_file(&options.against[0], reason));
+    }
+    Ok(stored.into_iter().map(|it| (it.name, it.rate)).collect())
+}
+
+/// Returns the report on the score in [`ScoreOptions::paths`].
+pub(super) fn report(
+    mut bugs: Vec<StoredBug>,
+    against: Option<Vec<StoredBug>>,
+    options: &ScoreOptions,
+) -> Result<ScoreReport, Error> {
+    let path = &options.paths[0];
+    if against.is_none() && !options.against.is_empty() {
+        let reason = "an earlier score can be compared only with another: swap the two arguments";
+        return Err(Error::Usage(reason.into()));
+    }
+    if let Some(name) = options
+        .bugs
+        .iter()
+        .find(|name| bugs.iter().all(|it| it.name != **name))
+    {
+        return Err(Error::invalid_file(
+            path,
+            format!("this score has no bug `{}`", escape(name)),
+        ));
+    }
+    bugs.retain(|it| {
+        it.rate.work > 0 && (options.bugs.is_empty() || options.bugs.contains(&it.name))
+    });
+    if bugs.is_empty() {
+        return Err(Error::invalid_file(
+            path,
+            "this score has measured no selected bug",
+        ));
+    }
+    let names = Vec::from_iter(bugs.iter().map(|it| it.name.clone()));
+    let against = against
+        .map(|it| rates_of(it, &names, options))
+        .transpose()?;
+    let score = Score::of_stored(path, bugs);
+    Ok(ScoreReport::new(
+        score,
+        None,
+        against,
+        vec![],
+        options,
+        true,
+    ))
 }

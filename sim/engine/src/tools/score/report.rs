@@ -1,8 +1,9 @@
 //! The statistics of finished trials.
 
 use super::{
-    FailedRun, ScoreOptions, Trial,
+    FailedRun, ScoreOptions, Stages, Trial,
     classes::Classes,
+    earlier::StoredBug,
     rates::{Rate, RateComparison, RateConclusion},
     selection::ScenarioSet,
     store::Store,
@@ -12,7 +13,7 @@ use crate::Exit;
 use serde::Serialize;
 use squall_collections::internal::{Collect, DynSort};
 use squall_report::{RunStatus, internal::WORK_PER_SECOND};
-use std::collections::BTreeMap;
+use std::{collections::BTreeMap, path::Path};
 
 /// The result of [`score`](super::score). It serializes to the object that `--json` prints.
 #[derive(Clone, Debug, Serialize)]
@@ -26,7 +27,7 @@ pub struct ScoreReport {
     pub budget_work: Option<u64>,
     /// The number of detections after which a trial ends, if rates were measured.
     pub rates: Option<u32>,
-    /// The first seed of each base.
+    /// The first seed of each base. There is none if the score was read from a file.
     pub bases: Vec<u64>,
     /// False if some trials are unfinished, because the call was cancelled.
     pub complete: bool,
@@ -100,6 +101,8 @@ pub struct BugScore {
     pub cpu_s: Spread,
     /// The detections and the work of all trials.
     pub rate: Rate,
+    /// The stages that the runs of all trials have reported.
+    pub stages: Stages,
     /// The finished trials, in the order of their bases.
     pub trials: Vec<Trial>,
 }
@@ -276,6 +279,24 @@ impl Score {
         }
     }
 
+    /// Returns the score that the file at `path` has, without its trials.
+    pub(super) fn of_stored(path: &Path, stored: Vec<StoredBug>) -> Score {
+        let class = |bug: &StoredBug| Some((bug.name.clone(), bug.class.clone()?));
+        let classes = stored.iter().filter_map(class).collect();
+        let bugs = Vec::from_iter(stored.into_iter().map(|it| BugScore {
+            rate: it.rate,
+            ..BugScore::new(&it.name, vec![])
+        }));
+        let score = Score {
+            scenarios: vec![],
+            results: path.display().to_string(),
+            summary: Summary::of(bugs.iter()),
+            bugs,
+            classes: vec![],
+        };
+        score.with_classes(&classes)
+    }
+
     pub(super) fn with_classes(mut self, classes: &Classes) -> Score {
         for bug in &mut self.bugs {
             bug.class = classes.get(&bug.name).cloned();
@@ -295,7 +316,7 @@ impl Score {
 
 impl Summary {
     fn of<'b>(bugs: impl Iterator<Item = &'b BugScore> + Clone) -> Summary {
-        let measured = || bugs.clone().filter(|bug| !bug.trials.is_empty());
+        let measured = || bugs.clone().filter(|bug| bug.is_measured());
         Summary {
             total: measured().count(),
             found: measured().filter(|bug| bug.is_found()).count(),
@@ -321,14 +342,20 @@ impl BugScore {
             runs: spread(|hit| hit.runs as f64),
             cpu_s: spread(|hit| hit.cpu_s),
             rate: trials.iter().map(Trial::rate).sum(),
+            stages: trials.iter().map(|it| it.stages).sum(),
             trials,
         }
     }
 
+    /// Returns true if a trial has finished, or the bug's rate was read from a file.
+    pub fn is_measured(&self) -> bool {
+        !self.trials.is_empty() || self.rate.work > 0
+    }
+
     /// Returns true if more than half of the finished trials detected the bug, so that its median
-    /// cost is within the budget.
+    /// cost is within the budget. Without trials, one detection suffices.
     pub fn is_found(&self) -> bool {
-        self.cpu_s.median.is_some()
+        self.cpu_s.median.is_some() || (self.trials.is_empty() && self.rate.detections > 0)
     }
 
     /// Returns the detection of the first base that has the most common pair of checker and

@@ -1,6 +1,6 @@
 //! The search for one bug from one seed base.
 
-use super::{ScoreOptions, rates::Rate, selection::ScenarioSet};
+use super::{ScoreOptions, Stages, rates::Rate, selection::ScenarioSet};
 use crate::{
     Error, Systems,
     search::{
@@ -36,6 +36,9 @@ pub struct Trial {
     /// The units of work of the runs with the bug.
     #[serde(default)]
     pub work: u64,
+    /// The stages that those runs have reported.
+    #[serde(default)]
+    pub stages: Stages,
     /// The first run that has a violation with the bug, and passes without it.
     pub detection: Option<FailedRun>,
     /// The trial's costs up to each such run.
@@ -59,6 +62,8 @@ pub(super) struct Hit {
     pub(super) runs: u64,
     pub(super) cpu_s: f64,
     work: u64,
+    #[serde(default)]
+    stages: Stages,
 }
 
 /// The point at which a trial ends.
@@ -196,6 +201,7 @@ impl Trial {
             runs: 0,
             cpu_s: 0.0,
             work: 0,
+            stages: Stages::default(),
             detection: None,
             hits: Vec::new(),
             offset: 0,
@@ -306,9 +312,13 @@ impl Trial {
         // Whole microseconds are unchanged by being stored as JSON and read again.
         self.cpu_s = ((self.cpu_s + cpu_s) * 1e6).round() / 1e6;
         self.work += record.work;
-        let (runs, cpu_s, work) = (self.runs, self.cpu_s, self.work);
-        self.hits
-            .extend(is_hit.then_some(Hit { runs, cpu_s, work }));
+        self.stages = self.stages + Stages::of(&record);
+        self.hits.extend(is_hit.then_some(Hit {
+            runs: self.runs,
+            cpu_s: self.cpu_s,
+            work: self.work,
+            stages: self.stages,
+        }));
         Ok(())
     }
 
@@ -321,6 +331,7 @@ impl Trial {
         trial.detection.take_if(|_| trial.hits.is_empty());
         if let Some(last) = trial.hits.get(limit.detections - 1) {
             (trial.runs, trial.cpu_s, trial.work) = (last.runs, last.cpu_s, last.work);
+            trial.stages = last.stages;
         } else {
             let in_time = (limit.time.as_secs_f64() / self.cpu_s).min(1.0);
             trial.work = limit.work.min((self.work as f64 * in_time) as u64);

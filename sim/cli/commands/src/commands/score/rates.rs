@@ -1,6 +1,6 @@
 //! Renders the rates of a score.
 
-use super::table::count;
+use super::{stages, table::count};
 use squall_engine::score::{Estimate, Rate, RateConclusion, ScoreReport};
 use tabled::{
     Table,
@@ -10,6 +10,8 @@ use tabled::{
 
 pub(super) fn table(report: &ScoreReport, escape: fn(&str) -> String) -> Table {
     let mut header = vec!["bug", "detections", "M units", "rate"];
+    let has_stages = stages::are_reported(&report.score);
+    header.extend(stages::HEADER.iter().filter(|_| has_stages));
     if report.comparison.is_some() {
         header.extend(["against: detections", "M units", "rate", "ratio"]);
     }
@@ -18,9 +20,10 @@ pub(super) fn table(report: &ScoreReport, escape: fn(&str) -> String) -> Table {
     header.extend(has_classes.then_some("class"));
     let mut builder = Builder::new();
     builder.push_record(header);
-    for bug in report.score.bugs.iter().filter(|it| !it.trials.is_empty()) {
+    for bug in report.score.bugs.iter().filter(|it| it.is_measured()) {
         let mut row = vec![escape(&bug.name)];
         row.extend(cells(&bug.rate));
+        row.extend(stages::cells(bug).into_iter().filter(|_| has_stages));
         if let Some(comparison) = &report.comparison {
             let other = comparison.bugs.iter().find(|it| it.bug == bug.name);
             row.extend(other.map_or(["-"; 3].map(String::from), |it| cells(&it.against)));
@@ -46,8 +49,20 @@ pub(super) fn summary(report: &ScoreReport) -> Vec<String> {
     let mut lines = vec![
         "A rate is the detections in a million units of work. Intervals have 95% confidence."
             .into(),
-        format!("Scenarios: {}", score.scenarios.join(", ")),
     ];
+    if !score.scenarios.is_empty() {
+        lines.push(format!("Scenarios: {}", score.scenarios.join(", ")));
+    }
+    let detected = score
+        .bugs
+        .iter()
+        .filter(|it| it.rate.detections > 0)
+        .count();
+    lines.push(format!(
+        "Detected {detected} of {}.",
+        count(score.summary.total, "bug")
+    ));
+    lines.extend(stages::misses(score));
     let classes = score.classes.iter();
     lines.extend(classes.map(|it| total(&format!("Class {}", it.name), &it.summary.rate)));
     lines.push(total("All bugs", &score.summary.rate));

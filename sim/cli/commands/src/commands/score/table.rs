@@ -1,6 +1,6 @@
 //! Renders a score as text or Markdown.
 
-use super::rates;
+use super::{rates, stages};
 use squall_engine::score::{Bound, BugScore, Comparison, FailedRun, Score, ScoreReport, Trial};
 use squall_report::escape_markdown;
 use tabled::{
@@ -57,6 +57,8 @@ fn table(report: &ScoreReport, escape: fn(&str) -> String) -> Table {
         return rates::table(report, escape);
     }
     let mut header = vec!["bug", "found", "runs", "worst runs", "CPU-s", "worst CPU-s"];
+    let has_stages = stages::are_reported(&report.score);
+    header.extend(stages::HEADER.iter().filter(|_| has_stages));
     if report.against.is_some() {
         header.extend(["against: found", "runs", "CPU-s", "ratio"]);
     }
@@ -78,6 +80,7 @@ fn table(report: &ScoreReport, escape: fn(&str) -> String) -> Table {
             seconds(bug.cpu_s.median),
             seconds(bug.cpu_s.worst),
         ];
+        row.extend(stages::cells(bug).into_iter().filter(|_| has_stages));
         if let Some(against) = &report.against {
             let other = &against.score.bugs[index];
             row.extend([
@@ -125,6 +128,9 @@ fn ratio(against: &Comparison, bug: &str) -> String {
 }
 
 fn summary(report: &ScoreReport) -> Vec<String> {
+    if report.bases.is_empty() {
+        return rates::summary(report);
+    }
     let budget = match report.budget_work {
         Some(work) => format!("{work} units of work"),
         None => format!("{} CPU-s", report.budget_s),
@@ -137,6 +143,7 @@ fn summary(report: &ScoreReport) -> Vec<String> {
     } else {
         lines[0] += "Runs and CPU-s are medians over the bases.";
         lines.extend(totals(&report.score, ""));
+        lines.extend(stages::misses(&report.score));
     }
     if let Some(against) = report.against.as_ref().filter(|_| report.rates.is_none()) {
         lines.extend(totals(&against.score, " (against)"));
