@@ -44,6 +44,22 @@ impl StackLog {
         CURRENT.set(Some(self));
     }
 
+    /// Makes the run on this thread continue without a log.
+    #[doc(hidden)]
+    pub fn end() {
+        CURRENT.set(None);
+    }
+
+    /// Replaces the contents with the dumps of a run in another process.
+    #[doc(hidden)]
+    pub fn restore(&self, dumps: Vec<StackDump>) {
+        let split = |mut header: StackDump| {
+            let stacks = std::mem::take(&mut header.stacks);
+            (header, LazyStacks::new(Box::new(|| stacks)))
+        };
+        *self.lock() = dumps.into_iter().map(split).collect();
+    }
+
     /// Makes the run also fill `log`. Only the first call has an effect.
     #[doc(hidden)]
     pub fn follow_files(&self, log: Arc<FileCallLog>) {
@@ -99,7 +115,7 @@ impl StackLog {
         let complete = |(header, stacks): &(StackDump, LazyStacks)| {
             let mut dump = header.clone();
             dump.stacks = stacks.iter().take(STACKS_MAX).cloned().collect();
-            dump.omitted = stacks.len() - dump.stacks.len();
+            dump.omitted += stacks.len() - dump.stacks.len();
             dump
         };
         let all = self.lock();

@@ -17,6 +17,7 @@ use crate::{
         disk_survey::DiskSurvey,
         link_survey::LinkTap,
         recorder::ContinueFn,
+        setup_recorder::SetupRecorder,
         tee::tee,
         trace::Trace,
     },
@@ -214,8 +215,24 @@ pub fn run_to_with_stacks(
 /// # Errors
 /// Fails in the same cases as [`run`].
 pub fn run_template(plan: &Plan, pack: Arc<dyn Pack>, fork: ForkFn) -> Result<(), RunError> {
+    run_recorded_template(plan, pack, None, fork)
+}
+
+/// Like [`run_template`]. If there is a `recorder`, each copy must first stop or resume it.
+///
+/// # Errors
+/// Fails in the same cases as [`run`].
+pub fn run_recorded_template(
+    plan: &Plan,
+    pack: Arc<dyn Pack>,
+    recorder: Option<Arc<SetupRecorder>>,
+    fork: ForkFn,
+) -> Result<(), RunError> {
     let observer = Observer {
         fork: Some(fork),
+        stacks: recorder.as_ref().map(|it| it.binaries.stacks().clone()),
+        disks: recorder.as_ref().map(|it| it.disks.clone()),
+        tap: recorder.map(|it| it as Arc<dyn Tap>),
         ..Default::default()
     };
     simulate(Branch::new(plan.clone()), pack, observer).map(drop)

@@ -14,6 +14,7 @@ pub(crate) mod io_tracker;
 pub(crate) mod link_survey;
 pub(crate) mod node_output;
 pub(crate) mod recorder;
+pub(crate) mod setup_recorder;
 pub(crate) mod tee;
 pub(crate) mod test_observations;
 pub(crate) mod time_limits;

@@ -6,7 +6,8 @@
 //!
 //! The control run keeps its own leader, and so may lose other nodes. A command may know only one
 //! address, so with commands the control must also survive the loss of the same nodes. The wait
-//! before the loss is for a node that needs a quorum to rejoin.
+//! before the loss is for a node that needs a quorum to rejoin. If busy nodes have ended the first
+//! wait, they would end a longer one at the same point, so that rerun is left out.
 
 use crate::{
     Error, Systems,
@@ -58,6 +59,12 @@ fn steps(history: &[Entry]) -> impl Iterator<Item = (Loss, LossStep)> {
         })
 }
 
+/// Returns the conclusions that [`decide`] has added to a history.
+pub(super) fn conclusions(history: &[Entry]) -> Vec<(Loss, LossStep)> {
+    let is_decided = |step: LossStep| step.is_conclusion() && step != LossStep::Undecided;
+    steps(history).filter(|it| is_decided(it.1)).collect()
+}
+
 /// Adds to `run` the conclusions of its stalled trials, and the CPU time that they took. A trial is
 /// undecided if one of its further runs cannot finish.
 pub(crate) fn decide(
@@ -75,7 +82,7 @@ pub(crate) fn decide(
     }
     let (mut notices, mut cpu, mut result) = (Vec::new(), Duration::ZERO, Ok(()));
     for (loss, step) in steps(&run.history) {
-        if !matches!(step, LossStep::Stalled(_)) {
+        if !matches!(step, LossStep::Stalled(_) | LossStep::Busy(_)) {
             continue;
         }
         let further = |run, duration| -> Result<Option<LossStep>, Error> {
@@ -92,10 +99,11 @@ pub(crate) fn decide(
             cpu += time;
             Ok(step)
         };
-        match conclude(&loss, plan.duration, further) {
+        let known = systems.memo().take_loss(&run.digest, &loss);
+        match known.map_or_else(|| conclude((&loss, step), plan.duration, further), Ok) {
             Ok(step) => {
                 notices.push(Notice::Loss { loss, step });
-                if let LossStep::Stuck(_) = step {
+                if let LossStep::Stuck(_) | LossStep::Livelocked(_) = step {
                     break;
                 }
             }
@@ -135,7 +143,7 @@ fn controls(loss: &Loss) -> Vec<Loss> {
 }
 
 fn conclude(
-    loss: &Loss,
+    (loss, first): (&Loss, LossStep),
     duration: Duration,
     mut further: impl FnMut(LossRun, Duration) -> Result<Option<LossStep>, Error>,
 ) -> Result<LossStep, Error> {
@@ -148,14 +156,21 @@ fn conclude(
             return Ok(LossStep::NotTolerated);
         }
     }
-    Ok(match further(LossRun::Extended(loss.clone()), duration)? {
+    let extended = match first {
+        LossStep::Busy(_) => Some(first),
+        _ => further(LossRun::Extended(loss.clone()), duration)?,
+    };
+    let stuck = match extended {
+        Some(LossStep::Survived(after)) => return Ok(LossStep::Late(after)),
+        Some(LossStep::Stalled(wait)) => LossStep::Stuck(wait),
+        Some(LossStep::Busy(wait)) => LossStep::Livelocked(wait),
+        _ => return Ok(LossStep::NotCaused),
+    };
+    Ok(match further(LossRun::Postponed(loss.clone()), duration)? {
         Some(LossStep::Survived(after)) => LossStep::Late(after),
-        Some(LossStep::Stalled(wait)) => match further(LossRun::Postponed(loss.clone()), duration)?
-        {
-            Some(LossStep::Survived(after)) => LossStep::Late(after),
-            _ => LossStep::Stuck(wait),
-        },
-        _ => LossStep::NotCaused,
+        // Only a rerun makes sure that writes succeed just before the loss.
+        None if matches!(first, LossStep::Busy(_)) => LossStep::NotCaused,
+        _ => stuck,
     })
 }
 
@@ -183,7 +198,39 @@ mod tests {
                     _ => LossStep::Stalled(1),
                 }))
             };
-            assert_eq!(conclude(&loss, CONTROL_LOAD, further).ok(), Some(expected));
+            assert_eq!(
+                conclude((&loss, LossStep::Stalled(1)), CONTROL_LOAD, further).ok(),
+                Some(expected)
+            );
+        }
+    }
+
+    #[test]
+    fn a_livelock_is_not_waited_for_twice() {
+        use LossStep::*;
+        let loss = Loss {
+            lost: vec![NodeId(2)],
+            needed: vec![NodeId(1), NodeId(3)],
+            leader: Some(NodeId(1)),
+        };
+        for (first, extended, postponed, expected) in [
+            (Busy(1), None, Some(Busy(3)), Livelocked(1)),
+            (Busy(1), None, Some(Survived(3)), Late(3)),
+            (Busy(1), None, None, NotCaused),
+            (Stalled(1), Some(Busy(2)), Some(Busy(3)), Livelocked(2)),
+            (Stalled(1), Some(Stalled(2)), Some(Stalled(3)), Stuck(2)),
+        ] {
+            let further = |run: LossRun, _: Duration| {
+                Ok(match run {
+                    LossRun::Control(_) => Some(Survived(1)),
+                    LossRun::Extended(_) => Some(extended.expect("this rerun is not needed")),
+                    LossRun::Postponed(_) => postponed,
+                })
+            };
+            assert_eq!(
+                conclude((&loss, first), CONTROL_LOAD, further).ok(),
+                Some(expected)
+            );
         }
     }
 }

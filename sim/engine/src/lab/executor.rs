@@ -103,6 +103,7 @@ pub(crate) struct Executor<'a> {
     systems: &'a Systems,
     pool: Pool,
     options: WorkerOptions<'a>,
+    records_setups: bool,
     /// The forking workers that have no task. The most recently used is last.
     idle: Mutex<Vec<Worker>>,
     /// False once a forking worker has failed to start. Each task then gets a new program.
@@ -131,6 +132,7 @@ impl<'a> Executor<'a> {
                 lines_dir: None,
                 on_long_run: None,
             },
+            records_setups: false,
             idle: Mutex::default(),
             can_fork: AtomicBool::new(true),
             observed: Mutex::default(),
@@ -141,6 +143,12 @@ impl<'a> Executor<'a> {
     /// task then counts as a crash of that one run.
     pub(crate) fn contained(mut self, limits: Limits) -> Executor<'a> {
         (self.options.limits, self.options.is_contained) = (limits, true);
+        self
+    }
+
+    /// Lets workers save runs from clones, which makes the boot of each template dearer.
+    pub(crate) fn recording_setups(mut self) -> Executor<'a> {
+        self.records_setups = true;
         self
     }
 
@@ -170,6 +178,11 @@ impl<'a> Executor<'a> {
     pub(crate) fn observed(&self, wanted: impl Fn(&String) -> bool) -> Vec<String> {
         let all = self.observed.lock().unwrap_or_else(PoisonError::into_inner);
         all.iter().filter(|key| wanted(key)).cloned().collect()
+    }
+
+    /// Adds the inputs of a stored result that takes the place of a run.
+    pub(crate) fn add_observed(&self, keys: impl Iterator<Item = String>) {
+        (self.observed.lock().unwrap_or_else(PoisonError::into_inner)).extend(keys);
     }
 
     /// See [`Pool::stream`].
@@ -248,6 +261,7 @@ impl<'a> Executor<'a> {
             let terms = Terms {
                 may_share,
                 may_clone,
+                records_setups: self.records_setups,
                 is_contained: options.is_contained,
                 time_limit,
             };
@@ -268,6 +282,7 @@ impl<'a> Executor<'a> {
         let terms = Terms {
             may_share: false,
             may_clone: false,
+            records_setups: false,
             is_contained: options.is_contained,
             time_limit,
         };

@@ -1,6 +1,10 @@
 //! Simulates a plan in this process, from the latest state that it shares with an earlier run.
 
-use super::{change::Change, work};
+use super::{
+    change::Change,
+    executor::clones::{Cloned, Record},
+    work,
+};
 use crate::{Error, Systems};
 use squall_history::{IncidentKind, SimTime, internal::incidents};
 use squall_machine::StackLog;
@@ -37,17 +41,17 @@ pub(crate) fn captured(plan: &Plan, pack: Arc<dyn Pack>) -> Result<(Run, PacketC
     Ok(work::from_start(|| squall_run::run_captured(plan, pack))?)
 }
 
-/// Runs `plan` in a clone of its setup phase, if that is possible. Also returns the bytes that its
-/// programs used.
+/// Runs `plan` in a clone of its setup phase, if that is possible.
 pub(crate) fn after_setup(
     plan: &Plan,
     (change, should_continue): (&Change, Option<ContinueFn>),
+    record: Record,
     pack: &Arc<dyn Pack>,
     systems: &Systems,
-) -> Option<(Run, u64)> {
+) -> Option<Cloned> {
     let mut branch = change.branch(plan);
     branch.should_continue = should_continue;
-    systems.clones().run(branch, pack)
+    systems.clones().run(branch, record, pack)
 }
 
 /// Runs an experiment until a function from `monitor` stops it. See [`squall_run::Branch::by_phases`].
@@ -65,10 +69,10 @@ pub(crate) fn monitored(
     };
     let whole = || match plan
         .has_setup_phase()
-        .then(|| clones.run(branch(), &pack))
+        .then(|| clones.run(branch(), Record::Nothing, &pack))
         .flatten()
     {
-        Some((run, _)) => Ok(run),
+        Some(cloned) => Ok(cloned.run),
         None if by_phases => {
             let run = || squall_run::run_by_phases(plan, pack.clone(), monitor());
             Ok(work::from_start(run)?)
@@ -89,8 +93,11 @@ pub(crate) fn monitored(
 /// Runs an experiment whose history is not checked. Fails if it does not finish.
 pub(crate) fn unchecked(plan: &Plan, change: &Change, systems: &Systems) -> Result<Run, Error> {
     let pack = systems.get(&plan.system)?;
-    let run = match systems.clones().run(change.branch(plan), &pack) {
-        Some((run, _)) => run,
+    let run = match systems
+        .clones()
+        .run(change.branch(plan), Record::Nothing, &pack)
+    {
+        Some(cloned) => cloned.run,
         None => from_start(plan, pack, change.options())?.0,
     };
     require_finished(&run).map(|()| run)

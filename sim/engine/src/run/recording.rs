@@ -99,6 +99,12 @@ impl Recording {
         self.is_brief = is_brief;
     }
 
+    /// Returns the units of work of the run and its reruns, or 0 before they have ended.
+    #[doc(hidden)]
+    pub fn work(&self) -> u64 {
+        self.work.get().copied().unwrap_or(0)
+    }
+
     /// Returns true if the nodes are binaries, so that there are calls to record.
     pub(crate) fn is_active(&self) -> bool {
         self.binaries.is_some()

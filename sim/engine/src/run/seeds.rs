@@ -14,7 +14,7 @@ use crate::{
         launcher::Launcher,
         outcome::load_summaries,
         records::add_new_result,
-        request::Request,
+        request::{Recheck, Request},
         seed::{Save, SeedRun},
     },
 };
@@ -211,7 +211,7 @@ impl SeedSearch {
             let mut request = Request::of_loaded(loaded, measurements.as_ref(), seed);
             request.task.save = Save::Below(options.reports.clone().into());
             request.task.fail_fast = options.fail_fast;
-            let recheck = request.is_rechecked(seed == start, self.recheck_percent);
+            let recheck = request.recheck(seed == start, self.recheck_percent) != Recheck::No;
             let run = launcher.run(&request, recheck);
             let run = run.inspect(|run| _ = saved.send(report_dir(&run.record, &options.reports)));
             (seed, run)

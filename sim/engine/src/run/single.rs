@@ -10,7 +10,10 @@ use crate::{
     decide::follow_up::follow_up,
     lab::{
         change::Change,
-        executor::stop::{self, Exceeded},
+        executor::{
+            clones::Record,
+            stop::{self, Exceeded},
+        },
         simulate, work,
     },
     process::peak_rss_mb,
@@ -25,7 +28,10 @@ use squall_report::{
     BinaryDetails, FailureSummary, Format, PlanInfo, RunReport, RunStatus, TestResult,
     internal::run::set_system,
 };
-use squall_run::{Pack, Run, RunOptions, internal::Traffic};
+use squall_run::{
+    Pack, Run, RunOptions,
+    internal::{CloneRecording, Traffic},
+};
 use squall_scenario::Plan;
 use std::{
     collections::BTreeSet,
@@ -143,9 +149,17 @@ pub(crate) fn run_changed(
     systems: &Systems,
 ) -> Result<CheckedRun, Error> {
     match run_in_clone(plan, change, None, systems) {
-        Some(checked) => Ok(checked),
+        Some(cloned) => Ok(cloned.checked),
         None => run_with(plan, (change, change.options()), None, systems).map(|it| it.0),
     }
+}
+
+/// A run that was made in a clone.
+pub(crate) struct ClonedRun {
+    pub(crate) checked: CheckedRun,
+    /// The work of the setup phase, which the clone was spared.
+    pub(crate) setup_work: u64,
+    recording: Option<CloneRecording>,
 }
 
 /// Like [`run_changed`], but returns `None` if the plan must run from scratch.
@@ -154,7 +168,16 @@ pub(crate) fn run_in_clone(
     change: &Change,
     stop_at: Option<StopAt>,
     systems: &Systems,
-) -> Option<CheckedRun> {
+) -> Option<ClonedRun> {
+    check_clone(plan, (change, Record::Nothing), stop_at, systems)
+}
+
+fn check_clone(
+    plan: &Plan,
+    (change, record): (&Change, Record),
+    stop_at: Option<StopAt>,
+    systems: &Systems,
+) -> Option<ClonedRun> {
     let pack = systems
         .get(&plan.system)
         .ok()
@@ -162,13 +185,16 @@ pub(crate) fn run_in_clone(
     let (monitor, should_continue) = stop_at
         .map(|stop_at| Monitor::start(stop_at, pack.checkers()))
         .unzip();
-    let (mut run, memory) = simulate::after_setup(plan, (change, should_continue), &pack, systems)?;
+    let cloned = simulate::after_setup(plan, (change, should_continue), record, &pack, systems)?;
+    let mut run = cloned.run;
     let monitor_cpu = monitor.map_or(Duration::ZERO, Monitor::join);
     follow_up(plan, change, None, &mut run, systems).ok()?;
-    catch_unwind(AssertUnwindSafe(|| {
-        check(plan, run, monitor_cpu, memory, pack)
-    }))
-    .ok()
+    let check = || check(plan, run, monitor_cpu, cloned.memory, pack);
+    Some(ClonedRun {
+        checked: catch_unwind(AssertUnwindSafe(check)).ok()?,
+        setup_work: cloned.work.setup,
+        recording: cloned.recording,
+    })
 }
 
 /// Calls `run`, which a [`Watchdog`](crate::internal::executor::Watchdog) stops at a limit. It then
@@ -206,6 +232,29 @@ impl Recording {
         let (checked, traffic) = ran.map_err(|it| self.explain(it))?;
         self.keep_traffic(traffic);
         Ok(checked)
+    }
+
+    /// Like [`Recording::run_until`], but returns `None` if the plan must run from scratch.
+    pub(crate) fn run_in_clone(
+        &self,
+        plan: &Plan,
+        stop_at: Option<StopAt>,
+        systems: &Systems,
+    ) -> Option<ClonedRun> {
+        if !systems.clones().can_record() {
+            return None;
+        }
+        let record = Record::All {
+            window: self.window,
+        };
+        let run = || check_clone(plan, (&Change::default(), record), stop_at, systems);
+        let (cloned, spent) = work::metered(run);
+        let mut cloned = cloned?;
+        if let Some(traffic) = cloned.recording.take()?.deliver(&self.options()) {
+            self.keep_traffic(traffic);
+        }
+        _ = self.work.set(cloned.setup_work + spent.own);
+        Some(cloned)
     }
 
     /// Like [`run_traced`], but also stores the nodes' output and system calls in this recording.

@@ -3,7 +3,7 @@
 //! Loading a scenario does this by itself. The public functions here are for a caller
 //! that starts its own worker processes, as a test binary must.
 
-use super::probe_cache::Cache;
+use super::cache::Cache;
 use crate::{
     Error, Systems,
     lab::{
@@ -25,6 +25,13 @@ use std::{
 
 /// The cost of the probes above which each one reports its end.
 const QUIET_CPU_S: f64 = 8.0;
+
+/// The cost of a swarm's first probe above which it reports the expected cost of the search.
+const FORECAST_CPU_S: f64 = 2.0;
+
+/// The usual cost of all probes of a calibration, and of one seed, as multiples of that. Most of each
+/// goes to starting the nodes.
+const FORECAST_FACTORS: [f64; 2] = [6.0, 1.5];
 
 /// The limits on a probe whose simulation hangs. No option changes them, so that no option changes
 /// a plan.
@@ -61,6 +68,7 @@ fn measure_from(
     let (mut error, mut probes, mut cached, mut cpu_s) = (None, 0, 0, 0.0);
     let was_stated = loaded.scenario.calibration().is_some();
     let name = loaded.scenario.name.clone();
+    let is_search = loaded.scenario.swarm.is_some();
     let (mut lines, notes) =
         squall_scenario::internal::measure_with_notes(&mut loaded.scenario, &mut |plan, stop| {
             if error.is_some() {
@@ -73,7 +81,9 @@ fn measure_from(
             let (result, cost): (Result<Observed, String>, f64) =
                 serde_json::from_str(&response?).map_err(|error| error.to_string())?;
             cpu_s += cost;
-            if cpu_s > QUIET_CPU_S && !is_cached {
+            if probes == 1 && is_search && cost > FORECAST_CPU_S && !is_cached {
+                systems.report_measured(&format!("{name}: {}", forecast(cost)));
+            } else if cpu_s > QUIET_CPU_S && !is_cached {
                 systems.report_measured(&format!(
                     "{name}: probe run {probes} is done ({cpu_s:.0} CPU-s so far)"
                 ));
@@ -111,6 +121,16 @@ fn measure_from(
     Ok(cpu_s)
 }
 
+/// Describes the cost of a search whose first probe took `first_s` CPU-seconds.
+fn forecast(first_s: f64) -> String {
+    let [probes_s, seed_s] = FORECAST_FACTORS.map(|it| it * first_s);
+    format!(
+        "probe run 1 took {first_s:.0} CPU-s. Expect roughly {probes_s:.0} for all probes, and \
+         {seed_s:.0} for each seed ({:.0} CPU-minutes for 20)",
+        (20.0 * seed_s / 60.0).ceil()
+    )
+}
+
 /// Like [`measure_with`], with the engine's own workers and the cache.
 pub(crate) fn measure(
     loaded: &mut LoadedScenario,
@@ -124,8 +144,8 @@ pub(crate) fn measure(
             return Ok((Ok(respond(request, process_cpu_s(), systems).0), false));
         }
         // Opening the cache hashes the programs, and most scenarios have no probes.
-        let cache = cache.get_or_insert_with(|| Cache::open(&pack));
-        if let Some(response) = cache.as_ref().and_then(|it| it.get(request)) {
+        let cache = cache.get_or_insert_with(|| Cache::of_probes(&pack));
+        if let Some((response, _)) = cache.as_ref().and_then(|it| it.get(request)) {
             return Ok((Ok(response), true));
         }
         let executor = Executor::new(systems, 1, cancel).contained(LIMITS);

@@ -36,6 +36,7 @@ pub(crate) mod legacy;
 pub(crate) mod lines;
 pub(crate) mod manifest;
 pub(crate) mod outcome;
+mod passed;
 pub(crate) mod prepared;
 mod queue;
 pub(crate) mod records;

@@ -4,14 +4,15 @@ use crate::record::{
     call_log::{CallLogWriter, LOG_MAX},
     node_output::NodeOutput,
 };
+use serde::{Deserialize, Serialize};
 use squall_collections::internal::DynSort;
-use squall_history::{ClientId, Party, SimTime};
+use squall_history::{ClientId, Party, SimTime, stacks::StackDump};
 use squall_machine::{DeviceEvent, HostId, PacketEvent, StackLog, Tap, Wire};
 use squall_wire::{Destination, TraceEvent};
 use std::{
     collections::{BTreeMap, BTreeSet},
     fs::File,
-    io::{self, Seek as _},
+    io::{self, Seek as _, Write},
     ops::RangeInclusive,
     sync::{Arc, Mutex, MutexGuard, PoisonError},
 };
@@ -20,18 +21,47 @@ use std::{
 /// [`run_with`](crate::run_with). It does not change the run, and its memory use is bounded.
 pub struct BinaryRecorder {
     window: RangeInclusive<SimTime>,
-    file: File,
+    /// The file with the log, unless that is in memory.
+    file: Option<File>,
     state: Mutex<State>,
     stacks: Arc<StackLog>,
 }
 
 struct State {
     /// The writer, until the log is finished or a write fails.
-    calls: Option<CallLogWriter<File>>,
+    calls: Option<CallLogWriter<Sink>>,
     error: Option<io::Error>,
     output: BTreeMap<Party, NodeOutput>,
     code: BTreeSet<String>,
     inputs: BTreeSet<String>,
+}
+
+enum Sink {
+    File(File),
+    /// Unlike a file, this is not shared with a forked process.
+    Memory(Vec<u8>),
+}
+
+impl Write for Sink {
+    fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
+        match self {
+            Sink::File(file) => file.write(bytes),
+            Sink::Memory(log) => log.write(bytes),
+        }
+    }
+
+    fn flush(&mut self) -> io::Result<()> {
+        Ok(())
+    }
+}
+
+/// The contents of a recorder, apart from its log of calls.
+#[derive(Serialize, Deserialize)]
+pub(crate) struct Contents {
+    output: Vec<(Party, Vec<(SimTime, String, String)>)>,
+    code: BTreeSet<String>,
+    inputs: BTreeSet<String>,
+    stacks: Vec<StackDump>,
 }
 
 impl BinaryRecorder {
@@ -41,19 +71,66 @@ impl BinaryRecorder {
     /// # Errors
     /// If the file's descriptor cannot be duplicated.
     pub fn new(file: File, window: RangeInclusive<SimTime>) -> io::Result<BinaryRecorder> {
+        let sink = Sink::File(file.try_clone()?);
+        Ok(BinaryRecorder::with_sink(sink, Some(file), window))
+    }
+
+    /// Creates a recorder of all calls, whose results only [`BinaryRecorder::export`] returns.
+    pub(crate) fn in_memory() -> BinaryRecorder {
+        BinaryRecorder::with_sink(Sink::Memory(Vec::new()), None, SimTime(0)..=SimTime::MAX)
+    }
+
+    fn with_sink(sink: Sink, file: Option<File>, window: RangeInclusive<SimTime>) -> Self {
         let state = State {
-            calls: Some(CallLogWriter::new(file.try_clone()?, LOG_MAX)),
+            calls: Some(CallLogWriter::new(sink, LOG_MAX)),
             error: None,
             output: BTreeMap::new(),
             code: BTreeSet::new(),
             inputs: BTreeSet::new(),
         };
-        Ok(BinaryRecorder {
+        BinaryRecorder {
             window,
             file,
             state: Mutex::new(state),
             stacks: Arc::default(),
-        })
+        }
+    }
+
+    /// Ends a recording in memory, and returns its log of calls and its other contents.
+    pub(crate) fn export(&self) -> Option<(Vec<u8>, Contents)> {
+        let mut state = self.state();
+        let Sink::Memory(calls) = state.calls.take()?.finish().ok()? else {
+            return None;
+        };
+        let lines = |output: &NodeOutput| {
+            let owned = |(at, stream, text): (_, &str, _)| (at, stream.to_string(), text);
+            output.lines().map(owned).collect()
+        };
+        let contents = Contents {
+            output: Vec::from_iter(state.output.iter().map(|(host, it)| (*host, lines(it)))),
+            code: std::mem::take(&mut state.code),
+            inputs: std::mem::take(&mut state.inputs),
+            stacks: self.stacks.dumps(&|_| true),
+        };
+        Some((calls, contents))
+    }
+
+    /// Replaces the contents with those of an [export](BinaryRecorder::export).
+    pub(crate) fn import(&self, calls: &[u8], contents: Contents) {
+        let mut state = self.state();
+        // The writer ends its own log when it is dropped.
+        state.calls = None;
+        let overwrite = |mut file: &File| {
+            file.set_len(0)?;
+            file.rewind()?;
+            file.write_all(calls)
+        };
+        state.error = self.file.as_ref().and_then(|it| overwrite(it).err());
+        for (host, lines) in contents.output {
+            state.output.insert(host, NodeOutput::of(lines));
+        }
+        (state.code, state.inputs) = (contents.code, contents.inputs);
+        self.stacks.restore(contents.stacks);
     }
 
     fn state(&self) -> MutexGuard<'_, State> {
@@ -78,7 +155,8 @@ impl BinaryRecorder {
         if let Some(error) = &state.error {
             return Err(io::Error::new(error.kind(), error.to_string()));
         }
-        let mut file = self.file.try_clone()?;
+        let file = self.file.as_ref().ok_or(io::ErrorKind::NotFound)?;
+        let mut file = file.try_clone()?;
         file.rewind()?;
         Ok(file)
     }

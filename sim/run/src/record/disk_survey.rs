@@ -45,6 +45,10 @@ impl DiskSurvey {
         std::mem::take(&mut lock(&self.files))
     }
 
+    pub(crate) fn restore(&self, lost: Vec<LostOperation>) {
+        *lock(&self.lost) = lost;
+    }
+
     pub(crate) fn collect(&self, machine: &Machine, nodes: &[NodeId]) {
         let lost = nodes
             .iter()

@@ -32,6 +32,18 @@ pub(crate) struct NodeOutput {
 }
 
 impl NodeOutput {
+    /// Restores the result of [`NodeOutput::lines`].
+    pub(crate) fn of(lines: Vec<(SimTime, String, String)>) -> NodeOutput {
+        let line = |(at, stream, text): (SimTime, String, String)| {
+            let known = ["stdout", "stderr"].into_iter().find(|it| *it == stream);
+            (at, known.unwrap_or("squall"), text)
+        };
+        NodeOutput {
+            head: lines.into_iter().map(line).collect(),
+            ..NodeOutput::default()
+        }
+    }
+
     pub(crate) fn push(&mut self, at: SimTime, stream: &'static str, text: &str) {
         let text = match text.floor_char_boundary(LINE_MAX) {
             end if end < text.len() => format!("{} ... {} bytes", &text[..end], text.len()),

@@ -49,6 +49,15 @@ impl Trace {
         }
     }
 
+    /// Moves all that has been recorded to a trace with a narrower window.
+    pub(crate) fn narrow(&self, from: SimTime, to: SimTime) -> Trace {
+        let state = std::mem::take(&mut *self.state.lock().expect("this mutex is never poisoned"));
+        Trace {
+            state: Mutex::new(state),
+            ..Trace::new(from, to, self.nodes)
+        }
+    }
+
     fn party(&self, host: HostId) -> Party {
         party(host, self.nodes)
     }

@@ -93,6 +93,8 @@ impl Scheduler {
 
     /// Runs threads until all must wait. Completes when the program cannot continue.
     pub(super) fn poll(&mut self, cx: &mut Context<'_>) -> Poll<End> {
+        // A clone may stop the log that its template has kept.
+        (self.call_line).take_if(|_| !self.kernel.process.logs_system_calls());
         match catch_unwind(AssertUnwindSafe(|| self.run_threads(cx))) {
             Ok(Ok(())) => Poll::Pending,
             Ok(Err(end)) => {

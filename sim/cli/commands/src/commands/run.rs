@@ -402,10 +402,9 @@ pub(crate) fn run_and_print(
     }
     let mut text = artifacts::render_recorded(output.format(), plan, &checked, &recording)?;
     if let Some(loaded) = loaded.filter(|_| output.format().name == Format::JSON.name) {
-        text = with_keys_of(
-            &text,
-            &result_of_run(&loaded.scenario, plan, &checked, false).to_line(),
-        );
+        let mut result = result_of_run(&loaded.scenario, plan, &checked, false);
+        result.work = recording.work();
+        text = with_keys_of(&text, &result.to_line());
     }
     if output.format().for_people {
         show(&text)

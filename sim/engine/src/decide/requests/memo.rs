@@ -1,9 +1,10 @@
 //! Keeps the references and conclusions of a process. All seeds with one script share its references.
 
+use crate::decide::loss_control;
 use serde::{Deserialize, Serialize};
 use squall_history::{
     Entry,
-    internal::{Comparison, ResendRecord, resent},
+    internal::{Comparison, Loss, LossStep, ResendRecord, resent},
 };
 use std::{
     collections::BTreeMap,
@@ -13,13 +14,22 @@ use std::{
 /// The bytes of responses above which a process forgets its references.
 const BYTES_MAX: usize = 64 << 20;
 
-/// The conclusion about the run with a digest. A repeat of that run need not reach it again.
+/// The conclusions about the run with a digest. A repeat of that run need not reach them again.
 #[derive(Clone, Serialize, Deserialize)]
-pub(crate) struct Concluded(String, Comparison);
+pub(crate) struct Concluded {
+    digest: String,
+    comparison: Option<Box<Comparison>>,
+    losses: Vec<(Loss, LossStep)>,
+}
 
 impl Concluded {
     pub(crate) fn of(digest: &str, history: &[Entry]) -> Option<Concluded> {
-        Some(Concluded(digest.to_string(), *resent(history)?.1?))
+        let concluded = Concluded {
+            digest: digest.to_string(),
+            comparison: resent(history).and_then(|it| it.1),
+            losses: loss_control::conclusions(history),
+        };
+        (concluded.comparison.is_some() || !concluded.losses.is_empty()).then_some(concluded)
     }
 }
 
@@ -46,10 +56,16 @@ impl Memo {
     }
 
     pub(super) fn take_conclusion(&self, digest: &str) -> Option<Comparison> {
-        self.lock()
-            .concluded
-            .take_if(|it| it.0 == digest)
-            .map(|it| it.1)
+        let mut known = self.lock();
+        let concluded = known.concluded.as_mut().filter(|it| it.digest == digest)?;
+        concluded.comparison.take().map(|it| *it)
+    }
+
+    pub(crate) fn take_loss(&self, digest: &str, loss: &Loss) -> Option<LossStep> {
+        let mut known = self.lock();
+        let concluded = known.concluded.as_mut().filter(|it| it.digest == digest)?;
+        let index = concluded.losses.iter().position(|it| it.0 == *loss)?;
+        Some(concluded.losses.remove(index).1)
     }
 
     pub(super) fn find(&self, key: &[u8]) -> Option<Arc<ResendRecord>> {

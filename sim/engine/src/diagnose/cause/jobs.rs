@@ -176,8 +176,8 @@ impl Job for ObserveJob {
     }
 }
 
-/// A job that runs a plan from scratch. It returns the kinds of lines that the nodes printed if the
-/// run has no violation, and its CPU-seconds.
+/// A job that runs a plan. It returns the kinds of lines that the nodes printed if the run has no
+/// violation, and its CPU-seconds.
 #[derive(Serialize, Deserialize)]
 pub(crate) struct OutputJob;
 
@@ -187,7 +187,10 @@ impl Job for OutputJob {
 
     fn execute(self, plan: &Plan, systems: &Systems) -> Result<Self::Output, Error> {
         let recording = Recording::of_output(plan, systems)?;
-        let report = recording.run_until(plan, None, systems)?.report;
+        let report = match recording.run_in_clone(plan, None, systems) {
+            Some(cloned) => cloned.checked.report,
+            None => recording.run_until(plan, None, systems)?.report,
+        };
         let templates = report
             .violated()
             .is_empty()

@@ -3,6 +3,9 @@
 //! A *template* is such a simulation, frozen on its own thread. For each run it forks this process
 //! with all programs, and the clone sends back the history. A run that a clone cannot finish, for
 //! whatever reason, starts again from scratch.
+//!
+//! The templates of a sweep record their setup phase. A failure can then be saved from a clone, with
+//! the same output and calls as from scratch.
 
 mod checkpoint;
 mod child;
@@ -11,15 +14,19 @@ mod prefix;
 mod template;
 mod trials;
 
-pub(crate) use parent::within;
+pub(crate) use parent::{Cloned, within};
 pub(crate) use trials::Checkpoints;
 
 use crate::lab::{budget::note_idle_programs, work};
 use parent::Failure;
 use prefix::SharedPrefix;
-use squall_run::{Branch, Pack, Run, setup_key};
+use squall_history::SimTime;
+use squall_run::{Branch, Pack, setup_key};
 use std::{
-    sync::{Arc, Condvar, Mutex, MutexGuard, OnceLock, PoisonError},
+    sync::{
+        Arc, Condvar, Mutex, MutexGuard, OnceLock, PoisonError,
+        atomic::{AtomicBool, Ordering::Relaxed},
+    },
     time::Duration,
 };
 use template::Template;
@@ -38,6 +45,16 @@ const RUNS_TO_BOOTS: u32 = 4;
 /// The number of consecutive clones without a result after which cloning stops.
 const FAILURES_MAX: u32 = 3;
 
+/// What a clone records besides its history.
+#[derive(Clone, Copy)]
+pub(crate) enum Record {
+    Nothing,
+    /// Its output, calls, stacks and lost operations, and the messages in the `window`.
+    All {
+        window: Option<(SimTime, SimTime)>,
+    },
+}
+
 /// The templates of one [`Systems`](crate::Systems). Dropping them ends their programs.
 #[derive(Default)]
 pub(crate) struct Clones {
@@ -45,6 +62,7 @@ pub(crate) struct Clones {
     returned: Condvar,
     pub(crate) prefix: SharedPrefix,
     why_disabled: OnceLock<String>,
+    records_setups: AtomicBool,
     pub(crate) on_disabled: OnceLock<fn(&str)>,
 }
 
@@ -70,6 +88,16 @@ impl Clones {
         self.why_disabled.get().map(String::as_str)
     }
 
+    /// Makes templates record their setup phase. Call it before the first one boots.
+    pub(super) fn record_setups(&self) {
+        self.records_setups.store(true, Relaxed);
+    }
+
+    /// Returns whether clones support [`Record::All`].
+    pub(crate) fn can_record(&self) -> bool {
+        self.records_setups.load(Relaxed)
+    }
+
     /// Returns true if a booted cluster is waiting to be cloned.
     pub(super) fn has_template(&self) -> bool {
         !self.pool().idle.is_empty()
@@ -84,9 +112,13 @@ impl Clones {
         }
     }
 
-    /// Runs `branch` in a clone. Returns the run and its programs' memory in bytes, or `None` if the
-    /// caller must run the plan from scratch.
-    pub(crate) fn run(&self, branch: Branch, pack: &Arc<dyn Pack>) -> Option<(Run, u64)> {
+    /// Runs `branch` in a clone. Returns `None` if the caller must run the plan from scratch.
+    pub(crate) fn run(
+        &self,
+        branch: Branch,
+        record: Record,
+        pack: &Arc<dyn Pack>,
+    ) -> Option<Cloned> {
         if branch.overrides.drawn_anew.is_none() {
             self.prefix.clear();
         }
@@ -106,7 +138,7 @@ impl Clones {
             None => self.boot(&branch, pack),
         };
         let (result, took) = timed(|| match &mut template {
-            Ok(template) => template.run(branch),
+            Ok(template) => template.run(branch, record),
             Err(failure) => Err(failure.clone()),
         });
         let mut pool = self.pool();
@@ -131,7 +163,7 @@ impl Clones {
         self.returned.notify_all();
         let cloned = result.ok()?;
         work::charge_clone(cloned.work, boots);
-        Some((cloned.run, cloned.memory))
+        Some(cloned)
     }
 
     /// Takes a template with this key, or returns `None` if the caller must [`boot`](Self::boot) one.
@@ -158,7 +190,7 @@ impl Clones {
     fn boot(&self, branch: &Branch, pack: &Arc<dyn Pack>) -> Result<Template, Failure> {
         let (template, took) = timed(|| match self.why_disabled() {
             Some(reason) => Err(Failure::Impossible(reason.to_string())),
-            None => Template::boot(branch.plan.clone(), pack.clone()),
+            None => Template::boot(branch.plan.clone(), pack.clone(), self.can_record()),
         });
         let mut pool = self.pool();
         pool.booting -= 1;

@@ -45,6 +45,8 @@ pub(super) struct Terms {
     pub(super) may_share: bool,
     /// If false, runs start from scratch.
     pub(super) may_clone: bool,
+    /// If true, templates record their setup phase.
+    pub(super) records_setups: bool,
     /// If true, an error of the task ends the process, like a crash.
     pub(super) is_contained: bool,
     /// The wall-clock time after which the worker is killed.

@@ -70,6 +70,9 @@ fn respond<T: Task>(json: &str, systems: &Systems) -> Result<String, Error> {
     RERUN_DEADLINE_MS.store(deadline, Ordering::Relaxed);
     stop::begin_task();
     let clones = systems.clones();
+    if terms.records_setups {
+        clones.record_setups();
+    }
     if !terms.may_clone {
         clones.disable("the command does not allow it");
         // Each clone would have to copy the huge pages that it writes to. Zeroing them also costs

@@ -3,9 +3,9 @@
 
 use super::{
     event::{OnEvent, SweepEvent},
-    request::Request,
-    seed::{Notice, Save, SeedRun, calls_path},
-    settle::Scope,
+    request::{Recheck, Request},
+    seed::{Notice, Save, SeedRun, Start, calls_path},
+    settle::{Scope, remove_saved},
 };
 use crate::{
     Error, Exit,
@@ -57,8 +57,8 @@ pub(crate) struct Launcher<'a> {
     pub(crate) default_deadline: Option<u64>,
     /// The directory for the histories that are compared.
     pub(super) dir: PathBuf,
-    /// The fingerprints of the known failures, and of those at a limit, that have been confirmed from
-    /// scratch. Those of a run that is settled [alone](Scope::Alone) have its scenario.
+    /// The fingerprints of the known failures, and of those at a limit, that have been confirmed.
+    /// Those of a run that is settled [alone](Scope::Alone) have its scenario.
     pub(super) confirmed: Mutex<BTreeSet<(Option<String>, Option<String>)>>,
     pub(super) launched: AtomicU64,
 }
@@ -83,6 +83,11 @@ impl<'a> Launcher<'a> {
     /// Executes a run, and all further runs that its record needs. Fails with
     /// [`Error::Interrupted`] if it is cancelled.
     pub(crate) fn run(&self, request: &Request, recheck: bool) -> Result<SeedRun, Error> {
+        let recheck = if recheck {
+            Recheck::FromScratch
+        } else {
+            Recheck::No
+        };
         let (run, bill) = self.finish(self.start(request, recheck)?, Scope::Sweep)?;
         self.causes.note(&run.record, bill);
         Ok(run)
@@ -96,7 +101,12 @@ impl<'a> Launcher<'a> {
         bill: &mut Bill,
     ) -> Result<Option<String>, Error> {
         let again = self
-            .execute(request, None, Some(Purpose::Confirmations), bill)?
+            .execute(
+                request,
+                None,
+                Some((Purpose::Confirmations, request.repeat)),
+                bill,
+            )?
             .record;
         match first.digest.is_empty() || again.digest.is_empty() || again.digest == first.digest {
             true => Ok(again.kept),
@@ -113,6 +123,13 @@ impl<'a> Launcher<'a> {
         if !matches!(error, Error::Interrupted) {
             (self.on_event)(SweepEvent::CauseFailed(&result.to_record(), error));
         }
+    }
+
+    /// Stores the new inputs that the runs have observed. That must precede their records.
+    pub(super) fn store_inputs(&self) -> Result<(), Error> {
+        self.inputs
+            .iter()
+            .try_for_each(|it| it.update(&self.executor))
     }
 
     /// Reports the inputs that have changed since the first run.
@@ -139,13 +156,13 @@ impl<'a> Launcher<'a> {
         run
     }
 
-    /// Executes a run once. A repetition, which has the purpose `again`, starts from scratch and not in
-    /// a forked process, so that it does not inherit the first run's hash keys or heap.
+    /// Executes a run once. `again` is the purpose and the start of a repetition. One from scratch
+    /// gets a new process, so that it does not inherit the first run's hash keys or heap.
     pub(super) fn execute(
         &self,
         request: &Request,
         history: Option<&Path>,
-        again: Option<Purpose>,
+        again: Option<(Purpose, Start)>,
         bill: &mut Bill,
     ) -> Result<SeedRun, Error> {
         let is_repeated = again.is_some();
@@ -155,11 +172,12 @@ impl<'a> Launcher<'a> {
             .get(&request.system)?
             .may_share_process();
         let mut task = request.task.clone();
-        (task.history, task.may_clone) = (history.map(Into::into), !is_repeated);
+        let (purpose, start) = again.unwrap_or((Purpose::Search, Start::Clone));
+        (task.history, task.start) = (history.map(Into::into), start);
         task.has_known_failures = !self.known.is_empty();
-        let isolation = match is_repeated {
-            true => Isolation::Fresh { may_share },
-            false => Isolation::Pooled { may_share },
+        let isolation = match start {
+            Start::Scratch => Isolation::Fresh { may_share },
+            Start::Clone | Start::RecordedClone => Isolation::Pooled { may_share },
         };
         let cutoff = request.cutoff.filter(|_| !is_repeated);
         let cutoff = cutoff.map(|limit| {
@@ -185,9 +203,7 @@ impl<'a> Launcher<'a> {
                 .call_within(task, isolation, cutoff, Some(&on_long_run))
         };
         let (result, spent) = work::metered(call);
-        self.inputs
-            .iter()
-            .try_for_each(|it| it.update(&self.executor))?;
+        self.store_inputs()?;
         let mut run = result.or_else(|error| {
             let record = error.to_result(&request.scenario, &request.seed);
             let is_cut_off = cutoff.is_some()
@@ -211,22 +227,55 @@ impl<'a> Launcher<'a> {
         }
         let purpose = match request.task.attempt {
             Some(_) => Purpose::Regressions,
-            None => again.unwrap_or(Purpose::Search),
+            None => purpose,
         };
         let (cpu_s, work) = (run.record.cpu_s, run.record.work);
         bill.account.charge(purpose, Cost { cpu_s, work });
         Ok(run)
     }
 
-    /// Repeats the run of a clone from scratch, which also saves a failure. If the two differ, a
-    /// third run shows whether the system is deterministic at all.
+    /// Repeats the run of a clone, which also saves a failure.
     pub(super) fn confirm(
         &self,
         (request, cloned): (&Request, &RunResult),
         histories: &[PathBuf; 2],
         (purpose, bill): (Purpose, &mut Bill),
     ) -> Result<SeedRun, Error> {
-        let mut run = self.execute(request, Some(&histories[0]), Some(purpose), bill)?;
+        // A run at a limit has no digest with which another could be compared.
+        if request.repeat == Start::Scratch || cloned.digest.is_empty() {
+            return self.confirm_from_scratch((request, cloned), histories, (purpose, bill));
+        }
+        let start = match cloned.test_result() {
+            TestResult::Met => Start::Clone,
+            TestResult::Failed | TestResult::Caught => request.repeat,
+        };
+        let mut run = self.execute(request, None, Some((purpose, start)), bill)?;
+        if run.record.digest == cloned.digest {
+            run.record.cpu_s = round_cpu_s(run.record.cpu_s + cloned.cpu_s);
+            return Ok(run);
+        }
+        remove_saved(&mut run.record);
+        let mut third = self.confirm_from_scratch((request, cloned), histories, (purpose, bill))?;
+        third.record.cpu_s = round_cpu_s(third.record.cpu_s + run.record.cpu_s);
+        let clones = self.executor.systems().clones();
+        if run.record.digest.is_empty() || third.record.digest != cloned.digest {
+            return Ok(third);
+        }
+        // It was the second clone that differed.
+        clones.disable(&differs_from_clone(&request.seed));
+        self.repeat(request, third, histories, bill)
+    }
+
+    /// If the run from scratch differs from the clone's, a third shows whether the system is
+    /// deterministic at all.
+    fn confirm_from_scratch(
+        &self,
+        (request, cloned): (&Request, &RunResult),
+        histories: &[PathBuf; 2],
+        (purpose, bill): (Purpose, &mut Bill),
+    ) -> Result<SeedRun, Error> {
+        let again = Some((purpose, Start::Scratch));
+        let mut run = self.execute(request, Some(&histories[0]), again, bill)?;
         run.record.cpu_s = round_cpu_s(run.record.cpu_s + cloned.cpu_s);
         // From scratch, a limit may come before the clone's violation.
         if is_at_limit(&run.record) && cloned.verdict == RunStatus::Invalid {
@@ -275,7 +324,12 @@ impl<'a> Launcher<'a> {
         if first.record.kept.is_some() {
             again.task.save = Save::Nowhere;
         }
-        let second = self.execute(&again, Some(&histories[1]), Some(Purpose::Rechecks), bill)?;
+        let second = self.execute(
+            &again,
+            Some(&histories[1]),
+            Some((Purpose::Rechecks, Start::Scratch)),
+            bill,
+        )?;
         let comparison = cpu_time::ThreadTime::now();
         let [a, b] = histories.each_ref().map(|history| calls_path(history));
         let calls = match second.record.digest.as_str() {

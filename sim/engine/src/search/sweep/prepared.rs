@@ -9,6 +9,7 @@ use super::{
     lines,
     manifest::Manifest,
     outcome::{SweepOutcome, load_shrunk_plans, load_summaries, write_html},
+    passed::Passed,
     records::RecordLog,
     report_options::ReportOptions,
     runner::{Execution, Runner, StopReason},
@@ -447,7 +448,9 @@ impl PreparedSweep {
         let jobs = self.settings.jobs();
         let executor = Executor::new(systems, jobs, cancel).contained(self.settings.limits());
         let lines_dir = lines::lines_dir(dir);
-        let executor = executor.measuring_lines(lines_dir.as_deref());
+        let executor = executor
+            .measuring_lines(lines_dir.as_deref())
+            .recording_setups();
         let mut launcher = Launcher::new(executor, log.sweep.known_failures().clone(), dir);
         let budget = self.work_left(&log, on_event).map(SweepBudget::Work);
         launcher.causes = Ledger::new(
@@ -460,8 +463,16 @@ impl PreparedSweep {
             .charge(Purpose::Calibration, Cost { cpu_s, work: 0 });
         (launcher.on_event, launcher.inputs) = (on_event, Some(log.input_log(dir)));
 
+        // Without a scenario, the user has asked for exactly these plans. Lines are measured anew.
+        let has_seeds = self.manifest.runs(None).any(|it| it.seed.is_some());
+        let has_plans = runs.iter().any(|it| it.entry.plan.is_some());
+        let passed = match has_seeds && has_plans && lines_dir.is_none() {
+            true => Passed::open(systems),
+            false => Passed::default(),
+        };
         let runner = Runner {
             runs: &runs,
+            passed,
             launcher: &launcher,
             settings: &self.settings,
             bugs: &self.manifest.bugs,

@@ -2,7 +2,7 @@
 
 use super::{
     schedule::ScenarioEntry,
-    seed::{ParamChoice, SeedTask, Source},
+    seed::{ParamChoice, SeedTask, Source, Start},
     selection::seed_from_text,
 };
 use crate::scenario::LoadedScenario;
@@ -11,6 +11,18 @@ use squall_scenario::{
     probe::{FailedProbe, Measurements},
 };
 use std::time::Duration;
+
+/// One recheck in this many starts from scratch, even if a clone would be cheaper.
+const RECHECKS_PER_SCRATCH: u64 = 10;
+
+/// Whether a run is repeated to check that it is deterministic.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Recheck {
+    No,
+    /// It is repeated as a failure would be. A second clone cannot show a defect of cloning.
+    Cheaply,
+    FromScratch,
+}
 
 /// A task, and the names that its record needs even if the task gives no result.
 #[derive(Clone)]
@@ -24,6 +36,8 @@ pub(crate) struct Request {
     pub(super) system: String,
     /// The wall-clock time after which the first execution is abandoned.
     pub(crate) cutoff: Option<Duration>,
+    /// The way in which the run starts when it is repeated.
+    pub(super) repeat: Start,
 }
 
 impl Request {
@@ -50,6 +64,7 @@ impl Request {
             seed: entry.plan.clone().unwrap_or_else(|| seed.to_string()),
             canary: entry.expected.canary.clone(),
             cutoff: None,
+            repeat: Start::Scratch,
             system: entry.system.clone(),
         }
     }
@@ -66,6 +81,7 @@ impl Request {
             seed: probe.seed.clone(),
             canary: None,
             cutoff: None,
+            repeat: Start::Scratch,
             system: entry.system.clone(),
         }
     }
@@ -97,13 +113,20 @@ impl Request {
             canary: plan.expect.checker().map(String::from),
             system: plan.system.clone(),
             cutoff: None,
+            repeat: Start::Scratch,
         }
     }
 
     /// Returns whether this run is among the `percent` that run twice. Choosing by a hash covers all
     /// scenarios evenly. The first run of a sweep is always among them.
-    pub(crate) fn is_rechecked(&self, is_first: bool, percent: u64) -> bool {
+    pub(crate) fn recheck(&self, is_first: bool, percent: u64) -> Recheck {
         let hash = seed_from_text(&format!("recheck {} {}", self.scenario, self.seed));
-        percent > 0 && (is_first || hash % 100 < percent)
+        if percent == 0 || !(is_first || hash % 100 < percent) {
+            Recheck::No
+        } else if is_first || (hash / 100).is_multiple_of(RECHECKS_PER_SCRATCH) {
+            Recheck::FromScratch
+        } else {
+            Recheck::Cheaply
+        }
     }
 }

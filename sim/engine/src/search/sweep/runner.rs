@@ -14,6 +14,7 @@ use super::{
     backlog::{Backlog, Pending},
     event::{OnEvent, SweepEvent},
     launcher::Launcher,
+    passed::Passed,
     queue::{Queue, Ticket},
     records::{RecordLog, is_done},
     request::Request,
@@ -118,6 +119,7 @@ struct State {
 pub(super) struct Runner<'a> {
     pub(super) runs: &'a [ScheduledRun<'a>],
     pub(super) launcher: &'a Launcher<'a>,
+    pub(super) passed: Passed<'a>,
     pub(super) settings: &'a Settings,
     pub(super) bugs: &'a [String],
     /// The sweep's directory.
@@ -176,6 +178,9 @@ impl Runner<'_> {
         // Discarded runs may have left the directories of their scenarios empty.
         for scenario in BTreeSet::from_iter(self.runs.iter().map(ScheduledRun::scenario)) {
             _ = fs::remove_dir(self.dir.join(scenario));
+        }
+        if let Some(note) = self.passed.note() {
+            (self.on_event)(SweepEvent::Note(&note));
         }
         (self.on_event)(SweepEvent::RunsEnded);
         execution

@@ -21,7 +21,7 @@ use crate::{
         work,
     },
     later::{BRIEF, THOROUGH, add_later_violations},
-    run::{CheckedRun, Recording, StopAt, run_in_clone},
+    run::{CheckedRun, Recording, StopAt, run_in_clone, single::ClonedRun},
     scenario::{self, LoadedScenario},
 };
 use serde::{Deserialize, Serialize};
@@ -73,6 +73,24 @@ pub(crate) enum Save {
     Below(OsString),
 }
 
+/// The way in which a run starts. One that cannot use a clone starts from scratch.
+#[derive(Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub(super) enum Start {
+    /// In a clone that records only its history, so that the run cannot be saved.
+    Clone,
+    RecordedClone,
+    Scratch,
+}
+
+/// A finished run, and the way in which it was made.
+struct Simulated {
+    result: Result<CheckedRun, Error>,
+    /// True if only its history was recorded.
+    is_unrecorded: bool,
+    /// The work of its setup phase, if it ran in a clone.
+    setup_work: Option<u64>,
+}
+
 /// The request for one run of a sweep.
 #[derive(Clone, Serialize, Deserialize)]
 pub(crate) struct SeedTask {
@@ -91,14 +109,13 @@ pub(crate) struct SeedTask {
     pub(super) stops_at_limits: bool,
     /// The period whose messages a saved run needs, if a clone has shown it.
     pub(super) trace: Option<(SimTime, SimTime)>,
-    /// The conclusion about its requests, if a clone has reached one.
+    /// The conclusions of its reruns, if an earlier execution has reached any.
     pub(super) concluded: Option<Concluded>,
     /// The file to write the history to, for comparison with a second run.
     pub(super) history: Option<OsString>,
     /// The [appearances](Ledger::appearance) with which a failed run is probably a repeat, and is not saved.
     pub(super) saved_enough: Vec<String>,
-    /// If false, the run starts from scratch.
-    pub(super) may_clone: bool,
+    pub(super) start: Start,
     /// If true, the result has the output of a test program. A clone does not record that.
     pub(crate) returns_output: bool,
 }
@@ -107,8 +124,10 @@ pub(crate) struct SeedTask {
 #[derive(Serialize, Deserialize)]
 pub(crate) struct SeedRun {
     pub(crate) record: RunResult,
-    /// True if the run used a clone, or was a test's and recorded nothing. It has then written no file.
-    pub(super) is_cloned: bool,
+    /// True if only the history was recorded, as in most clones and tests. The run has then written no file.
+    pub(super) is_unrecorded: bool,
+    /// The work of its setup phase, if it ran in a clone, and a recorded one could repeat it.
+    pub(super) setup_work: Option<u64>,
     /// The details of a run that has a verdict, but did not simply pass.
     pub(crate) notice: Option<Notice>,
     pub(crate) aborted: Option<Aborted>,
@@ -135,7 +154,8 @@ impl From<RunResult> for SeedRun {
     fn from(record: RunResult) -> SeedRun {
         SeedRun {
             record,
-            is_cloned: false,
+            is_unrecorded: false,
+            setup_work: None,
             notice: None,
             aborted: None,
             is_cut_off: false,
@@ -167,7 +187,7 @@ impl SeedTask {
             concluded: None,
             history: None,
             saved_enough: vec![],
-            may_clone: true,
+            start: Start::Clone,
             returns_output: false,
         }
     }
@@ -252,24 +272,35 @@ impl SeedTask {
         record
     }
 
-    /// Runs and checks `plan`, in a clone if possible. The flag is true if `recording` was not used.
-    /// Returns `None` if the clone was cut off.
-    fn simulate(
-        &self,
-        plan: &Plan,
-        recording: &Recording,
-        systems: &Systems,
-    ) -> Option<(Result<CheckedRun, Error>, bool)> {
+    /// Runs and checks `plan`, in a clone if possible. Returns `None` if the clone was cut off.
+    fn simulate(&self, plan: &Plan, recording: &Recording, systems: &Systems) -> Option<Simulated> {
         let stop_at = self.fail_fast.then(|| StopAt::first_violation(plan));
-        let may_clone = self.may_clone && !self.returns_output;
-        let clone = || run_in_clone(plan, &Change::default(), stop_at.clone(), systems);
-        let cloned = clones::within(self.clone_limit, || may_clone.then(clone)?)?;
+        let is_unrecorded = self.start == Start::Clone && !self.returns_output;
+        let clone = || match self.start {
+            _ if is_unrecorded => run_in_clone(plan, &Change::default(), stop_at.clone(), systems),
+            Start::RecordedClone => recording.run_in_clone(plan, stop_at.clone(), systems),
+            Start::Clone | Start::Scratch => None,
+        };
+        if let Some(ClonedRun {
+            checked,
+            setup_work,
+            ..
+        }) = clones::within(self.clone_limit, clone)?
+        {
+            return Some(Simulated {
+                result: Ok(checked),
+                is_unrecorded,
+                setup_work: systems.clones().can_record().then_some(setup_work),
+            });
+        }
         // Recording is a large part of a test's cost. As with a clone, a failure is repeated for it.
-        let is_light = plan.runs_test() && may_clone && self.history.is_none();
+        let is_light = plan.runs_test() && is_unrecorded && self.history.is_none();
         let light = || Recording::default().run_until(plan, stop_at.clone(), systems);
-        Some(match cloned.or_else(|| is_light.then(light)?.ok()) {
-            Some(checked) => (Ok(checked), true),
-            None => (recording.run_until(plan, stop_at, systems), false),
+        let light = is_light.then(light).filter(Result::is_ok);
+        Some(Simulated {
+            is_unrecorded: light.is_some(),
+            result: light.unwrap_or_else(|| recording.run_until(plan, stop_at, systems)),
+            setup_work: None,
         })
     }
 
@@ -359,7 +390,12 @@ impl Task for SeedTask {
         recording.window = self.trace.filter(|_| !matches!(self.save, Save::Nowhere));
         let simulate = || stop::accepting(|| self.simulate(&plan, &recording, systems));
         let ((ran, exceeded), spent) = work::metered(simulate);
-        let Some((result, is_cloned)) = ran else {
+        let Some(Simulated {
+            result,
+            is_unrecorded,
+            setup_work,
+        }) = ran
+        else {
             let (seed, reason) = (
                 plan.seed.as_deref().unwrap_or_default(),
                 "the run was cut off".to_string(),
@@ -367,7 +403,7 @@ impl Task for SeedTask {
             let record = RunResult::without_verdict(&plan.name, seed, RunStatus::TimedOut, reason);
             return Ok(SeedRun {
                 is_cut_off: true,
-                is_cloned: true,
+                is_unrecorded: true,
                 ..record.into()
             });
         };
@@ -377,20 +413,25 @@ impl Task for SeedTask {
         };
         if let Some(limit) = &exceeded {
             if checked.report.violated().is_empty() {
-                let recording = if is_cloned {
+                let recording = if is_unrecorded {
                     Recording::default()
                 } else {
                     recording
                 };
                 let record = self.unfinished(limit.clone(), &plan, &recording);
                 return Ok(SeedRun {
-                    is_cloned,
+                    is_unrecorded,
                     ..record.into()
                 });
             }
             checked.mark_exceeded(limit);
         }
-        if let Some(path) = self.history.as_ref().filter(|_| !is_cloned).map(Path::new) {
+        if let Some(path) = self
+            .history
+            .as_ref()
+            .filter(|_| !is_unrecorded)
+            .map(Path::new)
+        {
             history::write_file(&checked.run.history, path).map_err(Error::io(path))?;
             let calls = calls_path(path);
             recording.write_calls(&calls).map_err(Error::io(&calls))?;
@@ -403,7 +444,7 @@ impl Task for SeedTask {
             record.digest.clear();
         }
         // This saves failures, and also the run that catches a canary.
-        if !is_cloned
+        if !is_unrecorded
             && record.test_result() != TestResult::Met
             && !self.is_probable_repeat(&record)
             && let Some(dir) = self.dir(&plan)
@@ -425,7 +466,8 @@ impl Task for SeedTask {
             });
         }
         // Even a saved run may prove to be a repeat, and lose its files.
-        let may_be_repeated = (record.kept.is_none() || (self.may_clone && self.history.is_none()))
+        let may_be_repeated = (record.kept.is_none()
+            || (self.start == Start::Clone && self.history.is_none()))
             && record.verdict == RunStatus::Invalid
             && !matches!(self.save, Save::Nowhere);
         let trace = may_be_repeated.then(|| trace_window(&plan, &checked));
@@ -435,7 +477,8 @@ impl Task for SeedTask {
             .runs_test()
             .then(|| TestFacts::of(&checked.run.history, output));
         Ok(SeedRun {
-            is_cloned,
+            is_unrecorded,
+            setup_work,
             test: test.unwrap_or_default(),
             notice,
             trace: trace.flatten(),
@@ -453,7 +496,8 @@ impl Task for SeedTask {
     }
 
     fn is_clean(run: &SeedRun) -> bool {
-        run.is_cloned
+        run.is_unrecorded
+            || run.setup_work.is_some()
             || run.record.verdict == RunStatus::Valid
             || run
                 .record

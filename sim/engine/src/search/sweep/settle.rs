@@ -7,8 +7,8 @@
 use super::{
     event::SweepEvent,
     launcher::{Launcher, is_at_limit},
-    request::Request,
-    seed::{SeedRun, calls_path, set_system},
+    request::{Recheck, Request},
+    seed::{SeedRun, Start, calls_path, set_system},
 };
 use crate::{
     Error, build_info,
@@ -24,6 +24,10 @@ use std::{
     path::PathBuf,
     sync::{PoisonError, atomic::Ordering},
 };
+
+/// The work of a setup phase from which a run is repeated in a clone. Below it, the stronger check
+/// from scratch costs little more.
+const COSTLY_SETUP: u64 = 2_000;
 
 /// The runs on which the second step may depend.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -62,9 +66,9 @@ pub(super) struct Started {
 }
 
 impl Launcher<'_> {
-    /// Executes a run once, and tests whether its failures are known. It is repeated later if
-    /// `recheck` is set.
-    pub(super) fn start(&self, request: &Request, recheck: bool) -> Result<Started, Error> {
+    /// Executes a run once, and tests whether its failures are known.
+    pub(super) fn start(&self, request: &Request, recheck: Recheck) -> Result<Started, Error> {
+        let (must_boot, recheck) = (recheck == Recheck::FromScratch, recheck != Recheck::No);
         // The names include the process id, because another process may run the same seed.
         let (pid, index) = (
             std::process::id(),
@@ -86,6 +90,9 @@ impl Launcher<'_> {
         let mut first = self.execute(&request, history, None, &mut progress.bill)?;
         request.task.saved_enough.clear();
         (request.task.trace, request.task.concluded) = (first.trace, first.concluded.take());
+        if !must_boot && first.setup_work >= Some(COSTLY_SETUP) {
+            request.repeat = Start::RecordedClone;
+        }
         // With a stage, the caller does not order its runs.
         (progress.stage, progress.ignores_bugs) = (self.stage, self.stage.is_none());
         let may_test =
@@ -180,7 +187,7 @@ impl Launcher<'_> {
         if may_stay_unsaved {
             request.task.saved_enough = self.causes.saved_enough();
             is_unsaved = request.task.is_probable_repeat(&first.record)
-                || (first.is_cloned && self.causes.is_claimed(&first.record));
+                || (first.is_unrecorded && self.causes.is_claimed(&first.record));
             request.task.saved_enough.clear();
         }
         if is_unsaved {
@@ -192,7 +199,7 @@ impl Launcher<'_> {
             true => Purpose::Rechecks,
             false => Purpose::Confirmations,
         };
-        let mut run = match (is_unsaved, first.is_cloned) {
+        let mut run = match (is_unsaved, first.is_unrecorded) {
             (true, _) if unexplained.is_none() => first,
             (true, _) => self.confirm((&request, &tested), files, (purpose, bill))?,
             (_, true) if recheck || self.needs_confirmation(&tested, scope) => {

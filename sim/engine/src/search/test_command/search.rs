@@ -13,8 +13,12 @@ use crate::{
     decide::undisturbed::{UNDISTURBED_RUNS, Undisturbed, UndisturbedOutcome},
     scenario::LoadedScenario,
     search::sweep::{
-        PreparedSweep, Selection, SweepEvent, SweepOutcome, prepared::open::OpenSweep,
-        records::RecordLog, request::Request, runner::StopReason, seed::SeedRun,
+        PreparedSweep, Selection, SweepEvent, SweepOutcome,
+        prepared::open::OpenSweep,
+        records::RecordLog,
+        request::{Recheck, Request},
+        runner::StopReason,
+        seed::SeedRun,
         selection::entry_of,
     },
 };
@@ -194,7 +198,7 @@ impl<'a> Search<'a> {
                     let may_recheck = may_recheck && purpose == Purpose::Schedule;
                     launcher.run(
                         &request,
-                        may_recheck && request.is_rechecked(is_first, percent),
+                        may_recheck && request.recheck(is_first, percent) != Recheck::No,
                     )
                 };
                 let (run, late) = match &late {

@@ -150,7 +150,7 @@ fn serve(
         };
         let is_clone = fork(&|pid| _ = statuses.send(Status::Forked(pid)));
         if let Ok(true) = is_clone {
-            let (branch, end) = child::connect(*branch, is_monitored, socket, pack.clone());
+            let (branch, end) = child::connect(*branch, is_monitored, socket, (pack.clone(), None));
             return Some(Resumption::Branch(branch.into(), end));
         }
         _ = socket.shutdown(std::net::Shutdown::Write);

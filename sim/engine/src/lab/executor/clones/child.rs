@@ -1,11 +1,15 @@
-//! The clone's side of a run. It sends one JSON [`Message`] per line to the original process.
+//! The clone's side of a run. It sends each [`Message`] to the original process as a line of JSON.
+//! A message with a length is followed by that many bytes.
 
 use crate::history;
 use serde::{Deserialize, Serialize};
 use signal_hook::low_level::exit;
 use squall_history::Entry;
 use squall_machine::internal::{RunWork, inputs, take_run_work};
-use squall_run::{Branch, BranchEnd, Pack, Run};
+use squall_run::{
+    Branch, BranchEnd, Pack, Run,
+    internal::{CloneRecording, SetupRecorder},
+};
 use std::{
     io::{Read, Write},
     os::unix::net::UnixStream,
@@ -19,9 +23,11 @@ const PART_ENTRIES: usize = 512;
 #[derive(Serialize, Deserialize)]
 pub(super) enum Message {
     /// The new entries of the history. The reply is one byte, which is 0 if the run should stop.
-    Entries(String),
+    Entries(usize),
     /// The next part of the finished history.
-    Part(String),
+    Part(usize),
+    /// The recording of the run, and the length of its log of calls.
+    Recorded(Box<CloneRecording>, usize),
     Finished {
         digest: String,
         sim: Duration,
@@ -48,9 +54,12 @@ impl Drop for ExitOnDrop {
     }
 }
 
-fn send(mut socket: &UnixStream, message: &Message) {
+fn send(mut socket: &UnixStream, message: &Message, bytes: &[u8]) {
     let line = serde_json::to_string(message).expect("messages serialize to JSON") + "\n";
-    if socket.write_all(line.as_bytes()).is_err() {
+    if socket
+        .write_all(&[line.as_bytes(), bytes].concat())
+        .is_err()
+    {
         exit(1);
     }
 }
@@ -60,22 +69,27 @@ pub(super) fn connect(
     mut branch: Branch,
     is_monitored: bool,
     socket: UnixStream,
-    pack: Arc<dyn Pack>,
+    (pack, recorder): (Arc<dyn Pack>, Option<Arc<SetupRecorder>>),
 ) -> (Branch, BranchEnd) {
     let socket = Arc::new(socket);
     if is_monitored {
         let socket = socket.clone();
         branch.should_continue = Some(Box::new(move |entries: &[Entry]| {
-            send(&socket, &Message::Entries(history::encode(entries)));
+            let lines = history::encode(entries);
+            send(&socket, &Message::Entries(lines.len()), lines.as_bytes());
             let mut reply = [0];
             (&*socket).read_exact(&mut reply).is_ok() && reply != [0]
         }));
     }
-    (branch, report_end(socket, pack))
+    (branch, report_end(socket, pack, recorder))
 }
 
 /// Returns the function that sends the finished run to `socket`, and ends the clone.
-fn report_end(socket: Arc<UnixStream>, pack: Arc<dyn Pack>) -> BranchEnd {
+fn report_end(
+    socket: Arc<UnixStream>,
+    pack: Arc<dyn Pack>,
+    recorder: Option<Arc<SetupRecorder>>,
+) -> BranchEnd {
     let guard = ExitOnDrop;
     inputs::enter_clone();
     let end = move |run: Run, memory: u64| {
@@ -84,10 +98,18 @@ fn report_end(socket: Arc<UnixStream>, pack: Arc<dyn Pack>) -> BranchEnd {
             let lines = history::encode(part);
             let is_same = history::decode(&lines, &*pack).is_ok_and(|it| it == part);
             if is_same {
-                send(&socket, &Message::Part(lines));
+                send(&socket, &Message::Part(lines.len()), lines.as_bytes());
             }
             is_same
         });
+        if let Some(mut recording) = recorder.and_then(|it| it.finish(pack.schema().as_ref())) {
+            let calls = std::mem::take(&mut recording.calls);
+            send(
+                &socket,
+                &Message::Recorded(recording.into(), calls.len()),
+                &calls,
+            );
+        }
         let RunWork {
             setup,
             prefix,
@@ -106,7 +128,7 @@ fn report_end(socket: Arc<UnixStream>, pack: Arc<dyn Pack>) -> BranchEnd {
             },
             false => Message::Unreadable,
         };
-        send(&socket, &message);
+        send(&socket, &message, &[]);
         exit(0)
     };
     Box::new(end)

@@ -4,11 +4,11 @@ use super::child::Message;
 use crate::{clock::unix_ms, history};
 use rustix::process::{Pid, Signal, kill_process};
 use squall_machine::internal::RunWork;
-use squall_run::{ContinueFn, Pack, Run};
+use squall_run::{ContinueFn, Pack, Run, internal::CloneRecording};
 use std::{
     cell::Cell,
     fmt,
-    io::{BufRead, BufReader, ErrorKind, Write},
+    io::{self, BufRead, BufReader, ErrorKind, Read, Write},
     os::unix::net::UnixStream,
     time::Duration,
 };
@@ -29,11 +29,12 @@ pub(crate) fn within<T>(limit: Option<Duration>, run: impl FnOnce() -> T) -> Opt
 }
 
 /// The result of a clone.
-pub(super) struct Cloned {
-    pub(super) run: Run,
+pub(crate) struct Cloned {
+    pub(crate) run: Run,
     /// The memory of its programs, in bytes.
-    pub(super) memory: u64,
-    pub(super) work: RunWork,
+    pub(crate) memory: u64,
+    pub(crate) work: RunWork,
+    pub(crate) recording: Option<CloneRecording>,
 }
 
 /// The reason why a clone gave no run.
@@ -81,15 +82,21 @@ fn read_run(
     mut should_continue: Option<ContinueFn>,
 ) -> Result<Cloned, Failure> {
     let (mut reader, mut history) = (BufReader::new(socket), Vec::new());
-    let decode = |lines: &str| history::decode(lines, pack).map_err(impossible);
+    let mut recording = None;
+    let decode = |lines: Vec<u8>| {
+        history::decode(str::from_utf8(&lines).map_err(impossible)?, pack).map_err(impossible)
+    };
     loop {
         match receive(pid, &mut reader)? {
-            Message::Entries(lines) => {
-                let entries = decode(&lines)?;
+            Message::Entries(len) => {
+                let entries = decode(receive_bytes(pid, &mut reader, len)?)?;
                 let proceed = should_continue.as_mut().is_none_or(|check| check(&entries));
                 _ = socket.write_all(&[u8::from(proceed)]);
             }
-            Message::Part(lines) => history.extend(decode(&lines)?),
+            Message::Part(len) => history.extend(decode(receive_bytes(pid, &mut reader, len)?)?),
+            Message::Recorded(recorded, len) => {
+                recording.insert(*recorded).calls = receive_bytes(pid, &mut reader, len)?;
+            }
             Message::Finished {
                 digest,
                 sim,
@@ -111,6 +118,7 @@ fn read_run(
                         stopped,
                     },
                     memory,
+                    recording,
                     work: RunWork {
                         setup,
                         prefix,
@@ -129,11 +137,25 @@ fn read_run(
 
 /// Reads the next message of the clone `pid`.
 fn receive(pid: u32, reader: &mut impl BufRead) -> Result<Message, Failure> {
-    let (mut line, start, mut failure) = (Vec::new(), unix_ms(), Failure::Unfinished);
-    while let Err(error) = reader.read_until(b'\n', &mut line) {
-        if error.kind() != ErrorKind::WouldBlock {
-            return Err(failure);
-        }
+    let mut line = Vec::new();
+    let failure = await_clone(pid, || reader.read_until(b'\n', &mut line));
+    serde_json::from_slice(&line).map_err(|_| failure)
+}
+
+/// Reads the bytes that follow a message.
+fn receive_bytes(pid: u32, reader: &mut impl Read, len: usize) -> Result<Vec<u8>, Failure> {
+    let (mut bytes, mut reader) = (Vec::with_capacity(len), reader.take(len as u64));
+    let failure = await_clone(pid, || reader.read_to_end(&mut bytes));
+    match bytes.len() == len {
+        true => Ok(bytes),
+        false => Err(failure),
+    }
+}
+
+/// Calls `read` until it does not time out. Returns the reason for which its data may be incomplete.
+fn await_clone(pid: u32, mut read: impl FnMut() -> io::Result<usize>) -> Failure {
+    let (start, mut failure) = (unix_ms(), Failure::Unfinished);
+    while read().is_err_and(|error| error.kind() == ErrorKind::WouldBlock) {
         let waited = Duration::from_millis(unix_ms().saturating_sub(start));
         let is_late = LIMIT.get().is_some_and(|limit| waited >= limit);
         if is_late {
@@ -146,7 +168,7 @@ fn receive(pid: u32, reader: &mut impl BufRead) -> Result<Message, Failure> {
             _ = kill_process(pid, Signal::KILL);
         }
     }
-    serde_json::from_slice(&line).map_err(|_| failure)
+    failure
 }
 
 /// Returns whether a clone waits for a lock. Another thread must have held it during the fork, and

@@ -1,10 +1,13 @@
 //! A simulation that is frozen at the end of its setup phase, and forks a clone for each run.
 
 use super::{
-    child,
+    Record, child,
     parent::{Cloned, Failure, follow, impossible, socket_pair},
 };
-use squall_run::{Branch, BranchEnd, Pack, run_template};
+use squall_run::{
+    Branch, BranchEnd, Pack,
+    internal::{SetupRecorder, run_recorded_template},
+};
 use squall_scenario::Plan;
 use std::{
     io,
@@ -19,6 +22,7 @@ use std::{
 struct Request {
     branch: Branch,
     is_monitored: bool,
+    record: Record,
     socket: UnixStream,
 }
 
@@ -42,12 +46,18 @@ pub(super) struct Template {
 }
 
 impl Template {
-    /// Runs the setup phase of `plan`.
-    pub(super) fn boot(plan: Plan, pack: Arc<dyn Pack>) -> Result<Template, Failure> {
+    /// Runs the setup phase of `plan`. Only if that `is_recorded` can a clone's run be.
+    pub(super) fn boot(
+        plan: Plan,
+        pack: Arc<dyn Pack>,
+        is_recorded: bool,
+    ) -> Result<Template, Failure> {
+        let recorder = is_recorded.then(|| Arc::new(SetupRecorder::new(&plan)));
+        let clone_recorder = recorder.clone();
         let ((requests, inbox), (outbox, statuses)) = (mpsc::channel(), mpsc::channel());
         let (own_pack, clone_pack, last_status) = (pack.clone(), pack.clone(), outbox.clone());
         let fork = move || {
-            let result = serve(&inbox, &outbox, clone_pack);
+            let result = serve(&inbox, &outbox, clone_pack, clone_recorder);
             let branch = result
                 .map_err(|error| outbox.send(Status::Failed(error)))
                 .ok()??;
@@ -57,7 +67,7 @@ impl Template {
         };
         let thread = thread::spawn(move || {
             // A simulation that is stuck never drops its sender.
-            if run_template(&plan, own_pack, Box::new(fork)).is_err() {
+            if run_recorded_template(&plan, own_pack, recorder, Box::new(fork)).is_err() {
                 _ = last_status.send(Status::Aborted);
             }
         });
@@ -75,12 +85,13 @@ impl Template {
     }
 
     /// Runs `branch` in a new clone.
-    pub(super) fn run(&mut self, mut branch: Branch) -> Result<Cloned, Failure> {
+    pub(super) fn run(&mut self, mut branch: Branch, record: Record) -> Result<Cloned, Failure> {
         let (own_end, socket) = socket_pair()?;
         let should_continue = branch.should_continue.take();
         _ = self.requests.send(Some(Request {
             branch,
             is_monitored: should_continue.is_some(),
+            record,
             socket,
         }));
         let Status::Forked(pid) = self.next_status()? else {
@@ -111,6 +122,7 @@ fn serve(
     requests: &Receiver<Option<Request>>,
     statuses: &Sender<Status>,
     pack: Arc<dyn Pack>,
+    recorder: Option<Arc<SetupRecorder>>,
 ) -> io::Result<Option<(Branch, BranchEnd)>> {
     let mut fork = pack.snapshot()?;
     loop {
@@ -118,6 +130,7 @@ fn serve(
         let Ok(Some(Request {
             branch,
             is_monitored,
+            record,
             socket,
         })) = requests.recv()
         else {
@@ -129,7 +142,17 @@ fn serve(
         }
         let is_clone = fork(&|pid| _ = statuses.send(Status::Forked(pid)));
         if let Ok(true) = is_clone {
-            return Ok(Some(child::connect(branch, is_monitored, socket, pack)));
+            match (&recorder, record) {
+                (Some(recorder), Record::Nothing) => recorder.stop(),
+                (Some(recorder), Record::All { window }) => recorder.resume(&branch.plan, window),
+                (None, _) => {}
+            }
+            return Ok(Some(child::connect(
+                branch,
+                is_monitored,
+                socket,
+                (pack, recorder),
+            )));
         }
         _ = socket.shutdown(std::net::Shutdown::Write);
         is_clone?;

@@ -95,6 +95,7 @@ impl PreparedSweep {
         let runner = Runner {
             runs: &Vec::from_iter(manifest.runs(manifest.shard)),
             launcher: &launcher,
+            passed: Default::default(),
             settings,
             bugs: &[],
             dir: &dir,

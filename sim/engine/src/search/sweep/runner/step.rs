@@ -9,7 +9,7 @@ use crate::{
     scenario,
     search::sweep::{
         launcher::without_leading_dash,
-        request::Request,
+        request::{Recheck, Request},
         schedule::ScheduledRun,
         seed::Save,
         settle::{Scope, Started},
@@ -70,7 +70,7 @@ impl Runner<'_> {
             None => Request::of(run.entry, seed, self.bugs, None),
         };
         request.task.save = Save::In(without_leading_dash(self.dir).into());
-        let recheck = request.is_rechecked(index == 0, self.settings.recheck_percent);
+        let recheck = request.recheck(self.is_first(index), self.settings.recheck_percent);
         if let Some((plan, settings)) = self.regression(run) {
             return self.run_regression((&plan, &settings), request, recheck);
         }
@@ -79,6 +79,11 @@ impl Runner<'_> {
             true => Ok(Arrived::Started(started.into())),
             false => self.finish(run, started),
         }
+    }
+
+    /// Returns true for the first seed of a scenario or, if the sweep has none, for its first run.
+    fn is_first(&self, index: usize) -> bool {
+        index == (self.runs.iter().position(|it| it.seed.is_some())).unwrap_or(0)
     }
 
     fn finish(&self, run: &ScheduledRun<'_>, started: Started) -> Result<Arrived, Error> {
@@ -100,19 +105,31 @@ impl Runner<'_> {
         &self,
         regression: (&Plan, &Regression),
         mut request: Request,
-        recheck: bool,
+        recheck: Recheck,
     ) -> Result<Arrived, Error> {
         let (launcher, mut bill) = (self.launcher, Bill::default());
+        let (plan, system) = (regression.0.to_yaml_text(), request.system.clone());
+        let terms = (recheck, self.settings.limits(), launcher.known.is_empty());
+        let key = format!("{terms:?} {:?} {plan}", regression.1);
+        if let Some((record, bill)) = self.passed.find((&system, &key), &launcher.executor) {
+            launcher.store_inputs()?;
+            return Ok(Arrived::Finished((record, request, bill).into()));
+        }
         let record = regression::sweep_attempts(regression, &launcher.known, |number| {
             if number > 0 && self.deadline.is_some_and(|deadline| unix_ms() >= deadline) {
                 return Ok(None);
             }
             request.task.attempt = Some(number);
-            let started = launcher.start(&request, recheck && number == 0)?;
+            let started =
+                launcher.start(&request, if number == 0 { recheck } else { Recheck::No })?;
             let (run, its_bill) = launcher.finish(started, Scope::Alone)?;
             bill.add(its_bill);
             Ok(Some(run.record))
         })?;
+        if let Some(record) = &record {
+            self.passed
+                .store((&system, &key), (record, &bill), &launcher.executor);
+        }
         // A new failure is that of the last attempt.
         Ok(record.map_or(Arrived::OutOfTime, |it| {
             Arrived::Finished((it, request, bill).into())

@@ -1,7 +1,7 @@
-//! Stores the responses of probe runs in the user's cache directory.
+//! Stores the results of probe runs and of passed regressions in the user's cache directory.
 //!
-//! A file's name is the hash of what is known before the run: the build, the system and the probe's
-//! plan. The file has the [`Record`] of the run's inputs, which must be unchanged. Any error counts
+//! A file's name is the hash of what is known before the run: the build, the system and the plan.
+//! The file has the [`Record`] of the run's inputs, which must be unchanged. Any error counts
 //! as a miss.
 
 use crate::{
@@ -14,16 +14,19 @@ use squall_collections::internal::DynSort;
 use squall_input::internal::atomic;
 use squall_run::Pack;
 use std::{
+    collections::BTreeMap,
     env,
     fs::{self, File},
     io,
+    os::unix::fs::MetadataExt,
     path::{Path, PathBuf},
     sync::Arc,
     time::SystemTime,
 };
 
-/// The directory within the user's cache. Its name has the version of the files' format.
-const DIRECTORY: &str = "squall/probes-2";
+/// The directories within the user's cache. Their names have the version of the files' format.
+const PROBES: &str = "squall/probes-2";
+const REGRESSIONS: &str = "squall/regressions-1";
 
 /// The size in bytes above which the files that were used least recently are removed.
 const SIZE_MAX: u64 = 64 << 20;
@@ -38,7 +41,7 @@ struct Stored {
 pub(crate) struct Cache<'p> {
     dir: PathBuf,
     pack: &'p dyn Pack,
-    /// The part of the key that all probes share.
+    /// The part of the key that all runs share.
     system: String,
     opened: SystemTime,
 }
@@ -49,10 +52,41 @@ fn hash(text: impl AsRef<[u8]>) -> String {
 
 impl<'p> Cache<'p> {
     /// Returns `None` if the cache is turned off, or if the inputs of the system's runs are unknown.
-    pub(crate) fn open(pack: &'p Arc<dyn Pack>) -> Option<Cache<'p>> {
-        let is_enabled = env::var_os("SQUALL_CACHE").is_none_or(|it| it != "0");
-        let (host, opened) = (pack.host_inputs().filter(|_| is_enabled)?, clock::now());
-        let dir = user_cache()?.join(DIRECTORY);
+    pub(crate) fn of_probes(pack: &'p Arc<dyn Pack>) -> Option<Cache<'p>> {
+        Cache::open(PROBES, pack, &pack.host_inputs()?.locations())
+    }
+
+    /// Like [`Cache::of_probes`]. The key also has this executable, which may hold nodes, clients and
+    /// checkers, and the variables that configure it.
+    pub(crate) fn of_regressions(pack: &'p Arc<dyn Pack>) -> Option<Cache<'p>> {
+        let locations = match pack.host_inputs() {
+            Some(host) => host.locations(),
+            // A service that runs in the in-process host can read any file, unobserved.
+            None if pack.may_share_process() && !pack.runs_binaries() => String::new(),
+            None => return None,
+        };
+        let file = env::current_exe().and_then(fs::metadata).ok()?;
+        let executable = (
+            file.dev(),
+            file.ino(),
+            file.len(),
+            file.ctime(),
+            file.ctime_nsec(),
+        );
+        let is_own = |name: &std::ffi::OsStr| name.as_encoded_bytes().starts_with(b"SQUALL_");
+        let variables = BTreeMap::from_iter(env::vars_os().filter(|it| is_own(&it.0)));
+        Cache::open(
+            REGRESSIONS,
+            pack,
+            &format!("{locations} {executable:?} {variables:?}"),
+        )
+    }
+
+    fn open(dir: &str, pack: &'p Arc<dyn Pack>, key: &str) -> Option<Cache<'p>> {
+        if env::var_os("SQUALL_CACHE").is_some_and(|it| it == "0") {
+            return None;
+        }
+        let (dir, opened) = (user_cache()?.join(dir), clock::now());
         // A response includes the probe's cost, which depends on the build's profile.
         let build = (
             &build_info::current().fingerprint,
@@ -63,7 +97,7 @@ impl<'p> Cache<'p> {
         Some(Cache {
             dir,
             pack: &**pack,
-            system: hash(format!("{build:?} {environment:?} {}", host.locations())),
+            system: hash(format!("{build:?} {environment:?} {key}")),
             opened,
         })
     }
@@ -72,23 +106,23 @@ impl<'p> Cache<'p> {
         self.dir.join(hash(format!("{} {request}", self.system)))
     }
 
-    /// Returns the stored response to `request`, if it is still valid.
-    pub(crate) fn get(&self, request: &str) -> Option<String> {
+    /// Returns the stored response to `request`, and its inputs, if it is still valid.
+    pub(crate) fn get(&self, request: &str) -> Option<(String, Record)> {
         let path = self.path(request);
         let text = fs::read_to_string(&path).ok()?;
         let (_, json) = (text.split_once('\n')).filter(|(sum, json)| *sum == hash(json))?;
         let stored: Stored = serde_json::from_str(json).ok()?;
         Host::of(self.pack).matches(&stored.inputs).then_some(())?;
         _ = File::open(path).and_then(|file| file.set_modified(clock::now()));
-        Some(stored.response)
+        Some((stored.response, stored.inputs))
     }
 
-    /// Stores the response of a probe whose programs observed the inputs `keys`. If one of those has
-    /// changed since the cache was opened, the probe may have read another version.
+    /// Stores the response of a run whose programs observed the inputs `keys`. If one of those has
+    /// changed since the cache was opened, the run may have read another version.
     pub(crate) fn put(&self, request: &str, response: &str, keys: &[String]) {
         let host = Host::of(self.pack).since(self.opened, Scope::Exact);
         let (inputs, response) = (host.record(keys), response.to_string());
-        if inputs.is_empty() || !inputs.is_settled() {
+        if (inputs.is_empty() && self.pack.runs_binaries()) || !inputs.is_settled() {
             return;
         }
         let stored = Stored { inputs, response };

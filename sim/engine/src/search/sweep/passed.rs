@@ -1,0 +1,87 @@
+//! Spares a sweep the regressions that have passed with the same code and inputs.
+//!
+//! Runs are deterministic, so a repeat would give the stored result. It is charged the same work, so
+//! the rest of the sweep does not depend on the cache.
+
+use crate::{
+    Systems,
+    diagnose::cause::Bill,
+    lab::{account::Purpose, executor::Executor, work::Cost},
+    search::cache::Cache,
+};
+use squall_report::{TestResult, internal::RunResult};
+use std::{
+    collections::BTreeMap,
+    sync::atomic::{AtomicUsize, Ordering::Relaxed},
+};
+
+/// The key and the text of the note in the record of such a regression.
+const NOTE: (&str, &str) = (
+    "cache",
+    "not repeated: it has passed with the same code and inputs",
+);
+
+/// The stored results of each system's regressions.
+#[derive(Default)]
+pub(super) struct Passed<'s> {
+    caches: BTreeMap<&'static str, Cache<'s>>,
+    used: AtomicUsize,
+}
+
+impl<'s> Passed<'s> {
+    pub(super) fn open(systems: &'s Systems) -> Passed<'s> {
+        let packs = systems.all().iter();
+        Passed {
+            caches: packs
+                .filter_map(|it| Some((it.name(), Cache::of_regressions(it)?)))
+                .collect(),
+            used: AtomicUsize::new(0),
+        }
+    }
+
+    /// Returns the result of the regression of `system` with this `key`, and what it is charged.
+    pub(super) fn find(
+        &self,
+        (system, key): (&str, &str),
+        executor: &Executor<'_>,
+    ) -> Option<(RunResult, Bill)> {
+        let (json, inputs) = self.caches.get(system)?.get(key)?;
+        let (mut result, work): (RunResult, u64) = serde_json::from_str(&json).ok()?;
+        executor.add_observed(inputs.keys().cloned());
+        (result.kept, result.cpu_s) = (None, 0.0);
+        result.notes.insert(NOTE.0.to_string(), NOTE.1.to_string());
+        let mut bill = Bill::default();
+        (bill.account).charge(Purpose::Regressions, Cost { cpu_s: 0.0, work });
+        self.used.fetch_add(1, Relaxed);
+        Some((result, bill))
+    }
+
+    /// Stores `result` if it is a pass that needed no experiment.
+    pub(super) fn store(
+        &self,
+        (system, key): (&str, &str),
+        (result, bill): (&RunResult, &Bill),
+        executor: &Executor<'_>,
+    ) {
+        let work = bill.account.of(Purpose::Regressions).work;
+        if let Some(cache) = self.caches.get(system)
+            && result.test_result() != TestResult::Failed
+            && work == bill.account.total().work
+            && let Ok(json) = serde_json::to_string(&(result, work))
+        {
+            cache.put(key, &json, &executor.observed(|_| true));
+        }
+    }
+
+    /// Returns the note on the regressions that were not repeated, if there were any.
+    pub(super) fn note(&self) -> Option<String> {
+        let subject = match self.used.load(Relaxed) {
+            0 => return None,
+            1 => "1 regression was not repeated, because it has".to_string(),
+            count => format!("{count} regressions were not repeated, because they have"),
+        };
+        Some(format!(
+            "{subject} passed with the same code and inputs (SQUALL_CACHE=0 repeats all)"
+        ))
+    }
+}
