@@ -39,7 +39,9 @@ pub fn serve(node: &Node, stream: &TcpStream) -> io::Result<()> {
         let request = http::read(&mut reader)?;
         let start = clock::for_latency();
         let reply = session.handle(&request);
-        if clock::for_latency() - start > SLOW {
+        let end = clock::for_latency();
+        Bug::NegativeLatencyPanics.triggered_if(end < start);
+        if end - start > SLOW {
             println!("slow request: {} {}", request.method, request.path);
         }
         http::write(stream, reply)?;
@@ -64,38 +66,56 @@ impl Session<'_> {
             ("GET", []) => self.send(&format!("get {key}")),
             ("PUT", [value]) => self.write(&format!("put {key} {value}")),
             ("POST", [value]) => self.write(&format!("add {key} {value}")),
-            ("PATCH", [expected, value]) if Bug::CompareOutsideLog.on() => match self
-                .send(&format!("get {key}"))
-            {
-                (200, current) if current == *expected => self.write(&format!("put {key} {value}")),
-                (200, _) => (409, String::new()),
-                failure => failure,
-            },
+            ("PATCH", [expected, value]) if Bug::CompareOutsideLog.on() => {
+                match self.send(&format!("get {key}")) {
+                    (200, current) if current == *expected => {
+                        self.note(self.sequence + 1, expected);
+                        self.write(&format!("put {key} {value}"))
+                    }
+                    (200, _) => (409, String::new()),
+                    failure => failure,
+                }
+            }
             ("PATCH", [expected, value]) => self.write(&format!("cas {key} {expected} {value}")),
             _ => (400, String::new()),
         }
     }
 
     fn write(&mut self, operation: &str) -> Reply {
-        let mut outcome = REJECTED;
+        let (mut outcome, mut uncertain) = (REJECTED, false);
+        if Bug::SessionIdsFromClock.on() {
+            self.note(self.sequence + 1, operation);
+        }
         for attempt in 0..ATTEMPTS {
             if attempt == 0 || Bug::RetryGetsNewSequence.on() {
                 self.sequence += 1;
+                Bug::RetryGetsNewSequence.reached_if(uncertain);
             }
             match self.send(&format!("{} {} {operation}", self.id, self.sequence)) {
-                (UNKNOWN, _) => outcome = UNKNOWN,
+                (UNKNOWN, _) => (outcome, uncertain) = (UNKNOWN, true),
                 (REJECTED, _) if Bug::LastAttemptDecidesOutcome.on() => outcome = REJECTED,
                 (REJECTED, _) => {}
                 reply => return reply,
             }
             thread::sleep(BACKOFF);
         }
+        if uncertain && outcome == REJECTED {
+            Bug::LastAttemptDecidesOutcome.reached_if(true);
+            self.note(self.sequence, "");
+        }
         (outcome, String::new())
+    }
+
+    fn note(&self, sequence: u64, text: &str) {
+        _ = self.node.notes.send(([self.id, sequence], text.into()));
     }
 
     /// Makes one attempt to execute a command on the leader.
     fn send(&self, command: &str) -> Reply {
-        let leader = self.node.lock().leader;
+        let state = self.node.lock();
+        state.audit.request_arrives(state.role);
+        let leader = state.leader;
+        drop(state);
         let Some(leader) = leader.filter(|leader| *leader != self.node.id) else {
             return self.node.execute(command);
         };

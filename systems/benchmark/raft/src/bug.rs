@@ -1,6 +1,14 @@
 //! The bug that the variable `BUG` selects. `bugs.yaml` describes each one.
 
-use std::{env, process, sync::OnceLock};
+use std::{
+    env,
+    io::{self, Write},
+    process,
+    sync::{
+        OnceLock,
+        atomic::{AtomicBool, Ordering::Relaxed},
+    },
+};
 
 macro_rules! bugs {
     ($($variant:ident = $name:literal,)*) => {
@@ -53,5 +61,32 @@ pub fn select() {
 impl Bug {
     pub fn on(self) -> bool {
         SELECTED.get() == Some(&self)
+    }
+
+    /// Reports that this bug's condition arose, if it is the selected bug.
+    pub fn reached_if(self, condition: bool) {
+        static REPORTED: AtomicBool = AtomicBool::new(false);
+        if condition && self.on() {
+            report(&REPORTED, "reached");
+        }
+    }
+
+    /// Reports that this bug was reached and did damage, if it is the selected bug.
+    pub fn triggered_if(self, condition: bool) {
+        static REPORTED: AtomicBool = AtomicBool::new(false);
+        if condition && self.on() {
+            self.reached_if(true);
+            report(&REPORTED, "triggered");
+        }
+    }
+}
+
+/// Writes a mark once. A write can switch threads, so it must not occur in the window of a race.
+fn report(reported: &AtomicBool, mark: &str) {
+    if !reported.load(Relaxed) && !reported.swap(true, Relaxed) {
+        let line = format!(
+            r#"{{"antithesis_assert": {{"message": "planted bug {mark}", "assert_type": "reachability", "must_hit": true, "hit": true, "condition": true}}}}"#
+        ) + "\n";
+        _ = io::stderr().write(line.as_bytes());
     }
 }

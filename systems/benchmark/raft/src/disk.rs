@@ -40,7 +40,11 @@ pub fn read(name: &str) -> Vec<String> {
     };
     let text = String::from_utf8_lossy(&bytes);
     let records: Vec<_> = text.split_inclusive('\n').map_while(unframe).collect();
+    Bug::SnapshotNotSynced.reached_if(name == "snapshot");
     if records.is_empty() || Bug::TornTailIsFatal.on() && records.len() < text.lines().count() {
+        Bug::SnapshotNotSynced.triggered_if(name == "snapshot");
+        Bug::VoteRewrittenInPlace.triggered_if(name == "vote");
+        Bug::TornTailIsFatal.triggered_if(!records.is_empty());
         fatal(&format!("{name} is corrupt"));
     }
     records

@@ -9,11 +9,13 @@ use crate::{
 use std::{thread, time::Duration};
 
 const MIN_TIMEOUT_MS: u64 = 300;
+pub const MIN_TIMEOUT: Duration = Duration::from_millis(MIN_TIMEOUT_MS);
 
 impl State {
     pub fn postpone_election(&mut self) {
         let timeout = MIN_TIMEOUT_MS + clock::random() % MIN_TIMEOUT_MS;
         self.election_deadline = clock::for_elections() + Duration::from_millis(timeout);
+        self.audit.timer_is_reset();
     }
 
     pub fn observe_term(&mut self, term: u64) {
@@ -21,6 +23,7 @@ impl State {
             println!("follower in term {term}");
             self.save_vote(term, None);
             if self.role == Role::Leader {
+                self.audit_step_down();
                 self.postpone_election();
             }
             (self.role, self.leader) = (Role::Follower, None);
@@ -28,10 +31,11 @@ impl State {
     }
 
     pub fn follow(&mut self, leader: usize) {
-        assert!(
-            self.leader.is_none_or(|known| known == leader),
-            "two leaders in one term"
-        );
+        let unique = self.leader.is_none_or(|known| known == leader);
+        Bug::VoteNotSaved.triggered_if(!unique);
+        Bug::VoteComparesOnlyLength
+            .triggered_if(self.audit.stale_vote == Some((self.term, leader)));
+        assert!(unique, "two leaders in one term");
         (self.role, self.leader) = (Role::Follower, Some(leader));
         self.postpone_election();
     }
@@ -44,6 +48,11 @@ impl State {
         };
         let granted = up_to_date && self.voted_for.is_none_or(|vote| vote == candidate);
         if granted {
+            Bug::VoteNotSaved.reached_if(self.term == self.audit.recovered_term);
+            if last < self.log.last() {
+                Bug::VoteComparesOnlyLength.reached_if(true);
+                self.audit.stale_vote = Some((self.term, candidate));
+            }
             self.save_vote(self.term, Some(candidate));
             self.postpone_election();
         }
@@ -63,6 +72,7 @@ impl Node {
             let remaining = state
                 .election_deadline
                 .saturating_sub(clock::for_elections());
+            state.audit.timer_sleeps(remaining);
             drop(state);
             thread::sleep(remaining);
         }
@@ -84,6 +94,8 @@ impl Node {
     pub fn count_vote(&self, state: &mut State, voter: usize, granted: bool) {
         state.members[voter].vote = Some(granted);
         if state.role == Role::Candidate && state.quorum(|member| member.vote == Some(true)) {
+            let elected = state.quorum(|member| member.vote == Some(true) && !member.vote_is_late);
+            Bug::LateVoteCounted.triggered_if(!elected);
             println!("leader in term {}", state.term);
             (state.role, state.leader) = (Role::Leader, Some(self.id));
             self.append_command(state, "");

@@ -25,12 +25,14 @@ impl Node {
             return REJECTED;
         }
         self.append_command(&mut state, command);
+        let own = state.log.last();
         if Bug::ProposalIndexReadLater.on() {
             drop(state);
             state = self.lock();
         }
         let last = state.log.last();
         state.proposals.insert(last.index, (last.term, sender));
+        state.audit.handler_waits(last.index, own.index, command);
         drop(state);
         receiver.recv_timeout(TIMEOUT).unwrap_or(UNKNOWN)
     }
@@ -45,8 +47,11 @@ impl Node {
         }
         let reply = state.store.get(key);
         if Bug::ReadWithoutQuorum.on() {
+            state.audit_unconfirmed_read(self.id);
             return Some(reply);
         }
+        let early = state.commit.term != term;
+        let outdated = early && state.inherits_write(key);
         state.round += 1;
         let round = state.round;
         state.members[self.id].round = round;
@@ -57,6 +62,9 @@ impl Node {
             .round_confirmed
             .wait_timeout_while(state, TIMEOUT, pending)
             .unwrap();
-        (state.leads(term) && !wait.timed_out()).then_some(reply)
+        let confirmed = state.leads(term) && !wait.timed_out();
+        Bug::ReadBeforeFirstCommit.reached_if(confirmed && early);
+        Bug::ReadBeforeFirstCommit.triggered_if(confirmed && outdated);
+        confirmed.then_some(reply)
     }
 }

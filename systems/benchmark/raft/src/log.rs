@@ -35,7 +35,8 @@ fn records(first: u64, entries: &[Entry]) -> String {
 }
 
 impl Log {
-    pub fn recover(snapshot: Position) -> Self {
+    /// Reads the log, and passes the entries that the snapshot covers to `covered`.
+    pub fn recover(snapshot: Position, covered: impl FnMut(&Entry)) -> Self {
         let mut log = Self::default();
         for (number, record) in disk::read("log").iter().enumerate() {
             let ([index, term], command) = numbers(record).expect("a log record");
@@ -47,10 +48,19 @@ impl Log {
                     term,
                     command: command.into(),
                 });
+            } else {
+                Bug::ReplayKeepsReplacedEntries.reached_if(true);
+                Bug::ReplayKeepsReplacedEntries.triggered_if(index >= snapshot.index);
             }
         }
         if log.base.index > snapshot.index {
+            Bug::InstalledSnapshotNotSaved.triggered_if(true);
+            Bug::LogPurgedBeforeSnapshot.triggered_if(true);
             disk::fatal("entries are missing between the snapshot and the log");
+        }
+        if log.contains(snapshot) {
+            let count = (snapshot.index - log.base.index) as usize;
+            log.entries[..count].iter().for_each(covered);
         }
         // Rewriting drops a torn tail, and saves pages that a failed sync left only in the cache.
         log.rebase(snapshot);

@@ -3,6 +3,7 @@
 //! Usage: `raft INDEX HTTP_ADDRESS PEER_ADDRESS,...`. The list includes this node, at `INDEX`.
 
 mod api;
+mod audit;
 mod bug;
 mod clock;
 mod disk;

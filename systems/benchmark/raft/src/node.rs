@@ -1,6 +1,7 @@
 //! The state that a node's threads share, and its recovery from disk.
 
 use crate::{
+    audit::{Audit, Note},
     bug::Bug,
     disk,
     log::Log,
@@ -11,7 +12,10 @@ use crate::{
 use std::{
     collections::BTreeMap,
     net::SocketAddr,
-    sync::{Condvar, Mutex, MutexGuard, mpsc::Sender},
+    sync::{
+        Condvar, Mutex, MutexGuard,
+        mpsc::{self, Sender},
+    },
     time::Duration,
 };
 
@@ -32,6 +36,10 @@ pub struct Progress {
     pub matched: u64,
     /// The latest read round in which the member confirmed the leader.
     pub round: u64,
+    /// For the audit: whether `vote` is from an earlier term.
+    pub vote_is_late: bool,
+    /// For the audit: when the last request that the member answered was sent.
+    pub confirmed: Duration,
 }
 
 #[derive(Default)]
@@ -50,6 +58,7 @@ pub struct State {
     pub round: u64,
     /// The term of each pending proposal and the channel for its status, by index.
     pub proposals: BTreeMap<u64, (u64, Sender<u16>)>,
+    pub audit: Audit,
 }
 
 pub struct Node {
@@ -62,6 +71,7 @@ pub struct Node {
     pub sync_due: Condvar,
     pub snapshot_due: Condvar,
     pub round_confirmed: Condvar,
+    pub notes: Sender<Note>,
 }
 
 impl Node {
@@ -70,12 +80,18 @@ impl Node {
         if let Some(record) = disk::read("vote").first() {
             let ([term], vote) = numbers(record).expect("a term");
             (state.term, state.voted_for) = (term, vote.parse().ok());
+            state.audit.recovered_term = term;
+            Bug::FollowerSkipsSync.reached_if(true);
         }
         if let Some(record) = disk::read("snapshot").first() {
             let ([index, term], image) = numbers(record).expect("a snapshot");
             state.restore(Position { term, index }, image);
         }
-        state.log = Log::recover(state.commit);
+        state.log = Log::recover(state.commit, |entry| {
+            _ = state.store.repeats(&entry.command)
+        });
+        let (notes, inbox) = mpsc::channel();
+        state.audit.inbox = Some(inbox);
         state.members = vec![Progress::default(); addresses.len()];
         state.postpone_election();
         Self {
@@ -87,6 +103,7 @@ impl Node {
             sync_due: Condvar::new(),
             snapshot_due: Condvar::new(),
             round_confirmed: Condvar::new(),
+            notes,
         }
     }
 
@@ -97,6 +114,7 @@ impl Node {
 
 impl State {
     pub fn restore(&mut self, last: Position, image: &str) {
+        Bug::SnapshotOmitsSessions.reached_if(true);
         self.store = Store::decode(image);
         self.commit = last;
         self.snapshot_index = last.index;

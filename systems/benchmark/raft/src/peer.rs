@@ -2,6 +2,7 @@
 
 use crate::{
     bug::Bug,
+    clock,
     message::{Body, Request, Response},
     node::{Node, Role, State},
     rpc::{self, Pool},
@@ -43,13 +44,14 @@ pub fn send_requests(node: &Node, peer: usize) {
             body,
         };
         let round = state.round;
+        let sent = Bug::ReadWithoutQuorum.on().then(clock::monotonic);
         drop(state);
         match pool
             .call(&request.encode(), false)
             .ok()
             .and_then(|line| Response::decode(&line))
         {
-            Some(response) => handle_response(node, peer, &request, round, &response),
+            Some(response) => handle_response(node, peer, &request, round, sent, &response),
             None => thread::sleep(HEARTBEAT),
         }
     }
@@ -84,11 +86,22 @@ fn next_batch(state: &State, peer: usize) -> Body {
     }
 }
 
-fn handle_response(node: &Node, peer: usize, request: &Request, round: u64, response: &Response) {
+fn handle_response(
+    node: &Node,
+    peer: usize,
+    request: &Request,
+    round: u64,
+    sent: Option<Duration>,
+    response: &Response,
+) {
     let mut state = node.lock();
     state.observe_term(response.term);
     if matches!(request.body, Body::Vote { .. }) {
         if state.term == request.term || Bug::LateVoteCounted.on() {
+            let late = state.term != request.term;
+            state.members[peer].vote_is_late = late;
+            Bug::LateVoteCounted
+                .reached_if(late && response.accepted && state.role == Role::Candidate);
             node.count_vote(&mut state, peer, response.accepted);
         }
     } else if state.leads(request.term) {
@@ -97,6 +110,7 @@ fn handle_response(node: &Node, peer: usize, request: &Request, round: u64, resp
             member.round = round;
             node.round_confirmed.notify_all();
         }
+        member.confirmed = sent.unwrap_or_default();
         member.previous = response.index;
         if response.accepted {
             member.matched = response.index;

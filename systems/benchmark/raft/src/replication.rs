@@ -1,6 +1,7 @@
 //! Appending, syncing and committing entries.
 
 use crate::{
+    audit,
     bug::Bug,
     log,
     message::{Entry, Position, REJECTED},
@@ -45,6 +46,14 @@ impl Node {
         };
         let (term, index) = (state.term, state.quorum(|member| member.matched));
         if state.role == Role::Leader && state.log.contains(Position { term, index }) {
+            if index > state.commit.index.max(state.log.synced) {
+                let copies = state
+                    .members
+                    .iter()
+                    .filter(|member| member.matched >= index)
+                    .count();
+                Bug::LeaderCountsUnsyncedEntries.reached_if(copies - 1 <= state.members.len() / 2);
+            }
             self.commit(state, index);
         }
     }
@@ -52,6 +61,7 @@ impl Node {
     fn commit(&self, state: &mut State, last: u64) {
         for index in state.commit.index + 1..=last {
             let entry = &state.log.after(index - 1)[0];
+            state.audit.before_apply(&entry.command, &state.store);
             let status = state.store.apply(&entry.command);
             state.commit = Position {
                 term: entry.term,
@@ -59,9 +69,14 @@ impl Node {
             };
             if let Some((term, proposer)) = state.proposals.remove(&index) {
                 let same = term == entry.term || Bug::ProposalMatchedByIndex.on();
-                _ = proposer.send(if same { status } else { REJECTED });
+                let status = if same { status } else { REJECTED };
+                state.audit.handler_gets(index, status, &state.store);
+                Bug::ProposalMatchedByIndex.reached_if(term != entry.term);
+                let delivered = proposer.send(status).is_ok();
+                Bug::ProposalMatchedByIndex.triggered_if(term != entry.term && delivered);
             }
         }
+        state.audit.read_notes(&state.store);
         if state.needs_snapshot() {
             self.snapshot_due.notify_one();
         }
@@ -76,12 +91,15 @@ impl Node {
         commit: u64,
     ) -> Option<u64> {
         if !state.log.contains(previous) {
+            let committed = state.log.base.index..=state.commit.index;
+            audit::committed_entry_differs(committed.contains(&previous.index));
             return None;
         }
         let pairs = state.log.after(previous.index).iter().zip(entries);
         let known = pairs.take_while(|(old, new)| old.term == new.term).count();
         if known < entries.len() {
             let common = previous.index + known as u64;
+            audit::committed_entry_differs(common < state.commit.index);
             assert!(
                 common >= state.commit.index,
                 "conflict with a committed entry"
@@ -99,6 +117,8 @@ impl Node {
         } else {
             matched
         };
+        Bug::FollowerCommitsUnmatchedEntries
+            .reached_if(commit.min(limit) > matched.max(state.commit.index));
         self.commit(state, commit.min(limit));
         Some(matched)
     }

@@ -1,5 +1,6 @@
 //! Calls over pooled TCP connections, with one line in each direction.
 
+use crate::bug::Bug;
 use std::{
     io::{self, BufRead, BufReader, ErrorKind, Write},
     net::{SocketAddr, TcpStream},
@@ -14,9 +15,12 @@ pub enum Failure {
     NoResponse,
 }
 
+/// A stream, and for the audit, whether a request on it has timed out.
+type Connection = (BufReader<TcpStream>, bool);
+
 pub struct Pool {
     pub address: SocketAddr,
-    idle: Mutex<Vec<BufReader<TcpStream>>>,
+    idle: Mutex<Vec<Connection>>,
 }
 
 impl Pool {
@@ -27,7 +31,7 @@ impl Pool {
         }
     }
 
-    fn connect(&self) -> io::Result<BufReader<TcpStream>> {
+    fn connect(&self) -> io::Result<Connection> {
         if let Some(connection) = self.idle.lock().unwrap().pop() {
             return Ok(connection);
         }
@@ -35,18 +39,20 @@ impl Pool {
         stream.set_nodelay(true)?;
         stream.set_read_timeout(Some(TIMEOUT))?;
         stream.set_write_timeout(Some(TIMEOUT))?;
-        Ok(BufReader::new(stream))
+        Ok((BufReader::new(stream), false))
     }
 
     pub fn call(&self, request: &str, reuse_after_timeout: bool) -> Result<String, Failure> {
-        let mut connection = self.connect().map_err(|_| Failure::NotSent)?;
+        let (mut connection, timed_out) = self.connect().map_err(|_| Failure::NotSent)?;
         let result =
             write_line(connection.get_ref(), request).and_then(|()| read_line(&mut connection));
+        Bug::ConnectionReusedAfterTimeout.reached_if(timed_out);
+        Bug::ConnectionReusedAfterTimeout.triggered_if(timed_out && result.is_ok());
         let mut idle = self.idle.lock().unwrap();
         match &result {
-            Ok(_) => idle.push(connection),
+            Ok(_) => idle.push((connection, timed_out)),
             Err(error) if reuse_after_timeout && error.kind() == ErrorKind::WouldBlock => {
-                idle.push(connection)
+                idle.push((connection, true))
             }
             Err(_) => idle.clear(),
         }

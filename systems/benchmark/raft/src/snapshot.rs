@@ -30,7 +30,9 @@ impl Node {
             drop(state);
             println!("building a snapshot of {} bytes", image.len());
             if Bug::SnapshotIndexReadLater.on() {
-                last = self.lock().commit;
+                let later = self.lock().commit;
+                Bug::SnapshotIndexReadLater.triggered_if(later != last);
+                last = later;
             }
             if Bug::LogPurgedBeforeSnapshot.on() {
                 self.purge_log(last);
@@ -68,6 +70,7 @@ impl Node {
                 self.save_snapshot(last, image);
             }
             state.log.rebase(last);
+            Bug::InstalledSnapshotNotSaved.reached_if(true);
             state.restore(last, image);
         }
     }

@@ -4,13 +4,19 @@ use crate::{
     bug::Bug,
     message::{Reply, numbers},
 };
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 #[derive(Default)]
 pub struct Store {
     values: BTreeMap<String, String>,
     /// The sequence number and status of each session's latest command. Sessions never expire.
     sessions: BTreeMap<u64, (u64, u16)>,
+    /// For the audit: the keys and values of known writes. Workloads never write a value twice.
+    written: BTreeSet<(String, String)>,
+}
+
+fn audits_writes() -> bool {
+    Bug::RetryGetsNewSequence.on() || Bug::SnapshotOmitsSessions.on()
 }
 
 impl Store {
@@ -18,6 +24,27 @@ impl Store {
         self.values
             .get(key)
             .map_or((404, String::new()), |value| (200, value.clone()))
+    }
+
+    /// Returns a session's latest sequence number, or 0.
+    pub fn latest(&self, session: u64) -> u64 {
+        self.sessions.get(&session).map_or(0, |(latest, _)| *latest)
+    }
+
+    /// Returns a command's status if it is the latest of its session.
+    pub fn status(&self, [session, sequence]: [u64; 2]) -> Option<u16> {
+        let (latest, status) = *self.sessions.get(&session)?;
+        (latest == sequence).then_some(status)
+    }
+
+    /// For the audit: records a command's write, and returns whether it was already known.
+    pub fn repeats(&mut self, command: &str) -> bool {
+        let mut words = command.split(' ').skip(3);
+        audits_writes()
+            && match (words.next(), words.last()) {
+                (Some(key), Some(value)) => !self.written.insert((key.into(), value.into())),
+                _ => false,
+            }
     }
 
     /// Applies a command unless it is a duplicate, and returns its status.
@@ -29,6 +56,9 @@ impl Store {
             // A session waits only for its latest command, so an older one's status is unused.
             Some(&(latest, status)) if sequence <= latest => status,
             _ => {
+                let repeated = self.repeats(command);
+                Bug::RetryGetsNewSequence.triggered_if(repeated);
+                Bug::SnapshotOmitsSessions.triggered_if(repeated);
                 let status = self.execute(operation);
                 self.sessions.insert(session, (sequence, status));
                 status
@@ -77,6 +107,10 @@ impl Store {
             } else {
                 let (key, value) = item.split_once(' ').expect("a key and a value");
                 store.values.insert(key.into(), value.into());
+                if audits_writes() {
+                    let writes = value.split(' ').map(|value| (key.into(), value.into()));
+                    store.written.extend(writes);
+                }
             }
         }
         store
