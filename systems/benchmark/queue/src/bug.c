@@ -1,9 +1,12 @@
 /* Implements bug.h. */
 #include "bug.h"
 
+#include <errno.h>
+#include <stdatomic.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 static const char *const names[] = {
     [NONE] = "none",
@@ -40,4 +43,28 @@ void select_bug(void) {
     }
     fprintf(stderr, "unknown BUG \"%s\"; expected none or a name from bugs.yaml\n", name);
     exit(2);
+}
+
+#define MARK(name) \
+    "{\"antithesis_assert\": {\"message\": \"planted bug " name "\", \"assert_type\": \"reachability\", " \
+    "\"must_hit\": true, \"hit\": true, \"condition\": true}}\n"
+
+/* Writes a line once, and preserves errno. */
+static void report(atomic_bool *reported, const char *line) {
+    if (*reported || atomic_exchange(reported, true)) return;
+    int error = errno;
+    ssize_t ignored = write(STDERR_FILENO, line, strlen(line));
+    (void)ignored;
+    errno = error;
+}
+
+void reached_if(enum bug which, bool condition) {
+    static atomic_bool reported;
+    if (condition && bug == which) report(&reported, MARK("reached"));
+}
+
+void triggered_if(enum bug which, bool condition) {
+    static atomic_bool reported;
+    reached_if(which, condition);
+    if (condition && bug == which) report(&reported, MARK("triggered"));
 }

@@ -1,5 +1,6 @@
 /* The bug that the variable BUG selects. bugs.yaml describes each one. */
 #pragma once
+#include <stdbool.h>
 
 enum bug {
     NONE,
@@ -29,3 +30,10 @@ enum bug {
 extern enum bug bug;
 
 void select_bug(void);
+
+/* These report only the selected bug. A write can switch threads, so do not call them in the window of a race. */
+
+/* Reports that a bug's condition arose. */
+void reached_if(enum bug which, bool condition);
+/* Reports that a bug was reached and did damage. */
+void triggered_if(enum bug which, bool condition);

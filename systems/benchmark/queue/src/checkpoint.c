@@ -4,6 +4,7 @@
 #include <fcntl.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
 
 #include "bug.h"
 #include "log.h"
@@ -12,14 +13,20 @@
 enum { SEGMENTS_PER_CHECKPOINT = 2 };
 
 static long first_segment = 1;
+/* For the marks: whether the checkpoint's last record was loaded. */
+static bool complete;
 
 static void load_record(const char *record) {
+    complete = strncmp(record, "last-id", strlen("last-id")) == 0;
     if (sscanf(record, "first-segment %ld", &first_segment) != 1) queue_replay(record);
 }
 
 long checkpoint_load(void) {
     struct buffer image = read_file("checkpoint");
-    if (visit_records(image, load_record) < image.size) corrupt("checkpoint");
+    size_t intact = visit_records(image, load_record);
+    reached_if(CHECKPOINT_NOT_SYNCED, image.data);
+    triggered_if(CHECKPOINT_NOT_SYNCED, image.data && !complete);
+    if (intact < image.size) corrupt("checkpoint");
     free(image.data);
     return first_segment;
 }

@@ -10,6 +10,8 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "bug.h"
+
 /* A line starts with eight hexadecimal digits and a space. */
 enum { PREFIX = 9 };
 
@@ -24,8 +26,7 @@ void corrupt(const char *name) {
     _exit(1);
 }
 
-/* Computes the FNV-1a hash. */
-static unsigned checksum(const char *text) {
+unsigned checksum(const char *text) {
     unsigned hash = 0x811c9dc5;
     while (*text) hash = (hash ^ (unsigned char)*text++) * 0x01000193;
     return hash;
@@ -87,6 +88,7 @@ bool write_all(int fd, struct buffer buffer) {
 
 void write_file(const char *name, struct buffer buffer, int flags, bool sync) {
     int fd = open(name, O_WRONLY | O_CREAT | flags, 0644);
+    triggered_if(LEFTOVER_FILE_IS_FATAL, fd < 0 && errno == EEXIST);
     must(fd >= 0 && write_all(fd, buffer) && (!sync || fsync(fd) == 0), name);
     close(fd);
 }

@@ -12,6 +12,8 @@ struct buffer {
 void must(bool ok, const char *operation);
 _Noreturn void corrupt(const char *name);
 
+/* Computes the FNV-1a hash. */
+unsigned checksum(const char *text);
 __attribute__((format(printf, 2, 3))) void add_record(struct buffer *buffer, const char *format, ...);
 /* Passes each record before the first torn one to `visit`, and returns their size in bytes. */
 size_t visit_records(struct buffer buffer, void (*visit)(const char *));

@@ -9,6 +9,7 @@
 #include "queue.h"
 
 enum { MAX_LINE = 1024, MAX_BODY = 65536 };
+#define RESPONSE "HTTP/1.1 %d \r\nContent-Length: %zu\r\n\r\n%s"
 
 struct request {
     char method[MAX_LINE], path[MAX_LINE], body[MAX_BODY + 1];
@@ -41,8 +42,13 @@ static bool respond(int fd, int status, const char *body) {
     static char shared[MAX_LINE + MAX_BODY];
     char own[sizeof shared];
     char *text = bug == SHARED_RESPONSE_BUFFER ? shared : own;
-    size_t size = snprintf(text, sizeof own, "HTTP/1.1 %d \r\nContent-Length: %zu\r\n\r\n%s", status, strlen(body), body);
-    return write_all(fd, (struct buffer){text, size});
+    size_t size = snprintf(text, sizeof own, RESPONSE, status, strlen(body), body);
+    bool sent = write_all(fd, (struct buffer){text, size});
+    if (text == shared) {
+        snprintf(own, sizeof own, RESPONSE, status, strlen(body), body);
+        reached_if(SHARED_RESPONSE_BUFFER, memcmp(own, shared, size) != 0);
+    }
+    return sent;
 }
 
 void *http_serve(void *connection) {

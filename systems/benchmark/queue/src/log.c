@@ -23,6 +23,8 @@ static struct {
     int fd;
     long number;
     off_t size;
+    /* For the marks: whether this process created the segment, and whether it holds a partial record. */
+    bool is_new, torn;
 } active;
 /* These count records since the process started. */
 static long written, synced;
@@ -35,6 +37,7 @@ static void open_segment(long number) {
     must(active.fd >= 0, name);
     active.number = number;
     active.size = lseek(active.fd, 0, SEEK_END);
+    active.is_new = active.size == 0;
     if (active.size > 0) return;
     struct buffer header = {0};
     add_record(&header, HEADER);
@@ -69,9 +72,14 @@ static void repair_segment(const char *name, struct buffer contents) {
 static void replay_segment(const char *name, bool is_last, void (*replay)(const char *)) {
     struct buffer contents = read_file(name);
     size_t intact = visit_records(contents, replay);
+    triggered_if(SEGMENTS_SORTED_AS_TEXT, intact < contents.size && !is_last);
+    triggered_if(EMPTY_SEGMENT_IS_FATAL, intact == 0);
     if (intact < contents.size && !is_last) corrupt(name);
     if (intact == 0 && bug == EMPTY_SEGMENT_IS_FATAL) corrupt(name);
     if (bug != TORN_TAIL_KEPT) contents.size = intact;
+    active.torn = intact < contents.size;
+    reached_if(TORN_TAIL_KEPT, active.torn);
+    reached_if(REPAIR_IN_PLACE, is_last && intact > 0);
     if (is_last) repair_segment(name, contents);
     free(contents.data);
 }
@@ -79,10 +87,14 @@ static void replay_segment(const char *name, bool is_last, void (*replay)(const 
 void log_recover(long first, void (*replay)(const char *)) {
     struct dirent **entries;
     int count = list_segments(&entries);
-    long last = first;
+    long last = first, expected = first;
     for (int i = 0; i < count; i++) {
         long number = atol(entries[i]->d_name);
+        reached_if(SEGMENTS_SORTED_AS_TEXT, number < last && expected > first);
         if (number >= first) {
+            triggered_if(SEGMENTS_SORTED_AS_TEXT, number < last);
+            triggered_if(SEGMENTS_REMOVED_BEFORE_CHECKPOINT, number != expected);
+            expected++;
             replay_segment(entries[i]->d_name, i == count - 1, replay);
             last = number;
         }
@@ -104,17 +116,26 @@ void log_remove_before(long first) {
 
 static void sync_segment(void) {
     int result = fdatasync(active.fd);
-    if (result != 0 && bug == FAILED_SYNC_RETRIED) result = fdatasync(active.fd);
+    if (result != 0 && bug == FAILED_SYNC_RETRIED) {
+        result = fdatasync(active.fd);
+        reached_if(FAILED_SYNC_RETRIED, result == 0);
+    }
     must(result == 0, "sync the log");
 }
 
 bool log_append(struct buffer record) {
-    bool ok = bug == SHORT_WRITE_IGNORED ? write(active.fd, record.data, record.size) > 0 : write_all(active.fd, record);
+    ssize_t count = 0;
+    bool ok = bug == SHORT_WRITE_IGNORED ? (count = write(active.fd, record.data, record.size)) > 0 : write_all(active.fd, record);
     free(record.data);
     if (!ok) {
         if (bug != RETRY_FOLLOWS_PARTIAL_RECORD) must(ftruncate(active.fd, active.size) == 0, "undo a write");
+        else active.torn = lseek(active.fd, 0, SEEK_END) > active.size;
+        reached_if(RETRY_FOLLOWS_PARTIAL_RECORD, active.torn);
         return false;
     }
+    triggered_if(SHORT_WRITE_IGNORED, (size_t)count < record.size);
+    triggered_if(RETRY_FOLLOWS_PARTIAL_RECORD, active.torn);
+    triggered_if(TORN_TAIL_KEPT, active.torn);
     active.size += record.size;
     written++;
     pthread_cond_signal(&was_written);
@@ -123,8 +144,10 @@ bool log_append(struct buffer record) {
 
 static void rotate(void) {
     if (bug != ROTATION_SKIPS_SYNC) sync_segment();
+    reached_if(ROTATION_SKIPS_SYNC, synced < written);
     synced = written;
     close(active.fd);
+    active.torn = false;
     open_segment(active.number + 1);
     pthread_cond_signal(&was_rotated);
 }
@@ -134,6 +157,8 @@ static void pace_syncs(void) {
     static long previous;
     clockid_t clock = bug == SYNCS_PACED_BY_WALL_CLOCK ? CLOCK_REALTIME : CLOCK_MONOTONIC;
     long wait = previous + MIN_SYNC_INTERVAL_US - microseconds(clock);
+    reached_if(SYNCS_PACED_BY_WALL_CLOCK, wait > MIN_SYNC_INTERVAL_US);
+    triggered_if(SYNCS_PACED_BY_WALL_CLOCK, wait > 1000000);
     if (wait > 0) nanosleep(&(struct timespec){wait / 1000000, wait % 1000000 * 1000}, NULL);
     previous = microseconds(clock);
 }
@@ -148,6 +173,8 @@ void *log_run_syncs(void *unused) {
         sync_segment();
         pthread_mutex_lock(&state_lock);
         synced = bug == SYNC_CREDITS_LATER_WRITES ? written : covered;
+        reached_if(SYNC_CREDITS_LATER_WRITES, synced > covered);
+        reached_if(SEGMENT_NAME_NOT_SYNCED, active.is_new);
         if (active.size >= SEGMENT_BYTES) rotate();
         pthread_mutex_unlock(&state_lock);
         pthread_cond_broadcast(&was_synced);
@@ -165,4 +192,12 @@ void log_await_segment(long number) {
 
 long log_active_segment(void) {
     return active.number;
+}
+
+long log_written(void) {
+    return written;
+}
+
+long log_synced(void) {
+    return synced;
 }

@@ -21,3 +21,6 @@ bool log_append(struct buffer record);
 void log_await_sync(void);
 void log_await_segment(long number);
 long log_active_segment(void);
+/* These count records since the process started. */
+long log_written(void);
+long log_synced(void);

@@ -43,6 +43,7 @@ int main(int argc, char **argv) {
     setlinebuf(stdout);
     signal(SIGPIPE, SIG_IGN);
     log_recover(checkpoint_load(), queue_replay);
+    queue_audit_recovery();
     spawn(log_run_syncs, NULL);
     spawn(checkpoint_run, NULL);
     for (int listener = listen_on(address);;) {

@@ -9,5 +9,7 @@ int queue_take(const char *queue, char **body);
 
 /* Applies a record, unless the queues already reflect it. */
 void queue_replay(const char *record);
+/* Reports the marks that depend on all replayed records. */
+void queue_audit_recovery(void);
 /* Adds the records that recreate the queues. The caller must hold `state_lock`. */
 void queue_dump(struct buffer *buffer);
