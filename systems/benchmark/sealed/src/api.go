@@ -40,6 +40,7 @@ func (r *replica) read(w http.ResponseWriter, key string) {
 	case !exists:
 		w.WriteHeader(http.StatusNotFound)
 	default:
+		r.audit.readReturns(key, value)
 		io.WriteString(w, value)
 	}
 }
@@ -53,7 +54,9 @@ func (r *replica) write(request *http.Request) int {
 	operation.Value = request.PostForm.Get("value")
 	operation.Expected = request.PostForm.Get("expected")
 	operation.Kind = request.URL.Query().Get("op")
-	result := r.writes.add(*operation)
+	queued := *operation
+	result := r.writes.add(queued)
+	auditOperation(queued, request)
 	r.signal()
 	timeout := time.NewTimer(writeTimeout)
 	defer timeout.Stop()

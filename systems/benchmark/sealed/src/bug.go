@@ -5,6 +5,7 @@ package main
 import (
 	"fmt"
 	"os"
+	"sync/atomic"
 )
 
 var (
@@ -34,13 +35,15 @@ var (
 	failureDetectorOnWallClock = define("failure-detector-on-wall-clock")
 )
 
+type bugID int
+
 var (
-	bug  int
-	bugs = map[string]int{"none": 0}
+	bug  bugID
+	bugs = map[string]bugID{"none": 0}
 )
 
-func define(name string) int {
-	id := len(bugs)
+func define(name string) bugID {
+	id := bugID(len(bugs))
 	bugs[name] = id
 	return id
 }
@@ -53,4 +56,29 @@ func selectBug() {
 		os.Exit(2)
 	}
 	bug = id
+}
+
+var reportedReached, reportedTriggered atomic.Bool
+
+// reachedIf reports that the bug's condition arose, if it is the selected bug.
+func (b bugID) reachedIf(condition bool) {
+	if condition && b == bug {
+		report(&reportedReached, "reached")
+	}
+}
+
+// triggeredIf reports that the bug was reached and did damage, if it is the selected bug.
+func (b bugID) triggeredIf(condition bool) {
+	if condition && b == bug {
+		report(&reportedReached, "reached")
+		report(&reportedTriggered, "triggered")
+	}
+}
+
+// report writes a mark once. A write can switch threads, so it must not occur in the window of a race.
+func report(reported *atomic.Bool, mark string) {
+	if !reported.Load() && !reported.Swap(true) {
+		os.Stderr.WriteString(`{"antithesis_assert": {"message": "planted bug ` + mark +
+			`", "assert_type": "reachability", "must_hit": true, "hit": true, "condition": true}}` + "\n")
+	}
 }

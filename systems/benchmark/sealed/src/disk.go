@@ -7,12 +7,14 @@ import (
 	"os"
 )
 
-func load(name string, value any) {
+// load reports whether the file exists.
+func load(name string, value any) bool {
 	data, err := os.ReadFile(name)
 	if !os.IsNotExist(err) {
 		must(err)
 		must(json.Unmarshal(data, value))
 	}
+	return err == nil
 }
 
 // replace is durable only after syncDirectory.

@@ -18,10 +18,13 @@ func (r *replica) runPrimary() {
 	for range r.wake {
 		if current := r.currentStatus().View; current.Number > proposal.Number {
 			proposal = current
+			if current.Primary != r.address {
+				r.audit.replacedBy(current.Primary)
+			}
 		}
 		var view *View
 		if proposal.Primary == r.address && call(viewClient, r.views, "/propose", proposal, &view) && view != nil {
-			r.observe(Status{View: *view}, time.Time{})
+			r.observe(Status{View: *view}, time.Time{}, time.Time{})
 			proposal = View{view.Number, r.address, r.lead(*view)}
 			r.signal()
 		}
@@ -37,6 +40,7 @@ func (r *replica) lead(view View) []string {
 	if reached := r.transfer(view.Backups); len(reached) < len(view.Backups) {
 		return reached
 	}
+	r.audit.backupsConfirm(nil, nil)
 	r.mu.Lock()
 	r.established = view.Number
 	r.mu.Unlock()
@@ -61,6 +65,7 @@ func (r *replica) serveWrites(view View, version Version) []string {
 				joined = r.transfer(joined)
 			}
 			if len(joined) > 0 {
+				joinBeforeTransfer.reachedIf(version.Sequence > 0)
 				fmt.Println("adding backups", joined)
 				return append(joined, view.Backups...)
 			}
@@ -83,6 +88,7 @@ func (r *replica) commit(view View, version Version, batch []*write) (reached []
 	}
 	var statuses []int
 	if bug == appliedBeforeReplication {
+		r.audit.unreplicated.Store(&update)
 		statuses, ok = r.store.update(update, true)
 	}
 	reached = broadcast(replicaClient, view.Backups, "/update", update)
@@ -91,7 +97,12 @@ func (r *replica) commit(view View, version Version, batch []*write) (reached []
 	if acknowledge && bug != appliedBeforeReplication {
 		statuses, ok = r.store.update(update, true)
 	}
+	r.audit.backupsConfirm(view.Backups, reached)
+	replyBeforeBackupRemoved.reachedIf(ok && !complete)
+	partialWriteRejected.reachedIf(!(acknowledge && ok))
+	overwritten := false
 	for i, w := range batch {
+		overwritten = overwritten || w.batch == r.writes.batches
 		switch {
 		case acknowledge && ok:
 			w.finish(statuses[i])
@@ -101,6 +112,7 @@ func (r *replica) commit(view View, version Version, batch []*write) (reached []
 			w.finish(statusUnknown)
 		}
 	}
+	batchSharesArray.triggeredIf(overwritten)
 	return reached, ok && complete
 }
 

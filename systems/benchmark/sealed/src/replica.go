@@ -20,6 +20,8 @@ type replica struct {
 	leaseEnd time.Time
 	// established is the last view in which this process gave its state to all backups.
 	established int
+
+	audit replicaAudit
 }
 
 func startReplica(address, views string, store *store) http.Handler {
@@ -41,7 +43,7 @@ func (r *replica) runPings() {
 		var status Status
 		sent := time.Now()
 		if call(viewClient, r.views, "/ping", r.address, &status) {
-			r.observe(status, leaseEnd(sent))
+			r.observe(status, sent, leaseEnd(sent))
 		}
 	}
 }
@@ -58,13 +60,14 @@ func leaseEnd(sent time.Time) time.Time {
 	return sent.Add(leaseDuration)
 }
 
-func (r *replica) observe(status Status, leaseEnd time.Time) {
+func (r *replica) observe(status Status, sent, leaseEnd time.Time) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
+	r.audit.statusArrives(r.status.View, status.View, sent)
 	if status.View.Number >= r.status.View.Number {
 		r.status = status
 		if status.View.Primary == r.address && !leaseEnd.IsZero() {
-			r.leaseEnd = leaseEnd
+			r.leaseEnd, r.audit.leaseSince = leaseEnd, sent
 		}
 		r.signal()
 	}
@@ -88,6 +91,7 @@ func (r *replica) leasedView() int {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if r.established == r.status.View.Number && time.Now().Before(r.leaseEnd) {
+		r.audit.leaseIsUsed()
 		return r.established
 	}
 	return 0

@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"reflect"
 	"sync"
 )
 
@@ -20,13 +21,19 @@ type store struct {
 	mu      sync.RWMutex
 	state   State
 	journal *os.File
+
+	// For the audit: whether a checkpoint existed at the start, and a counter that is odd while an update is applied.
+	restarted bool
+	changes   int
 }
 
 func openStore() *store {
 	journal, err := os.OpenFile("journal", os.O_RDWR|os.O_CREATE|os.O_APPEND, 0o644)
 	must(err)
 	s := &store{state: State{Values: map[string]string{}}, journal: journal}
-	load("checkpoint", &s.state)
+	s.restarted = load("checkpoint", &s.state)
+	backupSkipsSync.reachedIf(s.state.Version.View > 0)
+	transferNotSaved.reachedIf(s.restarted)
 	s.replay()
 	// This drops a torn tail, and saves pages that a failed sync left only in the cache.
 	s.checkpoint()
@@ -36,15 +43,26 @@ func openStore() *store {
 func (s *store) replay() {
 	data, err := io.ReadAll(s.journal)
 	must(err)
+	journalClearedFirst.reachedIf(s.restarted && len(data) == 0)
 	reader := bufio.NewReader(bytes.NewReader(data))
 	readLine := reader.ReadBytes
 	if bug == longRecordEndsReplay {
 		readLine = reader.ReadSlice
 	}
+	var saved []byte
 	for {
 		var update Update
 		if line, err := readLine('\n'); err != nil || json.Unmarshal(line, &update) != nil {
+			if err == bufio.ErrBufferFull {
+				auditLongRecord(string(line), reader, s.state.Version.next())
+			}
+			journalReplayedTwice.triggeredIf(saved != nil && !bytes.Equal(saved, encode(s.state)))
 			return
+		}
+		transferNotSaved.triggeredIf(s.state.Version.next().before(update.Version))
+		if bug == journalReplayedTwice && saved == nil && update.Version != s.state.Version.next() {
+			bug.reachedIf(true)
+			saved = encode(s.state)
 		}
 		if update.Version == s.state.Version.next() || bug == journalReplayedTwice {
 			s.state.apply(update)
@@ -72,7 +90,9 @@ func (s *store) get(key string) (string, bool) {
 		s.mu.RLock()
 		defer s.mu.RUnlock()
 	}
+	changes := s.changes
 	value, exists := s.state.Values[key]
+	readWithoutLock.reachedIf(changes%2 == 1 || changes != s.changes)
 	return value, exists
 }
 
@@ -89,6 +109,9 @@ func (s *store) enter(view int) (Version, bool) {
 	if s.state.Version.View >= view {
 		return Version{}, false
 	}
+	outdated := view-s.state.Version.View > maxViewsBehind
+	joinBeforeTransfer.triggeredIf(outdated)
+	transferNotSaved.triggeredIf(outdated && s.restarted)
 	s.mu.Lock()
 	s.state.Version.View = view
 	s.mu.Unlock()
@@ -102,6 +125,8 @@ func (s *store) install(state State) bool {
 	defer s.writing.Unlock()
 	if s.state.Version.before(state.Version) {
 		if bug == longerStateKept && s.state.Version.Sequence >= state.Version.Sequence {
+			bug.reachedIf(s.state.Version.Sequence > state.Version.Sequence)
+			bug.triggeredIf(!reflect.DeepEqual(s.state.Values, state.Values))
 			state.Values = s.state.Values
 		}
 		s.mu.Lock()
@@ -122,15 +147,26 @@ func (s *store) update(update Update, durably bool) (statuses []int, ok bool) {
 	if update.Version != s.state.Version.next() && !(repeated && bug == repeatedUpdateApplied) {
 		return nil, repeated
 	}
-	if _, err := s.journal.Write(append(encode(update), '\n')); bug != journalErrorIgnored {
+	var before []byte
+	if repeated {
+		repeatedUpdateApplied.reachedIf(true)
+		before = encode(s.state)
+	}
+	_, err := s.journal.Write(append(encode(update), '\n'))
+	if bug != journalErrorIgnored {
 		must(err)
 	}
+	journalErrorIgnored.reachedIf(err != nil)
 	if durably {
 		must(s.journal.Sync())
 	}
 	s.mu.Lock()
+	s.changes++
 	statuses = s.state.apply(update)
+	s.changes++
 	s.mu.Unlock()
+	journalErrorIgnored.triggeredIf(err != nil)
+	repeatedUpdateApplied.triggeredIf(repeated && !bytes.Equal(before, encode(s.state)))
 	if update.Version.Sequence%updatesPerCheckpoint == 0 {
 		fmt.Println("the journal is full")
 		s.checkpoint()

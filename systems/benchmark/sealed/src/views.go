@@ -36,6 +36,10 @@ type viewService struct {
 	mu       sync.Mutex
 	view     View
 	lastPing map[string]time.Time
+
+	// For the audit: the monotonic time of the primary's last ping or of the start, and how the primary was chosen.
+	primarySeen     time.Time
+	primaryWasSpare bool
 }
 
 func contains(list []string, wanted string) bool {
@@ -52,8 +56,8 @@ func without(list []string, unwanted string) (rest []string) {
 }
 
 func startViewService() http.Handler {
-	s := &viewService{lastPing: map[string]time.Time{}}
-	load("view", &s.view)
+	s := &viewService{lastPing: map[string]time.Time{}, primarySeen: time.Now()}
+	viewRenameNotSynced.reachedIf(load("view", &s.view))
 	syncDirectory()
 	// The primary may hold a lease from before the restart.
 	if s.view.Number > 0 && bug != restartForgetsLease {
@@ -69,13 +73,23 @@ func (s *viewService) ping(from string) Status {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	now := time.Now()
+	monotonic := now
 	if bug == failureDetectorOnWallClock {
 		now = now.Round(0)
 	}
 	s.lastPing[from] = now
 	eligible := s.view.Number == 0 || contains(s.view.Backups, from) || bug == sparePromoted
-	if eligible && now.Sub(s.lastPing[s.view.Primary]) > failureTimeout {
+	replaced := eligible && now.Sub(s.lastPing[s.view.Primary]) > failureTimeout
+	if contains(s.view.Backups, from) {
+		auditFailover(replaced, monotonic.Sub(s.primarySeen))
+	}
+	if replaced {
+		s.primaryWasSpare = s.view.Number > 0 && !contains(s.view.Backups, from)
+		sparePromoted.reachedIf(s.primaryWasSpare)
 		s.publish(from, without(s.view.Backups, from))
+	}
+	if from == s.view.Primary {
+		s.primarySeen = monotonic
 	}
 	status := Status{View: s.view}
 	for address, last := range s.lastPing {
@@ -94,6 +108,7 @@ func (s *viewService) propose(proposal View) *View {
 	if proposal.Number != s.view.Number && bug != outdatedProposalAccepted {
 		return nil
 	}
+	s.auditProposal(proposal)
 	s.publish(proposal.Primary, proposal.Backups)
 	view := s.view
 	return &view

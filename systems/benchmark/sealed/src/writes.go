@@ -7,6 +7,9 @@ import "sync"
 type write struct {
 	operation Operation
 	status    chan int
+	// For the audit: the queue's number of batches when the write arrived, and whether it was rejected while queued.
+	batch    int
+	rejected bool
 }
 
 func (w *write) finish(status int) {
@@ -20,6 +23,8 @@ type writeQueue struct {
 	mu        sync.Mutex
 	accepting bool
 	pending   []*write
+	// batches counts the calls of take, which only the primary's loop makes.
+	batches int
 }
 
 func (q *writeQueue) open() {
@@ -32,6 +37,8 @@ func (q *writeQueue) close() {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	for _, w := range q.pending {
+		rejectedWritesStayQueued.reachedIf(true)
+		w.rejected = true
 		w.finish(statusRejected)
 	}
 	q.accepting = false
@@ -43,7 +50,7 @@ func (q *writeQueue) close() {
 func (q *writeQueue) add(operation Operation) <-chan int {
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	w := &write{operation, make(chan int, 1)}
+	w := &write{operation: operation, status: make(chan int, 1), batch: q.batches}
 	if q.accepting {
 		q.pending = append(q.pending, w)
 	} else {
@@ -56,6 +63,8 @@ func (q *writeQueue) take() []*write {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	batch := q.pending
+	q.batches++
+	rejectedWritesStayQueued.triggeredIf(len(batch) > 0 && batch[0].rejected)
 	q.pending = nil
 	if bug == batchSharesArray {
 		q.pending = batch[:0]
