@@ -2,6 +2,7 @@
 """Loads a service natively on loopback, restarts it, and checks its data.
 
 The variable BUG selects the bug. The exit code is 3 after a violation, and 0 if no round has one.
+Standard error has the number of each round, followed by what the service writes there.
 """
 
 import argparse
@@ -36,7 +37,7 @@ def require(condition: bool, message: str) -> None:
 def running(directory: str, service: str, *arguments: str) -> Iterator[int]:
     """Runs a service, yields its port, and kills it."""
     command = [str(Path(__file__).resolve().parent / "bin" / service), *arguments]
-    with subprocess.Popen(command, cwd=directory, stdout=subprocess.PIPE, stderr=subprocess.DEVNULL, text=True) as process:
+    with subprocess.Popen(command, cwd=directory, stdout=subprocess.PIPE, text=True) as process:
         try:
             ready = next((line for line in process.stdout or [] if line.startswith("listening on")), None)
             if ready is None:
@@ -140,6 +141,7 @@ def main() -> None:
     parser.add_argument("rounds", type=int)
     arguments = parser.parse_args()
     for number in range(1, arguments.rounds + 1):
+        print(f"round {number}", file=sys.stderr)
         # Syncs in memory are fast, so threads spend their time in the service's code.
         with tempfile.TemporaryDirectory(dir="/dev/shm") as directory:
             try:
