@@ -23,6 +23,21 @@ pub(crate) fn is_linearizable(calls: &[RawCall]) -> bool {
     })
 }
 
+/// Removes the members that a read has repeated, and returns whether there were any. The model ignores
+/// them, and `known-values` reports them.
+pub(crate) fn remove_repeated_members(calls: &mut [RawCall]) -> bool {
+    let mut has_removed = false;
+    for call in calls {
+        if let RawOutcome::Ok(Some(Value::List(members))) = &mut call.end {
+            let mut seen = BTreeSet::new();
+            let distinct = Vec::from_iter(members.iter().filter(|it| seen.insert(*it)).cloned());
+            has_removed |= distinct.len() < members.len();
+            *members = distinct.into_iter().collect();
+        }
+    }
+    has_removed
+}
+
 /// Removes the adds with unknown outcomes that a violation does not need, and their values from all
 /// reads. That cannot create a violation. Returns `None` if a search can afford these adds.
 /// In a long history, this applies to all adds.
@@ -101,7 +116,8 @@ mod tests {
             .map(|id| {
                 let invoked = rng.below(6) as usize * 12 + id as usize;
                 let returned = invoked + 6 + rng.below(8) as usize * 12;
-                let members = (0..3).filter(|_| rng.ratio(2, 3)).map(Value::Int).collect();
+                let members = [0, 1, 2, 2].into_iter().filter(|_| rng.ratio(2, 3));
+                let members = members.map(Value::Int).collect();
                 let (kind, input, end) = match (id, rng.below(8)) {
                     (3.., _) => (
                         "read",
@@ -173,9 +189,10 @@ mod tests {
         let model = MODELS.iter().find(|model| model.name == "set").unwrap();
         let (mut rng, mut valid) = (stream(1, "histories"), 0);
         for _ in 0..3_000 {
-            let history = from_calls(random_calls(&mut rng));
+            let mut history = from_calls(random_calls(&mut rng));
             let result = (model.judge)(&history, &mut Options::default()).unwrap();
             let expected = matches!(result.verdict, HistoryVerdict::Linearizable(_));
+            remove_repeated_members(&mut history.calls);
             assert_eq!(
                 is_linearizable(&history.calls),
                 expected,

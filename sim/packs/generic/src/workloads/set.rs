@@ -33,7 +33,10 @@ pub(crate) const WORKLOAD: Definition = Definition {
     durable: Some(durable::check_collection),
     linearizable: Some(|view, set| {
         let mut history = raw::history_of(set.calls());
-        if set_order::is_linearizable(&history.calls) {
+        if set_order::is_linearizable(&history.calls)
+            || (set_order::remove_repeated_members(&mut history.calls)
+                && set_order::is_linearizable(&history.calls))
+        {
             return Verdict::Valid;
         }
         if let Some(reduced) = set_order::without_irrelevant_adds(&history.calls)
