@@ -42,10 +42,6 @@ use std::{collections::BTreeSet, fmt, ops::ControlFlow};
 /// share one. The phase may decide whether a bug occurs, for example by electing the leader.
 const TIMINGS_PER_SETUP: u64 = 8;
 
-/// The number of timings that share a setup phase in a pair or a cut, starting with the plan's own. Its
-/// requests meet a service that is idle, and whose start costs many times as much as they do.
-const RESENDS_PER_SETUP: u64 = 32;
-
 /// The most errors that a command lists.
 const WARNINGS_MAX: usize = 5;
 
@@ -84,15 +80,10 @@ impl Experiment {
     /// Returns this experiment under the timing `number`.
     pub(crate) fn under(&self, timings: Timings, number: u64) -> Experiment {
         let (seed, mut change) = (timing_seed(number), self.change.clone());
-        let is_resend = self.plan.resend().is_some();
         let plan = match timings {
             _ if number == 0 => self.plan.clone(),
-            Timings::Whole if is_resend && number < RESENDS_PER_SETUP => {
-                self.plan.with_world_seed(seed)
-            }
             Timings::Whole => {
                 let setup = match number {
-                    _ if is_resend => number - number % RESENDS_PER_SETUP,
                     ..TIMINGS_PER_SETUP => number,
                     _ => number - number % TIMINGS_PER_SETUP,
                 };
