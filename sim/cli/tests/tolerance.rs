@@ -56,6 +56,21 @@ fn a_follower_that_is_left_out_is_a_violation() {
 }
 
 #[test]
+#[ignore = "slow; CI runs it"]
+fn a_livelock_is_reported_without_the_whole_overtime() {
+    let project = project();
+    configure(&project, "churns", 3, "", &[LOAD, PARTITION].concat());
+    let output = project.expect(&format!("{RUN} --json"), 1, &["as in a livelock"]);
+    assert_eq!(trials(&project).1.last().unwrap(), "[2] livelocked");
+    // The node makes 4,000 calls a second, and the waits of a quiet one would last 400 s.
+    let record: serde_json::Value = serde_json::from_str(&output).unwrap();
+    assert!(
+        (50_000..400_000).contains(&record["work"].as_u64().unwrap()),
+        "{record}"
+    );
+}
+
+#[test]
 fn the_built_in_cluster_needs_each_follower_once() {
     let project = project();
     let load = "cluster: { nodes: 3 }\nworkloads: [kv: { clients: 1, think: 100ms }, membership: { clients: 1 }]\n";

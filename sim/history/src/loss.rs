@@ -28,6 +28,8 @@ pub enum LossStep {
     Stalled(u64),
     /// Like `Stalled`, but the wait has ended early, because the nodes stayed busy.
     Busy(u64),
+    /// Like `Busy`, and they have been so since a wait before the loss, which ended early too.
+    StillBusy(u64),
     /// The cluster does not survive this loss even without faults.
     NotTolerated,
     /// In a rerun, the service rejected the writes even before the loss.
@@ -47,7 +49,11 @@ impl LossStep {
     pub fn is_conclusion(self) -> bool {
         !matches!(
             self,
-            LossStep::Began | LossStep::Survived(_) | LossStep::Stalled(_) | LossStep::Busy(_)
+            LossStep::Began
+                | LossStep::Survived(_)
+                | LossStep::Stalled(_)
+                | LossStep::Busy(_)
+                | LossStep::StillBusy(_)
         )
     }
 }
@@ -104,7 +110,7 @@ impl Loss {
                     time(wait)
                 )
             }
-            LossStep::Busy(wait) => {
+            LossStep::Busy(wait) | LossStep::StillBusy(wait) => {
                 write!(
                     f,
                     "is still cut off, and the nodes have been busy for {} without a write",

@@ -104,9 +104,11 @@ fn check(view: &View<'_>) -> Verdict {
     }
 }
 
+/// Returns the time at which busy nodes first ended a wait after the heal.
 fn busy_since(view: &View<'_>) -> Option<SimTime> {
     let is_busy = |it: &EntryKind| matches!(it, EntryKind::Event { event, .. } if *event == BUSY_WITHOUT_PROGRESS);
     view.entries()
+        .skip_while(|(_, it)| !matches!(it.what, EntryKind::Healed { .. }))
         .find_map(|(_, it)| is_busy(&it.what).then_some(it.t))
 }
 

@@ -178,7 +178,13 @@ impl Machine {
         let ids = (0..(config.nodes + config.clients) as usize).map(HostId);
         let (hosts, nics) = ids.map(|id| new_host(&config, id)).unzip();
         let tap = watcher.tap();
-        let net = Network::new(seed, nics, config.link.clone(), tap.clone());
+        let net = Network::new(
+            seed,
+            nics,
+            config.link.clone(),
+            tap.clone(),
+            progress.clone(),
+        );
         let state = State {
             shared: None,
             queue: Queue::default(),

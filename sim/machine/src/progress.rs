@@ -121,6 +121,14 @@ impl Progress {
         self.host.store(NO_HOST, Relaxed);
     }
 
+    /// Counts data that one host sends to another, if both are nodes.
+    #[inline]
+    pub(crate) fn count_message(&self, from: usize, to: usize) {
+        if from != to && HostId(from.max(to)).node(self.nodes).is_ok() {
+            self.work.add_message();
+        }
+    }
+
     #[cold]
     fn sample(&self, host: usize, now: SimTime) {
         self.now.store(now.0, Relaxed);

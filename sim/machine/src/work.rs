@@ -27,6 +27,8 @@ pub struct Work {
     pub of_nodes: u64,
     /// The part of that which they spent on transferring bytes.
     pub of_transfers: u64,
+    /// The number of segments and datagrams with data that nodes have sent to each other.
+    pub messages: u64,
     /// The simulated time since the machine started.
     pub elapsed: SimTime,
 }
@@ -60,6 +62,7 @@ pub(crate) struct WorkCounter {
     total: AtomicU64,
     of_nodes: AtomicU64,
     of_transfers: AtomicU64,
+    messages: AtomicU64,
     /// The transferred bytes that do not yet amount to a unit.
     bytes: AtomicU64,
     /// The total at the end of the setup phase.
@@ -99,6 +102,12 @@ impl WorkCounter {
         });
     }
 
+    #[inline]
+    pub(crate) fn add_message(&self) {
+        self.messages
+            .store(self.messages.load(Relaxed) + 1, Relaxed);
+    }
+
     /// Adds the result of [`WorkCounter::units_of_transfer`].
     pub(crate) fn add_transfer(
         &self,
@@ -124,6 +133,7 @@ impl WorkCounter {
                 total,
                 of_nodes,
                 of_transfers: self.of_transfers.load(Relaxed),
+                messages: self.messages.load(Relaxed),
                 elapsed: elapsed(),
             });
         }

@@ -26,7 +26,10 @@ int main(int argc, char **argv) {
     time_t skipped_until[10] = {0}, committed_at = 0;
     for (char value[32] = ""; !is_stopping;) {
         struct pollfd ready[] = {{peers, POLLIN}, {listener, POLLIN}};
-        if (poll(ready, 2, -1) < 0) continue;
+        int events = poll(ready, 2, IS("churns") && skipped_until[3] > time(NULL) ? 1 : -1);
+        if (events < 0) continue;
+        struct sockaddr_in unanswered = {AF_INET, htons(81), {htonl(0x0a000003)}};
+        for (int i = 0; !events && i < 3; i++) sendto(peers, "", 1, 0, (void *)&unanswered, sizeof unanswered);
         if (ready[0].revents && recvfrom(peers, &on, 1, 0, (void *)&address, &size) > 0 && !is_first)
             sendto(peers, "", 1, 0, (void *)&address, size);
         if (!ready[1].revents) continue;
@@ -41,7 +44,7 @@ int main(int argc, char **argv) {
             address.sin_addr.s_addr = htonl(0x0a000000 + peer);
             sendto(peers, "", 1, 0, (void *)&address, size);
             if (poll(ready, 1, 100) > 0) votes += read(peers, &on, 1);
-            else skipped_until[peer] = time(NULL) + (IS("left-out") ? 99999 : IS("slow") || IS("readmits") ? 40 : 0);
+            else skipped_until[peer] = time(NULL) + (IS("left-out") || IS("churns") ? 99999 : IS("slow") || IS("readmits") ? 40 : 0);
         }
         if (nodes == 1) usleep(200000);
         if (is_first) status = (IS("needs-all") ? votes == nodes : votes * 2 > nodes) ? 200 : 503;

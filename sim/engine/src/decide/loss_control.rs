@@ -7,7 +7,8 @@
 //! The control run keeps its own leader, and so may lose other nodes. A command may know only one
 //! address, so with commands the control must also survive the loss of the same nodes. The wait
 //! before the loss is for a node that needs a quorum to rejoin. If busy nodes have ended the first
-//! wait, they would end a longer one at the same point, so that rerun is left out.
+//! wait, they would end a longer one at the same point, so that rerun is left out. So is the other, if
+//! they have stayed busy since a wait before the loss.
 
 use crate::{
     Error, Systems,
@@ -82,7 +83,10 @@ pub(crate) fn decide(
     }
     let (mut notices, mut cpu, mut result) = (Vec::new(), Duration::ZERO, Ok(()));
     for (loss, step) in steps(&run.history) {
-        if !matches!(step, LossStep::Stalled(_) | LossStep::Busy(_)) {
+        if !matches!(
+            step,
+            LossStep::Stalled(_) | LossStep::Busy(_) | LossStep::StillBusy(_)
+        ) {
             continue;
         }
         let further = |run, duration| -> Result<Option<LossStep>, Error> {
@@ -157,13 +161,14 @@ fn conclude(
         }
     }
     let extended = match first {
+        LossStep::StillBusy(wait) => return Ok(LossStep::Livelocked(wait)),
         LossStep::Busy(_) => Some(first),
         _ => further(LossRun::Extended(loss.clone()), duration)?,
     };
     let stuck = match extended {
         Some(LossStep::Survived(after)) => return Ok(LossStep::Late(after)),
         Some(LossStep::Stalled(wait)) => LossStep::Stuck(wait),
-        Some(LossStep::Busy(wait)) => LossStep::Livelocked(wait),
+        Some(LossStep::Busy(wait) | LossStep::StillBusy(wait)) => LossStep::Livelocked(wait),
         _ => return Ok(LossStep::NotCaused),
     };
     Ok(match further(LossRun::Postponed(loss.clone()), duration)? {
@@ -217,6 +222,7 @@ mod tests {
             (Busy(1), None, Some(Busy(3)), Livelocked(1)),
             (Busy(1), None, Some(Survived(3)), Late(3)),
             (Busy(1), None, None, NotCaused),
+            (StillBusy(1), None, Some(Survived(3)), Livelocked(1)),
             (Stalled(1), Some(Busy(2)), Some(Busy(3)), Livelocked(2)),
             (Stalled(1), Some(Stalled(2)), Some(Stalled(3)), Stuck(2)),
         ] {

@@ -52,6 +52,7 @@ impl Traffic<'_> {
     fn send_packet(&mut self, now: SimTime, from: usize, to: usize, packet: Packet) {
         if let Packet::Data(datagram) = &packet {
             self.note_data(now, from, to, datagram.to.port());
+            self.net.progress.count_message(from, to);
         }
         let arrivals = match &packet {
             _ if from == to => vec![Ok(now)],

@@ -14,6 +14,7 @@ use super::{
 };
 use crate::{
     ids::{ConnId, HostId},
+    progress::Progress,
     queue::Key,
     tap::{Loss, PacketEvent, Tap, Wire, WireEvent},
 };
@@ -177,6 +178,7 @@ pub(crate) struct Network {
     /// The random stream that selects requests to duplicate.
     duplicate_rng: SeededStream,
     tap: Option<Arc<dyn Tap>>,
+    pub(super) progress: Arc<Progress>,
     /// The time that observers see as 0.
     pub(crate) epoch: SimTime,
 }
@@ -191,6 +193,7 @@ impl Network {
         nics: Vec<Nic>,
         profile: LinkProfile,
         tap: Option<Arc<dyn Tap>>,
+        progress: Arc<Progress>,
     ) -> Network {
         let mut network = Network {
             links: Vec::new(),
@@ -211,6 +214,7 @@ impl Network {
             refusing: BTreeMap::new(),
             duplicate_rng: stream(world_seed, DUPLICATE_LABEL),
             tap,
+            progress,
             epoch: SimTime(0),
         };
         network.extend(nics, &profile);

@@ -54,9 +54,11 @@ impl Traffic<'_> {
         }
         match &body {
             Body::Hello => {}
-            Body::Data(bytes) => self
-                .net
-                .emit(now, id, end, (from, to), WireEvent::Sent(bytes)),
+            Body::Data(bytes) => {
+                self.net.progress.count_message(from, to);
+                self.net
+                    .emit(now, id, end, (from, to), WireEvent::Sent(bytes));
+            }
             Body::Fin => self.prepare_fin(now, id, end),
         }
         let cut = self.net.is_cut(from, to);

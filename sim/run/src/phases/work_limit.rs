@@ -3,10 +3,15 @@
 mod livelock;
 mod meter;
 
-use crate::{context::RunContext, record::recorder::Recorder, thresholds::BUSY_WAIT_MIN};
+use crate::{
+    context::RunContext,
+    record::recorder::Recorder,
+    thresholds::{BUSY_WAIT_AGAIN, BUSY_WAIT_MIN},
+};
 use livelock::Livelock;
 use meter::{Meter, State};
 use squall_history::{Entry, EntryKind, Event, EventKind, SimTime};
+use squall_judge::internal::BUSY_WITHOUT_PROGRESS;
 use squall_machine::{Machine, internal::Work};
 use std::{
     sync::{Arc, Mutex, MutexGuard, OnceLock},
@@ -85,28 +90,35 @@ impl WorkLimit {
         }
     }
 
+    /// Returns whether the nodes have stayed busy ever since they ended an earlier wait.
+    pub(crate) fn is_still_busy(&self) -> bool {
+        self.livelock().was_shown()
+    }
+
     /// Keeps the work so far from counting as a livelock, as when a node boots.
     pub(crate) fn forgive(&self) {
         self.livelock().forgive();
     }
 }
 
-/// Watches for a livelock while the run waits for its service. A run has at most one at a time.
-pub(crate) struct Watch(Arc<WorkLimit>);
+/// Looks for a livelock while the run waits for its service. A run has at most one at a time.
+pub(crate) struct BusyCheck(Arc<WorkLimit>);
 
-impl Watch {
-    /// Starts a wait in which the clients may be at full speed until the time `due`. Only a plan with an
-    /// overtime lets it end before that.
-    pub(crate) fn start(context: &RunContext, due: SimTime) -> Watch {
+impl BusyCheck {
+    /// Starts a wait in which the clients may be at full speed until the time `due`. Only a plan with the
+    /// default deadline and an overtime lets it end before that.
+    pub(crate) fn start(context: &RunContext, due: SimTime) -> BusyCheck {
         let (plan, left) = (&context.plan, due.since(context.now()));
-        // The default of `within` is three failovers.
-        let least = match plan.overtime().is_zero() {
+        let mut livelock = context.work.livelock();
+        let least = match plan.overtime().is_zero() || !plan.has_default_deadline() {
             true => left,
+            false if livelock.was_shown() => left.min(BUSY_WAIT_AGAIN),
+            // The default of `within` is three failovers.
             false => left.min(BUSY_WAIT_MIN.max(plan.liveness.within / 3)),
         };
         let now = context.machine.elapsed();
-        context.work.livelock().begin_wait(now + least, now + left);
-        Watch(context.work.clone())
+        livelock.begin_wait(now + least, now + left);
+        BusyCheck(context.work.clone())
     }
 
     /// Returns true once the nodes have stayed busy for too long.
@@ -129,14 +141,14 @@ impl Watch {
     }
 }
 
-impl Drop for Watch {
+impl Drop for BusyCheck {
     fn drop(&mut self) {
         self.0.livelock().end_wait();
     }
 }
 
-/// Records that a wait after the heal has ended early.
+/// Records that a wait has ended early.
 pub(crate) fn note_busy(context: &RunContext) {
-    let event = squall_judge::internal::BUSY_WITHOUT_PROGRESS;
+    let event = BUSY_WITHOUT_PROGRESS;
     context.record(EntryKind::Event { event, node: None });
 }

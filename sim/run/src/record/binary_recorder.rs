@@ -2,7 +2,7 @@
 
 use crate::record::{
     call_log::{CallLogWriter, LOG_MAX},
-    node_output::NodeOutput,
+    node_output::{NodeOutput, OwnedLine},
 };
 use serde::{Deserialize, Serialize};
 use squall_collections::internal::DynSort;
@@ -58,7 +58,7 @@ impl Write for Sink {
 /// The contents of a recorder, apart from its log of calls.
 #[derive(Serialize, Deserialize)]
 pub(crate) struct Contents {
-    output: Vec<(Party, Vec<(SimTime, String, String)>)>,
+    output: Vec<(Party, Vec<OwnedLine>)>,
     code: BTreeSet<String>,
     inputs: BTreeSet<String>,
     stacks: Vec<StackDump>,

@@ -15,6 +15,9 @@ const LINE_MAX: usize = 8 << 10;
 /// A line's time, its stream (`stdout` or `stderr`) and its text.
 type Line = (SimTime, &'static str, String);
 
+/// A line that can be deserialized.
+pub(crate) type OwnedLine = (SimTime, String, String);
+
 /// Returns the approximate memory use of a line.
 fn size(line: &Line) -> usize {
     size_of::<Line>() + line.2.len()
@@ -33,8 +36,8 @@ pub(crate) struct NodeOutput {
 
 impl NodeOutput {
     /// Restores the result of [`NodeOutput::lines`].
-    pub(crate) fn of(lines: Vec<(SimTime, String, String)>) -> NodeOutput {
-        let line = |(at, stream, text): (SimTime, String, String)| {
+    pub(crate) fn of(lines: Vec<OwnedLine>) -> NodeOutput {
+        let line = |(at, stream, text): OwnedLine| {
             let known = ["stdout", "stderr"].into_iter().find(|it| *it == stream);
             (at, known.unwrap_or("squall"), text)
         };

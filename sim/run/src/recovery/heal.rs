@@ -5,7 +5,7 @@
 
 use crate::{
     faults::interpreter::Interpreter,
-    phases::work_limit::{Watch, note_busy},
+    phases::work_limit::{BusyCheck, note_busy},
     recovery::{
         disk_error_restarts::{nodes_needing_restart, restart},
         load_meter::{LoadMeter, were_clients_congested},
@@ -181,7 +181,7 @@ impl<'r> Healer<'r> {
         let context = &self.interpreter.context;
         loop {
             let due = self.recovery_due(healed);
-            Watch::start(context, due).busy().await;
+            BusyCheck::start(context, due).busy().await;
             // A node that has exited because of an injected error gets the full time again.
             if due == self.recovery_due(healed) && is_failing() {
                 let overtime = context.now().since(due).min(self.overtime());

@@ -3,7 +3,7 @@
 
 use crate::{
     context::RunContext,
-    phases::work_limit::{Watch, note_busy},
+    phases::work_limit::{BusyCheck, note_busy},
     recovery::timeouts,
 };
 use squall_history::{EntryKind, SimTime};
@@ -22,7 +22,7 @@ pub(crate) async fn await_stable_leaders(context: &RunContext, deadline: SimTime
         return;
     };
     let deadline = deadline.max(context.now() + tenure);
-    let (watch, mut due) = (Watch::start(context, deadline), None);
+    let (busy_check, mut due) = (BusyCheck::start(context, deadline), None);
     loop {
         let now = context.now();
         let is_undecided = |elections: &Elections| {
@@ -35,7 +35,7 @@ pub(crate) async fn await_stable_leaders(context: &RunContext, deadline: SimTime
         if !context.recorder.with_elections(is_undecided) {
             return;
         }
-        if due.is_none() && (now >= deadline || watch.is_busy()) {
+        if due.is_none() && (now >= deadline || busy_check.is_busy()) {
             due = Some(now);
             if now < deadline {
                 note_busy(context);

@@ -23,7 +23,7 @@ use crate::{
     context::RunContext,
     faults::{inferred_leader::InferredLeader, interpreter::Interpreter},
     pack::Pack,
-    phases::work_limit::Watch,
+    phases::work_limit::BusyCheck,
     recovery::timeouts,
     trial::Trial,
 };
@@ -140,7 +140,9 @@ async fn trial(
 ) -> Option<bool> {
     let (context, plan) = (&*interpreter.context, &interpreter.context.plan);
     let is_extended = rerun.is_some();
-    if !writer.prepare(is_extended).await {
+    // During a livelock, no rerun follows.
+    let was_busy = context.work.is_still_busy();
+    if !writer.prepare(is_extended || was_busy).await {
         return None;
     }
     let record = |step| {
@@ -157,11 +159,11 @@ async fn trial(
     let start = context.now();
     let elapsed = || context.now().since(start);
     if let Some(LossRun::Postponed(_)) = rerun {
-        let watch = Watch::start(context, start + usual);
+        let busy_check = BusyCheck::start(context, start + usual);
         while elapsed() < wait {
             writer.attempt().await;
             let pause = PAUSE.max(elapsed()).min(wait.saturating_sub(elapsed()));
-            if watch.sleep_until(context, context.now() + pause).await {
+            if busy_check.sleep_until(context, context.now() + pause).await {
                 wait = elapsed();
             }
         }
@@ -176,7 +178,7 @@ async fn trial(
     };
     // A control run that gave up early would excuse the loss.
     let is_control = matches!(plan.loss_run(), Some(LossRun::Control(_)));
-    let (watch, mut is_busy) = (Watch::start(context, context.now() + usual), false);
+    let (busy_check, mut is_busy) = (BusyCheck::start(context, context.now() + usual), false);
     let has_survived = loop {
         let is_last = elapsed() >= wait;
         if writer.attempt().await {
@@ -185,10 +187,10 @@ async fn trial(
         }
         if is_last {
             context.note_stuck();
-            let step = if is_busy {
-                LossStep::Busy
-            } else {
-                LossStep::Stalled
+            let step = match is_busy {
+                true if was_busy && context.work.is_still_busy() => LossStep::StillBusy,
+                true => LossStep::Busy,
+                false => LossStep::Stalled,
             };
             record(step(wait.as_nanos() as u64));
             break false;
@@ -198,7 +200,7 @@ async fn trial(
             .min(wait.saturating_sub(elapsed()));
         if is_control {
             context.sleep(pause).await;
-        } else if watch.sleep_until(context, context.now() + pause).await {
+        } else if busy_check.sleep_until(context, context.now() + pause).await {
             (is_busy, wait) = (true, wait.min(elapsed()));
         }
     };

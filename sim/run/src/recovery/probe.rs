@@ -9,7 +9,7 @@ use crate::{
     hosting::Hosting,
     membership::Membership,
     pack::{Client, ClientContext, Pack, StreamSink},
-    phases::work_limit::{Watch, note_busy},
+    phases::work_limit::{BusyCheck, note_busy},
     recovery::{
         servers::{Servers, interchangeable_nodes, repeated_operations},
         timeouts,
@@ -129,7 +129,7 @@ fn requests(context: &RunContext, driver: &Driver<SimEnv>, may_write: bool) -> V
 impl Probe<'_> {
     async fn run(mut self, mut suspects: Vec<NodeId>, mut deadline: SimTime) {
         let context = self.context;
-        let (watch, mut is_busy) = (Watch::start(context, deadline), false);
+        let (busy_check, mut is_busy) = (BusyCheck::start(context, deadline), false);
         for round in 0.. {
             let has_tried_all = (round + 1) * PROBE_ROUND_REQUESTS >= self.requests.len();
             let is_last = has_tried_all && context.now() >= deadline;
@@ -145,7 +145,7 @@ impl Probe<'_> {
             self.requests.rotate_left(tried);
             let next = context.now() + PAUSE * (1 << round.min(8));
             let end = next.min(deadline).max(context.now());
-            if watch.sleep_until(context, end).await {
+            if busy_check.sleep_until(context, end).await {
                 (is_busy, deadline) = (true, context.now());
             }
         }

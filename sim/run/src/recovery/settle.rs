@@ -3,7 +3,7 @@
 use crate::{
     context::RunContext,
     membership::Membership,
-    phases::work_limit::{Watch, note_busy},
+    phases::work_limit::{BusyCheck, note_busy},
     recovery::{
         timeouts::{settling, thinned},
         unready::unready_nodes,
@@ -104,7 +104,7 @@ pub(crate) async fn settle(
         .saturating_sub(context.plan.overtime());
     let due = deadline.min(context.now() + usual.max(settling(&context.plan)));
     await_stable_processes(context, membership, due).await;
-    let (watch, mut is_busy) = (Watch::start(context, due), false);
+    let (busy_check, mut is_busy) = (BusyCheck::start(context, due), false);
     loop {
         membership.query_final_states(deadline).await;
         let finals = membership.final_states();
@@ -166,7 +166,7 @@ pub(crate) async fn settle(
         let end = now + pause.max(POLL_INTERVAL);
         if is_valid || has_diverged || is_busy {
             context.machine.sleep_until(end).await;
-        } else if watch.sleep_until(context, end).await {
+        } else if busy_check.sleep_until(context, end).await {
             (is_busy, deadline) = (true, deadline.min(context.now() + settling(&context.plan)));
         }
     }

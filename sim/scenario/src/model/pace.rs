@@ -79,6 +79,12 @@ impl Scenario {
         self.cluster.slowest_failover_with(self.profile.failover)
     }
 
+    /// Returns whether `liveness.within` is its default for this cluster, even if a plan states it.
+    #[doc(hidden)]
+    pub fn has_default_deadline(&self) -> bool {
+        self.liveness.within == self.cluster.recovery_time_with(self.profile.failover)
+    }
+
     /// Lengthens a time that suits the default cluster in proportion to the failover time of the
     /// profile, but not beyond `limit`.
     pub(crate) fn stretch(&self, time: Duration, limit: Duration) -> Duration {

@@ -20,7 +20,7 @@ mod evidence;
 
 use crate::{
     faults::interpreter::Interpreter,
-    phases::work_limit::Watch,
+    phases::work_limit::{BusyCheck, note_busy},
     recovery::{
         disk_error_restarts::{nodes_needing_restart, restart},
         timeouts::thinned,
@@ -61,7 +61,7 @@ struct Suspension {
     /// The time at which the clients' latest pause ends, or has ended.
     resumed: SimTime,
     is_load_paused: bool,
-    watch: Watch,
+    busy_check: BusyCheck,
 }
 
 pub(crate) struct ProgressGate<'r> {
@@ -161,7 +161,7 @@ impl<'r> ProgressGate<'r> {
                     start: now,
                     resumed: now,
                     is_load_paused: false,
-                    watch: Watch::start(
+                    busy_check: BusyCheck::start(
                         &self.interpreter.context,
                         now + self.interpreter.context.plan.liveness.within,
                     ),
@@ -203,7 +203,11 @@ impl<'r> ProgressGate<'r> {
             self.evidence.forget(now);
             return self.end_suspension(&suspension, Admission::Fire);
         }
-        if waited >= plan.liveness.within + plan.overtime() || suspension.watch.is_busy() {
+        let is_over = waited >= plan.liveness.within + plan.overtime();
+        if is_over || suspension.busy_check.is_busy() {
+            if !is_over {
+                note_busy(context);
+            }
             self.record(FAULTS_ABANDONED);
             return self.end_suspension(&suspension, Admission::Abandon);
         }

@@ -2,7 +2,10 @@
 //!
 //! Waiting is cheap for a service that waits too, so it gets all of its time. One that works far harder
 //! than when it served its clients, and still does not recover, uses up an allowance. All waits of a
-//! run share it. Transfers have their own, because a loop that repeats large messages makes few calls.
+//! run share it.
+//!
+//! There are three kinds of work. The allowance for system calls is generous, because a healthy node
+//! may poll while it waits. Those for bytes and for messages among the nodes are much smaller.
 
 use crate::thresholds::{
     BUSY_RATE_FACTOR, BUSY_RATES_MIN, BUSY_REDO_FACTOR, BUSY_SAMPLE_MIN, BUSY_WORK_MIN,
@@ -10,10 +13,15 @@ use crate::thresholds::{
 };
 use squall_history::SimTime;
 use squall_machine::internal::Work;
+use std::array::from_fn;
 
-/// Returns all work of the nodes, and that of their transfers.
-fn kinds(work: Work) -> [f64; 2] {
-    [work.of_nodes as f64, work.of_transfers as f64]
+/// A number for all work of the nodes, one for their transfers, and one for their messages.
+type Kinds = [f64; 3];
+
+const TRANSFERS: usize = 1;
+
+fn kinds(work: Work) -> Kinds {
+    [work.of_nodes, work.of_transfers, work.messages].map(|it| it as f64)
 }
 
 /// A wait for the service.
@@ -23,9 +31,6 @@ struct Wait {
     earliest: SimTime,
     /// The time from which the clients are thinned out.
     due: SimTime,
-    /// For each kind of work, the rate above which nodes are busy, and their allowance.
-    rates: [f64; 2],
-    allowances: [f64; 2],
 }
 
 #[derive(Default)]
@@ -37,9 +42,13 @@ pub(super) struct Livelock {
     /// The work at the last success before any fault, and at the last of all.
     calm: Work,
     served: Work,
-    /// The work of each kind that the nodes have done in waits, beyond their rates.
-    excess: [f64; 2],
+    /// The rates above which nodes are busy, what they have done beyond those, and its limit.
+    rates: Kinds,
+    excess: Kinds,
+    allowances: Kinds,
     wait: Option<Wait>,
+    /// True if the nodes have stayed busy ever since they ended an earlier wait.
+    was_shown: bool,
 }
 
 impl Livelock {
@@ -51,39 +60,42 @@ impl Livelock {
     }
 
     /// Returns the rates of work from the start until `end`, if that period is long enough.
-    fn rates_until(&self, end: Work) -> Option<[f64; 2]> {
+    fn rates_until(&self, end: Work) -> Option<Kinds> {
         let time = end.elapsed.since(self.start.elapsed);
         let rate = |kind: usize| (kinds(end)[kind] - kinds(self.start)[kind]) / time.as_secs_f64();
-        (time >= BUSY_SAMPLE_MIN).then(|| [0, 1].map(rate))
+        (time >= BUSY_SAMPLE_MIN).then(|| from_fn(rate))
     }
 
     pub(super) fn begin_wait(&mut self, earliest: SimTime, due: SimTime) {
+        self.wait = Some(Wait { earliest, due });
+        if self.was_shown {
+            return;
+        }
         // A livelock may have begun while the other nodes still served.
         let usual = self
             .rates_until(self.calm)
             .or(self.rates_until(self.served));
         let nodes = f64::from(self.nodes);
-        let rate = |kind: usize| match usual {
+        self.rates = from_fn(|kind| match usual {
             Some(usual) => (usual[kind] * BUSY_RATE_FACTOR).max(BUSY_RATES_MIN[kind] * nodes),
             None => IDLE_WORK_PER_SECOND * nodes,
-        };
-        let allowance =
-            |kind: usize| BUSY_WORK_MIN[kind] + BUSY_REDO_FACTOR * kinds(self.served)[kind];
-        self.wait = Some(Wait {
-            earliest,
-            due,
-            rates: [0, 1].map(rate),
-            allowances: [0, 1].map(allowance),
         });
+        let served = kinds(self.served);
+        self.allowances = from_fn(|kind| BUSY_WORK_MIN[kind] + BUSY_REDO_FACTOR * served[kind]);
     }
 
     pub(super) fn end_wait(&mut self) {
+        self.was_shown |= self.is_shown();
         self.wait = None;
+    }
+
+    pub(super) fn was_shown(&self) -> bool {
+        self.was_shown
     }
 
     /// Restores the whole allowance.
     pub(super) fn forgive(&mut self) {
-        self.excess = [0.0; 2];
+        (self.excess, self.was_shown) = Default::default();
     }
 
     /// `has_served` is true if an operation has succeeded since the last call, and `is_calm` if the
@@ -92,15 +104,9 @@ impl Livelock {
         let before = std::mem::replace(&mut self.latest, work);
         if before.total == 0 {
             (self.start, self.served) = (work, work);
-        } else if let Some(wait) = self.wait {
-            let seconds = work.elapsed.since(before.elapsed).as_secs_f64();
-            let mut added = [0, 1].map(|kind| kinds(work)[kind] - kinds(before)[kind]);
-            if work.elapsed < wait.due {
-                let of_clients = (work.total - before.total) - (work.of_nodes - before.of_nodes);
-                added[0] -= (of_clients * BUSY_WORK_PER_CLIENT_WORK) as f64;
-            }
-            let excess = |kind: usize| self.excess[kind] + added[kind] - wait.rates[kind] * seconds;
-            self.excess = [0, 1].map(|kind| excess(kind).max(0.0));
+        } else if self.wait.is_some() || self.was_shown {
+            self.add_excess(before, work);
+            self.was_shown &= self.is_spent();
         }
         if has_served {
             self.served = work;
@@ -110,12 +116,38 @@ impl Livelock {
         }
     }
 
+    fn add_excess(&mut self, before: Work, work: Work) {
+        let seconds = work.elapsed.since(before.elapsed).as_secs_f64();
+        let for_clients = match self.wait.is_some_and(|it| work.elapsed < it.due) {
+            true => (work.total - before.total) - (work.of_nodes - before.of_nodes),
+            false => 0,
+        } * BUSY_WORK_PER_CLIENT_WORK;
+        self.excess = from_fn(|kind| {
+            let excused = if kind == TRANSFERS {
+                0.0
+            } else {
+                for_clients as f64
+            };
+            let added =
+                kinds(work)[kind] - kinds(before)[kind] - excused - self.rates[kind] * seconds;
+            // With this bound, a few quiet seconds show that the nodes are no longer busy.
+            let most = self.allowances[kind] + self.rates[kind];
+            (self.excess[kind] + added).clamp(0.0, most)
+        });
+    }
+
+    fn is_spent(&self) -> bool {
+        self.excess
+            .iter()
+            .zip(self.allowances)
+            .any(|(excess, allowance)| *excess > allowance)
+    }
+
     /// Returns whether the current wait should end.
     pub(super) fn is_shown(&self) -> bool {
-        self.wait.is_some_and(|wait| {
-            let is_spent = |kind: usize| self.excess[kind] > wait.allowances[kind];
-            self.latest.elapsed >= wait.earliest && (is_spent(0) || is_spent(1))
-        })
+        self.wait
+            .is_some_and(|it| self.latest.elapsed >= it.earliest)
+            && self.is_spent()
     }
 }
 
@@ -125,87 +157,97 @@ mod tests {
 
     const SECOND: u64 = 1_000_000_000;
 
-    /// The calls, the transfers and the clients' calls in one second.
-    type Rates = (u64, u64, u64);
+    /// The calls, the transfers, the messages and the clients' calls in one second.
+    type Rates = [u64; 4];
 
-    /// One node is calm for 5 s, and serves under faults for 5 s. Returns the second of the wait in
-    /// which it is cut short. That may happen after 10 s, and the load is thinned after 60.
-    fn cut_after(calm: Rates, faulty: Rates, waiting: impl Fn(u64) -> Rates) -> Option<u64> {
-        let (mut livelock, mut work) = (Livelock::new(1), Work::default());
-        for second in 0..200 {
-            if second == 10 {
-                livelock.begin_wait(SimTime(20 * SECOND), SimTime(70 * SECOND));
-            }
-            let (calls, transfers, of_clients) = match second {
-                0..5 => calm,
-                5..10 => faulty,
-                _ => waiting(second - 10),
-            };
+    const LIGHT: Rates = [2_000, 0, 200, 0];
+    const CHATTER: Rates = [12_000, 0, 2_400, 0];
+
+    /// One node is calm for 5 s, and serves under faults for 5 s. A wait follows, which may end after
+    /// 10 s, and whose load is thinned after 60.
+    struct Run(Livelock, Work);
+
+    impl Run {
+        fn new(calm: Rates, faulty: Rates) -> Run {
+            let mut run = Run(Livelock::new(1), Work::default());
+            (0..5).for_each(|_| run.second(calm, true, true));
+            (0..5).for_each(|_| run.second(faulty, true, false));
+            run.0.begin_wait(SimTime(20 * SECOND), SimTime(70 * SECOND));
+            run
+        }
+
+        fn second(&mut self, rates: Rates, has_served: bool, is_calm: bool) {
+            let ([calls, transfers, messages, of_clients], work) = (rates, &mut self.1);
             work.of_transfers += transfers;
+            work.messages += messages;
             work.of_nodes += calls + transfers;
             work.total += calls + transfers + of_clients;
             work.elapsed.0 += SECOND;
-            livelock.advance(work, second < 10, second < 5);
-            if livelock.is_shown() {
-                return Some(second - 9);
-            }
+            self.0.advance(*work, has_served, is_calm);
         }
-        None
+
+        /// Returns the second in which the wait is cut short.
+        fn wait(&mut self, rates: impl Fn(u64) -> Rates) -> Option<u64> {
+            (1..190).find(|second| {
+                self.second(rates(*second), false, false);
+                self.0.is_shown()
+            })
+        }
     }
 
     #[test]
     fn only_nodes_that_work_far_harder_than_when_they_served_are_cut_short() {
-        let (light, heavy) = ((2_000, 0, 0), (100_000, 0, 0));
+        let (heavy, bulk) = ([100_000, 0, 20_000, 0], [600, 600, 50, 0]);
         for (case, calm, faulty, waiting, expected) in [
-            ("slow", light, light, (500, 0, 0), None),
+            ("slow", LIGHT, LIGHT, [500, 0, 20, 0], None),
             ("always restless", heavy, heavy, heavy, None),
             (
                 "heartbeats of a quiet service",
-                (10, 0, 0),
-                (10, 0, 0),
-                (450, 0, 0),
+                [10, 0, 1, 0],
+                [10, 0, 1, 0],
+                [450, 0, 90, 0],
                 None,
             ),
-            ("a livelock", light, light, (12_000, 0, 0), Some(12)),
             (
-                "a fast one gets the least time",
-                light,
-                light,
-                heavy,
-                Some(10),
+                "a node that polls",
+                LIGHT,
+                LIGHT,
+                [7_000, 0, 0, 0],
+                Some(181),
             ),
-            (
-                "one that began earlier",
-                light,
-                (12_000, 0, 0),
-                (12_000, 0, 0),
-                Some(24),
-            ),
-            ("large messages", light, light, (600, 600, 0), Some(10)),
-            (
-                "large messages by design",
-                (600, 600, 0),
-                (600, 600, 0),
-                (600, 600, 0),
-                None,
-            ),
+            ("a livelock", LIGHT, LIGHT, CHATTER, Some(10)),
+            ("a slow one", LIGHT, LIGHT, [3_000, 0, 900, 0], Some(29)),
+            ("one that began earlier", LIGHT, CHATTER, CHATTER, Some(19)),
+            ("large messages", LIGHT, LIGHT, bulk, Some(10)),
+            ("large messages by design", bulk, bulk, bulk, None),
             (
                 "clients that retry at once",
-                light,
-                light,
-                (12_000, 0, 1_000),
-                Some(71),
+                LIGHT,
+                LIGHT,
+                [12_000, 0, 2_400, 1_000],
+                Some(67),
             ),
         ] {
-            assert_eq!(cut_after(calm, faulty, |_| waiting), expected, "{case}");
+            assert_eq!(Run::new(calm, faulty).wait(|_| waiting), expected, "{case}");
         }
         let redoes_all = |second| {
             if (20..24).contains(&second) {
-                (500_000, 0, 0)
+                [500_000, 0, 100_000, 0]
             } else {
-                light
+                LIGHT
             }
         };
-        assert_eq!(cut_after(heavy, heavy, redoes_all), None);
+        assert_eq!(Run::new(heavy, heavy).wait(redoes_all), None);
+    }
+
+    #[test]
+    fn a_livelock_is_remembered_only_while_it_lasts() {
+        let mut run = Run::new(LIGHT, LIGHT);
+        assert!(run.wait(|_| CHATTER).is_some());
+        run.0.end_wait();
+        (0..30).for_each(|_| run.second(CHATTER, true, false));
+        assert!(run.0.was_shown());
+        (0..3).for_each(|_| run.second(LIGHT, false, false));
+        assert!(!run.0.was_shown());
     }
 }

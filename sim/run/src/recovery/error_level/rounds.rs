@@ -3,7 +3,7 @@
 
 use crate::{
     context::RunContext,
-    phases::work_limit::{Watch, note_busy},
+    phases::work_limit::{BusyCheck, note_busy},
     thresholds::ERROR_ROUNDS_MIN,
 };
 use squall_history::{
@@ -25,7 +25,7 @@ pub(crate) trait Source {
 /// Runs the rounds, and records a late recovery or the errors that remain. The recovery is late
 /// after the first of `times`, and has failed at the second.
 pub(crate) async fn run(context: &RunContext, source: &mut impl Source, mut times: [SimTime; 2]) {
-    let (watch, mut was_late) = (Watch::start(context, times[1]), false);
+    let (busy_check, mut was_late) = (BusyCheck::start(context, times[1]), false);
     let deadline = times[1];
     for round in 0u32.. {
         let is_usual = source.is_round_usual(round == 0).await;
@@ -38,7 +38,7 @@ pub(crate) async fn run(context: &RunContext, source: &mut impl Source, mut time
             }
             Step::Repeat { pause, is_late } => {
                 was_late = is_late;
-                if watch.sleep_until(context, context.now() + pause).await {
+                if busy_check.sleep_until(context, context.now() + pause).await {
                     times = times.map(|it| it.min(context.now()));
                 }
             }
