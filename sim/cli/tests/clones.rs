@@ -22,13 +22,20 @@ const LOSSY: &str = "faults:\n- { at: 400ms, pause: { target: n1, for: 50ms } }\
 
 /// Returns a project whose server needs 3 s to start, and whose setup reads the file `counted`.
 fn project(faults: &str) -> Project {
+    project_with_setup(faults, "")
+}
+
+/// A step of the setup that makes it dearer than a run.
+const COSTLY: &str = ", { run: [dd, if=/dev/zero, of=/dev/null, bs=1, count=1100] }";
+
+fn project_with_setup(faults: &str, step: &str) -> Project {
     let project = Project::new();
     fs::create_dir(project.path().join("shared")).unwrap();
     project.write("shared/counted", "");
     project.write("shared/data", "x");
     let dir = project.path().join("shared").display().to_string();
     project.system(&format!(
-        "args: [slow]\nmounts: {{ /shared: '{dir}' }}\nsetup: [{{ run: [cp, /shared/counted, /shared/data, .] }}]\n\
+        "args: [slow]\nmounts: {{ /shared: '{dir}' }}\nsetup: [{{ run: [cp, /shared/counted, /shared/data, .] }}{step}]\n\
          checks: {{ synced: {{ run: [test, -s, data] }} }}"
     ));
     project.scenario(1, &[LOAD, faults]);
@@ -97,6 +104,100 @@ fn a_sweep_sets_up_once_and_has_the_digests_of_runs_from_scratch() {
     assert_eq!(BTreeSet::from_iter(&expected).len(), 6);
     assert_eq!(digests, expected);
     assert_eq!(sweep("parallel", 2, "1").1, expected);
+}
+
+#[test]
+#[ignore = "slow; CI runs it"]
+fn a_failure_is_saved_from_a_clone_as_it_would_be_from_scratch() {
+    let faults =
+        "faults: [{ at: 500ms, kill: { target: n1, power_loss: true, restart_after: 5ms } }]\n";
+    let project = project_with_setup(faults, COSTLY);
+    let [(boots, cloned), (_, scratch)] = [("a", "1"), ("b", "0")].map(|(reports, clones)| {
+        let sweep = "SQUALL_CAUSES=0 sweep s.yaml --count 4 --recheck 0% --jobs 1 --reports";
+        let boots = opens(&project, &format!("{sweep} {reports}"), clones, 1);
+        let saved = records(&project, reports)
+            .into_values()
+            .find_map(|it| it.kept);
+        (boots, project.path().join(saved.unwrap()))
+    });
+    assert_eq!(boots, 1);
+    let names = |dir: &Path| {
+        let files = crate::support::files_below(dir).into_iter();
+        BTreeSet::from_iter(files.map(|it| it.strip_prefix(dir).unwrap().to_path_buf()))
+    };
+    assert_eq!(names(&cloned), names(&scratch));
+    let read = |name: &str| [&cloned, &scratch].map(|dir| fs::read(dir.join(name)).unwrap());
+    for name in ["calls.log.gz", "history.jsonl", "failure.json", "story.txt"] {
+        let [first, second] = read(name);
+        assert!(first == second, "{name} differs");
+    }
+    let [inputs, expected] = read("run.json")
+        .map(|it| serde_json::from_slice::<serde_json::Value>(&it).unwrap()["inputs"].to_string());
+    assert!(
+        inputs == expected && inputs.contains("/shared/data"),
+        "{inputs}"
+    );
+    let [messages, expected] = read("report.html").map(|it| text(&it).matches("PUT /").count());
+    assert!(
+        messages == expected && messages > 0,
+        "{messages} and {expected}"
+    );
+    opens(&project, &format!("replay {}", cloned.display()), "1", 1);
+}
+
+#[test]
+#[ignore = "slow; CI runs it"]
+fn only_a_few_rechecks_repeat_a_costly_setup() {
+    let sweep = "sweep s.yaml --count 8 --recheck 100% --jobs 1";
+    let [cheap, costly] = ["", COSTLY].map(|step| {
+        let (boots, output) =
+            opens_and_output(project_with_setup(HARMLESS, step).path(), sweep, "1", 0);
+        assert!(output.contains("8 rerun"), "{output}");
+        boots
+    });
+    assert!(
+        cheap == 9 && (2..5).contains(&costly),
+        "{cheap} and {costly}"
+    );
+}
+
+#[test]
+fn a_regression_is_repeated_unless_it_has_passed_with_the_same_inputs() {
+    let project = project("");
+    let plan = project
+        .expect("plan s.yaml --system system.yaml", 0, &[])
+        .replace("name: s", "name: old");
+    fs::create_dir_all(project.path().join("scenarios/regressions")).unwrap();
+    let keep = |more: &str| {
+        let text = format!("{plan}regression: {{ attempts: 1 }}\n{more}");
+        project.write("scenarios/regressions/old.yaml", &text);
+    };
+    let is_repeated = |paths: &str, code| {
+        let line =
+            format!("sweep {paths} --count 1 --recheck 0% --cause-share 0% --system system.yaml");
+        let output = crate::support::squall(project.path(), &Vec::from_iter(line.split(' ')));
+        expect_exit(&output, code);
+        let records = fs::read_to_string(project.path().join("reports/latest/records.jsonl"));
+        let is_noted = text(&output.stderr).contains("1 regression was not repeated");
+        assert_eq!(records.unwrap().contains("not repeated"), is_noted);
+        !is_noted
+    };
+    keep("");
+    assert!(is_repeated("s.yaml", 0));
+    let start_ms = || {
+        let times = records(&project, "reports/latest/").into_values();
+        times.map(|it| it.made.unwrap().at).min()
+    };
+    let first_ms = start_ms();
+    assert!(!is_repeated("s.yaml", 0));
+    assert!(start_ms() > first_ms);
+    assert!(is_repeated("scenarios/regressions", 0));
+    // The check fails with an empty file, and a failure is never stored.
+    project.write("shared/data", "");
+    assert!(is_repeated("s.yaml", 1) && is_repeated("s.yaml", 1));
+    project.write("shared/data", "x");
+    keep("never: [write-acknowledged]\n");
+    assert!(is_repeated("s.yaml", 1));
 }
 
 #[test]

@@ -296,6 +296,67 @@ fn a_search_that_wastes_half_of_its_seeds_is_worse_than_a_stored_one() {
 }
 
 #[test]
+fn a_miss_names_the_last_stage_that_its_bug_has_reached() {
+    let project = crate::empty_runs::Project::new();
+    project.system("args: ['{param.bug}']\nparams: { bug: [none, dormant, reaches, triggers] }");
+    let load =
+        "cluster: { nodes: 1 }\nworkloads: [register: { clients: 1, keys: 1, think: 200ms }]";
+    project.scenario(1, &[load]);
+    let args = "s.yaml --system system.yaml --bases 1 --budget 400-units";
+    for rates in ["", "--rates"] {
+        let (table, _) = score(project.path(), &format!("{args} {rates}"), 0);
+        let lines = "Never reached: dormant\nReached, but not reported as triggered: reaches\n\
+            Triggered, but not detected: triggers\n";
+        assert!(table.contains(lines), "{table}");
+    }
+    let bug = &score_json(project.path(), args, 0)["score"]["bugs"][2];
+    let runs = &bug["trials"][0]["runs"];
+    assert_eq!(bug["stages"], json!({ "reached": runs, "triggered": runs }));
+    project.scenario(1, &[load, "\ncalibration: auto\nswarm: { chains: all }"]);
+    let line = "plan s.yaml --system system.yaml --set bug=reaches --calibration";
+    // The server forgets its value when a probe restarts it.
+    assert!(!project.expect(line, 1, &["startup"]).contains("planted"));
+}
+
+#[test]
+fn two_stored_scores_are_compared_without_any_run() {
+    let dir = tempfile::tempdir().unwrap();
+    for (file, detections) in [("new.json", 30), ("old.json", 5)] {
+        let bug = |name, detections| json!({ "name": name, "class": "c", "rate": { "detections": detections, "work": 1_000_000 } });
+        let bugs = [bug("easy", detections), bug("hard", 0)];
+        write(
+            dir.path(),
+            file,
+            &json!({ "rates": 10, "score": { "bugs": bugs } }).to_string(),
+        );
+    }
+    let (table, _) = score(
+        dir.path(),
+        "new.json --rates --against old.json --strict",
+        0,
+    );
+    for part in [
+        "Detected 1 of 2 bugs",
+        "Class c: 30 detections",
+        "Better: the ratio of the rates is 6.00",
+    ] {
+        assert!(table.contains(part), "{table}");
+    }
+    score(
+        dir.path(),
+        "old.json --rates --against new.json --strict",
+        1,
+    );
+    for (args, message) in [
+        ("--bug other", "has no bug `other`"),
+        ("--against s.yaml", "swap"),
+    ] {
+        let (_, log) = score(dir.path(), &format!("new.json --rates {args}"), 2);
+        assert!(log.contains(message), "{log}");
+    }
+}
+
+#[test]
 fn an_unsuitable_stored_score_is_rejected_before_any_run() {
     let dir = project();
     let bugs = |rate| format!(r#"{{"rates":10,"score":{{"bugs":[{{"name":"other"{rate}}}]}}}}"#);

@@ -16,6 +16,9 @@ int main(int argc, char **argv) {
         for (volatile int i = 0; i < 1 << 22; i++) {}
     if (IS("slow")) sleep(3);
     if (IS("short-lived")) signal(SIGALRM, _exit), alarm(1);
+    if (IS("reaches") || IS("triggers"))
+        dprintf(2, "{\"antithesis_assert\": {\"message\": \"planted bug %s\", \"assert_type\": \"reachability\", "
+                   "\"must_hit\": true, \"hit\": true, \"condition\": true}}\n", IS("reaches") ? "reached" : "triggered");
     signal(SIGPIPE, SIG_IGN);
     struct sockaddr_in address = {.sin_family = AF_INET, .sin_port = htons(80)};
     int listener = socket(AF_INET, SOCK_STREAM, 0);

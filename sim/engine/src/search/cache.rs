@@ -7,6 +7,7 @@
 use crate::{
     build_info, clock,
     inputs::{self, Host, Record, Scope, user_cache},
+    stamp::Stamp,
 };
 use serde::{Deserialize, Serialize};
 use sha2::{Digest, Sha256};
@@ -61,8 +62,8 @@ impl<'p> Cache<'p> {
     pub(crate) fn of_regressions(pack: &'p Arc<dyn Pack>) -> Option<Cache<'p>> {
         let locations = match pack.host_inputs() {
             Some(host) => host.locations(),
-            // A service that runs in the in-process host can read any file, unobserved.
-            None if pack.may_share_process() && !pack.runs_binaries() => String::new(),
+            // The built-in services read no file. One in a custom harness can, unobserved.
+            None if Stamp::of_binary().is_some() && !pack.runs_binaries() => String::new(),
             None => return None,
         };
         let file = env::current_exe().and_then(fs::metadata).ok()?;

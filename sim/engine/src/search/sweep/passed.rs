@@ -4,9 +4,11 @@
 //! the rest of the sweep does not depend on the cache.
 
 use crate::{
-    Systems,
+    Systems, build_info,
+    clock::unix_ms,
     diagnose::cause::Bill,
     lab::{account::Purpose, executor::Executor, work::Cost},
+    process::hostname,
     search::cache::Cache,
 };
 use squall_report::{TestResult, internal::RunResult};
@@ -49,6 +51,12 @@ impl<'s> Passed<'s> {
         let (mut result, work): (RunResult, u64) = serde_json::from_str(&json).ok()?;
         executor.add_observed(inputs.keys().cloned());
         (result.kept, result.cpu_s) = (None, 0.0);
+        // Nights are ordered by the time of their first record.
+        for made in result.made.iter_mut() {
+            (made.at, made.took_s, made.twice) = (unix_ms(), 0.0, false);
+            made.machine = hostname().to_string();
+            made.commit.clone_from(&build_info::current().commit);
+        }
         result.notes.insert(NOTE.0.to_string(), NOTE.1.to_string());
         let mut bill = Bill::default();
         (bill.account).charge(Purpose::Regressions, Cost { cpu_s: 0.0, work });

@@ -72,7 +72,7 @@ impl Runner<'_> {
         request.task.save = Save::In(without_leading_dash(self.dir).into());
         let recheck = request.recheck(self.is_first(index), self.settings.recheck_percent);
         if let Some((plan, settings)) = self.regression(run) {
-            return self.run_regression((&plan, &settings), request, recheck);
+            return self.run_regression(run, (&plan, &settings), request, recheck);
         }
         let started = self.launcher.start(&request, recheck)?;
         match self.is_ordered() && self.launcher.depends_on_order(&started) {
@@ -103,6 +103,7 @@ impl Runner<'_> {
 
     fn run_regression(
         &self,
+        run: &ScheduledRun<'_>,
         regression: (&Plan, &Regression),
         mut request: Request,
         recheck: Recheck,
@@ -110,11 +111,13 @@ impl Runner<'_> {
         let (launcher, mut bill) = (self.launcher, Bill::default());
         let (plan, system) = (regression.0.to_yaml_text(), request.system.clone());
         let terms = (recheck, self.settings.limits(), launcher.known.is_empty());
-        let key = format!("{terms:?} {:?} {plan}", regression.1);
+        let file = std::path::absolute(&run.entry.path).ok();
+        let key = format!("{terms:?} {file:?} {:?} {plan}", regression.1);
         if let Some((record, bill)) = self.passed.find((&system, &key), &launcher.executor) {
             launcher.store_inputs()?;
             return Ok(Arrived::Finished((record, request, bill).into()));
         }
+        let mut is_complete = true;
         let record = regression::sweep_attempts(regression, &launcher.known, |number| {
             if number > 0 && self.deadline.is_some_and(|deadline| unix_ms() >= deadline) {
                 return Ok(None);
@@ -124,9 +127,11 @@ impl Runner<'_> {
                 launcher.start(&request, if number == 0 { recheck } else { Recheck::No })?;
             let (run, its_bill) = launcher.finish(started, Scope::Alone)?;
             bill.add(its_bill);
+            // A variation that has reached a limit may finish, and fail, another time.
+            is_complete &= !run.record.digest.is_empty();
             Ok(Some(run.record))
         })?;
-        if let Some(record) = &record {
+        if let Some(record) = record.as_ref().filter(|_| is_complete) {
             self.passed
                 .store((&system, &key), (record, &bill), &launcher.executor);
         }
