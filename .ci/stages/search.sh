@@ -14,7 +14,7 @@ search() {
   # The generated scenario requires a system file with the program's name.
   cp "bin/$1" "benchmark-$1"
   "$squall" init --binary "./benchmark-$1" --nodes "$2" "generated-$1" >/dev/null
-  "$squall" score "generated-$1/scenarios/swarm.yaml" --system "$1/system.yaml" --strict --bases 1 --budget 120s "${bugs[@]/#/--bug=}"
+  "$squall" score "generated-$1/scenarios/swarm.yaml" --system "$1/system.yaml" --strict --bases 1 --budget 3M-units "${bugs[@]/#/--bug=}"
 }
 
 read -ra queue_bugs <<<"${1:-take-reply-before-sync}"

@@ -24,7 +24,7 @@ check_swarms scenarios/nightly/everything.yaml --count 50
 # The sample has bugs in Raft, storage, availability, rarely used fields and abandoned calls.
 sample=(forget-vote stale-read truncate-one-too-many no-dir-sync heartbeat-abandoned minority-leader full-leader-stays
   count-stops-at-limit abandoned-waiter-stays watch-skips-snapshot stale-contact truncate-eagerly)
-"$squall" score --strict --bases 1 --budget 120s --reports "$work/reports" "${sample[@]/#/--bug=}"
+"$squall" score --strict --bases 1 --budget 3M-units --reports "$work/reports" "${sample[@]/#/--bug=}"
 
 # The debug build has overflow checks in every crate.
 build_debug

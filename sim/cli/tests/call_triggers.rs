@@ -128,7 +128,7 @@ fn a_crash_between_two_calls_is_found_reported_and_shrunk() {
         1,
     );
     assert!(report.contains("kill a before writing value"), "{report}");
-    store.command(&format!("shrink {SAVED} --jobs 1 --budget 2s"), 0);
+    store.command(&format!("shrink {SAVED} --jobs 1 --budget 20k-units"), 0);
     let shrunk = store.saved("plan.min.yaml");
     assert!(shrunk.contains("before-write"), "{shrunk}");
 

@@ -223,7 +223,7 @@ fn full_a_failure_is_confirmed_from_scratch_and_shrinks_in_clones() {
     assert_eq!(
         opens(
             &project,
-            &format!("shrink {saved} --jobs 1 --budget 2s"),
+            &format!("shrink {saved} --jobs 1 --budget 20k-units"),
             "1",
             0
         ),
@@ -232,7 +232,7 @@ fn full_a_failure_is_confirmed_from_scratch_and_shrinks_in_clones() {
     // The search for the cause makes further setups, and `explain` has no flag that turns it off.
     let setups = opens(
         &project,
-        &format!("SQUALL_CAUSES=0 explain {saved} --jobs 1 --budget 1s"),
+        &format!("SQUALL_CAUSES=0 explain {saved} --jobs 1 --budget 10k-units"),
         "1",
         0,
     );

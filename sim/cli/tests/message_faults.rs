@@ -173,7 +173,7 @@ fn full_a_failure_shrinks_to_the_faults_on_messages_that_it_needs() {
     project.expect("run s.yaml", 1, &[]);
     assert!(saved(&project, "story.txt").contains("hold Vote responses"));
     project.expect(
-        "shrink reports/latest/s/0 --budget 10s --out small.yaml",
+        "shrink reports/latest/s/0 --budget 100k-units --out small.yaml",
         0,
         &[],
     );

@@ -152,7 +152,7 @@ fn faults_that_only_end_a_process_expose_one_bug_that_needs_a_kill() {
         "{shrunk}"
     );
     let explained = project.expect(
-        "explain reports/latest/b/0 --budget 10s",
+        "explain reports/latest/b/0 --budget 100k-units",
         0,
         &["needs a kill"],
     );

@@ -121,7 +121,7 @@ fn an_archive_replaces_the_installation() {
     let replayed = project.expect("replay --run-programs x-0.zip --json", 1, digest);
     assert!(!replayed.contains("warning"), "{replayed}");
     project.expect(
-        "shrink --run-programs x-0.zip --budget 200ms",
+        "shrink --run-programs x-0.zip --budget 2k-units",
         0,
         "'--run-programs=x-0.zip' x-0.min.yaml",
     );

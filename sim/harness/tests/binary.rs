@@ -197,7 +197,7 @@ fn full_the_command_line_finds_replays_and_shrinks_a_lost_write() {
     );
     let digest = run.lines().find(|line| line.starts_with("digest")).unwrap();
     assert!(command_line("main", "replay reports/latest/s/0 --verbose", 1).contains(digest));
-    let shrunk = command_line("main", "shrink reports/latest/s/0 --budget 2s", 0);
+    let shrunk = command_line("main", "shrink reports/latest/s/0 --budget 20k-units", 0);
     assert!(shrunk.contains("plan.min.yaml"), "{shrunk}");
 }
 

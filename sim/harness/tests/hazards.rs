@@ -99,7 +99,11 @@ fn shrink_and_explain_start_every_run_afresh() {
     let project = Project::new("first-run-fails");
     project.expect("run s.yaml", 1, &["first boot"]);
     project.expect("explain reports/latest/s/0", 0, &["8 of 8"]);
-    project.expect("shrink reports/latest/s/0 --budget 5", 0, &["20 of 20"]);
+    project.expect(
+        "shrink reports/latest/s/0 --budget 30k-units",
+        0,
+        &["20 of 20"],
+    );
     let small = fs::read_to_string(
         project
             .0

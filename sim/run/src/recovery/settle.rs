@@ -128,14 +128,14 @@ pub(crate) async fn settle(
                 .all(|(_, saw)| saw.is_some() && *saw == states[0].1);
         let has_diverged =
             unready.is_empty() && are_at_one_index(states.iter().map(|it| it.1.as_deref()));
-        if is_done
-            || context.now()
-                >= if is_valid || has_diverged {
-                    due
-                } else {
-                    deadline
-                }
-        {
+        let end = if is_valid || has_diverged {
+            due
+        } else {
+            deadline
+        };
+        // Replicas that report nothing cannot be seen to settle, and a livelock makes waiting dear.
+        let is_futile = is_valid && states.is_empty() && context.work.is_still_busy();
+        if is_done || is_futile || context.now() >= end {
             if is_busy && !is_valid {
                 note_busy(context);
             }
