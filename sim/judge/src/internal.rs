@@ -5,9 +5,10 @@ pub use crate::{
     compat::hosts::named_hosts,
     early_faults::{EarlyFaults, find_early_faults},
     finding::Finding,
+    livelock::BUSY_WITHOUT_PROGRESS,
     liveness::{
-        BUSY_WITHOUT_PROGRESS, DELIVERED_LATE, FINAL_READ_FAILED, OVERLOADED, RECOVERED_LATE,
-        is_rejection, unreadable::FAULT_FREE,
+        DELIVERED_LATE, FINAL_READ_FAILED, OVERLOADED, RECOVERED_LATE, is_rejection,
+        unreadable::FAULT_FREE,
     },
     no_panic::{NO_PANIC, finding_of, findings, program_findings, row_of, rows, rule_of},
     sink::Sink,

@@ -51,6 +51,7 @@ pub mod internal;
 mod lasting_errors;
 mod leaderless;
 mod leadership;
+mod livelock;
 mod liveness;
 mod log_index_map;
 mod model;

@@ -4,6 +4,7 @@
 
 pub(crate) mod unreadable;
 
+use crate::livelock::{BUSY_WITHOUT_PROGRESS, LIVELOCK};
 use crate::{
     Checker, Verdict, Witness, disk_errors::DiskErrors, lasting_errors::check_errors,
     leaderless::no_leader_hint, leadership::check_leadership, no_workload,
@@ -54,17 +55,6 @@ pub const FINAL_READ_FAILED: Event = Event::custom(&EventKind {
     name: "final-read-failed",
     subject: None,
     about: "every attempt of a final read failed",
-});
-
-/// The end of the summary of a violation whose wait was cut short.
-pub(crate) const LIVELOCK: &str =
-    ". The nodes stayed busy without progress, as in a livelock, so the wait ended early";
-
-/// The event with which a service loses the rest of its time to recover.
-pub const BUSY_WITHOUT_PROGRESS: Event = Event::custom(&EventKind {
-    name: "busy-without-progress",
-    subject: None,
-    about: "the nodes stayed far busier than when they served their clients, but did not recover",
 });
 
 pub(crate) const CHECKER: Checker = Checker {

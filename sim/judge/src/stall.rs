@@ -1,7 +1,7 @@
 //! Adds to the verdict of `liveness` what a run has learned about a service that stopped making
 //! progress: that this happened between two faults, and whether a restart cures it.
 
-use crate::liveness::{BUSY_WITHOUT_PROGRESS, LIVELOCK};
+use crate::livelock::{BUSY_WITHOUT_PROGRESS, LIVELOCK};
 use crate::{Verdict, disk_errors::DiskErrors};
 use squall_history::{
     Entry, EntryKind, Event, EventKind, NodeId, Observation, SimTime, View, format_duration,

@@ -21,7 +21,7 @@ pub(crate) fn check_tolerance(view: &View<'_>) -> Verdict {
             LossStep::Stuck(wait) | LossStep::Livelocked(wait) => {
                 let mut summary = summary(&loss, Duration::from_nanos(wait));
                 if let LossStep::Livelocked(_) = step {
-                    summary += crate::liveness::LIVELOCK;
+                    summary += crate::livelock::LIVELOCK;
                 }
                 return Witness::new(LOST_TOLERANCE, entry.t, vec![], summary).into();
             }

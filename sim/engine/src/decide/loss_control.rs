@@ -60,12 +60,6 @@ fn steps(history: &[Entry]) -> impl Iterator<Item = (Loss, LossStep)> {
         })
 }
 
-/// Returns the conclusions that [`decide`] has added to a history.
-pub(super) fn conclusions(history: &[Entry]) -> Vec<(Loss, LossStep)> {
-    let is_decided = |step: LossStep| step.is_conclusion() && step != LossStep::Undecided;
-    steps(history).filter(|it| is_decided(it.1)).collect()
-}
-
 /// Adds to `run` the conclusions of its stalled trials, and the CPU time that they took. A trial is
 /// undecided if one of its further runs cannot finish.
 pub(crate) fn decide(

@@ -250,7 +250,10 @@ impl Recording {
         let run = || check_clone(plan, (&Change::default(), record), stop_at, systems);
         let (cloned, spent) = work::metered(run);
         let mut cloned = cloned?;
-        if let Some(traffic) = cloned.recording.take()?.deliver(&self.options()) {
+        let (recording, options) = (cloned.recording.take()?, self.options());
+        if let Some(traffic) =
+            recording.deliver(options.binaries.as_deref(), options.disks.as_deref())
+        {
             self.keep_traffic(traffic);
         }
         _ = self.work.set(cloned.setup_work + spent.own);

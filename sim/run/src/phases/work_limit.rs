@@ -3,15 +3,10 @@
 mod livelock;
 mod meter;
 
-use crate::{
-    context::RunContext,
-    record::recorder::Recorder,
-    thresholds::{BUSY_WAIT_AGAIN, BUSY_WAIT_MIN},
-};
+use crate::record::recorder::Recorder;
 use livelock::Livelock;
 use meter::{Meter, State};
-use squall_history::{Entry, EntryKind, Event, EventKind, SimTime};
-use squall_judge::internal::BUSY_WITHOUT_PROGRESS;
+use squall_history::{Entry, EntryKind, Event, EventKind};
 use squall_machine::{Machine, internal::Work};
 use std::{
     sync::{Arc, Mutex, MutexGuard, OnceLock},
@@ -50,7 +45,7 @@ pub fn has_reached_work_limit(history: &[Entry]) -> bool {
 pub(crate) struct WorkLimit {
     meter: Mutex<Meter>,
     livelock: Mutex<Livelock>,
-    busy: Notify,
+    pub(super) busy: Notify,
     pub(crate) exhausted: Notify,
     pub(crate) stop_requested: Notify,
 }
@@ -73,7 +68,7 @@ impl WorkLimit {
         self.meter.lock().expect("this mutex is never poisoned")
     }
 
-    fn livelock(&self) -> MutexGuard<'_, Livelock> {
+    pub(super) fn livelock(&self) -> MutexGuard<'_, Livelock> {
         self.livelock.lock().expect("this mutex is never poisoned")
     }
 
@@ -99,56 +94,4 @@ impl WorkLimit {
     pub(crate) fn forgive(&self) {
         self.livelock().forgive();
     }
-}
-
-/// Looks for a livelock while the run waits for its service. A run has at most one at a time.
-pub(crate) struct BusyCheck(Arc<WorkLimit>);
-
-impl BusyCheck {
-    /// Starts a wait in which the clients may be at full speed until the time `due`. Only a plan with the
-    /// default deadline and an overtime lets it end before that.
-    pub(crate) fn start(context: &RunContext, due: SimTime) -> BusyCheck {
-        let (plan, left) = (&context.plan, due.since(context.now()));
-        let mut livelock = context.work.livelock();
-        let least = match plan.overtime().is_zero() || !plan.has_default_deadline() {
-            true => left,
-            false if livelock.was_shown() => left.min(BUSY_WAIT_AGAIN),
-            // The default of `within` is three failovers.
-            false => left.min(BUSY_WAIT_MIN.max(plan.liveness.within / 3)),
-        };
-        let now = context.machine.elapsed();
-        livelock.begin_wait(now + least, now + left);
-        BusyCheck(context.work.clone())
-    }
-
-    /// Returns true once the nodes have stayed busy for too long.
-    pub(crate) fn is_busy(&self) -> bool {
-        self.0.livelock().is_shown()
-    }
-
-    /// Completes when that is next observed.
-    pub(crate) async fn busy(&self) {
-        self.0.busy.notified().await;
-    }
-
-    /// Sleeps until `end`, but wakes early and returns true if the nodes have stayed busy.
-    pub(crate) async fn sleep_until(&self, context: &RunContext, end: SimTime) -> bool {
-        tokio::select! {
-            biased;
-            () = context.machine.sleep_until(end) => false,
-            () = self.busy() => true,
-        }
-    }
-}
-
-impl Drop for BusyCheck {
-    fn drop(&mut self) {
-        self.0.livelock().end_wait();
-    }
-}
-
-/// Records that a wait has ended early.
-pub(crate) fn note_busy(context: &RunContext) {
-    let event = BUSY_WITHOUT_PROGRESS;
-    context.record(EntryKind::Event { event, node: None });
 }

@@ -5,7 +5,7 @@
 
 use crate::{
     faults::interpreter::Interpreter,
-    phases::work_limit::{BusyCheck, note_busy},
+    phases::busy_check::{BusyCheck, note_busy},
     recovery::{
         disk_error_restarts::{nodes_needing_restart, restart},
         load_meter::{LoadMeter, were_clients_congested},

@@ -3,7 +3,7 @@
 
 use crate::{
     context::RunContext,
-    phases::work_limit::{BusyCheck, note_busy},
+    phases::busy_check::{BusyCheck, note_busy},
     recovery::timeouts,
 };
 use squall_history::{EntryKind, SimTime};

@@ -23,7 +23,7 @@ use crate::{
     context::RunContext,
     faults::{inferred_leader::InferredLeader, interpreter::Interpreter},
     pack::Pack,
-    phases::work_limit::BusyCheck,
+    phases::busy_check::BusyCheck,
     recovery::timeouts,
     trial::Trial,
 };

@@ -9,7 +9,7 @@ use crate::{
     hosting::Hosting,
     membership::Membership,
     pack::{Client, ClientContext, Pack, StreamSink},
-    phases::work_limit::{BusyCheck, note_busy},
+    phases::busy_check::{BusyCheck, note_busy},
     recovery::{
         servers::{Servers, interchangeable_nodes, repeated_operations},
         timeouts,

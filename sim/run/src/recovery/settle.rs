@@ -3,7 +3,7 @@
 use crate::{
     context::RunContext,
     membership::Membership,
-    phases::work_limit::{BusyCheck, note_busy},
+    phases::busy_check::{BusyCheck, note_busy},
     recovery::{
         timeouts::{settling, thinned},
         unready::unready_nodes,

@@ -3,6 +3,7 @@
 mod rates;
 mod stages;
 mod table;
+mod words;
 
 use crate::{budget, terminal::Progress};
 use clap::value_parser;

@@ -1,10 +1,9 @@
 //! Keeps the references and conclusions of a process. All seeds with one script share its references.
 
-use crate::decide::loss_control;
 use serde::{Deserialize, Serialize};
 use squall_history::{
     Entry,
-    internal::{Comparison, Loss, LossStep, ResendRecord, resent},
+    internal::{Comparison, Loss, LossStep, Notice, ResendRecord, resent},
 };
 use std::{
     collections::BTreeMap,
@@ -24,10 +23,16 @@ pub(crate) struct Concluded {
 
 impl Concluded {
     pub(crate) fn of(digest: &str, history: &[Entry]) -> Option<Concluded> {
+        let conclusion = |entry: &Entry| match Notice::of(&entry.what)? {
+            Notice::Loss { loss, step } if step.is_conclusion() && step != LossStep::Undecided => {
+                Some((loss, step))
+            }
+            _ => None,
+        };
         let concluded = Concluded {
             digest: digest.to_string(),
             comparison: resent(history).and_then(|it| it.1),
-            losses: loss_control::conclusions(history),
+            losses: history.iter().filter_map(conclusion).collect(),
         };
         (concluded.comparison.is_some() || !concluded.losses.is_empty()).then_some(concluded)
     }

@@ -5,7 +5,6 @@ use super::{
     event::{OnEvent, SweepEvent},
     request::{Recheck, Request},
     seed::{Notice, Save, SeedRun, Start, calls_path},
-    settle::{Scope, remove_saved},
 };
 use crate::{
     Error, Exit,
@@ -58,7 +57,7 @@ pub(crate) struct Launcher<'a> {
     /// The directory for the histories that are compared.
     pub(super) dir: PathBuf,
     /// The fingerprints of the known failures, and of those at a limit, that have been confirmed.
-    /// Those of a run that is settled [alone](Scope::Alone) have its scenario.
+    /// Those of a run that is settled [alone](super::settle::Scope::Alone) have its scenario.
     pub(super) confirmed: Mutex<BTreeSet<(Option<String>, Option<String>)>>,
     pub(super) launched: AtomicU64,
 }
@@ -78,19 +77,6 @@ impl<'a> Launcher<'a> {
             confirmed: Mutex::default(),
             launched: AtomicU64::new(0),
         }
-    }
-
-    /// Executes a run, and all further runs that its record needs. Fails with
-    /// [`Error::Interrupted`] if it is cancelled.
-    pub(crate) fn run(&self, request: &Request, recheck: bool) -> Result<SeedRun, Error> {
-        let recheck = if recheck {
-            Recheck::FromScratch
-        } else {
-            Recheck::No
-        };
-        let (run, bill) = self.finish(self.start(request, recheck)?, Scope::Sweep)?;
-        self.causes.note(&run.record, bill);
-        Ok(run)
     }
 
     /// Repeats a failure that was taken for a repeat, in order to save it. Returns its directory.
@@ -384,6 +370,11 @@ impl<'a> Launcher<'a> {
         record.kept = Some(dir.display().to_string());
         record
     }
+}
+
+/// Removes the saved files of a run, if it has any.
+pub(super) fn remove_saved(record: &mut RunResult) {
+    record.kept.take_if(|dir| fs::remove_dir_all(dir).is_ok());
 }
 
 pub(super) fn is_at_limit(record: &RunResult) -> bool {

@@ -8,10 +8,10 @@ mod amendments;
 
 use super::{
     event::{OnEvent, SweepEvent},
+    launcher::remove_saved,
     legacy,
     manifest::Manifest,
     schedule::{ScheduledRun, expectations},
-    settle::remove_saved,
     usage::Usage,
 };
 use crate::{

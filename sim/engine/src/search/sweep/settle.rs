@@ -6,7 +6,7 @@
 
 use super::{
     event::SweepEvent,
-    launcher::{Launcher, is_at_limit},
+    launcher::{Launcher, is_at_limit, remove_saved},
     request::{Recheck, Request},
     seed::{SeedRun, Start, calls_path, set_system},
 };
@@ -66,6 +66,19 @@ pub(super) struct Started {
 }
 
 impl Launcher<'_> {
+    /// Executes a run, and all further runs that its record needs. Fails with
+    /// [`Error::Interrupted`] if it is cancelled.
+    pub(crate) fn run(&self, request: &Request, recheck: bool) -> Result<SeedRun, Error> {
+        let recheck = if recheck {
+            Recheck::FromScratch
+        } else {
+            Recheck::No
+        };
+        let (run, bill) = self.finish(self.start(request, recheck)?, Scope::Sweep)?;
+        self.causes.note(&run.record, bill);
+        Ok(run)
+    }
+
     /// Executes a run once, and tests whether its failures are known.
     pub(super) fn start(&self, request: &Request, recheck: Recheck) -> Result<Started, Error> {
         let (must_boot, recheck) = (recheck == Recheck::FromScratch, recheck != Recheck::No);
@@ -247,9 +260,4 @@ impl Launcher<'_> {
             && (!self.is_confirmed_once(record)
                 || confirmed.insert((scenario, record.fingerprint.clone())))
     }
-}
-
-/// Removes the saved files of a run, if it has any.
-pub(super) fn remove_saved(record: &mut RunResult) {
-    record.kept.take_if(|dir| fs::remove_dir_all(dir).is_ok());
 }

@@ -1,7 +1,7 @@
 //! Reads the rates from the output of `score --rates --json`, which another build may have printed.
 //! A benchmark that attributes failures to bugs by itself writes the same keys.
 
-use super::{Score, ScoreOptions, ScoreReport, rates::Rate};
+use super::{Score, ScoreOptions, ScoreReport, rates::Rate, report::StoredBug};
 use crate::{Error, input};
 use serde::Deserialize;
 use serde_json::Value;
@@ -10,13 +10,6 @@ use std::{
     collections::{BTreeMap, BTreeSet},
     path::PathBuf,
 };
-
-#[derive(Deserialize)]
-pub(super) struct StoredBug {
-    pub(super) name: String,
-    pub(super) class: Option<String>,
-    pub(super) rate: Rate,
-}
 
 /// Returns the bugs of a score, if `paths` is one such file.
 pub(super) fn read(

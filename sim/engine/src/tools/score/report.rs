@@ -3,7 +3,6 @@
 use super::{
     FailedRun, ScoreOptions, Stages, Trial,
     classes::Classes,
-    earlier::StoredBug,
     rates::{Rate, RateComparison, RateConclusion},
     selection::ScenarioSet,
     store::Store,
@@ -14,6 +13,14 @@ use serde::Serialize;
 use squall_collections::internal::{Collect, DynSort};
 use squall_report::{RunStatus, internal::WORK_PER_SECOND};
 use std::{collections::BTreeMap, path::Path};
+
+/// The part of a bug that is read from an earlier score.
+#[derive(serde::Deserialize)]
+pub(super) struct StoredBug {
+    pub(super) name: String,
+    pub(super) class: Option<String>,
+    pub(super) rate: Rate,
+}
 
 /// The result of [`score`](super::score). It serializes to the object that `--json` prints.
 #[derive(Clone, Debug, Serialize)]

@@ -20,7 +20,7 @@ mod evidence;
 
 use crate::{
     faults::interpreter::Interpreter,
-    phases::work_limit::{BusyCheck, note_busy},
+    phases::busy_check::{BusyCheck, note_busy},
     recovery::{
         disk_error_restarts::{nodes_needing_restart, restart},
         timeouts::thinned,

@@ -34,7 +34,7 @@ struct Wait {
 }
 
 #[derive(Default)]
-pub(super) struct Livelock {
+pub(in crate::phases) struct Livelock {
     nodes: u32,
     /// The first report, which includes the setup phase.
     start: Work,
@@ -42,6 +42,8 @@ pub(super) struct Livelock {
     /// The work at the last success before any fault, and at the last of all.
     calm: Work,
     served: Work,
+    /// True if the latest report preceded all faults.
+    was_calm: bool,
     /// The rates above which nodes are busy, what they have done beyond those, and its limit.
     rates: Kinds,
     excess: Kinds,
@@ -52,7 +54,7 @@ pub(super) struct Livelock {
 }
 
 impl Livelock {
-    pub(super) fn new(nodes: u32) -> Livelock {
+    pub(in crate::phases) fn new(nodes: u32) -> Livelock {
         Livelock {
             nodes,
             ..Livelock::default()
@@ -66,7 +68,7 @@ impl Livelock {
         (time >= BUSY_SAMPLE_MIN).then(|| from_fn(rate))
     }
 
-    pub(super) fn begin_wait(&mut self, earliest: SimTime, due: SimTime) {
+    pub(in crate::phases) fn begin_wait(&mut self, earliest: SimTime, due: SimTime) {
         self.wait = Some(Wait { earliest, due });
         if self.was_shown {
             return;
@@ -84,23 +86,23 @@ impl Livelock {
         self.allowances = from_fn(|kind| BUSY_WORK_MIN[kind] + BUSY_REDO_FACTOR * served[kind]);
     }
 
-    pub(super) fn end_wait(&mut self) {
+    pub(in crate::phases) fn end_wait(&mut self) {
         self.was_shown |= self.is_shown();
         self.wait = None;
     }
 
-    pub(super) fn was_shown(&self) -> bool {
+    pub(in crate::phases) fn was_shown(&self) -> bool {
         self.was_shown
     }
 
     /// Restores the whole allowance.
-    pub(super) fn forgive(&mut self) {
+    pub(in crate::phases) fn forgive(&mut self) {
         (self.excess, self.was_shown) = Default::default();
     }
 
     /// `has_served` is true if an operation has succeeded since the last call, and `is_calm` if the
     /// run has had no fault.
-    pub(super) fn advance(&mut self, work: Work, has_served: bool, is_calm: bool) {
+    pub(in crate::phases) fn advance(&mut self, work: Work, has_served: bool, is_calm: bool) {
         let before = std::mem::replace(&mut self.latest, work);
         if before.total == 0 {
             (self.start, self.served) = (work, work);
@@ -108,9 +110,11 @@ impl Livelock {
             self.add_excess(before, work);
             self.was_shown &= self.is_spent();
         }
+        let was_calm = std::mem::replace(&mut self.was_calm, is_calm);
         if has_served {
             self.served = work;
-            if is_calm {
+            // Reports follow the work, so a light service may have none shortly before its first fault.
+            if is_calm || (was_calm && self.rates_until(self.calm).is_none()) {
                 self.calm = work;
             }
         }
@@ -144,7 +148,7 @@ impl Livelock {
     }
 
     /// Returns whether the current wait should end.
-    pub(super) fn is_shown(&self) -> bool {
+    pub(in crate::phases) fn is_shown(&self) -> bool {
         self.wait
             .is_some_and(|it| self.latest.elapsed >= it.earliest)
             && self.is_spent()
@@ -238,6 +242,16 @@ mod tests {
             }
         };
         assert_eq!(Run::new(heavy, heavy).wait(redoes_all), None);
+    }
+
+    #[test]
+    fn a_service_with_few_reports_is_not_compared_with_its_own_livelock() {
+        let mut run = Run(Livelock::new(1), Work::default());
+        run.second([128, 0, 0, 0], false, true);
+        run.second([128, 0, 10, 0], true, false);
+        (0..8).for_each(|_| run.second(CHATTER, true, false));
+        run.0.begin_wait(SimTime(20 * SECOND), SimTime(70 * SECOND));
+        assert!(run.wait(|_| CHATTER).is_some());
     }
 
     #[test]

@@ -1,6 +1,9 @@
 //! The recording of a clone, in a form that can pass to another process.
 
-use crate::{entry_points::RunOptions, record::binary_recorder::Contents};
+use crate::record::{
+    binary_recorder::{BinaryRecorder, Contents},
+    disk_survey::DiskSurvey,
+};
 use serde::{Deserialize, Serialize};
 use squall_history::{LostOperation, Party, SimTime};
 use squall_wire::{
@@ -37,12 +40,16 @@ impl CloneRecording {
         }
     }
 
-    /// Fills the recorders of `options`, and returns the trace if there is one.
-    pub fn deliver(self, options: &RunOptions) -> Option<Traffic> {
-        if let Some(binaries) = &options.binaries {
+    /// Fills these recorders, and returns the trace if there is one.
+    pub fn deliver(
+        self,
+        binaries: Option<&BinaryRecorder>,
+        disks: Option<&DiskSurvey>,
+    ) -> Option<Traffic> {
+        if let Some(binaries) = binaries {
             binaries.import(&self.calls, self.contents);
         }
-        if let Some(disks) = &options.disks {
+        if let Some(disks) = disks {
             disks.restore(self.lost);
         }
         let pairs = self.traffic?.into_iter();

@@ -1,6 +1,6 @@
 //! Renders the rates of a score.
 
-use super::{stages, table::count};
+use super::{stages, words::count};
 use squall_engine::score::{Estimate, Rate, RateConclusion, ScoreReport};
 use tabled::{
     Table,

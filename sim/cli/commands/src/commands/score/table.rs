@@ -1,6 +1,6 @@
 //! Renders a score as text or Markdown.
 
-use super::{rates, stages};
+use super::{rates, stages, words::count};
 use squall_engine::score::{Bound, BugScore, Comparison, FailedRun, Score, ScoreReport, Trial};
 use squall_report::escape_markdown;
 use tabled::{
@@ -232,10 +232,6 @@ fn command_lists(report: &ScoreReport) -> Vec<(String, Vec<String>)> {
     ];
     lists.retain(|(_, commands)| !commands.is_empty());
     lists
-}
-
-pub(super) fn count(count: usize, noun: &str) -> String {
-    format!("{count} {noun}{}", if count == 1 { "" } else { "s" })
 }
 
 fn indented(lines: &[String], prefix: &str) -> String {
