@@ -270,7 +270,7 @@ fn samples_are_not_reused_after_an_edit_to_a_file_that_only_other_timings_read()
         let object: Value = serde_json::from_str(all.lines().next().unwrap()).unwrap();
         object["reused"].as_u64().unwrap()
     };
-    assert_eq!([reused("a"), reused("b")], [0, 7]);
+    assert_eq!([reused("a"), reused("b")], [0, 4]);
     project.shell(&format!("put {} b", unread.unwrap()));
     assert_eq!(reused("c"), 0);
 }

@@ -273,7 +273,7 @@ fn a_bug_behind_many_known_violations_is_found_replayed_kept_and_verified() {
     mark("[linearizable, known-values], witness: ['666666', '777777']");
     assert!(run("verify new.yaml --timings 1", 1).contains("NOT FIXED"));
     set_store_bugs(dir, "frequent");
-    assert!(run("verify new.yaml --timings 4", 0).contains("known failures in 4 timings"));
+    assert!(run("verify new.yaml --timings 5", 0).contains("known failures in 5 timings"));
     let report = run("verify new.yaml --timings 1 --no-known-failures", 1);
     assert!(report.contains("FAILS DIFFERENTLY"), "{report}");
 }

@@ -100,14 +100,14 @@ fn keep_prefers_a_plan_that_fails_under_more_timings() {
 #[ignore = "slow; CI runs it"]
 fn verify_compares_the_failure_rates_before_and_now() {
     let project = project(&broken_store("store", ""));
-    let (dir, verify) = (project.path(), format!("verify {KEPT} --timings 4"));
+    let (dir, verify) = (project.path(), format!("verify {KEPT} --timings 5"));
     let shown = command(dir, "keep plan.yaml --name bug --exact", 0);
-    assert_has(&shown, "in 7 of 7 other timings");
+    assert_has(&shown, "in 4 of 4 other timings");
     assert!(!shown.contains("warning"), "{shown}");
     let shown = command(dir, &verify, 1);
     assert_has(
         &shown,
-        "NOT FIXED  bug: failed 7 of 7 timings before, 4 of 4 now",
+        "NOT FIXED  bug: failed 4 of 4 timings before, 5 of 5 now",
     );
     command(dir, shown.trim().rsplit_once("squall ").unwrap().1, 1);
 
@@ -116,10 +116,10 @@ fn verify_compares_the_failure_rates_before_and_now() {
 
     // A partition that is too short for a failover stands for the fix.
     edit(dir, KEPT, |plan| plan.replace("for: 2s", "for: 1ms"));
-    assert!(command(dir, &verify, 0).starts_with("FIXED  bug: failed 7 of 7 timings before, 0"));
+    assert!(command(dir, &verify, 0).starts_with("FIXED  bug: failed 4 of 4 timings before, 0"));
     command(dir, "sweep scenarios/regressions", 0);
     let shown = command(dir, &format!("verify {KEPT} --timings 1"), 4);
-    assert_has(&shown, "with only 87.5% probability");
+    assert_has(&shown, "with only 80% probability");
 }
 
 #[test]
@@ -134,7 +134,7 @@ fn verify_claims_no_fix_without_an_earlier_measurement() {
 fn keep_warns_if_its_limits_are_too_low() {
     let project = project(&broken_store("store", ""));
     let shown = command(project.path(), "keep plan.yaml --name a --max-cost 1ms", 0);
-    assert_has(&shown, "That takes 3 attempts: raise --max-cost");
+    assert_has(&shown, "That takes 5 attempts: raise --max-cost");
     let shown = command(project.path(), "keep plan.yaml --name b --budget 1ms", 0);
     assert_has(&shown, "(1 run, ");
     assert_has(&shown, "cannot detect its bug with 99% probability");

@@ -161,7 +161,7 @@ mod binaries {
             let line = format!("keep run --name {name} --exact --system system.yaml");
             object(project.path(), &line, 0)["reused"].take()
         };
-        assert_eq!([reused("a"), reused("b")], [0, 7]);
+        assert_eq!([reused("a"), reused("b")], [0, 4]);
         project.write("helper.sh", "exit 1 # b\n");
         let replayed = command(
             project.path(),
