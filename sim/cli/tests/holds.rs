@@ -216,3 +216,13 @@ fn a_late_row_does_not_hide_a_memory_error_that_needs_another_late_thread() {
         assert!(report.contains("heap-use-after-free"), "{report}");
     }
 }
+
+#[test]
+#[ignore = "slow; CI runs it"]
+fn a_late_thread_does_not_excuse_a_segmentation_fault() {
+    let cases = Cases::new();
+    let report = cases.test("--count=40 --cause-share=0% --junit=j.xml", "null", 1);
+    assert!(report.contains("SIGSEGV"), "{report}");
+    let junit = fs::read_to_string(cases.0.path().join("j.xml")).unwrap();
+    assert!(junit.contains("<failure"), "{junit}");
+}

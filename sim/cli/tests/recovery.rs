@@ -71,6 +71,20 @@ fn failed_sync(keys: &str) -> Project {
 }
 
 #[test]
+fn a_disk_error_excuses_an_abort_but_no_segmentation_or_arithmetic_fault() {
+    let project = failed_sync("");
+    for (mode, code, text) in [
+        ("aborts", 0, "VALID"),
+        ("segfaults", 1, "SIGSEGV"),
+        ("divides", 1, "SIGFPE"),
+    ] {
+        let keys = format!("nodes: {{ a: {{ count: 1, args: [{mode}] }} }}\n");
+        project.write("system.yaml", &format!("{SYSTEM}{keys}"));
+        project.expect(RUN, code, &[text]);
+    }
+}
+
+#[test]
 fn a_read_only_node_is_restarted_when_its_fault_ends() {
     let project = failed_sync(
         "available: { max_gap: 2s }\nquorum_writes: { within: 1s }\n\

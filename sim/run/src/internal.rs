@@ -12,8 +12,8 @@ pub use crate::record::call_survey::{BUG_REACHED, BUG_TRIGGERED};
 pub use crate::record::link_survey::Links;
 pub use crate::record::setup_recorder::{CloneRecording, SetupRecorder};
 pub use crate::record::test_observations::{
-    PanicFate, missing_file, missing_files, thread_panic, thread_panics, unavailable_call,
-    unavailable_calls,
+    PanicFate, missing_file, missing_files, thread_panic, thread_panics, trap, traps,
+    unavailable_call, unavailable_calls,
 };
 pub use crate::requests::{Control, Order};
 pub use crate::trial::{

@@ -70,6 +70,9 @@ static void carry(void) {
     assert(sum == -1ul && count == 0);
 }
 
+static void allocate(void) { prompt(), block = malloc(sizeof *block); }
+static void early_use(void) { usleep(1000), *block = 1; }
+
 int main(int argc, char **argv) {
     pthread_t thread;
 #define IS(name) !strcmp(argv[1], name)
@@ -86,6 +89,7 @@ int main(int argc, char **argv) {
     if (IS("counts")) together(3, work, finish), assert(0);
     if (IS("deadline")) together(2, prompt, impatient);
     if (IS("freed")) block = malloc(sizeof *block), together(2, slow_user, early_release);
+    if (IS("null")) together(2, allocate, early_use);
     if (IS("nap")) together(2, prompt, napping);
     if (IS("carry")) together(2, carry, carry);
     if (IS("spin")) together(2, spin, add);

@@ -79,6 +79,9 @@ int main(int argc, char **argv) {
         else if ((AGAIN("old-read-only") || IS("always-read-only")) && is_old && is_write) status = 500;
         else if (IS("always-syncs") && fsync(directory)) status = 500;
         else if (IS("syncs") && is_write && fsync(directory)) status = 500;
+        else if (IS("segfaults") && is_write && fsync(directory)) *(volatile int *)0 = 1;
+        else if (IS("divides") && is_write && fsync(directory)) status /= is_write - 1;
+        else if (IS("aborts") && is_write && fsync(directory)) abort();
         else if (!strcmp(key, "push")) sprintf(key, "m%d", count("tail", 0)), store(key, value), count("tail", 1);
         else if (!strcmp(key, "pop") && AGAIN("redelivers") && age < 90) status = 404;
         else if (!strcmp(key, "pop")) sprintf(key, "m%d", count("head", 0)), count("head", (status = load(key, value)) == 200);

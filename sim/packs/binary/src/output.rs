@@ -33,6 +33,12 @@ const CRASH_SIGNALS: [(i32, &str); 5] = [
     (11, "SIGSEGV"),
 ];
 
+/// SIGFPE and SIGSEGV, with which no program reacts on purpose to a failed disk or a late thread.
+const TRAP_SIGNALS: [i32; 2] = [8, 11];
+
+/// The starts of the line with which Go attributes a panic to one of those signals.
+const GO_TRAPS: [&str; 2] = ["[signal SIGFPE: ", "[signal SIGSEGV: "];
+
 /// The text that differs between occurrences of one error: timestamps, addresses and long ids.
 static VARIABLE_TEXT: LazyLock<Regex> = LazyLock::new(|| {
     let timestamp = r"\d{4}[-/]\d\d[-/]\d\d[T ]\d\d:\d\d:\d\d(?:\.\d+)?(?:Z|[+-]\d\d:?\d\d)?";
@@ -68,6 +74,8 @@ pub(crate) struct OutputSummary {
     has_gap: bool,
     /// The message of the first panic.
     panic: Option<String>,
+    /// True if that panic stands for one of the [`TRAP_SIGNALS`].
+    is_panic_a_trap: bool,
     /// The location of a Rust panic whose message is on the next line.
     panic_location: Option<String>,
     /// The message of the first line that matched a `fatal` pattern.
@@ -92,6 +100,8 @@ impl OutputSummary {
         self.assertion.push(line);
         if self.panic.is_none() {
             self.panic = self.panic_message(line);
+        } else {
+            self.is_panic_a_trap |= GO_TRAPS.iter().any(|it| line.starts_with(it));
         }
         if self.fatal.is_none() {
             let mut patterns = fatal.iter();
@@ -125,6 +135,15 @@ impl OutputSummary {
 
     pub(crate) fn has_panicked(&self) -> bool {
         self.panic.is_some()
+    }
+
+    /// Returns whether a *trap*, which is a segmentation or an arithmetic fault, has caused `exit`.
+    pub(crate) fn is_trap(&self, exit: Exit) -> bool {
+        match exit {
+            Exit::Signal(signal) => self.is_panic_a_trap || TRAP_SIGNALS.contains(&signal),
+            Exit::Code(0) => false,
+            Exit::Code(code) => self.is_panic_a_trap || TRAP_SIGNALS.contains(&(code - 128)),
+        }
     }
 
     /// Returns the first and last lines as one line of text.
@@ -282,6 +301,25 @@ pub(crate) fn generalize(message: &str) -> String {
 mod tests {
     use super::*;
     use crate::file::SystemFile;
+
+    #[test]
+    fn a_trap_is_known_by_its_signal_even_through_a_shell_or_go() {
+        let segv = "[signal SIGSEGV: segmentation violation code=0x1]";
+        let bus = "[signal SIGBUS: bus error code=0x2]";
+        for (lines, exit, expected) in [
+            (&[][..], Exit::Signal(11), true),
+            (&[], Exit::Code(136), true),
+            (&[], Exit::Signal(6), false),
+            (&[], Exit::Signal(7), false),
+            (&[segv], Exit::Code(2), false),
+            (&["panic: runtime error", segv], Exit::Code(2), true),
+            (&["fatal error: fault", bus], Exit::Code(2), false),
+        ] {
+            let mut summary = OutputSummary::default();
+            lines.iter().for_each(|it| summary.push_with(&[], it));
+            assert_eq!(summary.is_trap(exit), expected, "{lines:?}, {exit}");
+        }
+    }
 
     fn shipped(name: &str) -> NodeKind {
         let path = format!(

@@ -6,6 +6,7 @@ use std::collections::BTreeSet;
 
 const PREFIX: &str = "unavailable:";
 const FILE_PREFIX: &str = "missing:";
+const TRAP_PREFIX: &str = "trap:";
 
 /// Returns the observation that a test has tried `call` in vain.
 pub fn unavailable_call(call: &str) -> Observation {
@@ -27,6 +28,17 @@ pub fn missing_file(path: &str) -> Observation {
 /// Returns the paths that [`missing_file`] has recorded in `history`.
 pub fn missing_files(history: &[Entry]) -> BTreeSet<String> {
     recorded(history, FILE_PREFIX)
+}
+
+/// Returns the observation that a process of a test has had a segmentation or an arithmetic fault.
+pub fn trap(place: &str) -> Observation {
+    let place = format!("{TRAP_PREFIX}{place}");
+    Observation::Reached { place }
+}
+
+/// Returns the places that [`trap`] has recorded in `history`.
+pub fn traps(history: &[Entry]) -> BTreeSet<String> {
+    recorded(history, TRAP_PREFIX)
 }
 
 /// What became of a panic that ended a thread of a passing test.

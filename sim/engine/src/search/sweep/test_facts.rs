@@ -3,7 +3,7 @@
 use crate::run::Recording;
 use serde::{Deserialize, Serialize};
 use squall_history::Entry;
-use squall_run::internal::{PanicFate, missing_files, thread_panics, unavailable_calls};
+use squall_run::internal::{PanicFate, missing_files, thread_panics, traps, unavailable_calls};
 use squall_scenario::internal::{Places, held_places};
 use std::collections::BTreeSet;
 
@@ -22,6 +22,8 @@ pub(crate) struct TestFacts {
     pub(crate) received_panics: BTreeSet<String>,
     /// The places of the panics that nothing can have received.
     pub(crate) lost_panics: BTreeSet<String>,
+    /// The places at which processes of the test had a segmentation or an arithmetic fault.
+    pub(crate) traps: BTreeSet<String>,
     /// The lines of standard output, if they were requested and are complete.
     pub(crate) output: Vec<String>,
 }
@@ -44,6 +46,7 @@ impl TestFacts {
                 .collect(),
             received_panics: thread_panics(history, PanicFate::Received),
             lost_panics: thread_panics(history, PanicFate::Lost),
+            traps: traps(history),
             output: lines.into_iter().map(|it| it.text).collect(),
         }
     }

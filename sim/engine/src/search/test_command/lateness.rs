@@ -65,8 +65,10 @@ pub(super) fn run(
         return Ok((launch_late(Purpose::Schedule)?, None));
     };
     let preview = has_late_run.then(|| launch_late(Purpose::Preview));
-    let needs_no_files =
-        |it: &SeedRun| it.is_cut_off || it.record.verdict == RunStatus::Valid || may_be_excused(it);
+    let needs_no_files = |it: &SeedRun| {
+        let is_excused = may_be_excused(it) && it.test.traps.is_empty();
+        it.is_cut_off || it.record.verdict == RunStatus::Valid || is_excused
+    };
     let run = match preview.transpose()?.filter(needs_no_files) {
         Some(run) => run,
         None => launch_late(Purpose::Schedule)?,
@@ -75,6 +77,10 @@ pub(super) fn run(
         return Ok((run, None));
     }
     let mut control = launch(punctual((scenario, places), seed), Purpose::Control)?;
+    // A test may crash a child on purpose, but then it does so without the lateness too.
+    if !run.test.traps.is_subset(&control.test.traps) {
+        return Ok((run, None));
+    }
     let has_passed = control.record.verdict == RunStatus::Valid && !control.is_cut_off;
     control.test.held.extend(run.test.held);
     let late = LateRun {

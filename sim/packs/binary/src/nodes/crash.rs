@@ -98,6 +98,8 @@ pub(crate) struct Crash {
     /// The error, with its cause and function.
     pub(crate) identity: Identity,
     pub(crate) output: Vec<String>,
+    /// True for a segmentation or an arithmetic fault.
+    pub(crate) is_trap: bool,
     exit: Exit,
 }
 
@@ -173,6 +175,7 @@ impl ErrorLog {
             nature,
             identity,
             output,
+            is_trap: self.summary.is_trap(end.exit),
             exit: end.exit,
         })
     }
@@ -222,6 +225,7 @@ mod tests {
                     exit: Exit::Code(1),
                     identity: Identity::error(format!("{kind}: {words}"), None, None),
                     output: vec![],
+                    is_trap: false,
                 };
                 assert_eq!(crash.client_nature(), expected);
                 assert_eq!(Nature::of_error(&format!("{kind}: {words}")), expected);

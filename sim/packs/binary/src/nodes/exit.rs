@@ -9,6 +9,8 @@ pub(crate) struct Circumstances {
     pub(crate) disk_may_fail: bool,
     /// True if a disk operation of this process has failed.
     pub(crate) saw_disk_error: bool,
+    /// True if a segmentation or an arithmetic fault has ended the program.
+    pub(crate) is_trap: bool,
     /// True if the disk holds corrupted data.
     pub(crate) is_disk_damaged: bool,
     /// True if the process was sent a signal, or the node's removal was requested.
@@ -62,7 +64,7 @@ pub(crate) fn conclude(cause: &ExitReason, node: Circumstances) -> Conclusion {
     };
     // Go programs commonly panic on purpose when they cannot trust their disk.
     let disk_failed = node.saw_disk_error || (node.disk_may_fail && !is_panic);
-    if disk_failed || node.is_disk_damaged {
+    if (disk_failed && !node.is_trap) || node.is_disk_damaged {
         let restart = disk_failed || node.is_joining;
         Conclusion::DiskFailure { restart }
     } else if (is_accepted || node.has_failed_volume) && !node.was_asked_to_stop {
@@ -138,6 +140,22 @@ mod tests {
             conclusions(|node| (node.restart, node.is_explained) = (Some(Policy::Always), true)),
             [Restart; 2]
         );
+    }
+
+    #[test]
+    fn only_corruption_excuses_a_trap() {
+        let of = |is_disk_damaged| {
+            let node = Circumstances {
+                is_trap: true,
+                saw_disk_error: true,
+                disk_may_fail: true,
+                is_disk_damaged,
+                ..Circumstances::default()
+            };
+            conclude(&ExitReason::Panic(String::new()), node)
+        };
+        assert_eq!(of(false), Conclusion::Panic);
+        assert_eq!(of(true), Conclusion::DiskFailure { restart: true });
     }
 
     #[test]

@@ -12,7 +12,7 @@ use crate::{
     },
     output::{
         dead_thread::DeadThread,
-        sanitizer::{Reports, is_signal},
+        sanitizer::{Reports, is_signal, is_trap},
     },
 };
 use squall_env::{Env, LocalInstant};
@@ -42,6 +42,15 @@ pub(crate) enum Host {
     Client,
 }
 
+/// The segmentation and arithmetic faults of a test's processes.
+#[derive(Default)]
+pub(crate) struct Traps {
+    /// The function of each, or else its executable.
+    pub(crate) places: BTreeSet<String>,
+    /// True if one of them has ended the test.
+    pub(crate) has_ended_program: bool,
+}
+
 /// The recorder of the incidents of one boot of a node, or of one client.
 pub(crate) struct Monitor {
     host: Host,
@@ -61,6 +70,7 @@ pub(crate) struct Monitor {
     period: Mutex<Period>,
     last_crash: Mutex<Option<CrashSite>>,
     recent: Mutex<Recent>,
+    traps: Mutex<Traps>,
     /// The other nodes whose disks have volumes of this one.
     volume_homes: Vec<NodeId>,
     /// Whether each process has ended, among those in which a thread has died.
@@ -125,6 +135,7 @@ impl Monitor {
             period: Mutex::default(),
             last_crash: Mutex::default(),
             recent: Mutex::default(),
+            traps: Mutex::default(),
             volume_homes: Vec::new(),
             has_ended: Mutex::default(),
             is_test: false,
@@ -160,6 +171,10 @@ impl Monitor {
         self.local_ports
             .lock()
             .expect("this mutex is never poisoned")
+    }
+
+    pub(crate) fn traps(&self) -> MutexGuard<'_, Traps> {
+        self.traps.lock().expect("this mutex is never poisoned")
     }
 
     fn recent(&self) -> MutexGuard<'_, Recent> {
@@ -353,14 +368,15 @@ impl Monitor {
         }
     }
 
-    fn has_disk_failed(&self) -> bool {
-        process().saw_disk_error()
+    /// Returns whether the state of the disk excuses a crash.
+    fn is_disk_to_blame(&self, is_trap: bool) -> bool {
+        (process().saw_disk_error() && !is_trap)
             || matches!(&self.host, Host::Node(node, _) if node.is_disk_damaged())
     }
 
     fn on_report(&self, report: Option<Incident>) {
         if let Some(mut report) = report {
-            report.is_expected = is_signal(&report) && self.has_disk_failed();
+            report.is_expected = is_signal(&report) && self.is_disk_to_blame(is_trap(&report));
             self.record(report);
         }
     }
@@ -439,6 +455,12 @@ impl Monitor {
     }
 
     fn on_crash(&self, crash: Crash, end: &ProcessEnd<'_>) {
+        if self.is_test && crash.is_trap {
+            let mut traps = self.traps();
+            let place = end.function.unwrap_or(end.executable);
+            traps.places.insert(place.to_string());
+            traps.has_ended_program |= end.ends_program;
+        }
         let kind = match (&self.host, self.nature(&crash)) {
             // `exit::conclude` classifies the end of a node.
             (Host::Node(..), _) if end.ends_program => return,
@@ -451,7 +473,7 @@ impl Monitor {
         let is_consequence = crash.nature == Nature::ErrorExit && self.has_failed();
         let is_expected = is_consequence
             || self.is_loading_cache.load(Ordering::Relaxed)
-            || self.has_disk_failed()
+            || self.is_disk_to_blame(crash.is_trap)
             || self.has_failed_volume(crash.nature)
             || self.may_follow_outage(self.nature(&crash), end.outage());
         let mut identity = crash.identity;

@@ -567,6 +567,7 @@ async fn finish(
     let circumstances = Circumstances {
         disk_may_fail: lifecycle.has_disk_failed(),
         saw_disk_error: Process::running().is_some_and(|process| process.saw_disk_error()),
+        is_trap: progress.output().is_trap(exit),
         is_disk_damaged: lifecycle.is_disk_damaged(),
         was_asked_to_stop: lifecycle.was_signalled() || lifecycle.is_leaving(),
         lost_process: progress.monitor.disruption().has_occurred,

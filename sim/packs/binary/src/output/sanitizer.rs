@@ -103,6 +103,11 @@ pub(crate) fn is_signal(report: &Incident) -> bool {
     )
 }
 
+/// Returns whether that signal is a segmentation or an arithmetic fault.
+pub(crate) fn is_trap(report: &Incident) -> bool {
+    matches!(report.message.split(' ').next(), Some("SEGV" | "FPE"))
+}
+
 /// Returns the innermost function of the program in a stack.
 fn function(stack: &[String]) -> Option<&str> {
     let mut own = stack.iter().filter(|line| !RUNTIME.is_match(line));

@@ -23,7 +23,10 @@ use squall_history::{
     stacks::DumpReason,
 };
 use squall_machine::{Process, StackLog, Volume};
-use squall_run::{NodeContext, SimEnv, TEST_EMPTY, TEST_PASSED, internal::missing_file};
+use squall_run::{
+    NodeContext, SimEnv, TEST_EMPTY, TEST_PASSED,
+    internal::{missing_file, trap},
+};
 use squall_scenario::format_duration;
 use squall_supervisor::{
     CommandRunner, Exit, OutputStream, ProcessEvent, Program, RunOptions,
@@ -292,6 +295,9 @@ impl TestRun<'_> {
             StackLog::capture(DumpReason::Stuck, &|_| true);
         }
         drop(running);
+        for place in &self.monitor.traps().places {
+            self.node.reporter.report(trap(place));
+        }
         let mut transcript = lock(&transcript);
         let selected = self.node.selected_test();
         let is_empty = transcript.ran_no_tests()
@@ -353,6 +359,7 @@ impl TestRun<'_> {
         lifecycle.was_signalled()
             || lifecycle.is_disk_damaged()
             || (lifecycle.has_disk_failed()
+                && !self.monitor.traps().has_ended_program
                 && Process::running().is_some_and(|it| it.saw_disk_error()))
     }
 

@@ -6,6 +6,7 @@ import math
 import sys
 import time
 from concurrent.futures import ThreadPoolExecutor
+import signal
 from dataclasses import dataclass, replace
 from typing import Callable
 
@@ -21,7 +22,7 @@ Symptom = Callable[[Run], "str | None"]
 
 @dataclass
 class Exit:
-    """A node exits by itself, although its disk has had no error since it started."""
+    """A node exits by itself, although its disk has had no error since it started, or with a segmentation or an arithmetic fault."""
 
     name: str
 
@@ -30,7 +31,8 @@ class Exit:
         until(lambda: node.is_ready() or not node.is_running(), PATIENCE, 0.02)
         if not until(lambda: not node.is_running(), 3) or node.was_stopped or not node.process:
             return None
-        if node.has_had_disk_error:
+        is_trap = any(node.process.poll() in (-number, 128 + number) for number in (signal.SIGSEGV, signal.SIGFPE))
+        if node.has_had_disk_error and not is_trap:
             raise NotReached(f"{node.name} exited after a disk error, which may be deliberate")
         return f"{node.name} exited with status {node.process.poll()} after printing {node.last_line()}"
 
