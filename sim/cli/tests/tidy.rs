@@ -434,6 +434,16 @@ fn only_the_machine_uses_madsim() {
 }
 
 #[test]
+fn every_job_is_listed_for_other_processes() {
+    let list = &SOURCES["sim/engine/src/lab/jobs.rs"].text;
+    let lines = SOURCES.values().flat_map(|it| it.text.lines());
+    let jobs = lines.filter_map(|it| it.strip_prefix("impl Job for ")?.split(' ').next());
+    let (listed, missing): (Vec<_>, Vec<_>) =
+        jobs.partition(|job| list.contains(&format!("entry::<{job}>()")));
+    assert!(!listed.is_empty() && missing.is_empty(), "{missing:?}");
+}
+
+#[test]
 fn yaml_has_one_reader() {
     let reads = |code: &str| code.contains("saphyr_parser::") || code.contains("serde_yaml::from_");
     let readers = SOURCES.iter().filter(|(_, source)| reads(&source.text));

@@ -1,19 +1,9 @@
 //! Makes all further runs that the verdict on a run needs.
 
-use super::failed_tests::{self, TrialJob};
+use super::{error_control, failed_tests, loss_control, requests};
 use crate::{
     Error, Systems,
-    decide::{
-        error_control::{self, ErrorControlJob},
-        loss_control::{self, LossJob},
-        requests::{self, ResendJob},
-    },
-    lab::{
-        change::Change,
-        executor::{Job, stop},
-        further_runs::{append, malformed},
-        work,
-    },
+    lab::{change::Change, executor::stop, further_runs::append},
 };
 use squall_history::{Incident, IncidentKind, NodeId, Party, internal::Notice};
 use squall_judge::internal::LOST_TOLERANCE;
@@ -67,23 +57,4 @@ pub(crate) fn follow_up(
         append(run, vec![Notice::Incident { host, incident }]);
     }
     Ok(())
-}
-
-/// Executes the request of a [`Launcher`](crate::lab::further_runs::Launcher), and returns the response.
-pub fn serve(request: &str, systems: &Systems) -> Result<String, Error> {
-    fn execute<J: Job>(job: &str, plan: &Plan, systems: &Systems) -> Result<String, Error> {
-        let job: J = serde_json::from_str(job).map_err(malformed)?;
-        let (output, spent) = work::metered(|| job.execute(plan, systems));
-        serde_json::to_string(&(output?, spent)).map_err(malformed)
-    }
-    let (name, job, plan): (String, String, String) =
-        serde_json::from_str(request).map_err(malformed)?;
-    let plan = systems.parse_plan(&plan)?;
-    match name.as_str() {
-        ErrorControlJob::NAME => execute::<ErrorControlJob>(&job, &plan, systems),
-        LossJob::NAME => execute::<LossJob>(&job, &plan, systems),
-        ResendJob::NAME => execute::<ResendJob>(&job, &plan, systems),
-        TrialJob::NAME => execute::<TrialJob>(&job, &plan, systems),
-        _ => Err(Error::harness(format!("unknown job `{name}`"))),
-    }
 }

@@ -1,6 +1,6 @@
 //! The further runs of a program that has no worker processes of the usual kind.
 
-pub use crate::{
-    decide::follow_up::serve,
-    lab::further_runs::{Launcher, launch_with},
+pub use crate::lab::{
+    further_runs::{Launcher, launch_with},
+    jobs::serve,
 };

@@ -1,7 +1,8 @@
-//! The list of the jobs that worker processes can execute.
+//! The list of the jobs that other processes can execute.
 
 use crate::{
-    decide::{error_control::ErrorControlJob, loss_control::LossJob},
+    Error, Systems,
+    decide::{error_control::ErrorControlJob, loss_control::LossJob, requests::ResendJob},
     diagnose::{
         cause::{ObserveJob, OutputJob, SaveCauseJob},
         explain::TraceResponseJob,
@@ -9,27 +10,65 @@ use crate::{
     },
     guard::regression::survey::SurveyJob,
     lab::{
-        executor::{Handler, handler},
+        executor::{Handler, Job, handler},
         experiment::{DetectJob, FindFailureJob, ResultJob},
+        further_runs::malformed,
+        work,
     },
     replay::FilesJob,
     run::{RerunJob, TrialJob},
 };
+use squall_scenario::Plan;
 
-pub(crate) const JOBS: &[Handler] = &[
-    handler::<CandidateJob>(),
-    handler::<DetectJob>(),
-    handler::<ErrorControlJob>(),
-    handler::<FilesJob>(),
-    handler::<FindFailureJob>(),
-    handler::<LossJob>(),
-    handler::<ObserveJob>(),
-    handler::<OutputJob>(),
-    handler::<RerunJob>(),
-    handler::<ResultJob>(),
-    handler::<SaveCauseJob>(),
-    handler::<SaveTracedJob>(),
-    handler::<SurveyJob>(),
-    handler::<TraceResponseJob>(),
-    handler::<TrialJob>(),
+/// One kind of job, in the forms for both kinds of process.
+struct Entry {
+    name: &'static str,
+    /// The form for a worker.
+    handler: Handler,
+    /// The form for the process of a launcher. It takes and returns JSON.
+    execute: fn(&str, &Plan, &Systems) -> Result<String, Error>,
+}
+
+const JOBS: &[Entry] = &[
+    entry::<CandidateJob>(),
+    entry::<DetectJob>(),
+    entry::<ErrorControlJob>(),
+    entry::<FilesJob>(),
+    entry::<FindFailureJob>(),
+    entry::<LossJob>(),
+    entry::<ObserveJob>(),
+    entry::<OutputJob>(),
+    entry::<RerunJob>(),
+    entry::<ResendJob>(),
+    entry::<ResultJob>(),
+    entry::<SaveCauseJob>(),
+    entry::<SaveTracedJob>(),
+    entry::<SurveyJob>(),
+    entry::<TraceResponseJob>(),
+    entry::<TrialJob>(),
 ];
+
+const fn entry<J: Job>() -> Entry {
+    Entry {
+        name: J::NAME,
+        handler: handler::<J>(),
+        execute: |job, plan, systems| {
+            let job: J = serde_json::from_str(job).map_err(malformed)?;
+            let (output, spent) = work::metered(|| job.execute(plan, systems));
+            serde_json::to_string(&(output?, spent)).map_err(malformed)
+        },
+    }
+}
+
+pub(crate) fn handlers() -> impl Iterator<Item = Handler> {
+    JOBS.iter().map(|it| it.handler)
+}
+
+/// Executes the request of a [`Launcher`](crate::lab::further_runs::Launcher), and returns the response.
+pub fn serve(request: &str, systems: &Systems) -> Result<String, Error> {
+    let (name, job, plan): (String, String, String) =
+        serde_json::from_str(request).map_err(malformed)?;
+    let entry = JOBS.iter().find(|it| it.name == name);
+    let entry = entry.ok_or_else(|| Error::harness(format!("unknown job `{name}`")))?;
+    (entry.execute)(&job, &systems.parse_plan(&plan)?, systems)
+}

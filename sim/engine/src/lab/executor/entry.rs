@@ -7,7 +7,7 @@ use super::{
 use crate::{
     Error, Systems,
     bundle::scratch::{self, SCRATCH_MODE},
-    lab::jobs::JOBS,
+    lab::jobs,
     process::write_unlocked,
     search::{probes::ProbeTask, sweep::seed::SeedTask},
 };
@@ -50,7 +50,8 @@ pub fn serve_if_worker(systems: &Systems) -> Option<ExitCode> {
     let result = match &arguments[leading_options(arguments).len()..] {
         [mode, ..] if mode == FORKING_MODE || mode == FRESH_MODE => {
             let tasks = [Handler::of::<SeedTask>(), Handler::of::<ProbeTask>()];
-            serve(mode == FORKING_MODE, &[&tasks[..], JOBS].concat(), systems)
+            let handlers = Vec::from_iter(tasks.into_iter().chain(jobs::handlers()));
+            serve(mode == FORKING_MODE, &handlers, systems)
         }
         [mode] if mode == SCRATCH_MODE => scratch::serve(std::io::stdin(), std::io::stdout())
             .map_err(Error::io(&std::env::temp_dir())),
