@@ -3,9 +3,13 @@
 use crate::transport::EtcdTransport;
 use squall_run::Transport as _;
 use squall_scenario::internal::KnownMethods;
+use std::sync::LazyLock;
+
+static ALL: LazyLock<Vec<String>> =
+    LazyLock::new(|| EtcdTransport.schema().map_or(Vec::new(), |it| it.methods()));
 
 pub(crate) static METHODS: KnownMethods = KnownMethods {
-    all: || EtcdTransport.schema().map_or(Vec::new(), |it| it.methods()),
+    all: || ALL.clone(),
     drawn: &[
         &["Append"],
         &["Append"],
