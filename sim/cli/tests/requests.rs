@@ -60,7 +60,7 @@ fn full_a_lost_update_is_explained_kept_and_not_fixed_by_moving_it() {
     let kept =
         std::fs::read_to_string(project.path().join("scenarios/regressions/lost.yaml")).unwrap();
     assert!(
-        kept.contains("/deposits") && !kept.contains("/total"),
+        kept.contains("/deposits") && kept.contains("/total"),
         "{kept}"
     );
     project.expect(
@@ -174,6 +174,20 @@ fn a_lost_update_is_not_fixed_by_moving_it_or_by_blaming_another_endpoint() {
     write_pair(&project, deposit, &regression);
     let parts = ["NOT FIXED", "`hold-call` at call 2"];
     project.expect(&format!("{VERIFY} --set bug=moved"), 1, &parts);
+}
+
+#[test]
+#[ignore = "slow; CI runs it"]
+fn a_regression_keeps_the_read_that_exposes_a_wrong_fix() {
+    let project = bank("");
+    write_pair(&project, "send: DELETE /accounts/1", "");
+    project.expect("run kept.yaml --set bug=refund", 1, &[]);
+    project.expect("shrink --jobs 1 --out shrunk.yaml", 0, &[]);
+    let read = |file| std::fs::read_to_string(project.path().join(file)).unwrap();
+    assert!(!read("shrunk.yaml").contains("GET /accounts/1"));
+    project.expect("keep shrunk.yaml --name blind", 2, &[]);
+    project.expect("keep --name refund --jobs 1", 0, &[]);
+    assert!(read("scenarios/regressions/refund.yaml").contains("GET /accounts/1"));
 }
 
 #[test]

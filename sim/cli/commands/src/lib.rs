@@ -218,7 +218,7 @@ fn dispatch(command: Command, options: &SystemOptions, systems: &Systems) -> Res
         Command::Tune(args) => commands::tune::run(&args, systems),
         Command::Export(args) => commands::export::run(&args, options, systems),
         Command::Keep(args) => commands::keep::run(&args, systems),
-        Command::Verify(args) => commands::verify::run(&args, systems),
+        Command::Verify(args) => commands::verify::run(&args, options, systems),
         Command::Record(args) => commands::record::run(&args, options, systems),
         Command::Check(args) => commands::check::run(&args, systems),
         Command::Plan(args) => commands::plan::run(&args, systems),

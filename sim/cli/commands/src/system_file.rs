@@ -62,7 +62,7 @@ impl SystemOptions {
     }
 
     /// Returns `None`, because this build has no system files.
-    pub(crate) fn service(&self, _count: Option<u64>) -> Result<Option<BisectService>, Error> {
+    pub(crate) fn service(&self) -> Result<Option<BisectService>, Error> {
         Ok(None)
     }
 
@@ -87,6 +87,11 @@ impl SystemOptions {
 
     /// Does nothing, because this build cannot run binaries.
     pub(crate) fn warn_about_project(&self) {}
+
+    /// Returns `None`, because this build cannot run binaries.
+    pub(crate) fn stale_program(&self) -> Option<String> {
+        None
+    }
 
     /// Returns `builtin`, or fails if the options name a program, which this build cannot run.
     pub(crate) fn apply(&self, builtin: &Systems, _will_run: bool) -> Result<Systems, Error> {
@@ -243,7 +248,7 @@ impl SystemOptions {
     }
 
     /// Returns the service whose commits `bisect` searches, if a system file was given.
-    pub(crate) fn service(&self, count: Option<u64>) -> Result<Option<BisectService>, Error> {
+    pub(crate) fn service(&self) -> Result<Option<BisectService>, Error> {
         let Some(path) = &self.system else {
             return Ok(None);
         };
@@ -251,8 +256,13 @@ impl SystemOptions {
         Ok(Some(BisectService {
             system_file: path.clone(),
             test_files: squall_binary::internal::test_files(&file),
-            count,
         }))
+    }
+
+    /// Describes a program that is older than one of its sources, if there is one.
+    pub(crate) fn stale_program(&self) -> Option<String> {
+        let file = SystemFile::load(self.system.as_ref()?).ok()?;
+        stale_program_warning(&file, &self.overrides().ok()?)
     }
 
     /// Warns if the system file or a program is stale, or if the tested project contains neither the
@@ -264,9 +274,7 @@ impl SystemOptions {
             .as_ref()
             .and_then(|it| SystemFile::load(it).ok());
         warn_once(file.as_ref().and_then(stale_copy_warning));
-        if let (Some(file), Ok(overrides)) = (&file, self.overrides()) {
-            warn_once(stale_program_warning(file, &overrides));
-        }
+        warn_once(self.stale_program());
         let other_project = || {
             let path = self.system.as_ref()?;
             let project = file.as_ref()?.test_project()?;

@@ -201,7 +201,7 @@ fn a_nextest_binary_is_stale_after_an_edit() {
 }
 
 #[test]
-fn a_program_that_the_user_builds_gets_a_warning_until_it_is_rebuilt() {
+fn a_program_that_the_user_builds_gets_a_warning_and_no_fix_until_it_is_rebuilt() {
     const WARNING: &str = "warning: check.c is newer than check,";
     let project = Project::new(&[("check.c", "int main(void) { return 1; }")]);
     project.shell("cc -o check check.c");
@@ -209,8 +209,13 @@ fn a_program_that_the_user_builds_gets_a_warning_until_it_is_rebuilt() {
     let verify = format!("verify {} --count 1", fail(&project, test));
     assert!(!project.expect(&verify, 1, "NOT FIXED").contains(WARNING));
     project.shell("sed -i s/1/0/ check.c");
-    project.expect(&verify, 1, WARNING);
+    project.expect(&format!("{verify} --allow-stale"), 1, WARNING);
+    let reason = r#""reason":"check.c is newer than check,"#;
+    project.expect(&format!("{verify} --json"), 4, reason);
     project.expect(test, 1, WARNING);
     project.shell("cc -o check check.c");
     assert!(!project.run(test).1.contains(WARNING));
+    // The program has the fix, but its source no longer does.
+    project.shell("sed -i s/0/1/ check.c");
+    project.expect(&verify, 4, "or pass --allow-stale");
 }

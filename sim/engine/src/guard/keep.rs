@@ -9,7 +9,7 @@ pub use report::KeepReport;
 
 use crate::{
     Error, Systems,
-    artifacts::{SavedRun, plan_path, smallest_plan_path},
+    artifacts::{SavedRun, plan_path},
     build_info,
     bundle::RunInput,
     diagnose::reduce,
@@ -94,7 +94,7 @@ impl Default for MeasureOptions {
 /// Saves the plan at `path` as a regression test, and returns the new file's path.
 ///
 /// `path` is a plan file, a saved run or an exported archive. The shrunk plan is used if there is
-/// one. If the plan enables a planted bug, the test expects that failure. Otherwise the test expects
+/// one, except for a pair or a cut. If the plan enables a planted bug, the test expects that failure. Otherwise the test expects
 /// valid runs, and so fails until the real bug is fixed. This is [`keep_measured`] with the default
 /// [`MeasureOptions`].
 ///
@@ -127,8 +127,11 @@ pub fn keep_measured(
 ) -> Result<KeepReport, Error> {
     let budget = Budget::start(limits.budget, cancel).with_work(systems.work_budget);
     let opened = RunInput::open(path)?;
-    let file = smallest_plan_path(&opened.path)?;
+    let file = regression::observant_plan_path(&opened.path, systems)?;
     let (plan, source) = (load_plan(&file, systems)?, input::read(&file)?);
+    if regression::lacks_observers(&plan) {
+        return Err(Error::invalid_file(&file, regression::NO_OBSERVERS));
+    }
     let (name, out) = destination(&plan, options)?;
 
     let store = Store::open(&file, &source)?;
@@ -192,7 +195,9 @@ pub fn keep_measured(
     let may_edit = !limits.exact && may_vary && stored.never.is_empty();
     let is_small = stored.runs_test() || header::is_reduced(&source);
     let run = SavedRun::of_plan(&file);
-    let needs_reduction = may_edit && (!is_small || anchors::needs_losses(&stored));
+    // Any request of a pair or a cut may be the one that exposes a wrong fix.
+    let needs_reduction =
+        may_edit && stored.resend().is_none() && (!is_small || anchors::needs_losses(&stored));
     let reduce = || {
         reduce::reduce(
             &mut lab,

@@ -13,6 +13,7 @@ pub use crate::lab::experiment::{AttemptProgress, may_test_startup};
 
 use crate::{
     Error, Systems,
+    artifacts::{plan_path, smallest_plan_path},
     clock::unix_ms,
     lab::{
         budget::{Budget, round_cpu_s},
@@ -21,13 +22,18 @@ use crate::{
     },
     line::single_line,
     plural::plural,
-    scenario::LoadedScenario,
+    scenario::{LoadedScenario, load_plan},
     violation::{Target, has_bug, saved_target},
 };
 use squall_judge::current_fingerprint;
 use squall_report::{KnownFailures, Record, RunReport, TestResult, internal::RunResult};
 use squall_scenario::{CommandPhase, Plan, PlannedStart, Regression, format_duration};
-use std::{fs, path::Path, sync::atomic::AtomicBool, time::Duration};
+use std::{
+    fs,
+    path::{Path, PathBuf},
+    sync::atomic::AtomicBool,
+    time::Duration,
+};
 
 /// The default number of variations in a sweep.
 pub(crate) const VARIATIONS: u64 = 12;
@@ -96,6 +102,23 @@ pub fn attempt_record(report: &RunReport) -> Record {
         record.named.entry(fault.id.clone()).or_insert(1);
     }
     record
+}
+
+/// The reason why a plan that [`lacks_observers`] cannot guard a fix.
+pub(crate) const NO_OBSERVERS: &str = "requests were removed from this plan, and a wrong fix may \
+    show only in those. Use the saved run from which it was made";
+
+/// Returns whether `plan` has lost requests whose responses might expose a wrong fix.
+pub(crate) fn lacks_observers(plan: &Plan) -> bool {
+    plan.resend().is_some_and(|it| it.reduced)
+}
+
+/// Returns the smallest plan file at `path`, except that a saved pair or cut has all its requests.
+pub(crate) fn observant_plan_path(path: &Path, systems: &Systems) -> Result<PathBuf, Error> {
+    let (smallest, own) = (smallest_plan_path(path)?, plan_path(path));
+    let is_replaced =
+        own != smallest && own.exists() && load_plan(&smallest, systems)?.resend().is_some();
+    Ok(if is_replaced { own } else { smallest })
 }
 
 /// Returns what is known about the failure of `plan`, whose `file` has the text `source`: its

@@ -10,12 +10,15 @@ mod tests;
 
 use crate::{
     Error, Exit, Systems,
-    artifacts::{SavedRun, create_report_dir, run_dir, save_plan, smallest_plan_path},
+    artifacts::{SavedRun, create_report_dir, run_dir, save_plan},
     bundle::RunInput,
     diagnose::cause::Ledger,
     guard::{
         known::KnownSources,
-        regression::{attempt_plan, has_situation, may_vary, nearby, recorded, why_untested},
+        regression::{
+            NO_OBSERVERS, attempt_plan, has_situation, lacks_observers, may_vary, nearby,
+            observant_plan_path, recorded, why_untested,
+        },
     },
     input,
     lab::{
@@ -65,6 +68,7 @@ pub struct VerifyOptions {
     /// The lists of failures that may remain. They never cover the plan's own violation.
     pub known: KnownSources,
     is_budget_flexible: bool,
+    refusal: Option<String>,
 }
 
 impl VerifyOptions {
@@ -72,6 +76,12 @@ impl VerifyOptions {
     #[doc(hidden)]
     pub fn make_budget_flexible(&mut self) {
         self.is_budget_flexible = true;
+    }
+
+    /// Makes no run, and concludes nothing, for this `reason`.
+    #[doc(hidden)]
+    pub fn refuse(&mut self, reason: String) {
+        self.refusal = Some(reason);
     }
 }
 
@@ -84,6 +94,7 @@ impl Default for VerifyOptions {
             reports: PathBuf::from("reports"),
             known: KnownSources::default(),
             is_budget_flexible: false,
+            refusal: None,
         }
     }
 }
@@ -224,7 +235,7 @@ impl fmt::Display for Verification {
 /// Runs the plan at `path` under many timing seeds, and reports whether its bug is fixed.
 ///
 /// `path` is a regression, a plan file, a saved run or an exported archive. Of a saved run, it uses the
-/// regression that `keep` made, or else the shrunk plan if there is one. The plan's `expect` is
+/// regression that `keep` made, or else the shrunk plan if that has removed no requests. The plan's `expect` is
 /// ignored. Stored samples give only the earlier rate: the conclusion rests on new runs.
 ///
 /// ```no_run
@@ -251,7 +262,7 @@ pub fn verify(
     let opened = RunInput::open(path)?;
     let file = match SavedRun::new(&opened.path).regression_path() {
         kept if kept.is_file() => kept,
-        _ => smallest_plan_path(&opened.path)?,
+        _ => observant_plan_path(&opened.path, systems)?,
     };
     let (plan, source) = (load_plan(&file, systems)?, input::read(&file)?);
     let store = Store::open(&file, &source)?;
@@ -278,6 +289,7 @@ pub fn verify(
     let experiment = Experiment::from(plan.clone());
     // Without a search, only further timings can replace those that lack the situation.
     let most = match options.timings.is_none() && !may_vary(&plan, target.as_ref()) {
+        _ if options.refusal.is_some() => 0,
         true => count.max(DEFAULT_TIMINGS),
         false => count,
     };
@@ -337,7 +349,8 @@ pub fn verify(
     let needs_search = may_vary(&plan, target.as_ref())
         && (target.is_some() || earlier.failed > 0)
         && example.is_none_or(|(_, run)| run.verdict != RunStatus::Invalid)
-        && lab.missing_file.is_none();
+        && lab.missing_file.is_none()
+        && options.refusal.is_none();
     let mut search = Search {
         lab: &mut lab,
         plan: &plan,
@@ -375,11 +388,15 @@ pub fn verify(
         Some((_, run)) if has_bug(run) => Conclusion::NotFixed,
         Some((_, run)) if run.verdict == RunStatus::Invalid => Conclusion::FailsDifferently,
         Some((_, run)) => Conclusion::Unknown(single_line(run.main_reason())),
-        None if results.is_empty() => Conclusion::Unknown("no run finished".to_string()),
+        None if results.is_empty() => {
+            let reason = options.refusal.as_deref().unwrap_or("no run finished");
+            Conclusion::Unknown(reason.to_string())
+        }
         None if timings == 0 && tested > 0 => {
             Conclusion::Unknown("a known failure may hide the bug in every timing".to_string())
         }
         None => why_untested(&plan, &before, &[&results[..], &near.longer].concat())
+            .or_else(|| lacks_observers(&plan).then(|| NO_OBSERVERS.to_string()))
             .or_else(|| near.missing_call.clone())
             .or_else(|| rare_situation(near.survived, enough, results.len() + near.longer.len()))
             .or_else(|| weak_evidence(earlier, near.survived))

@@ -11,12 +11,14 @@ pub use error::{BisectError, EndProblem, RangeEnd};
 use crate::{
     Error, Systems,
     guard::regression::{self, attempt_plan},
+    lab::experiment::{Store, Tally},
     line::single_line,
     process::this_program,
     project, scenario,
 };
 use service::Service;
 use squall_report::{KnownFailures, Record};
+use squall_scenario::Regression;
 use std::{
     ffi::OsString,
     fs,
@@ -30,8 +32,8 @@ use worktree::{Worktree, git};
 /// the harness.
 const FAILURE_CODES: [i32; 3] = [1, 5, 70];
 
-/// The number of timings for a service. Each of its builds runs a plan with another timing.
-const SERVICE_TIMINGS: u64 = 10;
+/// The number of timings if the failure rate is not known. Each build runs a plan with another timing.
+const DEFAULT_TIMINGS: u64 = 10;
 
 /// Options for [`bisect`].
 #[derive(Clone, Debug)]
@@ -268,24 +270,26 @@ impl Tester<'_> {
     }
 }
 
+/// Returns the number of timings that show a commit to be good. A regression has its `attempts`, which
+/// may be too few because they must suit every sweep.
+fn timings(recorded: &Regression, attempts: Option<u64>) -> u64 {
+    let needed = Tally::of_rate(recorded.rate).attempts_needed();
+    let needed = recorded.rate.map(|_| needed.unwrap_or(recorded.attempts));
+    needed.max(attempts).unwrap_or(DEFAULT_TIMINGS)
+}
+
 /// Writes one file into `dir` for each timing of the plan at `path`, and returns their paths.
 fn write_plans(
     path: &Path,
     dir: &Path,
-    service: Option<&Service>,
+    count: Option<u64>,
     systems: &Systems,
 ) -> Result<Vec<PathBuf>, Error> {
     let mut loaded = scenario::load_unmeasured(path, &[], systems)?;
     let attempts = regression::settings(&loaded, path).map(|it| it.attempts);
-    let count = match service {
-        Some(service) => service.count.or(attempts).or(Some(SERVICE_TIMINGS)),
-        None => attempts,
-    };
-    let Some(count) = count else {
-        let file = dir.join("plan.yaml");
-        fs::write(&file, &loaded.source).map_err(Error::io(dir))?;
-        return Ok(vec![file]);
-    };
+    let store = Store::open(path, &loaded.source)?;
+    let recorded = regression::recorded(&loaded.plan(0), (path, &loaded.source), &store)?;
+    let count = count.unwrap_or_else(|| timings(&recorded, attempts));
     // Older commits would reject this section.
     loaded.scenario.regression = None;
     let plan = loaded.plan(0);
@@ -326,4 +330,23 @@ fn resolve_range(options: &BisectOptions) -> Result<(String, String), BisectErro
         return Err(BisectError::ReversedRange { good, bad });
     }
     Ok((good_hash, bad_hash))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_commit_gets_enough_timings_for_the_measured_rate() {
+        let of = |rate, attempts| {
+            let mut recorded = Regression::new(60);
+            recorded.rate = rate;
+            timings(&recorded, attempts)
+        };
+        assert_eq!(of(None, None), DEFAULT_TIMINGS);
+        assert_eq!(of(None, Some(20)), 20);
+        assert_eq!(of(Some((9, 20)), None), 11);
+        assert_eq!(of(Some((9, 20)), Some(5)), 11);
+        assert_eq!(of(Some((0, 20)), None), 60);
+    }
 }

@@ -78,6 +78,8 @@ arguments! {
         reading: List<Slot>,
         /// the requests whose responses show the result
         after: List<Step>,
+        /// whether requests that the failure does not need were removed. The plan then cannot show a fix
+        reduced: bool = false,
     }
     check check_resend
 }
@@ -126,6 +128,7 @@ impl Resend {
             with: None,
             reading: List(vec![]),
             after: List(vec![]),
+            reduced: false,
         }
     }
 
@@ -236,6 +239,7 @@ impl Resend {
     /// Returns `None` if there is no such request, or if another needs its variables.
     pub(crate) fn without(&self, index: usize) -> Option<Resend> {
         let mut shorter = self.clone();
+        shorter.reduced = true;
         let removed = match index.checked_sub(self.before.0.len()) {
             None => shorter.before.0.remove(index),
             Some(index) => (index < self.after.0.len()).then(|| shorter.after.0.remove(index))?,

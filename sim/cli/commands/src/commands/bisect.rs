@@ -30,8 +30,8 @@ pub(crate) struct Args {
     /// program's release build]
     #[arg(long, alias = "binary", value_name = "PATH")]
     squall: Option<PathBuf>,
-    /// With a system file, the number of timings to try at each commit [default: 10, or the
-    /// attempts of a regression]
+    /// The number of timings to try at each commit [default: enough for the failure rate that
+    /// `shrink` or `keep` measured, or else 10]
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u64).range(1..=ATTEMPTS_MAX))]
     count: Option<u64>,
     /// Print the result as one JSON object
@@ -49,17 +49,14 @@ pub(crate) fn run(args: &Args, system: &SystemOptions, systems: &Systems) -> Res
         binary: args.squall.clone(),
     };
     let subject = BisectSubject {
-        service: system.service(args.count)?,
+        service: system.service()?,
+        count: args.count,
         known: args.known.sources(),
     };
-    let problem = match &subject.service {
-        Some(_) if args.squall.is_some() => Some(
-            "--squall has no effect with a system file: use --node-binary for the service's program",
-        ),
-        None if args.count.is_some() => Some("--count needs a system file: pass `--system FILE`"),
-        _ => None,
-    };
-    problem.map_or(Ok(()), |it| Err(Error::Usage(it.to_string())))?;
+    if subject.service.is_some() && args.squall.is_some() {
+        let problem = "--squall has no effect with a system file: use --node-binary for the service's program";
+        return Err(Error::Usage(problem.to_string()));
+    }
     let on_event = |event| match event {
         BisectEvent::Verifying(end) => eprintln!("building and testing the {end} commit"),
         BisectEvent::Searching => eprintln!("searching the commits in between"),

@@ -3,6 +3,7 @@
 use crate::{
     budget,
     groups::{Junit, KnownArgs},
+    system_file::SystemOptions,
     terminal::Progress,
 };
 use squall_engine::{
@@ -36,6 +37,9 @@ pub(crate) struct Args {
     /// Directory in which to save the plan of a timing that fails
     #[arg(long, default_value = "reports")]
     reports: PathBuf,
+    /// Test a program even if one of its sources is newer
+    #[arg(long)]
+    allow_stale: bool,
     /// Print the result as one JSON object
     #[arg(long)]
     json: bool,
@@ -45,7 +49,7 @@ pub(crate) struct Args {
     known: KnownArgs,
 }
 
-pub(crate) fn run(args: &Args, systems: &Systems) -> Result<Exit, Error> {
+pub(crate) fn run(args: &Args, system: &SystemOptions, systems: &Systems) -> Result<Exit, Error> {
     let mut options = VerifyOptions::default();
     options.timings = args.count;
     let allowance = budget::or_usual(args.budget, options.budget.as_secs());
@@ -57,6 +61,11 @@ pub(crate) fn run(args: &Args, systems: &Systems) -> Result<Exit, Error> {
     options.jobs = args.jobs as usize;
     options.reports.clone_from(&args.reports);
     options.known = args.known.sources();
+    if !args.allow_stale
+        && let Some(problem) = system.stale_program()
+    {
+        options.refuse(format!("{problem}, or pass --allow-stale"));
+    }
     args.junit.guard("verification", || {
         let progress = Progress::new();
         let verification = verify(&args.plan, &options, systems, interrupt::flag(), &|event| {

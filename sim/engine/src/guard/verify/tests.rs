@@ -23,6 +23,10 @@ const CRASH: &str = "faults: [{ id: crash, at: 1s, kill: { target: n1, restart_a
 const PAIR: &str = "system_file: shop\nresend: { to: 'n1:80', interrupt: hold-call, call: 2, \
     request: { send: POST /a }, with: { send: POST /a } }";
 
+/// That pair, after `shrink` has removed other requests.
+const REDUCED_PAIR: &str = "system_file: shop\nresend: { to: 'n1:80', interrupt: hold-call, \
+    request: { send: POST /a }, with: { send: POST /a }, reduced: true }";
+
 /// A bug that two passing timings rule out.
 const FREQUENT: &str = "violation: durable/lost, failed: 20, timings: 20";
 
@@ -226,6 +230,21 @@ fn a_bug_is_fixed_if_its_situation_is_survived_and_no_variation_has_it() {
             _ => empty(),
         }).pair()),
     ]);
+}
+
+#[test]
+fn a_pair_without_its_other_requests_shows_a_bug_but_no_fix() {
+    let reduced = |runs| Setup {
+        plan: REDUCED_PAIR,
+        ..with(runs).pair()
+    };
+    let passing = reduced(|_, plan| match call(plan) {
+        ..=2 => passes(),
+        _ => empty(),
+    });
+    check("UNKNOWN", &[("it passes", "a wrong fix", passing)]);
+    let failing = reduced(|_, _| fails(BUG));
+    check("NOT FIXED", &[("it fails", "3 of 3 now", failing)]);
 }
 
 #[test]

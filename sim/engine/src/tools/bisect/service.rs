@@ -16,9 +16,6 @@ pub struct Service {
     pub system_file: PathBuf,
     /// The files of the test, relative to the system file. A commit that lacks one gets today's.
     pub test_files: BTreeSet<PathBuf>,
-    /// The number of timings under which each commit runs the plan. The default is 10, or the
-    /// attempts of a regression.
-    pub count: Option<u64>,
 }
 
 impl Service {

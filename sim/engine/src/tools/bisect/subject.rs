@@ -23,6 +23,9 @@ use std::{
 pub struct BisectSubject {
     /// The service of a system file. If `None`, the commits build Squall or a harness.
     pub service: Option<Service>,
+    /// The number of timings under which each commit runs the plan. By default it follows from the
+    /// plan's failure rate.
+    pub count: Option<u64>,
     /// The lists of failures that do not make a commit fail.
     pub known: KnownSources,
 }
@@ -48,7 +51,7 @@ pub fn bisect_subject(
     let (tree, project) = (Worktree::create(&bad)?, Project::current());
     let default_build = service.is_none().then_some(project.build);
     let mut tester = Tester {
-        plans: write_plans(&path, tree.scratch.path(), service, systems)?,
+        plans: write_plans(&path, tree.scratch.path(), subject.count, systems)?,
         build: options.build.as_deref().or(default_build),
         binary: options.binary.clone().unwrap_or_else(|| project.binary()),
         known: subject.known.load(vec![])?,

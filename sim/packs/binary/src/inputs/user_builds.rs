@@ -1,7 +1,7 @@
 //! Warns about a program that the user has built, and whose sources have been edited since.
 //!
 //! The build is unknown, so a source is a file of the project whose name occurs in the program.
-//! That is a guess, which must not stop a command.
+//! That is a guess, so it stops no command but `verify`, which has a flag to overrule it.
 
 use super::Inputs;
 use crate::{file::SystemFile, nodes::programs::Overrides};
