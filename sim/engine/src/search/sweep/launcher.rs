@@ -3,7 +3,7 @@
 
 use super::{
     event::{OnEvent, SweepEvent},
-    request::{Recheck, Request},
+    request::Request,
     seed::{Notice, Save, SeedRun, Start, calls_path},
 };
 use crate::{
