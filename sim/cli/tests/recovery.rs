@@ -76,6 +76,7 @@ fn a_disk_error_excuses_an_abort_but_no_segmentation_or_arithmetic_fault() {
     for (mode, code, text) in [
         ("aborts", 0, "VALID"),
         ("segfaults", 1, "SIGSEGV"),
+        ("handles", 1, "no-panic/panic"),
         ("divides", 1, "SIGFPE"),
     ] {
         let keys = format!("nodes: {{ a: {{ count: 1, args: [{mode}] }} }}\n");

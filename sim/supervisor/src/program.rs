@@ -289,6 +289,7 @@ pub struct ProcessEnd<'a> {
     pub unavailable: &'a UnavailableCalls,
     pub(crate) signals_from_others: u64,
     pub(crate) has_panicked: bool,
+    pub(crate) is_handling_trap: bool,
     pub(crate) outage: Option<Outage>,
 }
 
@@ -297,6 +298,12 @@ impl ProcessEnd<'_> {
     #[doc(hidden)]
     pub fn has_panicked(&self) -> bool {
         self.has_panicked
+    }
+
+    /// Returns whether the process has ended in its handler of a segmentation or an arithmetic fault.
+    #[doc(hidden)]
+    pub fn is_handling_trap(&self) -> bool {
+        self.is_handling_trap
     }
 
     /// Returns the outage that the traffic of a failed child process shows just before its end.

@@ -81,6 +81,7 @@ int main(int argc, char **argv) {
         else if (IS("syncs") && is_write && fsync(directory)) status = 500;
         else if (IS("segfaults") && is_write && fsync(directory)) *(volatile int *)0 = 1;
         else if (IS("divides") && is_write && fsync(directory)) status /= is_write - 1;
+        else if (IS("handles") && is_write && fsync(directory)) signal(SIGSEGV, _exit), *(volatile int *)0 = 1;
         else if (IS("aborts") && is_write && fsync(directory)) abort();
         else if (!strcmp(key, "push")) sprintf(key, "m%d", count("tail", 0)), store(key, value), count("tail", 1);
         else if (!strcmp(key, "pop") && AGAIN("redelivers") && age < 90) status = 404;

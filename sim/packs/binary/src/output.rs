@@ -36,8 +36,17 @@ const CRASH_SIGNALS: [(i32, &str); 5] = [
 /// SIGFPE and SIGSEGV, with which no program reacts on purpose to a failed disk or a late thread.
 const TRAP_SIGNALS: [i32; 2] = [8, 11];
 
-/// The starts of the line with which Go attributes a panic to one of those signals.
-const GO_TRAPS: [&str; 2] = ["[signal SIGFPE: ", "[signal SIGSEGV: "];
+/// The starts of the lines with which Go's runtime reports them. It checks a divisor by itself.
+const GO_TRAPS: [&str; 5] = [
+    "[signal SIGFPE: ",
+    "[signal SIGSEGV: ",
+    "SIGFPE: floating-point exception",
+    "SIGSEGV: segmentation violation",
+    "panic: runtime error: integer divide by zero",
+];
+
+/// The exit code of a Go program after such a report.
+const GO_CRASH: i32 = 2;
 
 /// The text that differs between occurrences of one error: timestamps, addresses and long ids.
 static VARIABLE_TEXT: LazyLock<Regex> = LazyLock::new(|| {
@@ -74,8 +83,8 @@ pub(crate) struct OutputSummary {
     has_gap: bool,
     /// The message of the first panic.
     panic: Option<String>,
-    /// True if that panic stands for one of the [`TRAP_SIGNALS`].
-    is_panic_a_trap: bool,
+    /// True after one of the [`GO_TRAPS`].
+    has_go_trap: bool,
     /// The location of a Rust panic whose message is on the next line.
     panic_location: Option<String>,
     /// The message of the first line that matched a `fatal` pattern.
@@ -100,9 +109,8 @@ impl OutputSummary {
         self.assertion.push(line);
         if self.panic.is_none() {
             self.panic = self.panic_message(line);
-        } else {
-            self.is_panic_a_trap |= GO_TRAPS.iter().any(|it| line.starts_with(it));
         }
+        self.has_go_trap |= GO_TRAPS.iter().any(|it| line.starts_with(it));
         if self.fatal.is_none() {
             let mut patterns = fatal.iter();
             self.fatal = patterns.find_map(|pattern| fatal_message(&pattern.0, line));
@@ -140,9 +148,9 @@ impl OutputSummary {
     /// Returns whether a *trap*, which is a segmentation or an arithmetic fault, has caused `exit`.
     pub(crate) fn is_trap(&self, exit: Exit) -> bool {
         match exit {
-            Exit::Signal(signal) => self.is_panic_a_trap || TRAP_SIGNALS.contains(&signal),
-            Exit::Code(0) => false,
-            Exit::Code(code) => self.is_panic_a_trap || TRAP_SIGNALS.contains(&(code - 128)),
+            Exit::Signal(signal) => self.has_go_trap || TRAP_SIGNALS.contains(&signal),
+            Exit::Code(GO_CRASH) => self.has_go_trap,
+            Exit::Code(code) => TRAP_SIGNALS.contains(&(code - 128)),
         }
     }
 
@@ -305,13 +313,15 @@ mod tests {
     #[test]
     fn a_trap_is_known_by_its_signal_even_through_a_shell_or_go() {
         let segv = "[signal SIGSEGV: segmentation violation code=0x1]";
+        let divide = "panic: runtime error: integer divide by zero";
         let bus = "[signal SIGBUS: bus error code=0x2]";
         for (lines, exit, expected) in [
             (&[][..], Exit::Signal(11), true),
             (&[], Exit::Code(136), true),
             (&[], Exit::Signal(6), false),
             (&[], Exit::Signal(7), false),
-            (&[segv], Exit::Code(2), false),
+            (&[segv], Exit::Code(1), false),
+            (&[divide], Exit::Code(2), true),
             (&["panic: runtime error", segv], Exit::Code(2), true),
             (&["fatal error: fault", bus], Exit::Code(2), false),
         ] {

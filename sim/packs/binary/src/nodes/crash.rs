@@ -143,7 +143,9 @@ impl ErrorLog {
             return None;
         }
         let (default, mut message) = self.reason(end.exit, end.has_panicked())?;
+        let is_trap = end.is_handling_trap() || self.summary.is_trap(end.exit);
         let nature = match default {
+            Nature::Unhandled if is_trap => Nature::Bug,
             Nature::Unhandled => Nature::of_error(&message),
             known => known,
         };
@@ -175,7 +177,7 @@ impl ErrorLog {
             nature,
             identity,
             output,
-            is_trap: self.summary.is_trap(end.exit),
+            is_trap,
             exit: end.exit,
         })
     }

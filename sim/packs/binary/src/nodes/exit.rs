@@ -69,7 +69,8 @@ pub(crate) fn conclude(cause: &ExitReason, node: Circumstances) -> Conclusion {
         Conclusion::DiskFailure { restart }
     } else if (is_accepted || node.has_failed_volume) && !node.was_asked_to_stop {
         Conclusion::Restart
-    } else if is_panic && !is_accepted {
+    } else if (is_panic || disk_failed) && !is_accepted {
+        // The checker would excuse the error exit of a trap's handler.
         Conclusion::Panic
     } else if node.was_asked_to_stop {
         Conclusion::Expected
@@ -152,10 +153,11 @@ mod tests {
                 is_disk_damaged,
                 ..Circumstances::default()
             };
-            conclude(&ExitReason::Panic(String::new()), node)
+            [ExitReason::Error, ExitReason::Panic]
+                .map(|cause| conclude(&cause(String::new()), node))
         };
-        assert_eq!(of(false), Conclusion::Panic);
-        assert_eq!(of(true), Conclusion::DiskFailure { restart: true });
+        assert_eq!(of(false), [Conclusion::Panic; 2]);
+        assert_eq!(of(true), [Conclusion::DiskFailure { restart: true }; 2]);
     }
 
     #[test]

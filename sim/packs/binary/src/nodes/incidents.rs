@@ -42,13 +42,23 @@ pub(crate) enum Host {
     Client,
 }
 
-/// The segmentation and arithmetic faults of a test's processes.
+/// The segmentation and arithmetic faults of a program's processes.
 #[derive(Default)]
 pub(crate) struct Traps {
     /// The function of each, or else its executable.
     pub(crate) places: BTreeSet<String>,
-    /// True if one of them has ended the test.
-    pub(crate) has_ended_program: bool,
+    /// The time of the last, and whether that has ended the program.
+    last: Option<(LocalInstant, bool)>,
+}
+
+impl Traps {
+    /// Returns whether one has just ended the program. If the exit `is_crash`, a wrapper script may have
+    /// passed on that of its child.
+    pub(crate) fn have_caused_exit(&self, is_crash: bool) -> bool {
+        self.last.is_some_and(|(at, ends_program)| {
+            SimEnv::now().since(at) <= Incident::EXIT_WINDOW && (ends_program || is_crash)
+        })
+    }
 }
 
 /// The recorder of the incidents of one boot of a node, or of one client.
@@ -455,11 +465,11 @@ impl Monitor {
     }
 
     fn on_crash(&self, crash: Crash, end: &ProcessEnd<'_>) {
-        if self.is_test && crash.is_trap {
+        if crash.is_trap {
             let mut traps = self.traps();
             let place = end.function.unwrap_or(end.executable);
             traps.places.insert(place.to_string());
-            traps.has_ended_program |= end.ends_program;
+            traps.last = Some((SimEnv::now(), end.ends_program));
         }
         let kind = match (&self.host, self.nature(&crash)) {
             // `exit::conclude` classifies the end of a node.

@@ -531,7 +531,10 @@ async fn finish(
     let has_timed_out = never_started
         && kind.restart != Restart::Never
         && lifecycle.time_without_faults() >= START_TIMEOUT;
+    let is_crash = matches!(cause, ExitReason::Panic(_));
+    let is_trap = progress.monitor.traps().have_caused_exit(is_crash);
     let nature = match &cause {
+        _ if is_trap => Nature::Bug,
         ExitReason::Error(_) => Nature::ErrorExit,
         ExitReason::Panic(_) if !progress.output().has_panicked() => Nature::Bug,
         ExitReason::Panic(message) | ExitReason::Exception(message) if is_bug(message) => {
@@ -539,9 +542,7 @@ async fn finish(
         }
         ExitReason::Panic(_) | ExitReason::Exception(_) => Nature::Unhandled,
     };
-    let function = progress
-        .monitor
-        .take_failing_function(matches!(cause, ExitReason::Panic(_)));
+    let function = progress.monitor.take_failing_function(is_crash);
     let (ExitReason::Panic(message) | ExitReason::Exception(message) | ExitReason::Error(message)) =
         &cause;
     let message = match progress.monitor.bind_failure() {
@@ -567,7 +568,7 @@ async fn finish(
     let circumstances = Circumstances {
         disk_may_fail: lifecycle.has_disk_failed(),
         saw_disk_error: Process::running().is_some_and(|process| process.saw_disk_error()),
-        is_trap: progress.output().is_trap(exit),
+        is_trap,
         is_disk_damaged: lifecycle.is_disk_damaged(),
         was_asked_to_stop: lifecycle.was_signalled() || lifecycle.is_leaving(),
         lost_process: progress.monitor.disruption().has_occurred,

@@ -359,7 +359,7 @@ impl TestRun<'_> {
         lifecycle.was_signalled()
             || lifecycle.is_disk_damaged()
             || (lifecycle.has_disk_failed()
-                && !self.monitor.traps().has_ended_program
+                && !self.monitor.traps().have_caused_exit(false)
                 && Process::running().is_some_and(|it| it.saw_disk_error()))
     }
 

@@ -29,7 +29,7 @@ pub(crate) fn end_process(k: &mut Kernel, pid: u32, exit: Exit) -> Result<(), En
         exit
     };
     let command = k.own_process().command;
-    let (function, has_panicked) = k.examine_exit(exit);
+    let examined = k.examine_exit(exit);
     let outage = (exit != Exit::Code(0)).then(|| k.recent_outage());
     let ends_program = k.processes_of(None) == [pid]
         || (is_main && k.init.is_in_container())
@@ -37,13 +37,14 @@ pub(crate) fn end_process(k: &mut Kernel, pid: u32, exit: Exit) -> Result<(), En
         || (is_main && exit != Exit::Code(0) && !k.is_stopping);
     k.end_messages(exit, ends_program);
     let end = ProcessEnd {
-        function: function.as_deref(),
+        function: examined.function.as_deref(),
         executable: &k.processes[&pid].executable,
         exit,
         ends_program,
         unavailable: k.commands.current_unavailable(),
         signals_from_others: k.processes[&pid].signals.from_others,
-        has_panicked,
+        has_panicked: examined.has_panicked,
+        is_handling_trap: examined.is_handling_trap,
         outage: outage.flatten(),
     };
     k.output.observe_end(pid, end);

@@ -15,6 +15,17 @@ const GO_PANIC: i32 = 2;
 /// Likewise for the main thread of a Rust program.
 const RUST_PANIC: i32 = 101;
 
+/// What the stack of an ending process shows.
+#[derive(Default)]
+pub(crate) struct Examination {
+    /// The function that has crashed.
+    pub(crate) function: Option<String>,
+    /// True if a panic has caused the exit code.
+    pub(crate) has_panicked: bool,
+    /// True if the process ends in the handler of a segmentation or an arithmetic fault.
+    pub(crate) is_handling_trap: bool,
+}
+
 impl Kernel {
     /// Returns the thread that ran last, if it belongs to the current process.
     fn last_thread(&self) -> Option<&Thread> {
@@ -102,12 +113,16 @@ impl Kernel {
         true
     }
 
-    /// Logs the stack if the current process ends with a crash. Returns the failing function, and
-    /// whether a panic has caused the exit code.
-    pub(crate) fn examine_exit(&mut self, exit: Exit) -> (Option<String>, bool) {
+    /// Logs the stack if the current process ends with a crash.
+    pub(crate) fn examine_exit(&mut self, exit: Exit) -> Examination {
         let Some(sample) = self.failing_thread(exit) else {
-            return (None, exit == Exit::Code(RUST_PANIC) && self.log_panic());
+            return Examination {
+                has_panicked: exit == Exit::Code(RUST_PANIC) && self.log_panic(),
+                ..Examination::default()
+            };
         };
+        let trap = self.last_thread().and_then(|it| it.traced.last_trap);
+        let is_handling_trap = trap.is_some_and(|it| sample.trace.handled.contains(&it));
         // A signal from another process arrives in an arbitrary function.
         let sent = self.own_process().signals.from_others;
         let is_own = CRASH_SIGNALS.iter().all(|it| sent & signal_bit(*it) == 0);
@@ -119,6 +134,10 @@ impl Kernel {
                 Box::new(|| resolve(vec![sample])),
             );
         }
-        (function.flatten(), exit == Exit::Code(GO_PANIC))
+        Examination {
+            function: function.flatten(),
+            has_panicked: exit == Exit::Code(GO_PANIC),
+            is_handling_trap,
+        }
     }
 }

@@ -355,6 +355,9 @@ impl Tracee {
         }
         thread.note_signal(signal);
         if is_fault {
+            if matches!(signal, libc::SIGSEGV | libc::SIGFPE) {
+                thread.last_trap = Some(thread.regs.rip);
+            }
             if signal == libc::SIGSEGV {
                 host_limits::check_stack(thread.tid)?;
             }

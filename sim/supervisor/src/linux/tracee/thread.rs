@@ -60,6 +60,8 @@ pub(crate) struct TracedThread {
     pub(super) sent_signals: Vec<SignalInfo>,
     /// The addresses at which the thread last received [`CRASH_SIGNALS`], newest first.
     pub(super) crashes: Vec<u64>,
+    /// The address of its last segmentation or arithmetic fault.
+    pub(crate) last_trap: Option<u64>,
     /// True if the thread has already hit any breakpoint at its next instruction.
     pub(crate) has_arrived: bool,
 }
@@ -118,6 +120,7 @@ impl TracedThread {
             hidden_mask: 0,
             sent_signals: Vec::new(),
             crashes: Vec::new(),
+            last_trap: None,
             has_arrived: false,
         })
     }

@@ -3,10 +3,10 @@
 from __future__ import annotations
 
 import math
+import signal
 import sys
 import time
 from concurrent.futures import ThreadPoolExecutor
-import signal
 from dataclasses import dataclass, replace
 from typing import Callable
 

@@ -70,6 +70,8 @@ pub(crate) struct Backtrace {
     pub(super) is_truncated: bool,
     /// The number of frames that belong to the handlers of a crash.
     pub(super) handler_frames: usize,
+    /// The addresses of the crashes that those handle.
+    pub(crate) handled: Vec<u64>,
     /// The frames that a report shows in place of the interpreter's.
     pub(super) python: Option<PythonStack>,
 }
@@ -225,7 +227,9 @@ impl<'a> Unwinder<'a> {
                 break;
             }
             let is_signal = matches!(code, Code::SignalReturn);
-            if is_signal && caller.is_some_and(|it| crashes.contains(&it.0[Registers::IP])) {
+            let interrupted = caller.filter(|_| is_signal).map(|it| it.0[Registers::IP]);
+            if let Some(address) = interrupted.filter(|it| crashes.contains(it)) {
+                trace.handled.push(address);
                 trace.handler_frames = trace.frames.len() + 1;
             }
             // Go's signal handler makes the interrupted instruction appear to call these.
