@@ -3,8 +3,8 @@
 use squall_history::{Event, EventKind};
 
 /// The end of the summary of a violation whose wait was cut short.
-pub(crate) const LIVELOCK: &str =
-    ". The nodes stayed busy without progress, as in a livelock, so the wait ended early";
+pub(crate) const LIVELOCK: &str = ". The nodes stayed busy without progress, as in a livelock, so the wait ended early. If they are \
+    busy by design while they recover, state `liveness.within`";
 
 /// The event with which a service loses the rest of its time to recover.
 pub const BUSY_WITHOUT_PROGRESS: Event = Event::custom(&EventKind {
