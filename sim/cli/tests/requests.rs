@@ -186,8 +186,16 @@ fn a_regression_keeps_the_read_that_exposes_a_wrong_fix() {
     let read = |file| std::fs::read_to_string(project.path().join(file)).unwrap();
     assert!(!read("shrunk.yaml").contains("GET /accounts/1"));
     project.expect("keep shrunk.yaml --name blind", 2, &[]);
+    // Earlier releases wrote only the comment.
+    let unmarked = read("shrunk.yaml").replace("reduced: true", "");
+    project.write("shrunk.yaml", &unmarked);
+    project.expect("keep shrunk.yaml --name blind", 2, &[]);
     project.expect("keep --name refund --jobs 1", 0, &[]);
-    assert!(read("scenarios/regressions/refund.yaml").contains("GET /accounts/1"));
+    let kept = read("scenarios/regressions/refund.yaml");
+    assert!(
+        kept.contains("GET /accounts/1") && kept.contains("reduced: false"),
+        "{kept}"
+    );
 }
 
 #[test]

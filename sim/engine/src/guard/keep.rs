@@ -129,7 +129,7 @@ pub fn keep_measured(
     let opened = RunInput::open(path)?;
     let file = regression::observant_plan_path(&opened.path, systems)?;
     let (plan, source) = (load_plan(&file, systems)?, input::read(&file)?);
-    if regression::lacks_observers(&plan) {
+    if regression::lacks_observers(&plan, &source) {
         return Err(Error::invalid_file(&file, regression::NO_OBSERVERS));
     }
     let (name, out) = destination(&plan, options)?;
@@ -278,7 +278,7 @@ pub fn keep_measured(
         regression.calls = survey.map_or(vec![], |it| it.rare_calls());
     }
 
-    let mut scenario = kept.plan.clone().into_scenario();
+    let mut scenario = regression::with_reduced(kept.plan.clone(), false).into_scenario();
     scenario.expect = expectation(&scenario, &target);
     (scenario.name, scenario.regression) = (name, Some(regression.clone()));
     let text = comments(&source, kept) + &scenario.to_yaml_text();

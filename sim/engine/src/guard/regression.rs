@@ -105,12 +105,23 @@ pub fn attempt_record(report: &RunReport) -> Record {
 }
 
 /// The reason why a plan that [`lacks_observers`] cannot guard a fix.
-pub(crate) const NO_OBSERVERS: &str = "requests were removed from this plan, and a wrong fix may \
-    show only in those. Use the saved run from which it was made";
+pub(crate) const NO_OBSERVERS: &str = "this plan may have lost requests that would expose a wrong \
+    fix. Keep the saved run from which it was made again, or accept that with `resend.reduced: false`";
 
-/// Returns whether `plan` has lost requests whose responses might expose a wrong fix.
-pub(crate) fn lacks_observers(plan: &Plan) -> bool {
-    plan.resend().is_some_and(|it| it.reduced)
+/// Returns whether `plan`, whose text is `source`, may have lost requests that would expose a wrong fix.
+pub(crate) fn lacks_observers(plan: &Plan, source: &str) -> bool {
+    let pair = plan.resend().filter(|it| it.request.is_some());
+    pair.is_some_and(|it| it.reduced.unwrap_or_else(|| header::is_reduced(source)))
+}
+
+/// States in a pair or a cut whether it [`lacks_observers`].
+pub(crate) fn with_reduced(plan: Plan, is_reduced: bool) -> Plan {
+    let Some(mut resend) = plan.resend().filter(|it| it.request.is_some()).cloned() else {
+        return plan;
+    };
+    resend.reduced = Some(is_reduced);
+    let scenario = plan.into_scenario().with_resend(resend);
+    Plan::try_from(scenario).expect("the requests of a plan have no random choices")
 }
 
 /// Returns the smallest plan file at `path`, except that a saved pair or cut has all its requests.

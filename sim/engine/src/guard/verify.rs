@@ -17,7 +17,7 @@ use crate::{
         known::KnownSources,
         regression::{
             NO_OBSERVERS, attempt_plan, has_situation, lacks_observers, may_vary, nearby,
-            observant_plan_path, recorded, why_untested,
+            observant_plan_path, recorded, why_untested, with_reduced,
         },
     },
     input,
@@ -68,7 +68,7 @@ pub struct VerifyOptions {
     /// The lists of failures that may remain. They never cover the plan's own violation.
     pub known: KnownSources,
     is_budget_flexible: bool,
-    refusal: Option<String>,
+    rejection: Option<String>,
 }
 
 impl VerifyOptions {
@@ -80,8 +80,8 @@ impl VerifyOptions {
 
     /// Makes no run, and concludes nothing, for this `reason`.
     #[doc(hidden)]
-    pub fn refuse(&mut self, reason: String) {
-        self.refusal = Some(reason);
+    pub fn reject(&mut self, reason: String) {
+        self.rejection = Some(reason);
     }
 }
 
@@ -94,7 +94,7 @@ impl Default for VerifyOptions {
             reports: PathBuf::from("reports"),
             known: KnownSources::default(),
             is_budget_flexible: false,
-            refusal: None,
+            rejection: None,
         }
     }
 }
@@ -178,10 +178,14 @@ impl fmt::Display for Verification {
             Conclusion::Unknown(_) => "UNKNOWN",
         };
         let (failed, timings) = self.rate;
-        write!(f, "{word}  {}: failed ", self.name)?;
+        write!(f, "{word}  {}: ", self.name)?;
         match self.before.rate {
-            Some((k, n)) => write!(f, "{k} of {n} timings before, {failed} of {timings} now")?,
-            None => write!(f, "{failed} of {timings} timings now")?,
+            _ if self.runs == 0 => write!(f, "no timing ran")?,
+            Some((k, n)) => write!(
+                f,
+                "failed {k} of {n} timings before, {failed} of {timings} now"
+            )?,
+            None => write!(f, "failed {failed} of {timings} timings now")?,
         }
         let note = if self.cancelled { ", interrupted" } else { "" };
         write!(
@@ -235,7 +239,7 @@ impl fmt::Display for Verification {
 /// Runs the plan at `path` under many timing seeds, and reports whether its bug is fixed.
 ///
 /// `path` is a regression, a plan file, a saved run or an exported archive. Of a saved run, it uses the
-/// regression that `keep` made, or else the shrunk plan if that has removed no requests. The plan's `expect` is
+/// regression that `keep` made, or else the shrunk plan, unless that is a pair or a cut. The plan's `expect` is
 /// ignored. Stored samples give only the earlier rate: the conclusion rests on new runs.
 ///
 /// ```no_run
@@ -269,6 +273,7 @@ pub fn verify(
     let before = recorded(&plan, (&file, &source), &store)?;
     moved::place_of(&before)?;
     let (target, earlier) = (Target::of_regression(&before), Tally::of_rate(before.rate));
+    let is_reduced = lacks_observers(&plan, &source);
     let has_bug = |result: &RunResult| has_bug(target.as_ref(), result);
     let known = options.known.load(vec![])?;
 
@@ -289,7 +294,7 @@ pub fn verify(
     let experiment = Experiment::from(plan.clone());
     // Without a search, only further timings can replace those that lack the situation.
     let most = match options.timings.is_none() && !may_vary(&plan, target.as_ref()) {
-        _ if options.refusal.is_some() => 0,
+        _ if options.rejection.is_some() => 0,
         true => count.max(DEFAULT_TIMINGS),
         false => count,
     };
@@ -350,7 +355,7 @@ pub fn verify(
         && (target.is_some() || earlier.failed > 0)
         && example.is_none_or(|(_, run)| run.verdict != RunStatus::Invalid)
         && lab.missing_file.is_none()
-        && options.refusal.is_none();
+        && options.rejection.is_none();
     let mut search = Search {
         lab: &mut lab,
         plan: &plan,
@@ -389,14 +394,14 @@ pub fn verify(
         Some((_, run)) if run.verdict == RunStatus::Invalid => Conclusion::FailsDifferently,
         Some((_, run)) => Conclusion::Unknown(single_line(run.main_reason())),
         None if results.is_empty() => {
-            let reason = options.refusal.as_deref().unwrap_or("no run finished");
+            let reason = options.rejection.as_deref().unwrap_or("no run finished");
             Conclusion::Unknown(reason.to_string())
         }
         None if timings == 0 && tested > 0 => {
             Conclusion::Unknown("a known failure may hide the bug in every timing".to_string())
         }
         None => why_untested(&plan, &before, &[&results[..], &near.longer].concat())
-            .or_else(|| lacks_observers(&plan).then(|| NO_OBSERVERS.to_string()))
+            .or_else(|| is_reduced.then(|| NO_OBSERVERS.to_string()))
             .or_else(|| near.missing_call.clone())
             .or_else(|| rare_situation(near.survived, enough, results.len() + near.longer.len()))
             .or_else(|| weak_evidence(earlier, near.survived))
@@ -437,7 +442,10 @@ pub fn verify(
     let (example, failing) = (example.as_ref().map(|it| it.1), example.map(|it| it.0));
     let save = |failing| {
         let dir = run_dir(&create_report_dir(&options.reports)?, &plan);
-        save_plan(&with_regression(failing, for_next), &dir)
+        save_plan(
+            &with_regression(with_reduced(failing, is_reduced), for_next),
+            &dir,
+        )
     };
     let (saved, cpu_s) = (failing.map(save).transpose()?, budget.used_s());
     let mut result = overall_result(&plan, example, &conclusion);

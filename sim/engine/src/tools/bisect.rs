@@ -32,8 +32,8 @@ use worktree::{Worktree, git};
 /// the harness.
 const FAILURE_CODES: [i32; 3] = [1, 5, 70];
 
-/// The number of timings if the failure rate is not known. Each build runs a plan with another timing.
-const DEFAULT_TIMINGS: u64 = 10;
+/// The fewest timings by default. Each build runs a plan with another timing, and has its own rate.
+const TIMINGS_MIN: u64 = 10;
 
 /// Options for [`bisect`].
 #[derive(Clone, Debug)]
@@ -54,6 +54,8 @@ pub struct BisectOptions {
 #[derive(Clone, Copy, Debug)]
 #[non_exhaustive]
 pub enum BisectEvent {
+    /// A commit passes after this number of timings.
+    Timings(usize),
     /// The good or the bad commit is about to be built and tested, to verify the range.
     Verifying(RangeEnd),
     /// The plan passed at the good commit and failed at the bad one, so the search is starting.
@@ -151,6 +153,7 @@ impl Tester<'_> {
             let name = format!("{}, at its merge base {base}", options.good);
             ends.extend((base != good).then(|| (RangeEnd::Good, name, base.to_string())));
         }
+        on_event(BisectEvent::Timings(self.plans.len()));
         let mut failure = 0;
         for (end, name, commit) in ends {
             on_event(BisectEvent::Verifying(end));
@@ -275,7 +278,7 @@ impl Tester<'_> {
 fn timings(recorded: &Regression, attempts: Option<u64>) -> u64 {
     let needed = Tally::of_rate(recorded.rate).attempts_needed();
     let needed = recorded.rate.map(|_| needed.unwrap_or(recorded.attempts));
-    needed.max(attempts).unwrap_or(DEFAULT_TIMINGS)
+    needed.max(attempts).unwrap_or(0).max(TIMINGS_MIN)
 }
 
 /// Writes one file into `dir` for each timing of the plan at `path`, and returns their paths.
@@ -343,7 +346,8 @@ mod tests {
             recorded.rate = rate;
             timings(&recorded, attempts)
         };
-        assert_eq!(of(None, None), DEFAULT_TIMINGS);
+        assert_eq!(of(None, None), TIMINGS_MIN);
+        assert_eq!(of(Some((20, 20)), Some(5)), TIMINGS_MIN);
         assert_eq!(of(None, Some(20)), 20);
         assert_eq!(of(Some((9, 20)), None), 11);
         assert_eq!(of(Some((9, 20)), Some(5)), 11);

@@ -78,8 +78,8 @@ arguments! {
         reading: List<Slot>,
         /// the requests whose responses show the result
         after: List<Step>,
-        /// whether requests that the failure does not need were removed. The plan then cannot show a fix
-        reduced: bool = false,
+        /// whether requests that the failure does not need were removed, so that the plan cannot show a fix. If omitted, that is assumed after `shrink` or `keep`
+        reduced: Option<bool>,
     }
     check check_resend
 }
@@ -128,7 +128,7 @@ impl Resend {
             with: None,
             reading: List(vec![]),
             after: List(vec![]),
-            reduced: false,
+            reduced: None,
         }
     }
 
@@ -239,7 +239,7 @@ impl Resend {
     /// Returns `None` if there is no such request, or if another needs its variables.
     pub(crate) fn without(&self, index: usize) -> Option<Resend> {
         let mut shorter = self.clone();
-        shorter.reduced = true;
+        shorter.reduced = Some(true);
         let removed = match index.checked_sub(self.before.0.len()) {
             None => shorter.before.0.remove(index),
             Some(index) => (index < self.after.0.len()).then(|| shorter.after.0.remove(index))?,

@@ -31,7 +31,7 @@ pub(crate) struct Args {
     #[arg(long, alias = "binary", value_name = "PATH")]
     squall: Option<PathBuf>,
     /// The number of timings to try at each commit [default: enough for the failure rate that
-    /// `shrink` or `keep` measured, or else 10]
+    /// `shrink` or `keep` measured, and at least 10]
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u64).range(1..=ATTEMPTS_MAX))]
     count: Option<u64>,
     /// Print the result as one JSON object
@@ -58,6 +58,7 @@ pub(crate) fn run(args: &Args, system: &SystemOptions, systems: &Systems) -> Res
         return Err(Error::Usage(problem.to_string()));
     }
     let on_event = |event| match event {
+        BisectEvent::Timings(count) => eprintln!("timings for each commit: {count} (--count)"),
         BisectEvent::Verifying(end) => eprintln!("building and testing the {end} commit"),
         BisectEvent::Searching => eprintln!("searching the commits in between"),
         _ => {}

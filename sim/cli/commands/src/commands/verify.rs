@@ -64,7 +64,7 @@ pub(crate) fn run(args: &Args, system: &SystemOptions, systems: &Systems) -> Res
     if !args.allow_stale
         && let Some(problem) = system.stale_program()
     {
-        options.refuse(format!("{problem}, or pass --allow-stale"));
+        options.reject(format!("{problem}, or pass --allow-stale"));
     }
     args.junit.guard("verification", || {
         let progress = Progress::new();

@@ -82,12 +82,17 @@ fn find_stale(root: &Path, mut programs: BTreeSet<PathBuf>) -> Option<[PathBuf; 
             && archives
                 .any(|it| modified(it) >= modified(source) && !named_in(it, &[source]).is_empty())
     };
-    // Only debug information names headers, so any that is newer than the last build counts.
+    // Only debug information names headers, so any counts that is included and newer than the last build.
     let stale_by_header = || {
-        let header = having(&HEADERS).into_iter().max_by_key(|it| modified(it))?;
         let output = *built.iter().max_by_key(|it| modified(it))?;
-        (modified(header) > modified(output) && !named_in(output, &having(&SOURCES)).is_empty())
-            .then(|| [output, header].map(PathBuf::from))
+        let newer = having(&HEADERS).into_iter();
+        let newer = Vec::from_iter(newer.filter(|it| modified(it) > modified(output)));
+        if newer.is_empty() || named_in(output, &having(&SOURCES)).is_empty() {
+            return None;
+        }
+        let mut code = having(&SOURCES).into_iter().chain(having(&HEADERS));
+        let header = code.find_map(|it| included_by(it, &newer))?;
+        Some([output, header].map(PathBuf::from))
     };
     let stale = built.iter().find_map(|&output| {
         let time = Some(modified(output)?);
@@ -112,6 +117,16 @@ fn is_executable_binary(path: &Path) -> bool {
         .is_ok_and(|it| it.is_file() && it.len() > 0 && it.mode() & 0o100 != 0)
         && fs::File::open(path).is_ok_and(|it| it.read_exact_at(&mut magic, 0).is_ok())
         && magic == *b"\x7fELF"
+}
+
+/// Returns one of the `headers` whose name ends an `#include` of the file `source`.
+fn included_by<'f>(source: &Path, headers: &[&'f Path]) -> Option<&'f Path> {
+    let text = fs::read(source).ok()?;
+    let has = |name: &str| memmem::find(&text, name.as_bytes()).is_some();
+    headers.iter().copied().find(|it| {
+        let name = it.file_name().unwrap_or_default().to_string_lossy();
+        has(&format!("{name}\"")) || has(&format!("{name}>"))
+    })
 }
 
 /// Returns those `files` whose names occur in `output`.
@@ -184,6 +199,7 @@ mod tests {
             ("/usr/bin/java", "Lib.java", Some("lib.jar")),
             ("/usr/bin/sh", "store.c", Some("server")),
             ("client", "any.h", Some("client")),
+            ("client", "unused.h", None),
             ("crate", "any.h", None),
             ("crate", "wal.rs", Some("crate")),
             ("crate", "main.rs", None),
@@ -199,7 +215,7 @@ mod tests {
                 ("lib.jar", "\0org/Lib.classPK"),
                 ("crate", "other/main.rs"),
                 ("crate.d", &list),
-                ("client.c", ""),
+                ("client.c", "#include \"lib/any.h\""),
                 (edited, ""),
             ] {
                 fs::write(at(name), format!("\x7fELF {text}")).unwrap();
