@@ -171,7 +171,7 @@ mod binaries {
         let saved = fs::read_to_string(project.path().join("run/run.json")).unwrap();
         let saved: Value = serde_json::from_str(&saved).unwrap();
         assert_has(&replayed, saved["digest"].as_str().unwrap());
-        assert_eq!([reused("c"), reused("d")], [0, 7]);
+        assert_eq!([reused("c"), reused("d")], [0, 4]);
         project.system(&format!("{SYSTEM}\nenv: {{ A: b }}"));
         assert_eq!(reused("e"), 0);
     }
