@@ -41,8 +41,8 @@ class Run:
 
     @cached_property
     def text(self) -> str:
-        """The findings, and the summary and the nodes' logs if the run was saved."""
-        files = [self.saved / "report.txt", *sorted(self.saved.glob("nodes/*.log"))] if self.saved else []
+        """The findings, and the summary and the nodes' logs if those were saved."""
+        files = [*self.saved.glob("report.txt"), *sorted(self.saved.glob("nodes/*.log"))] if self.saved else []
         return "\n".join([it["summary"] for it in self.violations] + [it.read_text(errors="replace") for it in files])
 
     def shows(self, signature: Signature) -> bool:

@@ -61,6 +61,7 @@ pub struct RunOptions {
     pub calls: Option<Arc<CallSurvey>>,
     /// The changes that an experiment makes to the run.
     pub(crate) trial: Trial,
+    pub(crate) is_trace_limited: bool,
 }
 
 impl RunOptions {
@@ -68,6 +69,12 @@ impl RunOptions {
     #[doc(hidden)]
     pub fn set_trial(&mut self, trial: Trial) {
         self.trial = trial;
+    }
+
+    /// Makes the trace omit all connections if they would need too much memory.
+    #[doc(hidden)]
+    pub fn limit_trace(&mut self) {
+        self.is_trace_limited = true;
     }
 }
 
@@ -94,9 +101,13 @@ pub fn run_with_traffic(
     options: RunOptions,
 ) -> Result<(Run, Traffic), RunError> {
     let nodes = node_hosts(plan);
-    let trace = options
-        .trace
-        .map(|(from, to)| (Arc::new(Trace::new(from, to, nodes)), pack.schema()));
+    let trace = options.trace.map(|(from, to)| {
+        let trace = match options.is_trace_limited {
+            true => Trace::new(from, to, nodes).limited(),
+            false => Trace::new(from, to, nodes),
+        };
+        (Arc::new(trace), pack.schema())
+    });
     let mut tap = trace
         .as_ref()
         .map(|(trace, _)| trace.clone() as Arc<dyn Tap>);

@@ -348,6 +348,7 @@ fn retrace(
 ) -> Result<Traffic, Error> {
     let mut options = RunOptions::default();
     (options.trace, options.until) = (Some((from, to)), Some(to));
+    options.limit_trace();
     let (rerun, traffic) = simulate::from_start(plan, checked.pack.clone(), options)?;
     // The messages of a run that went differently would mislead.
     let is_same = (rerun.history.iter().zip(&checked.run.history))

@@ -115,6 +115,9 @@ impl Recording {
         let mut options = RunOptions::default();
         options.binaries.clone_from(&self.binaries);
         (options.disks, options.trace) = (Some(self.disks.clone()), self.window);
+        if self.window.is_some() {
+            options.limit_trace();
+        }
         options
     }
 

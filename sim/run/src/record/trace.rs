@@ -2,13 +2,17 @@
 
 use squall_collections::internal::DynSort;
 use squall_effect::Party;
-use squall_history::{ClientId, SimTime};
+use squall_history::{ClientId, NodeId, SimTime};
 use squall_machine::{DeviceEvent, HostId, PacketEvent, Tap, Wire, WireEvent};
 use squall_wire::{
     ConnectionDecoder, ConnectionEnd, Destination, MessageKind, Schema, TraceEvent,
     internal::{Traffic, connection_events},
 };
 use std::{collections::BTreeMap, sync::Mutex};
+
+/// The bytes on all connections above which a limited trace drops them. A connection can be decoded
+/// only from its start, so the trace holds more than its window.
+const LIMITED_BYTES: usize = 256 << 20;
 
 /// Returns the node or client on `host`, given the number of `nodes` in the machine.
 pub(crate) fn party(host: HostId, nodes: u32) -> Party {
@@ -23,6 +27,7 @@ pub struct Trace {
     to: SimTime,
     /// The number of node hosts. The other hosts are clients.
     nodes: u32,
+    bytes_max: usize,
     state: Mutex<TraceState>,
 }
 
@@ -31,6 +36,8 @@ struct TraceState {
     /// For each connection, by id: the party that connected, the party that accepted, and the
     /// decoder that holds their messages.
     dialogues: BTreeMap<u64, ([Party; 2], ConnectionDecoder)>,
+    /// The number of bytes that were sent on them.
+    bytes: usize,
     /// The recorded events outside of connections: datagrams, corruption, syncs, timers and log lines.
     others: Vec<TraceEvent>,
     /// The index in `others` of each disk sync in flight, keyed by the host and the id of the sync.
@@ -39,22 +46,40 @@ struct TraceState {
     datagrams: BTreeMap<u64, TraceEvent>,
 }
 
+impl TraceState {
+    /// Counts `len` bytes that are sent. Beyond `max`, it drops all connections and returns false.
+    fn admit(&mut self, len: usize, max: usize) -> bool {
+        self.bytes += len;
+        if self.bytes > max {
+            self.dialogues.clear();
+        }
+        self.bytes <= max
+    }
+}
+
 impl Trace {
     pub(crate) fn new(from: SimTime, to: SimTime, nodes: u32) -> Trace {
         Trace {
             from,
             to,
             nodes,
+            bytes_max: usize::MAX,
             state: Mutex::default(),
         }
     }
 
-    /// Moves all that has been recorded to a trace with a narrower window.
+    /// Makes the trace give up its connections before they endanger the run's limit on memory.
+    pub(crate) fn limited(mut self) -> Trace {
+        self.bytes_max = LIMITED_BYTES;
+        self
+    }
+
+    /// Moves all that has been recorded to a limited trace with a narrower window.
     pub(crate) fn narrow(&self, from: SimTime, to: SimTime) -> Trace {
         let state = std::mem::take(&mut *self.state.lock().expect("this mutex is never poisoned"));
         Trace {
             state: Mutex::new(state),
-            ..Trace::new(from, to, self.nodes)
+            ..Trace::new(from, to, self.nodes).limited()
         }
     }
 
@@ -94,6 +119,21 @@ impl Trace {
         let mut all = state.others;
         all.extend(state.datagrams.into_values());
         all.retain(|event| self.is_within(event.at, event.arrived));
+        if state.bytes > self.bytes_max {
+            let text = format!(
+                "no messages on connections are shown, because those carried over {} MiB. Use \
+                 `replay --trace`",
+                self.bytes_max >> 20
+            );
+            let node = Party::Node(NodeId(1));
+            all.push(pending_event(
+                self.to,
+                node,
+                Destination::Log,
+                "squall",
+                text,
+            ));
+        }
         let mut all = Vec::from_iter(all.into_iter().map(|event| (event, None)));
         for (id, (ends, dialogue)) in &state.dialogues {
             all.extend(connection_events((*id, *ends), dialogue, schema, &|it| {
@@ -137,6 +177,13 @@ impl Tap for Trace {
         }: Wire<'_>,
     ) {
         let mut state = self.state.lock().expect("this mutex is never poisoned");
+        let len = match what {
+            WireEvent::Sent(bytes) if at <= self.to => bytes.len(),
+            _ => 0,
+        };
+        if !state.admit(len, self.bytes_max) {
+            return;
+        }
         let (from, to) = (self.party(from), self.party(to));
         let by = if end == 0 {
             ConnectionEnd::Client
@@ -262,5 +309,23 @@ impl Tap for Trace {
                     text,
                 ));
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_trace_beyond_its_limit_holds_no_connection_and_says_so() {
+        let trace = Trace::new(SimTime(0), SimTime(9), 2).limited();
+        let mut state = trace.state.lock().unwrap();
+        let ends = [1, 2].map(|it| Party::Node(NodeId(it)));
+        state.dialogues.insert(1, (ends, Default::default()));
+        assert!(state.admit(LIMITED_BYTES, trace.bytes_max) && !state.dialogues.is_empty());
+        assert!(!state.admit(1, trace.bytes_max) && state.dialogues.is_empty());
+        drop(state);
+        let events = trace.take(None).events;
+        assert!(events.len() == 1 && events[0].text.contains("no messages"));
     }
 }
