@@ -89,7 +89,7 @@ fn full_each_command_continues_from_the_samples_of_the_last() {
     // Samples that cannot be written are no error.
     fs::remove_file(dir.join("run/plan.samples.json")).unwrap();
     fs::create_dir(dir.join("run/plan.samples.json")).unwrap();
-    assert_eq!(object(dir, "keep run --name d", 0)["rate"], rate(7, 7));
+    assert_eq!(object(dir, "keep run --name d", 0)["rate"], rate(4, 4));
 }
 
 #[test]

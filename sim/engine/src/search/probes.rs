@@ -125,8 +125,8 @@ fn measure_from(
 fn forecast(first_s: f64) -> String {
     let [probes_s, seed_s] = FORECAST_FACTORS.map(|it| it * first_s);
     format!(
-        "probe run 1 took {first_s:.0} CPU-s. Expect roughly {probes_s:.0} for all probes, and \
-         {seed_s:.0} for each seed ({:.0} CPU-minutes for 20)",
+        "probe run 1 took {first_s:.0} CPU-s. Expect roughly {probes_s:.0} for all probes if it \
+         needs more, and {seed_s:.0} for each seed ({:.0} CPU-minutes for 20)",
         (20.0 * seed_s / 60.0).ceil()
     )
 }
