@@ -72,11 +72,11 @@ fn failed_sync(keys: &str) -> Project {
 
 #[test]
 fn a_disk_error_excuses_an_abort_but_no_segmentation_or_arithmetic_fault() {
-    let project = failed_sync("");
+    let project = failed_sync("checkers: [no-panic]\n");
     for (mode, code, text) in [
         ("aborts", 0, "VALID"),
         ("segfaults", 1, "SIGSEGV"),
-        ("handles", 1, "no-panic/panic"),
+        ("handles", 1, "n1 panicked"),
         ("divides", 1, "SIGFPE"),
     ] {
         let keys = format!("nodes: {{ a: {{ count: 1, args: [{mode}] }} }}\n");
