@@ -45,7 +45,7 @@ const RUNS_TO_BOOTS: u32 = 4;
 /// The number of consecutive clones without a result after which cloning stops.
 const FAILURES_MAX: u32 = 3;
 
-/// What a clone records besides its history.
+/// The data that a clone records besides its history.
 #[derive(Clone, Copy)]
 pub(crate) enum Record {
     Nothing,

@@ -33,7 +33,7 @@ impl Tally {
         self.total > 0 && self.failed == 0
     }
 
-    /// Returns true if so many runs have all failed that more would save hardly any attempts.
+    /// Returns true if all runs have failed, and more would save hardly any attempts.
     pub(crate) fn is_certain(self) -> bool {
         self.all_failed() && self.total >= CERTAIN_RUNS
     }

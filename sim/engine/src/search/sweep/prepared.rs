@@ -463,7 +463,7 @@ impl PreparedSweep {
             .charge(Purpose::Calibration, Cost { cpu_s, work: 0 });
         (launcher.on_event, launcher.inputs) = (on_event, Some(log.input_log(dir)));
 
-        // Without a scenario, the user has asked for exactly these plans. Lines are measured anew.
+        // Without a scenario, the user has requested exactly these plans. Lines are never cached.
         let has_seeds = self.manifest.runs(None).any(|it| it.seed.is_some());
         let has_plans = runs.iter().any(|it| it.entry.plan.is_some());
         let passed = match has_seeds && has_plans && lines_dir.is_none() {

@@ -1,4 +1,4 @@
-//! Counts how far runs get with a planted bug, so that a miss tells a weak search from a weak checker.
+//! Counts how far runs get with a planted bug, to distinguish a weak search from a weak checker.
 
 use serde::{Deserialize, Serialize};
 use squall_report::internal::{GoalKind, RunResult};

@@ -1,4 +1,4 @@
-//! Tells a livelock from a slow recovery, by comparing the nodes with their own earlier service.
+//! Distinguishes a livelock from a slow recovery, by comparing the nodes with their own earlier service.
 //!
 //! Waiting is cheap for a service that waits too, so it gets all of its time. One that works far harder
 //! than when it served its clients, and still does not recover, uses up an allowance. All waits of a

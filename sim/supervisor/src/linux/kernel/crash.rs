@@ -15,7 +15,7 @@ const GO_PANIC: i32 = 2;
 /// Likewise for the main thread of a Rust program.
 const RUST_PANIC: i32 = 101;
 
-/// What the stack of an ending process shows.
+/// The facts that the stack of an ending process shows.
 #[derive(Default)]
 pub(crate) struct Examination {
     /// The function that has crashed.
