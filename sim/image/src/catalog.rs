@@ -125,12 +125,14 @@ impl Reader<'_> {
     fn read_saved(&mut self) -> io::Result<()> {
         for saved in self.parse::<Vec<Saved>>("manifest.json")? {
             limits::MANIFESTS.charge(&mut self.manifests, 1)?;
-            self.add(Listed {
+            let image = Listed {
                 names: saved.repo_tags.unwrap_or_default(),
                 config: saved.config,
                 layers: saved.layers.unwrap_or_default(),
                 ..Listed::default()
-            })?;
+            };
+            let result = self.add(image.clone());
+            self.allow_absence(result, image)?;
         }
         Ok(())
     }
@@ -186,12 +188,18 @@ impl Reader<'_> {
         Ok(())
     }
 
-    /// Reads an entry of an index. A layout may lack its blobs, or use another hash for them, which
-    /// matters only if that image is chosen.
-    fn read_entry(&mut self, entry: &Descriptor, mut image: Listed) -> io::Result<()> {
+    fn read_entry(&mut self, entry: &Descriptor, image: Listed) -> io::Result<()> {
+        let result = entry
+            .member()
+            .and_then(|it| self.read_layout(&it, image.clone()));
+        self.allow_absence(result, image)
+    }
+
+    /// Lists an image that could not be read. A source may lack its blobs, or use another hash for
+    /// them, which matters only if that image is chosen.
+    fn allow_absence(&mut self, result: io::Result<()>, mut image: Listed) -> io::Result<()> {
         use io::ErrorKind::{NotFound, Unsupported};
-        let member = entry.member();
-        match member.and_then(|it| self.read_layout(&it, image.clone())) {
+        match result {
             Err(error) if matches!(error.kind(), NotFound | Unsupported) => {
                 image.unavailable = Some(error.to_string());
                 self.found.push(image);

@@ -80,6 +80,18 @@ fn a_nested_index_gives_the_image_for_this_platform() {
     ] {
         assert_eq!(site.load(reference).unwrap().names("/"), ["a"]);
     }
+    // `docker save` can list every platform, although it has the blobs of only one.
+    let entry = |config: &str, layer: &str| json!({ "Config": config, "RepoTags": ["db:v1"], "Layers": [layer] });
+    let list = json!([
+        entry("blobs/sha256/0", "blobs/sha256/1"),
+        entry(&members[1].0, &members[0].0)
+    ]);
+    let mut saved = members.clone();
+    saved.push(("manifest.json".into(), list.to_string().into()));
+    site.write("saved.tar", &archive(&saved));
+    for reference in ["saved.tar", "saved.tar:db:v1"] {
+        assert_eq!(site.load(reference).unwrap().names("/"), ["a"]);
+    }
     let config = format!("images/db/{}", members[1].0);
     site.write(&config, b"{}");
     assert_rejected(site.load("./images/db"), "is damaged");
