@@ -1,9 +1,9 @@
 //! `flock`, and the record locks of `fcntl`.
 
-use super::paths::reject_if_shared;
+use super::shared_locks::claim_if_shared;
 use crate::linux::{
     abi::{Flags, Ptr, field, pack},
-    fs::{Location, Lock, LockOwner},
+    fs::{Lock, LockOwner},
     kernel::{Kernel, OnSignal, Reply, Wait},
 };
 use nix::errno::Errno;
@@ -47,7 +47,7 @@ fn release(k: &mut Kernel, lock: &Lock) -> Reply {
 }
 
 pub(super) fn flock(k: &mut Kernel, fd: i32, flags: Flags) -> Reply {
-    reject_if_shared(k, &Location::Descriptor(fd), "locks")?;
+    claim_if_shared(k, fd)?;
     let (id, operation) = (k.file_id(fd)?, flags.0 & !libc::LOCK_NB);
     let status = k.usable_file(fd)?.status(id)?;
     let lock = Lock {
@@ -101,7 +101,7 @@ fn report_conflict(k: &Kernel, address: Ptr<libc::flock>, wanted: &Lock) -> Repl
 }
 
 pub(super) fn fcntl(k: &mut Kernel, fd: i32, command: i32, address: Ptr<libc::flock>) -> Reply {
-    reject_if_shared(k, &Location::Descriptor(fd), "locks")?;
+    claim_if_shared(k, fd)?;
     let (id, pid, memory) = (k.file_id(fd)?, k.pid(), k.memory());
     let request = memory.get_prefix(address, offset_of!(libc::flock, l_pid))?;
     let (kind, origin) = (i32::from(request.l_type), i32::from(request.l_whence));

@@ -38,10 +38,14 @@ fn current_status(k: &mut Kernel, location: &Location) -> Reply<Status> {
     }
 }
 
-fn write_status(k: &Kernel, out: Ptr<stat>, status: Status) -> Reply {
+fn write_status(k: &mut Kernel, out: Ptr<stat>, location: &Location) -> Reply {
+    const FIRST_VOLUME: u64 = 4;
+    let (status, path) = (current_status(k, location)?, named_path(k, location)?);
     let device = match status.volume {
         Some(Store::Memory) => 3,
-        Some(Store::Disk | Store::Shared) => 2,
+        Some(Store::Disk | Store::Shared) => {
+            k.fs.volume_number(&path).map_or(2, |it| FIRST_VOLUME + it)
+        }
         // A file of the host must have one identity in all mounts.
         None if status.inode >= FIRST_ADOPTED_ID && !status.is_dir() => 2,
         None => 1,
@@ -70,8 +74,7 @@ fn write_status(k: &Kernel, out: Ptr<stat>, status: Status) -> Reply {
 }
 
 pub(super) fn fstat(k: &mut Kernel, fd: i32, out: Ptr<stat>) -> Reply {
-    let status = current_status(k, &Location::Descriptor(fd))?;
-    write_status(k, out, status)
+    write_status(k, out, &Location::Descriptor(fd))
 }
 
 pub(super) fn fstatat(k: &mut Kernel, dir: Dir, path: Text, out: Ptr<stat>, how: AtFlags) -> Reply {
@@ -83,8 +86,7 @@ pub(super) fn fstatat(k: &mut Kernel, dir: Dir, path: Text, out: Ptr<stat>, how:
         return Err(Errno::EINVAL.into());
     }
     let location = locate_with_flags(k, dir.0, path, how.0)?;
-    let status = current_status(k, &location)?;
-    write_status(k, out, status)
+    write_status(k, out, &location)
 }
 
 fn write_file_system(k: &mut Kernel, out: Ptr<libc::statfs64>, location: &Location) -> Reply {

@@ -37,6 +37,7 @@ mod robust;
 mod scheduling;
 mod sdk;
 mod segments;
+mod shared_locks;
 mod signal_fd;
 mod signals;
 mod socket_options;

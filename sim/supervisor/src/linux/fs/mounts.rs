@@ -333,6 +333,15 @@ impl MountTable {
         })
     }
 
+    /// Returns the number of the volume that has `path`, among those on top of an image.
+    pub(super) fn volume_number(&self, path: &str) -> Option<u64> {
+        let (own, _) = self.find(path);
+        let is_volume =
+            self.has_image() && own.layer.is_some() && own.device != self.find("/").0.device;
+        let number = || self.all().position(|(_, mount)| mount.device == own.device);
+        Some(is_volume.then(number)?? as u64)
+    }
+
     /// Returns the contents of `/proc/mounts` and of `mountinfo`. They omit the mount points that can
     /// depend on where the host keeps its files.
     pub(super) fn describe(&self) -> (String, String) {

@@ -122,6 +122,16 @@ impl FileSystem {
             .filter(|_| mount.has_plain_files_only)
     }
 
+    /// Returns the name of the volume that has `path`, if other nodes mount it too.
+    pub(crate) fn shared_volume(&self, path: &str) -> Option<&str> {
+        self.outside.mounts.find(path).0.shared_name.as_deref()
+    }
+
+    /// Returns the number of the volume that has `path`, among those on top of an image.
+    pub(crate) fn volume_number(&self, path: &str) -> Option<u64> {
+        self.outside.mounts.volume_number(path)
+    }
+
     /// Returns the store that has, or would have, the file at `path`, and its path there.
     pub(crate) fn stored_path(&self, path: &str) -> Option<(Storage, String)> {
         let (mount, rest) = self.outside.mounts.find(path);
