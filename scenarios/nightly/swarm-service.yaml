@@ -23,6 +23,8 @@ swarm:
   vary: [timeouts, elections, latency, client-timeout, sticky, snapshots, load, workloads]
   conditions: [wan, idle, long-fault]
 quorum_writes: { within: 8s }
+# Only the longest runs leave a quorum alone for that time, so a short sweep may have none.
+allow_untested: [quorum-writes]
 liveness: { within: 20s }
 sometimes:
   - leader-changed

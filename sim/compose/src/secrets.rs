@@ -1,18 +1,11 @@
 //! Chooses the values that logs and reports hide. Generated files contain no value in any case.
 
-use crate::read::Project;
-
-/// The length from which any value from outside the Compose files is hidden. Shorter ones, such as
-/// `info` or `5432`, occur in ordinary output.
-const LEN_MIN: usize = 8;
-
-/// The length of the shortest credential that is hidden. A shorter one is a word such as `test`.
-const CREDENTIAL_LEN_MIN: usize = 6;
-
-/// The last words of names whose values are hidden even if they are short or in a Compose file.
-const CREDENTIALS: [&str; 8] = [
-    "AUTH", "KEY", "PASS", "PASSWD", "PASSWORD", "_PWD", "SECRET", "TOKEN",
-];
+use crate::read::{
+    Project,
+    dotenv::{self, Values},
+    substitute::Substitution,
+};
+use squall_input::internal::secrets::{is_public, looks_generated, secret_part};
 
 /// Returns the part of a variable's value to hide. `is_external` is false if a Compose file has it.
 pub(crate) fn hidden_part<'v>(
@@ -21,28 +14,34 @@ pub(crate) fn hidden_part<'v>(
     value: &'v str,
     is_external: bool,
 ) -> Option<&'v str> {
-    let name = name.to_uppercase();
-    let is_hidden =
-        (is_external && value.len() >= LEN_MIN) || CREDENTIALS.iter().any(|it| name.ends_with(it));
-    let part = password(value)
-        .or(is_hidden.then_some(value))
-        .filter(|it| it.len() >= CREDENTIAL_LEN_MIN)?;
-    // Hiding a value such as `password`, or an image's name, would only garble the logs.
-    let services = project
-        .root
-        .entries_at("services")
-        .unwrap_or_default()
-        .iter();
-    let public =
-        services.flat_map(|it| [Some(it.key.as_str()), it.text_at("image").ok().flatten()]);
-    let mut public = public
-        .flatten()
-        .chain([name.as_str(), &project.name])
-        .chain(CREDENTIALS);
-    (!public.any(|it| it.to_lowercase().contains(&part.to_lowercase()))).then_some(part)
+    let services = project.root.entries_at("services").unwrap_or_default();
+    let names = services
+        .iter()
+        .flat_map(|it| [Some(it.key.as_str()), it.text_at("image").ok().flatten()]);
+    let names = names.flatten().chain([&*project.name]);
+    secret_part(name, value, is_external).filter(|part| !is_public(part, names))
 }
 
-fn password(url: &str) -> Option<&str> {
-    let (user, _) = url.split_once("://")?.1.rsplit_once('@')?;
-    Some(user.split_once(':')?.1)
+/// Returns the names and the values of the credentials and the tokens in a `.env` file that any program
+/// may read. Such a file need not follow Compose's syntax, so each of its lines is also read by itself.
+pub fn dotenv_secrets(text: &str) -> Vec<(String, String)> {
+    let outer = Substitution {
+        get: &|_| None,
+        on_unset: &|_| {},
+    };
+    let mut values = Values::new();
+    if dotenv::parse(".env".as_ref(), text, &outer, &mut values).is_err() {
+        for line in text.lines() {
+            _ = dotenv::parse(".env".as_ref(), line, &outer, &mut values);
+        }
+    }
+    let mut raw = Values::new();
+    dotenv::parse_raw(text, &outer, &mut raw);
+    // Other readers do not substitute variables.
+    raw.retain(|_, value| value.contains('$') && !value.starts_with(['"', '\'', '$']));
+    let secret = |(name, value): (String, String)| {
+        let part = secret_part(&name, &value, looks_generated(&value))?.to_string();
+        Some((name, part))
+    };
+    values.into_iter().chain(raw).filter_map(secret).collect()
 }

@@ -202,6 +202,9 @@ pub enum Error {
     /// error.
     #[error("no job was written, because a sweep of these scenarios would fail")]
     JobNotWritten(#[source] Box<Error>),
+    /// A command of the load gets only errors, even without faults. The text has its output.
+    #[error("{0}")]
+    TestsFail(String),
     /// The arguments are invalid in a way that no other variant describes.
     #[error("{0}")]
     Usage(String),
@@ -301,6 +304,7 @@ impl Error {
             | Error::Unfinished { .. }
             | Error::WorkersNotEnabled => Exit::Harness,
             Error::Interrupted => Exit::Interrupted,
+            Error::TestsFail(_) => Exit::Inconclusive,
             Error::Worker { exit, .. } => *exit,
             Error::Sweep(SweepError::NothingSelected)
             | Error::Score(ScoreError::NoScenarios { .. }) => Exit::Nothing,

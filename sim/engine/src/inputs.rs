@@ -10,6 +10,7 @@ mod log;
 
 pub use changes::EnvironmentMismatch;
 pub(crate) use changes::{Changes, Scope};
+pub use keyed_hash::key_problem;
 pub(crate) use keyed_hash::user_cache;
 pub(crate) use log::InputLog;
 

@@ -5,4 +5,4 @@ pub mod experiment;
 pub mod further_runs;
 pub mod project;
 
-pub use crate::stamp::Stamp;
+pub use crate::{inputs::key_problem, stamp::Stamp};

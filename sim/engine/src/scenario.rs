@@ -37,7 +37,7 @@ impl LoadedScenario {
             .collect()
     }
 
-    fn measured(mut self, systems: &Systems) -> Result<LoadedScenario, Error> {
+    pub(crate) fn measured(mut self, systems: &Systems) -> Result<LoadedScenario, Error> {
         probes::measure(&mut self, systems, crate::interrupt::flag_if_installed())?;
         Ok(self)
     }

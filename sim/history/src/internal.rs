@@ -1,5 +1,10 @@
 //! Items for Squall's own crates. They are not part of the API, and may change in any release.
 
+/// The names of the claims that belong to no checker, and the account of a suite's requests.
+pub mod claims {
+    pub use crate::claims::*;
+}
+
 pub use crate::{
     access::Access,
     calls::messages::{ANY_METHOD, MessageFilter, matches_method, short_method},

@@ -31,6 +31,7 @@
 mod access;
 pub mod assertions;
 pub mod calls;
+mod claims;
 mod codec;
 mod command;
 mod command_results;

@@ -93,6 +93,9 @@ pub struct ResendRecord {
     /// The changes of both requests other than removals, by their kind, such as `insert into refunds`.
     #[serde(default)]
     pub stores: BTreeMap<String, StoreCount>,
+    /// The number of lasting writes to the files with each pattern.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub file_writes: BTreeMap<String, usize>,
     /// True if a response of the pair has set a cookie, as opposed to clearing it.
     #[serde(default)]
     pub sets_cookie: bool,

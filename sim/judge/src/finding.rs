@@ -25,6 +25,8 @@ pub struct Finding {
     pub function: Option<String>,
     /// See [`Identity::first_error`].
     pub first_error: Option<String>,
+    /// See [`Identity::assertion`].
+    pub condition: Option<String>,
     /// See [`Identity::test`].
     pub test: Option<String>,
     /// The way in which a result is wrong, if that can be proved.
@@ -44,6 +46,7 @@ impl Finding {
             cause: None,
             function: None,
             first_error: None,
+            condition: None,
             test: None,
             symptom: Symptom::stated(checker, &witness),
             witness,
@@ -58,6 +61,7 @@ impl Finding {
             cause: identity.cause,
             function: identity.function,
             first_error: identity.first_error,
+            condition: identity.assertion,
             test: identity.test,
             ..self
         }

@@ -4,7 +4,8 @@ use crate::{
     Checker, PRECONDITION, Verdict, VerdictKind, all_checkers, check_all, check_empty_run,
     worst_verdict,
 };
-use squall_history::{Entry, Event, EventKind, IncidentKind, RunStats, View, internal::incidents};
+use std::collections::BTreeSet;
+use squall_history::{Entry, EntryKind, Event, EventKind, IncidentKind, RunStats, View, internal::incidents};
 
 /// The event in the statistics of a run that [lacks transactions](lacks_transactions). It is in no history.
 const ISOLATION_UNTESTED: Event = Event::custom(&EventKind {
@@ -37,7 +38,19 @@ pub fn check_history(history: &[Entry], only: &[String], own: &'static [Checker]
     let mut verdicts = check_all(&view, only, own);
     let wanted =
         |checker: &&Checker| only.is_empty() || only.iter().any(|name| name == checker.name);
-    let idle = |checker: &&Checker| !(checker.applies)(&view);
+    let answered = answered_part(history);
+    let answered = answered.as_deref().map(View::new);
+    let idle = |checker: &&Checker| match &answered {
+        // Requests without an answer are no evidence that the checker's property holds.
+        Some(answered)
+            if checker.client_side
+                && checker.name != PRECONDITION
+                && verdicts.contains(&(checker.name, Verdict::Valid)) =>
+        {
+            !(checker.applies)(answered) && !applies_to_nodes(checker, history)
+        }
+        _ => !(checker.applies)(&view),
+    };
     let mut not_applicable: Vec<&'static str> = all_checkers(own)
         .filter(wanted)
         .filter(idle)
@@ -53,7 +66,14 @@ pub fn check_history(history: &[Entry], only: &[String], own: &'static [Checker]
         .iter()
         .all(|(name, _)| *name == PRECONDITION || not_applicable.contains(name))
     {
-        true => not_applicable.retain(|name| verdicts.iter().all(|(checked, _)| checked != name)),
+        true => {
+            for (name, verdict) in &mut verdicts {
+                if *verdict == Verdict::Valid && not_applicable.contains(name) {
+                    *verdict = Verdict::Unknown("none of its operations succeeded".to_string());
+                }
+            }
+            not_applicable.retain(|name| verdicts.iter().all(|(checked, _)| checked != name));
+        }
         false => verdicts.retain(|(name, _)| !not_applicable.contains(name)),
     }
     verdicts.extend(check_empty_run(history, &verdicts));
@@ -67,6 +87,35 @@ pub fn check_history(history: &[Entry], only: &[String], own: &'static [Checker]
         not_applicable,
         facts,
     }
+}
+
+/// Returns what the clients have recorded, without the operations that got no result. Returns `None` if
+/// there are no such operations.
+fn answered_part(history: &[Entry]) -> Option<Vec<Entry>> {
+    let mut unanswered = BTreeSet::new();
+    for entry in history {
+        match &entry.what {
+            EntryKind::Invoke { op, .. } => unanswered.insert(*op),
+            EntryKind::Ok { op, .. } | EntryKind::Heard { op, .. } => unanswered.remove(op),
+            _ => false,
+        };
+    }
+    let is_kept = |entry: &&Entry| match &entry.what {
+        EntryKind::Invoke { op, .. } | EntryKind::Fail { op, .. } | EntryKind::Info { op, .. } => {
+            !unanswered.contains(op)
+        }
+        EntryKind::Ok { .. } | EntryKind::Heard { .. } | EntryKind::FinalReads => true,
+        _ => false,
+    };
+    (!unanswered.is_empty()).then(|| history.iter().filter(is_kept).cloned().collect())
+}
+
+/// Returns whether `checker` has something to check in the nodes' own observations.
+fn applies_to_nodes(checker: &Checker, history: &[Entry]) -> bool {
+    let is_kept = |entry: &&Entry| matches!(entry.what, EntryKind::Node { .. });
+    (checker.applies)(&View::new(&Vec::from_iter(
+        history.iter().filter(is_kept).cloned(),
+    )))
 }
 
 /// Returns whether every successful operation had one step. Custom operations name no keys, and so

@@ -1,6 +1,7 @@
 //! Information about a sweep that is not stored in its run records, such as its command-line
 //! options.
 
+use squall_history::internal::claims::RequestAccount;
 use std::{collections::BTreeMap, time::Duration};
 
 /// Information about a sweep that is not in its run records: the options needed to reproduce a run,
@@ -27,6 +28,9 @@ pub struct SweepContext {
     /// The crash points of each scenario that has them: a description, and the id of the fault for
     /// each disk state.
     pub crash_points: BTreeMap<String, Vec<(String, Vec<String>)>>,
+    /// The recorded requests of each scenario that has pairs and cuts.
+    #[doc(hidden)]
+    pub requests: BTreeMap<String, RequestAccount>,
     /// Whether coverage gaps fail the sweep (`--strict`).
     pub strict: bool,
     /// Whether this is one shard of a larger sweep.

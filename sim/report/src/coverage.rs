@@ -1,5 +1,6 @@
 //! The goals of a run or a sweep, and how often each was reached.
 
+pub(crate) mod account;
 pub(crate) mod assessment;
 pub(crate) mod sections;
 
@@ -49,6 +50,8 @@ pub enum GoalKind {
     Situation,
     /// A program reaches an assertion, or sends a message that a fault waits for.
     Assertion,
+    /// A run tests a claim that the scenario requires, or a recorded write.
+    Claim,
 }
 
 /// A fact about an assertion, besides whether it is required and was reached.

@@ -2,9 +2,10 @@
 
 use crate::{
     Sweep, TestResult,
+    claims::WARNINGS,
     coverage::assessment::Standing,
-    plain::{count, flat},
-    remarks::Remark,
+    plain::{count, flat, one_line},
+    remarks::{ENDPOINTS, LIST_MAX, Remark},
     tally::ScenarioTally,
 };
 use squall_collections::internal::{Collect, DynSort};
@@ -12,21 +13,6 @@ use squall_collections::internal::{Collect, DynSort};
 /// The minimum number of runs for which the summary gives an upper bound on the failure rate. With
 /// fewer runs, the bound is too high to be useful.
 const RUNS_FOR_BOUND: u64 = 10;
-
-/// The events that trigger a warning, as (event name, warning text). Each event indicates that a
-/// run left something untested, such as durability.
-pub(crate) const WARNINGS: [(&str, &str); 2] = [
-    (
-        "restart-without-disk-read",
-        "a restarted node never read its disk. Statics and thread-locals survive a simulated \
-         restart, so the durability of state stored in such variables was not tested.",
-    ),
-    (
-        "no-peer-messages",
-        "the nodes exchanged no messages. All nodes share statics and thread-locals, so the \
-         replication of state stored in such variables was not tested.",
-    ),
-];
 
 impl Sweep {
     /// Returns one line with the run counts, the CPU time, the systems and, if nothing failed, an upper bound on
@@ -50,7 +36,14 @@ impl Sweep {
             ("not-run", "scenario not run", "scenarios not run"),
             ("coverage-gap", "coverage gap", "coverage gaps"),
         ] {
-            match problems.iter().filter(|it| it.kind == kind).count() {
+            let mut own = Vec::from_iter(problems.iter().filter(|it| it.kind == kind));
+            own.dedup_by_key(|it| {
+                it.scenario
+                    .as_ref()
+                    .filter(|_| kind == "untested")
+                    .ok_or(&it.message)
+            });
+            match own.len() {
                 0 => {}
                 n => text.push_str(&format!(", {n} {}", if n == 1 { one } else { many })),
             }
@@ -134,12 +127,23 @@ impl Sweep {
         Some(format!("NO RUN PASSED. {consequence}"))
     }
 
-    /// Returns `PASS` or `FAIL`, followed by the summary.
+    /// Returns `PASS`, `FAIL`, or `UNKNOWN` if nothing has failed but something was not tested.
+    pub(crate) fn word(&self) -> &'static str {
+        let problems = self.problems();
+        if !self.failures().is_empty() || problems.iter().any(|it| it.word() == "FAIL") {
+            "FAIL"
+        } else if problems.is_empty() {
+            "PASS"
+        } else {
+            "UNKNOWN"
+        }
+    }
+
+    /// Returns that word, followed by the summary.
     pub(crate) fn headline(&self) -> String {
-        match (self.passed(), self.summary()) {
-            (true, summary) if self.no_run_passed() => format!("PASS  {summary} NO RUN PASSED."),
-            (true, summary) => format!("PASS  {summary}"),
-            (false, summary) => format!("FAIL  {summary}"),
+        match (self.word(), self.summary()) {
+            ("PASS", summary) if self.no_run_passed() => format!("PASS  {summary} NO RUN PASSED."),
+            (word, summary) => format!("{word}  {summary}"),
         }
     }
 
@@ -149,7 +153,13 @@ impl Sweep {
         for name in self.ordinary_scenarios() {
             // Several plans can share a name.
             if all.iter().all(|(listed, _)| *listed != name) {
-                let remarks = self.tally(name).basis.sweep_remarks();
+                let mut remarks = self.tally(name).basis.sweep_remarks();
+                if let Some(remark) = remarks.iter_mut().find(|it| it.label == ENDPOINTS) {
+                    let lines = self.request_lines(name);
+                    remark
+                        .details
+                        .extend(lines.iter().map(|it| one_line(it, LIST_MAX)));
+                }
                 all.extend(remarks.into_iter().map(|it| (name, it)));
             }
         }
@@ -159,7 +169,15 @@ impl Sweep {
     /// Returns the warnings that are shown whether or not the sweep passed, each with the number of
     /// affected runs.
     pub(crate) fn warnings(&self) -> Vec<String> {
-        [self.general_warnings(), self.missed_goals()].concat()
+        let accepted = self.accepted_gaps().into_iter();
+        let accepted =
+            accepted.map(|it| format!("{it} was not tested, which the scenario accepts"));
+        [
+            self.general_warnings(),
+            self.missed_goals(),
+            accepted.collect(),
+        ]
+        .concat()
     }
 
     /// Returns the warnings that do not concern one scenario's goals.
@@ -167,8 +185,8 @@ impl Sweep {
         let warning = |(event, text): (&str, &str)| {
             let runs: u64 = self
                 .tallies()
-                .filter_map(|tally| tally.events.get(event))
-                .map(|seen| seen.runs)
+                .filter_map(|tally| tally.account.claims.get(event))
+                .map(|runs| runs.untested)
                 .sum();
             (runs > 0).then(|| format!("in {}, {text}", count(runs, "run")))
         };
@@ -181,6 +199,17 @@ impl Sweep {
         });
         let general = WARNINGS.into_iter().filter_map(warning);
         general.chain(known_misses).collect()
+    }
+
+    /// Returns the gaps that the scenarios accept, as `scenario: name`.
+    pub(crate) fn accepted_gaps(&self) -> Vec<String> {
+        let accepted = self
+            .goals()
+            .into_iter()
+            .filter(|it| it.standing == Standing::Accepted);
+        accepted
+            .map(|it| flat(&format!("{}: {}", it.scenario, it.name)))
+            .collect()
     }
 
     /// Returns the warnings about goals that no run reached.

@@ -10,6 +10,7 @@ pub use crate::{
         Bug, BugKey, Cause, CauseLine, CodePlace, Ext4Test, Extent, FileSite, NeededFault, Place,
         Signature, Trials,
     },
+    claims::LATENESS,
     coverage::{Coverage, GoalKind},
     known::FailureRate,
     lines::{Lines, SourceFile},

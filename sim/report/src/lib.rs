@@ -34,6 +34,7 @@ mod bugs;
 mod cause;
 mod chart;
 mod check;
+mod claims;
 mod compat;
 mod context;
 mod correlation;

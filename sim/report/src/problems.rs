@@ -23,7 +23,7 @@ pub struct Problem {
     /// * `undecided-canary`: a canary has not found its planted bug, but not all its seeds ran.
     /// * `rate-jump`: a known failure is much more frequent than it used to be.
     /// * `not-run`: a scenario has no runs.
-    /// * `untested`: every run of a scenario tested nothing.
+    /// * `untested`: no run tested what a scenario exists for, or a property that it requests.
     /// * `coverage-gap`: a scenario did not test something that it was meant to test.
     /// * `incomplete`: some or all of the sweep's runs are missing.
     pub kind: &'static str,
@@ -31,6 +31,16 @@ pub struct Problem {
     pub message: String,
     /// A command that reproduces the problem, if there is one.
     pub command: Option<CommandLine>,
+}
+
+impl Problem {
+    /// Returns `FAIL` if the problem shows a bug, and otherwise `UNKNOWN`.
+    pub(crate) fn word(&self) -> &'static str {
+        match self.kind {
+            "mute-canary" | "rate-jump" => "FAIL",
+            _ => "UNKNOWN",
+        }
+    }
 }
 
 fn problem(scenario: Option<&str>, kind: &'static str, message: String) -> Problem {
@@ -76,11 +86,13 @@ impl Sweep {
             command: jump.command,
             ..problem(Some(jump.scenario), "rate-jump", jump.message)
         }));
-        if self.context.strict {
+        if self.context.strict || (self.enforces_claims() && self.runs() > 0) {
             for name in self.ordinary_scenarios().filter(|it| self.runs_of(it) == 0) {
                 let message = "the sweep stopped before this scenario ran".to_string();
                 all.push(problem(Some(name), "not-run", message));
             }
+        }
+        if self.context.strict {
             for (scenario, message) in self.strict_gaps() {
                 all.push(problem(scenario, "coverage-gap", message));
             }
@@ -91,7 +103,8 @@ impl Sweep {
         all
     }
 
-    /// Returns a problem for each scenario that has only empty runs, unless chance can explain that.
+    /// Returns a problem for each scenario that has only empty runs, and for each claim that a scenario
+    /// requires but that no run has tested.
     pub fn untested_scenarios(&self) -> Vec<Problem> {
         let describe = |it: Assessment<'_>| {
             let example = self.tally(it.scenario).empty_example.as_ref();

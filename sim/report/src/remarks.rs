@@ -3,6 +3,8 @@
 use crate::{
     RunStatus,
     basis::{EXAMPLE_MAX, Late, TestCounts},
+    claims::{LATENESS, SKIPS},
+    coverage::account::Account,
     plain::{count, one_line},
     requests::Endpoints,
     result::RunResult,
@@ -22,61 +24,7 @@ pub(crate) const ENDPOINTS: &str = "endpoints";
 pub(crate) const DOUBTS: &str = "undecided";
 
 /// The most characters of a list of endpoints.
-const LIST_MAX: usize = 4_000;
-
-/// The events that mark an omitted check, each with that check and the reason.
-const SKIPS: [(&str, &str, &str); 10] = [
-    (
-        "races-untested",
-        "races between requests",
-        "no write could be used: `except` covers them all, or the tests use TLS, call the application directly, use neither HTTP/1 nor unary gRPC, or cannot run twice",
-    ),
-    (
-        "faults-not-held",
-        "progress between faults",
-        "a script, pinned clients or an admin step",
-    ),
-    (
-        "error-level-skipped",
-        "the level of errors",
-        "a member was down or damaged",
-    ),
-    (
-        "disk-recovery-untested",
-        "recovery from a disk error",
-        "a read-only file system needed a restart; `disk: { journaled_names: false }` keeps it writable",
-    ),
-    (
-        "loss-skipped-for-members",
-        "the loss of a node",
-        "members were changing, missing or behind",
-    ),
-    (
-        "loss-skipped-for-writes",
-        "the loss of a node",
-        "no write or command could be repeated",
-    ),
-    (
-        "unseen-restarts-untested",
-        "durability",
-        "no test passed across an unseen restart; vary `after_responses`",
-    ),
-    (
-        "volume-without-faults",
-        "disk faults on a shared volume",
-        "they reach at most one writer; mount it read-only where a node only reads",
-    ),
-    (
-        "health-skipped",
-        "health after the faults",
-        "a check failed while a member was down or damaged",
-    ),
-    (
-        "isolation-untested",
-        "isolation",
-        "no committed transaction had two steps; give `list-append` a client program and `max_steps: 4`",
-    ),
-];
+pub(crate) const LIST_MAX: usize = 4_000;
 
 /// One statement about what a pass rests on. Its text has no control characters.
 pub(crate) struct Remark {
@@ -138,8 +86,8 @@ pub(crate) struct Basis {
     late: BTreeMap<Late, LateRuns>,
     /// The first of the sets of nodes whose loss the cluster does not survive even without faults.
     untolerated_loss: Option<Vec<NodeId>>,
-    /// The number of runs with each of the [`SKIPS`].
-    skips: [u64; SKIPS.len()],
+    /// The claims of the valid runs.
+    account: Account,
 }
 
 impl Basis {
@@ -163,9 +111,7 @@ impl Basis {
             }
         }
         self.endpoints.add(&result.endpoints);
-        for (runs, (event, ..)) in self.skips.iter_mut().zip(SKIPS) {
-            *runs += u64::from(result.events.contains_key(event));
-        }
+        self.account.add(seed, result);
         let lost = &result.untolerated_loss;
         if !lost.is_empty() && self.untolerated_loss.as_ref().is_none_or(|it| lost < it) {
             self.untolerated_loss = Some(lost.clone());
@@ -235,18 +181,27 @@ impl Basis {
     }
 
     fn skip_remark(&self, is_single_run: bool) -> Option<Remark> {
-        let skips = self
-            .skips
-            .into_iter()
-            .zip(SKIPS)
-            .filter(|(runs, _)| *runs > 0);
-        let parts = Vec::from_iter(skips.map(|(runs, (_, check, reason))| match is_single_run {
-            true => format!("{check} ({reason})"),
-            false => format!("{check} in {} ({reason})", count(runs, "valid run")),
-        }));
+        let describe = |skip: &crate::claims::Skip| {
+            let runs = count(self.account.claims.get(skip.event)?.untested, "valid run");
+            Some(match is_single_run {
+                true => format!("{} ({})", skip.check, skip.reason),
+                false => format!("{} in {runs} ({})", skip.check, skip.reason),
+            })
+        };
+        let parts = Vec::from_iter(SKIPS.iter().filter_map(describe));
         (!parts.is_empty()).then(|| Remark {
             label: "unchecked",
             text: parts.join("; "),
+            details: vec![],
+            is_limit: true,
+        })
+    }
+
+    fn lateness_remark(&self) -> Option<Remark> {
+        let (seed, reason) = self.account.claims.get(LATENESS)?.example.as_ref()?;
+        Some(Remark {
+            label: LATENESS,
+            text: one_line(&format!("in seed {seed}, {reason}"), LIST_MAX),
             details: vec![],
             is_limit: true,
         })
@@ -284,6 +239,7 @@ impl Basis {
             .chain(self.doubt_remarks())
             .chain(late)
             .chain(tolerance);
+        let all = all.chain(self.lateness_remark());
         all.chain(self.skip_remark(is_single_run)).collect()
     }
 

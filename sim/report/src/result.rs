@@ -6,6 +6,7 @@ use crate::{
     binaries::system_label,
     bugs::Cause,
     cause,
+    claims::{self, Claims},
     coverage::{Coverage, GoalKind},
     fingerprint, renamed,
     requests::{DOUBT, Endpoints, doubt_note},
@@ -70,6 +71,9 @@ pub struct RunFinding {
     /// The test of a command that failed.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub test: Option<String>,
+    /// The condition that a test program has reported as failed.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub assertion: Option<String>,
     /// The fingerprint without line numbers and unrelated output, if it has any.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub stable_name: Option<String>,
@@ -109,6 +113,7 @@ impl RunFinding {
             subject: None,
             function: None,
             test: None,
+            assertion: None,
             stable_name: None,
             fingerprint: format!("{checker}/{kind}"),
             label: checker.to_string(),
@@ -133,6 +138,7 @@ impl RunFinding {
         (finding.subject, finding.function) = (found.subject.clone(), found.function.clone());
         finding.symptom.clone_from(&found.symptom);
         finding.test.clone_from(&found.test);
+        finding.assertion.clone_from(&found.condition);
         let stable =
             cause::stable_cause_of(found).map(|it| format!("{}/{it}", finding.violation()));
         finding.stable_name = stable.filter(|it| *it != finding.fingerprint);
@@ -215,6 +221,12 @@ pub struct RunResult {
     pub findings: Vec<RunFinding>,
     /// The goals that the run could have reached.
     pub coverage: Vec<Coverage>,
+    /// The account of what the run has tested.
+    #[serde(default)]
+    pub(crate) claims: Claims,
+    /// The names of the gaps that the scenario accepts.
+    #[serde(default)]
+    pub(crate) accepted_gaps: Vec<String>,
     /// The checkers that may have violations besides those in `findings`.
     #[serde(default)]
     pub unexamined: Vec<String>,
@@ -279,6 +291,8 @@ impl RunResult {
             fingerprint: findings.first().map(|main| main.fingerprint.clone()),
             findings,
             coverage: vec![],
+            claims: Claims::new(),
+            accepted_gaps: vec![],
             unexamined: vec![],
             notes: BTreeMap::new(),
             tests: BTreeMap::new(),
@@ -352,7 +366,8 @@ impl RunResult {
         result.coverage.extend(unmatched);
         let missed = facts.missed.iter().map(|fault| fault.name()).collect_set();
         let (events, servers) = (facts.events.iter(), facts.answered_by.iter());
-        RunResult {
+        let mut result = RunResult {
+            claims: claims::of_requests(history),
             canary: canary.map(|checker| CanaryResult {
                 checker: checker.to_string(),
                 caught: report.violated().contains(&checker),
@@ -381,7 +396,9 @@ impl RunResult {
             leaderless_s: rounded(facts.leaderless_s),
             recovery: facts.recovery.clone(),
             ..result
-        }
+        };
+        result.settle_claims();
+        result
     }
 
     /// Returns the work of the run. Without a count, as in an earlier release, its CPU time stands in.
@@ -490,6 +507,7 @@ impl RunResult {
         if self.is_unknown_by(FindingClass::EarlyFaults) {
             (self.verdict, self.fingerprint) = (RunStatus::Valid, None);
             self.checkers.remove(&self.findings.remove(0).checker);
+            self.settle_claims();
         }
     }
 

@@ -3,7 +3,7 @@
 
 use crate::{
     Record, RunStatus, TestResult,
-    coverage::GoalKind,
+    coverage::{GoalKind, account::Account},
     known::Match,
     recovery::RecoveryTimes,
     remarks::Basis,
@@ -157,6 +157,7 @@ pub(crate) struct ScenarioTally {
     /// different ones.
     pub(crate) systems: BTreeSet<(String, String)>,
     pub(crate) reach: Reach,
+    pub(crate) account: Account,
     /// The sum of the evidence in the valid runs.
     pub(crate) basis: Basis,
     pub(crate) ok: u64,
@@ -343,6 +344,7 @@ impl ScenarioTally {
         self.non_canary_runs += u64::from(record.canary.is_none());
         if has_verdict(verdict) {
             self.reach.add(&record);
+            self.account.add(&seed, &record);
         }
         if verdict == RunStatus::Valid {
             self.basis.add(&seed, &record);

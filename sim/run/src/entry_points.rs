@@ -103,8 +103,8 @@ pub fn run_with_traffic(
     let nodes = node_hosts(plan);
     let trace = options.trace.map(|(from, to)| {
         let trace = match options.is_trace_limited {
-            true => Trace::new(from, to, nodes).limited(),
-            false => Trace::new(from, to, nodes),
+            true => Trace::new(from, to, nodes, pack.secrets()).limited(),
+            false => Trace::new(from, to, nodes, pack.secrets()),
         };
         (Arc::new(trace), pack.schema())
     });
@@ -169,7 +169,7 @@ pub fn run_by_phases(
 /// # Errors
 /// Fails in the same cases as [`run`].
 pub fn run_captured(plan: &Plan, pack: Arc<dyn Pack>) -> Result<(Run, PacketCapture), RunError> {
-    let capture = Arc::new(Capture::new(node_hosts(plan)));
+    let capture = Arc::new(Capture::new(node_hosts(plan), pack.secrets()));
     let observer = Observer {
         tap: Some(capture.clone()),
         ..Default::default()
@@ -204,7 +204,7 @@ pub fn run_to_with_stacks(
     at: SimTime,
     stacks: Option<Arc<StackLog>>,
 ) -> Result<(Run, Option<RunSnapshot>), RunError> {
-    let trace = Arc::new(Trace::new(SimTime(0), at, node_hosts(plan)));
+    let trace = Arc::new(Trace::new(SimTime(0), at, node_hosts(plan), pack.secrets()));
     let schema = pack.schema();
     let observer = Observer {
         tap: Some(trace.clone()),

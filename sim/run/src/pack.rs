@@ -275,6 +275,14 @@ pub trait Pack: Send + Sync {
         None
     }
 
+    /// Returns the values that no stored file may contain.
+    #[doc(hidden)]
+    fn secrets(&self) -> squall_input::internal::secrets::Secrets {
+        self.host_inputs()
+            .map(|it| it.secrets())
+            .unwrap_or_default()
+    }
+
     /// Returns the main future of a node's process. It is called inside the new process at every
     /// boot.
     ///

@@ -43,6 +43,8 @@ pub struct Trial {
     pub stop: Option<Stop>,
     /// If true, only one command runs at a time.
     pub is_serial: bool,
+    /// If true, the run only tries each command of the load.
+    pub is_dry_run: bool,
     /// The changes to the plan's `resend` section.
     pub control: Control,
 }
@@ -57,6 +59,7 @@ pub(crate) static NO_TRIAL: Trial = Trial {
     cuts: Vec::new(),
     stop: None,
     is_serial: false,
+    is_dry_run: false,
     control: Control {
         order: None,
         is_patient: false,

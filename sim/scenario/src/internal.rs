@@ -35,8 +35,8 @@ pub use crate::yaml::tree::{Resolver, parse_documents, split_tag};
 /// The pairs and the cuts of a suite's requests.
 pub mod requests {
     pub use crate::requests::{
-        Address, Call, CallKind, Header, Interruption, Keep, Leaf, Recorded, Recording, Resend,
-        Step, field_of, header_leaves, is_at_or_below, leaves, pattern_of,
+        Address, Call, CallKind, Header, Interruption, Keep, Leaf, LeftOut, Recorded, Recording,
+        Resend, Step, field_of, header_leaves, is_at_or_below, leaves, pattern_of,
     };
 
     /// Gives the facts about a probe run the requests that it has recorded.
@@ -44,6 +44,8 @@ pub mod requests {
         observed.requests = recording;
     }
 }
+
+pub use crate::model::claims::RequiredClaim;
 
 /// A copy of [`REGISTRY`](crate::faults::REGISTRY). Each crate that names that constant compiles
 /// the code of all faults again.

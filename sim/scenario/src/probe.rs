@@ -78,6 +78,12 @@ impl Measurements {
         points.or(self.request_cases())
     }
 
+    /// Returns the use of each recorded request.
+    #[doc(hidden)]
+    pub fn request_account(&self) -> Option<&squall_history::internal::claims::RequestAccount> {
+        self.requests.as_ref().map(|it| &it.account)
+    }
+
     /// Returns the number of pairs and cuts, or 1 for the run that reports that there is none.
     #[doc(hidden)]
     pub fn request_cases(&self) -> Option<u64> {

@@ -7,9 +7,11 @@
 //!
 //! Nothing here decides a verdict. The engine compares each run with undisturbed ones.
 
+mod account;
 mod cases;
 mod fit;
 mod leaves;
+mod operations;
 mod recording;
 mod resend;
 mod scripts;
@@ -23,7 +25,7 @@ mod varying;
 pub(crate) use cases::Cases;
 pub(crate) use fit::why_unfit;
 pub use leaves::{Leaf, field_of, header_leaves, is_at_or_below, leaves, pattern_of};
-pub use recording::{Call, CallKind, Recorded, Recording};
+pub use recording::{Call, CallKind, LeftOut, Recorded, Recording};
 pub(crate) use resend::RequestsSection;
 pub use resend::{Interruption, Resend};
 pub use step::{Address, Header, Keep, Step};

@@ -7,7 +7,7 @@ pub use crate::layout::disk_dir;
 #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
 pub use crate::linux::prepare_stalls;
 pub use crate::platform::check_platform;
-pub use crate::secrets::Secrets;
+pub use crate::secrets::{add_secret_texts, add_secret_variable, secrets_of};
 pub use crate::traffic::{Exchange, Reply};
 #[cfg(not(all(target_os = "linux", target_arch = "x86_64")))]
 pub use crate::unavailable::prepare_stalls;

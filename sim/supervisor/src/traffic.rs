@@ -148,7 +148,7 @@ impl Traffic {
         self.work.has_requests.store(true, Relaxed);
     }
 
-    /// Returns whether any execution has tried to connect or to send.
+    /// Returns whether any execution has tried to connect or to send to another host.
     pub fn has_requests(&self) -> bool {
         self.work.has_requests.load(Relaxed)
     }

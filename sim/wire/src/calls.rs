@@ -6,6 +6,7 @@ use crate::{
     ConnectionEnd::{self, Client},
     footprint::Footprint,
     protocol::{StreamDecoder, Write},
+    statement::{CallResult, split_sql},
 };
 use std::collections::BTreeSet;
 
@@ -102,6 +103,7 @@ pub struct CallDecoder {
     /// True if the client has written last.
     is_waiting: bool,
     footprint: Footprint,
+    results: Vec<CallResult>,
 }
 
 impl CallDecoder {
@@ -113,11 +115,16 @@ impl CallDecoder {
         name: &str,
         bytes: &[u8],
     ) -> Option<(String, CallEffect)> {
-        self.footprint = Footprint::default();
+        (self.footprint, self.results) = Default::default();
+        self.stream.decoded = Some(Default::default());
         let continues = std::mem::replace(&mut self.is_waiting, by == Client) == (by == Client);
         let (mut is_cut, mut is_guess) = (false, false);
         let (text, is_sql) = match name.is_empty().then(|| self.stream.decode(by, bytes)) {
-            None if by != Client => return Some((status_line(bytes), CallEffect::Read)),
+            None if by != Client => {
+                let line = status_line(bytes);
+                self.results.extend(line.parse().map(CallResult::Status));
+                return Some((line, CallEffect::Read));
+            }
             None if name.starts_with('/') => {
                 self.footprint = Footprint::of_request(name);
                 let method = name.rsplit('/').next().unwrap_or_default();
@@ -143,12 +150,17 @@ impl CallDecoder {
             }) if !is_routine || text.eq_ignore_ascii_case("begin") => (text, protocol != "Redis"),
             _ => return None,
         };
+        let mut decoded = self.stream.decoded.take().unwrap_or_default();
+        if is_guess {
+            decoded.statements = split_sql(&text, "");
+        }
         if by != Client {
-            self.note_result(&text);
+            self.results = decoded.results;
+            self.note_result(matches!(&self.results[..], [only] if only.is_empty()));
             return Some((text, CallEffect::Read));
         }
         self.footprint = match name {
-            "" => Footprint::of_message(&text, is_sql, |verb| {
+            "" => Footprint::of_statements(&decoded.statements, |verb| {
                 READS.contains(&verb) || ROUTINE.contains(&verb)
             }),
             _ => Footprint::of_request(name),
@@ -176,8 +188,7 @@ impl CallDecoder {
     }
 
     /// Forgets a change that has affected no row.
-    fn note_result(&mut self, result: &str) {
-        let is_empty = Self::is_empty_result(result);
+    fn note_result(&mut self, is_empty: bool) {
         match (
             self.change.take().filter(|_| is_empty),
             &mut self.transaction,
@@ -193,9 +204,9 @@ impl CallDecoder {
         &self.footprint
     }
 
-    /// Returns whether `result` is that of a single statement which has changed no row.
-    pub fn is_empty_result(result: &str) -> bool {
-        ["UPDATE 0", "DELETE 0", "INSERT 0 0"].contains(&result)
+    /// Returns the results in the last write.
+    pub fn results(&self) -> &[CallResult] {
+        &self.results
     }
 
     /// Returns whether the last call is one that has earlier found nothing to do.
@@ -275,11 +286,11 @@ mod tests {
     #[test]
     fn a_poll_that_finds_no_work_commits_nothing() {
         let mut decoder = CallDecoder::default();
-        for (result, effect) in [("UPDATE 0", None), ("(7); UPDATE 1", Some(Lasting))] {
+        for (is_empty, effect) in [(true, None), (false, Some(Lasting))] {
             decoder.effect("BEGIN", true);
             decoder.effect("UPDATE jobs SET taken = true", true);
             decoder.change = Some(String::new());
-            decoder.note_result(result);
+            decoder.note_result(is_empty);
             assert_eq!(decoder.effect("COMMIT", true), effect);
         }
     }

@@ -1,7 +1,16 @@
 //! Collects the text for the messages of a decoded protocol, within a limit on its length.
 
+use crate::statement::{CallResult, Statement};
+
 /// The maximum length of a description, and of one value in it, in bytes.
 pub(crate) const TEXT_MAX: usize = 2_000;
+
+/// The statements or the results that one write completes.
+#[derive(Default)]
+pub(crate) struct Decoded {
+    pub(crate) statements: Vec<Statement>,
+    pub(crate) results: Vec<CallResult>,
+}
 
 /// The messages that one write completes.
 #[derive(Default)]
@@ -9,6 +18,8 @@ pub(crate) struct Description {
     pub(crate) text: String,
     /// The first routine message. It is shown only if there is no other message.
     pub(crate) routine: Option<String>,
+    /// The same messages as fields, if the caller wants those.
+    pub(crate) decoded: Option<Decoded>,
 }
 
 impl Description {
@@ -16,6 +27,18 @@ impl Description {
         if self.text.len() < TEXT_MAX {
             self.text += if self.text.is_empty() { "" } else { "; " };
             self.text += &message[..message.floor_char_boundary(TEXT_MAX)];
+        }
+    }
+
+    pub(crate) fn add_statements(&mut self, statements: impl FnOnce() -> Vec<Statement>) {
+        if let Some(decoded) = &mut self.decoded {
+            decoded.statements.extend(statements());
+        }
+    }
+
+    pub(crate) fn add_result(&mut self, result: CallResult) {
+        if let Some(decoded) = &mut self.decoded {
+            decoded.results.push(result);
         }
     }
 
@@ -28,7 +51,11 @@ impl Description {
 
 /// Formats a value: bare if it is one word or looks like JSON, and otherwise quoted and escaped.
 pub(crate) fn show_value(bytes: &[u8]) -> String {
-    let bytes = &bytes[..bytes.len().min(TEXT_MAX)];
+    whole_value(&bytes[..bytes.len().min(TEXT_MAX)])
+}
+
+/// Like [`show_value`], without a limit on the length. Different values give different texts.
+pub(crate) fn whole_value(bytes: &[u8]) -> String {
     let is_json = bytes.starts_with(b"{");
     let is_plain = |byte: &u8| byte.is_ascii_graphic() || (is_json && *byte == b' ');
     match !bytes.is_empty() && bytes.iter().all(is_plain) {

@@ -18,6 +18,9 @@ use std::collections::BTreeMap;
 /// The most bytes of a body. An exchange with a longer one is left out.
 const BODY_MAX: usize = 1 << 20;
 
+const TOO_LARGE: &str = "its request or its response exceeds 1 MiB";
+const UNFINISHED: &str = "it is a stream, or had no whole response";
+
 /// A request or a response.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct HttpMessage {
@@ -71,6 +74,8 @@ pub struct Exchange {
     pub start: SimTime,
     /// The time at which the response was last written to.
     pub end: SimTime,
+    /// The reason why it cannot be sent again, if there is one. Its bodies are then incomplete.
+    pub obstacle: Option<&'static str>,
 }
 
 /// The messages of one end of an HTTP/1 connection.
@@ -79,6 +84,8 @@ struct Sender {
     buffer: Vec<u8>,
     /// The part at the start of the buffer and its length, while some of it has not arrived.
     pending: Option<(usize, Part)>,
+    /// The number of further bytes of a part that is too long to keep.
+    skipped: usize,
     /// The index of the exchange that the next part belongs to.
     index: u32,
     status: u16,
@@ -132,7 +139,16 @@ impl Exchanges {
     }
 
     /// Ends the connection, and returns the exchanges that have a whole response.
-    pub fn close(mut self) -> Vec<Exchange> {
+    pub fn close(self) -> Vec<Exchange> {
+        Vec::from_iter(
+            self.close_all()
+                .into_iter()
+                .filter(|it| it.obstacle.is_none()),
+        )
+    }
+
+    /// Like [`Exchanges::close`], and also returns the others, each with its obstacle.
+    pub fn close_all(mut self) -> Vec<Exchange> {
         if let Protocol::Http1(senders) = &self.protocol
             && let [_, server] = &**senders
             && server.parser.ends_at_close()
@@ -141,7 +157,19 @@ impl Exchanges {
         {
             last.status = Some(Status(server.status));
         }
-        Vec::from_iter(self.all.into_values().filter(|it| it.status.is_some()))
+        for exchange in self.all.values_mut() {
+            exchange.obstacle = exchange
+                .obstacle
+                .or(exchange.status.is_none().then_some(UNFINISHED));
+            if let Some(path) = exchange.request.header(":path") {
+                exchange.request.line = format!("POST {path}");
+            }
+        }
+        Vec::from_iter(
+            self.all
+                .into_values()
+                .filter(|it| !it.request.line.is_empty()),
+        )
     }
 }
 
@@ -151,6 +179,7 @@ impl Sender {
             parser: Parser::new(by),
             buffer: Vec::new(),
             pending: None,
+            skipped: 0,
             index: 0,
             status: 0,
         }
@@ -163,7 +192,7 @@ fn headers_of(head: &[u8]) -> Vec<(String, String)> {
     Vec::from_iter(fields.map(|(name, value)| (name.to_lowercase(), value.trim().to_string())))
 }
 
-/// Returns false if the connection has left the protocol, or a body is too long.
+/// Returns false if the connection has left the protocol.
 fn follow_http1(
     [client, server]: &mut [Sender; 2],
     all: &mut BTreeMap<u32, Exchange>,
@@ -174,19 +203,24 @@ fn follow_http1(
         Client => (client, server),
         Server => (server, client),
     };
-    this.buffer.extend(bytes);
+    let skipped = this.skipped.min(bytes.len());
+    this.skipped -= skipped;
+    this.buffer.extend(&bytes[skipped..]);
     while !this.buffer.is_empty() {
         let step = this.pending.take().map(|(len, part)| Step::Next(len, part));
         let (len, part) = match step.unwrap_or_else(|| this.parser.parse(&this.buffer)) {
-            Step::Next(len, part) if len <= BODY_MAX => (len, part),
+            Step::Next(len, part) => (len, part),
             Step::Incomplete => return this.buffer.len() <= BODY_MAX,
-            Step::Next(..) | Step::Unknown => return false,
+            Step::Unknown => return false,
         };
         let exchange = all.entry(this.index).or_default();
         if by == Client && exchange.request.line.is_empty() && exchange.start == SimTime(0) {
             exchange.start = at;
         }
-        if len > this.buffer.len() {
+        if len > BODY_MAX {
+            exchange.obstacle = Some(TOO_LARGE);
+            this.skipped = len.saturating_sub(this.buffer.len());
+        } else if len > this.buffer.len() {
             this.pending = Some((len, part));
             break;
         }
@@ -194,7 +228,7 @@ fn follow_http1(
             Client => &mut exchange.request,
             Server => &mut exchange.response,
         };
-        let bytes = Vec::from_iter(this.buffer.drain(..len));
+        let bytes = Vec::from_iter(this.buffer.drain(..len - this.skipped));
         match part {
             Part::Head {
                 status: Some(101), ..
@@ -211,12 +245,12 @@ fn follow_http1(
                 (message.headers, message.body) =
                     (headers_of(&bytes[..body]), bytes[body..].into());
             }
-            Part::Chunk(content) => message.body.extend(&bytes[content]),
+            Part::Chunk(content) => message.body.extend(bytes.get(content).unwrap_or_default()),
             Part::Rest => message.body.extend(bytes),
             Part::Trailer => {}
         }
         if message.body.len() > BODY_MAX {
-            return false;
+            (message.body, exchange.obstacle) = (vec![], Some(TOO_LARGE));
         }
         exchange.end = at;
         if !this.parser.is_incomplete() {

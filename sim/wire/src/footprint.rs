@@ -2,7 +2,7 @@
 //!
 //! Two copies of a request may both succeed if they do nothing else, so a doubtful call counts as storing.
 
-use crate::description::TEXT_MAX;
+use crate::statement::{Sql, Statement};
 use std::ops::RangeInclusive;
 
 /// The commands of Redis that only remove data.
@@ -20,7 +20,7 @@ const REDIS_ADDITIONS: &str =
 const TIME_DIGITS: RangeInclusive<usize> = 13..=16;
 
 /// The first words of the statements that only frame or set up others.
-const FRAMING: [&str; 6] = ["begin", "commit", "end", "rollback", "set", "start"];
+const FRAMING: [&str; 4] = ["begin", "rollback", "set", "start"];
 
 /// The keywords that can precede a parenthesis, and common functions that store nothing.
 const HARMLESS: &str = "all and any array as cast coalesce count exists from in join lower max min \
@@ -50,6 +50,8 @@ impl Store {
 pub struct Footprint {
     /// True if it removes data.
     pub removes: bool,
+    /// True if it commits a transaction.
+    pub commits: bool,
     /// Its statements that may store data.
     pub stores: Vec<Store>,
 }
@@ -58,6 +60,7 @@ impl Footprint {
     /// A call that only removes data.
     pub const REMOVAL: Footprint = Footprint {
         removes: true,
+        commits: false,
         stores: Vec::new(),
     };
 
@@ -115,57 +118,62 @@ impl Footprint {
         }
     }
 
-    /// Classifies all statements or commands in a message to a database. `is_read` gets the first word of each.
-    pub(crate) fn of_message(
-        text: &str,
-        is_sql: bool,
+    /// Classifies the statements or commands of a message. `is_read` gets the first word of each.
+    pub(crate) fn of_statements(
+        statements: &[Statement],
         is_read: impl Fn(&str) -> bool,
     ) -> Footprint {
         let mut footprint = Footprint::default();
-        for statement in text.split(';') {
-            let lower = statement.to_ascii_lowercase();
-            let words = Vec::from_iter(lower.split(is_separator).filter(|it| !it.is_empty()));
-            let has = |wanted: &[&str]| words.iter().any(|it| wanted.contains(it));
-            let Some(&verb) = words.first() else { continue };
-            match verb {
-                _ if !is_sql && REDIS_REMOVALS.contains(&verb) => footprint.removes = true,
-                "blmove" => footprint.add_doubtful(verb),
-                "with" | "select" | "delete" if is_sql && calls_function(&lower) => {
-                    footprint.add_doubtful(verb)
-                }
-                "with" if is_sql && has(&["insert", "merge", "update"]) => {
-                    footprint.add_doubtful(verb)
-                }
-                "with" | "delete" if is_sql => footprint.removes |= has(&["delete"]),
-                _ if is_read(verb) || (is_sql && FRAMING.contains(&verb)) => {}
-                // A repetition of these may change another row or the old value, or may only wait for a lock.
-                "update" if is_sql && is_assignment(&lower) && has(&["select", "limit"]) => {
-                    footprint.add_doubtful(verb)
-                }
-                "set" | "setnx" | "zadd" if !is_sql && has(&["nx", "setnx", "incr"]) => {
-                    footprint.add_doubtful(verb)
-                }
-                "insert" | "update" if is_sql => {
-                    let start = lower.split([' ', '(']).filter(|it| !it.is_empty());
-                    let kind = Vec::from_iter(start.take(if verb == "insert" { 3 } else { 2 }));
-                    footprint.add(
-                        kind.join(" "),
-                        is_assignment(&lower).then(|| statement.trim().to_string()),
-                    );
-                }
-                _ if !is_sql && lists(REDIS_ASSIGNMENTS, verb) => {
-                    footprint.add(verb.to_string(), Some(statement.trim().to_string()))
-                }
-                _ if !is_sql && lists(REDIS_ADDITIONS, verb) => {
-                    footprint.add(verb.to_string(), None)
-                }
-                _ => footprint.add_doubtful(verb),
+        for statement in statements {
+            match statement {
+                Statement::Sql(sql) => footprint.add_sql(sql, &is_read),
+                Statement::Command(words) => footprint.add_command(words, &is_read),
+                Statement::Other(kind) => footprint.add_doubtful(kind),
             }
         }
-        if text.len() >= TEXT_MAX {
-            footprint.add_doubtful("data");
-        }
         footprint
+    }
+
+    fn add_sql(&mut self, Sql { whole, code }: &Sql, is_read: &dyn Fn(&str) -> bool) {
+        let words = Vec::from_iter(code.split(is_separator).filter(|it| !it.is_empty()));
+        let has = |wanted: &[&str]| words.iter().any(|it| wanted.contains(it));
+        let Some(&verb) = words.first() else { return };
+        match verb {
+            "commit" | "end" => self.commits = true,
+            "with" | "select" | "delete" if calls_function(code) => self.add_doubtful(verb),
+            "with" if has(&["insert", "merge", "update"]) => self.add_doubtful(verb),
+            "with" | "delete" => self.removes |= has(&["delete"]),
+            _ if is_read(verb) || FRAMING.contains(&verb) => {}
+            // A repetition of this may change another row.
+            "update" if is_assignment(code) && has(&["select", "limit"]) => self.add_doubtful(verb),
+            "insert" | "update" => {
+                let start = code.split([' ', '(']).filter(|it| !it.is_empty());
+                let kind = Vec::from_iter(start.take(if verb == "insert" { 3 } else { 2 }));
+                self.add(kind.join(" "), is_assignment(code).then(|| whole.clone()));
+            }
+            _ => self.add_doubtful(verb),
+        }
+    }
+
+    fn add_command(&mut self, words: &[String], is_read: &dyn Fn(&str) -> bool) {
+        let Some(verb) = words.first().map(|it| it.to_ascii_lowercase()) else {
+            return;
+        };
+        // The options follow the key, and for `SET` also the value.
+        let options = words.iter().skip(if verb == "set" { 3 } else { 2 });
+        let is_conditional = options
+            .map(|it| it.to_ascii_lowercase())
+            .any(|it| it == "nx" || it == "incr");
+        match &*verb {
+            verb if REDIS_REMOVALS.contains(&verb) => self.removes = true,
+            "blmove" => self.add_doubtful(&verb),
+            verb if is_read(verb) => {}
+            // A repetition of these may change the old value, or may only wait for a lock.
+            "set" | "zadd" if is_conditional => self.add_doubtful(&verb),
+            _ if lists(REDIS_ASSIGNMENTS, &verb) => self.add(verb, Some(words.join(" "))),
+            _ if lists(REDIS_ADDITIONS, &verb) => self.add(verb, None),
+            _ => self.add_doubtful(&verb),
+        }
     }
 }
 
@@ -186,7 +194,7 @@ fn calls_function(statement: &str) -> bool {
     })
 }
 
-/// Returns whether a statement in lower case is an update or an upsert whose new values do not depend on the old.
+/// Returns whether the code of a statement is an update or an upsert whose new values do not depend on the old.
 fn is_assignment(statement: &str) -> bool {
     let is_update = statement.trim_start().starts_with("update ");
     let start = if is_update {
@@ -194,12 +202,10 @@ fn is_assignment(statement: &str) -> bool {
     } else {
         " do update set "
     };
-    // Every other part is within quotes.
-    let code = String::from_iter(statement.split('\'').step_by(2));
-    let Some((_, rest)) = code.split_once(start) else {
+    let Some((_, rest)) = statement.split_once(start) else {
         return false;
     };
-    let ends = [" where ", " returning ", " with ("].map(|it| rest.find(it));
+    let ends = [" where ", " returning "].map(|it| rest.find(it));
     let values = &rest[..ends.into_iter().flatten().min().unwrap_or(rest.len())];
     let mut words = values.split(is_separator);
     !values.contains(['+', '-', '*', '/', '|', '#', '&', '<', '>', '%', '^', '~'])
@@ -221,11 +227,38 @@ fn without_times(statement: &str) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::statement::split_sql;
+
+    /// Classifies statements, whose parameters follow ` with `, or commands.
+    fn of_message(text: &str, is_sql: bool, is_read: impl Fn(&str) -> bool) -> Footprint {
+        let (sql, parameters) = text.split_at(text.find(" with (").unwrap_or(text.len()));
+        let words = |it: &str| Statement::Command(it.split(' ').map(String::from).collect());
+        let statements = match is_sql {
+            true => split_sql(sql, parameters),
+            false => text.split("; ").map(words).collect(),
+        };
+        Footprint::of_statements(&statements, is_read)
+    }
+
+    #[test]
+    fn neither_the_length_nor_the_words_of_a_value_change_a_footprint() {
+        let long = "a".repeat(5_000);
+        let of = |text: String| of_message(&text, true, |verb| verb == "select");
+        assert_eq!(
+            of(format!("DELETE FROM a WHERE b = '{long}; INSERT f(x)'")),
+            Footprint::REMOVAL
+        );
+        assert_eq!(
+            of("SELECT a FROM b WHERE c = $1 with (x; update a)".into()),
+            Footprint::default()
+        );
+        let [one, other] = [1, 2].map(|it| of(format!("UPDATE a SET b = $1 with ({long}{it})")));
+        assert!(one.stores.len() == 1 && one.stores[0].is_certain && one != other);
+    }
 
     #[test]
     fn each_statement_that_may_store_counts() {
         let is_read = |verb: &str| ["select", "get", "blmove"].contains(&verb);
-        let long = format!("DEL {}", "a".repeat(TEXT_MAX));
         for (text, is_sql, removes, stores) in [
             ("DELETE FROM sessions WHERE id = $1 with (7)", true, true, 0),
             ("DELETE FROM a; INSERT INTO b", true, true, 1),
@@ -247,9 +280,8 @@ mod tests {
             ("GET a; DEL a", false, true, 0),
             ("GET a; SET used 1; INCR credits", false, false, 2),
             ("BLMOVE a b LEFT LEFT 0", false, false, 1),
-            (&long, false, true, 1),
         ] {
-            let found = Footprint::of_message(text, is_sql, is_read);
+            let found = of_message(text, is_sql, is_read);
             assert_eq!(
                 (found.removes, found.stores.len()),
                 (removes, stores),
@@ -300,7 +332,7 @@ mod tests {
         ] {
             let is_sql = pattern.starts_with(char::is_uppercase);
             let [one, other] = values.map(|it| {
-                Footprint::of_message(&pattern.replace('?', it), is_sql, |_| false)
+                of_message(&pattern.replace('?', it), is_sql, |_| false)
                     .stores
                     .remove(0)
             });
@@ -319,9 +351,7 @@ mod tests {
             "set lock 7 NX PX 500",
         ] {
             let is_sql = text.starts_with(char::is_uppercase);
-            let store = Footprint::of_message(text, is_sql, |_| false)
-                .stores
-                .remove(0);
+            let store = of_message(text, is_sql, |_| false).stores.remove(0);
             assert_eq!(
                 (store.is_certain, store.assignment),
                 (false, None),
@@ -366,7 +396,9 @@ mod tests {
             ),
             ("/shop.Tokens/Remove", "/shop.Tokens/Remove", false),
         ] {
-            let Footprint { removes, stores } = Footprint::of_request(name);
+            let Footprint {
+                removes, stores, ..
+            } = Footprint::of_request(name);
             assert_eq!(
                 (removes, &*stores[0].kind, stores[0].is_certain),
                 (false, kind, is_certain)

@@ -5,4 +5,5 @@ pub use crate::exchanges::{Exchange, Exchanges, HttpMessage};
 pub use crate::footprint::{Footprint, Store};
 pub use crate::proxy::{Diversion, Fate, Forwarded, Proxy, Treatment};
 pub use crate::replies::{Framing, Reply, Sent};
+pub use crate::statement::CallResult;
 pub use crate::traffic::{Traffic, Turn, TurnKind, connection_events};

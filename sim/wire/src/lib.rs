@@ -49,6 +49,7 @@ mod proxy;
 mod redis;
 mod replies;
 mod schema;
+mod statement;
 mod trace_event;
 mod traffic;
 

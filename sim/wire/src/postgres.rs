@@ -2,7 +2,8 @@
 
 use crate::{
     ConnectionEnd,
-    description::{Description, show_value},
+    description::{Description, show_value, whole_value},
+    statement::{CallResult, Statement, split_sql},
 };
 use bytes::BytesMut;
 use pgwire::messages::{
@@ -70,21 +71,32 @@ impl Postgres {
             }
             Frontend::PasswordMessageFamily(_) => out.push_routine("password"),
             Frontend::CancelRequest(_) => out.push("cancels a query"),
-            Frontend::Query(query) => push_statement(&query.query, "", out),
+            Frontend::Query(query) => {
+                out.add_statements(|| split_sql(&query.query, ""));
+                push_statement(&query.query, "", out);
+            }
             Frontend::Parse(parse) => {
                 out.push_routine("prepare");
                 self.statements.insert(parse.name, parse.query);
             }
             Frontend::Bind(bind) => {
-                let values = list(bind.parameters.iter().map(|it| it.as_deref()));
+                let parameters = || bind.parameters.iter().map(|it| it.as_deref());
+                let values = list(parameters(), show_value);
                 let values = match bind.parameters.is_empty() {
                     true => String::new(),
                     false => format!(" with {values}"),
                 };
                 let statement = self.statements.get(&bind.statement_name);
+                out.add_statements(|| match statement {
+                    Some(sql) => split_sql(sql, &format!(" {}", list(parameters(), whole_value))),
+                    None => vec![Statement::Other("statement")],
+                });
                 push_statement(statement.map_or("?", String::as_str), &values, out);
             }
-            Frontend::CopyData(copy) => out.push(&format!("copy {}", show_value(&copy.data))),
+            Frontend::CopyData(copy) => {
+                out.add_statements(|| vec![Statement::Other("copy")]);
+                out.push(&format!("copy {}", show_value(&copy.data)));
+            }
             Frontend::Terminate(_) => out.push_routine("logs out"),
             _ => out.push_routine("continue"),
         }
@@ -94,9 +106,16 @@ impl Postgres {
         match message {
             Backend::SslResponse(response) => self.negotiate(response == SslResponse::Accept, out),
             Backend::GssEncResponse(it) => self.negotiate(it == GssEncResponse::Accept, out),
-            Backend::DataRow(row) => out.push(&list(columns(&row.data))),
-            Backend::CommandComplete(done) => out.push(&done.tag),
-            Backend::ErrorResponse(error) => out.push(&diagnostic(&error.fields)),
+            Backend::DataRow(row) => out.push(&list(columns(&row.data), show_value)),
+            Backend::CommandComplete(done) => {
+                out.push(&done.tag);
+                out.add_result(CallResult::Tag(done.tag));
+            }
+            Backend::ErrorResponse(error) => {
+                out.push(&diagnostic(&error.fields));
+                let code = error.fields.into_iter().find(|it| it.0 == b'C');
+                out.add_result(CallResult::Error(code.unwrap_or_default().1));
+            }
             Backend::NoticeResponse(notice) => out.push(&diagnostic(&notice.fields)),
             Backend::NotificationResponse(it) => {
                 let payload = show_value(it.payload.as_bytes());
@@ -134,7 +153,7 @@ fn columns(mut row: &[u8]) -> impl Iterator<Item = Option<&[u8]>> {
     })
 }
 
-fn list<'v>(values: impl Iterator<Item = Option<&'v [u8]>>) -> String {
+fn list<'v>(values: impl Iterator<Item = Option<&'v [u8]>>, format: fn(&[u8]) -> String) -> String {
     let show = |value: Option<&[u8]>| match value {
         None => "NULL".to_string(),
         // These are the binary forms of `integer` and `bigint`. No text starts with a zero byte.
@@ -142,7 +161,7 @@ fn list<'v>(values: impl Iterator<Item = Option<&'v [u8]>>) -> String {
             let number = bytes.iter().fold(0, |sum, it| sum << 8 | u64::from(*it));
             number.to_string()
         }
-        Some(bytes) => show_value(bytes),
+        Some(bytes) => format(bytes),
     };
     format!("({})", Vec::from_iter(values.map(show)).join(", "))
 }

@@ -1,7 +1,12 @@
 //! Recognizes the protocols that can only be decoded from the start of a connection, and describes
 //! each write on such a connection.
 
-use crate::{ConnectionEnd, description::Description, postgres::Postgres, redis};
+use crate::{
+    ConnectionEnd,
+    description::{Decoded, Description},
+    postgres::Postgres,
+    redis,
+};
 use bytes::BytesMut;
 
 /// The maximum length of a message in bytes. A longer one is shown as bytes.
@@ -37,6 +42,8 @@ pub(crate) struct StreamDecoder {
     buffers: [BytesMut; 2],
     /// True once the client has sent a valid message.
     is_confirmed: bool,
+    /// The fields of the last write. They are collected only if this is set before it.
+    pub(crate) decoded: Option<Decoded>,
 }
 
 impl StreamDecoder {
@@ -53,6 +60,7 @@ impl StreamDecoder {
             self.protocol = Protocol::Other;
         }
         let (buffer, mut out) = (&mut self.buffers[by as usize], Description::default());
+        out.decoded = self.decoded.take();
         let (protocol, parsed) = match &mut self.protocol {
             Protocol::Undecided | Protocol::Other => return Write::Unknown,
             Protocol::Postgres(postgres) => {
@@ -64,6 +72,7 @@ impl StreamDecoder {
                 ("Redis", redis::describe(by, buffer, &mut out))
             }
         };
+        self.decoded = out.decoded;
         if parsed.is_none() || buffer.len() > MESSAGE_MAX {
             // A later write usually starts with a message.
             buffer.clear();

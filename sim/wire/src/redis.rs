@@ -3,7 +3,8 @@
 
 use crate::{
     ConnectionEnd,
-    description::{Description, show_value},
+    description::{Description, show_value, whole_value},
+    statement::Statement,
 };
 use bytes::{Buf as _, BytesMut};
 use redis_protocol::{
@@ -27,8 +28,16 @@ pub(crate) fn describe(
 ) -> Option<()> {
     while !buffer.is_empty() {
         let bytes = shallow_prefix(buffer);
+        let mut statement = Statement::Other("command");
         let parsed = match resp2::decode::decode_range(bytes) {
-            Ok(frame) => frame.map(|(frame, length)| (show2(&frame, bytes), length)),
+            Ok(frame) => frame.map(|(frame, length)| {
+                if let (Frame2::Array(items), Some(_)) = (&frame, &out.decoded) {
+                    statement = Statement::Command(Vec::from_iter(
+                        items.iter().map(|it| argument(it, bytes)),
+                    ));
+                }
+                (show2(&frame, bytes), length)
+            }),
             Err(_) => (resp3::decode::complete::decode_range(bytes).ok()?)
                 .map(|(frame, length)| (show3(&frame, bytes), length)),
         };
@@ -43,7 +52,10 @@ pub(crate) fn describe(
                     // The arguments may include a password.
                     Some(name @ &("AUTH" | "HELLO")) => out.push_routine(name),
                     Some(_) => out.push_routine(command),
-                    None => out.push(command),
+                    None => {
+                        out.add_statements(|| vec![statement]);
+                        out.push(command);
+                    }
                 }
             }
             None if text == "QUEUED" => out.push_routine(&text),
@@ -83,6 +95,13 @@ fn unordered(items: impl Iterator<Item = String>) -> String {
     let mut items = Vec::from_iter(items);
     items.dyn_sort();
     format!("{{{}}}", items.join(", "))
+}
+
+fn argument(frame: &Frame2, bytes: &[u8]) -> String {
+    match frame {
+        Frame2::BulkString(data) => whole_value(part(*data, bytes)),
+        other => show2(other, bytes),
+    }
 }
 
 fn show2(frame: &Frame2, bytes: &[u8]) -> String {

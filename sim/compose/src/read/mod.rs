@@ -5,7 +5,7 @@ mod files;
 mod long_syntax;
 mod project;
 mod scalars;
-mod substitute;
+pub(crate) mod substitute;
 mod value;
 mod variables;
 

@@ -377,6 +377,16 @@ fn settings(
     let mut regression = Regression::new(needed.max(header::ATTEMPTS_MIN).min(affordable.max(1)));
     target.describe_in(&mut regression);
     regression.rate = tally.rate();
+    let conditions = failing
+        .iter()
+        .map(|run| target.finding_in(run)?.assertion.as_ref());
+    let mut conditions = Vec::from_iter(conditions);
+    conditions.dedup();
+    regression.assertion = conditions
+        .pop()
+        .flatten()
+        .filter(|_| conditions.is_empty())
+        .cloned();
     let variations = affordable.saturating_sub(regression.attempts) / nearby::COST;
     regression.variations = Some(variations).filter(|it| *it < regression::VARIATIONS);
     if !kept.plan.faults.is_empty() {

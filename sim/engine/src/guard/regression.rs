@@ -67,12 +67,20 @@ pub(crate) fn variations(plan: &Plan, regression: &Regression) -> Option<(Target
     Some((target, regression.variations.unwrap_or(VARIATIONS)))
 }
 
-/// Returns true if the faults that the bug needs all took effect in `run`, and it tested something.
+/// Returns the checker that must reach a verdict to show that the bug is gone. Assertions and crashes
+/// count even without theirs.
+pub(crate) fn guarding_checker(regression: &Regression) -> Option<&str> {
+    let (checker, _) = regression.violation.as_deref()?.split_once('/')?;
+    Some(checker).filter(|it| *it != "no-panic")
+}
+
+/// Returns true if the faults that the bug needs all took effect in `run`, and its checker tested it.
 pub(crate) fn has_situation(plan: &Plan, regression: &Regression, run: &RunResult) -> bool {
     let (all, took_effect) = (plan.planned_faults(), |id: &String| {
         run.named.contains_key(id)
     });
     !run.is_empty_run()
+        && guarding_checker(regression).is_none_or(|checker| run.has_tested(checker))
         && match &regression.faults {
             Some(required) => required.iter().all(took_effect),
             None => all.is_empty() || all.iter().any(|it| took_effect(&it.id)),
@@ -215,6 +223,16 @@ pub(crate) fn why_untested(
         && attempts.iter().all(RunResult::is_empty_run)
     {
         return Some(first.main_reason().to_string());
+    }
+    if let Some(checker) = guarding_checker(regression)
+        && !attempts.is_empty()
+        && !attempts.iter().any(|run| run.has_tested(checker))
+    {
+        return Some(format!(
+            "the checker `{checker}` that found this bug reached no verdict in {}. Restore the \
+             workload or the property that it checks",
+            plural(attempts.len(), "timing")
+        ));
     }
     if let Some(check) = missing_check(plan, regression) {
         return Some(format!(

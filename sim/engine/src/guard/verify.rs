@@ -204,7 +204,8 @@ impl fmt::Display for Verification {
             )?;
         }
         if let Some(cause) = &self.other_cause {
-            let place = single_line(&self.before.place.join(", "));
+            let parts = self.before.place.iter().chain(&self.before.assertion);
+            let place = single_line(&Vec::from_iter(parts.map(String::as_str)).join(", "));
             write!(
                 f,
                 "\nold cause   {place}\nnew cause   {}",
@@ -383,9 +384,13 @@ pub fn verify(
         .filter(|(_, run)| has_bug(run))
         .map(|(number, run)| (attempt_plan(&plan, number), run));
     let failing = failing.chain(near.found.iter().map(|(it, run)| (it.plan.clone(), run)));
-    let other_cause = match moved::other_cause(&mut lab, &before, failing, limit) {
-        Err(Error::Interrupted) => None,
-        other => other?,
+    let other_assertion = moved::other_assertion(&before, failing.clone().map(|it| it.1));
+    let other_cause = match other_assertion {
+        Some(assertion) => Some(assertion),
+        None => match moved::other_cause(&mut lab, &before, failing, limit) {
+            Err(Error::Interrupted) => None,
+            other => other?,
+        },
     };
     let conclusion = match example {
         _ if other_cause.is_some() => Conclusion::FailsDifferently,
@@ -422,6 +427,7 @@ pub fn verify(
         store.save(&plan, None, &sample, systems);
     }
     for_next.place.retain(|_| other_cause.is_none());
+    for_next.assertion.take_if(|_| other_cause.is_some());
     let mut example = example.map(|(number, run)| (attempt_plan(&plan, number), run));
     let mut nearby = None;
     if let Some((variation, run)) = &near.found {

@@ -161,8 +161,9 @@ impl Changes {
         (!names.is_empty()).then(|| {
             format!(
                 "these results have no common key in Squall's cache, so their secrets were \
-                 compared by a checksum that misses 1 edit in 256: {}",
-                squall_input::escape(&names)
+                 compared by a checksum that misses 1 edit in 256: {}{}",
+                squall_input::escape(&names),
+                super::keyed_hash::key_problem().map_or(String::new(), |it| format!(". {it}"))
             )
         })
     }

@@ -8,10 +8,12 @@ pub use crate::{
     },
     run::{seeds::SeedSearch, single::run_within_limits},
     search::{
+        dry_run::DryRuns,
         sweep::{
+            goals::note_claims,
             lines::LCOV_FILE,
             report_options::ReportOptions,
-            seed::{result_of_run, sweep_of_run},
+            seed::{mark_gap, result_of_run, sweep_of_run},
         },
         test_command::{
             options::TestRun,

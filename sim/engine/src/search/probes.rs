@@ -35,7 +35,7 @@ const FORECAST_FACTORS: [f64; 2] = [6.0, 1.5];
 
 /// The limits on a probe whose simulation hangs. No option changes them, so that no option changes
 /// a plan.
-const LIMITS: Limits = Limits {
+pub(super) const LIMITS: Limits = Limits {
     wall_time: Some(Duration::from_secs(300)),
     ignores_load: true,
     memory: Some(16 << 30),

@@ -100,6 +100,11 @@ impl ScenarioBuilder {
         self
     }
 
+    /// Lets the test pass although no run has tested the claim `name`, such as `faults`.
+    pub fn allow_untested(self, name: &str) -> Self {
+        self.push("allow_untested", name.into())
+    }
+
     /// Enables the planted bug called `name`.
     pub fn bug(self, name: &str) -> Self {
         self.push("bugs", name.into())

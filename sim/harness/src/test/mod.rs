@@ -13,7 +13,10 @@ use squall_engine::{
     NONDETERMINISM_CAUSES, Systems, regression,
     scenario::{self, LoadedScenario},
 };
-use squall_report::{CommandLine, Sweep, TestResult};
+use squall_report::{
+    CommandLine, Sweep, TestResult,
+    internal::{RunResult, SweepResults},
+};
 use squall_scenario::Expect;
 use std::{ops::RangeInclusive, path::PathBuf};
 use worker::{Request, TestCall, WorkerError};
@@ -186,7 +189,12 @@ fn run_test(scenario: &Scenario, call: &TestCall, systems: &Systems) -> Result<(
         return Err(TestFailure::Untested(reason));
     }
     let expected = scenario::expectations(&loaded.scenario, &path, runs as u64);
-    let mut sweep = Sweep::of(vec![expected], records);
+    let mut sweep = Sweep::of(vec![expected], []);
+    for record in records {
+        let mut result = RunResult::from(record);
+        squall_engine::internal::executor::note_claims(&mut result, &loaded.scenario);
+        sweep.add_result(result);
+    }
     let points = loaded
         .scenario
         .measurements()

@@ -10,6 +10,7 @@ use crate::{
     nodes::programs::{Overrides, client_program, node_programs},
 };
 use definition::Definition;
+use squall_input::internal::secrets::Secrets;
 use squall_machine::internal::inputs::HostView;
 use squall_run::internal::HostInputs;
 use squall_supervisor::{Program, host};
@@ -47,6 +48,10 @@ impl Inputs {
 }
 
 impl HostInputs for Inputs {
+    fn secrets(&self) -> Secrets {
+        Secrets::of_values(self.file.secrets())
+    }
+
     fn locations(&self) -> String {
         format!("{:?}", self.programs())
     }

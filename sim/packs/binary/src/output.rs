@@ -2,7 +2,7 @@
 
 pub(crate) mod dead_thread;
 pub(crate) mod exception;
-mod first_error;
+pub(crate) mod first_error;
 pub(crate) mod root_cause;
 pub(crate) mod sanitizer;
 pub(crate) mod test_output;

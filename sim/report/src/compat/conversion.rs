@@ -8,6 +8,7 @@ use crate::{
     RunStatus, TestResult,
     basis::{Late, TestCounts},
     cause::{NO_PANIC, covers, of_summary},
+    claims::Claims,
     coverage::{Coverage, GoalKind},
     requests::Endpoints,
     result::{HARNESS, RunFinding, RunResult, UNEXAMINED},
@@ -75,6 +76,9 @@ impl RunResult {
         for it in &mut result.findings {
             it.kind = current_kind(&it.checker, &it.kind).to_string();
         }
+        if result.claims.is_empty() {
+            result.settle_claims();
+        }
         Ok(result)
     }
 
@@ -100,6 +104,9 @@ impl RunResult {
             builtin: bool,
             findings: &'r [RunFinding],
             coverage: &'r [Coverage],
+            claims: &'r Claims,
+            #[serde(skip_serializing_if = "<[_]>::is_empty")]
+            accepted_gaps: &'r [String],
             #[serde(skip_serializing_if = "<[_]>::is_empty")]
             unexamined: &'r [String],
             #[serde(skip_serializing_if = "BTreeMap::is_empty")]
@@ -121,6 +128,8 @@ impl RunResult {
             builtin: self.builtin,
             findings: &self.findings,
             coverage: &self.coverage,
+            claims: &self.claims,
+            accepted_gaps: &self.accepted_gaps,
             unexamined: &self.unexamined,
             notes: &self.notes,
             tests: &self.tests,
@@ -151,7 +160,9 @@ impl From<&Record> for RunResult {
             VerdictKind::from_name(word).map_or(RunStatus::Unknown, RunStatus::of_verdict)
         };
         let checkers = record.checkers.iter();
-        convert!(record => RunResult {
+        let mut result = convert!(record => RunResult {
+            claims: Claims::new(),
+            accepted_gaps: vec![],
             system: None,
             builtin: false,
             tests: BTreeMap::new(),
@@ -164,7 +175,9 @@ impl From<&Record> for RunResult {
             unexamined: unexamined.into_iter().flatten().map(String::from).collect(),
             findings,
             notes,
-        })
+        });
+        result.settle_claims();
+        result
     }
 }
 

@@ -31,8 +31,10 @@ pub(crate) enum Standing {
     ByChance,
     /// The gap fails a sweep with `--strict`.
     Gap,
-    /// The scenario tested nothing, which fails any sweep.
+    /// No run tested what the scenario requires, which fails any sweep.
     Untested,
+    /// The scenario accepts the gap.
+    Accepted,
 }
 
 /// The reason why a goal about a message was missed.
@@ -130,8 +132,7 @@ impl Sweep {
                 assessor.crash_points();
                 assessor.named_goals();
                 assessor.selectors();
-            } else {
-                assessor.any_fault();
+                list.extend(self.assess_claims(selected));
             }
         }
         for (scenario, fault) in self.ineffective_faults() {
@@ -152,6 +153,11 @@ impl Sweep {
                     Some(_) if self.is_whole(self.runs()) => Standing::Gap,
                     Some(_) => Standing::Pending,
                 };
+        }
+        for it in list.iter_mut().filter(|it| it.standing != Standing::Fine) {
+            if self.tally(it.scenario).account.accepted.contains(it.name) {
+                it.standing = Standing::Accepted;
+            }
         }
         list.dyn_sort_by_key(|it| it.goal.max(GoalKind::NoticedFault));
         list
@@ -212,7 +218,10 @@ impl Sweep {
     /// Returns the checkers that a scenario names but that never reached `valid` or `invalid`, as
     /// (scenario, checker, number of runs).
     pub fn checkers_without_verdict(&self) -> Vec<(&str, &str, usize)> {
-        let missed = self.missed(GoalKind::Checker, &[Standing::Gap, Standing::Advisory]);
+        let missed = self.missed(
+            GoalKind::Checker,
+            &[Standing::Untested, Standing::Gap, Standing::Advisory],
+        );
         let with_runs = |(scenario, checker)| (scenario, checker, self.runs_of(scenario));
         missed.into_iter().map(with_runs).collect()
     }
@@ -255,11 +264,13 @@ impl<'s> Assessor<'s, '_> {
             true => tally.runs_with_tested_faults,
             false => runs - empty,
         };
-        let is_all_empty = || !sweep.context.is_shard && sweep.empty_runs() == sweep.runs();
-        let standing = if empty == runs && (has_enough || is_all_empty()) {
+        let standing = if empty == runs && (has_enough || sweep.enforces_claims()) {
             Standing::Untested
         } else if runs >= SEEDS_FOR_SOMETIMES && empty >= tested.max(1) * EMPTY_RUNS_PER_TESTED {
             Standing::Gap
+        } else if example.result.doubt().is_some() {
+            // The doubt has a line of its own.
+            Standing::Fine
         } else {
             Standing::Warning
         };
@@ -285,45 +296,21 @@ impl<'s> Assessor<'s, '_> {
             let message = format!("writes kept failing in {affected} of {all}. {reason}");
             writes.missed(Standing::Gap, message);
         }
-        let unless_always = |this: &mut Self, goal, event: &str, problem: &str| {
-            let affected = tally.events.get(event).map_or(0, |it| it.runs);
-            let assessment = this.add(goal, "", (runs as u64).saturating_sub(affected));
-            if affected > 0 && affected == runs as u64 && has_enough {
-                assessment.missed(Standing::Gap, format!("in {all}, {problem}"));
-            }
-        };
-        let mute = "a node accepted connections but never responded. If it is a standby, add a \
-                    fault that causes a failover, or give its role `clients: false`";
-        unless_always(self, GoalKind::Responses, NEVER_RESPONDED.name(), mute);
-        self.any_fault();
-        let unused = "nothing used the links and disks that the faults affected. Check their \
-                      targets and times";
-        unless_always(
-            self,
-            GoalKind::NoticedFault,
-            FAULTS_UNNOTICED.name(),
-            unused,
-        );
-    }
-
-    fn any_fault(&mut self) {
-        let (tally, runs) = (self.tally, self.runs);
-        let is_canary = self.selected.canary.is_some();
-        let is_idle = !tally.has_faults() && tally.missed.iter().any(|it| !self.may_miss(it));
-        let is_faultless = tally.faults.is_empty() && tally.missed.is_empty();
-        if is_faultless && self.selected.faults.is_empty() {
-            return;
+        let mute = tally
+            .events
+            .get(NEVER_RESPONDED.name())
+            .map_or(0, |it| it.runs);
+        let responses = self.add(GoalKind::Responses, "", (runs as u64).saturating_sub(mute));
+        if mute > 0 && mute == runs as u64 && has_enough {
+            let message = format!(
+                "in {all}, a node accepted connections but never responded. If it is a standby, add a \
+                 fault that causes a failover, or give its role `clients: false`"
+            );
+            responses.missed(Standing::Gap, message);
         }
-        let any = self.add(GoalKind::AnyFault, "", tally.runs_with_tested_faults as u64);
-        if is_idle && runs >= SEEDS_FOR_SOMETIMES && !is_canary {
-            let names = Vec::from_iter(tally.missed.iter().map(String::as_str)).join("`, `");
-            let fix = format!("Check the target and the time of `{names}`");
-            let message = format!("no fault had an effect in {runs} runs. {fix}");
-            any.missed(Standing::Gap, message);
-        } else if is_faultless && (1..SEEDS_FOR_SOMETIMES).contains(&runs) {
-            let message = format!("no fault fired in {}", count(runs as u64, "run"));
-            any.missed(Standing::Warning, message);
-        }
+        let unnoticed = tally.events.get(FAULTS_UNNOTICED.name());
+        let noticed = (runs as u64).saturating_sub(unnoticed.map_or(0, |it| it.runs));
+        self.add(GoalKind::NoticedFault, "", noticed);
     }
 
     fn crash_points(&mut self) {
@@ -418,18 +405,6 @@ impl<'s> Assessor<'s, '_> {
             if ops.ok == 0 && attempts >= UNSUCCESSFUL_OPS_MIN {
                 let message = format!("none of {attempts} `{verb}` operations succeeded");
                 assessment.missed(Standing::Gap, message);
-            }
-        }
-        for name in &self.selected.checkers {
-            let counts = tally.verdict_counts.get(name).copied().unwrap_or_default();
-            let assessment = self.add(GoalKind::Checker, name, counts.held + counts.broken);
-            if assessment.count == 0 && runs > 0 {
-                let runs = count(runs as u64, "run");
-                let message = format!("`{name}` had nothing to check in {runs}");
-                match has_enough {
-                    true => assessment.missed(Standing::Gap, message),
-                    false => assessment.missed(Standing::Advisory, message),
-                }
             }
         }
     }

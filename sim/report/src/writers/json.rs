@@ -5,6 +5,7 @@ use crate::{
     BinaryDetails, CheckedBy, ModelCheck, Record, RunReport, SelectedScenario, Sweep,
     bugs::Bug,
     check::DetailedCheck,
+    coverage::GoalKind,
     lost_operations::LostOperations,
     result::RunResult,
     sweep::SweepResults,
@@ -123,6 +124,9 @@ fn scenario(sweep: &Sweep, selected: &SelectedScenario) -> Value {
         "work": tally.work(),
     });
     tally.basis.write_json(&mut all);
+    if let Some(requests) = sweep.context.requests.get(&selected.scenario) {
+        all["ignored_fields"] = json!(requests.ignored_fields);
+    }
     if let Some(coverage) = sweep.crash_coverage(&selected.scenario) {
         all["crash_points"] = json!(coverage);
     }
@@ -228,7 +232,7 @@ fn sweep(sweep: &Sweep) -> String {
         json!({
             "scenario": it.scenario,
             "goal": it.goal,
-            "name": it.name,
+            "name": if it.goal == GoalKind::AnyFault { "" } else { it.name },
             "count": it.count,
             "fails_strict": it.fails_strict(),
         })
@@ -288,6 +292,7 @@ fn sweep(sweep: &Sweep) -> String {
     all["systems"] = json!(systems);
     all["unreached"] = sweep.unreached().map(|it| it.to_json()).collect();
     all["goals"] = goals.collect();
+    all["claims"] = sweep.claims_json();
     if let Some(assertions) = sweep.assertions_json() {
         all["assertions"] = assertions;
     }

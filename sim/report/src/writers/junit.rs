@@ -8,6 +8,7 @@ use crate::{
     CommandLine, Problem, Record, RunStatus, Sweep, TestResult,
     bugs::{Bug, BugKey, CauseLine},
     check::DetailedCheck,
+    claims::LATENESS,
     coverage::assessment::Shortfall,
     plain::{count, one_line, xml},
     result::RunResult,
@@ -177,6 +178,24 @@ fn empty_case(sweep: &Sweep, scenario: &str) -> Option<TestCase> {
     Some(case)
 }
 
+/// Returns a skipped case for each gap that a scenario accepts, and for a test that depends on time.
+fn gap_cases(sweep: &Sweep, scenario: &str) -> Vec<TestCase> {
+    let account = &sweep.tally(scenario).account;
+    let open = account.claims.iter().filter(|(name, runs)| {
+        runs.tested() == 0 && (*name == LATENESS || account.accepted.contains(*name))
+    });
+    let cases = open.filter_map(|(name, runs)| {
+        let mut status = TestCaseStatus::skipped();
+        status.set_message(one_line(&runs.example.as_ref()?.1, MESSAGE_MAX));
+        Some(case(
+            scenario,
+            one_line(&format!("not tested: {name}"), 300),
+            status,
+        ))
+    });
+    cases.collect()
+}
+
 /// Returns a suite with a skipped case for each assertion that was never reached or never true.
 fn assertion_suite(sweep: &Sweep) -> Option<TestSuite> {
     const SDK_SUITE: &str = "SDK assertions";
@@ -274,6 +293,7 @@ fn add_suites(report: &mut Report, sweep: &Sweep) {
         );
         suite.add_test_cases(known_cases(sweep, name));
         suite.add_test_cases(empty_case(sweep, name));
+        suite.add_test_cases(gap_cases(sweep, name));
         let tally = sweep.tally(name);
         let (mut passed, mut passed_time, mut unlisted) = (0, Duration::ZERO, 0);
         for (seed, run) in tally
@@ -440,8 +460,9 @@ mod tests {
             vec![selected("a", None), selected("b", None)],
             [record(0, RunStatus::Valid)],
         );
+        swept.context.is_shard = true;
         assert!(red(&swept).is_empty());
-        swept.context.strict = true;
+        swept.context.is_shard = false;
         assert_eq!(red(&swept), ["not-run"]);
         swept.selected[1] = selected("b", Some("durable"));
         assert_eq!(red(&swept), ["undecided-canary"]);

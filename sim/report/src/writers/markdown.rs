@@ -35,7 +35,7 @@ fn cell(text: &str) -> String {
 fn sweep(sweep: &Sweep) -> String {
     let mut out = format!(
         "## squall: {}\n\n{}\n\n",
-        if sweep.passed() { "PASS" } else { "FAIL" },
+        sweep.word(),
         cell(&sweep.summary())
     );
     out.extend(sweep.no_pass_notice().map(|it| format!("**{it}**\n\n")));

@@ -15,7 +15,10 @@ use squall_scenario::{
 use squall_wire::internal::{Fate, Treatment};
 use std::{
     collections::BTreeMap,
-    sync::{Arc, Mutex, MutexGuard},
+    sync::{
+        Arc, Mutex, MutexGuard,
+        atomic::{AtomicBool, Ordering::Relaxed},
+    },
 };
 
 /// The event with which a fault's first match on a link reaches the scheduler. It is not recorded.
@@ -50,6 +53,8 @@ struct Active {
     affected: Vec<Link>,
     recorded: usize,
     seen: SeenMessages,
+    /// Set once the fault has ended, or has dropped its last message.
+    is_over: Arc<AtomicBool>,
 }
 
 impl Active {
@@ -77,6 +82,12 @@ impl Active {
             return None;
         }
         self.matched += 1;
+        if matches!(self.rule.action, MessageAction::Drop)
+            && *count == self.matched.checked_sub(*skip)
+            && count.is_some()
+        {
+            self.is_over.store(true, Relaxed);
+        }
         (self.matched > *skip && count.is_none_or(|it| self.matched - skip <= it))
             .then(|| self.rule.links[index])
     }
@@ -170,6 +181,7 @@ impl<'r> MessageFaults<'r> {
             affected: Vec::new(),
             recorded: 0,
             seen: SeenMessages::default(),
+            is_over: Arc::default(),
         };
         self.started += 1;
         self.rules.lock().insert(self.started, active);
@@ -180,7 +192,7 @@ impl<'r> MessageFaults<'r> {
     pub(crate) fn record_matches(&self) {
         for it in self.rules.lock().values_mut() {
             for link in &it.affected[it.recorded..] {
-                self.quorum.degrade_link(true);
+                self.quorum.filter_link(*link, it.is_over.clone());
                 self.context.record_effect(
                     &it.fault,
                     vec![],
@@ -206,8 +218,8 @@ impl<'r> MessageFaults<'r> {
                 self.context
                     .record_effect(&it.fault, vec![], change, result)
             };
+            it.is_over.store(true, Relaxed);
             for link in &it.affected {
-                self.quorum.degrade_link(false);
                 record(it.change(*link), EffectResult::Stopped);
             }
             if it.affected.is_empty() {

@@ -112,6 +112,11 @@ impl Director {
             .founders()
             .into_iter()
             .for_each(|id| membership.boot(id));
+        if let Some(commands) = self.commands().filter(|_| self.context.trial().is_dry_run) {
+            with_background(commands.try_each(), membership.restart_on_request()).await;
+            let now = self.context.machine.now_and_cut();
+            return self.context.recorder.finish(now, EntryKind::End);
+        }
         if let Some((resend, commands)) = self.context.plan.resend().zip(self.commands()) {
             return self.direct_requests(resend, commands).await;
         }

@@ -237,7 +237,7 @@ fn attempt(
         if needs_messages(&branch.plan) {
             machine.relay_messages();
         }
-        let tap = |_| Arc::new(CallTap::new(node_hosts(&branch.plan)));
+        let tap = |_| Arc::new(CallTap::new(node_hosts(&branch.plan), pack.secrets()));
         let call_tap = branch.plan.resend().map(tap);
         if let Some(tap) = &call_tap {
             machine.intercept_messages(tap.clone());

@@ -2,6 +2,7 @@
 
 use crate::record::trace::party;
 use squall_history::SimTime;
+use squall_input::internal::secrets::Secrets;
 use squall_machine::{Corruption, DeviceEvent, HostId, PacketEvent, Tap, Wire, WireEvent};
 use squall_wire::{ConnectionEnd, PacketCapture};
 use std::sync::Mutex;
@@ -10,13 +11,15 @@ use std::sync::Mutex;
 pub(crate) struct Capture {
     /// The number of hosts that run cluster nodes. The other hosts run clients.
     nodes: u32,
+    secrets: Secrets,
     packets: Mutex<PacketCapture>,
 }
 
 impl Capture {
-    pub(crate) fn new(nodes: u32) -> Capture {
+    pub(crate) fn new(nodes: u32, secrets: Secrets) -> Capture {
         Capture {
             nodes,
+            secrets,
             packets: Mutex::default(),
         }
     }
@@ -50,7 +53,7 @@ impl Tap for Capture {
                 packets.connecting(at, conn, party(from, self.nodes), party(to, self.nodes))
             }
             WireEvent::Connected => packets.connected(at, conn),
-            WireEvent::Sent(bytes) => packets.sent(at, conn, by, bytes),
+            WireEvent::Sent(bytes) => packets.sent(at, conn, by, &self.secrets.masked(bytes)),
             WireEvent::Arrived(bytes) => packets.arrived(conn, by, bytes),
             // Retransmissions do not appear in the capture.
             WireEvent::HeldUp => {}

@@ -50,7 +50,7 @@ struct CloneTaps {
 
 impl SetupRecorder {
     /// Creates the recorder for the setup phase of `plan`.
-    pub fn new(plan: &Plan) -> SetupRecorder {
+    pub fn new(plan: &Plan, pack: &dyn crate::pack::Pack) -> SetupRecorder {
         let (binaries, nodes) = (Arc::new(BinaryRecorder::in_memory()), node_hosts(plan));
         SetupRecorder {
             setup: BinaryTap {
@@ -61,7 +61,7 @@ impl SetupRecorder {
             },
             binaries,
             disks: Arc::default(),
-            trace: Trace::new(SimTime(0), SimTime::MAX, nodes),
+            trace: Trace::new(SimTime(0), SimTime::MAX, nodes, pack.secrets()),
             trace_size: AtomicUsize::new(0),
             clone: OnceLock::new(),
         }

@@ -3,6 +3,7 @@
 use squall_collections::internal::DynSort;
 use squall_effect::Party;
 use squall_history::{ClientId, NodeId, SimTime};
+use squall_input::internal::secrets::Secrets;
 use squall_machine::{DeviceEvent, HostId, PacketEvent, Tap, Wire, WireEvent};
 use squall_wire::{
     ConnectionDecoder, ConnectionEnd, Destination, MessageKind, Schema, TraceEvent,
@@ -28,6 +29,7 @@ pub struct Trace {
     /// The number of node hosts. The other hosts are clients.
     nodes: u32,
     bytes_max: usize,
+    secrets: Secrets,
     state: Mutex<TraceState>,
 }
 
@@ -58,12 +60,13 @@ impl TraceState {
 }
 
 impl Trace {
-    pub(crate) fn new(from: SimTime, to: SimTime, nodes: u32) -> Trace {
+    pub(crate) fn new(from: SimTime, to: SimTime, nodes: u32, secrets: Secrets) -> Trace {
         Trace {
             from,
             to,
             nodes,
             bytes_max: usize::MAX,
+            secrets,
             state: Mutex::default(),
         }
     }
@@ -79,7 +82,7 @@ impl Trace {
         let state = std::mem::take(&mut *self.state.lock().expect("this mutex is never poisoned"));
         Trace {
             state: Mutex::new(state),
-            ..Trace::new(from, to, self.nodes).limited()
+            ..Trace::new(from, to, self.nodes, self.secrets.clone()).limited()
         }
     }
 
@@ -139,6 +142,12 @@ impl Trace {
             all.extend(connection_events((*id, *ends), dialogue, schema, &|it| {
                 self.is_within(it.sent, it.arrived)
             }));
+        }
+        // HTTP/2 compresses its headers, so their secrets appear only now.
+        for (event, turn) in all.iter_mut().filter(|_| !self.secrets.is_empty()) {
+            event.text = self.secrets.hide(&event.text).into_owned();
+            turn.iter_mut()
+                .for_each(|it| it.content = self.secrets.hide(&it.content).into_owned());
         }
         Traffic::new(all)
     }
@@ -200,7 +209,7 @@ impl Tap for Trace {
             WireEvent::Connects | WireEvent::Sent(_) | WireEvent::Closed(_) if at > self.to => {}
             WireEvent::Connects => dialogue.connecting(at),
             WireEvent::Connected => dialogue.connected(at),
-            WireEvent::Sent(bytes) => dialogue.sent(at, by, bytes),
+            WireEvent::Sent(bytes) => dialogue.sent(at, by, &self.secrets.masked(bytes)),
             WireEvent::Arrived(bytes) => dialogue.arrived(at, by, bytes),
             WireEvent::HeldUp => dialogue.mark_retransmitted(by),
             WireEvent::Closed(reason) => {
@@ -219,7 +228,8 @@ impl Tap for Trace {
                 bytes,
                 is_duplicate,
             } if at <= self.to => {
-                let mut event = TraceEvent::from_datagram(at, [from, to], ports, bytes);
+                let mut event =
+                    TraceEvent::from_datagram(at, [from, to], ports, &self.secrets.masked(bytes));
                 event.text += if is_duplicate { " (duplicate)" } else { "" };
                 state.datagrams.insert(id, event);
             }
@@ -318,7 +328,7 @@ mod tests {
 
     #[test]
     fn a_trace_beyond_its_limit_holds_no_connection_and_says_so() {
-        let trace = Trace::new(SimTime(0), SimTime(9), 2).limited();
+        let trace = Trace::new(SimTime(0), SimTime(9), 2, Secrets::default()).limited();
         let mut state = trace.state.lock().unwrap();
         let ends = [1, 2].map(|it| Party::Node(NodeId(it)));
         state.dialogues.insert(1, (ends, Default::default()));

@@ -3,7 +3,8 @@
 //!
 //! Nodes outside the quorum may be dead, paused, partitioned or out of space. There is no such
 //! period while something is merely degraded, such as a lossy link: a majority-based protocol may
-//! keep a slow leader. A limited bandwidth or a slow disk is healthy if it can carry the load, but
+//! keep a slow leader. A fault on messages counts as a cut of its link, unless it leaves either end
+//! without a majority: the messages that still pass may keep that node in office. A limited bandwidth or a slow disk is healthy if it can carry the load, but
 //! the quorum then gets the time to send all data to a member that has none.
 
 use crate::{
@@ -20,7 +21,10 @@ use squall_judge::{QUORUM_CONNECTED, QUORUM_DISTURBED, QUORUM_DUE};
 use squall_scenario::internal::Capacity;
 use std::{
     collections::BTreeSet,
-    sync::{Mutex, MutexGuard},
+    sync::{
+        Arc, Mutex, MutexGuard,
+        atomic::{AtomicBool, Ordering::Relaxed},
+    },
     time::Duration,
 };
 
@@ -34,6 +38,8 @@ struct ActiveFaults {
     /// The number of effects applied so far.
     changes: u64,
     cuts: Vec<Link>,
+    /// The links that faults on messages affect, each with a flag that is set once its fault is over.
+    filtered: Vec<(Link, Arc<AtomicBool>)>,
     /// The paused nodes and clients, each with the boot count of its process. The boot count is
     /// needed because a pause does not carry over to a restarted process.
     paused: Vec<(Party, Option<u32>)>,
@@ -61,6 +67,7 @@ fn remove_one<T: PartialEq>(from: &mut Vec<T>, item: &T) {
 #[derive(PartialEq)]
 struct Snapshot {
     changes: u64,
+    filtered: Vec<Link>,
     incarnations: Vec<Option<u32>>,
     voters: Voters,
     quorum: Vec<NodeId>,
@@ -82,11 +89,14 @@ impl QuorumMonitor {
         faults.disturbed_until = faults.disturbed_until.max(Some(end));
     }
 
-    /// Records that a fault on messages has begun or ceased to affect a link.
-    pub(crate) fn degrade_link(&self, is_degraded: bool) {
+    /// Records that a fault on messages affects `link` until it `is_over`.
+    pub(crate) fn filter_link(&self, link: Link, is_over: Arc<AtomicBool>) {
         let mut faults = self.faults();
         faults.changes += 1;
-        faults.degraded += if is_degraded { 1 } else { -1 };
+        faults
+            .filtered
+            .retain(|(_, is_over)| !is_over.load(Relaxed));
+        faults.filtered.push((link, is_over));
     }
 
     /// Updates the active faults after an effect has been applied. `result` is `None` if the
@@ -308,8 +318,13 @@ impl QuorumMonitor {
             return None;
         }
 
-        let connected =
-            |a: Party, b: Party| !faults.cuts.contains(&(a, b)) && !faults.cuts.contains(&(b, a));
+        let filtered = faults
+            .filtered
+            .iter()
+            .filter(|(_, is_over)| !is_over.load(Relaxed));
+        let filtered = Vec::from_iter(filtered.map(|(link, _)| *link));
+        let is_open = |link: Link| !faults.cuts.contains(&link) && !filtered.contains(&link);
+        let connected = |a: Party, b: Party| is_open((a, b)) && is_open((b, a));
         let is_healthy = |node: &NodeId| {
             let party = Party::Node(*node);
             let runs = context.machine.is_running(context.host(party)) && !is_paused(party);
@@ -325,6 +340,18 @@ impl QuorumMonitor {
             .filter(is_healthy)
             .collect();
         let quorum = largest_clique(&healthy, &|a, b| connected(Party::Node(a), Party::Node(b)));
+        let has_majority = |party: Party| {
+            let peers = healthy
+                .iter()
+                .filter(|it| connected(party, Party::Node(**it)));
+            matches!(party, Party::Node(_)) && 2 * peers.count() > voters.len()
+        };
+        if !filtered
+            .iter()
+            .all(|(from, to)| has_majority(*from) && has_majority(*to))
+        {
+            return None;
+        }
         let incarnations = nodes
             .iter()
             .map(|node| incarnation(Party::Node(*node)))
@@ -337,6 +364,7 @@ impl QuorumMonitor {
         };
         (!quorum.is_empty() && nodes.iter().all(has_enough_peers)).then(|| Snapshot {
             changes: faults.changes,
+            filtered: filtered.clone(),
             incarnations,
             voters: voters.clone(),
             quorum,

@@ -1,8 +1,10 @@
 //! Counts the changes that the two requests of a pair make, to show whether the second has had an effect of its own.
 
-use squall_history::internal::ResendRecord;
-use squall_wire::internal::{CallDecoder, Footprint, Store};
+use squall_history::{calls::FileCall, internal::ResendRecord};
+use squall_wire::internal::{CallResult, Footprint, Store};
 use std::collections::{BTreeMap, BTreeSet};
+
+const SERIALIZATION_FAILURE: &str = "40001";
 
 /// The changes on one connection whose outcome is open, as indexes of [`Changes::stores`].
 #[derive(Default)]
@@ -27,6 +29,8 @@ pub(super) struct Changes {
     /// The indexes of those that were made while neither request was running.
     deferred: BTreeSet<usize>,
     connections: BTreeMap<u64, Open>,
+    /// The number of writes to each file that still has them.
+    file_writes: BTreeMap<String, usize>,
 }
 
 impl Changes {
@@ -70,38 +74,44 @@ impl Changes {
         }
     }
 
-    /// Takes note of the text of a call on a connection.
-    pub(super) fn add_text(&mut self, connection: u64, text: &str) {
-        let text = text.to_lowercase();
-        let mut verbs = text
-            .split("; ")
-            .filter_map(|it| it.split([' ', ';']).next());
+    /// Takes note of whether the latest call on a connection commits a transaction.
+    pub(super) fn note_commit(&mut self, connection: u64, commits: bool) {
         self.connections
             .entry(connection)
             .or_default()
-            .is_committing = verbs.any(|it| ["commit", "end"].contains(&it));
+            .is_committing = commits;
     }
 
-    /// Takes note of a result on a connection.
-    pub(super) fn add_result(&mut self, connection: u64, result: &str, is_http: bool) {
+    /// Follows a change to a file. The writes to one that is then removed or replaced do not last.
+    pub(super) fn add_file_call(&mut self, call: FileCall, paths: &[String]) {
+        let Some(path) = paths.first().filter(|_| self.is_following) else {
+            return;
+        };
+        match call {
+            FileCall::Write => *self.file_writes.entry(path.clone()).or_default() += 1,
+            FileCall::Remove | FileCall::Rename | FileCall::Truncate => {
+                _ = self.file_writes.remove(path)
+            }
+            FileCall::Create | FileCall::Sync => {}
+        }
+    }
+
+    /// Takes note of the results in one write on a connection.
+    pub(super) fn add_results(&mut self, connection: u64, results: &[CallResult]) {
         let open = self.connections.entry(connection).or_default();
-        let (awaited, tags) = (
-            std::mem::take(&mut open.awaited),
-            Vec::from_iter(result.split("; ")),
-        );
+        let awaited = std::mem::take(&mut open.awaited);
+        let begins = |it: &CallResult| it.has_tag("BEGIN") || it.has_tag("START TRANSACTION");
         // A function, or a statement with several parts, can make changes that its result does not count.
         if let [Some(index)] = awaited[..] {
-            let is_empty = tags
-                .last()
-                .is_some_and(|it| CallDecoder::is_empty_result(it));
-            let has_failed = result.trim_start_matches("BEGIN; ").starts_with("ERROR ")
-                || (is_http && result.starts_with('4'));
+            let is_empty = results.last().is_some_and(CallResult::is_empty);
+            let first = results.iter().find(|it| !begins(it));
+            let has_failed = matches!(
+                first,
+                Some(CallResult::Error(_) | CallResult::Status(400..500))
+            );
             self.stores[index].take_if(|it| it.is_certain && (is_empty || has_failed));
         }
-        if tags
-            .iter()
-            .any(|it| *it == "BEGIN" || it.starts_with("START"))
-        {
+        if results.iter().any(begins) {
             open.staged = Some(vec![]);
         }
         if let Some(staged) = &mut open.staged {
@@ -109,12 +119,11 @@ impl Changes {
         }
         let is_committing = std::mem::take(&mut open.is_committing);
         // A serialization failure undoes a transaction, and so does any error of its `COMMIT`.
-        let error = if is_committing {
-            "ERROR "
-        } else {
-            "ERROR 40001"
+        let undoes = |result: &CallResult| match result {
+            CallResult::Error(code) => is_committing || code == SERIALIZATION_FAILURE,
+            other => other.has_tag("ROLLBACK"),
         };
-        if tags.contains(&"ROLLBACK") || tags.iter().any(|it| it.starts_with(error)) {
+        if results.iter().any(undoes) {
             // This may only go back to a savepoint.
             for index in open.staged.iter().flatten() {
                 self.stores[*index]
@@ -122,7 +131,7 @@ impl Changes {
                     .for_each(|it| it.is_certain = false);
             }
         }
-        if is_committing || tags.contains(&"COMMIT") {
+        if is_committing || results.iter().any(|it| it.has_tag("COMMIT")) {
             open.staged = None;
         }
     }
@@ -130,6 +139,20 @@ impl Changes {
     pub(super) fn write_to(&self, record: &mut ResendRecord) {
         record.fewest_changes = self.counts[0].min(self.counts[1]);
         record.has_removal = self.has_removal;
+        for (path, writes) in &self.file_writes {
+            // Each run may give its files other names.
+            let parts = path.split('/').map(|it| {
+                if it.contains(|c: char| c.is_ascii_digit()) {
+                    "*"
+                } else {
+                    it
+                }
+            });
+            *record
+                .file_writes
+                .entry(Vec::from_iter(parts).join("/"))
+                .or_default() += writes;
+        }
         let (mut assignments, mut without_times) = (BTreeSet::new(), BTreeSet::new());
         for (index, store) in self.stores.iter().enumerate() {
             let Some(store) = store else { continue };
@@ -157,6 +180,15 @@ mod tests {
         footprint.stores[0].is_certain = true;
         footprint.stores[0].assignment = assignment.map(str::to_string);
         footprint
+    }
+
+    fn parsed(text: &str) -> Vec<CallResult> {
+        let parse = |it: &str| match (it.parse(), it.strip_prefix("ERROR ")) {
+            (Ok(status), _) => CallResult::Status(status),
+            (_, Some(error)) => CallResult::Error(error[..5].to_string()),
+            _ => CallResult::Tag(it.to_string()),
+        };
+        text.split("; ").map(parse).collect()
     }
 
     fn counts(changes: &Changes) -> [usize; 2] {
@@ -204,7 +236,7 @@ mod tests {
                 changes.add(Some(7), &footprint, [true, false]);
                 results
                     .iter()
-                    .for_each(|it| changes.add_result(7, it, it.len() == 3));
+                    .for_each(|it| changes.add_results(7, &parsed(it)));
             }
             assert_eq!(counts(&changes), expected, "{results:?}");
         }
@@ -222,8 +254,8 @@ mod tests {
             if call.ends_with("INSERT") {
                 changes.add(Some(7), &certain(None), [true, false]);
             }
-            changes.add_text(7, call);
-            changes.add_result(7, result, false);
+            changes.note_commit(7, call.starts_with("COMMIT"));
+            changes.add_results(7, &parsed(result));
         }
         assert_eq!(counts(&changes), [1, 2]);
     }
@@ -254,7 +286,7 @@ mod tests {
         // A poll that finds no work does not count.
         changes.is_following = true;
         changes.add(Some(7), &certain(None), [false; 2]);
-        changes.add_result(7, "UPDATE 0", false);
+        changes.add_results(7, &parsed("UPDATE 0"));
         assert_eq!(counts(&changes), [0, 1]);
         let mut record = ResendRecord::default();
         changes.write_to(&mut record);
@@ -267,7 +299,7 @@ mod tests {
         for footprint in [Footprint::REMOVAL, certain(None)] {
             changes.add(Some(7), &footprint, [true, false]);
         }
-        changes.add_result(7, "DELETE 0", false);
+        changes.add_results(7, &parsed("DELETE 0"));
         assert_eq!(counts(&changes), [1, 1]);
     }
 }

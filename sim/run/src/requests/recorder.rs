@@ -3,8 +3,9 @@
 use super::encodings::{body_text, decoded_credentials};
 use squall_collections::internal::DynSort;
 use squall_history::{NodeId, SimTime};
+use squall_input::internal::secrets::Secrets;
 use squall_machine::internal::RelayedWrite;
-use squall_scenario::internal::requests::{Call, Recorded, Recording};
+use squall_scenario::internal::requests::{Call, LeftOut, Recorded, Recording};
 use squall_wire::internal::{Exchange, Exchanges};
 use std::collections::BTreeMap;
 
@@ -19,6 +20,9 @@ const DROPPED: [&str; 7] = [
     "transfer-encoding",
 ];
 
+/// The start of the first message of TLS.
+const TLS_HANDSHAKE: [u8; 2] = [0x16, 3];
+
 /// The most calls of one request that are kept.
 const CALLS_MAX: usize = 1_000;
 
@@ -31,6 +35,20 @@ pub(super) struct RequestRecorder {
     background: Vec<SimTime>,
     /// The start of each execution of the tests.
     starts: Vec<SimTime>,
+    has_tls: bool,
+}
+
+/// Puts a variable in place of each secret, before anything can store the request.
+fn without_secrets(mut request: Recorded, secrets: &Secrets) -> Recorded {
+    let headers = request
+        .headers
+        .iter_mut()
+        .chain(&mut request.response_headers);
+    let headers = headers.filter(|it| it.0 != "host").map(|it| &mut it.1);
+    for text in headers.chain([&mut request.line, &mut request.body, &mut request.response]) {
+        *text = secrets.to_variables(text);
+    }
+    request
 }
 
 impl RequestRecorder {
@@ -41,6 +59,8 @@ impl RequestRecorder {
     /// Follows a write between a client and `node`.
     pub(super) fn wrote(&mut self, node: NodeId, write: &RelayedWrite<'_>) {
         if !self.starts.is_empty() {
+            self.has_tls |= !self.connections.contains_key(&write.connection)
+                && write.bytes.starts_with(&TLS_HANDSHAKE);
             let new = || ((node, write.port), Exchanges::default());
             let (_, exchanges) = self.connections.entry(write.connection).or_insert_with(new);
             exchanges.sent(write.at, write.by, write.bytes);
@@ -55,14 +75,23 @@ impl RequestRecorder {
         self.background.push(at);
     }
 
-    pub(super) fn finish(mut self) -> Recording {
+    pub(super) fn finish(mut self, secrets: &Secrets) -> Recording {
         let mut recording = Recording {
             has_traffic: !self.connections.is_empty(),
+            has_tls: self.has_tls,
             ..Recording::default()
         };
         let mut all = Vec::new();
         for (to, exchanges) in std::mem::take(&mut self.connections).into_values() {
-            all.extend(exchanges.close().into_iter().map(|it| (to, it)));
+            for exchange in exchanges.close_all() {
+                match exchange.obstacle {
+                    Some(reason) => recording.left_out.push(LeftOut {
+                        line: secrets.to_variables(&exchange.request.line),
+                        reason: reason.to_string(),
+                    }),
+                    None => all.push((to, exchange)),
+                }
+            }
         }
         all.dyn_sort_by_key(|it| it.1.start);
         let is_write = |it: &&Exchange| !it.request.line.starts_with("GET ");
@@ -77,11 +106,9 @@ impl RequestRecorder {
             let [from, to_next] = [exchange.start, next.copied().unwrap_or(SimTime::MAX)]
                 .map(|time| self.background.partition_point(|it| *it < time));
             let is_second = self.starts.get(1).is_some_and(|it| exchange.start >= *it);
-            recording.executions[usize::from(is_second)].extend(self.recorded(
-                to,
-                exchange,
-                to_next - from,
-            ));
+            let recorded = self.recorded(to, exchange, to_next - from);
+            recording.executions[usize::from(is_second)]
+                .extend(recorded.map(|it| without_secrets(it, secrets)));
         }
         recording
     }
@@ -98,6 +125,7 @@ impl RequestRecorder {
             status,
             start,
             end,
+            ..
         } = exchange;
         let calls = &self.calls[self.calls.partition_point(|it| it.0 < start)..];
         let calls = calls.iter().take_while(|it| it.0 <= end).take(CALLS_MAX);

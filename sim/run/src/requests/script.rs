@@ -21,7 +21,7 @@ use squall_history::{
     EntryKind, Event, EventKind, FaultRef, NodeId,
     internal::{Answer, Notice, ResendRecord},
 };
-use squall_scenario::internal::requests::{Interruption, Resend, Step};
+use squall_scenario::internal::requests::{Interruption, Recording, Resend, Step};
 use std::{collections::BTreeMap, time::Duration};
 use tokio::sync::Notify;
 
@@ -65,11 +65,17 @@ pub(crate) async fn perform(
         .as_deref()
         .expect("a plan with `resend` has a tap");
     if resend.request.is_none() {
-        for _ in 0..if survey.is_some() { 2 } else { 1 } {
+        let mut has_failed = [false; 2];
+        for has_failed in &mut has_failed[..if survey.is_some() { 2 } else { 1 }] {
             tap.record_execution(context.now());
-            commands.run_each_once().await;
+            *has_failed = !commands.run_each_once().await;
         }
-        survey.inspect(|it| it.set_requests(tap.take_recording()));
+        survey.inspect(|it| {
+            it.set_requests(Recording {
+                has_failed,
+                ..tap.take_recording()
+            })
+        });
         let event = RACES_UNTESTED;
         return context.record(EntryKind::Event { event, node: None });
     }
@@ -81,6 +87,7 @@ pub(crate) async fn perform(
             context,
             process: commands.process(),
             resend,
+            secrets: &tap.secrets,
         },
         resend,
         control: context.trial().control,
@@ -114,6 +121,11 @@ impl Script<'_> {
     /// Fails with the reason if the run cannot test anything.
     async fn run(&mut self, has_begun: &Notify) -> Result<(), String> {
         let (resend, context) = (self.resend, self.context);
+        if let Some(name) = self.sender.missing_secret() {
+            return Err(format!(
+                "the requests need the secret `{name}`. Put it in the `.env` file beside the system file"
+            ));
+        }
         context
             .sleep(PATIENT_START * self.control.is_patient.into() + self.shift())
             .await;

@@ -7,6 +7,7 @@ use squall_history::{
     SimTime,
     internal::{Answer, Status},
 };
+use squall_input::internal::secrets::Secrets;
 use squall_machine::{Process, SimNet};
 use squall_scenario::internal::requests::{Leaf, Resend, Step, header_leaves, leaves};
 use squall_wire::{
@@ -42,9 +43,23 @@ pub(super) struct Sender<'r> {
     pub(super) context: &'r RunContext,
     pub(super) process: Arc<Process>,
     pub(super) resend: &'r Resend,
+    pub(super) secrets: &'r Secrets,
 }
 
 impl Sender<'_> {
+    /// Returns the name of a secret that the plan needs, but that this project does not have.
+    pub(super) fn missing_secret(&self) -> Option<String> {
+        let steps = self.resend.steps();
+        let headers = steps
+            .clone()
+            .flat_map(|it| &it.headers.0)
+            .chain(&self.resend.headers.0);
+        let mut texts = steps
+            .flat_map(|it| [&it.send.0, &it.body.0])
+            .chain(headers.map(|it| &it.1));
+        texts.find_map(|it| self.secrets.from_variables(it).err())
+    }
+
     /// Sends `step`, whose variables are filled in.
     pub(super) async fn send(&self, step: &Step) -> Reply {
         let (machine, deadline) = (&self.context.machine, self.context.now() + TIMEOUT);
@@ -53,17 +68,22 @@ impl Sender<'_> {
             .or(self.resend.to)
             .expect("a plan with requests has their address");
         let headers = self.resend.headers.0.iter().chain(&step.headers.0);
+        let revealed = |text: &String| {
+            self.secrets
+                .from_variables(text)
+                .unwrap_or_else(|_| text.clone())
+        };
         let request = HttpMessage {
-            line: step.send.0.clone(),
+            line: revealed(&step.send.0),
             headers: headers
-                .map(|it| encoded_credentials(&it.0, &it.1))
+                .map(|it| encoded_credentials(&it.0, &revealed(&it.1)))
                 .collect(),
             body: match step.binary {
-                true => step.body.0.chars().map(|it| it as u8).collect(),
-                false => step.body.0.clone().into_bytes(),
+                true => revealed(&step.body.0).chars().map(|it| it as u8).collect(),
+                false => revealed(&step.body.0).into_bytes(),
             },
         };
-        let (status, response) = tokio::select! {
+        let (status, mut response) = tokio::select! {
             biased;
             exchange = self.deliver(machine.addr(machine.node(to.0), to.1), &request) => match exchange {
                 Some(Exchange { status: Some(status), response, .. }) => (status, response),
@@ -71,13 +91,16 @@ impl Sender<'_> {
             },
             () = machine.sleep_until(deadline) => (Status::UNANSWERED, HttpMessage::default()),
         };
-        let body = body_text(&response);
+        let body = self.secrets.to_variables(&body_text(&response));
+        for (_, value) in &mut response.headers {
+            *value = self.secrets.to_variables(value);
+        }
         let values = match step.keep.0.is_empty() {
             true => vec![],
             false => [leaves(&body), header_leaves(&response.headers)].concat(),
         };
         let answer = Answer {
-            request: request.line,
+            request: step.send.0.clone(),
             sent: step.body.0.chars().take(SENT_MAX).collect(),
             status,
             body,

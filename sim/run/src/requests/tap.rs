@@ -13,6 +13,7 @@ use squall_history::{
     calls::{FileCall, NodeCall},
     internal::ResendRecord,
 };
+use squall_input::internal::secrets::Secrets;
 use squall_machine::internal::{Interceptor, RelayedWrite};
 use squall_scenario::internal::requests::{Call, CallKind, Interruption, Recording, Resend};
 use squall_wire::{
@@ -75,6 +76,7 @@ struct State {
 
 pub(crate) struct CallTap {
     nodes: u32,
+    pub(super) secrets: Secrets,
     state: Mutex<State>,
     pub(super) has_hit: Notify,
 }
@@ -116,9 +118,10 @@ fn file_text(call: FileCall, paths: &[String]) -> String {
 }
 
 impl CallTap {
-    pub(crate) fn new(nodes: u32) -> CallTap {
+    pub(crate) fn new(nodes: u32, secrets: Secrets) -> CallTap {
         CallTap {
             nodes,
+            secrets,
             state: Mutex::default(),
             has_hit: Notify::new(),
         }
@@ -138,7 +141,9 @@ impl CallTap {
 
     pub(super) fn take_recording(&self) -> Recording {
         let recorder = self.lock().recorder.take();
-        recorder.map(RequestRecorder::finish).unwrap_or_default()
+        recorder
+            .map(|it| it.finish(&self.secrets))
+            .unwrap_or_default()
     }
 
     /// Makes the interruption of `resend` wait for its call.
@@ -170,6 +175,10 @@ impl CallTap {
         let state = self.lock();
         [record.calls, record.main_calls] = state.story.to_lines();
         state.changes.write_to(record);
+        let stores = std::mem::take(&mut record.stores).into_iter();
+        record.stores = stores
+            .map(|(kind, count)| (self.secrets.hide(&kind).into_owned(), count))
+            .collect();
     }
 
     /// Sets whether changes count even while neither request is running.
@@ -218,6 +227,7 @@ impl CallTap {
             }
         };
         state.changes.add(None, &footprint, state.story.is_running);
+        state.changes.add_file_call(*call, paths);
         if !(state.is_pending || state.story.is_running.contains(&true)) {
             return false;
         }
@@ -259,7 +269,10 @@ impl CallTap {
             }
         }
         let (text, effect) = described?;
-        state.changes.add_text(connection, &text);
+        let text = self.secrets.hide(&text).into_owned();
+        state
+            .changes
+            .note_commit(connection, decoder.footprint().commits);
         let is_poll = decoder.is_poll();
         let kind = match effect {
             CallEffect::Read => CallKind::Read,
@@ -309,10 +322,12 @@ impl CallTap {
         let state = &mut *self.lock();
         let decoder = state.decoders.entry(write.connection).or_default();
         if let Some((text, _)) = decoder.describe(Server, name, write.bytes) {
-            state.story.result(write.connection, &text);
+            state
+                .story
+                .result(write.connection, &self.secrets.hide(&text));
             state
                 .changes
-                .add_result(write.connection, &text, !name.is_empty());
+                .add_results(write.connection, decoder.results());
         }
         let aim = state.aim.as_mut()?;
         let (.., hit) = aim
@@ -377,7 +392,7 @@ mod tests {
     fn a_call_with_the_name_of_the_request_counts_unless_it_comes_first() {
         let script = "{ to: 'n1:80', request: { send: POST /a }, interrupt: lose-call }";
         for (earlier, expected) in [(None, None), (Some("GET /b"), Some(Interruption::LoseCall))] {
-            let tap = CallTap::new(3);
+            let tap = CallTap::new(3, Secrets::default());
             let call = |name: &str, callee| {
                 let message = format!("{name} HTTP/1.1\r\n\r\n");
                 let write = (SimTime(0), u64::from(callee), message.as_bytes());

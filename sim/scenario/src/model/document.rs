@@ -137,6 +137,8 @@ arguments! {
         /// whether a run can be valid if all its faults fire before the service works. Set it to test
         /// faults during startup
         allow_early_faults: bool = false,
+        /// the gaps that do not keep a sweep from passing, by the names that its report gives
+        allow_untested: UniqueList<Prose>,
         /// whether the run fires its faults again if all of them fired before the service worked.
         /// The plan of a swarm sets it
         repeat_early_faults: PlanOnly<bool>,
@@ -455,6 +457,7 @@ impl Scenario {
             dropped: PlanOnly((!self.dropped.is_empty()).then(|| Lines(self.dropped.clone()))),
             allow_data_loss: self.allow_data_loss,
             allow_early_faults: self.allow_early_faults,
+            allow_untested: UniqueList(self.allow_untested.iter().cloned().map(Prose).collect()),
             repeat_early_faults: PlanOnly(self.repeats_early_faults.then_some(true)),
             liveness: self.liveness_section(),
             available: self.available.clone(),

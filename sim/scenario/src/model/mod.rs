@@ -5,6 +5,7 @@ mod calibration;
 mod call_filter;
 mod capacity;
 mod chains;
+pub(crate) mod claims;
 mod clients;
 mod cluster;
 mod cluster_section;

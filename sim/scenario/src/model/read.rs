@@ -292,6 +292,12 @@ fn assemble(d: &mut Decoder, document: Document, tree: &Node) -> Scenario {
         allow_data_loss: document.allow_data_loss,
         allow_early_faults: document.allow_early_faults
             || document.setup == SetupTime::DuringFaults,
+        allow_untested: document
+            .allow_untested
+            .0
+            .into_iter()
+            .map(|it| it.0)
+            .collect(),
         repeats_early_faults: document.repeat_early_faults.0 == Some(true),
         dropped: document.dropped.0.map_or(vec![], |lines| lines.0),
         liveness,
@@ -334,6 +340,7 @@ fn assemble(d: &mut Decoder, document: Document, tree: &Node) -> Scenario {
     if d.scope.service.is_some() {
         check_reachability(d, &scenario, swarm_place, &sometimes_places, &fault_places);
         check_never(d, &scenario, &never_places);
+        super::claims::check(d, &scenario, tree);
         if let Some(place) = swarm_place {
             crate::strategy::check(d, &scenario, place);
         }

@@ -25,6 +25,8 @@ arguments! {
         cause: Option<Prose>,
         /// the place of the bug, as in a known failure. For a failure elsewhere, `verify` reports FAILS DIFFERENTLY
         place: Option<UniqueList<Prose>>,
+        /// the condition that a test program reported as failed. For another one, `verify` reports FAILS DIFFERENTLY
+        assertion: Option<Prose>,
         /// texts that mark a violation of that kind as a different, known bug
         except: Option<UniqueList<Prose>>,
         /// the number of `timings` that had the violation
@@ -113,6 +115,9 @@ pub struct Regression {
     /// The parts of the place that identifies the bug. It is empty if none is known.
     #[doc(hidden)]
     pub place: Vec<String>,
+    /// The condition that a test program reported as failed.
+    #[doc(hidden)]
+    pub assertion: Option<String>,
     /// Texts that mark a violation of that kind as a different, known bug.
     pub except: Vec<String>,
     /// The number of other timing seeds that had the violation, and the number that were tried.
@@ -139,6 +144,7 @@ impl Regression {
             violation: None,
             cause: None,
             place: vec![],
+            assertion: None,
             except: vec![],
             rate: None,
             faults: None,
@@ -158,6 +164,7 @@ impl From<RegressionSection> for Regression {
             attempts: section.attempts.0,
             violation: section.violation.map(|text| text.0),
             cause: section.cause.map(|text| text.0),
+            assertion: section.assertion.map(|it| it.0),
             place: section
                 .place
                 .into_iter()
@@ -194,6 +201,7 @@ impl From<Regression> for RegressionSection {
             attempts: Number(regression.attempts),
             violation: regression.violation.map(Prose),
             cause: regression.cause.map(Prose),
+            assertion: regression.assertion.map(Prose),
             place: (!place.is_empty()).then_some(UniqueList(place)),
             except: (!except.is_empty()).then_some(UniqueList(except)),
             failed: regression.rate.map(|(failed, _)| Number(failed)),

@@ -92,6 +92,8 @@ pub struct Scenario {
     pub allow_data_loss: bool,
     /// Whether a run can be valid if all its faults fire before the service works.
     pub allow_early_faults: bool,
+    /// The names of the gaps that do not keep a sweep from passing.
+    pub(crate) allow_untested: Vec<String>,
     /// Whether a run fires its faults again if all of them fired before the service worked.
     pub(crate) repeats_early_faults: bool,
     /// One note for each fault that planning removed because it could destroy too much data while
@@ -165,6 +167,25 @@ impl Scenario {
         self.faults.clear();
         self.errors_to_measure = Some(Arc::new(level));
         self
+    }
+
+    /// Returns this scenario without its faults, its search and the events that need those.
+    #[doc(hidden)]
+    pub fn without_faults(&self) -> Scenario {
+        Scenario {
+            faults: vec![],
+            swarm: None,
+            swarm_shape: SwarmShape::default(),
+            calibration: None,
+            crash_points: None,
+            crash_list: None,
+            requests: None,
+            cases: None,
+            sets_up_during_faults: false,
+            sometimes: vec![],
+            never: vec![],
+            ..self.clone()
+        }
     }
 
     /// Returns the argument of [`into_control`](Self::into_control).

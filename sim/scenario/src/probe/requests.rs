@@ -24,13 +24,21 @@ pub(super) fn list(
             Cases::of(&observed.requests, section, faults)
         }
         Err(reason) => {
-            let note = format!("the probe was aborted: {reason}");
-            (Cases::default(), "no requests".to_string(), vec![note])
+            let reason = format!("the run that records the requests was aborted: {reason}");
+            (Cases::none(reason), "no requests".to_string(), vec![])
         }
     }
 }
 
 impl Scenario {
+    /// Returns whether faults could be blamed for a failure of the tests, or their recording was in vain.
+    #[doc(hidden)]
+    pub fn needs_dry_run(&self) -> bool {
+        let has_faults =
+            !self.faults.is_empty() || self.swarm.is_some() || self.crash_points.is_some();
+        has_faults || self.cases.as_ref().is_some_and(|it| it.total == 0)
+    }
+
     /// Returns whether the service must keep its data through a kill.
     #[doc(hidden)]
     pub fn may_kill_in_request(&self) -> bool {

@@ -1,25 +1,27 @@
 //! Lists the pairs and the cuts of a suite. Each write gets a bounded number, and those that most often
 //! find a bug come first.
 //!
+//! Every request that may write is paired with its copy, whatever its method or its name.
 //! Writes with the same endpoint, fields and calls count once, so the number of cases is at most
 //! linear in the suite. A write gets up to three kinds of cut: a lost call, a lost reply, and a
 //! kill of the caller.
 
 use super::{
+    account::{self, Uses},
     leaves::has_digit,
     recording::{CallKind, Recording},
     resend::{
         Interruption::{self, HoldCall, HoldReply, Kill, LoseCall, LoseReply},
         RequestsSection, Resend,
     },
-    scripts::{Builder, Item},
+    scripts::{Builder, Item, Script},
     step::replace,
     suite::{Key, Request, Suite},
 };
 use crate::{language::Value, parse_value, values::Number, yaml::flow};
 use serde::{Deserialize, Serialize};
 use squall_collections::internal::DynSort;
-use squall_history::internal::matches_method;
+use squall_history::internal::{claims::RequestAccount, matches_method};
 use std::{
     collections::{BTreeMap, BTreeSet},
     time::Duration,
@@ -101,6 +103,12 @@ pub(crate) struct Cases {
     cases: BTreeMap<u64, RequestCase>,
     /// The `resend` sections in YAML, without their interruptions.
     scripts: BTreeMap<usize, String>,
+    /// The use of each request.
+    #[serde(default)]
+    pub(crate) account: RequestAccount,
+    /// If there is no case, the reason and the next step.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) why_none: Option<String>,
 }
 
 /// Returns the effects of the calls with which `request` makes changes.
@@ -131,7 +139,14 @@ fn identity(request: &Request) -> String {
             .filter(|it| !has_digit(it)),
     );
     let (is_accepted, has_background) = (request.is_accepted, request.background > 0);
-    format!("{endpoint} {is_accepted} {has_background} {headers:?} {keys:?} {words:?}")
+    // Reads differ in their filters, and only a write's words are worth a pair of their own.
+    let selectors = request.is_write.then_some(&request.operation.words);
+    let files = Vec::from_iter(request.file_calls.iter().filter(|it| !has_digit(it)));
+    let effects = format!(
+        "{} {has_background} {words:?} {files:?}",
+        request.has_changes
+    );
+    format!("{endpoint} {is_accepted} {headers:?} {keys:?} {selectors:?} {effects}")
 }
 
 /// Returns up to [`CUTS_MAX`] of `numbers`, evenly spread.
@@ -142,9 +157,9 @@ fn spread(numbers: Vec<usize>) -> impl Iterator<Item = u64> {
 
 /// Returns the points at which `request` is held. The first is where it has read its data, but not
 /// yet acted on it.
-fn holds(request: &Request) -> Vec<Point> {
+fn holds(request: &Request, is_write: bool) -> Vec<Point> {
     let changes = changes(request);
-    if !request.is_write {
+    if !is_write {
         let last = request
             .calls
             .iter()
@@ -219,15 +234,33 @@ struct Lister<'s> {
     cases: Vec<(Round, RequestCase)>,
     /// The identities of the pairs so far, with whether they are copies, and both from the suite.
     pairs: BTreeSet<([String; 2], [bool; 2])>,
+    uses: Uses,
 }
 
 impl Lister<'_> {
-    fn add(&mut self, script: Option<Resend>, points: Vec<(Round, bool, Option<Point>)>) {
+    fn add(&mut self, script: Option<Script>, points: Vec<(Round, bool, Option<Point>)>) {
         let Some(script) = script.filter(|_| !points.is_empty()) else {
             return;
         };
         let (key, within) = (self.scripts.len(), self.within);
-        let script = Resend { within, ..script };
+        let names = script
+            .resend
+            .pair()
+            .into_iter()
+            .flatten()
+            .map(|it| it.name().to_string());
+        let names = Vec::from_iter(names);
+        for observer in script.observers {
+            self.uses
+                .observers
+                .entry(observer)
+                .or_insert(names[0].clone());
+        }
+        self.uses.planned.extend(names);
+        let script = Resend {
+            within,
+            ..script.resend
+        };
         self.scripts
             .insert(key, flow(&script.undisturbed().write()));
         self.cases
@@ -257,9 +290,10 @@ impl Lister<'_> {
         let mut points = Vec::new();
         let sides = if round == Round::Copies { 1 } else { 2 };
         for (side, request) in both.into_iter().enumerate().take(sides) {
-            let mut all = holds(request);
+            let is_write = request.is_write || round == Round::Copies;
+            let mut all = holds(request, is_write);
             // Other pairs get only the first and the last moment before a change takes effect.
-            if round != Round::Copies && request.is_write {
+            if is_write && !(round == Round::Copies && request.is_write) {
                 let held_calls = all.iter().filter(|point| point.interruption == HoldCall);
                 let last = held_calls.copied().max();
                 let last = last.filter(|_| !is_local(request));
@@ -361,7 +395,7 @@ impl Lister<'_> {
 }
 
 impl Cases {
-    /// Returns the cases of a recording, a line that describes them, and notes on what they leave out.
+    /// Returns the cases of a recording, a line that describes them, and notes on the section.
     pub(crate) fn of(
         recording: &Recording,
         section: &RequestsSection,
@@ -375,25 +409,29 @@ impl Cases {
             scripts: BTreeMap::new(),
             cases: Vec::new(),
             pairs: BTreeSet::new(),
+            uses: Uses::default(),
         };
         let (all, mut seen) = (&suite.requests, BTreeSet::new());
         let tested =
             Vec::from_iter((0..all.len()).filter(|it| all[*it].is_accepted && !all[*it].is_exempt));
-        let writes = tested.iter().copied().filter(|it| all[*it].is_write);
+        let writes = tested.iter().copied().filter(|it| all[*it].may_write());
         let writes = Vec::from_iter(writes.filter(|it| seen.insert(identity(&all[*it]))));
         for &index in &writes {
             lister.pair(Round::Copies, index, lister.builder.item(index));
+            // A change that every read makes is not worth a restart.
+            let may_kill = may_kill && (all[index].is_write || !suite.has_noisy_reads);
             let points = cuts(&all[index], may_kill).into_iter();
             let points = points.map(|(round, point)| (round, false, Some(point)));
             // Only later requests can show what a cut has done.
             let script = lister
                 .builder
                 .script(index, None)
-                .filter(|it| !it.after.0.is_empty());
+                .filter(|it| !it.observers.is_empty());
             lister.add(script, points.collect());
         }
         tested.iter().for_each(|it| lister.neighbours(*it));
-        writes.iter().for_each(|it| lister.other_tests(*it));
+        let meant = writes.iter().filter(|it| all[**it].is_write);
+        meant.for_each(|it| lister.other_tests(*it));
         // Any instance of a write may be the first that has two users or two items.
         for index in tested.into_iter().filter(|it| all[*it].is_write) {
             let slice = lister.builder.slice(index, None).unwrap_or_default();
@@ -403,6 +441,11 @@ impl Cases {
         }
         lister.cases.dyn_sort_by_key(|it| it.0);
         let cases = Cases {
+            account: account::of(recording, &suite, &lister.uses),
+            why_none: lister
+                .cases
+                .is_empty()
+                .then(|| account::why_none(recording, &suite)),
             total: lister.cases.len() as u64,
             cases: (0..).zip(lister.cases.into_iter().map(|it| it.1)).collect(),
             scripts: lister.scripts,
@@ -410,7 +453,15 @@ impl Cases {
         let (requests, writes, total) = (all.len(), writes.len(), cases.total);
         let line =
             format!("requests: {requests}, kinds of write: {writes}, pairs and cuts: {total}");
-        (cases, line, notes(recording, &suite, section))
+        (cases, line, notes(&suite, section))
+    }
+
+    /// Returns the cases of a suite that could not be recorded, for this `reason`.
+    pub(crate) fn none(reason: String) -> Cases {
+        Cases {
+            why_none: Some(reason),
+            ..Cases::default()
+        }
     }
 
     /// Returns only what is needed to plan `seed`.
@@ -421,6 +472,8 @@ impl Cases {
         let script = case.and_then(|(_, it)| self.scripts.get_key_value(&it.script));
         Cases {
             total: self.total,
+            account: RequestAccount::default(),
+            why_none: self.why_none.clone(),
             cases: BTreeMap::from_iter(case.map(|(key, it)| (*key, it.clone()))),
             scripts: BTreeMap::from_iter(script.map(|(key, it)| (*key, it.clone()))),
         }
@@ -445,32 +498,18 @@ impl Cases {
     }
 }
 
-fn notes(recording: &Recording, suite: &Suite, section: &RequestsSection) -> Vec<String> {
+/// Returns a note for each pattern in `except` that has no effect.
+fn notes(suite: &Suite, section: &RequestsSection) -> Vec<String> {
     let is_used = |pattern: &str| {
-        suite
+        let names = suite
             .requests
             .iter()
-            .any(|it| matches_method(pattern, &it.endpoint))
+            .flat_map(|it| [it.endpoint.split('#').next(), Some(&it.endpoint)]);
+        names.flatten().any(|name| matches_method(pattern, name))
     };
     let unused = section.except.0.iter().filter(|it| !is_used(&it.0));
-    let mut notes = Vec::from_iter(unused.map(|it| {
-        format!(
-            "`{}` in `except` matches no request of the tests (case matters)",
-            it.0
-        )
-    }));
-    if recording.executions[0].is_empty() {
-        let reason = match recording.has_traffic {
-            true => "the tests use TLS, or neither HTTP/1 nor unary gRPC",
-            false => "the tests sent nothing to a node",
-        };
-        notes.push(format!("races were not tested, because {reason}"));
-    } else if suite.unmatched > 0 {
-        notes.push(format!(
-            "a second execution of the tests did not repeat {} of their requests, so those are left \
-             out. The tests must pass twice against the same data",
-            suite.unmatched
-        ));
-    }
-    notes
+    let note = |pattern: &str| {
+        format!("`{pattern}` in `except` matches no request of the tests (case matters)")
+    };
+    unused.map(|it| note(&it.0)).collect()
 }

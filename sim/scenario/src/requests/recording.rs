@@ -57,6 +57,15 @@ pub struct Recorded {
     pub background: usize,
 }
 
+/// A request that cannot be sent again.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub struct LeftOut {
+    /// The method and the target.
+    pub line: String,
+    /// The reason.
+    pub reason: String,
+}
+
 /// Two executions of the tests, against the same data.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub struct Recording {
@@ -64,6 +73,12 @@ pub struct Recording {
     pub executions: [Vec<Recorded>; 2],
     /// True if the tests have sent anything to a node, in any protocol.
     pub has_traffic: bool,
+    /// True if some of that was TLS.
+    pub has_tls: bool,
+    /// Whether a command failed in each execution.
+    pub has_failed: [bool; 2],
+    /// The requests that cannot be sent again.
+    pub left_out: Vec<LeftOut>,
 }
 
 impl CallKind {

@@ -26,6 +26,13 @@ const OF_WRITES: [&str; 3] = ["content-", "if-", "idempotency"];
 /// A request of a script, and its index in the suite unless it was adapted from another test.
 pub(super) type Item = (Option<usize>, Request);
 
+/// The requests around a pair or a cut.
+pub(super) struct Script {
+    pub(super) resend: Resend,
+    /// The endpoints of the requests that show the result.
+    pub(super) observers: Vec<String>,
+}
+
 pub(super) struct Builder<'s> {
     pub(super) suite: &'s Suite,
     /// The first accepted request to each endpoint.
@@ -56,7 +63,15 @@ impl<'s> Builder<'s> {
     /// `None` if `second` needs the response to `first`.
     pub(super) fn slice(&self, first: usize, second: Option<usize>) -> Option<BTreeSet<usize>> {
         let (suite, all) = (self.suite, &self.suite.requests);
-        let is_accepted_write = |it: &usize| all[*it].is_write && all[*it].is_accepted;
+        // A read that makes a change may follow a link, but must not fill the cache of one in the pair.
+        let prepares = |request: &Request| {
+            let mut pair = [first].into_iter().chain(second);
+            request.has_changes
+                && !suite.has_noisy_reads
+                && pair.all(|it| all[it].endpoint != request.endpoint)
+        };
+        let is_accepted_write =
+            |it: &usize| (all[*it].is_write || prepares(&all[*it])) && all[*it].is_accepted;
         let is_earlier_write = |it: &usize| *it < first && is_accepted_write(it);
         let recent = (first.saturating_sub(UNPLACED[1])..first).filter(|it| suite.is_unplaced(*it));
         let unplaced = self
@@ -200,7 +215,12 @@ impl<'s> Builder<'s> {
     /// the requests that precede them.
     fn reads(&self, first: usize, pair: &[&Item], known: &BTreeSet<usize>) -> Vec<Item> {
         let (suite, all) = (self.suite, &self.suite.requests);
-        let is_read = |it: &usize| !all[*it].is_write && !all[*it].is_exempt;
+        // Among the operations at one URL, only the calls show which ones read.
+        let has_visible_writes = all.iter().any(|it| it.has_changes);
+        let is_silent =
+            |it: &Request| it.operation.name.is_some() && has_visible_writes && !it.has_changes;
+        let is_read =
+            |it: &usize| (!all[*it].is_write || is_silent(&all[*it])) && !all[*it].is_exempt;
         let later = first + 1..(first + TEST_LENGTH).min(all.len());
         let nearby = later.chain((first.saturating_sub(TEST_LENGTH)..first).rev());
         let own = nearby.filter(is_read).filter(|it| {
@@ -285,7 +305,7 @@ impl<'s> Builder<'s> {
     }
 
     /// Returns the script for the request `first` and its partner, or for cuts if it has none.
-    pub(super) fn script(&self, first: usize, partner: Option<Item>) -> Option<Resend> {
+    pub(super) fn script(&self, first: usize, partner: Option<Item>) -> Option<Script> {
         let second = partner
             .as_ref()
             .and_then(|it| it.0)
@@ -299,7 +319,8 @@ impl<'s> Builder<'s> {
             let fills = read.calls.iter().any(|it| it.kind.is_on_dependency());
             pair.iter().all(|it| it.1.is_write)
                 && read.step.is_safe()
-                && (fills || index.is_some_and(|it| it < first && !slice.contains(&it)))
+                && (fills || index.is_some_and(|it| it < first))
+                && index.is_none_or(|it| !slice.contains(&it))
                 && read.needs.iter().all(|it| slice.contains(&it.producer))
         });
         let warming = warming
@@ -344,7 +365,9 @@ impl<'s> Builder<'s> {
             .map(|it| it.1.duration)
             .max()
             .unwrap_or_default();
-        Some(with_shared_parts(Resend {
+        // A read that is paired with its copy, or cut, is tested as a write.
+        let is_own = partner.as_ref().is_none_or(|it| it.0 == Some(first));
+        let resend = with_shared_parts(Resend {
             hold: whole_micros(longest * 3).clamp(Resend::empty().hold, Duration::from_secs(5)),
             varying: List(
                 self.suite
@@ -358,7 +381,12 @@ impl<'s> Builder<'s> {
             before: List(before.iter().map(preparing).collect()),
             request: Some(compared(&request)),
             with: partner.as_ref().map(compared),
-            reading: List(slots.filter(|it| !it.1.1.is_write).map(|it| it.0).collect()),
+            reading: List(
+                slots
+                    .filter(|it| !it.1.1.is_write && !is_own)
+                    .map(|it| it.0)
+                    .collect(),
+            ),
             after: List(
                 after
                     .iter()
@@ -369,7 +397,9 @@ impl<'s> Builder<'s> {
                     .collect(),
             ),
             ..Resend::empty()
-        }))
+        });
+        let observers = after.into_iter().map(|it| it.1.endpoint).collect();
+        Some(Script { resend, observers })
     }
 }
 

@@ -8,6 +8,7 @@ use crate::{
     yaml::Node,
 };
 use squall_history::NodeId;
+use squall_input::internal::secrets::url_encoded;
 use std::{collections::BTreeMap, time::Duration};
 
 /// Implements [`Value`] for a type that is written as one string.
@@ -100,7 +101,7 @@ as_line!(
 );
 
 arguments! {
-    /// A request. `${NAME}` is replaced by a variable, and `${NAME:url}` by its percent-encoded form.
+    /// A request. `${NAME}` is replaced by a variable, and `${NAME:url}` by its percent-encoded form. `${env.NAME}` is a secret.
     pub struct Step, "a request" {
         /// the method and the target
         send: Line,
@@ -121,15 +122,6 @@ arguments! {
         /// the pause after its response
         wait: Duration = Duration::ZERO,
     }
-}
-
-/// Returns `text` as it appears in a query or a form.
-pub(super) fn url_encoded(text: &str) -> String {
-    let encode = |byte: u8| match byte.is_ascii_alphanumeric() || b"-._~".contains(&byte) {
-        true => char::from(byte).to_string(),
-        false => format!("%{byte:02X}"),
-    };
-    text.bytes().map(encode).collect()
 }
 
 /// Replaces each variable in `text` for which `value` has a replacement, given its name and suffix.

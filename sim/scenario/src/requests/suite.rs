@@ -2,10 +2,11 @@
 
 use super::{
     leaves::has_digit,
+    operations::{self, Operation},
     recording::{Call, CallKind, Recorded, Recording},
     step::{Address, Header, Line, Step},
     variables::{Values, Variable},
-    varying::Varying,
+    varying::{Exchange, Varying},
 };
 use crate::{faults::build::whole_micros, model::Prose, values::List};
 use squall_history::internal::matches_method;
@@ -38,9 +39,16 @@ pub(super) enum Key {
 #[derive(Clone)]
 pub(super) struct Request {
     pub(super) step: Step,
-    /// The method and the path, with `*` for each part that differs between executions.
+    /// The method and the path, with `*` for each part that differs between executions. An operation
+    /// follows `#`.
     pub(super) endpoint: String,
+    pub(super) operation: Operation,
+    /// False if it is meant to read, even if it has made a change.
     pub(super) is_write: bool,
+    /// True if it has changed a file or a dependency in both executions.
+    pub(super) has_changes: bool,
+    /// The changes to files that both executions have made.
+    pub(super) file_calls: BTreeSet<String>,
     pub(super) is_accepted: bool,
     /// True if the scenario excludes the endpoint.
     pub(super) is_exempt: bool,
@@ -57,8 +65,10 @@ pub(super) struct Suite {
     /// The indexes of the requests that have each key, in order.
     pub(super) users: BTreeMap<Key, Vec<usize>>,
     pub(super) varying: Varying,
-    /// The number of requests that the second execution did not repeat.
-    pub(super) unmatched: usize,
+    /// The lines of the requests that the second execution did not repeat.
+    pub(super) unmatched: Vec<String>,
+    /// True if every kind of read makes a change, which is then a log or a session and prepares no data.
+    pub(super) has_noisy_reads: bool,
 }
 
 /// Returns what is the same in each execution of a request.
@@ -84,14 +94,17 @@ fn without_polls(all: &[Recorded]) -> Vec<&Recorded> {
     Vec::from_iter((0..all.len()).filter(|it| !is_poll(*it)).map(|it| &all[it]))
 }
 
-/// Pairs each request of the first execution with the one that repeats it. Also returns the number
+/// Pairs each request of the first execution with the one that repeats it. Also returns the lines
 /// of the others.
-fn twins(recording: &Recording) -> (Vec<[&Recorded; 2]>, usize) {
+fn twins(recording: &Recording) -> (Vec<[&Recorded; 2]>, Vec<String>) {
     let [first, second] = recording.executions.each_ref().map(|it| without_polls(it));
     // A generated name may lack digits, but then the order and the methods still identify it.
     let method = |it: &&Recorded| (it.line.split(' ').next().map(String::from), it.status);
     if first.iter().map(method).eq(second.iter().map(method)) && is_same_order(&first, &second) {
-        return (first.into_iter().zip(second).map(Into::into).collect(), 0);
+        return (
+            first.into_iter().zip(second).map(Into::into).collect(),
+            vec![],
+        );
     }
     let mut waiting = BTreeMap::<String, VecDeque<_>>::new();
     for request in second {
@@ -102,7 +115,8 @@ fn twins(recording: &Recording) -> (Vec<[&Recorded; 2]>, usize) {
     }
     let twin = |it: &&'_ Recorded| waiting.get_mut(&outline(it))?.pop_front();
     let twins = Vec::from_iter(first.iter().map(twin));
-    let unmatched = twins.iter().filter(|it| it.is_none()).count();
+    let unmatched = first.iter().zip(&twins).filter(|it| it.1.is_none());
+    let unmatched = unmatched.map(|it| it.0.line.clone()).collect();
     let pairs = first
         .into_iter()
         .zip(twins)
@@ -132,7 +146,7 @@ fn step_of(request: &Recorded) -> Step {
 
 /// Returns the parts of a request's line up to its query. The first is the method and a space.
 pub(super) fn segments(line: &str) -> Vec<&str> {
-    Vec::from_iter(line.split('?').next().unwrap_or_default().split('/'))
+    Vec::from_iter(line.split(['?', '#']).next().unwrap_or_default().split('/'))
 }
 
 fn endpoint_of([own, twin]: [&Recorded; 2]) -> String {
@@ -144,9 +158,22 @@ fn endpoint_of([own, twin]: [&Recorded; 2]) -> String {
     Vec::from_iter(own.iter().enumerate().map(part)).join("/")
 }
 
-fn is_write(step: &Step, endpoint: &str, calls: &[Call]) -> bool {
+/// Returns the endpoint of a request that only one execution has.
+pub(super) fn general_endpoint(line: &str) -> String {
+    let is_id = |it: &str| {
+        it.matches(|c: char| c.is_ascii_digit()).count() > usize::from(it.starts_with('v'))
+    };
+    let parts = segments(line)
+        .into_iter()
+        .map(|it| if is_id(it) { "*" } else { it });
+    Vec::from_iter(parts).join("/")
+}
+
+/// Returns whether the request is meant to read. That only chooses its place in a script, because every
+/// request that [may write](Request::may_write) is paired.
+fn is_read(step: &Step, endpoint: &str, operation: &Operation, calls: &[Call]) -> bool {
     let name = endpoint
-        .rsplit('/')
+        .rsplit(['/', '#', '.'])
         .next()
         .unwrap_or_default()
         .trim_start_matches('_');
@@ -159,24 +186,51 @@ fn is_write(step: &Step, endpoint: &str, calls: &[Call]) -> bool {
         && calls
             .iter()
             .all(|it| matches!(it.kind, CallKind::Read | CallKind::File));
-    !step.is_safe() && !is_query
+    step.is_safe() || operation.is_query || is_query
+}
+
+impl Request {
+    /// Returns whether it has made a change, or may have made one in memory.
+    pub(super) fn may_write(&self) -> bool {
+        self.has_changes || !self.step.is_safe()
+    }
 }
 
 impl Suite {
     pub(super) fn of(recording: &Recording, except: &[Prose]) -> Suite {
         let ((twins, unmatched), mut values) = (twins(recording), Values::default());
         let mut requests = Vec::new();
-        for (index, both) in twins.iter().copied().enumerate() {
-            let ([mut step, mut twin], endpoint) = (both.map(step_of), endpoint_of(both));
+        let urls = Vec::from_iter(twins.iter().copied().map(endpoint_of));
+        let operations = operations::learn(&Vec::from_iter(
+            urls.iter().map(String::as_str).zip(twins.iter().copied()),
+        ));
+        for (index, operation) in operations.into_iter().enumerate() {
+            let (both, url) = (twins[index], &urls[index]);
+            let [mut step, mut twin] = both.map(step_of);
+            let endpoint = operation
+                .name
+                .as_ref()
+                .map_or(url.clone(), |name| format!("{url}#{name}"));
+            let [files, twin_files] = both.map(|it| {
+                let calls = it.calls.iter().filter(|it| it.kind == CallKind::File);
+                BTreeSet::from_iter(calls.map(|it| it.text.clone()))
+            });
             let mentions = values.bind(&mut step, &mut twin);
-            let is_write = is_write(&step, &endpoint, &both[0].calls);
+            let is_write = !is_read(&step, &endpoint, &operation, &both[0].calls);
             values.add(index, &endpoint, both, is_write, &mentions.variables);
             let variables = mentions.variables.iter().cloned().map(Key::Variable);
             requests.push(Request {
                 step,
+                operation,
                 is_write,
+                has_changes: both
+                    .iter()
+                    .all(|it| it.calls.iter().any(|it| it.kind != CallKind::Read)),
+                file_calls: &files & &twin_files,
                 is_accepted: both[0].status.is_success(),
-                is_exempt: except.iter().any(|it| matches_method(&it.0, &endpoint)),
+                is_exempt: except
+                    .iter()
+                    .any(|it| matches_method(&it.0, &endpoint) || matches_method(&it.0, url)),
                 endpoint,
                 calls: both[0].calls.clone(),
                 // Work that only one execution had belongs to a timer.
@@ -188,16 +242,21 @@ impl Suite {
                 needs: mentions.variables,
             });
         }
-        let endpoints = requests.iter().map(|it| it.endpoint.as_str());
-        let varying = Varying::learn(
-            &Vec::from_iter(endpoints.zip(twins.iter().copied())),
-            &values,
-        );
+        let exchanges = requests.iter().zip(&twins).map(|(request, both)| Exchange {
+            endpoint: &request.endpoint,
+            is_write: request.is_write,
+            both: *both,
+        });
+        let sent = requests.iter().flat_map(|it| &it.needs);
+        let varying = Varying::learn(&Vec::from_iter(exchanges), sent, &values);
+        let reads = || requests.iter().filter(|it| !it.is_write && it.is_accepted);
+        let has_noisy_reads = reads().all(|it| it.has_changes);
         let mut suite = Suite {
             requests,
             users: BTreeMap::new(),
             varying,
             unmatched,
+            has_noisy_reads,
         };
         suite.note_pauses(&twins);
         suite.index_keys();

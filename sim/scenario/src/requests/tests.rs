@@ -2,7 +2,7 @@
 
 use super::{
     Call, CallKind, Cases, Recorded, Recording, RequestsSection, Resend, leaves, pattern_of,
-    variables::Values, varying::Varying,
+    suite::Suite,
 };
 use crate::{
     language::Value,
@@ -76,6 +76,7 @@ fn cases(tests: usize) -> Vec<Resend> {
     let recording = Recording {
         executions: [0, 1].map(|it| execution(it, tests)),
         has_traffic: true,
+        ..Recording::default()
     };
     let (cases, ..) = Cases::of(
         &recording,
@@ -109,22 +110,87 @@ fn ids_and_tokens_become_variables_but_equal_constants_and_own_names_do_not() {
     assert_eq!(before, ["POST /login", "POST /aabf"]);
 }
 
+/// Returns the suite of these requests, each with its body and the responses of both executions.
+/// `ID` stands for the number of the execution.
+fn suite(requests: &[(&str, &str, [&str; 2])]) -> Suite {
+    let execution = |number: usize| {
+        let filled = |text: &str| text.replace("ID", &(number + 1).to_string());
+        let recorded = |(line, body, responses): &(&str, &str, [&str; 2])| {
+            request(
+                filled(line),
+                String::new(),
+                filled(body),
+                filled(responses[number]),
+            )
+        };
+        requests.iter().map(recorded).collect()
+    };
+    let recording = Recording {
+        executions: [0, 1].map(execution),
+        ..Recording::default()
+    };
+    Suite::of(&recording, &[])
+}
+
 #[test]
-fn an_amount_that_adds_up_is_not_taken_for_a_generated_value() {
-    let [first, second] = [
-        r#"{"id": 1, "stock": 9, "time": 1700000000}"#,
-        r#"{"id": 2, "stock": 8, "time": 1700000001}"#,
-    ]
-    .map(|response| {
-        request(
-            "GET /item".into(),
-            String::new(),
-            String::new(),
-            response.into(),
-        )
-    });
-    let varying = Varying::learn(&[("GET /item", [&first, &second])], &Values::default());
-    assert_eq!(Vec::from_iter(varying.everywhere), ["id", "time"]);
+fn no_name_and_no_size_makes_an_amount_a_generated_value() {
+    let totals = [
+        r#"{"total_paid": 5, "version": 7, "wei": 2000000000, "token": "a1"}"#,
+        r#"{"total_paid": 10, "version": 8, "wei": 4000000000, "token": "b2"}"#,
+    ];
+    let suite = suite(&[
+        ("POST /items", "", [r#"{"handle": ID}"#; 2]),
+        ("PUT /items/ID", "", ["{}"; 2]),
+        (
+            "POST /events",
+            "",
+            [
+                r#"{"position": 30, "sum": 5}"#,
+                r#"{"position": 31, "sum": 10}"#,
+            ],
+        ),
+        ("GET /totals", "", totals),
+    ]);
+    let ignored = BTreeSet::from_iter(suite.varying.all().map(String::as_str));
+    assert_eq!(Vec::from_iter(ignored), ["handle", "position", "token"]);
+}
+
+#[test]
+fn operations_at_one_url_are_distinct_but_data_and_passwords_are_none() {
+    let suite = suite(&[
+        ("POST /rpc", r#"{"method": "tip", "params": []}"#, ["{}"; 2]),
+        (
+            "POST /graphql",
+            r#"{"query": "mutation { pay { ok } }"}"#,
+            ["{}"; 2],
+        ),
+        (
+            "POST /api",
+            r#"{"action": "open", "owner": "ann"}"#,
+            [r#"{"owner": "ann"}"#; 2],
+        ),
+        (
+            "POST /api",
+            r#"{"action": "close", "owner": "bob"}"#,
+            [r#"{"owner": "bob", "left": 0}"#; 2],
+        ),
+        ("POST /login", r#"{"password": "first"}"#, ["{}"; 2]),
+        (
+            "POST /login",
+            r#"{"password": "second"}"#,
+            [r#"{"is_admin": true}"#; 2],
+        ),
+    ]);
+    let names = Vec::from_iter(suite.requests.iter().map(|it| &*it.endpoint));
+    let expected = [
+        "POST /rpc#tip",
+        "POST /graphql#pay",
+        "POST /api#open",
+        "POST /api#close",
+        "POST /login",
+        "POST /login",
+    ];
+    assert_eq!(names, expected);
 }
 
 #[test]

@@ -6,8 +6,9 @@
 use super::{
     leaves::{Leaf, header_leaves, leaves},
     recording::Recorded,
-    step::{Step, url_encoded},
+    step::Step,
 };
+use squall_input::internal::secrets::url_encoded;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// The length from which a value is unlikely to occur by chance.

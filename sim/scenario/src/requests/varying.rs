@@ -1,19 +1,22 @@
 //! Learns which fields of responses the service generates, such as ids, times and tokens.
+//!
+//! Those have new values in the second execution of a suite. So has an amount that both executions add
+//! to, which must still be compared. A number in the response to the same request is therefore an amount,
+//! unless the tests send it back, or a write counts it up. If it is a time, a later rerun shows that.
 
 use super::{
     leaves::{field_of, leaves, pattern_of},
     recording::Recorded,
-    variables::Values,
+    variables::{Values, Variable},
 };
 use std::collections::{BTreeMap, BTreeSet};
 
-/// The ends of the names of numbers that a service hands out, and may skip.
-const COUNTERS: [&str; 11] = [
-    "id", "ids", "index", "key", "no", "number", "pk", "rev", "revision", "seq", "version",
-];
-
-/// The number from which a value may be a time.
-const TIME_MIN: f64 = 1e9;
+/// One request in both executions.
+pub(super) struct Exchange<'r> {
+    pub(super) endpoint: &'r str,
+    pub(super) is_write: bool,
+    pub(super) both: [&'r Recorded; 2],
+}
 
 /// The fields that had new values in the second execution of a suite.
 #[derive(Default)]
@@ -30,36 +33,57 @@ fn fields(request: &Recorded, values: &Values) -> Vec<(String, String)> {
     Vec::from_iter(own.filter_map(|it| Some((field_of(&pattern_of(&it.path))?.into(), it.value))))
 }
 
-/// Returns whether a field can be an amount that the executions have added up, such as a stock.
-fn is_amount((field, value): &(String, String)) -> bool {
-    let name = field.to_lowercase();
-    value.parse::<f64>().is_ok_and(|it| it.abs() < TIME_MIN)
-        && !name.starts_with('/')
-        && !COUNTERS.iter().any(|end| name.ends_with(end))
+/// Returns whether two values can be those of a sequence after this many writes.
+fn is_sequence(first: &str, second: &str, writes: usize) -> bool {
+    let step = || second.parse::<u64>().ok()?.checked_sub(first.parse().ok()?);
+    step().is_some_and(|step| step <= writes as u64)
 }
 
 impl Varying {
-    /// Compares the two executions of each request, which is given with its endpoint.
-    pub(super) fn learn(requests: &[(&str, [&Recorded; 2])], values: &Values) -> Varying {
+    /// Compares the two executions of each request. The tests have `sent` some values back.
+    pub(super) fn learn<'v>(
+        requests: &[Exchange<'_>],
+        sent: impl Iterator<Item = &'v Variable>,
+        values: &Values,
+    ) -> Varying {
+        let field_name = |it: &Variable| Some(field_of(&pattern_of(&it.path))?.to_string());
+        let identifiers = BTreeSet::from_iter(sent.filter_map(field_name));
         let (mut known, mut shown) = (BTreeSet::new(), BTreeSet::new());
-        for (endpoint, [first, _]) in requests {
-            for (field, value) in fields(first, values) {
-                shown.insert((*endpoint, field.clone()));
+        let mut writes = BTreeMap::<&str, usize>::new();
+        for request in requests {
+            *writes.entry(request.endpoint).or_default() += usize::from(request.is_write);
+            for (field, value) in fields(request.both[0], values) {
+                shown.insert((request.endpoint, field.clone()));
                 known.insert((field, value));
             }
         }
         let mut varying = Varying::default();
-        for (endpoint, [first, second]) in requests {
+        for request in requests {
             // The ids of one table can be those that another had in the first execution, but a
             // field that occurs once then differs from its twin.
-            let [own, twin] = [first, second].map(|it| fields(it, values));
+            let [first, second] = request.both;
+            let [own, twin] = request.both.map(|it| fields(it, values));
             let is_aligned = own.iter().map(|it| &it.0).eq(twin.iter().map(|it| &it.0));
-            let own = BTreeSet::from_iter(own);
-            let seen = if is_aligned { &own } else { &known };
-            let new = twin.into_iter().filter(|it| !seen.contains(it));
-            let new = new.filter(|it| first.line != second.line || !is_aligned || !is_amount(it));
-            let fields = varying.by_endpoint.entry(endpoint.to_string()).or_default();
-            fields.extend(new.map(|it| it.0));
+            let is_same_request = is_aligned
+                && first.line == second.line
+                && (request.is_write || first.body == second.body);
+            let is_amount = |index: usize| {
+                let ((field, old), new) = (&own[index], &twin[index].1);
+                let is_handed_out =
+                    request.is_write && is_sequence(old, new, writes[request.endpoint]);
+                new.parse::<f64>().is_ok_and(f64::is_finite)
+                    && !identifiers.contains(field)
+                    && !is_handed_out
+            };
+            let earlier = BTreeSet::from_iter(own.iter().cloned());
+            let seen = if is_aligned { &earlier } else { &known };
+            let new = (0..twin.len()).filter(|it| !seen.contains(&twin[*it]));
+            let new = new.filter(|it| !(is_same_request && is_amount(*it)));
+            let fields = varying
+                .by_endpoint
+                .entry(request.endpoint.to_string())
+                .or_default();
+            fields.extend(new.map(|it| twin[it].0.clone()));
         }
         varying.everywhere = varying.by_endpoint.values().flatten().cloned().collect();
         // The numbered fields of gRPC mean something else in each method.
@@ -70,6 +94,11 @@ impl Varying {
             }
         }
         varying
+    }
+
+    /// Returns the fields that vary anywhere.
+    pub(super) fn all(&self) -> impl Iterator<Item = &String> {
+        self.by_endpoint.values().flatten()
     }
 
     /// Returns the fields that vary in the responses of `endpoint`, but not everywhere.

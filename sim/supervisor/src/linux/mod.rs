@@ -41,7 +41,7 @@ pub use sys::fork::exit_clone;
 pub use tracee::cpu_profile;
 
 use crate::program::{Exit, OutputFn, OutputStream, Program, RunOptions, UnavailableCalls};
-use crate::secrets::Secrets;
+use crate::secrets::{hide_from, secrets_of};
 use end::End;
 use kernel::Kernel;
 use scheduler::Scheduler;
@@ -144,9 +144,9 @@ async fn supervise(
     scheduler.kernel.commands.follows_main_traffic = program.container.follows_main_traffic;
     scheduler.kernel.timing.is_punctual = options.is_test;
     scheduler.kernel.net.forward_ports(&program.forwarded_ports);
-    let secrets = Secrets::of(program);
+    let secrets = secrets_of(program);
     scheduler.kernel.output.secrets = secrets.clone();
-    scheduler.kernel.output.observer = options.observer.map(|it| secrets.hide_from(it));
+    scheduler.kernel.output.observer = options.observer.map(|it| hide_from(secrets, it));
     scheduler.kernel.commands.finds_deadlocks = options.finds_deadlocks;
     StackLog::set_inspector(inspect::log_programs);
     let listed = programs::Listed::new(scheduler);

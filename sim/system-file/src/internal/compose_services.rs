@@ -14,13 +14,14 @@ use serde_yaml::Value as Yaml;
 use sha2::{Digest, Sha256};
 use squall_compose::internal::{FileKind, Files, Launch, Project, Sources, pull_command};
 use squall_history::{Dependency, DependencyKind};
+use squall_input::internal::{bounded::read_past, secrets::Secrets};
 use squall_scenario::{
     language::{Value, default_arguments},
     yaml::{Diagnostic, flow},
 };
 use squall_supervisor::{
     Program, host,
-    internal::{Secrets, forward_ports, withhold},
+    internal::{forward_ports, withhold},
 };
 use std::{
     net::SocketAddr,
@@ -87,7 +88,7 @@ pub(super) fn load(
         .map(|it| Launch::of(&project, &it.name).map_err(|error| Diagnostic::new(it.place, error)))
         .collect::<Result<Vec<_>, _>>()?;
     // A secret of one service can be substituted into any key of another.
-    let secrets = Secrets::of_texts(launches.iter().flat_map(|it| &it.secrets));
+    let secrets = Secrets::of_values(launches.iter().flat_map(|it| &it.secrets));
     let roles = document.nodes.0.iter_mut();
     let roles = roles.filter_map(|(_, role)| Some((role.service.take()?, role)));
     for ((mut service, role), launch) in roles.zip(launches) {
@@ -221,6 +222,14 @@ fn record(role: &Role, service: &str, launch: &Launch, is_resolved: bool) -> Opt
 }
 
 impl Document {
+    /// Returns the secrets of the `.env` file in `dir`, which every program can read.
+    pub fn dotenv_secrets(dir: &Path) -> Vec<(String, String)> {
+        let file = squall_supervisor::host::open(&dir.join(".env"));
+        let bytes = file.and_then(|it| read_past(it, squall_scenario::yaml::SOURCE_MAX));
+        let text = String::from_utf8_lossy(&bytes.unwrap_or_default()).into_owned();
+        squall_compose::internal::dotenv_secrets(text.trim_start_matches('\u{feff}'))
+    }
+
     fn services(&self) -> impl Iterator<Item = &ComposeService> {
         self.nodes.0.iter().filter_map(|it| it.1.service.as_ref())
     }

@@ -458,6 +458,17 @@ impl Document {
         if let Some(test) = &mut document.test {
             test.project.0.clear();
             test.python = None;
+            // `squall test` excludes its own output, which each shard can put in another directory.
+            let outputs = ["runs", "tests", "latest"];
+            let is_output =
+                |(path, name): (&HostPath, &str)| std::path::Path::new(&path.0).ends_with(name);
+            if test.exclude.0.len() == outputs.len()
+                && test.exclude.0.iter().zip(outputs).all(is_output)
+            {
+                test.exclude.0 = outputs
+                    .map(|name| HostPath(format!("reports/{name}")))
+                    .into();
+            }
         }
         let has_common_image = self.container.image.is_some();
         if self.kinds().iter().all(|it| it.container.image.is_none()) {

@@ -1,6 +1,6 @@
 //! Unary gRPC calls. Their messages are converted to JSON and back without a schema.
 
-use super::{BODY_MAX, Exchange, HttpMessage};
+use super::{BODY_MAX, Exchange, HttpMessage, TOO_LARGE};
 use crate::{
     ConnectionEnd::{self, Client, Server},
     framing::http2::{
@@ -66,9 +66,13 @@ impl Calls {
                 .body
                 .extend(content.iter().filter(|_| frame.kind == DATA));
             call.end = at;
-            let is_last = by == Server && frame.has(END_STREAM);
-            if message.body.len() > BODY_MAX || (is_last && complete(call).is_none()) {
-                all.remove(&frame.stream);
+            if message.body.len() > BODY_MAX {
+                (message.body, call.obstacle) = (vec![], Some(TOO_LARGE));
+            }
+            if by == Server && frame.has(END_STREAM) && complete(call).is_none() {
+                call.status = Some(Status::BROKEN);
+                call.obstacle
+                    .get_or_insert("it is a stream, compressed, or HTTP/2 without gRPC");
             }
         }
         buffer.len() <= BODY_MAX

@@ -50,6 +50,44 @@ fn http1_exchanges_are_the_same_however_their_bytes_are_split() {
 }
 
 #[test]
+fn only_the_large_exchange_of_a_connection_is_left_out() {
+    let body = "x".repeat(BODY_MAX + 9);
+    let chunks = format!("{:x}\r\n{}\r\n", 1 << 16, &body[..1 << 16]).repeat(17);
+    for large in [
+        format!("Content-Length: {}\r\n\r\n{body}", body.len()),
+        format!(
+            "Transfer-Encoding: chunked\r\n\r\n{:x}\r\n{body}\r\n0\r\n\r\n",
+            body.len()
+        ),
+        format!("Transfer-Encoding: chunked\r\n\r\n{chunks}0\r\n\r\n"),
+    ] {
+        let mut all = Exchanges::default();
+        for (path, rest) in [("/big", &*large), ("/small", "Content-Length: 2\r\n\r\nok")] {
+            all.sent(
+                SimTime(1),
+                Client,
+                format!("GET {path} HTTP/1.1\r\n\r\n").as_bytes(),
+            );
+            let response = format!("HTTP/1.1 200 OK\r\n{rest}");
+            for part in response.as_bytes().chunks(50_000) {
+                all.sent(SimTime(2), Server, part);
+            }
+        }
+        let [big, small] = &all.close_all()[..] else {
+            panic!("expected two exchanges");
+        };
+        assert_eq!(
+            (&*big.request.line, big.obstacle),
+            ("GET /big", Some(TOO_LARGE))
+        );
+        assert_eq!(
+            (&small.response.body[..], small.obstacle),
+            (&b"ok"[..], None)
+        );
+    }
+}
+
+#[test]
 fn tls_an_upgrade_and_half_a_response_are_no_exchanges() {
     let get = &b"GET / HTTP/1.1\r\n\r\n"[..];
     for (sent, received) in [

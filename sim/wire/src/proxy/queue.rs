@@ -51,6 +51,21 @@ struct Waiting {
     is_diverted: bool,
 }
 
+/// The units at the start of a queue that have been kept, and the reasons.
+#[derive(Default)]
+struct Kept {
+    len: usize,
+    /// The calls of those units.
+    calls: BTreeSet<u32>,
+    has_opening: bool,
+    /// The faults that hold or delay the first unit of a call.
+    faults: BTreeSet<usize>,
+    /// The end of the shortest delay.
+    due: Option<SimTime>,
+    /// The number of calls that had been reset before.
+    resets: usize,
+}
+
 #[derive(Default)]
 struct Direction {
     expected: VecDeque<Unit>,
@@ -58,6 +73,9 @@ struct Direction {
     arrived: VecDeque<u8>,
     offset: u64,
     waiting: Vec<Waiting>,
+    kept: Kept,
+    /// The length of the waiting units that have no framing.
+    backlog: usize,
     /// The calls that have lost a message, each with the fault.
     lost: BTreeMap<u32, usize>,
     /// The proxy's own frames, which wait for the end of a frame.
@@ -89,6 +107,7 @@ impl Direction {
             first.len -= len;
             self.is_in_frame = first.len > 0 && first.role != Role::Bytes;
             self.expected.pop_front_if(|it| it.len == 0);
+            self.backlog += len * usize::from(!passes && unit.role == Role::Bytes);
             let (bytes, offset) = (&self.arrived.make_contiguous()[..len], self.offset);
             match passes {
                 true => out.extend_from_slice(bytes),
@@ -140,11 +159,7 @@ impl Queues {
     }
 
     pub(super) fn backlog(&self, by: ConnectionEnd) -> usize {
-        let waiting = self.directions[by as usize].waiting.iter();
-        waiting
-            .filter(|it| it.unit.role == Role::Bytes)
-            .map(|it| it.unit.len)
-            .sum()
+        self.directions[by as usize].backlog
     }
 
     pub(super) fn forward(&mut self, now: SimTime, has_ended: &dyn Fn(usize) -> bool) -> Forwarded {
@@ -183,7 +198,7 @@ impl Queues {
         }
     }
 
-    /// Decides on each waiting unit, in order.
+    /// Decides on each waiting unit, in order. Those that were kept are passed over while the reasons last.
     fn drain(
         &mut self,
         by: ConnectionEnd,
@@ -191,8 +206,17 @@ impl Queues {
         has_ended: &dyn Fn(usize) -> bool,
         out: &mut Forwarded,
     ) {
-        let (mut blocked, mut is_opening_blocked) = (BTreeSet::new(), false);
-        for mut it in take(&mut self.directions[by as usize].waiting) {
+        let mut kept = take(&mut self.directions[by as usize].kept);
+        if kept.resets != self.reset.len()
+            || kept.due.is_some_and(|due| due <= now)
+            || kept.faults.iter().any(|it| has_ended(*it))
+        {
+            kept = Kept {
+                resets: self.reset.len(),
+                ..Kept::default()
+            };
+        }
+        for mut it in self.directions[by as usize].waiting.split_off(kept.len) {
             let Unit {
                 call, role, fate, ..
             } = it.unit;
@@ -204,8 +228,8 @@ impl Queues {
                 (Role::Upkeep, _) if is_open => Decision::Deliver,
                 // The client may now open another stream, so the server must close this one.
                 (Role::Reset, _) if is_open && by == Client => Decision::Deliver,
-                _ if blocked.contains(&call) => Decision::Keep,
-                (Role::Opening, _) if is_opening_blocked => Decision::Keep,
+                _ if kept.calls.contains(&call) => Decision::Keep,
+                (Role::Opening, _) if kept.has_opening => Decision::Keep,
                 // This includes a server's reset, whose `NO_ERROR` would report success.
                 _ if lost.contains_key(&call) => Decision::Discard,
                 (Role::Reset, _) if is_open => Decision::Deliver,
@@ -213,11 +237,15 @@ impl Queues {
                     lost.insert(call, fault);
                     Decision::Discard
                 }
-                (_, Some((Treatment::Hold, fault))) if !has_ended(fault) => Decision::Keep,
+                (_, Some((Treatment::Hold, fault))) if !has_ended(fault) => {
+                    kept.faults.insert(fault);
+                    Decision::Keep
+                }
                 (_, Some((Treatment::Delay(by), fault)))
                     if now < it.since + by && !has_ended(fault) =>
                 {
-                    out.due = out.due.into_iter().chain([it.since + by]).min();
+                    kept.faults.insert(fault);
+                    kept.due = kept.due.into_iter().chain([it.since + by]).min();
                     Decision::Keep
                 }
                 _ => Decision::Deliver,
@@ -233,11 +261,16 @@ impl Queues {
             }
             self.track(by, &it.unit, decision);
             if decision == Decision::Keep {
-                blocked.insert(call);
-                is_opening_blocked |= role == Role::Opening;
+                kept.calls.insert(call);
+                kept.has_opening |= role == Role::Opening;
+                kept.len += 1;
+            } else if role == Role::Bytes {
+                self.directions[by as usize].backlog -= it.unit.len;
             }
             self.apply(by, it, decision, &mut out.bytes[by as usize]);
         }
+        out.due = out.due.into_iter().chain(kept.due).min();
+        self.directions[by as usize].kept = kept;
     }
 
     /// Updates the state of the unit's call, and of the compression of headers.

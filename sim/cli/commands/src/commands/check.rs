@@ -216,8 +216,15 @@ fn check_one(
     let (path, rest) = (&args.plan[turn.index], &args.plan[turn.index + 1..]);
     let input = Input::open(path)?;
     let saved = input.subject.as_ref();
-    let system = system.or(saved
-        .and_then(|it| it.system.as_deref())
+    // The parser knows the present names of the systems of earlier releases.
+    let plan = input
+        .history
+        .parent()
+        .map(|dir| SavedRun::new(dir).load_plan(systems));
+    let stated = saved.and_then(|it| it.system.as_deref());
+    let present = plan.and_then(Result::ok).map(|it| it.system.clone());
+    let system = system.or(stated
+        .map(|it| present.as_deref().unwrap_or(it))
         .filter(|_| input.is_run));
     // A plan omits `system` if that is the default.
     let default = systems.all().first().map(|pack| pack.name());

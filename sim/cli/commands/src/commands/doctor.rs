@@ -49,6 +49,9 @@ impl Status {
 
 pub(crate) fn run(args: &Args, options: &SystemOptions, systems: &Systems) -> Result<Exit, Error> {
     options.warn_about_ports();
+    if let Some(problem) = squall_engine::internal::key_problem() {
+        eprintln!("warning: the key for hashing secrets is not used: {problem}");
+    }
     let (requirements, cpu) = (check_requirements(), cpu_profile(CpuModel::Portable));
     let worst = requirements.iter().map(Status::of).max();
     let worst = worst.unwrap_or(Status::Ok);

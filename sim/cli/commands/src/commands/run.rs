@@ -10,14 +10,14 @@ use squall_engine::{
     artifacts::{self, SavedRun},
     history,
     internal::executor::{
-        SeedSearch, Watchdog, limits, result_of_run, run_within_limits, save_unfinished,
-        sweep_of_run,
+        DryRuns, SeedSearch, Watchdog, limits, mark_gap, result_of_run, run_within_limits,
+        save_unfinished, sweep_of_run,
     },
     interrupt,
     known::KnownSources,
     regression,
     run::{CheckedRun, Recording, SeedsEvent, SeedsOptions, StopAt},
-    scenario::{self, LoadedScenario},
+    scenario::LoadedScenario,
     sweep::DEFAULT_SEED_COUNT,
 };
 use squall_history::SimTime;
@@ -152,7 +152,7 @@ pub(crate) fn run(args: &Args, systems: &Systems) -> Result<Exit, Error> {
             let message = "--jobs runs several seeds in parallel: add --seeds A..B or --count N, or remove --jobs";
             return Err(Error::Usage(message.to_string()));
         }
-        let loaded = scenario::load(&args.scenario, &args.bug, systems)?;
+        let loaded = DryRuns::default().load(&args.scenario, &args.bug, systems)?;
         crate::system_file::note_omitted_faults(&loaded.scenario);
         if loaded.is_plan() && args.seeds.is_given() {
             return Err(Error::Usage(format!(
@@ -234,6 +234,7 @@ fn run_one(
     let mode = Mode::Run { loaded };
     let exit = run_and_print(&plan, mode, &args.output, systems, |checked, _| {
         note_unfired_triggers(loaded, &plan, checked);
+        mark_gap(&loaded.scenario, checked);
         if args.junit.junit.is_some() || !known.disabled {
             let sweep = sweep_of_run(
                 (&loaded.scenario, &args.scenario),

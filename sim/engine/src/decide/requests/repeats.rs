@@ -6,7 +6,8 @@
 //! A kind of change is certainly repeated if it takes effect in turn, and more often in the pair.
 //! The run is undecided if a call has an unknown effect, or if a kind of change takes effect only
 //! in the pair, or twice both in the pair and in turn. After a failed request, it is undecided if
-//! a change takes effect more often than in turn, unless background work has only moved.
+//! a change takes effect more often than in turn, unless background work has only moved, or if a
+//! file that the requests write in turn keeps more writes.
 
 use squall_history::internal::{Answer, ResendRecord, Status, StoreCount};
 use squall_scenario::internal::requests::Resend;
@@ -89,7 +90,20 @@ pub(super) fn doubt(
     }
     let has_failed = |it: &Answer| !it.status.is_success();
     (resend.with.is_some() && run.answers.iter().flatten().any(has_failed)).then_some(())?;
-    let (kind, [own, other]) = find([run, reference], may_be_left_over)?;
+    let Some((kind, [own, other])) = find([run, reference], may_be_left_over) else {
+        let counts = |(path, own): (&String, &usize)| {
+            Some((path.clone(), *own, *reference.file_writes.get(path)?))
+        };
+        let (path, own, other) = run
+            .file_writes
+            .iter()
+            .filter_map(counts)
+            .find(|it| it.1 > it.2)?;
+        return Some(format!(
+            "{names} had a request that failed, and more writes to `{path}` than in turn ({own} instead \
+             of {other}). Check whether the failed request has left that change behind"
+        ));
+    };
     Some(format!(
         "{names} had a request that failed, and more calls of `{kind}` than in turn ({} instead of \
          {}). Check whether the failed request has left that change behind",

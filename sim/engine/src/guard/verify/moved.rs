@@ -18,6 +18,25 @@ pub(super) fn place_of(recorded: &Regression) -> Result<Vec<Place>, Error> {
     Result::from_iter(place).map_err(|it| Error::Usage(format!("`regression.place`: {it}")))
 }
 
+/// Returns the assertion that the `failing` runs report, if each reports another than the recorded one.
+pub(super) fn other_assertion<'r>(
+    recorded: &Regression,
+    failing: impl Iterator<Item = &'r RunResult>,
+) -> Option<String> {
+    let (old, target) = (
+        recorded.assertion.as_ref()?,
+        Target::of_regression(recorded)?,
+    );
+    let current = failing.map(|run| {
+        target
+            .finding_in(run)?
+            .assertion
+            .clone()
+            .filter(|it| it != old)
+    });
+    Option::<Vec<_>>::from_iter(current)?.into_iter().next()
+}
+
 /// Describes the cause of the `failing` runs, if experiments show that none is at the recorded place.
 /// In any doubt, they count as the recorded bug.
 pub(super) fn other_cause<'r>(

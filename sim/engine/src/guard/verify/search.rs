@@ -11,6 +11,7 @@ use crate::{
         experiment::{Experiment, Lab},
     },
     line::single_line,
+    plural::plural,
 };
 use squall_history::IncidentKind;
 use squall_report::{RunStatus, internal::RunResult};
@@ -32,6 +33,9 @@ const RETRIES: u64 = 2;
 
 /// The most variations at the end of a round that interrupt its last call.
 const LAST_CALL: u64 = 4;
+
+/// The fewest variations that must test something.
+const TESTED_MIN: u64 = nearby::ROUND / 4;
 
 /// The kinds of variation that have run. One that could not show the bug does not replace another.
 #[derive(Default)]
@@ -88,8 +92,8 @@ pub(super) struct Outcome {
     pub(super) missing_call: Option<String>,
     /// The number of variations that reached a verdict.
     pub(super) variations: u64,
-    /// True if one of those was not an empty run.
-    pub(super) has_tested_variation: bool,
+    /// The number of those in which the bug's checker tested something.
+    pub(super) tested_variations: u64,
     /// The reason why some kind of variation never reached a verdict.
     pub(super) undecided: Option<String>,
     /// The run that has the bug.
@@ -141,12 +145,16 @@ impl Search<'_, '_> {
     }
 
     /// Runs `count` variations of the plan's work and faults. Some may be empty runs, such as those whose
-    /// faults come too early, but not all.
+    /// faults come too early, but not nearly all.
     fn vary_faults(&mut self, work: u64, count: u64, outcome: &mut Outcome) -> Result<(), Error> {
         self.vary(work, 0..count, outcome)?;
-        if !outcome.has_tested_variation && outcome.variations >= nearby::ROUND {
-            let reason = "no variation of the plan tested anything, so the bug may have moved";
-            outcome.undecided.get_or_insert(reason.to_string());
+        if outcome.tested_variations < TESTED_MIN && outcome.variations >= nearby::ROUND {
+            let tested = match outcome.tested_variations {
+                0 => "no variation".to_string(),
+                few => format!("only {}", plural(few as usize, "variation")),
+            };
+            let reason = format!("{tested} of the plan tested anything, so the bug may have moved");
+            outcome.undecided.get_or_insert(reason);
         }
         Ok(())
     }
@@ -194,7 +202,9 @@ impl Search<'_, '_> {
             outcome.found = self.find(plans, 1.0, |result| {
                 let is_decided = kinds.add(indexes[done], &result, checker);
                 outcome.variations += u64::from(is_decided);
-                outcome.has_tested_variation |= is_decided && !result.is_empty_run();
+                let is_checked = |name| name == "no-panic" || result.has_tested(name);
+                let is_tested = !result.is_empty_run() && checker.is_none_or(is_checked);
+                outcome.tested_variations += u64::from(is_decided && is_tested);
                 last = last.max((retry == 0 && !result.is_empty_run()).then_some(indexes[done]));
                 done += 1;
                 done as u64 >= nearby::ROUND && optional.is_spent()

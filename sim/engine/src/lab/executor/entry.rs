@@ -9,7 +9,7 @@ use crate::{
     bundle::scratch::{self, SCRATCH_MODE},
     lab::jobs,
     process::write_unlocked,
-    search::{probes::ProbeTask, sweep::seed::SeedTask},
+    search::{dry_run::DryRunTask, probes::ProbeTask, sweep::seed::SeedTask},
 };
 use std::{ffi::OsString, process::ExitCode};
 
@@ -49,7 +49,11 @@ pub fn serve_if_worker(systems: &Systems) -> Option<ExitCode> {
     }
     let result = match &arguments[leading_options(arguments).len()..] {
         [mode, ..] if mode == FORKING_MODE || mode == FRESH_MODE => {
-            let tasks = [Handler::of::<SeedTask>(), Handler::of::<ProbeTask>()];
+            let tasks = [
+                Handler::of::<SeedTask>(),
+                Handler::of::<ProbeTask>(),
+                Handler::of::<DryRunTask>(),
+            ];
             let handlers = Vec::from_iter(tasks.into_iter().chain(jobs::handlers()));
             serve(mode == FORKING_MODE, &handlers, systems)
         }

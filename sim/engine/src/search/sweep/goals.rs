@@ -19,6 +19,7 @@ pub(crate) fn note_coverage(
     history: &[Entry],
 ) {
     result.note_history(history);
+    note_claims(result, scenario);
     if plan.resend().is_some() {
         return;
     }
@@ -50,6 +51,14 @@ pub(crate) fn note_coverage(
     }
     let overlap = clients_overlap(history).into();
     result.note_goal(GoalKind::Situation, "overlapping clients", overlap);
+}
+
+/// Adds the claims that `scenario` requires, and the gaps that it accepts, to the result of a run.
+pub fn note_claims(result: &mut RunResult, scenario: &Scenario) {
+    for claim in scenario.required_claims() {
+        result.require_claim(&claim.name, &claim.reason);
+    }
+    result.accept_gaps(scenario.accepted_gaps());
 }
 
 /// Returns the name of the goal that a trigger with this filter fires.

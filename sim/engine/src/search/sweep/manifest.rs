@@ -221,6 +221,11 @@ impl Manifest {
             ))
         };
         context.crash_points = self.scenarios.iter().filter_map(points).collect();
+        let requests = |entry: &ScenarioEntry| {
+            let account = entry.measurements.as_ref()?.request_account()?;
+            Some((entry.expected.scenario.clone(), account.clone()))
+        };
+        context.requests = self.scenarios.iter().filter_map(requests).collect();
         context
     }
 }

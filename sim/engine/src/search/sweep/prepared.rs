@@ -31,8 +31,10 @@ use crate::{
         executor::{Executor, spawn},
         work::Cost,
     },
-    scenario,
-    search::feedback::{self, Feedback},
+    search::{
+        dry_run::DryRuns,
+        feedback::{self, Feedback},
+    },
 };
 use squall_report::{
     SelectedScenario, Sweep,
@@ -120,16 +122,15 @@ impl PreparedSweep {
         (manifest.ended, manifest.ended_after, manifest.merged) = (None, None, vec![]);
         let files = manifest.files.iter().map(|(path, _)| path.as_path());
         let (mut scenarios, environment) = load_entries(files, &manifest.bugs, systems)?;
-        let start_s = process_cpu_s();
+        let (start_s, mut dry_runs) = (process_cpu_s(), DryRuns::default());
         for (index, entry) in scenarios.iter_mut().enumerate() {
             if let Some(stored) = manifest.scenarios.get_mut(index) {
                 (entry.measurements, entry.seed_count) =
                     (stored.measurements.take(), stored.seed_count);
                 entry.feedback = stored.feedback;
             } else if entry.plan.is_none() {
-                entry.measurements = scenario::load(&entry.path, &[], systems)?
-                    .scenario
-                    .measurements();
+                let loaded = dry_runs.load(&entry.path, &[], systems)?;
+                entry.measurements = loaded.scenario.measurements();
             }
         }
         manifest.scenarios = scenarios;

@@ -21,7 +21,7 @@ use crate::{
 use amendments::{Amendment, Amendments};
 use squall_collections::internal::DynSort;
 use squall_report::{
-    AddResult, KnownFailures, RECORD_FORMAT, Sweep,
+    AddResult, KnownFailures, RECORD_FORMAT, RunStatus, Sweep,
     internal::{RunResult, SweepResults},
 };
 use std::{
@@ -105,6 +105,8 @@ pub(crate) struct RecordLog {
     pub(super) feedback: BTreeMap<String, Feedback>,
     /// The sequence number of this process's record file, counted from 1.
     pub(super) file_number: u32,
+    /// True while the records of earlier processes are read. Their crashed runs are repeated.
+    is_opening: bool,
 }
 
 impl RecordLog {
@@ -137,8 +139,10 @@ impl RecordLog {
             usage: Usage::default(),
             feedback,
             file_number,
+            is_opening: true,
         };
         log.refresh(on_event)?;
+        log.is_opening = false;
         Ok(log)
     }
 
@@ -173,6 +177,8 @@ impl RecordLog {
             *offset += appended.len() as u64;
             for line in lines(&appended) {
                 match parse_record(line, &path)? {
+                    // The host may have ended that run, for example for lack of space.
+                    Some(record) if record.verdict == RunStatus::Crashed && self.is_opening => {}
                     Some(mut record) => {
                         let relocate = |dir: String| relocate(dir.as_ref()).display().to_string();
                         record.kept = record.kept.map(relocate);

@@ -1,6 +1,9 @@
 //! Runs one seed, makes its record, and saves the run if it fails.
 
-use super::{goals::note_coverage, test_facts::TestFacts};
+use super::{
+    goals::{note_claims, note_coverage},
+    test_facts::TestFacts,
+};
 use crate::{
     Aborted, Error, Exit, Systems,
     artifacts::{
@@ -26,6 +29,7 @@ use crate::{
 };
 use serde::{Deserialize, Serialize};
 use squall_history::SimTime;
+use squall_judge::{Verdict, VerdictKind};
 use squall_report::{
     RunStatus, Sweep, TestResult,
     internal::{RunFinding, RunResult, SweepResults},
@@ -348,6 +352,25 @@ pub fn result_of_run(
     with_later_violations(record, checked, has_known)
 }
 
+/// Returns whether one run of `scenario` is only a sample, which need not test every claim.
+fn is_sampled(scenario: &Scenario) -> bool {
+    scenario.swarm.is_some()
+}
+
+/// Makes the only run of `scenario` unknown if it is valid, but has not tested a required claim.
+pub fn mark_gap(scenario: &Scenario, checked: &mut CheckedRun) {
+    if checked.report.verdict() != VerdictKind::Valid || is_sampled(scenario) {
+        return;
+    }
+    let mut result = RunResult::of(&checked.report, &checked.run.history);
+    note_claims(&mut result, scenario);
+    let unknown = |gap| ("not-tested", Verdict::Unknown(gap));
+    checked
+        .report
+        .verdicts
+        .extend(result.first_gap().map(unknown));
+}
+
 /// Returns the sweep that consists of one run of the scenario at `path`.
 pub fn sweep_of_run(
     (scenario, path): (&Scenario, &Path),
@@ -367,6 +390,7 @@ pub fn sweep_of_run(
         let note = format!("cannot test whether this failure is known: {error}");
         result.notes.insert("harness".to_string(), note);
     }
+    sweep.context.is_shard = is_sampled(scenario) && !result.is_empty_run();
     sweep.add_result(result);
     Ok(sweep)
 }

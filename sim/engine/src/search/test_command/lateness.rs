@@ -10,7 +10,10 @@ use crate::{
     search::sweep::{request::Request, seed::SeedRun},
 };
 use squall_history::IncidentKind;
-use squall_report::{RunStatus, internal::RunFinding};
+use squall_report::{
+    RunStatus,
+    internal::{LATENESS, RunFinding},
+};
 use squall_scenario::internal::{Places, set_places};
 
 /// The failures that are bugs however late a thread was.
@@ -89,5 +92,10 @@ pub(super) fn run(
         reason: run.record.main_reason().to_string(),
         replay: run.notice.map(|it| it.replay),
     };
+    if has_passed {
+        let failure = late.reason.lines().next().unwrap_or_default();
+        let reason = format!("the test fails if {}: {failure}", late.condition);
+        control.record.note_gap(LATENESS, reason);
+    }
     Ok((control, has_passed.then_some(late)))
 }

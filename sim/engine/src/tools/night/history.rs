@@ -26,6 +26,13 @@ use std::{
     time::UNIX_EPOCH,
 };
 
+/// Describes the first thing that a scenario requires, but that no run of `sweep` has tested.
+fn first_gap(sweep: &squall_report::Sweep) -> Option<String> {
+    let mut problems = sweep.problems().into_iter();
+    let problem = problems.find(|it| ["untested", "not-run"].contains(&it.kind))?;
+    Some(format!("{}: {}", problem.scenario?, problem.message))
+}
+
 /// Appends sweeps to the history file at `path`, which is created if necessary, and returns the
 /// whole history. A sweep that the history already has is skipped. One that lacks runs is recorded
 /// as incomplete, with a [`NightWarning::Incomplete`].
@@ -53,6 +60,10 @@ pub fn add_sweeps(
         if let Some(missing) = sweep.context.incomplete.clone() {
             let sweep = dir.clone();
             on_warning(NightWarning::Incomplete { sweep, missing });
+        } else if let Some(gap) = first_gap(&sweep) {
+            sweep.context.incomplete = Some(gap.clone());
+            let sweep = dir.clone();
+            on_warning(NightWarning::Untested { sweep, gap });
         }
         let file_of = |name: &str| {
             let mut entries = manifest.scenarios.iter();

@@ -78,6 +78,15 @@ pub enum NightWarning {
         /// The line number.
         line: usize,
     },
+    /// A sweep has not tested something that one of its scenarios requires.
+    #[error("{} is inconclusive: {}", sweep.display(), squall_report::escape_line(gap))]
+    #[non_exhaustive]
+    Untested {
+        /// The sweep's directory.
+        sweep: PathBuf,
+        /// The scenario, and what it has not tested.
+        gap: String,
+    },
     /// A sweep lacks runs, because it was interrupted or a shard is missing.
     #[error(
         "{} is incomplete: {}. Finish it with `sweep --resume`, or merge all its shards, and add \

@@ -22,6 +22,8 @@ pub struct SystemFile {
     /// The directory to which the file's paths are relative.
     pub(crate) dir: PathBuf,
     pub(crate) param_overrides: Params,
+    /// The secrets of the `.env` file in that directory.
+    dotenv: Vec<(String, String)>,
 }
 
 impl SystemFile {
@@ -51,7 +53,13 @@ impl SystemFile {
             document: parse(&name, dir, source)?,
             dir: dir.to_path_buf(),
             param_overrides: Params::new(),
+            dotenv: Document::dotenv_secrets(dir),
         })
+    }
+
+    /// Returns the name and the text of each value that must not be recorded.
+    pub(crate) fn secrets(&self) -> impl Iterator<Item = &(String, String)> {
+        self.document.secrets().chain(&self.dotenv)
     }
 
     /// Gives a parameter this value in all scenarios and plans, as `--set` does.

@@ -15,7 +15,7 @@ use squall_history::OpId;
 use squall_machine::Process;
 use squall_run::{CommandFailure, SimEnv};
 use squall_scenario::format_duration;
-use squall_supervisor::{CommandRunner, Exit, Program, UnavailableCalls, internal::Secrets};
+use squall_supervisor::{CommandRunner, Exit, Program, UnavailableCalls, internal::secrets_of};
 use std::{
     sync::{Arc, Mutex},
     time::Duration,
@@ -110,7 +110,7 @@ impl Invocation {
         let runner = transcript
             .as_ref()
             .map_or_else(|| runner.clone(), |it| runner.watching(&it.begin()));
-        let secrets = Secrets::of(&self.program);
+        let secrets = secrets_of(&self.program);
         let running = runner.run_counting(
             self.program.clone(),
             output.unavailable.clone(),

@@ -15,7 +15,7 @@ use squall_machine::{DiskGuarantees, Process};
 use squall_scenario::Params;
 use squall_supervisor::{
     CpuModel, Program, Project, host,
-    internal::{Secrets, container, container_mut},
+    internal::{add_secret_texts, container, container_mut},
 };
 use std::{
     path::{Path, PathBuf},
@@ -165,7 +165,7 @@ impl Launch {
             .as_ref()
             .map(|test| project(file, test))
             .transpose()?;
-        Secrets::add_texts_to(program, file.document.secrets().cloned());
+        add_secret_texts(program, file.secrets().cloned());
         program.host_aliases.extend(
             kind.service
                 .iter()

@@ -36,7 +36,7 @@ use squall_run::{
 use squall_scenario::CommandSpec;
 use squall_supervisor::{
     CommandRunner, Exit, Program, RunOptions, UnavailableCalls,
-    internal::{Secrets, container, container_mut},
+    internal::{container, container_mut, secrets_of},
 };
 use std::{
     io,
@@ -119,7 +119,7 @@ impl Launcher {
         }
         let monitor = Monitor::of_node(host, &self.document, homes.clone());
         let progress = Progress {
-            secrets: Arc::new(Secrets::of_texts(self.document.secrets())),
+            secrets: Arc::new(secrets_of(&launch.program)),
             lifecycle: lifecycle.clone(),
             reporter: node.reporter.clone(),
             is_upgraded: upgrade.is_some(),

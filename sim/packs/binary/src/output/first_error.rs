@@ -22,6 +22,35 @@ static ASSERTION: LazyLock<Regex> = LazyLock::new(|| {
     Regex::new(pattern).expect("the pattern is valid")
 });
 
+/// Returns the first failed condition in the output of a test program, without its place and its numbers.
+pub(crate) fn failed_condition(lines: &[String]) -> Option<String> {
+    let mut lines = lines
+        .iter()
+        .map(|it| it.trim().trim_start_matches(['>', ' ']));
+    // Python shows the statement, and other languages a message.
+    let line = lines.find(|it| {
+        it.starts_with("assert ")
+            || it.starts_with("self.assert")
+            || it.to_lowercase().contains("check failed")
+            || ASSERTION.is_match(it)
+    })?;
+    let lower = line.to_ascii_lowercase();
+    let start = ["assert", "check failed"]
+        .iter()
+        .filter_map(|it| lower.rfind(&format!(" {it}")));
+    let words = line[start.min().map_or(0, |at| at + 1)..].split(' ');
+    let is_value = |word: &str| {
+        word.starts_with("0x")
+            || word
+                .trim_matches(|it: char| it.is_ascii_punctuation())
+                .parse::<f64>()
+                .is_ok()
+    };
+    Some(shorten(
+        &Vec::from_iter(words.map(|it| if is_value(it) { "_" } else { it })).join(" "),
+    ))
+}
+
 /// The first failed assertion in the recent output.
 #[derive(Default)]
 pub(super) struct FailedAssertion {

@@ -4,86 +4,69 @@
 
 use super::python::visit;
 use crate::SystemFile;
-use regex_lite::Regex;
 use serde_json::Value as Json;
-use squall_collections::internal::DynSort;
+use squall_input::internal::secrets::{
+    Secrets, find_in_arguments, find_in_text, find_in_variable, is_public,
+};
 
-/// A name that suggests a credential, and the scheme that may precede its value.
-const NAME: &str = r"(?i)([\w-]*(?:pass|passwd|password|pwd|secret[\w-]*|token|[_-]key|apikey|authorization|masterauth|cookie))";
-const SCHEME: &str = r"(?:(?:bearer|token|basic) (?:[^\s:]*:)?)?";
+/// Returns a name that can follow `RIG_` in a variable.
+fn marker_name(name: &str) -> String {
+    let name = name
+        .to_uppercase()
+        .replace(|it: char| !it.is_ascii_alphanumeric(), "_");
+    name.trim_matches('_').to_string()
+}
 
-/// The rest of a setting in a text, and of a variable or a header. A shorter value is a word such as `test`.
-const IN_TEXT: [&str; 2] = [r#"["']?[ \t]*[=: ][ \t]*["']?"#, r#"([^\s"',;&]{6,})"#];
-const WHOLE: [&str; 2] = ["\0", "(.{6,})"];
-
-/// The starts of values that are flags or paths.
-const NOT_SECRET: [&str; 9] = [
-    "--", "./", "/data", "/etc/", "/opt/", "/run/", "/tmp/", "/usr/", "/var/",
-];
-
-const URL: &str = r"(\w+)://[^\s:/@]*:([^\s/@]{6,})@";
-const PEM: &str = r"(?s)-----BEGIN [A-Z ]*(PRIVATE KEY)-----\s*(.*?)\s*-----END";
+/// Returns the secret of a file such as `db.password`, whose only line is one.
+fn whole_file(name: &str, text: &str) -> Vec<(String, String)> {
+    match text.trim().contains(char::is_whitespace) {
+        true => vec![],
+        false => find_in_variable(name.rsplit('/').next().unwrap_or(name), text.trim()),
+    }
+}
 
 /// The names and the values of the credentials that an export leaves out.
-pub struct HiddenSecrets(Vec<(String, String)>);
+pub struct HiddenSecrets(Secrets);
 
 impl HiddenSecrets {
     /// Searches the arguments, variables, files and requests in `tree`.
     pub(super) fn find(file: &SystemFile, tree: &Json) -> HiddenSecrets {
-        let (mut texts, mut public) = (Vec::new(), vec!["password secret".to_string()]);
+        let (mut found, mut public) = (Vec::new(), Vec::new());
         visit(tree, &mut |key, value| match (key, value) {
             ("env" | "headers" | "files", Json::Object(all)) => {
-                let separator = if key == "files" { "\n" } else { WHOLE[0] };
-                let pairs = all
+                let texts = all
                     .iter()
                     .filter_map(|(name, it)| Some((name, it.as_str()?)));
-                texts.extend(pairs.map(|(name, it)| format!("{name}{separator}{it}")));
+                found.extend(texts.flat_map(|(name, text)| match key {
+                    "files" => [find_in_text(text), whole_file(name, text)].concat(),
+                    _ => find_in_variable(name, text),
+                }));
             }
             ("args", Json::Array(all)) => {
-                texts.push(Vec::from_iter(all.iter().filter_map(Json::as_str)).join(" "));
+                found.extend(find_in_arguments(&Vec::from_iter(
+                    all.iter().filter_map(Json::as_str),
+                )));
             }
-            ("body" | "path" | "send", Json::String(text)) => texts.push(text.clone()),
+            ("body" | "path" | "send", Json::String(text)) => found.extend(find_in_text(text)),
             // A password such as `postgres` is also a part of names that must stay.
-            ("executable" | "role", Json::String(name)) => public.push(name.to_lowercase()),
+            ("executable" | "role", Json::String(name)) => public.push(name.clone()),
             _ => {}
         });
-        let mut found = Vec::from_iter(file.document.secrets().cloned());
-        let settings =
-            [WHOLE, IN_TEXT].map(|[separator, value]| [NAME, separator, SCHEME, value].concat());
-        for pattern in settings.iter().map(String::as_str).chain([URL, PEM]) {
-            let pattern = Regex::new(pattern).expect("the pattern is valid");
-            let matches = texts.iter().flat_map(|it| pattern.captures_iter(it));
-            let matches = matches.map(|it| (it[1].to_string(), it[2].to_string()));
-            found.extend(matches.filter(|(_, value)| {
-                let is_public = public.iter().any(|it| it.contains(&value.to_lowercase()));
-                !is_public
-                    && !value.contains("${")
-                    && !NOT_SECRET.iter().any(|it| value.starts_with(it))
-            }));
-        }
-        let mut all = Vec::<(String, String)>::new();
-        for (name, value) in found {
-            let name = name
-                .to_uppercase()
-                .replace(|it: char| !it.is_ascii_alphanumeric(), "_");
-            let mut name = name.trim_matches('_').to_string();
-            if all.iter().any(|it| it.0 == name) {
-                name += &format!("_{}", all.len() + 1);
-            }
-            if all.iter().all(|it| it.1 != value) {
-                all.push((name, value));
-            }
-        }
-        // One value may contain another.
-        all.dyn_sort_by_key(|it| usize::MAX - it.1.len());
-        HiddenSecrets(all)
+        found.retain(|(_, value)| !is_public(value, public.iter().map(String::as_str)));
+        let named = file.secrets().cloned().chain(found);
+        let named = Vec::from_iter(named.map(|(name, value)| (marker_name(&name), value)));
+        HiddenSecrets(Secrets::of_values(&named))
     }
 
     pub(super) fn hide(&self, text: &str) -> String {
-        let hide = |text: String, it: &(String, String)| {
-            text.replace(&it.1, &format!("<secret:{}>", it.0))
-        };
-        self.0.iter().fold(text.to_string(), hide)
+        let mut text = self.0.to_variables(text);
+        for (name, _) in self.0.values() {
+            for suffix in ["", ":url", ":json", ":base64"] {
+                let marker = format!("<secret:{name}{}>", suffix.replace(":json", ""));
+                text = text.replace(&format!("${{env.{name}{suffix}}}"), &marker);
+            }
+        }
+        text
     }
 
     pub(super) fn hide_in(&self, tree: &mut Json) {
@@ -97,11 +80,11 @@ impl HiddenSecrets {
 
     /// Returns whether `bytes` contain one of the values.
     pub fn are_in(&self, bytes: &[u8]) -> bool {
-        (self.0.iter()).any(|it| memchr::memmem::find(bytes, it.1.as_bytes()).is_some())
+        self.0.are_in(bytes)
     }
 
     pub(super) fn notes(&self) -> impl Iterator<Item = String> {
-        self.0.iter().map(|(name, _)| {
+        self.0.values().iter().map(|(name, _)| {
             format!(
                 "the secret {name} is left out, as are scripts and crash files that contain it. If a \
                  dummy value does not work, set RIG_{name}"

@@ -10,7 +10,7 @@ use crate::{
 };
 use sha2::{Digest, Sha256};
 use squall_collections::internal::Collect;
-use squall_supervisor::{DATA_DIR, Program, host, internal::Secrets};
+use squall_supervisor::{DATA_DIR, Program, host, internal::add_secret_variable};
 use std::{env, ffi::OsString, path::PathBuf};
 
 /// The usual names of a project's virtual environment, which a script may use without activating it.
@@ -132,7 +132,7 @@ impl TestEnvironment {
                 .extend(is_virtual(prefix).then(|| ("VIRTUAL_ENV".into(), seen)));
         }
         for name in &self.inherited {
-            Secrets::add_to(program, name, env::var(name).unwrap_or_default());
+            add_secret_variable(program, name, env::var(name).unwrap_or_default());
         }
     }
 

@@ -22,6 +22,7 @@ use squall_history::{
     internal::{Identity, error_incident},
     stacks::DumpReason,
 };
+use squall_input::internal::secrets::Secrets;
 use squall_machine::{Process, StackLog, Volume};
 use squall_run::{
     NodeContext, SimEnv, TEST_EMPTY, TEST_PASSED,
@@ -30,7 +31,7 @@ use squall_run::{
 use squall_scenario::format_duration;
 use squall_supervisor::{
     CommandRunner, Exit, OutputStream, ProcessEvent, Program, RunOptions,
-    internal::{Secrets, find_deadlocks_at_exit},
+    internal::{find_deadlocks_at_exit, secrets_of},
 };
 use std::{
     collections::VecDeque,
@@ -260,7 +261,7 @@ impl TestRun<'_> {
         }
         let (transcript, unavailable) = (
             Arc::new(Mutex::new(Transcript {
-                secrets: Secrets::of(&program),
+                secrets: secrets_of(&program),
                 ..Transcript::default()
             })),
             options.unavailable.clone(),
@@ -380,8 +381,10 @@ impl TestRun<'_> {
         });
         // Stored fingerprints have the summary, even where the runner's result gives a better title.
         let summary = summarize(transcript.lines.make_contiguous()).map(|it| it.to_string());
-        let [identity, title] = [summary, transcript.title(exit)]
+        let [mut identity, title] = [summary, transcript.title(exit)]
             .map(|it| Identity::error(describe(it), None, function.clone()));
+        identity.assertion =
+            crate::output::first_error::failed_condition(transcript.lines.make_contiguous());
         let mut incident = error_incident(IncidentKind::FailedTest, identity, output);
         incident.message = title.to_string();
         incident

@@ -314,10 +314,10 @@ pub(super) fn write(sweep: &Sweep) -> String {
         .fold(0.0, f64::max);
     let (all, bugs, gaps) = (sweep.runs(), sweep.bugs(), sweep.coverage_gaps());
     let (at, commit) = sweep.start_and_commit();
-    let (word, class) = if sweep.passed() {
-        ("PASSED", "valid")
-    } else {
-        ("FAILED", "invalid")
+    let (word, class) = match sweep.word() {
+        "PASS" => ("PASSED", "valid"),
+        "FAIL" => ("FAILED", "invalid"),
+        word => (word, "unknown"),
     };
     let result = match sweep.failures().len() {
         0 => count(all as u64, "run"),

@@ -3,8 +3,9 @@
 use crate::{
     Record, RunStatus, Sweep,
     bugs::CauseLine,
+    claims::LATENESS,
     plain::{count, flat, one_line},
-    remarks::{DOUBTS, ENDPOINTS},
+    remarks::{DOUBTS, ENDPOINTS, Remark},
 };
 
 /// The most characters of the example of what was not tested.
@@ -34,13 +35,26 @@ pub(super) fn limits(sweep: &Sweep) -> String {
             .iter()
             .map(|it| format!("warning: {it}\n")),
     );
-    let listed = sweep
+    // A doubt that keeps the sweep from passing is among its problems.
+    let is_listed = |it: &Remark| match it.label {
+        DOUBTS => sweep.word() != "UNKNOWN",
+        ENDPOINTS => sweep.failures().is_empty(),
+        _ => it.label == LATENESS,
+    };
+    let listed = sweep.remarks().into_iter().filter(|(_, it)| is_listed(it));
+    out.extend(listed.map(|(scenario, it)| it.to_text(scenario)));
+    let accepted = sweep.accepted_gaps();
+    if !accepted.is_empty() {
+        out += &format!(
+            "accepted gaps: {}\n",
+            one_line(&accepted.join(", "), 2 * EXAMPLE_MAX)
+        );
+    }
+    let mut gaps = sweep.missed_goals();
+    let remarks = sweep
         .remarks()
         .into_iter()
-        .filter(|(_, it)| it.label == DOUBTS || (it.label == ENDPOINTS && sweep.passed()));
-    out.extend(listed.map(|(scenario, it)| it.to_text(scenario)));
-    let mut gaps = sweep.missed_goals();
-    let remarks = sweep.remarks().into_iter().filter(|(_, it)| it.is_limit);
+        .filter(|(_, it)| it.is_limit && !is_listed(it));
     gaps.extend(remarks.map(|(scenario, it)| it.heading(scenario)));
     gaps.extend(
         sweep

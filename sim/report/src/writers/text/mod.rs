@@ -12,7 +12,7 @@ use crate::{
     BinaryDetails, RunReport, Sweep,
     binaries::executable_lines,
     chart::{by_time, sorted_violations},
-    headline::WARNINGS,
+    claims::WARNINGS,
     picture::picture,
     plain::{count, flat, printable},
     remarks::Basis,

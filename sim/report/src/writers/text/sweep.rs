@@ -52,11 +52,12 @@ pub(in super::super) fn sweep(sweep: &Sweep, wide: bool) -> String {
     sections.extend(sweep.bugs().iter().map(|bug| failure(sweep, bug)));
     let mut problems = String::new();
     for problem in sweep.problems() {
+        let word = problem.word();
         let scenario = problem
             .scenario
             .map_or(String::new(), |scenario| format!("{scenario}: "));
         problems.push_str(&format!(
-            "FAIL  {}{}\n",
+            "{word}  {}{}\n",
             flat(&scenario),
             flat(&problem.message)
         ));

@@ -60,7 +60,8 @@ const INCIDENTS_MAX: u32 = 16;
 const UNDECIDED_OUTPUTS_MAX: u32 = 64;
 
 const NO_REQUESTS: &str = "never tried to reach the service";
-const MAY_SKIP: &str = "Check that it does not skip its tests";
+const MAY_SKIP: &str =
+    "Check that it does not skip its tests, call the application directly or start its own server";
 
 /// The result of one execution.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -204,7 +205,9 @@ impl Executor {
             op,
             command,
             start,
-            starts_disturbed: !command.phase.is_initial() && self.may_be_unavailable(passed),
+            // In a dry run, the service may still be starting.
+            starts_disturbed: !command.phase.is_initial()
+                && (context.trial().is_dry_run || self.may_be_unavailable(passed)),
             is_last,
         };
         lock(&self.state).running.insert(op, start);

@@ -341,11 +341,31 @@ impl CommandClients {
         }
     }
 
-    /// Runs each command of the load once, unless their preparation has failed.
-    pub(crate) async fn run_each_once(&self) {
+    /// Runs each command of the load once, unless their preparation has failed. Returns whether all passed.
+    pub(crate) async fn run_each_once(&self) -> bool {
+        let mut has_passed = !self.state().is_unprepared;
         let client = ClientId(self.context.plan.command_clients().start);
         for command in self.commands(Schedule::is_load) {
-            self.take_turn(client, command).await;
+            has_passed &= self.take_turn(client, command).await == Some(Ending::Passed);
+        }
+        has_passed
+    }
+
+    /// Runs each command of the load until it is served. The pauses add up to the time for a recovery.
+    pub(crate) async fn try_each(&self) {
+        let client = ClientId(self.context.plan.command_clients().start);
+        let mut unserved = self.commands(Schedule::is_load);
+        unserved.retain(|_| !self.state().is_unprepared);
+        let patience = self.context.plan.liveness.within;
+        for pause in [Duration::ZERO, patience / 8, patience] {
+            if unserved.is_empty() {
+                break;
+            }
+            self.context.sleep(pause).await;
+            for command in std::mem::take(&mut unserved) {
+                let ending = self.executor.run(client, command, false, pending()).await;
+                unserved.extend((ending == Ending::Unserved).then_some(command));
+            }
         }
     }
 

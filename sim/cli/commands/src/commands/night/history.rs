@@ -94,7 +94,10 @@ fn parse_end_of_day(text: &str) -> Result<u64, String> {
 pub(super) fn add(args: &AddArgs, warn: &dyn Fn(NightWarning)) -> Result<Exit, Error> {
     let is_incomplete = Cell::new(false);
     let warn = |warning| {
-        if matches!(warning, NightWarning::Incomplete { .. }) {
+        if matches!(
+            warning,
+            NightWarning::Incomplete { .. } | NightWarning::Untested { .. }
+        ) {
             is_incomplete.set(true);
         }
         warn(warning)

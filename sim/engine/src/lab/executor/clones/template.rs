@@ -52,7 +52,7 @@ impl Template {
         pack: Arc<dyn Pack>,
         is_recorded: bool,
     ) -> Result<Template, Failure> {
-        let recorder = is_recorded.then(|| Arc::new(SetupRecorder::new(&plan)));
+        let recorder = is_recorded.then(|| Arc::new(SetupRecorder::new(&plan, &*pack)));
         let clone_recorder = recorder.clone();
         let ((requests, inbox), (outbox, statuses)) = (mpsc::channel(), mpsc::channel());
         let (own_pack, clone_pack, last_status) = (pack.clone(), pack.clone(), outbox.clone());

@@ -12,6 +12,7 @@ use crate::search::{
     test_command::{options::TestCommand, toolchain::Program},
 };
 use squall_collections::internal::Collect;
+use squall_input::internal::secrets::suggests_credential;
 use std::{
     collections::{BTreeMap, BTreeSet},
     env,
@@ -38,8 +39,6 @@ const SETTINGS: &str =
 
 /// The further variables that `--env` can store.
 const PLAIN: &str = "LANG LC_* PATH TZ";
-
-const CREDENTIALS: &str = "*AUTH* *CREDENTIAL* *KEY* *PASS* *PIN *PW *PWD *SECRET* *TOKEN*";
 
 const SWITCHES: [&str; 8] = ["false", "n", "no", "off", "on", "true", "y", "yes"];
 
@@ -73,7 +72,7 @@ pub(super) fn may_be_secret(name: &str, value: &str) -> bool {
         || (value.len() <= DIGITS_MAX && value.bytes().all(|it| it.is_ascii_digit()));
     let is_plain = is_among(name, PLAIN_SETTINGS)
         || is_among(name, PLAIN)
-        || (is_switch && !is_among(name, CREDENTIALS));
+        || (is_switch && !suggests_credential(name));
     !is_plain && env::var(name).is_ok_and(|it| it == value)
 }
 
@@ -82,7 +81,7 @@ pub(super) fn may_be_secret(name: &str, value: &str) -> bool {
 pub(super) fn withhold_credentials(program: &mut Program, command: &TestCommand) {
     let is_secret = |name: &String, value: &mut String| {
         !is_among(name, "CARGO_PKG_* *_BIN_EXE_*")
-            && (is_among(name, CREDENTIALS) || (value.contains("://") && value.contains('@')))
+            && (suggests_credential(name) || (value.contains("://") && value.contains('@')))
     };
     for (name, _) in program.env.extract_if(.., is_secret) {
         let note =

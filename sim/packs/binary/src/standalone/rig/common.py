@@ -6,8 +6,10 @@ import os
 import re
 import subprocess
 import time
+from base64 import b64encode
 from pathlib import Path
 from typing import Any, Callable
+from urllib.parse import quote
 
 # A tmpfs that exists only in the mount namespace of one run.
 WORK = Path("/run/rig")
@@ -40,8 +42,13 @@ def until(test: Callable[[], object], seconds: float, step: float = 0.005) -> bo
 
 
 def with_secrets(text: str) -> str:
-    """Replaces each `<secret:NAME>` by the variable RIG_NAME, or else by a dummy value."""
-    return re.sub(r"<secret:(\w+)>", lambda it: os.environ.get(f"RIG_{it[1]}", f"Dummy-1-{it[1]}"), text)
+    """Replaces each `<secret:NAME>` by the variable RIG_NAME, or else by a dummy value. An encoding may follow the name."""
+
+    def encoded(marker: re.Match[str]) -> str:
+        value = os.environ.get(f"RIG_{marker[1]}", f"Dummy-1-{marker[1]}")
+        return {None: value, "url": quote(value, safe=""), "base64": b64encode(value.encode()).decode()}[marker[2]]
+
+    return re.sub(r"<secret:(\w+)(?::(url|base64))?>", encoded, text)
 
 
 def short(value: object, limit: int = 40) -> str:

@@ -109,8 +109,15 @@ impl Exchanges {
         self.update(|it| (it.reply, it.end, it.is_pending) = (Reply::Outage(outage), now, false));
     }
 
+    /// Notes an attempt to reach a service. A server on the command's own host is none.
+    fn note_request(&self) {
+        if let (Some(traffic), Some(_)) = (&self.traffic, self.peer) {
+            traffic.note_request();
+        }
+    }
+
     fn on_request(&mut self) {
-        self.traffic.iter().for_each(Traffic::note_request);
+        self.note_request();
         if self.is_awaited() {
             return;
         }
@@ -125,9 +132,9 @@ impl Exchanges {
     }
 
     pub(super) fn on_connect(&mut self, peer: Option<IpAddr>, port: Option<u16>) {
-        if let Some(traffic) = &self.traffic {
-            traffic.note_request();
+        if self.traffic.is_some() {
             (self.peer, self.port, self.requests) = (peer, port, 0);
+            self.note_request();
             *self.framing = Framing::default();
             self.begin();
         }

@@ -1,0 +1,171 @@
+//! Runs the user's tests without faults, before any run that has some.
+//!
+//! A test that the service never serves would otherwise look like a service that does not recover.
+//! Any other failure gets a note. It may be a bug of the service, which the runs then save.
+
+use super::{cache::Cache, probes::LIMITS};
+use crate::{
+    Error, Systems,
+    lab::{
+        executor::{Executor, Isolation, Task, spawn::require_workers},
+        simulate,
+    },
+    run::Recording,
+    scenario::{self, LoadedScenario},
+};
+use serde::{Deserialize, Serialize};
+use squall_history::{
+    Party,
+    internal::{ExecutionRecord, ExecutionStatus, Reply, executions},
+};
+use squall_report::escape_line;
+use squall_run::TraceEvent;
+use squall_run::internal::Trial;
+use squall_scenario::{Expect, Scenario};
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    path::Path,
+};
+
+/// The most lines that are shown of one host's output, and the most nodes whose output is shown.
+const LINES_MAX: usize = 12;
+const NODES_MAX: usize = 3;
+
+/// The commands that have been tried. Scenarios that run the same ones share a dry run.
+#[derive(Default)]
+pub struct DryRuns(BTreeSet<String>);
+
+impl DryRuns {
+    /// Like [`scenario::load`], but fails with [`Error::TestsFail`] if a command of the load gets only
+    /// errors, even without faults.
+    pub fn load(
+        &mut self,
+        path: &Path,
+        bugs: &[String],
+        systems: &Systems,
+    ) -> Result<LoadedScenario, Error> {
+        let loaded = scenario::load_unmeasured(path, bugs, systems)?;
+        self.check(&loaded.scenario, systems)?;
+        let loaded = loaded.measured(systems)?;
+        // A recording that has yielded nothing may have had the same errors.
+        self.check(&loaded.scenario, systems)?;
+        Ok(loaded)
+    }
+
+    fn check(&mut self, scenario: &Scenario, systems: &Systems) -> Result<(), Error> {
+        let has_load = scenario
+            .possible_commands()
+            .iter()
+            .any(|it| it.phase.is_load());
+        if !has_load
+            || scenario.world_seed.is_some()
+            || scenario.expect != Expect::Valid
+            || !scenario.needs_dry_run()
+            || require_workers().is_err()
+        {
+            return Ok(());
+        }
+        let plan = squall_scenario::plan(&scenario.without_faults(), 0);
+        let key = format!("{:?} {:?}", plan.chosen_commands(), plan.params());
+        if !self.0.insert(key) {
+            return Ok(());
+        }
+        let (pack, text) = (systems.get(&plan.system)?, plan.to_yaml_text());
+        let (cache, request) = (Cache::of_probes(&pack), format!("dry run {text}"));
+        if cache.as_ref().is_some_and(|it| it.get(&request).is_some()) {
+            return Ok(());
+        }
+        let cancel = crate::interrupt::flag_if_installed();
+        let executor = Executor::new(systems, 1, cancel).contained(LIMITS);
+        let may_share = pack.may_share_process();
+        match executor.call(DryRunTask(text), Isolation::Fresh { may_share }) {
+            Ok(Finding::Unserved(report)) => return Err(Error::TestsFail(report)),
+            Ok(Finding::Failed(message)) => {
+                systems.report_measured(&format!("note: {}", title(&message)))
+            }
+            Ok(Finding::Nothing) => cache
+                .iter()
+                .for_each(|it| it.put(&request, "", &executor.observed(|_| true))),
+            Err(Error::Interrupted) => return Err(Error::Interrupted),
+            // The scenario's own runs meet the same error, and are saved with it.
+            Err(_) => {}
+        }
+        Ok(())
+    }
+}
+
+/// The result of a dry run. A command that only waits may need another one, and so does not count.
+#[derive(Serialize, Deserialize)]
+pub(crate) enum Finding {
+    Nothing,
+    /// A command was served, but failed with this message.
+    Failed(String),
+    /// A command was never served. The text has its output and that of the nodes.
+    Unserved(String),
+}
+
+fn title(message: &str) -> String {
+    format!("the tests fail without any fault: {}", escape_line(message))
+}
+
+/// The dry run of a plan in YAML.
+#[derive(Serialize, Deserialize)]
+pub(crate) struct DryRunTask(String);
+
+impl Task for DryRunTask {
+    const NAME: &'static str = "dry-run";
+    type Output = Finding;
+
+    fn execute(self, systems: &Systems) -> Result<Self::Output, Error> {
+        let plan = systems.parse_plan(&self.0)?;
+        let recording = Recording::of_output(&plan, systems)?;
+        let mut options = recording.options();
+        options.set_trial(Trial {
+            is_dry_run: true,
+            ..Trial::default()
+        });
+        let (run, _) = simulate::from_start(&plan, systems.get(&plan.system)?, options)?;
+        let mut last = BTreeMap::new();
+        for execution in executions(&run.history).filter(|it| it.command.phase.is_load()) {
+            last.insert(execution.command.name.clone(), execution);
+        }
+        last.retain(|_, it| it.status != ExecutionStatus::Passed && !it.has_hung);
+        Ok(match last.values().find(|it| is_unserved(it)) {
+            Some(unserved) => Finding::Unserved(describe(unserved, &recording.output())),
+            None => last
+                .pop_first()
+                .map_or(Finding::Nothing, |(_, it)| Finding::Failed(it.message)),
+        })
+    }
+}
+
+/// Returns whether a failed execution ended with an error.
+fn is_unserved(execution: &ExecutionRecord) -> bool {
+    let last = execution.periods.last();
+    last.is_some_and(|it| it.has(Reply::Error) || it.has(Reply::Refused))
+}
+
+fn describe(execution: &ExecutionRecord, output: &[TraceEvent]) -> String {
+    let advice = match execution.periods.iter().any(|it| it.has(Reply::Error)) {
+        true => "The service responds with errors. Check its setup, such as its migrations",
+        false => "Its connections are refused. Check that it uses a node's address and port",
+    };
+    let mut text = format!("{}\n{advice}.", title(&execution.message));
+    let mut add_lines = |label: String, is_wanted: &dyn Fn(&TraceEvent) -> bool| {
+        let lines = Vec::from_iter(output.iter().filter(|it| is_wanted(it)));
+        text.extend((!lines.is_empty()).then(|| format!("\nthe last output of {label}:")));
+        for line in &lines[lines.len().saturating_sub(LINES_MAX)..] {
+            text += &format!("\n  | {}", escape_line(&line.text));
+        }
+    };
+    add_lines("the tests".to_string(), &|it| {
+        matches!(it.from, Party::Client(_)) && it.at >= execution.start
+    });
+    let mut seen = BTreeSet::new();
+    let nodes = output.iter().rev().map(|it| it.from);
+    let nodes = nodes.filter(|it: &Party| matches!(it, Party::Node(_)) && seen.insert(*it));
+    for node in nodes.take(NODES_MAX) {
+        add_lines(node.to_string(), &|it| it.from == node);
+    }
+    text
+}

@@ -1,0 +1,223 @@
+//! Replaces secrets in text and in bytes, in each encoding that they usually have.
+
+use super::names::url_password;
+use base64::{
+    Engine as _,
+    engine::general_purpose::{STANDARD, STANDARD_NO_PAD},
+};
+use std::{
+    borrow::Cow,
+    collections::BTreeMap,
+    ops::{Bound, Range},
+};
+
+/// The length in bytes of the shortest text that is hidden. Shorter ones occur in any output.
+const LEN_MIN: usize = 4;
+
+/// The length of the shortest part of a longer secret that is hidden. Test runners abbreviate values.
+const PART_LEN: usize = 8;
+
+/// The start of a variable that stands for a secret.
+const VARIABLE: &str = "${env.";
+
+/// The suffixes of such a variable, each with its encoding of the value.
+const ENCODINGS: [(&str, fn(&str) -> String); 4] = [
+    ("", str::to_string),
+    (":url", url_encoded),
+    (":json", |text| {
+        text.replace('\\', "\\\\")
+            .replace('"', "\\\"")
+            .replace('\n', "\\n")
+    }),
+    (":base64", |text| STANDARD.encode(text)),
+];
+
+/// The values to hide, each with the name of its variable.
+#[derive(Clone, Default)]
+pub struct Secrets {
+    /// The whole values, the longest first. Their names are distinct.
+    values: Vec<(String, String)>,
+    pieces: BTreeMap<Vec<u8>, String>,
+    /// The lines that are hidden only as a whole, because their parts are often ordinary words.
+    lines: BTreeMap<Vec<u8>, String>,
+}
+
+/// Returns `text` as it appears in a query or a form.
+pub fn url_encoded(text: &str) -> String {
+    let encode = |byte: u8| match byte.is_ascii_alphanumeric() || b"-._~".contains(&byte) {
+        true => char::from(byte).to_string(),
+        false => format!("%{byte:02X}"),
+    };
+    text.bytes().map(encode).collect()
+}
+
+/// Returns the characters that `text` has in base64, wherever it starts in the encoded bytes.
+fn base64_forms(text: &str) -> impl Iterator<Item = String> {
+    (0..3).map(move |offset| {
+        let encoded = STANDARD_NO_PAD.encode([&[0; 2][..offset], text.as_bytes()].concat());
+        // The characters at both ends also depend on the bytes around it.
+        encoded[(offset * 4).div_ceil(3)..(offset + text.len()) * 4 / 3].to_string()
+    })
+}
+
+impl Secrets {
+    /// Returns the secrets that consist of these values, each of which follows its name.
+    pub fn of_values<'v>(values: impl IntoIterator<Item = &'v (String, String)>) -> Secrets {
+        let mut secrets = Secrets::default();
+        values
+            .into_iter()
+            .for_each(|(name, value)| secrets.add(name, value));
+        secrets
+    }
+
+    fn add(&mut self, name: &str, value: &str) {
+        for line in value
+            .lines()
+            .map(str::trim)
+            .filter(|it| it.len() >= LEN_MIN)
+        {
+            let forms = [
+                line.to_string(),
+                line.escape_debug().to_string(),
+                url_encoded(line),
+            ];
+            let encoded = base64_forms(line).filter(|it| it.len() >= PART_LEN - 1);
+            for form in forms.into_iter().chain(encoded) {
+                self.lines.insert(form.into_bytes(), name.to_string());
+            }
+        }
+        let value = value.trim();
+        if value.len() >= LEN_MIN && self.values.iter().all(|it| it.1 != value) {
+            let is_free = |name: &String| self.values.iter().all(|it| it.0 != *name);
+            let mut names = [name.to_string()]
+                .into_iter()
+                .chain((2..).map(|n| format!("{name}_{n}")));
+            let name = names.find(is_free).expect("there are endless names");
+            let index = self.values.partition_point(|it| it.1.len() >= value.len());
+            self.values.insert(index, (name, value.to_string()));
+        }
+    }
+
+    /// Adds a value whose longer parts are hidden too, and so is its password if it is a URL.
+    pub fn add_with_parts(&mut self, name: &str, value: &str) {
+        self.add(name, value);
+        url_password(value).inspect(|password| self.add(name, password));
+        let parts = value.lines().map(str::trim).chain(url_password(value));
+        for part in parts.filter(|it| it.len() >= LEN_MIN) {
+            let forms = [part.to_string(), part.escape_debug().to_string()];
+            let pieces = forms
+                .iter()
+                .flat_map(|it| it.as_bytes().windows(it.len().min(PART_LEN)));
+            let pieces = pieces.filter(|it| it.iter().any(|byte| !b" -=_".contains(byte)));
+            self.pieces
+                .extend(pieces.map(|it| (it.to_vec(), name.to_string())));
+        }
+    }
+
+    /// Returns whether there is nothing to hide.
+    pub fn is_empty(&self) -> bool {
+        self.pieces.is_empty() && self.lines.is_empty()
+    }
+
+    /// Returns the name and the value of each secret.
+    pub fn values(&self) -> &[(String, String)] {
+        &self.values
+    }
+
+    /// Replaces each whole secret in `text` with a variable such as `${env.NAME}` or `${env.NAME:url}`.
+    pub fn to_variables(&self, text: &str) -> String {
+        let mut text = text.to_string();
+        for (name, value) in &self.values {
+            for (suffix, encode) in ENCODINGS {
+                text = text.replace(&encode(value), &format!("{VARIABLE}{name}{suffix}}}"));
+            }
+        }
+        text
+    }
+
+    /// The inverse of [`Secrets::to_variables`].
+    ///
+    /// # Errors
+    /// Returns the name of a variable that is not among these secrets.
+    pub fn from_variables(&self, text: &str) -> Result<String, String> {
+        let mut parts = text.split(VARIABLE);
+        let mut all = parts.next().unwrap_or_default().to_string();
+        for part in parts {
+            let (variable, rest) = part.split_once('}').unwrap_or((part, ""));
+            let mut encodings = ENCODINGS.into_iter().rev();
+            let (name, encode) = encodings
+                .find_map(|(suffix, encode)| Some((variable.strip_suffix(suffix)?, encode)))
+                .expect("the first encoding has no suffix");
+            let (_, value) = self.values.iter().find(|it| it.0 == name).ok_or(name)?;
+            all += &(encode(value) + rest);
+        }
+        Ok(all)
+    }
+
+    /// Returns the end and the name of the longest line at `start`. The end of `bytes` may cut it off.
+    fn line_at(&self, bytes: &[u8], start: usize) -> Option<(usize, &String)> {
+        let rest = &bytes[start..];
+        let head = rest.get(..LEN_MIN)?;
+        let similar = self
+            .lines
+            .range::<[u8], _>((Bound::Included(head), Bound::Unbounded));
+        similar
+            .take_while(|(line, _)| line.starts_with(head))
+            .filter(|(line, _)| {
+                rest.starts_with(line) || (rest.len() >= PART_LEN && line.starts_with(rest))
+            })
+            .map(|(line, name)| (start + line.len().min(rest.len()), name))
+            .max()
+    }
+
+    /// Returns the ranges of `bytes` that overlapping pieces cover, each with a variable's name.
+    fn find(&self, bytes: &[u8]) -> Vec<(Range<usize>, &str)> {
+        let mut found: Vec<(Range<usize>, &str)> = Vec::new();
+        for start in (0..bytes.len()).take_while(|_| !self.is_empty()) {
+            let mut ends = (start + LEN_MIN..=bytes.len().min(start + PART_LEN)).rev();
+            let piece = ends.find_map(|end| Some((end, self.pieces.get(&bytes[start..end])?)));
+            match (piece.max(self.line_at(bytes, start)), found.last_mut()) {
+                (Some((end, name)), Some(last)) if start < last.0.end => {
+                    *last = (last.0.start..end.max(last.0.end), name)
+                }
+                (Some((end, name)), _) => found.push((start..end, name)),
+                (None, _) => {}
+            }
+        }
+        found
+    }
+
+    /// Returns whether `bytes` contain a secret.
+    pub fn are_in(&self, bytes: &[u8]) -> bool {
+        !self.find(bytes).is_empty()
+    }
+
+    /// Replaces each secret in `text` with `${NAME}`.
+    pub fn hide<'t>(&self, text: &'t str) -> Cow<'t, str> {
+        let found = self.find(text.as_bytes());
+        if found.is_empty() {
+            return text.into();
+        }
+        let mut bytes = text.as_bytes().to_vec();
+        for (range, name) in found.into_iter().rev() {
+            bytes.splice(range, format!("${{{name}}}").into_bytes());
+        }
+        String::from_utf8_lossy(&bytes).into_owned().into()
+    }
+
+    /// Overwrites each secret in `bytes`, which keeps their length and so their framing.
+    pub fn mask(&self, bytes: &mut [u8]) {
+        for (range, _) in self.find(bytes) {
+            bytes[range].fill(b'*');
+        }
+    }
+
+    /// Like [`Secrets::mask`], for a copy.
+    pub fn masked<'b>(&self, bytes: &'b [u8]) -> Cow<'b, [u8]> {
+        let mut bytes = Cow::from(bytes);
+        if !self.is_empty() {
+            self.mask(bytes.to_mut());
+        }
+        bytes
+    }
+}

@@ -1,0 +1,83 @@
+//! The names and the values that mark a secret.
+
+/// The length from which any value from outside a project's shared files is hidden. Shorter ones,
+/// such as `info` or `5432`, occur in ordinary output.
+const EXTERNAL_LEN_MIN: usize = 8;
+
+/// The length of the shortest credential that is hidden. A shorter one is a word such as `test`.
+pub(super) const CREDENTIAL_LEN_MIN: usize = 6;
+
+/// The ends of the names of credentials.
+const ENDS: &str = "auth authorization cookie credential credentials key keys pass passphrase passwd \
+    password secret secrets token";
+
+/// The short words that end such a name only as a whole.
+const LAST_WORDS: [&str; 3] = ["pin", "pw", "pwd"];
+
+/// The values of such names that are settings.
+const SETTINGS: &str = "disabled enabled optional required scram-sha-256";
+
+/// Returns the words of a name such as `DB_PASSWORD` or `jwtKey`, in lower case.
+fn words(name: &str) -> Vec<String> {
+    let (mut spaced, mut is_after_lower) = (String::new(), false);
+    for character in name.chars() {
+        spaced.extend((character.is_uppercase() && is_after_lower).then_some(' '));
+        spaced.push(character.to_ascii_lowercase());
+        is_after_lower = character.is_lowercase();
+    }
+    let words = spaced.split(|it: char| !it.is_ascii_alphanumeric());
+    words
+        .filter(|it| !it.is_empty())
+        .map(String::from)
+        .collect()
+}
+
+/// Returns whether the value of a setting with this name is a credential, unlike that of `KEY_FILE`.
+pub(super) fn names_credential(name: &str) -> bool {
+    let words = words(name);
+    let Some(last) = words.last() else {
+        return false;
+    };
+    ENDS.split(' ').any(|end| last.ends_with(end))
+        || (words.len() > 1 && LAST_WORDS.contains(&&**last))
+        || words.iter().any(|it| it == "secret")
+}
+
+/// Returns whether a name has anything to do with a credential. Use it where an error costs little.
+pub fn suggests_credential(name: &str) -> bool {
+    let name = name.to_ascii_lowercase();
+    let mut parts = ENDS.split(' ').filter(|it| *it != "cookie");
+    parts.any(|it| name.contains(it)) || LAST_WORDS.iter().any(|it| name.ends_with(it))
+}
+
+/// Returns the password of a URL.
+pub(super) fn url_password(url: &str) -> Option<&str> {
+    let (user, _) = url.split_once("://")?.1.rsplit_once('@')?;
+    Some(user.split_once(':')?.1)
+}
+
+/// Returns whether a value is a token, as opposed to a word, a number, a host or a path.
+pub fn looks_generated(value: &str) -> bool {
+    let has = |is_wanted: fn(&u8) -> bool| value.as_bytes().iter().any(is_wanted);
+    has(u8::is_ascii_digit)
+        && has(u8::is_ascii_alphabetic)
+        && !value.contains(['.', ':', ' '])
+        && !value.starts_with('/')
+}
+
+/// Returns the part of a variable's value that is secret. `is_external` is false if its file is shared.
+pub fn secret_part<'v>(name: &str, value: &'v str, is_external: bool) -> Option<&'v str> {
+    let is_secret = (is_external && value.len() >= EXTERNAL_LEN_MIN) || names_credential(name);
+    let part = url_password(value).or(is_secret.then_some(value))?;
+    (part.len() >= CREDENTIAL_LEN_MIN && !is_public(part, [name])).then_some(part)
+}
+
+/// Returns whether `value` is a word such as `password`, or a part of one of `names`. Hiding it would
+/// only garble the text.
+pub fn is_public<'n>(value: &str, names: impl IntoIterator<Item = &'n str>) -> bool {
+    let value = value.to_lowercase();
+    let mut names = names.into_iter().map(str::to_lowercase);
+    ENDS.contains(&value)
+        || SETTINGS.split(' ').any(|it| it == value)
+        || names.any(|it| it.contains(&value))
+}

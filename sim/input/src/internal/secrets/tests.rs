@@ -1,0 +1,108 @@
+//! Tests of finding and hiding secrets.
+
+use super::*;
+use base64::{Engine as _, engine::general_purpose::STANDARD};
+
+fn values(found: Vec<(String, String)>) -> Vec<String> {
+    found.into_iter().map(|it| it.1).collect()
+}
+
+#[test]
+fn a_credential_is_found_as_a_whole() {
+    for (text, expected) in [
+        ("password = \"ab;dummy9\"", "ab;dummy9"),
+        ("token = 'first6&dummyA' # the token", "first6&dummyA"),
+        ("<a><password>dummy B</password></a>", "dummy B"),
+        ("  db.passphrase: two words # why", "two words"),
+        ("requirepass dummy;C", "dummy;C"),
+        (r#"{"a": 1, "jwtKey": "x\"dummyD", "b": 2}"#, r#"x\"dummyD"#),
+        ("GET /?api_key=dummyE&a=1", "dummyE"),
+        ("password=dummyF&user=ann", "dummyF"),
+        ("url: db://me:p@ss:dummyG@db/x", "p@ss:dummyG"),
+        ("sh -c 'serve --password dummyH --verbose'", "dummyH"),
+    ] {
+        assert_eq!(values(find_in_text(text)), [expected], "{text}");
+    }
+    let arguments = [
+        "--password",
+        "dummy0 dummy1",
+        "--auth=admin:dummy2",
+        "-pdummy3",
+    ];
+    let expected = ["dummy0 dummy1", "admin:dummy2", "dummy3"];
+    assert_eq!(values(find_in_arguments(&arguments)), expected);
+    for name in [
+        "KEY_PASSPHRASE",
+        "NEO4J_AUTH",
+        "SERVICE_CREDENTIALS",
+        "API_KEYS",
+        "jwtKey",
+        "DB_PWD",
+    ] {
+        assert_eq!(
+            values(find_in_variable(name, "a/dummy")),
+            ["a/dummy"],
+            "{name}"
+        );
+    }
+    let header = find_in_variable("Authorization", "Basic ann:dummy:4");
+    assert_eq!(values(header), ["dummy:4"]);
+}
+
+#[test]
+fn settings_and_data_are_not_credentials() {
+    let arguments = [
+        "--auth=scram-sha-256",
+        "--max-keys",
+        "1000000",
+        "-p8080:80",
+        "-peer-urls",
+        "--key",
+        "user-17",
+    ];
+    assert_eq!(find_in_arguments(&arguments), []);
+    let text = "{\"key\": \"user-17\", \"author\": \"someone\"}\nkey_file = my-key.pem\n# the token expires soon";
+    assert_eq!(find_in_text(text), []);
+    assert_eq!(secret_part("PWD", "/home/app", false), None);
+}
+
+#[test]
+fn a_secret_is_hidden_in_each_encoding() {
+    let value = "s3cr/et+\"4711";
+    let secrets = Secrets::of_values(&[("TOKEN".to_string(), value.to_string())]);
+    for user in ["", "a", "ab", "ann:"] {
+        let header = format!("Basic {}", STANDARD.encode(format!("{user}{value}")));
+        let hidden = secrets.hide(&header);
+        assert!(hidden.contains("${TOKEN}") && hidden.len() < 24, "{hidden}");
+    }
+    assert_eq!(
+        secrets.hide(&format!("/?t={}&a", url_encoded(value))),
+        "/?t=${TOKEN}&a"
+    );
+    assert!(secrets.are_in(format!("{value:?}").as_bytes()) && !secrets.are_in(b"s3cr"));
+}
+
+#[test]
+fn variables_restore_the_text_with_the_present_values() {
+    let of = |value: &str| Secrets::of_values(&[("A".to_string(), value.to_string())]);
+    let text = |value: &str| {
+        format!(
+            "{value} {} {value:?} {} ${{id_1}}",
+            url_encoded(value),
+            STANDARD.encode(value)
+        )
+    };
+    let stored = of("a/b\"cdefg").to_variables(&text("a/b\"cdefg"));
+    assert_eq!(
+        stored,
+        "${env.A} ${env.A:url} \"${env.A:json}\" ${env.A:base64} ${id_1}"
+    );
+    assert_eq!(
+        of("new/\"value").from_variables(&stored),
+        Ok(text("new/\"value"))
+    );
+    assert_eq!(
+        Secrets::default().from_variables(&stored),
+        Err("A".to_string())
+    );
+}

@@ -1,0 +1,135 @@
+//! The claims that a scenario requires its runs to test, and the gaps that it accepts.
+
+use super::{Expect, scenario::Scenario};
+use crate::{
+    Decoder, format_duration,
+    yaml::{Diagnostic, Node},
+};
+use squall_history::internal::claims::{FAULTS, RACES, UNDECIDED};
+
+/// The kind of fault that a phase without load is planned as. It disturbs nothing.
+const IDLE_PHASE: &str = "load-idle";
+
+/// A claim that some run must test.
+pub struct RequiredClaim {
+    /// The name of the claim.
+    pub name: String,
+    /// The reason for a run that is silent about it, and the next step.
+    pub reason: String,
+}
+
+impl Scenario {
+    /// Returns what this scenario exists to test, and the properties that it requests.
+    ///
+    /// A canary has only its planted bug to find, and `squall test` keeps its own account. A generated
+    /// plan has inherited its keys from a scenario whose other seeds may test them.
+    #[doc(hidden)]
+    pub fn required_claims(&self) -> Vec<RequiredClaim> {
+        let is_generated =
+            self.world_seed.is_some() && (self.seed.is_some() || self.regression.is_some());
+        match self.expect != Expect::Valid || self.runs_test() || is_generated {
+            true => vec![],
+            false => self.requested_claims(),
+        }
+    }
+
+    /// Returns the names in `allow_untested`.
+    #[doc(hidden)]
+    pub fn accepted_gaps(&self) -> Vec<String> {
+        self.allow_untested.clone()
+    }
+
+    fn requested_claims(&self) -> Vec<RequiredClaim> {
+        let mut all = Vec::<RequiredClaim>::new();
+        let mut add = |name: &str, reason: &str| {
+            let is_left_out = ![FAULTS, RACES].contains(&name)
+                && !self.checkers.is_empty()
+                && self.checkers.iter().all(|it| it != name);
+            let reason = match is_left_out {
+                true => "`checkers` leaves it out. Add it there",
+                false => reason,
+            };
+            if all.iter().all(|it| it.name != name) {
+                let (name, reason) = (name.to_string(), reason.to_string());
+                all.push(RequiredClaim { name, reason });
+            }
+        };
+        if self.requests.is_some() {
+            let reason = self.cases.as_ref().and_then(|it| it.why_none.as_deref());
+            add(RACES, reason.unwrap_or("no request was paired or cut"));
+        }
+        if self.faults.iter().any(|it| it.fault.kind() != IDLE_PHASE) {
+            add(FAULTS, "no fault fired. Check each fault's `when` and time");
+        } else if self.swarm.is_some() || self.crash_points.is_some() {
+            add(FAULTS, "no fault fired");
+        }
+        if let Some(property) = &self.quorum_writes {
+            let reason = format!(
+                "no quorum was undisturbed for {} while clients wrote. Lengthen `duration`, or leave \
+                 more time between the faults",
+                format_duration(property.within)
+            );
+            add("quorum-writes", &reason);
+        }
+        let properties = [
+            ("available", self.available.is_some()),
+            ("prompt", self.prompt.is_some()),
+            ("never", !self.never.is_empty()),
+        ];
+        let properties = properties.into_iter().filter(|it| it.1).map(|it| it.0);
+        for name in properties.chain(self.checkers.iter().map(String::as_str)) {
+            add(
+                name,
+                "it had nothing to check. Add a workload that it applies to",
+            );
+        }
+        all
+    }
+}
+
+/// Reports each name in `allow_untested` that cannot be a gap. A plan may have lost what it names.
+pub(super) fn check(d: &mut Decoder, scenario: &Scenario, tree: &Node) {
+    let Some(list) = tree.get("allow_untested") else {
+        return;
+    };
+    let claims = scenario.requested_claims().into_iter().map(|it| it.name);
+    let events = scenario.sometimes.iter().map(|it| it.name().to_string());
+    let faults = scenario.faults.iter();
+    let faults = faults.map(|it| it.id.clone().unwrap_or_else(|| it.fault.kind().to_string()));
+    let kinds = scenario
+        .applicable_swarm_kinds()
+        .into_iter()
+        .map(String::from);
+    let commands = scenario
+        .possible_commands()
+        .into_iter()
+        .map(|it| it.name.clone());
+    let known = Vec::from_iter(
+        claims
+            .chain(events)
+            .chain(faults)
+            .chain(commands)
+            .chain(kinds),
+    );
+    for name in scenario
+        .allow_untested
+        .iter()
+        .filter(|_| scenario.world_seed.is_none())
+    {
+        let is_endpoint = name.trim_start_matches(UNDECIDED).contains(" /");
+        if !known.contains(name) && !(is_endpoint && scenario.requests.is_some()) {
+            let name = squall_input::excerpt(name);
+            let error = Diagnostic::new(
+                list.place,
+                format!("this scenario cannot have the gap `{name}`"),
+            );
+            d.mistakes.push(match &known[..known.len().min(8)] {
+                [] => error.help("remove `allow_untested`"),
+                first => error.help(format!(
+                    "use the name that the report gives, such as `{}`",
+                    first.join("`, `")
+                )),
+            });
+        }
+    }
+}

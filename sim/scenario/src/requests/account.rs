@@ -1,0 +1,91 @@
+//! States what becomes of each request that the tests have sent, and why a suite has no pair or cut.
+
+use super::{recording::Recording, suite::Suite};
+use squall_history::internal::claims::{RequestAccount, RequestUse};
+use std::collections::{BTreeMap, BTreeSet};
+
+/// The endpoints that the scripts send.
+#[derive(Default)]
+pub(super) struct Uses {
+    /// Those of the pairs and the cuts.
+    pub(super) planned: BTreeSet<String>,
+    /// Those that show a result, each with the first endpoint whose result that is.
+    pub(super) observers: BTreeMap<String, String>,
+}
+
+/// Returns the use of every request in `recording`.
+pub(super) fn of(recording: &Recording, suite: &Suite, uses: &Uses) -> RequestAccount {
+    let mut endpoints = BTreeMap::new();
+    let mut requests = Vec::from_iter(&suite.requests);
+    // The request that says most about an endpoint comes last.
+    requests.sort_by_key(|it| (it.is_accepted, it.may_write()));
+    for request in requests {
+        let name = &request.endpoint;
+        let usage = match uses.observers.get(name) {
+            _ if request.is_exempt => RequestUse::Omitted("`except` covers it".into()),
+            Some(write) if !request.may_write() => RequestUse::CoveredBy(write.clone()),
+            _ if uses.planned.contains(name) => RequestUse::Planned,
+            Some(write) => RequestUse::CoveredBy(write.clone()),
+            None if !request.may_write() => {
+                RequestUse::Omitted("it made no change, and shows the data of no write".into())
+            }
+            None if !request.is_accepted => {
+                RequestUse::Untested("it never succeeded in the tests".into())
+            }
+            None => RequestUse::Untested("its data cannot be prepared".into()),
+        };
+        endpoints.insert(name.clone(), usage);
+    }
+    let unmatched = suite.unmatched.iter();
+    let unmatched =
+        unmatched.map(|line| (line, "a second execution of the tests did not repeat it"));
+    let left_out = recording.left_out.iter().map(|it| (&it.line, &*it.reason));
+    for (line, reason) in unmatched.chain(left_out) {
+        let usage = match line.starts_with("GET ") {
+            true => RequestUse::Omitted(reason.to_string()),
+            false => RequestUse::Untested(reason.to_string()),
+        };
+        endpoints
+            .entry(super::suite::general_endpoint(line))
+            .or_insert(usage);
+    }
+    RequestAccount {
+        endpoints,
+        ignored_fields: suite.varying.all().cloned().collect(),
+    }
+}
+
+/// Returns the one reason why `recording` has yielded no pair or cut, and the next step.
+pub(super) fn why_none(recording: &Recording, suite: &Suite) -> String {
+    let mut writes = suite
+        .requests
+        .iter()
+        .filter(|it| it.may_write() && it.is_accepted);
+    let reason = match recording.has_failed {
+        _ if !recording.has_traffic => {
+            "the tests sent nothing to a node. They may call the application directly, or start their \
+             own server. Make them use the node's address"
+        }
+        [true, _] => "the tests fail without any fault. `squall run` shows their output",
+        [false, true] => {
+            "the tests fail when they run again against the same data. Put $SQUALL_EXECUTION in their \
+             names, or let them clean up"
+        }
+        _ if recording.executions[0].is_empty() => match recording.left_out.first() {
+            Some(first) => {
+                return format!("no request can be sent again, because {}", first.reason);
+            }
+            None if recording.has_tls => "the tests use TLS. Let them connect without it",
+            None => "the tests use neither HTTP/1 nor unary gRPC. Remove `requests`",
+        },
+        _ if writes.clone().next().is_some() && writes.all(|it| it.is_exempt) => {
+            "`except` covers every write of the tests. Narrow it"
+        }
+        _ if !suite.unmatched.is_empty() => {
+            "a second execution of the tests did not repeat their writes. Make both send the same \
+             kinds of request"
+        }
+        _ => "no write of the tests succeeded. Add a test that changes data",
+    };
+    reason.to_string()
+}
