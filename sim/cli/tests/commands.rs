@@ -13,6 +13,8 @@ mod call_triggers;
 #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
 mod causes;
 mod check;
+#[cfg(all(target_os = "linux", target_arch = "x86_64"))]
+mod claims;
 mod cli;
 mod clones;
 #[cfg(all(target_os = "linux", target_arch = "x86_64"))]

@@ -373,6 +373,8 @@ fn saved_runs_and_exports_replay() {
 #[ignore = "simulates and checks hundreds of operations"]
 fn the_old_broken_store_runs_and_is_checked_as_a_register() {
     let dir = stored(FIRST);
+    // The plan names the system, under its old name.
+    assert!(stdout(&dir, "check kept-run-primary-backup", 1).contains("linearizable"));
     let caught = json(&dir, "run 00-broken-store.yaml --seeds 0..1", 0);
     assert_eq!(
         caught["canary"],

@@ -1,5 +1,7 @@
 //! Tests the pairs and the cuts that `requests` makes of a sequential suite.
 
+mod recorded;
+
 use crate::empty_runs::Project;
 
 const RACE: &str = "FAIL  no-panic/request-race/post-accounts-deposits-";
@@ -109,7 +111,7 @@ fn full_a_deletion_that_refunds_twice_fails_although_no_read_shows_it() {
 fn full_a_refund_that_moves_into_a_file_is_not_called_fixed() {
     let project = bank_that_closes_twice();
     let doubt = "DELETE /accounts/* got a success status that it does not get in turn";
-    project.expect("sweep s.yaml --set bug=ledger", 0, &[doubt]);
+    project.expect("sweep s.yaml --set bug=ledger", 4, &[doubt]);
     project.expect("sweep s.yaml --set bug=refund", 1, &[]);
     project.expect("keep --name refund", 0, &[]);
     project.expect("verify --set bug=ledger", 4, &["UNKNOWN", doubt]);
@@ -212,11 +214,11 @@ fn a_check_that_fails_after_a_pair_is_a_violation() {
 }
 
 #[test]
-fn tests_without_visible_requests_pass_with_a_remark() {
+fn tests_without_visible_requests_are_unknown() {
     let project = bank("");
     let tls = r#"import socket; socket.create_connection(("api", 80)).send(b"\x16\x03\x01")"#;
     system(&project, &format!("[/usr/bin/python3, -S, -c, '{tls}']"));
-    project.expect("sweep s.yaml", 0, &["races between requests", "1 passed"]);
+    project.expect("sweep s.yaml", 4, &["`races` was not tested", "the tests use TLS"]);
 }
 
 #[test]

@@ -290,3 +290,62 @@ fn a_plan_selects_a_case_of_the_system_file() {
     let errors = squall(dir.path(), &["lint", "x.yaml"]).stderr;
     assert!(String::from_utf8_lossy(&errors).contains("`test` needs a system file"));
 }
+
+/// Two threads count to two. `RACY` is the counter that can lose an update.
+const COUNTERS: &str = r#"
+#include <pthread.h>
+#include <stdio.h>
+#include <stdlib.h>
+#define CHECK(x) if (!(x)) fprintf(stderr, "check failed: %s\n", #x), exit(1)
+int n, m; pthread_mutex_t lock = PTHREAD_MUTEX_INITIALIZER;
+void *work(void *unused) {
+    pthread_mutex_lock(&lock); int old = RACY; SAFE++; pthread_mutex_unlock(&lock);
+    pthread_mutex_lock(&lock); RACY = old + 1; pthread_mutex_unlock(&lock);
+    return unused;
+}
+int main(void) {
+    pthread_t a, b;
+    pthread_create(&a, 0, work, 0), pthread_create(&b, 0, work, 0);
+    pthread_join(a, 0), pthread_join(b, 0);
+    CHECK(n == 2);
+    CHECK(m == 2);
+}
+"#;
+
+#[test]
+#[ignore = "slow; CI runs it"]
+fn another_assertion_of_a_plain_program_fails_differently() {
+    let build = |flags| format!("cc -pthread t.c -o t {flags}");
+    let dir = project(&[("t.c", COUNTERS)], &build("-DRACY=n -DSAFE=m"));
+    let expect = |line: &str, code| {
+        let words = Vec::from_iter(line.split(' '));
+        expect_exit(&squall(dir.path(), &words), code)
+    };
+    expect("test --count 60 --jobs 1 --max-fail 1 -- ./t", 1);
+    let mut tests = fs::read_dir(dir.path().join("reports/tests")).unwrap();
+    let system = tests.next().unwrap().unwrap().path().join("system.yaml");
+    let options = format!("--jobs 1 --system {}", system.display());
+    expect(&format!("keep --exact --name lost {options}"), 0);
+    let verify = format!("verify scenarios/regressions/lost.yaml {options}");
+    assert!(expect(&verify, 1).contains("NOT FIXED"));
+    let mut rebuild = Command::new("sh");
+    rebuild.args(["-c", &build("-DRACY=m -DSAFE=n")]);
+    expect_exit(&rebuild.current_dir(&dir).output().unwrap(), 0);
+    let out = expect(&verify, 1);
+    assert!(out.contains("FAILS DIFFERENTLY"), "{out}");
+}
+
+#[test]
+#[ignore = "slow; CI runs it"]
+fn a_merge_keeps_the_failure_that_a_late_thread_excuses() {
+    let source = "#include <pthread.h>\n#include <unistd.h>\nvolatile int done;\n\
+        void *work(void *it) { getppid(); done = 1; return it; }\n\
+        int main(void) { pthread_t t; pthread_create(&t, 0, work, 0); usleep(3000); return !done; }";
+    let dir = project(&[("t.c", source)], "cc -pthread t.c -o t");
+    for n in [1, 2] {
+        let line = format!("--count 40 --budget 1h --shard {n}/2 --reports parts/{n} -- ./t");
+        rows(&dir, &line, 0);
+    }
+    let merged = expect_exit(&squall(dir.path(), &["merge", "parts"]), 0);
+    assert!(merged.contains("the test fails if"), "{merged}");
+}

@@ -13,7 +13,7 @@ impl Scenarios {
         let dir = Scenarios(tempfile::tempdir().unwrap());
         dir.write("quick.yaml", &quick("quick", ""));
         dir.write("broken.yaml", &broken_store("broken", ""));
-        for name in ["hangs", "exhausts-memory", "nondeterministic"] {
+        for name in ["hangs", "crashes", "exhausts-memory", "nondeterministic"] {
             let source = quick(name, "checkers: [no-panic]\n").replace("primary-backup", name);
             dir.write(&format!("{name}.yaml"), &source);
         }
@@ -171,6 +171,16 @@ fn a_resumed_sweep_keeps_its_limits() {
         resumed[0]["reasons"]["harness"],
         "the run took longer than 100ms"
     );
+}
+
+#[test]
+fn a_resumed_sweep_repeats_the_runs_that_crashed() {
+    let dir = Scenarios::new();
+    dir.expect("sweep crashes.yaml --count 2 --jobs 1 --max-fail 1", 70);
+    dir.expect("sweep --resume --max-fail 9", 70);
+    let resumed = records(&dir.read("reports/latest/records-2.jsonl"));
+    let seeds = Vec::from_iter(resumed.iter().map(|it| it["seed"].as_str().unwrap()));
+    assert_eq!(seeds, ["0", "1"]);
 }
 
 #[test]

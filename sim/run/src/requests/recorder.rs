@@ -5,7 +5,7 @@ use squall_collections::internal::DynSort;
 use squall_history::{NodeId, SimTime};
 use squall_input::internal::secrets::Secrets;
 use squall_machine::internal::RelayedWrite;
-use squall_scenario::internal::requests::{Call, LeftOut, Recorded, Recording};
+use squall_scenario::internal::requests::{Call, CallKind, LeftOut, Recorded, Recording};
 use squall_wire::internal::{Exchange, Exchanges};
 use std::collections::BTreeMap;
 
@@ -88,6 +88,9 @@ impl RequestRecorder {
                     Some(reason) => recording.left_out.push(LeftOut {
                         line: secrets.to_variables(&exchange.request.line),
                         reason: reason.to_string(),
+                        has_changes: self
+                            .calls_between(exchange.start, exchange.end)
+                            .any(|it| it.kind != CallKind::Read),
                     }),
                     None => all.push((to, exchange)),
                 }
@@ -113,6 +116,14 @@ impl RequestRecorder {
         recording
     }
 
+    fn calls_between(&self, start: SimTime, end: SimTime) -> impl Iterator<Item = &Call> {
+        let later = &self.calls[self.calls.partition_point(|it| it.0 < start)..];
+        later
+            .iter()
+            .take_while(move |it| it.0 <= end)
+            .map(|it| &it.1)
+    }
+
     fn recorded(
         &self,
         to: (NodeId, u16),
@@ -127,8 +138,7 @@ impl RequestRecorder {
             end,
             ..
         } = exchange;
-        let calls = &self.calls[self.calls.partition_point(|it| it.0 < start)..];
-        let calls = calls.iter().take_while(|it| it.0 <= end).take(CALLS_MAX);
+        let calls = self.calls_between(start, end).take(CALLS_MAX);
         let headers = request
             .headers
             .into_iter()
@@ -152,7 +162,7 @@ impl RequestRecorder {
             response_headers: response.headers,
             start: start.since(SimTime(0)),
             end: end.since(SimTime(0)),
-            calls: calls.map(|it| it.1.clone()).collect(),
+            calls: calls.cloned().collect(),
         })
     }
 }

@@ -1,8 +1,13 @@
 //! States what becomes of each request that the tests have sent, and why a suite has no pair or cut.
 
-use super::{recording::Recording, suite::Suite};
+use super::{
+    recording::Recording,
+    suite::{Suite, general_endpoint},
+};
 use squall_history::internal::claims::{RequestAccount, RequestUse};
 use std::collections::{BTreeMap, BTreeSet};
+
+const EXEMPT: &str = "`except` covers it";
 
 /// The endpoints that the scripts send.
 #[derive(Default)]
@@ -22,32 +27,36 @@ pub(super) fn of(recording: &Recording, suite: &Suite, uses: &Uses) -> RequestAc
     for request in requests {
         let name = &request.endpoint;
         let usage = match uses.observers.get(name) {
-            _ if request.is_exempt => RequestUse::Omitted("`except` covers it".into()),
+            _ if request.is_exempt => RequestUse::Omitted(EXEMPT.into()),
             Some(write) if !request.may_write() => RequestUse::CoveredBy(write.clone()),
             _ if uses.planned.contains(name) => RequestUse::Planned,
-            Some(write) => RequestUse::CoveredBy(write.clone()),
+            Some(write) if !request.has_changes => RequestUse::CoveredBy(write.clone()),
             None if !request.may_write() => {
                 RequestUse::Omitted("it made no change, and shows the data of no write".into())
             }
-            None if !request.is_accepted => {
+            _ if !request.is_accepted => {
                 RequestUse::Untested("it never succeeded in the tests".into())
             }
-            None => RequestUse::Untested("its data cannot be prepared".into()),
+            _ => RequestUse::Untested("its data cannot be prepared".into()),
         };
         endpoints.insert(name.clone(), usage);
     }
-    let unmatched = suite.unmatched.iter();
-    let unmatched =
-        unmatched.map(|line| (line, "a second execution of the tests did not repeat it"));
-    let left_out = recording.left_out.iter().map(|it| (&it.line, &*it.reason));
-    for (line, reason) in unmatched.chain(left_out) {
-        let usage = match line.starts_with("GET ") {
-            true => RequestUse::Omitted(reason.to_string()),
-            false => RequestUse::Untested(reason.to_string()),
+    let unmatched = suite.unmatched.iter().map(|it| (it, false));
+    for (request, is_unusual) in unmatched.chain(recording.left_out.iter().map(|it| (it, true))) {
+        let (name, reason) = (general_endpoint(&request.line), request.reason.clone());
+        if request.line.starts_with("GET ") && !request.has_changes {
+            endpoints.entry(name).or_insert(RequestUse::Omitted(reason));
+            continue;
+        }
+        // A pair of small requests does not stand for a large one, or for a stream.
+        let name = match endpoints.get(&name) {
+            Some(RequestUse::Planned) if is_unusual => format!("{name} (some requests)"),
+            Some(RequestUse::Planned | RequestUse::Untested(_)) => continue,
+            Some(RequestUse::Omitted(it)) if it == EXEMPT => continue,
+            Some(_) if !request.has_changes => continue,
+            _ => name,
         };
-        endpoints
-            .entry(super::suite::general_endpoint(line))
-            .or_insert(usage);
+        endpoints.insert(name, RequestUse::Untested(reason));
     }
     RequestAccount {
         endpoints,

@@ -64,6 +64,9 @@ pub struct LeftOut {
     pub line: String,
     /// The reason.
     pub reason: String,
+    /// True if a file or a dependency has changed while it was served.
+    #[serde(default)]
+    pub has_changes: bool,
 }
 
 /// Two executions of the tests, against the same data.

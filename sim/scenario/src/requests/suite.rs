@@ -3,7 +3,7 @@
 use super::{
     leaves::has_digit,
     operations::{self, Operation},
-    recording::{Call, CallKind, Recorded, Recording},
+    recording::{Call, CallKind, LeftOut, Recorded, Recording},
     step::{Address, Header, Line, Step},
     variables::{Values, Variable},
     varying::{Exchange, Varying},
@@ -65,8 +65,8 @@ pub(super) struct Suite {
     /// The indexes of the requests that have each key, in order.
     pub(super) users: BTreeMap<Key, Vec<usize>>,
     pub(super) varying: Varying,
-    /// The lines of the requests that the second execution did not repeat.
-    pub(super) unmatched: Vec<String>,
+    /// The requests that the second execution did not repeat.
+    pub(super) unmatched: Vec<LeftOut>,
     /// True if every kind of read makes a change, which is then a log or a session and prepares no data.
     pub(super) has_noisy_reads: bool,
 }
@@ -96,7 +96,7 @@ fn without_polls(all: &[Recorded]) -> Vec<&Recorded> {
 
 /// Pairs each request of the first execution with the one that repeats it. Also returns the lines
 /// of the others.
-fn twins(recording: &Recording) -> (Vec<[&Recorded; 2]>, Vec<String>) {
+fn twins(recording: &Recording) -> (Vec<[&Recorded; 2]>, Vec<LeftOut>) {
     let [first, second] = recording.executions.each_ref().map(|it| without_polls(it));
     // A generated name may lack digits, but then the order and the methods still identify it.
     let method = |it: &&Recorded| (it.line.split(' ').next().map(String::from), it.status);
@@ -116,7 +116,12 @@ fn twins(recording: &Recording) -> (Vec<[&Recorded; 2]>, Vec<String>) {
     let twin = |it: &&'_ Recorded| waiting.get_mut(&outline(it))?.pop_front();
     let twins = Vec::from_iter(first.iter().map(twin));
     let unmatched = first.iter().zip(&twins).filter(|it| it.1.is_none());
-    let unmatched = unmatched.map(|it| it.0.line.clone()).collect();
+    let left_out = |(request, _): (&&Recorded, _)| LeftOut {
+        line: request.line.clone(),
+        reason: "a second execution of the tests did not repeat it".to_string(),
+        has_changes: request.calls.iter().any(|it| it.kind != CallKind::Read),
+    };
+    let unmatched = unmatched.map(left_out).collect();
     let pairs = first
         .into_iter()
         .zip(twins)

@@ -2,7 +2,7 @@
 
 use crate::{
     programs::program,
-    simulation::{Node, abort_of, run, simulate},
+    simulation::{Node, abort_of, run, simulate, try_simulate},
 };
 use squall_supervisor::{
     Exit, Program,
@@ -171,9 +171,39 @@ fn shared_volume_outlives_its_writer_and_can_be_read_only() {
 }
 
 #[test]
+fn one_node_can_lock_a_file_on_a_shared_volume() {
+    let program = sharing("flock f sh -c 'flock -n f true || echo busy'");
+    assert_eq!(run(1, &program).0.lines, ["busy"]);
+}
+
+#[test]
+fn a_volume_is_a_device_of_its_own() {
+    let script = "touch f; stat -c %d / . f";
+    for program in [
+        sharing(script),
+        in_volume(shell(script), VolumeKind::Disk, None),
+    ] {
+        let devices = run(1, &program).0.lines;
+        assert!(
+            devices[0] != devices[1] && devices[1] == devices[2],
+            "{devices:?}"
+        );
+    }
+}
+
+#[test]
 fn shared_volume_rejects_what_other_nodes_would_not_observe() {
-    for (script, feature) in [("flock f true", "locks"), ("mkfifo f", "named pipes")] {
-        let message = abort_of(sharing(script)).message;
+    let two_locks = try_simulate(1, async |node| {
+        let _holder = node.start(sharing("flock f sleep 9"));
+        let other = Node::new(&node.machine, 2);
+        other.start(sharing("sleep 1; flock f true")).finish().await
+    });
+    let aborts = [
+        (two_locks.map(|it| it.0).unwrap_err(), "locks"),
+        (abort_of(sharing("mkfifo f")), "named pipes"),
+    ];
+    for (abort, feature) in aborts {
+        let message = abort.message;
         assert!(
             message.contains(&format!("{feature} on the shared volume `uploads`")),
             "{message}"

@@ -222,12 +222,26 @@ fn record(role: &Role, service: &str, launch: &Launch, is_resolved: bool) -> Opt
 }
 
 impl Document {
-    /// Returns the secrets of the `.env` file in `dir`, which every program can read.
+    /// Returns the secrets of the `.env` file in `dir`, which every program can read. No archive
+    /// gets a file that has any.
     pub fn dotenv_secrets(dir: &Path) -> Vec<(String, String)> {
-        let file = squall_supervisor::host::open(&dir.join(".env"));
-        let bytes = file.and_then(|it| read_past(it, squall_scenario::yaml::SOURCE_MAX));
-        let text = String::from_utf8_lossy(&bytes.unwrap_or_default()).into_owned();
-        squall_compose::internal::dotenv_secrets(text.trim_start_matches('\u{feff}'))
+        let path = dir.join(".env");
+        let secrets_in = |file: std::io::Result<std::fs::File>| {
+            let bytes = read_past(file.ok()?, squall_scenario::yaml::SOURCE_MAX).ok()?;
+            let text = String::from_utf8_lossy(&bytes);
+            let text = text.trim_start_matches('\u{feff}');
+            Some(squall_compose::internal::dotenv_secrets(text))
+        };
+        if !host::metadata(&path).is_ok_and(|it| it.is_file()) {
+            return vec![];
+        }
+        // Opening it through `host` would put it in the archive that is being recorded.
+        let is_public = secrets_in(std::fs::File::open(&path)).is_none_or(|it| it.is_empty());
+        let stored = is_public.then(|| secrets_in(host::open(&path))).flatten();
+        stored.unwrap_or_else(|| {
+            host::canonicalize(&path).into_iter().for_each(withhold);
+            secrets_in(host::open(&path)).unwrap_or_default()
+        })
     }
 
     fn services(&self) -> impl Iterator<Item = &ComposeService> {

@@ -17,7 +17,11 @@ pub(super) const CHECKER: Checker = Checker {
     about: "no acknowledged write is lost: the final reads reflect all of them",
     client_side: true,
     prefix: false,
-    applies: &|view| any_request(view, |op| op.spec().definition().durable.is_some() && op.accesses().any(|it| !it.0.observes())),
+    applies: &|view| {
+        any_request(view, |op| {
+            op.spec().definition().durable.is_some() && op.accesses().any(|it| !it.0.observes())
+        })
+    },
     check: &|view| {
         let (objects, sink) = (objects(&calls(view)), Sink::of(view));
         worst(

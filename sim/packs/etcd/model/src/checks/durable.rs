@@ -20,7 +20,12 @@ pub(crate) const CHECKER: Checker = Checker {
     prefix: true,
     about: "no acknowledged write is lost: the final read of the written key returns the written \
             value, or the value of a write that may have come later",
-    applies: &|view| applies(view, |view| view.requests().any(|op| op.may_write() && !op.keys().is_empty())),
+    applies: &|view| {
+        applies(view, |view| {
+            view.requests()
+                .any(|op| op.may_write() && !op.keys().is_empty())
+        })
+    },
     check: &|view| check_each_shard(view, check),
 };
 
