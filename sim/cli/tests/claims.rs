@@ -8,10 +8,10 @@ use serde_json::Value;
 use std::fs;
 
 const SYSTEM: &str = "--system system.yaml";
-const READS: &str = "workloads: [register: { clients: 1, keys: 1, think: 200ms, mix: { get: 1 } }]\n";
+const READS: &str =
+    "workloads: [register: { clients: 1, keys: 1, think: 200ms, mix: { get: 1 } }]\n";
 const LOAD: &str = "workloads: [register: { clients: 1, keys: 1, think: 200ms }]\n";
-const UNFIRED: &str =
-    "faults: [{ when: { event: after-rename, path: snap }, pause: { target: subject, for: 10ms } }]\n";
+const UNFIRED: &str = "faults: [{ when: { event: after-rename, path: snap }, pause: { target: subject, for: 10ms } }]\n";
 
 fn project() -> Project {
     let project = Project::new();
@@ -42,7 +42,10 @@ fn sweep(project: &Project, name: &str, system: &str, keys: &str) -> (i32, Vec<V
         _ => format!("system: {system}"),
     };
     let file = format!("{name}.yaml");
-    project.write(&file, &format!("format: 1\nname: s\nduration: 1s\n{start}\n{keys}\n"));
+    project.write(
+        &file,
+        &format!("format: 1\nname: s\nduration: 1s\n{start}\n{keys}\n"),
+    );
     let mut line = format!("sweep {file} --count 1 --jobs 1 --json --reports reports/{name}");
     line.extend((system == "generic").then(|| format!(" {SYSTEM}")));
     let out = squall(project.path(), &Vec::from_iter(line.split(' ')));
@@ -74,15 +77,25 @@ fn no_checker_of_any_system_passes_without_what_it_observes() {
         assert_eq!(code, 4, "{system}");
         for checker in &checkers {
             let claim = claims.iter().find(|it| it["claim"] == **checker).unwrap();
-            let may_hold = ["liveness", "no-panic"].iter().chain(observed).any(|it| it == checker);
-            assert!(may_hold || claim["result"] == "not-tested", "{system}: {claim}");
+            let may_hold = ["liveness", "no-panic"]
+                .iter()
+                .chain(observed)
+                .any(|it| it == checker);
+            assert!(
+                may_hold || claim["result"] == "not-tested",
+                "{system}: {claim}"
+            );
             assert_eq!(claim["required"], true, "{system}: {claim}");
         }
-        let never = "faults: [{ when: { event: snapshot-installed }, pause: { target: n1, for: 1s } }]";
+        let never =
+            "faults: [{ when: { event: snapshot-installed }, pause: { target: n1, for: 1s } }]";
         let faults = if system == "generic" { UNFIRED } else { never };
         let (code, claims) = sweep(&project, &system, &system, &format!("{load}{faults}"));
         let claim = claims.iter().find(|it| it["claim"] == "faults").unwrap();
-        assert!(code == 4 && claim["result"] == "not-tested", "{system}: {claim}");
+        assert!(
+            code == 4 && claim["result"] == "not-tested",
+            "{system}: {claim}"
+        );
     });
 }
 
@@ -93,7 +106,10 @@ fn a_service_that_rejects_its_traffic_holds_no_claim() {
     let keys = format!("{LOAD}checkers: [linearizable, durable, known-values]");
     let (code, claims) = sweep(&project, "s", "generic", &keys);
     assert_eq!((code, claims.len()), (4, 3), "{claims:?}");
-    assert!(claims.iter().all(|it| it["result"] == "not-tested"), "{claims:?}");
+    assert!(
+        claims.iter().all(|it| it["result"] == "not-tested"),
+        "{claims:?}"
+    );
 }
 
 #[test]
@@ -109,6 +125,7 @@ fn a_gap_is_unknown_in_every_report_until_one_line_accepts_it() {
     assert!(!out.contains("FAIL") && !out.contains("PASS"), "{out}");
     assert!(junit().contains(parts[1]), "{}", junit());
     project.expect(&format!("run s.yaml {SYSTEM}"), 4, &parts);
+    project.expect(&format!("{sweep} --shard 1/1"), 4, &parts);
     // Another shard might test it, so the merge decides.
     for shard in ["1/2", "2/2"] {
         project.expect(&format!("{sweep} --shard {shard} --reports parts"), 0, &[]);
@@ -129,7 +146,9 @@ fn quorum_writes_is_not_held_while_no_quorum_can_write() {
     let project = project();
     let keys = |length| {
         let hold = format!("hold: {{ request: Append, from: leader, for: {length} }}");
-        format!("{LOAD}faults: [{{ at: 2s, message: {{ {hold} }} }}]\nquorum_writes: {{ within: 5s }}")
+        format!(
+            "{LOAD}faults: [{{ at: 2s, message: {{ {hold} }} }}]\nquorum_writes: {{ within: 5s }}"
+        )
     };
     project.scenario(12, &[&keys("10s")]);
     let parts = ["`quorum-writes` was not tested"];

@@ -218,7 +218,11 @@ fn tests_without_visible_requests_are_unknown() {
     let project = bank("");
     let tls = r#"import socket; socket.create_connection(("api", 80)).send(b"\x16\x03\x01")"#;
     system(&project, &format!("[/usr/bin/python3, -S, -c, '{tls}']"));
-    project.expect("sweep s.yaml", 4, &["`races` was not tested", "the tests use TLS"]);
+    project.expect(
+        "sweep s.yaml",
+        4,
+        &["`races` was not tested", "the tests use TLS"],
+    );
 }
 
 #[test]

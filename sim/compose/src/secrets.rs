@@ -7,6 +7,9 @@ use crate::read::{
 };
 use squall_input::internal::secrets::{is_public, looks_generated, secret_part};
 
+/// The fewest letters and digits in a row that make a value a token, whatever its name.
+const TOKEN_WORD_MIN: usize = 12;
+
 /// Returns the part of a variable's value to hide. `is_external` is false if a Compose file has it.
 pub(crate) fn hidden_part<'v>(
     project: &Project,
@@ -40,7 +43,11 @@ pub fn dotenv_secrets(text: &str) -> Vec<(String, String)> {
     // Other readers do not substitute variables.
     raw.retain(|_, value| value.contains('$') && !value.starts_with(['"', '\'', '$']));
     let secret = |(name, value): (String, String)| {
-        let part = secret_part(&name, &value, looks_generated(&value))?.to_string();
+        // Settings such as `us-east-1` have only short words.
+        let mut words = value.split(|it: char| !it.is_ascii_alphanumeric());
+        let is_token = looks_generated(&value)
+            && words.any(|it| it.len() >= TOKEN_WORD_MIN && looks_generated(it));
+        let part = secret_part(&name, &value, is_token)?.to_string();
         Some((name, part))
     };
     values.into_iter().chain(raw).filter_map(secret).collect()

@@ -37,12 +37,7 @@ impl Sweep {
             ("coverage-gap", "coverage gap", "coverage gaps"),
         ] {
             let mut own = Vec::from_iter(problems.iter().filter(|it| it.kind == kind));
-            own.dedup_by_key(|it| {
-                it.scenario
-                    .as_ref()
-                    .filter(|_| kind == "untested")
-                    .ok_or(&it.message)
-            });
+            own.dedup_by(|a, b| kind == "untested" && a.scenario == b.scenario);
             match own.len() {
                 0 => {}
                 n => text.push_str(&format!(", {n} {}", if n == 1 { one } else { many })),

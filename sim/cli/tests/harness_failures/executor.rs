@@ -181,6 +181,9 @@ fn a_resumed_sweep_repeats_the_runs_that_crashed() {
     let resumed = records(&dir.read("reports/latest/records-2.jsonl"));
     let seeds = Vec::from_iter(resumed.iter().map(|it| it["seed"].as_str().unwrap()));
     assert_eq!(seeds, ["0", "1"]);
+    // The run that is not repeated still counts.
+    let (out, _) = dir.expect("sweep --resume --jobs 1 --max-fail 1", 70);
+    assert!(out.contains("2 failed"), "{out}");
 }
 
 #[test]

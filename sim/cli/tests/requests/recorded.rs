@@ -130,7 +130,7 @@ fn no_stored_or_exported_file_has_a_secret_of_the_requests() {
             for index in 0..archive.len() {
                 let (mut entry, mut bytes) = (archive.by_index(index).unwrap(), Vec::new());
                 entry.read_to_end(&mut bytes).unwrap();
-                files.push((entry.name().to_string(), bytes));
+                files.push((entry.name().unwrap().to_string(), bytes));
             }
         } else if path != project.path().join(".env") {
             files.push((path.display().to_string(), fs::read(path).unwrap()));
@@ -144,7 +144,11 @@ fn no_stored_or_exported_file_has_a_secret_of_the_requests() {
     }
     let kept = fs::read_to_string(project.path().join("scenarios/regressions/race.yaml"));
     assert!(kept.unwrap().contains("${env.API_TOKEN}"));
-    project.expect("replay portable.zip", 1, &["request-race"]);
+    project.expect("replay --run-programs portable.zip", 1, &["request-race"]);
     fs::remove_file(project.path().join(".env")).unwrap();
-    project.expect("run scenarios/regressions/race.yaml", 4, &["need the secret"]);
+    project.expect(
+        "run scenarios/regressions/race.yaml",
+        4,
+        &["need the secret"],
+    );
 }

@@ -15,6 +15,7 @@ if os.path.exists(dotenv := os.path.join(os.path.dirname(__file__), ".env")):
         secrets = dict(line.strip().split("=", 1) for line in file)
     headers["Authorization"] = "Basic " + base64.b64encode(f"al:{secrets['PASSWORD']}".encode()).decode()
     headers["X-Token"] = secrets["API_TOKEN"]
+    print(secrets)
     query = "?key=" + quote(secrets["API_KEY"], safe="")
 
 

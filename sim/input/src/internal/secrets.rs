@@ -9,6 +9,6 @@ mod search;
 #[cfg(test)]
 mod tests;
 
-pub use hiding::{Secrets, url_encoded};
+pub use hiding::{ESCAPED_VARIABLE, Secrets, url_encoded};
 pub use names::{is_public, looks_generated, secret_part, suggests_credential};
 pub use search::{find_in_arguments, find_in_text, find_in_variable};

@@ -117,7 +117,7 @@ pub(super) fn check(d: &mut Decoder, scenario: &Scenario, tree: &Node) {
         .filter(|_| scenario.world_seed.is_none())
     {
         let is_endpoint = name.trim_start_matches(UNDECIDED).contains(" /");
-        if !known.contains(name) && !(is_endpoint && scenario.requests.is_some()) {
+        if !(known.contains(name) || is_endpoint && scenario.requests.is_some()) {
             let name = squall_input::excerpt(name);
             let error = Diagnostic::new(
                 list.place,

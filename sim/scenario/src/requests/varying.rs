@@ -11,6 +11,9 @@ use super::{
 };
 use std::collections::{BTreeMap, BTreeSet};
 
+/// The status of a response that describes a new object.
+const CREATED: u16 = 201;
+
 /// One request in both executions.
 pub(super) struct Exchange<'r> {
     pub(super) endpoint: &'r str,
@@ -47,11 +50,19 @@ impl Varying {
         values: &Values,
     ) -> Varying {
         let field_name = |it: &Variable| Some(field_of(&pattern_of(&it.path))?.to_string());
-        let identifiers = BTreeSet::from_iter(sent.filter_map(field_name));
+        let mut identifiers = BTreeSet::from_iter(sent.filter_map(field_name));
         let (mut known, mut shown) = (BTreeSet::new(), BTreeSet::new());
-        let mut writes = BTreeMap::<&str, usize>::new();
+        // Several endpoints may draw from one sequence.
+        let writes = requests.iter().filter(|it| it.is_write).count();
         for request in requests {
-            *writes.entry(request.endpoint).or_default() += usize::from(request.is_write);
+            // A creation that fails may use up a number, so no read of such a number is comparable.
+            if request.both[0].status.0 == CREATED {
+                let [own, twin] = request.both.map(|it| fields(it, values));
+                let numbered = own.into_iter().zip(twin).filter(|(old, new)| {
+                    old.0 == new.0 && old.1 != new.1 && is_sequence(&old.1, &new.1, writes)
+                });
+                identifiers.extend(numbered.map(|(old, _)| old.0));
+            }
             for (field, value) in fields(request.both[0], values) {
                 shown.insert((request.endpoint, field.clone()));
                 known.insert((field, value));
@@ -69,8 +80,7 @@ impl Varying {
                 && (request.is_write || first.body == second.body);
             let is_amount = |index: usize| {
                 let ((field, old), new) = (&own[index], &twin[index].1);
-                let is_handed_out =
-                    request.is_write && is_sequence(old, new, writes[request.endpoint]);
+                let is_handed_out = request.is_write && is_sequence(old, new, writes);
                 new.parse::<f64>().is_ok_and(f64::is_finite)
                     && !identifiers.contains(field)
                     && !is_handed_out

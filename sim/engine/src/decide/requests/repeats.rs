@@ -101,7 +101,7 @@ pub(super) fn doubt(
             .find(|it| it.1 > it.2)?;
         return Some(format!(
             "{names} had a request that failed, and more writes to `{path}` than in turn ({own} instead \
-             of {other}). Check whether the failed request has left that change behind"
+             of {other}). Unless that file is a log, check whether the failed request has left a change behind"
         ));
     };
     Some(format!(

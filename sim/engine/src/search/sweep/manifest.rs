@@ -201,7 +201,7 @@ impl Manifest {
         context.bugs.clone_from(&self.bugs);
         context.environment.clone_from(&self.environment);
         context.system_options.clone_from(&self.system_options);
-        context.is_shard = self.shard.is_some();
+        context.is_shard = self.shard.is_some_and(|it| it.count() > 1);
         context.first_seed = self.seeds.0;
         context.timeout = limits.and_then(|limits| limits.wall_time);
         context.memory_limit = limits.and_then(|limits| limits.memory);

@@ -107,6 +107,8 @@ pub(crate) struct RecordLog {
     pub(super) file_number: u32,
     /// True while the records of earlier processes are read. Their crashed runs are repeated.
     is_opening: bool,
+    /// Those runs. Each one counts again at the end, unless it has a result by then.
+    crashed: Vec<RunResult>,
 }
 
 impl RecordLog {
@@ -140,6 +142,7 @@ impl RecordLog {
             feedback,
             file_number,
             is_opening: true,
+            crashed: Vec::new(),
         };
         log.refresh(on_event)?;
         log.is_opening = false;
@@ -177,11 +180,14 @@ impl RecordLog {
             *offset += appended.len() as u64;
             for line in lines(&appended) {
                 match parse_record(line, &path)? {
-                    // The host may have ended that run, for example for lack of space.
-                    Some(record) if record.verdict == RunStatus::Crashed && self.is_opening => {}
                     Some(mut record) => {
                         let relocate = |dir: String| relocate(dir.as_ref()).display().to_string();
                         record.kept = record.kept.map(relocate);
+                        // The host may have ended that run, for example for lack of space.
+                        if record.verdict == RunStatus::Crashed && self.is_opening {
+                            self.crashed.push(record);
+                            continue;
+                        }
                         self.note_usage(&record);
                         count(&mut self.sweep, record)
                     }
@@ -190,6 +196,13 @@ impl RecordLog {
             }
         }
         Ok(())
+    }
+
+    /// Counts the crashed runs of earlier processes that have not been repeated.
+    pub(crate) fn restore_crashed(&mut self) {
+        for record in std::mem::take(&mut self.crashed) {
+            count(&mut self.sweep, record);
+        }
     }
 
     /// Returns whether any process has recorded the seed of `run`.

@@ -171,6 +171,7 @@ impl Runner<'_> {
         };
         executor.pool().drive(&mut state, next, execute, done);
         let mut execution = state.execution;
+        execution.log.restore_crashed();
         execution
             .log
             .store_causes()

@@ -20,14 +20,24 @@ const PART_LEN: usize = 8;
 /// The start of a variable that stands for a secret.
 const VARIABLE: &str = "${env.";
 
+/// Stands for those characters themselves, if the text has them.
+pub const ESCAPED_VARIABLE: &str = "${env.}";
+
+type Encode = fn(&str) -> String;
+
 /// The suffixes of such a variable, each with its encoding of the value.
-const ENCODINGS: [(&str, fn(&str) -> String); 4] = [
+const ENCODINGS: [(&str, Encode); 7] = [
     ("", str::to_string),
     (":url", url_encoded),
-    (":json", |text| {
-        text.replace('\\', "\\\\")
-            .replace('"', "\\\"")
-            .replace('\n', "\\n")
+    (":url-path", |text| url_encoded(text).replace("%2F", "/")),
+    (":url-form", |text| url_encoded(text).replace("%20", "+")),
+    (":json", json_escaped),
+    (":json-ascii", |text| {
+        let escape = |unit: u16| match u8::try_from(unit) {
+            Ok(byte) if byte.is_ascii() => char::from(byte).to_string(),
+            _ => format!("\\u{unit:04x}"),
+        };
+        json_escaped(text).encode_utf16().map(escape).collect()
     }),
     (":base64", |text| STANDARD.encode(text)),
 ];
@@ -49,6 +59,12 @@ pub fn url_encoded(text: &str) -> String {
         false => format!("%{byte:02X}"),
     };
     text.bytes().map(encode).collect()
+}
+
+fn json_escaped(text: &str) -> String {
+    text.replace('\\', "\\\\")
+        .replace('"', "\\\"")
+        .replace('\n', "\\n")
 }
 
 /// Returns the characters that `text` has in base64, wherever it starts in the encoded bytes.
@@ -76,13 +92,10 @@ impl Secrets {
             .map(str::trim)
             .filter(|it| it.len() >= LEN_MIN)
         {
-            let forms = [
-                line.to_string(),
-                line.escape_debug().to_string(),
-                url_encoded(line),
-            ];
+            let forms = ENCODINGS.map(|(_, encode)| encode(line));
+            let forms = forms.into_iter().chain([line.escape_debug().to_string()]);
             let encoded = base64_forms(line).filter(|it| it.len() >= PART_LEN - 1);
-            for form in forms.into_iter().chain(encoded) {
+            for form in forms.chain(encoded) {
                 self.lines.insert(form.into_bytes(), name.to_string());
             }
         }
@@ -126,7 +139,7 @@ impl Secrets {
 
     /// Replaces each whole secret in `text` with a variable such as `${env.NAME}` or `${env.NAME:url}`.
     pub fn to_variables(&self, text: &str) -> String {
-        let mut text = text.to_string();
+        let mut text = text.replace(VARIABLE, ESCAPED_VARIABLE);
         for (name, value) in &self.values {
             for (suffix, encode) in ENCODINGS {
                 text = text.replace(&encode(value), &format!("{VARIABLE}{name}{suffix}}}"));
@@ -144,6 +157,10 @@ impl Secrets {
         let mut all = parts.next().unwrap_or_default().to_string();
         for part in parts {
             let (variable, rest) = part.split_once('}').unwrap_or((part, ""));
+            if variable.is_empty() {
+                all += &format!("{VARIABLE}{rest}");
+                continue;
+            }
             let mut encodings = ENCODINGS.into_iter().rev();
             let (name, encode) = encodings
                 .find_map(|(suffix, encode)| Some((variable.strip_suffix(suffix)?, encode)))

@@ -106,3 +106,19 @@ fn variables_restore_the_text_with_the_present_values() {
         Err("A".to_string())
     );
 }
+
+#[test]
+fn each_usual_encoding_becomes_a_variable_and_other_text_survives() {
+    let secrets = Secrets::of_values(&[("A".to_string(), "wört/1 2+".to_string())]);
+    for form in [
+        "w%C3%B6rt/1%202%2B",
+        "w%C3%B6rt%2F1+2%2B",
+        r"w\u00f6rt/1 2+",
+    ] {
+        let text = format!("${{env.HOME}} {form}");
+        let stored = secrets.to_variables(&text);
+        assert!(stored.contains(" ${env.A:"), "{stored}");
+        assert_eq!(secrets.hide(form), "${A}");
+        assert_eq!(secrets.from_variables(&stored), Ok(text));
+    }
+}

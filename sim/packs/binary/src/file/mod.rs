@@ -49,11 +49,17 @@ impl SystemFile {
     /// Returns all errors in the text, each with its location.
     pub fn parse(path: &Path, source: &str) -> Result<SystemFile, Error> {
         let (name, dir) = (path.display().to_string(), path.parent().unwrap_or(path));
+        let document = parse(&name, dir, source)?;
+        let mut dotenv = Document::dotenv_secrets(dir);
+        // Hiding a password such as `postgres` would garble every text about that program.
+        let is_word = |value: &str| value.bytes().all(|it| it.is_ascii_lowercase());
+        let has_compose = document.compose_inputs().next().is_some();
+        dotenv.retain(|(_, it)| !(is_word(it) && (has_compose || source.contains(it))));
         Ok(SystemFile {
-            document: parse(&name, dir, source)?,
+            document,
             dir: dir.to_path_buf(),
             param_overrides: Params::new(),
-            dotenv: Document::dotenv_secrets(dir),
+            dotenv,
         })
     }
 

@@ -115,7 +115,7 @@ impl Invocation {
             self.program.clone(),
             output.unavailable.clone(),
             move |stream, line| match &transcript {
-                Some(transcript) => transcript.push(stream, line),
+                Some(transcript) => transcript.push(stream, &secrets.hide(line)),
                 None => output.push(&secrets.hide(line)),
             },
         );

@@ -86,6 +86,7 @@ impl Launch {
         let document = &file.document;
         let has_names = !document.nodes.0.is_empty() || document.container.names().next().is_some();
         program.date = document.date.as_ref().map(|date| date.time);
+        add_secret_texts(&mut program, file.secrets().cloned());
         Launch {
             program,
             environment: None,
@@ -165,7 +166,6 @@ impl Launch {
             .as_ref()
             .map(|test| project(file, test))
             .transpose()?;
-        add_secret_texts(program, file.secrets().cloned());
         program.host_aliases.extend(
             kind.service
                 .iter()

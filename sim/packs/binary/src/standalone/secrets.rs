@@ -6,8 +6,19 @@ use super::python::visit;
 use crate::SystemFile;
 use serde_json::Value as Json;
 use squall_input::internal::secrets::{
-    Secrets, find_in_arguments, find_in_text, find_in_variable, is_public,
+    ESCAPED_VARIABLE, Secrets, find_in_arguments, find_in_text, find_in_variable, is_public,
 };
+
+/// The suffix of each encoding in a plan, and that of the encoding which a script uses for it.
+const SUFFIXES: [(&str, &str); 7] = [
+    ("", ""),
+    (":url", ":url"),
+    (":url-path", ":url"),
+    (":url-form", ":url"),
+    (":json", ""),
+    (":json-ascii", ""),
+    (":base64", ":base64"),
+];
 
 /// Returns a name that can follow `RIG_` in a variable.
 fn marker_name(name: &str) -> String {
@@ -59,14 +70,16 @@ impl HiddenSecrets {
     }
 
     pub(super) fn hide(&self, text: &str) -> String {
-        let mut text = self.0.to_variables(text);
+        // The requests of a plan already have variables.
+        let unescaped = |text: String| text.replace(ESCAPED_VARIABLE, "${env.");
+        let mut text = unescaped(self.0.to_variables(text));
         for (name, _) in self.0.values() {
-            for suffix in ["", ":url", ":json", ":base64"] {
-                let marker = format!("<secret:{name}{}>", suffix.replace(":json", ""));
+            for (suffix, in_script) in SUFFIXES {
+                let marker = format!("<secret:{name}{in_script}>");
                 text = text.replace(&format!("${{env.{name}{suffix}}}"), &marker);
             }
         }
-        text
+        unescaped(text)
     }
 
     pub(super) fn hide_in(&self, tree: &mut Json) {

@@ -82,7 +82,8 @@ impl PreparedSweep {
         let known = manifest.known_failures.load(vec![])?;
         let dir = create_report_dir(&self.reports)?;
         manifest.save(&dir)?;
-        let log = RecordLog::open(&dir, known.clone(), BTreeMap::new(), on_event)?;
+        let mut log = RecordLog::open(&dir, known.clone(), BTreeMap::new(), on_event)?;
+        log.restore_crashed();
         let executor = Executor::new(systems, settings.jobs(), cancel).contained(settings.limits());
         let mut launcher = Launcher::new(executor, known, &dir);
         launcher.inputs = Some(log.input_log(&dir));
