@@ -24,7 +24,7 @@ pub fn bank(except: &str) -> Project {
 fn system(project: &Project, test: &str) {
     let keys = "format: 1\nname: bank\nbinary: /usr/bin/python3\nports: { client: 80 }\nsetup: []\n\
         args: [-S, '{system_dir}/bank.py', '{role}', '{param.bug}']\n\
-        params: { bug: [none, lost-update, moved, half-done, refund, ledger] }\n\
+        params: { bug: [none, lost-update, moved, one-lock, half-done, refund, ledger] }\n\
         nodes: { api: { count: 1 }, store: { count: 1 } }";
     let commands = format!("commands: {{ test: {{ phase: serial, run: {test} }} }}");
     project.write("system.yaml", &format!("{keys}\n{commands}\n"));
@@ -176,6 +176,40 @@ fn a_lost_update_is_not_fixed_by_moving_it_or_by_blaming_another_endpoint() {
     write_pair(&project, deposit, &regression);
     let parts = ["NOT FIXED", "`hold-call` at call 2"];
     project.expect(&format!("{VERIFY} --set bug=moved"), 1, &parts);
+}
+
+#[test]
+#[ignore = "slow; CI runs it"]
+fn a_lock_that_another_writer_does_not_take_is_no_fix() {
+    let project = bank("");
+    let deposit = r#"send: POST /accounts/1/deposits, endpoint: POST /accounts/*/deposits, body: '{"amount": 50}'"#;
+    let verify = format!("{VERIFY} --set bug=one-lock");
+    let rest = |except| format!("  except: [{except}]\nregression: {{ {MEASURED} }}");
+    write_pair(&project, deposit, &rest(""));
+    project.expect(&verify, 1, &["NOT FIXED", "another partner", "/transfers"]);
+    write_pair(&project, deposit, &rest("POST /transfers"));
+    project.expect(&verify, 0, &["FIXED"]);
+}
+
+#[test]
+#[ignore = "slow; CI runs it"]
+fn sessions_that_a_kill_loses_do_not_hide_a_half_done_write() {
+    let project = bank("");
+    let token = "headers: ['token: ${token}']";
+    let body = r#"body: '{"from": 1, "to": 2, "amount": 5}'"#;
+    let resend = format!(
+        "allow_early_faults: true
+checkers: [no-panic]
+resend:
+  interrupt: kill
+  call: 2
+  to: 'n1:80'
+  before: [{{ send: POST /sessions, keep: ['token = /token'] }}]
+  request: {{ send: POST /transfers, {body}, {token} }}
+  after: [{{ send: GET /accounts/1, {token} }}, {{ send: GET /accounts/2, {token} }}]"
+    );
+    project.scenario(600, &["workloads: [commands: { clients: 1 }]\n", &resend]);
+    project.expect("run s.yaml --set bug=half-done", 1, &["half-done"]);
 }
 
 #[test]

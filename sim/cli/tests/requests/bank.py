@@ -63,8 +63,9 @@ def api(method, path, body, token):
         return 200, {"id": int(account), "balance": call("GET", "/").get(account, 0), "now": int(time.time())}
     if BUG == "moved":
         call("POST", "/add", {})
-    if BUG in ("lost-update", "moved"):
-        call("POST", "/set", {account: call("GET", "/").get(account, 0) + body["amount"]})
+    if BUG in ("lost-update", "moved", "one-lock"):
+        with lock if BUG == "one-lock" else threading.Lock():
+            call("POST", "/set", {account: call("GET", "/").get(account, 0) + body["amount"]})
     else:
         call("POST", "/add", {account: body["amount"]})
     return 200, {}

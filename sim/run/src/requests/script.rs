@@ -47,6 +47,9 @@ const GAP: Duration = Duration::from_millis(5);
 /// The time after which a lost message resets its connection.
 const LOSS: Duration = Duration::from_millis(50);
 
+/// The status of a request whose session has ended.
+const UNAUTHORIZED: u16 = 401;
+
 /// The number of attempts of a request after a cut. A pool may hand out connections that have died.
 const ATTEMPTS: usize = 3;
 
@@ -167,13 +170,36 @@ impl Script<'_> {
         }
         self.settle(true).await;
         self.tap.follow_changes(false);
+        let killed_in_turn = self.control.order.and_then(|it| it.killed);
+        let has_killed = self.record.killed.or(killed_in_turn).is_some();
         for step in &resend.after.0 {
-            let answer = self
-                .send(step, if resend.with.is_none() { ATTEMPTS } else { 1 })
-                .await;
+            let attempts = if resend.with.is_none() { ATTEMPTS } else { 1 };
+            let mut answer = self.send(step, attempts).await;
+            let is_locked_out = answer
+                .as_ref()
+                .is_some_and(|it| it.status.0 == UNAUTHORIZED);
+            if is_locked_out && has_killed && self.log_in_again(step).await {
+                answer = self.send(step, attempts).await;
+            }
             self.record.after.push(answer);
         }
         Ok(())
+    }
+
+    /// Repeats the requests that gave `step` the values of its headers, and returns whether there are any.
+    /// Sessions that a kill has lost would otherwise hide what it has done to the data.
+    async fn log_in_again(&mut self, step: &Step) -> bool {
+        let resend = self.resend;
+        let is_used = |name: &str| {
+            let mut headers = step.headers.0.iter().chain(&resend.headers.0);
+            headers.any(|it| it.1.contains(&format!("${{{name}}}")))
+        };
+        let is_login = |it: &&Step| it.keep.0.iter().any(|keep| is_used(&keep.0));
+        let logins = Vec::from_iter(resend.before.0.iter().filter(is_login));
+        for login in &logins {
+            self.send(login, ATTEMPTS).await;
+        }
+        !logins.is_empty()
     }
 
     fn shift(&self) -> Duration {

@@ -80,6 +80,8 @@ arguments! {
         after: List<Step>,
         /// whether requests that the failure does not need were removed, so that the plan cannot show a fix. If omitted, that is assumed after `shrink` or `keep`
         reduced: Option<bool>,
+        /// as in `requests`. With this key, `verify` also pairs the writes with the tests' other requests
+        except: Option<UniqueList<Prose>>,
     }
     check check_resend
 }
@@ -129,6 +131,7 @@ impl Resend {
             reading: List(vec![]),
             after: List(vec![]),
             reduced: None,
+            except: None,
         }
     }
 

@@ -5,7 +5,7 @@ use crate::{
     Target,
     faults::build::{self, Kind, Preempt},
     model::{Scenario, ScheduledFault, When},
-    requests::Resend,
+    requests::{RequestsSection, Resend},
     values::Span,
 };
 use squall_effect::StallPoint::{Atomics, Calls, Locks, Stores};
@@ -24,7 +24,7 @@ impl Strategy for Requests {
     fn branch(&self, scenario: &Scenario, seed: u64, share: &Share<'_>) -> Option<Scenario> {
         let mut run = share(&recording_run(scenario));
         let cases = scenario.cases.as_ref();
-        let Some((cases, resend)) = cases.and_then(|it| Some((it, it.resend(seed)?))) else {
+        let Some((cases, mut resend)) = cases.and_then(|it| Some((it, it.resend(seed)?))) else {
             return Some(run);
         };
         // The seeds of one round share their timing, and therefore their undisturbed runs.
@@ -41,8 +41,44 @@ impl Strategy for Requests {
             run.faults
                 .push(ScheduledFault::new(Some("stalls"), start, fault));
         }
+        let section = scenario.requests.as_ref().filter(|_| resend.with.is_some());
+        resend.except = section.map(|it| it.except.clone());
         run.resend = Some(resend.into());
         Some(run)
+    }
+}
+
+impl Scenario {
+    /// Returns a scenario with all pairs of the tests, if this plan is one of them and knows what is exempt.
+    #[doc(hidden)]
+    pub fn with_all_pairs(&self) -> Option<Scenario> {
+        let (resend, mut all) = (self.resend.as_ref()?, self.clone());
+        all.requests = Some(RequestsSection {
+            except: resend.except.clone()?,
+            within: resend.within,
+        });
+        (all.resend, all.regression, all.faults) = (None, None, vec![]);
+        (all.seed, all.world_seed) = (None, None);
+        Some(all)
+    }
+
+    /// Returns the seeds whose pair has a write of `own` and another partner.
+    #[doc(hidden)]
+    pub fn seeds_of_other_pairs(&self, own: &Resend) -> Vec<u64> {
+        let (Some(cases), Some(steps)) = (&self.cases, own.pair()) else {
+            return vec![];
+        };
+        let names = steps.map(|it| it.name());
+        let is_other = |seed: &u64| {
+            let resend = cases.resend(*seed).filter(|it| it.with.is_some());
+            let Some(pair) = resend.as_ref().and_then(Resend::pair) else {
+                return false;
+            };
+            let [first, second] = pair.map(|it| it.name());
+            let has_write = |index| !own.is_read(index) && [first, second].contains(&names[index]);
+            names != [first, second] && names != [second, first] && (0..2).any(has_write)
+        };
+        (0..cases.total).filter(is_other).collect()
     }
 }
 

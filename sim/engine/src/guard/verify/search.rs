@@ -12,6 +12,7 @@ use crate::{
     },
     line::single_line,
     plural::plural,
+    scenario,
 };
 use squall_history::IncidentKind;
 use squall_report::{RunStatus, internal::RunResult};
@@ -137,7 +138,10 @@ impl Search<'_, '_> {
         }
         if outcome.found.is_none() {
             match plan.resend().filter(|it| it.request.is_some()) {
-                Some(resend) => self.vary_calls(resend.least_rounds(), &mut outcome)?,
+                Some(resend) => {
+                    self.vary_calls(resend.least_rounds(), &mut outcome)?;
+                    self.vary_partners(&mut outcome)?;
+                }
                 None => self.vary_faults(work, count, &mut outcome)?,
             }
         }
@@ -172,6 +176,34 @@ impl Search<'_, '_> {
             if !has_more || outcome.found.is_some() || outcome.undecided.is_some() {
                 break;
             }
+        }
+        Ok(())
+    }
+
+    /// Pairs the plan's writes with the tests' other requests, because a fix may guard only one path.
+    fn vary_partners(&mut self, outcome: &mut Outcome) -> Result<(), Error> {
+        let is_open = outcome.found.is_none() && outcome.undecided.is_none();
+        let origin = self.plan.with_all_pairs().zip(self.plan.resend());
+        let Some((scenario, own)) = origin.filter(|_| is_open) else {
+            return Ok(());
+        };
+        let systems = self.lab.executor.systems();
+        let all = scenario::parse(&scenario.name, &scenario.to_yaml_text(), systems)?.scenario;
+        let seeds = all.seeds_of_other_pairs(own);
+        let plans = seeds.iter().map(|seed| {
+            let plan = squall_scenario::plan(&all, *seed);
+            let about = format!("another partner: {}", plan.about);
+            Variation { plan, about }
+        });
+        let mut done = 0;
+        outcome.found = self.find(plans, 1.0, |result| {
+            done += 1;
+            outcome.variations += u64::from(!result.is_empty_run());
+            false
+        })?;
+        if outcome.found.is_none() && done < seeds.len() {
+            let reason = "the writes were not paired with all other requests. Raise --budget";
+            outcome.undecided = Some(reason.to_string());
         }
         Ok(())
     }
