@@ -35,6 +35,7 @@ impl Store {
     #[track_caller]
     fn run(&self, system: &str, faults: &[(&str, &str)], code: i32) -> String {
         let head = "cluster: { nodes: 2 }\nclients: { sticky: n1 }\nallow_early_faults: true\n\
+            allow_untested: [faults]\n\
             workloads: [register: { clients: 1, keys: 1, think: 20ms }]\nfaults:\n";
         let line = |(when, rest): &(&str, &str)| {
             format!("- {{ when: {{ event: {when}, on: n1 }}, {rest} }}\n")

@@ -87,9 +87,8 @@ fn no_checker_of_any_system_passes_without_what_it_observes() {
             );
             assert_eq!(claim["required"], true, "{system}: {claim}");
         }
-        let never =
-            "faults: [{ when: { event: snapshot-installed }, pause: { target: n1, for: 1s } }]";
-        let faults = if system == "generic" { UNFIRED } else { never };
+        let faults = "faults: [{ when: { event: write-acknowledged, count: 99999 }, \
+            pause: { target: n1, for: 1s } }]";
         let (code, claims) = sweep(&project, &system, &system, &format!("{load}{faults}"));
         let claim = claims.iter().find(|it| it["claim"] == "faults").unwrap();
         assert!(
@@ -144,10 +143,11 @@ fn a_gap_is_unknown_in_every_report_until_one_line_accepts_it() {
 #[ignore = "slow; CI runs it"]
 fn quorum_writes_is_not_held_while_no_quorum_can_write() {
     let project = project();
+    let load = "workloads: [register: { clients: 3, keys: 2, think: 50ms }]\n";
     let keys = |length| {
         let hold = format!("hold: {{ request: Append, from: leader, for: {length} }}");
         format!(
-            "{LOAD}faults: [{{ at: 2s, message: {{ {hold} }} }}]\nquorum_writes: {{ within: 5s }}"
+            "{load}faults: [{{ at: 2s, message: {{ {hold} }} }}]\nquorum_writes: {{ within: 5s }}"
         )
     };
     project.scenario(12, &[&keys("10s")]);

@@ -254,7 +254,7 @@ fn faults_that_nothing_notices_are_a_gap() {
         ),
         (
             "when: { event: node-restarted }, kill: { target: n1, restart_after: 1ms }",
-            0,
+            4,
             "no fault fired",
         ),
     ] {
@@ -419,16 +419,16 @@ fn a_shard_without_keys_is_ready_and_loss_on_its_idle_links_is_a_gap() {
     let load = LOAD.replace("1, keys: 1", "3, keys: 2");
     let loss = "faults: [{ at: 2s, loss: { target: n3, rate: 50%, for: 1s } }]\n";
     project.scenario(4, &[&load, loss, "checkers: [liveness]"]);
-    project.expect(SWEEP, 0, &["nothing used the links"]);
+    project.expect(SWEEP, 4, &["nothing used the links"]);
 }
 
 #[test]
-fn a_scenario_whose_only_fault_has_no_effect_is_a_coverage_gap() {
+fn a_scenario_whose_only_fault_has_no_effect_is_unknown() {
     let project = Project(tempfile::tempdir().unwrap());
     let fault = "faults: [{ at: 0s, reset-connections: { target: all, links: all } }]";
     project.write("s.yaml", &quick("s", fault));
-    let line = "sweep s.yaml --count 20 --jobs 1 --strict";
-    project.expect(line, 4, &["no fault had an effect in 20 runs"]);
+    let line = "sweep s.yaml --count 20 --jobs 1";
+    project.expect(line, 4, &["not tested in 20 runs: no fault had an effect"]);
 }
 
 /// Returns a sweep of a swarm with these numbers of empty and valid runs.
@@ -514,8 +514,8 @@ fn quorum_properties_follow_tolerates() {
         "minority",
         "n1",
         writes,
-        0,
-        &["not applicable to this run: quorum-writes"],
+        4,
+        &["`quorum-writes` was not tested"],
     );
     run("1", "n1", writes, 1, &["the quorum n2, n3 had"]);
     // After n1 has refused the connection, the error from n2 ends the write.

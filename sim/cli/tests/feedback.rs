@@ -6,7 +6,8 @@ use std::{collections::BTreeMap, fs, path::Path};
 
 const SEARCH: &str = "format: 1\nname: s\nsystem: primary-backup\ncluster: { nodes: 3 }\n\
     workloads: [tickets: { clients: 1, think: 200ms }]\nduration: 2s\nliveness: { within: 4s }\n\
-    swarm: { chains: [race, clock], kinds: [clock-jump], feedback: true }\n";
+    swarm: { chains: [race, clock], kinds: [clock-jump], feedback: true }\n\
+    allow_untested: [faults]\n";
 
 fn command(dir: &Path, line: &str, code: i32) -> String {
     expect_exit(&squall(dir, &Vec::from_iter(line.split(' '))), code)

@@ -27,8 +27,8 @@ fn expect_success(test: &str, steps: &str) -> TempDir {
 #[test]
 fn saved_runs_and_exports_omit_what_a_program_read() {
     let dir = expect_success(
-        "set +x; . ./.env; cat .env | cat >/tmp/copy; /bin/true $TOKEN",
-        r#"echo TOKEN=open-sesame >.env; once; run=reports/latest/x/0
+        "set +x; . ./.env; cat .env | cat >/tmp/copy; /bin/true $NOTE",
+        r#"echo NOTE=open-sesame >.env; once; run=reports/latest/x/0
 test -z "$(find reports -type f -exec zcat -f {} + | grep -a sesame)"
 "$0" replay $run --system system.yaml 2>&1 | tee shown; test -z "$(grep -i differ shown)"
 "$0" replay $run --system system.yaml --system-calls 0s..9s >calls; grep sesame calls

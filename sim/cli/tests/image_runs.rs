@@ -296,3 +296,21 @@ fn gdb_finds_libraries_debug_files_and_sources_in_the_image() {
         "{output}"
     );
 }
+
+#[test]
+#[ignore = "slow; CI runs it"]
+fn a_volume_is_a_device_of_its_own() {
+    let project = Project::new();
+    let script = "cd /var/app; : >f; echo devices $(stat -c %d / . f); exec /app/server correct";
+    let image = project.image.clone().tools(&["stat"]);
+    let image = image.config("Cmd", json!(["sh", "-c", script]));
+    image.write(&project.at("images/app.tar"), "app:1");
+    project.command("run x.yaml --save").output().unwrap();
+    let log = project.take(&format!("{RUN}/nodes/n1.log"));
+    let line = log.split("devices ").nth(1).expect(&log);
+    let devices = Vec::from_iter(line.split_whitespace().take(3));
+    assert!(
+        devices[0] != devices[1] && devices[1] == devices[2],
+        "{log}"
+    );
+}

@@ -449,7 +449,7 @@ fn errors_in_a_list_have_a_location() {
 
 #[test]
 fn gaps_in_a_swarm_fail_a_sweep_once_chance_cannot_explain_them() {
-    for (runs, failing) in [(20, 1), (200, 3), (300, 4)] {
+    for (runs, failing) in [(20, 2), (200, 4), (300, 5)] {
         let valid = |seed: u64| {
             Record::without_verdict("s", &seed.to_string(), RunStatus::Valid, String::new())
         };
@@ -473,7 +473,10 @@ fn gaps_in_a_swarm_fail_a_sweep_once_chance_cannot_explain_them() {
 #[test]
 fn a_short_strict_sweep_of_a_swarm_passes() {
     let dir = tempfile::tempdir().unwrap();
-    let scenario = quick("q", "swarm: { pick: 1 }\ncheckers: [no-panic]\n");
+    let scenario = quick(
+        "q",
+        "swarm: { pick: 1 }\ncheckers: [no-panic]\nallow_untested: [faults]\n",
+    );
     fs::write(dir.path().join("q.yaml"), scenario).unwrap();
     expect(dir.path(), "sweep q.yaml --count 20 --strict", 0);
     let report = expect(

@@ -117,7 +117,7 @@ fn a_sweep_lists_unreached_lines_and_keeps_its_digests() {
 #[ignore = "slow; CI runs it"]
 fn a_resumed_sweep_adds_the_lines_of_a_run_that_crashes() {
     let server = Server::in_c("-g -no-pie");
-    server.sweep("a.yaml b.yaml --count 1 --jobs 1 --budget 1ms --lines", 0);
+    server.sweep("a.yaml b.yaml --count 1 --jobs 1 --budget 1ms --lines", 4);
     server.check_lines(false);
     server.sweep("--resume --budget 1h", 1);
     server.check_lines(true);

@@ -137,7 +137,7 @@ fn a_fault_that_stalls_nothing_is_reported() {
         ("single", "at: [stores, calls]"),
         ("sections", "functions: absent"),
     ] {
-        let report = counter.run(mode, &preempt(keys), 0);
+        let report = counter.run(mode, &preempt(keys), 4);
         assert!(
             line(&report, "faults").contains("without effect"),
             "{report}"

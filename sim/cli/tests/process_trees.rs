@@ -134,7 +134,7 @@ fn a_fault_reaches_only_the_chosen_process_and_is_healed() {
         assert_eq!(output.contains("is down"), restarts, "{output}");
     }
     store.fault("kill: { target: n1, process: absent }");
-    assert_eq!(store.record(0)["missed"][0], "kill");
+    assert_eq!(store.record(4)["missed"][0], "kill");
 }
 
 #[test]

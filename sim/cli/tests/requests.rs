@@ -83,7 +83,11 @@ fn a_missing_transaction_is_half_done_unless_its_endpoint_is_exempt() {
     ];
     bank("").expect(sweep, 1, &story);
     let out = bank("POST /transfers").expect(&format!("{sweep} --verbose"), 0, &["paired: "]);
-    assert!(!out.contains("/transfers"), "{out}");
+    let mentions = Vec::from_iter(out.lines().filter(|it| it.contains("/transfers")));
+    assert!(
+        matches!(mentions[..], [only] if only.contains("because `except` covers it")),
+        "{out}"
+    );
 }
 
 fn bank_that_closes_twice() -> Project {

@@ -1182,16 +1182,14 @@ fn canaries_run_before_a_budget_can_stop_the_sweep() {
     );
     let sweep = "sweep quick.yaml z.yaml --count 100000 --jobs 1 --junit junit.xml";
     // The first run starts whatever the budget is.
-    let swept = json(dir, &format!("{sweep} --time-budget 1ms"), 0);
+    let swept = json(dir, &format!("{sweep} --time-budget 1ms"), 4);
     assert_eq!(
         (&swept["scenarios"][0]["scenario"], &swept["runs"]),
         (&"canary".into(), &1.into())
     );
-    assert!(!junit_is_red(dir));
-    // `quick` never ran, which a strict sweep does not accept.
-    json(dir, &format!("{sweep} --time-budget 1ms --strict"), 4);
+    // `quick` never ran, so it has not passed.
     assert!(junit_is_red(dir));
-    json(dir, "merge reports/latest --strict", 4);
+    json(dir, "merge reports/latest", 4);
 
     // The runs of a canary do not count as quiet.
     write(

@@ -491,10 +491,6 @@ const MAY_NAME_A_SERVICE: &[(&str, &str)] = &[
     ("sim/bench/src/differential.rs", "tests the etcd model"),
     ("sim/cli/src/main.rs", "registers the built-in packs"),
     (
-        "sim/scenario/src/requests/varying.rs",
-        "lists the usual names of counters",
-    ),
-    (
         "sim/supervisor/src/linux/calls/table.rs",
         "names the system calls of inotify",
     ),
@@ -607,10 +603,12 @@ fn generic_crates_name_no_service() {
 const MAY_MATCH_MESSAGES: &[&str] = &[
     // These read the output of other programs: libtest, Jepsen, supervised binaries or a server.
     "sim/harness/src/test/worker.rs",
+    "sim/input/src/internal/secrets/search.rs",
     "sim/linear/src/formats/text_log.rs",
     "sim/packs/binary/src/clients/command_host.rs",
     "sim/packs/binary/src/output/dead_thread.rs",
     "sim/packs/binary/src/output/exception.rs",
+    "sim/packs/binary/src/output/first_error.rs",
     "sim/packs/binary/src/output.rs",
     "sim/packs/binary/src/output/root_cause.rs",
     "sim/packs/binary/src/output/sanitizer.rs",

@@ -218,7 +218,7 @@ fn a_fault_that_the_plan_leaves_out_is_reported() {
         )
         .unwrap();
         for args in ["run s.yaml", "run s.yaml --seeds 0..2"] {
-            let output = command_line("spared", args, 0);
+            let output = command_line("spared", args, if is_reported { 4 } else { 0 });
             let has_note = output.contains("seed 0 leaves out 1 of the faults");
             assert_eq!(has_note, is_reported, "{args}: {output}");
         }

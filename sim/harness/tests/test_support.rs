@@ -388,7 +388,8 @@ fn a_forbidden_event_is_a_violation() {
     store().test(too_often.expect_violation("never", 3).build());
     let allowed = scenario()
         .at_most(1_000, "deleted", ..)
-        .fault(Trigger::At(SECOND / 2), partition);
+        .fault(Trigger::At(SECOND / 2), partition)
+        .allow_untested("faults");
     store().test(allowed.build().seeds(1));
 }
 

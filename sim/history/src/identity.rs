@@ -45,7 +45,7 @@ pub struct Identity {
     pub first_error: Option<String>,
     /// The condition that a test program has reported as failed. It is in no fingerprint.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub assertion: Option<String>,
+    pub condition: Option<String>,
     /// The first test of a command that failed.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub test: Option<String>,
@@ -69,7 +69,7 @@ impl From<Subject> for Identity {
             cause: None,
             function: None,
             first_error: None,
-            assertion: None,
+            condition: None,
             test: None,
         }
     }

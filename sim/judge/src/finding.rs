@@ -25,7 +25,7 @@ pub struct Finding {
     pub function: Option<String>,
     /// See [`Identity::first_error`].
     pub first_error: Option<String>,
-    /// See [`Identity::assertion`].
+    /// See [`Identity::condition`].
     pub condition: Option<String>,
     /// See [`Identity::test`].
     pub test: Option<String>,
@@ -61,7 +61,7 @@ impl Finding {
             cause: identity.cause,
             function: identity.function,
             first_error: identity.first_error,
-            condition: identity.assertion,
+            condition: identity.condition,
             test: identity.test,
             ..self
         }

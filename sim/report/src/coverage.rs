@@ -1,6 +1,5 @@
 //! The goals of a run or a sweep, and how often each was reached.
 
-pub(crate) mod account;
 pub(crate) mod assessment;
 pub(crate) mod sections;
 

@@ -2,10 +2,10 @@
 
 use crate::{
     Sweep, TestResult,
-    claims::WARNINGS,
     coverage::assessment::Standing,
     plain::{count, flat, one_line},
     remarks::{ENDPOINTS, LIST_MAX, Remark},
+    result::claims::WARNINGS,
     tally::ScenarioTally,
 };
 use squall_collections::internal::{Collect, DynSort};

@@ -27,6 +27,7 @@
 //! assert!(text.contains("n1 panicked: the log has a gap"));
 //! ```
 
+mod account;
 mod bands;
 mod basis;
 mod binaries;
@@ -34,7 +35,6 @@ mod bugs;
 mod cause;
 mod chart;
 mod check;
-mod claims;
 mod compat;
 mod context;
 mod correlation;

@@ -2,12 +2,12 @@
 
 use crate::{
     RunStatus,
+    account::Account,
     basis::{EXAMPLE_MAX, Late, TestCounts},
-    claims::{LATENESS, SKIPS},
-    coverage::account::Account,
     plain::{count, one_line},
     requests::Endpoints,
     result::RunResult,
+    result::claims::{LATENESS, SKIPS},
     seed::Seed,
 };
 use serde_json::{Value, json};
@@ -181,7 +181,7 @@ impl Basis {
     }
 
     fn skip_remark(&self, is_single_run: bool) -> Option<Remark> {
-        let describe = |skip: &crate::claims::Skip| {
+        let describe = |skip: &crate::result::claims::Skip| {
             let runs = count(self.account.claims.get(skip.event)?.untested, "valid run");
             Some(match is_single_run {
                 true => format!("{} ({})", skip.check, skip.reason),

@@ -1,16 +1,18 @@
 //! The result of one run: its findings, its coverage and its statistics.
 
+pub(crate) mod claims;
+
 use crate::{
     BinaryDetails, CanaryResult, Provenance, RECORD_FORMAT, RunReport, RunStatus, TestResult,
     basis::{Late, TestCounts, late_of, tests_of, untolerated_loss},
     binaries::system_label,
     bugs::Cause,
     cause,
-    claims::{self, Claims},
     coverage::{Coverage, GoalKind},
     fingerprint, renamed,
     requests::{DOUBT, Endpoints, doubt_note},
 };
+use claims::Claims;
 use serde::{Deserialize, Serialize};
 use squall_collections::internal::{Collect, DynSort};
 use squall_history::{Entry, Latency, NodeId, OpCounts, Recovery, internal::Subject};

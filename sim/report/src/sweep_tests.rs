@@ -177,7 +177,8 @@ fn counts_verdicts_and_reports_checkers_without_any() {
         (vec![("s", "lease", 20)], false)
     );
     assert!(
-        render("text", &all).contains("s: `lease` had nothing to check in 20 runs"),
+        render("text", &all)
+            .contains("s: `lease` was not tested in 20 runs: it had nothing to check"),
         "{}",
         render("text", &all)
     );

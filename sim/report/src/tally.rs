@@ -3,7 +3,8 @@
 
 use crate::{
     Record, RunStatus, TestResult,
-    coverage::{GoalKind, account::Account},
+    account::Account,
+    coverage::GoalKind,
     known::Match,
     recovery::RecoveryTimes,
     remarks::Basis,

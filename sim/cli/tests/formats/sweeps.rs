@@ -246,7 +246,7 @@ fn a_range_of_seeds_prints_the_records_of_a_sweep() {
     let dir = tempfile::tempdir().unwrap();
     let search = quick(
         "s",
-        "swarm: { kinds: [pause] }\nsometimes: [write-acknowledged]\n",
+        "swarm: { kinds: [pause] }\nsometimes: [write-acknowledged]\nallow_untested: [faults]\n",
     );
     fs::write(dir.path().join("s.yaml"), search).unwrap();
     let printed = stdout(dir.path(), "run s.yaml --seeds 0..2 --jobs 1 --json", 0);

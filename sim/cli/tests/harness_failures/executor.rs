@@ -179,7 +179,8 @@ fn a_resumed_sweep_repeats_the_runs_that_crashed() {
     dir.expect("sweep crashes.yaml --count 2 --jobs 1 --max-fail 1", 70);
     dir.expect("sweep --resume --max-fail 9", 70);
     let resumed = records(&dir.read("reports/latest/records-2.jsonl"));
-    let seeds = Vec::from_iter(resumed.iter().map(|it| it["seed"].as_str().unwrap()));
+    let mut seeds = Vec::from_iter(resumed.iter().map(|it| it["seed"].as_str().unwrap()));
+    seeds.sort_unstable();
     assert_eq!(seeds, ["0", "1"]);
     // The run that is not repeated still counts.
     let (out, _) = dir.expect("sweep --resume --jobs 1 --max-fail 1", 70);

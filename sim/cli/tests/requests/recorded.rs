@@ -114,7 +114,9 @@ fn no_stored_or_exported_file_has_a_secret_of_the_requests() {
     let dotenv = "PASSWORD=xyzzyxyzzy1\nAPI_TOKEN=xyzzyxyzzy2\nAPI_KEY=xyzzyxyzzy/3+\n";
     project.write(".env", dotenv);
     let mut outputs = vec![project.expect(SWEEP, 1, &["request-race"])];
-    outputs.push(project.expect("replay --trace 0s..600s --packets packets.pcapng", 1, &[]));
+    for options in ["--trace 0s..600s", "--packets packets.pcapng"] {
+        outputs.push(project.expect(&format!("replay {options}"), 1, &[]));
+    }
     for line in [
         "keep --name race --exact",
         "export --out plain.zip",

@@ -88,7 +88,10 @@ impl DryRuns {
                 .for_each(|it| it.put(&request, "", &executor.observed(|_| true))),
             Err(Error::Interrupted) => return Err(Error::Interrupted),
             // The scenario's own runs meet the same error, and are saved with it.
-            Err(_) => {}
+            Err(error) => systems.report_measured(&format!(
+                "note: the tests could not run without faults: {}",
+                escape_line(&error.to_string())
+            )),
         }
         Ok(())
     }

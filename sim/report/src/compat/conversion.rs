@@ -8,9 +8,9 @@ use crate::{
     RunStatus, TestResult,
     basis::{Late, TestCounts},
     cause::{NO_PANIC, covers, of_summary},
-    claims::Claims,
     coverage::{Coverage, GoalKind},
     requests::Endpoints,
+    result::claims::Claims,
     result::{HARNESS, RunFinding, RunResult, UNEXAMINED},
 };
 use serde::Serialize;

@@ -1,5 +1,7 @@
 //! Lists every goal of a sweep, and decides the consequence of missing each one.
 
+mod claims;
+
 use super::GoalKind;
 use crate::{
     RunStatus, SelectedScenario, Sweep,

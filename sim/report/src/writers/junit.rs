@@ -8,10 +8,10 @@ use crate::{
     CommandLine, Problem, Record, RunStatus, Sweep, TestResult,
     bugs::{Bug, BugKey, CauseLine},
     check::DetailedCheck,
-    claims::LATENESS,
     coverage::assessment::Shortfall,
     plain::{count, one_line, xml},
     result::RunResult,
+    result::claims::LATENESS,
 };
 use quick_junit::{NonSuccessKind, Report, TestCase, TestCaseStatus, TestSuite};
 use squall_collections::internal::Collect;

@@ -114,8 +114,7 @@ impl Director {
             .for_each(|id| membership.boot(id));
         if let Some(commands) = self.commands().filter(|_| self.context.trial().is_dry_run) {
             with_background(commands.try_each(), membership.restart_on_request()).await;
-            let now = self.context.machine.now_and_cut();
-            return self.context.recorder.finish(now, EntryKind::End);
+            return self.finish_at_once();
         }
         if let Some((resend, commands)) = self.context.plan.resend().zip(self.commands()) {
             return self.direct_requests(resend, commands).await;
@@ -168,7 +167,7 @@ impl Director {
 
     /// Runs a plan whose requests take the place of its load. Their responses show the recovery.
     async fn direct_requests(&self, resend: &Resend, commands: &CommandClients) {
-        let (interpreter, context) = (&self.interpreter, &*self.context);
+        let interpreter = &self.interpreter;
         let (has_begun, survey) = (Notify::new(), self.survey.as_deref());
         let play = requests::perform(interpreter, commands, resend, survey, &has_begun);
         // Stalls are costly, and would only slow down the requests that prepare the data.
@@ -177,7 +176,13 @@ impl Director {
             .then(|()| Faults::new(interpreter).run(&self.calls));
         let play = with_background(play, faults);
         with_background(play, interpreter.membership.restart_on_request()).await;
-        let (within, nodes) = (0, interpreter.membership.members());
+        self.finish_at_once();
+    }
+
+    /// Ends a run that needs neither a recovery nor final reads.
+    fn finish_at_once(&self) {
+        let context = &*self.context;
+        let (within, nodes) = (0, self.interpreter.membership.members());
         context.record(EntryKind::Healed { within, nodes });
         context.record(EntryKind::FinalReads);
         context

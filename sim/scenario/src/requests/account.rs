@@ -7,8 +7,6 @@ use super::{
 use squall_history::internal::claims::{RequestAccount, RequestUse};
 use std::collections::{BTreeMap, BTreeSet};
 
-const EXEMPT: &str = "`except` covers it";
-
 /// The endpoints that the scripts send.
 #[derive(Default)]
 pub(super) struct Uses {
@@ -27,7 +25,7 @@ pub(super) fn of(recording: &Recording, suite: &Suite, uses: &Uses) -> RequestAc
     for request in requests {
         let name = &request.endpoint;
         let usage = match uses.observers.get(name) {
-            _ if request.is_exempt => RequestUse::Omitted(EXEMPT.into()),
+            _ if request.is_exempt => RequestUse::Omitted("`except` covers it".into()),
             Some(write) if !request.may_write() => RequestUse::CoveredBy(write.clone()),
             _ if uses.planned.contains(name) => RequestUse::Planned,
             Some(write) if !request.has_changes => RequestUse::CoveredBy(write.clone()),
@@ -41,6 +39,8 @@ pub(super) fn of(recording: &Recording, suite: &Suite, uses: &Uses) -> RequestAc
         };
         endpoints.insert(name.clone(), usage);
     }
+    let exempt = suite.requests.iter().filter(|it| it.is_exempt);
+    let exempt = BTreeSet::from_iter(exempt.map(|it| &it.endpoint));
     let unmatched = suite.unmatched.iter().map(|it| (it, false));
     for (request, is_unusual) in unmatched.chain(recording.left_out.iter().map(|it| (it, true))) {
         let (name, reason) = (general_endpoint(&request.line), request.reason.clone());
@@ -52,7 +52,7 @@ pub(super) fn of(recording: &Recording, suite: &Suite, uses: &Uses) -> RequestAc
         let name = match endpoints.get(&name) {
             Some(RequestUse::Planned) if is_unusual => format!("{name} (some requests)"),
             Some(RequestUse::Planned | RequestUse::Untested(_)) => continue,
-            Some(RequestUse::Omitted(it)) if it == EXEMPT => continue,
+            _ if exempt.contains(&name) => continue,
             Some(_) if !request.has_changes => continue,
             _ => name,
         };

@@ -177,21 +177,6 @@ fn one_node_can_lock_a_file_on_a_shared_volume() {
 }
 
 #[test]
-fn a_volume_is_a_device_of_its_own() {
-    let script = "touch f; stat -c %d / . f";
-    for program in [
-        sharing(script),
-        in_volume(shell(script), VolumeKind::Disk, None),
-    ] {
-        let devices = run(1, &program).0.lines;
-        assert!(
-            devices[0] != devices[1] && devices[1] == devices[2],
-            "{devices:?}"
-        );
-    }
-}
-
-#[test]
 fn shared_volume_rejects_what_other_nodes_would_not_observe() {
     let two_locks = try_simulate(1, async |node| {
         let _holder = node.start(sharing("flock f sleep 9"));

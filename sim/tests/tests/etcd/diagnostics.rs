@@ -403,6 +403,7 @@ const CASES: &[Case] = &[
     BeyondSchema("name: good", "name: good\ncrash_points: {}"),
     InSchema("name: good", "name: good\nnaem: x"),
     InSchema("name: good", "name: good\non: x"),
+    BeyondSchema("name: good", "name: good\nallow_untested: [fautls]"),
     InSchema("system: etcd", "system: etdc"),
     InSchema("[stale-read]", "stale-read"),
     InSchema("[stale-read]", "[stale-reed]"),
@@ -1491,6 +1492,8 @@ fn corpus_covers_every_diagnostic_message() {
     missing.retain(|m| !m.starts_with("crash_points.rs") && !m.starts_with("crash_states.rs"));
     // These need a system whose methods are known. sim/cli/tests/message_faults.rs tests them.
     missing.retain(|m| !m.contains("has no method") && !m.contains("methods are case-sensitive"));
+    // This is the reason for a gap. sim/cli/tests/claims.rs tests it.
+    missing.retain(|m| !m.contains("while clients wrote"));
     // This is a warning of commands. sim/cli/tests/container_life.rs tests it.
     missing.retain(|m| !m.contains("does not record the roles"));
     // The YAML parser reports an incomplete document before the tree can.

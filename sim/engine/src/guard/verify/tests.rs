@@ -151,6 +151,8 @@ impl Setup {
     fn output(self, job: &dyn Any, plan: &Plan) -> Result<Box<dyn Any>, Error> {
         if job.is::<ResultJob>() {
             let result = (self.runs)(Attempt::of(plan), plan)?;
+            // Reading a record derives its claims from its verdicts.
+            let result = RunResult::from_line(result.to_line().as_bytes()).unwrap();
             return Ok(Box::new(OwnRun::made_up(result)));
         }
         if job.is::<SurveyJob>() {

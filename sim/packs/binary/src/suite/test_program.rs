@@ -383,7 +383,7 @@ impl TestRun<'_> {
         let summary = summarize(transcript.lines.make_contiguous()).map(|it| it.to_string());
         let [mut identity, title] = [summary, transcript.title(exit)]
             .map(|it| Identity::error(describe(it), None, function.clone()));
-        identity.assertion =
+        identity.condition =
             crate::output::first_error::failed_condition(transcript.lines.make_contiguous());
         let mut incident = error_incident(IncidentKind::FailedTest, identity, output);
         incident.message = title.to_string();

@@ -3,9 +3,9 @@
 use crate::{
     Record, RunStatus, Sweep,
     bugs::CauseLine,
-    claims::LATENESS,
     plain::{count, flat, one_line},
     remarks::{DOUBTS, ENDPOINTS, Remark},
+    result::claims::LATENESS,
 };
 
 /// The most characters of the example of what was not tested.
