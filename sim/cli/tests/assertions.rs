@@ -186,7 +186,7 @@ fn a_fault_fires_before_the_program_continues() {
         ),
         (
             "event: reached, message: stpe",
-            0,
+            4,
             "a fault waits for \"stpe\"",
         ),
         ("event: reached", MALFORMED, "`reached` needs a `message`"),

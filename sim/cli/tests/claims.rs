@@ -87,8 +87,8 @@ fn no_checker_of_any_system_passes_without_what_it_observes() {
             );
             assert_eq!(claim["required"], true, "{system}: {claim}");
         }
-        let faults = "faults: [{ when: { event: write-acknowledged, count: 99999 }, \
-            pause: { target: n1, for: 1s } }]";
+        let faults = "faults: [{ when: { event: node-restarted }, \
+            kill: { target: n1, restart_after: 1ms } }]";
         let (code, claims) = sweep(&project, &system, &system, &format!("{load}{faults}"));
         let claim = claims.iter().find(|it| it["claim"] == "faults").unwrap();
         assert!(

@@ -187,7 +187,7 @@ fn a_lost_update_is_not_fixed_by_moving_it_or_by_blaming_another_endpoint() {
 fn a_lock_that_another_writer_does_not_take_is_no_fix() {
     let project = bank("");
     let deposit = r#"send: POST /accounts/1/deposits, endpoint: POST /accounts/*/deposits, body: '{"amount": 50}'"#;
-    let verify = format!("{VERIFY} --set bug=one-lock");
+    let verify = VERIFY.replace("--count 1", "--count 2 --set bug=one-lock");
     let rest = |except| format!("  except: [{except}]\nregression: {{ {MEASURED} }}");
     write_pair(&project, deposit, &rest(""));
     project.expect(&verify, 1, &["NOT FIXED", "another partner", "/transfers"]);

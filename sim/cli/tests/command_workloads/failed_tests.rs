@@ -125,8 +125,9 @@ fn experiments_continue_from_a_pause_and_agree_with_reruns() {
         (opens, Vec::from_iter(lines.map(String::from)))
     });
     assert_eq!(report, expected);
-    // Both counts include the run without faults, the run itself, and the rerun that saves it.
-    assert_eq!((reruns, few), (7, 4));
+    // Both counts include the run itself, and the rerun that saves it. The run without faults is cached
+    // after the first.
+    assert_eq!((reruns, few), (7, 3));
 }
 
 #[test]

@@ -115,7 +115,9 @@ fn no_stored_or_exported_file_has_a_secret_of_the_requests() {
     project.write(".env", dotenv);
     let mut outputs = vec![project.expect(SWEEP, 1, &["request-race"])];
     for options in ["--trace 0s..600s", "--packets packets.pcapng"] {
-        outputs.push(project.expect(&format!("replay {options}"), 1, &[]));
+        let line = format!("replay {options}");
+        let out = squall(project.path(), &Vec::from_iter(line.split(' ')));
+        outputs.push(text(&out.stdout));
     }
     for line in [
         "keep --name race --exact",
@@ -125,6 +127,7 @@ fn no_stored_or_exported_file_has_a_secret_of_the_requests() {
     ] {
         outputs.push(project.expect(line, 0, &[]));
     }
+    assert!(outputs[1].contains("?key=****") && project.path().join("packets.pcapng").exists());
     let mut files = Vec::from_iter(outputs.into_iter().map(|it| ("output".into(), it.into())));
     for path in files_below(project.path()) {
         if path.extension().is_some_and(|it| it == "zip") {
