@@ -8,8 +8,8 @@ use serde_json::Value;
 use std::fs;
 
 const SYSTEM: &str = "--system system.yaml";
-const READS: &str =
-    "workloads: [register: { clients: 1, keys: 1, think: 200ms, mix: { get: 1 } }]\n";
+const READS: &str = "workloads: [register: { clients: 1, think: 200ms, mix: { read: 1 } }]\n";
+const GETS: &str = "workloads: [register: { clients: 1, think: 200ms, mix: { get: 1 } }]\n";
 const LOAD: &str = "workloads: [register: { clients: 1, keys: 1, think: 200ms }]\n";
 const UNFIRED: &str = "faults: [{ when: { event: after-rename, path: snap }, pause: { target: subject, for: 10ms } }]\n";
 
@@ -70,7 +70,7 @@ fn no_checker_of_any_system_passes_without_what_it_observes() {
             ),
             "primary-backup" => ("workloads: [tickets: {}]\n", &["tickets", "replicas-equal"]),
             "generic" => (READS, &["linearizable", "known-values", "client-setup"]),
-            _ => (READS, &["linearizable", "revisions", "replicas-equal"]),
+            _ => (GETS, &["linearizable", "revisions", "replicas-equal"]),
         };
         let all = format!("checkers: [{}]", checkers.join(", "));
         let (code, claims) = sweep(&project, &system, &system, &format!("{load}{all}"));
