@@ -29,8 +29,7 @@ pub struct SweepContext {
     /// each disk state.
     pub crash_points: BTreeMap<String, Vec<(String, Vec<String>)>>,
     /// The recorded requests of each scenario that has pairs and cuts.
-    #[doc(hidden)]
-    pub requests: BTreeMap<String, RequestAccount>,
+    pub(crate) requests: BTreeMap<String, RequestAccount>,
     /// Whether coverage gaps fail the sweep (`--strict`).
     pub strict: bool,
     /// Whether this is one shard of a larger sweep.
@@ -44,4 +43,12 @@ pub struct SweepContext {
     /// The options with which the sweep's system file was selected, such as `--system` and its
     /// path. They are only for printing commands.
     pub system_options: Vec<(String, String)>,
+}
+
+impl SweepContext {
+    /// Sets the recorded requests of each scenario that has pairs and cuts.
+    #[doc(hidden)]
+    pub fn set_requests(&mut self, requests: BTreeMap<String, RequestAccount>) {
+        self.requests = requests;
+    }
 }

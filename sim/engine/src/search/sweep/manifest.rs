@@ -225,7 +225,7 @@ impl Manifest {
             let account = entry.measurements.as_ref()?.request_account()?;
             Some((entry.expected.scenario.clone(), account.clone()))
         };
-        context.requests = self.scenarios.iter().filter_map(requests).collect();
+        context.set_requests(self.scenarios.iter().filter_map(requests).collect());
         context
     }
 }
