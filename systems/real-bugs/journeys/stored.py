@@ -68,7 +68,9 @@ class Failures:
 def calibration_cost(cache: Path) -> float:
     """Returns the CPU-seconds of the cached probe runs. A file has a checksum, and then an object whose response ends with its cost."""
     files = cache.glob("squall/probes-*/[!.]*")
-    return sum(float(json.loads(json.loads(path.read_text().partition("\n")[2])["response"])[-1]) for path in files)
+    responses = (json.loads(path.read_text().partition("\n")[2])["response"] for path in files)
+    # The entry of a run without faults is empty.
+    return sum(float(json.loads(it)[-1]) for it in responses if it)
 
 
 def run_costs(runs: list[Json]) -> dict[str, float]:
