@@ -37,7 +37,7 @@ impl Server {
         fs::write(dir.path().join("system.yaml"), SYSTEM).unwrap();
         for (name, fault) in SCENARIOS {
             let scenario = format!(
-                "format: 1\nname: {name}\nduration: 600ms\nfaults: [{{ {fault} }}]\n\
+                "format: 1\nname: {name}\nduration: 600ms\nallow_untested: [faults]\nfaults: [{{ {fault} }}]\n\
                  workloads: [counter: {{ clients: 3, keys: 1, think: 20ms..50ms }}]\n"
             );
             fs::write(dir.path().join(format!("{name}.yaml")), scenario).unwrap();

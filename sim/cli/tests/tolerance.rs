@@ -119,7 +119,8 @@ fn full_every_run_of_a_swarm_of_commands_tests_a_loss() {
     configure_command(&project, "correct", "during");
     assert!(!project.expect(RUN, 0, &[]).contains("unchecked"));
     configure_command(&project, "left-out", "singleton");
-    project.scenario(3, &[load, PARTITION, "allow_early_faults: true\n"]);
+    let keys = "allow_early_faults: true\nallow_untested: [faults]\n";
+    project.scenario(3, &[load, PARTITION, keys]);
     let line = "\nunchecked   the loss of a node (no write or command could be repeated)\n";
     project.expect(RUN, 0, &[line]);
 }
