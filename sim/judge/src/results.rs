@@ -43,7 +43,7 @@ pub fn check_history(history: &[Entry], only: &[String], own: &'static [Checker]
     let answered = answered_part(history);
     let answered = answered.as_deref().map(View::new);
     let idle = |checker: &&Checker| match &answered {
-        // Requests without an answer are no evidence that the checker's property holds.
+        // Requests without a response do not show that the checker's property holds.
         Some(answered)
             if checker.client_side
                 && checker.name != PRECONDITION

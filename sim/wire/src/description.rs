@@ -18,7 +18,7 @@ pub(crate) struct Description {
     pub(crate) text: String,
     /// The first routine message. It is shown only if there is no other message.
     pub(crate) routine: Option<String>,
-    /// The same messages as fields, if the caller wants those.
+    /// The decoded fields of the messages, if the caller has requested them.
     pub(crate) decoded: Option<Decoded>,
 }
 

@@ -1,6 +1,6 @@
 //! The statements and the results of a dependency's protocol as fields, on which verdicts can rest.
 
-/// Something that a client tells a database to do. Nothing in it is abbreviated.
+/// A statement that a client sends to a database. Nothing in it is abbreviated.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum Statement {
     Sql(Sql),

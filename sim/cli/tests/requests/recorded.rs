@@ -1,4 +1,4 @@
-//! Tests that pairs follow from what the recorded requests did, and that a suite without any is no pass.
+//! Tests that pairs follow from what the recorded requests did, and that a suite without any does not pass.
 
 use crate::{
     empty_runs::Project,

@@ -20,7 +20,7 @@ pub(super) struct Uses {
 pub(super) fn of(recording: &Recording, suite: &Suite, uses: &Uses) -> RequestAccount {
     let mut endpoints = BTreeMap::new();
     let mut requests = Vec::from_iter(&suite.requests);
-    // The request that says most about an endpoint comes last.
+    // The most informative request of an endpoint comes last.
     requests.sort_by_key(|it| (it.is_accepted, it.may_write()));
     for request in requests {
         let name = &request.endpoint;
@@ -48,7 +48,7 @@ pub(super) fn of(recording: &Recording, suite: &Suite, uses: &Uses) -> RequestAc
             endpoints.entry(name).or_insert(RequestUse::Omitted(reason));
             continue;
         }
-        // A pair of small requests does not stand for a large one, or for a stream.
+        // A pair of small requests does not cover a large one or a stream.
         let name = match endpoints.get(&name) {
             Some(RequestUse::Planned) if is_unusual => format!("{name} (some requests)"),
             Some(RequestUse::Planned | RequestUse::Untested(_)) => continue,

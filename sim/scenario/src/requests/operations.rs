@@ -25,7 +25,7 @@ const GENERAL_HEADERS: [&str; 7] = [
     "user-agent",
 ];
 
-/// What a request does, beyond what its method and its path show.
+/// The operation of a request, beyond its method and its path.
 #[derive(Clone, Default)]
 pub(super) struct Operation {
     /// The name, if its endpoint serves several operations.

@@ -17,10 +17,10 @@ const LEN_MIN: usize = 4;
 /// The length of the shortest part of a longer secret that is hidden. Test runners abbreviate values.
 const PART_LEN: usize = 8;
 
-/// The start of a variable that stands for a secret.
+/// The start of a variable that replaces a secret.
 const VARIABLE: &str = "${env.";
 
-/// Stands for those characters themselves, if the text has them.
+/// The escaped form of those characters, for text that already contains them.
 pub const ESCAPED_VARIABLE: &str = "${env.}";
 
 type Encode = fn(&str) -> String;
