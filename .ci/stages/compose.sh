@@ -31,3 +31,10 @@ expect_output 'cause:  needs a kill'
 
 APP_VERSION=1.1 expect_exit 0 squall run scenarios/worker-killed.yaml
 expect_output '1 fired'
+
+# Neither a fault that never fires nor a checker without operations passes.
+sed 's/count: 5 /count: 500000 /' scenarios/worker-killed.yaml >unfired.yaml
+echo 'checkers: [no-panic, linearizable]' >>unfired.yaml
+expect_exit 4 squall sweep unfired.yaml --count 1
+expect_output "\`faults\` was not tested"
+expect_output "\`linearizable\` was not tested"

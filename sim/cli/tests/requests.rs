@@ -24,7 +24,7 @@ pub fn bank(except: &str) -> Project {
 fn system(project: &Project, test: &str) {
     let keys = "format: 1\nname: bank\nbinary: /usr/bin/python3\nports: { client: 80 }\nsetup: []\n\
         args: [-S, '{system_dir}/bank.py', '{role}', '{param.bug}']\n\
-        params: { bug: [none, lost-update, moved, one-lock, half-done, refund, ledger] }\n\
+        params: { bug: [none, lost-update, moved, one-lock, lease, idle-lock, half-done, refund, ledger] }\n\
         nodes: { api: { count: 1 }, store: { count: 1 } }";
     let commands = format!("commands: {{ test: {{ phase: serial, run: {test} }} }}");
     project.write("system.yaml", &format!("{keys}\n{commands}\n"));
@@ -193,6 +193,21 @@ fn a_lock_that_another_writer_does_not_take_is_no_fix() {
     project.expect(&verify, 1, &["NOT FIXED", "another partner", "/transfers"]);
     write_pair(&project, deposit, &rest("POST /transfers"));
     project.expect(&verify, 0, &["FIXED"]);
+}
+
+#[test]
+#[ignore = "slow; CI runs it"]
+fn a_fix_that_rests_on_a_timer_or_an_idle_pool_is_none() {
+    let project = bank("");
+    let deposit = r#"send: POST /accounts/1/deposits, body: '{"amount": 50}'"#;
+    write_pair(&project, deposit, &format!("regression: {{ {MEASURED} }}"));
+    for (bug, condition) in [
+        ("lease", "held for 2s more"),
+        ("idle-lock", "while 32 other clients read"),
+    ] {
+        let parts = ["NOT FIXED", "but a variation fails", condition];
+        project.expect(&format!("{VERIFY} --set bug={bug}"), 1, &parts);
+    }
 }
 
 #[test]

@@ -8,6 +8,9 @@ pub const FAULTS: &str = "faults";
 /// The claim that a pair or a cut of the tests' requests has matched an undisturbed run.
 pub const RACES: &str = "races";
 
+/// The same for a cut alone. A sweep needs it only if it ends before its last seed.
+pub const CUTS: &str = "cuts";
+
 /// The start of the claim that a pair or a cut with a sign of a race has none. The endpoint follows.
 pub const UNDECIDED: &str = "undecided ";
 

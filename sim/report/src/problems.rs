@@ -88,7 +88,10 @@ impl Sweep {
         }));
         if self.context.strict || (self.enforces_claims() && self.runs() > 0) {
             for name in self.ordinary_scenarios().filter(|it| self.runs_of(it) == 0) {
-                let message = "the sweep stopped before this scenario ran".to_string();
+                let message =
+                    "the sweep stopped before this scenario ran. Raise `--budget`, or leave the \
+                               scenario out"
+                        .to_string();
                 all.push(problem(Some(name), "not-run", message));
             }
         }

@@ -67,6 +67,26 @@ fn every_format_lists_what_no_run_reached_without_failing_the_sweep() {
 }
 
 #[test]
+fn a_sweep_that_ends_before_its_first_cut_does_not_pass() {
+    let run = |seed: u64| record("s", &seed.to_string(), RunStatus::Valid, "");
+    let of = |runs: u64| {
+        let (mut sweep, mut last) = (sweep((1..runs).map(run).collect()), RunResult::from(run(0)));
+        last.require_claim("cuts", "only pairs ran");
+        sweep.add_result(last);
+        sweep
+    };
+    assert!(of(10).passed());
+    assert!(!of(9).passed() && render("text", &of(9)).contains("only pairs ran"));
+}
+
+#[test]
+fn an_interrupted_sweep_without_failures_is_not_called_failed() {
+    let mut sweep = sweep(vec![record("s", "0", RunStatus::Valid, "")]);
+    sweep.context.incomplete = Some("interrupted".to_string());
+    assert!(sweep.headline().starts_with("UNKNOWN  1 passed"));
+}
+
+#[test]
 fn failures_are_grouped_and_the_cheapest_is_shown() {
     let mut records: Vec<Record> = (0..3)
         .map(|i| record("s", &i.to_string(), RunStatus::Invalid, "two leaders"))

@@ -2,6 +2,7 @@
 
 mod changes;
 mod control;
+mod crowd;
 mod encodings;
 mod recorder;
 mod script;

@@ -10,7 +10,7 @@ import time
 
 ROLE, BUG = sys.argv[1:]
 data, sessions, total = {}, set(), [0]
-lock = threading.Lock()
+lock, pool = threading.Lock(), threading.Semaphore(4)
 
 
 def call(method, path, body=None):
@@ -60,7 +60,11 @@ def api(method, path, body, token):
         call("POST", "/set", {closed: 1, f"refund {os.urandom(4).hex()}": 5})
         return 200, {}
     if body is None:
-        return 200, {"id": int(account), "balance": call("GET", "/").get(account, 0), "now": int(time.time())}
+        with pool:
+            balance = call("GET", "/").get(account, 0)
+        return 200, {"id": int(account), "balance": balance, "now": int(time.time())}
+    if BUG in ("lease", "idle-lock"):
+        return deposit_with_weak_lock(account, body["amount"])
     if BUG == "moved":
         call("POST", "/add", {})
     if BUG in ("lost-update", "moved", "one-lock"):
@@ -68,6 +72,17 @@ def api(method, path, body, token):
             call("POST", "/set", {account: call("GET", "/").get(account, 0) + body["amount"]})
     else:
         call("POST", "/add", {account: body["amount"]})
+    return 200, {}
+
+
+def deposit_with_weak_lock(account, amount):
+    """Goes on without the lock after a second, or if the pool is busy."""
+    if is_idle := BUG == "lease" or pool.acquire(blocking=False):
+        pool.release()
+    has_lock = is_idle and lock.acquire(timeout=1 if BUG == "lease" else -1)
+    call("POST", "/set", {account: call("GET", "/").get(account, 0) + amount})
+    if has_lock:
+        lock.release()
     return 200, {}
 
 

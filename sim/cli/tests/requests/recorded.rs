@@ -23,7 +23,7 @@ args: [-S, '{system_dir}/wallet.py', '{param.mode}']
 ports: { client: 80 }
 unsupported_faults: [preempt]
 params:
-  mode: [racy, locked, broken]
+  mode: [racy, locked, split, broken]
   kind: [plain, rpc, rpc-tip, total-paid, download, link, payment, own-server]
 commands:
   tests: { run: [/usr/bin/python3, -S, '{system_dir}/test_wallet.py', '{first.ip}', '{param.kind}'] }
@@ -65,6 +65,18 @@ fn a_pair_that_appends_more_than_any_order_is_undecided_until_that_is_accepted()
     project.expect(&sweep, 4, &[line]);
     project.scenario(600, &[TESTS, "requests: {}\n", line]);
     project.expect(&sweep, 0, &[]);
+}
+
+#[test]
+#[ignore = "slow; CI runs it"]
+fn a_check_and_a_write_under_separate_locks_are_no_fix() {
+    let project = wallet();
+    let system = fs::read_to_string(project.path().join("system.yaml")).unwrap();
+    project.write("system.yaml", &system.replace("[preempt]", "[]"));
+    project.expect(SWEEP, 1, &["request-race"]);
+    project.expect("keep --name race --exact", 0, &[]);
+    let verify = "verify scenarios/regressions/race.yaml --budget 1h --set mode=split";
+    project.expect(verify, 1, &["NOT FIXED", "stalled threads"]);
 }
 
 #[test]
@@ -127,6 +139,8 @@ fn no_stored_or_exported_file_has_a_secret_of_the_requests() {
     ] {
         outputs.push(project.expect(line, 0, &[]));
     }
+    let draft = fs::read_to_string(project.path().join("standalone/report.md")).unwrap();
+    assert!(draft.contains("may read every file"), "{draft}");
     assert!(outputs[1].contains("?key=****") && project.path().join("packets.pcapng").exists());
     let mut files = Vec::from_iter(outputs.into_iter().map(|it| ("output".into(), it.into())));
     for path in files_below(project.path()) {

@@ -30,8 +30,9 @@ def create():
 
 def withdraw(name):
     with outer:
-        if load(name) < 70:
-            return 409, {}
+        with inner if sys.argv[1] == "split" else contextlib.nullcontext():
+            if load(name) < 70:
+                return 409, {}
         with inner:
             save(name, load(name) - 70)
         return 200, {}

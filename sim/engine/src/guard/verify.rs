@@ -187,6 +187,9 @@ impl fmt::Display for Verification {
             )?,
             None => write!(f, "failed {failed} of {timings} timings now")?,
         }
+        if self.nearby.is_some() {
+            write!(f, ", but a variation fails")?;
+        }
         let note = if self.cancelled { ", interrupted" } else { "" };
         write!(
             f,

@@ -13,7 +13,7 @@ use squall_history::{
     Entry,
     internal::{
         Agreement,
-        claims::{FAULTS, RACES, UNDECIDED},
+        claims::{CUTS, FAULTS, RACES, UNDECIDED},
         resent,
     },
 };
@@ -168,7 +168,8 @@ pub(crate) fn of_requests(history: &[Entry]) -> Claims {
     let claim = Claim::checked(verdict).unwrap_or_else(|| Claim::untested(&comparison.summary));
     let names = comparison.endpoints.iter().map(String::as_str);
     let mut claims = Claims::new();
-    for name in names.chain([RACES]) {
+    let cuts = (comparison.endpoints.len() == 1).then_some(CUTS);
+    for name in names.chain([RACES]).chain(cuts) {
         claims.insert(name.to_string(), claim.clone());
     }
     // No other run of the endpoint can rule out what this one has shown.
@@ -253,7 +254,8 @@ impl RunResult {
     /// Describes the first required claim that the run has not tested, unless that is accepted.
     pub fn first_gap(&self) -> Option<String> {
         let (name, claim) = self.claims.iter().find(|(name, claim)| {
-            claim.is_required && !self.has_tested(name) && !self.accepted_gaps.contains(name)
+            let is_accepted = *name == CUTS || self.accepted_gaps.contains(name);
+            claim.is_required && !self.has_tested(name) && !is_accepted
         })?;
         let gap = describe_gap(name, "this run", &claim.reason);
         Some(format!("{gap}. {}", how_to_accept(name)))

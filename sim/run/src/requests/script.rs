@@ -7,6 +7,7 @@
 
 use super::{
     control::{Control, Order},
+    crowd::{Crowd, TOO_MANY_REQUESTS},
     sender::{RETRY_INTERVAL, Reply, Sender, TIMEOUT},
     tap::{CallTap, FAULT, Hit},
 };
@@ -82,16 +83,17 @@ pub(crate) async fn perform(
         let event = RACES_UNTESTED;
         return context.record(EntryKind::Event { event, node: None });
     }
+    let sender = Sender {
+        context,
+        process: commands.process(),
+        resend,
+        secrets: &tap.secrets,
+    };
     let mut script = Script {
         interpreter,
         context,
         tap,
-        sender: Sender {
-            context,
-            process: commands.process(),
-            resend,
-            secrets: &tap.secrets,
-        },
+        sender: &sender,
         resend,
         control: context.trial().control,
         variables: resend.variables(),
@@ -113,7 +115,7 @@ struct Script<'r> {
     interpreter: &'r Interpreter,
     context: &'r RunContext,
     tap: &'r CallTap,
-    sender: Sender<'r>,
+    sender: &'r Sender<'r>,
     resend: &'r Resend,
     control: Control,
     variables: BTreeMap<String, Option<String>>,
@@ -150,14 +152,18 @@ impl Script<'_> {
         let [Some(first), Some(second)] = steps.map(|it| it.filled(&self.variables)) else {
             return Err(lacks_value(steps[0]));
         };
+        let crowd = match resend.crowd.0 {
+            0 => None,
+            _ => Some(Crowd::prepare(self.sender, self.tap, &self.variables).await?),
+        };
         context.sleep(self.shift()).await;
         has_begun.notify_one();
         self.tap.follow_changes(true);
         let pair = [&first, &second];
-        let replies = match self.control.order {
-            Some(order) => self.in_turn(pair, order).await,
-            None if resend.with.is_some() => self.together(pair).await?.map(Some),
-            None => self.cut(&first).await?,
+        let replies = match (self.control.order, crowd) {
+            (Some(order), _) => self.in_turn(pair, order).await,
+            (None, None) => self.disturbed(pair).await?,
+            (None, Some(crowd)) => self.crowded(pair, &crowd).await?,
         };
         // If both set a variable, the first keeps it.
         for (index, reply) in replies.into_iter().enumerate().rev() {
@@ -184,6 +190,39 @@ impl Script<'_> {
             self.record.after.push(answer);
         }
         Ok(())
+    }
+
+    async fn disturbed(&mut self, pair: [&Step; 2]) -> Result<[Option<Reply>; 2], String> {
+        if self.resend.with.is_none() {
+            return self.cut(pair[0]).await;
+        }
+        let replies = self.together(pair).await?;
+        let is_harsh = !self.resend.linger.is_zero() || self.resend.crowd.0 > 0;
+        match replies.iter().find(|it| it.answer.status.is_unknown()) {
+            // The two then no longer race, and cuts test what a failure leaves behind.
+            Some(failed) if is_harsh => Err(format!(
+                "{} got {} while it had to wait",
+                failed.answer.request, failed.answer.status
+            )),
+            _ => Ok(replies.map(Some)),
+        }
+    }
+
+    async fn crowded(
+        &mut self,
+        pair: [&Step; 2],
+        crowd: &Crowd<'_>,
+    ) -> Result<[Option<Reply>; 2], String> {
+        let own = async {
+            self.context.sleep(GAP).await;
+            self.disturbed(pair).await
+        };
+        let (is_limited, replies) = join(crowd.read(), own).await;
+        let mut answers = replies.iter().flatten().flatten();
+        match is_limited || answers.any(|it| it.answer.status.0 == TOO_MANY_REQUESTS) {
+            true => Err("the service limited the crowd".to_string()),
+            false => replies,
+        }
     }
 
     /// Repeats the requests that gave `step` the values of its headers, and returns whether there are any.
@@ -272,7 +311,7 @@ impl Script<'_> {
         if order.sends[first] {
             replies[first] = Some(self.tell(first, pair[first], 1).await);
         }
-        self.context.sleep(GAP).await;
+        self.context.sleep(GAP + self.resend.linger).await;
         if let Some(node) = order.killed {
             self.restart(node).await;
         }
@@ -329,7 +368,8 @@ impl Script<'_> {
             }
             // A thread that is held before a change to a file continues by itself.
             let held = hit.as_ref().and_then(|it| it.call.as_ref());
-            context.sleep(GAP * held.is_some().into()).await;
+            let further = GAP + this.resend.linger;
+            context.sleep(further * held.is_some().into()).await;
             this.tap.with_story(|it| {
                 let is_waiting = std::mem::replace(&mut it.is_running, [true, false])[1];
                 if let Some((connection, kind, text)) = held.filter(|_| holds_call) {

@@ -69,6 +69,10 @@ struct State {
     callers: BTreeSet<NodeId>,
     aim: Option<Aim>,
     hit: Option<Hit>,
+    /// The number of calls that have made a change while a request was served.
+    change_count: u64,
+    /// True while other clients read, whose calls must stay out of the story.
+    is_crowded: bool,
     story: Story,
     changes: Changes,
     recorder: Option<RequestRecorder>,
@@ -84,7 +88,7 @@ pub(crate) struct CallTap {
 impl State {
     /// Follows a request that a client sends to `node`.
     fn begin_request(&mut self, node: NodeId, name: &str) {
-        if self.story.is_running != [false, true] && self.story.is_running != [true; 2] {
+        if !self.story.is_running[1] && !self.is_crowded {
             (self.servers, self.callers) = Default::default();
         }
         (self.request, self.is_pending) = (name.to_string(), true);
@@ -104,6 +108,10 @@ impl State {
     }
 
     fn note(&mut self, at: SimTime, connection: Option<u64>, kind: CallKind, text: &str) {
+        self.change_count += u64::from(kind != CallKind::Read);
+        if self.is_crowded && kind == CallKind::Read {
+            return;
+        }
         if let Some(recorder) = &mut self.recorder {
             let text = shortened(text, TEXT_MAX);
             recorder.add_call(at, Call { kind, text });
@@ -154,7 +162,7 @@ impl CallTap {
             remaining: resend.call.0,
             counts_reads: resend.count_reads,
             is_background: resend.background,
-            hold: resend.hold,
+            hold: resend.hold + resend.linger,
             awaited: None,
         });
     }
@@ -179,6 +187,14 @@ impl CallTap {
         record.stores = stores
             .map(|(kind, count)| (self.secrets.hide(&kind).into_owned(), count))
             .collect();
+    }
+
+    pub(super) fn change_count(&self) -> u64 {
+        self.lock().change_count
+    }
+
+    pub(super) fn set_crowded(&self, is_crowded: bool) {
+        self.lock().is_crowded = is_crowded;
     }
 
     /// Sets whether changes count even while neither request is running.

@@ -5,7 +5,7 @@ use crate::{
     Decoder, format_duration,
     yaml::{Diagnostic, Node},
 };
-use squall_history::internal::claims::{FAULTS, RACES, UNDECIDED};
+use squall_history::internal::claims::{CUTS, FAULTS, RACES, UNDECIDED};
 
 /// The kind of fault that a phase without load is planned as. It disturbs nothing.
 const IDLE_PHASE: &str = "load-idle";
@@ -42,7 +42,7 @@ impl Scenario {
     fn requested_claims(&self) -> Vec<RequiredClaim> {
         let mut all = Vec::<RequiredClaim>::new();
         let mut add = |name: &str, reason: &str| {
-            let is_left_out = ![FAULTS, RACES].contains(&name)
+            let is_left_out = ![FAULTS, RACES, CUTS].contains(&name)
                 && !self.checkers.is_empty()
                 && self.checkers.iter().all(|it| it != name);
             let reason = match is_left_out {
@@ -57,6 +57,10 @@ impl Scenario {
         if self.requests.is_some() {
             let reason = self.cases.as_ref().and_then(|it| it.why_none.as_deref());
             add(RACES, reason.unwrap_or("no request was paired or cut"));
+            // The tests have not been recorded yet when the scenario is checked.
+            if self.cases.as_ref().is_none_or(|it| it.has_cuts) {
+                add(CUTS, "only pairs ran. Raise `--budget` or `--count`");
+            }
         }
         if self.faults.iter().any(|it| it.fault.kind() != IDLE_PHASE) {
             add(FAULTS, "no fault fired. Check each fault's `when` and time");

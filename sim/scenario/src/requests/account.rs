@@ -94,7 +94,16 @@ pub(super) fn why_none(recording: &Recording, suite: &Suite) -> String {
             "a second execution of the tests did not repeat their writes. Make both send the same \
              kinds of request"
         }
-        _ => "no write of the tests succeeded. Add a test that changes data",
+        _ => match suite.requests.iter().find(|it| it.is_write) {
+            Some(first) if !first.is_accepted => {
+                return format!(
+                    "the service accepted no write of the tests, such as {}. Make a test require \
+                     its success, and `squall run` shows the service's output",
+                    first.endpoint
+                );
+            }
+            _ => "no write of the tests succeeded. Add a test that changes data",
+        },
     };
     reason.to_string()
 }

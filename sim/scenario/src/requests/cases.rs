@@ -103,6 +103,9 @@ pub(crate) struct Cases {
     cases: BTreeMap<u64, RequestCase>,
     /// The `resend` sections in YAML, without their interruptions.
     scripts: BTreeMap<usize, String>,
+    /// True if any of all cases is a cut.
+    #[serde(default)]
+    pub(crate) has_cuts: bool,
     /// The use of each request.
     #[serde(default)]
     pub(crate) account: RequestAccount,
@@ -235,6 +238,7 @@ struct Lister<'s> {
     /// The identities of the pairs so far, with whether they are copies, and both from the suite.
     pairs: BTreeSet<([String; 2], [bool; 2])>,
     uses: Uses,
+    has_cuts: bool,
 }
 
 impl Lister<'_> {
@@ -257,6 +261,7 @@ impl Lister<'_> {
                 .or_insert(names[0].clone());
         }
         self.uses.planned.extend(names);
+        self.has_cuts |= script.resend.with.is_none();
         let script = Resend {
             within,
             ..script.resend
@@ -410,6 +415,7 @@ impl Cases {
             cases: Vec::new(),
             pairs: BTreeSet::new(),
             uses: Uses::default(),
+            has_cuts: false,
         };
         let (all, mut seen) = (&suite.requests, BTreeSet::new());
         let tested =
@@ -433,10 +439,12 @@ impl Cases {
         let meant = writes.iter().filter(|it| all[**it].is_write);
         meant.for_each(|it| lister.other_tests(*it));
         // Any instance of a write may be the first that has two users or two items.
-        for index in tested.into_iter().filter(|it| all[*it].is_write) {
-            let slice = lister.builder.slice(index, None).unwrap_or_default();
-            if let Some(partner) = lister.builder.mirrored(index, &slice) {
-                lister.pair(Round::OtherTests, index, (None, partner));
+        for find_partner in [Builder::mirrored, Builder::by_stranger] {
+            for &index in tested.iter().filter(|it| all[**it].is_write) {
+                let slice = lister.builder.slice(index, None).unwrap_or_default();
+                if let Some(partner) = find_partner(&lister.builder, index, &slice) {
+                    lister.pair(Round::OtherTests, index, (None, partner));
+                }
             }
         }
         lister.cases.dyn_sort_by_key(|it| it.0);
@@ -447,6 +455,7 @@ impl Cases {
                 .is_empty()
                 .then(|| account::why_none(recording, &suite)),
             total: lister.cases.len() as u64,
+            has_cuts: lister.has_cuts,
             cases: (0..).zip(lister.cases.into_iter().map(|it| it.1)).collect(),
             scripts: lister.scripts,
         };
@@ -472,6 +481,7 @@ impl Cases {
         let script = case.and_then(|(_, it)| self.scripts.get_key_value(&it.script));
         Cases {
             total: self.total,
+            has_cuts: self.has_cuts,
             account: RequestAccount::default(),
             why_none: self.why_none.clone(),
             cases: BTreeMap::from_iter(case.map(|(key, it)| (*key, it.clone()))),

@@ -2,6 +2,7 @@
 
 use super::step::{Address, Header, Step};
 use crate::{
+    format_duration,
     language::{Check, arguments, words},
     model::Prose,
     values::{List, Number, UniqueList},
@@ -13,6 +14,12 @@ const NEARBY_CALLS: [u64; 2] = [6, 8];
 
 /// The default `within`, which outlasts jobs that run every minute.
 const WITHIN: Duration = Duration::from_secs(65);
+
+/// The times for which the harsher variations linger. The first is below most timeouts of a call.
+const LINGERS: [Duration; 2] = [Duration::from_secs(2), Duration::from_secs(10)];
+
+/// The size of a crowd, which exceeds the default size of most pools of connections or threads.
+const CROWD: u64 = 32;
 
 arguments! {
     /// The `requests` section.
@@ -62,6 +69,10 @@ arguments! {
         within: Duration = WITHIN,
         /// the longest hold. The times of the plan's faults count from the start of the pair
         hold: Duration = Duration::from_millis(200),
+        /// the time for which the hold continues after that, or after `with` has ended
+        linger: Duration = Duration::ZERO,
+        /// the number of clients that meanwhile repeat those requests of `after` that change nothing
+        crowd: Number<0, 1_000> = Number(0),
         /// the node and the port that receive the requests
         to: Option<Address>,
         /// the headers of all requests
@@ -122,6 +133,8 @@ impl Resend {
             background: false,
             within: WITHIN,
             hold: Duration::from_millis(200),
+            linger: Duration::ZERO,
+            crowd: Number(0),
             to: None,
             headers: List(vec![]),
             varying: List(vec![]),
@@ -217,11 +230,33 @@ impl Resend {
         varied
     }
 
+    /// Returns the same interruption under the conditions that defeat a fix which rests on a timer or
+    /// on an idle pool.
+    pub fn harsher(&self) -> Vec<Resend> {
+        let lingering = LINGERS.map(|linger| Resend {
+            linger,
+            ..self.clone()
+        });
+        let crowded = Resend {
+            crowd: Number(CROWD),
+            ..self.clone()
+        };
+        let lingering = lingering.into_iter().filter(|_| self.with.is_some());
+        // The calls of the crowd would be counted.
+        let has_reads = !self.count_reads && self.after.0.iter().any(Step::is_safe);
+        lingering.chain(has_reads.then_some(crowded)).collect()
+    }
+
     /// Returns a phrase such as ``the interruption `kill` at call 2 of POST /orders``.
     pub fn describe_interruption(&self) -> String {
+        let condition = match self.crowd.0 {
+            0 if self.linger.is_zero() => String::new(),
+            0 => format!(", held for {} more", format_duration(self.linger)),
+            crowd => format!(", while {crowd} other clients read"),
+        };
         match self.interrupt.zip(self.request.as_ref()) {
             Some((how, step)) => format!(
-                "the interruption `{}` at call {} of {}",
+                "the interruption `{}` at call {} of {}{condition}",
                 how.name(),
                 self.call.0,
                 step.name()

@@ -150,6 +150,29 @@ impl<'s> Builder<'s> {
         mirrored.filter(|it| it.step != own.step)
     }
 
+    /// Returns the write with this index as a user of another test makes it, to the same data.
+    pub(super) fn by_stranger(&self, index: usize, slice: &BTreeSet<usize>) -> Option<Request> {
+        let (suite, own) = (self.suite, &self.suite.requests[index]);
+        let mut needs = own.needs.iter();
+        let user = needs.find(|it| !own.step.send.0.contains(&it.name()))?;
+        let is_data = |key: &Key| {
+            !matches!(key, Key::Variable(it) if it.producer == user.producer)
+                && slice.contains(&suite.users[key][0])
+        };
+        own.keys.iter().any(is_data).then_some(())?;
+        let nearby = BTreeSet::from_iter(
+            (index.saturating_sub(TEST_LENGTH)..suite.requests.len().min(index + TEST_LENGTH))
+                .filter(|it| !slice.contains(it) && suite.requests[*it].is_accepted),
+        );
+        let others = self.alike(user.producer, &nearby);
+        let other = others.min_by_key(|it| it.abs_diff(index))?;
+        self.slice(other, None).filter(|it| !it.contains(&index))?;
+        self.with_producers(own.clone(), &|need| match need.producer == user.producer {
+            true => Some(other),
+            false => Some(need.producer),
+        })
+    }
+
     /// Returns those of `available` that have the endpoint of the request `index`, the latest first.
     fn alike(&self, index: usize, available: &BTreeSet<usize>) -> impl Iterator<Item = usize> {
         let all = &self.suite.requests;
@@ -310,7 +333,12 @@ impl<'s> Builder<'s> {
             .as_ref()
             .and_then(|it| it.0)
             .filter(|it| *it != first);
-        let (slice, request) = (self.slice(first, second)?, self.item(first));
+        let (mut slice, request) = (self.slice(first, second)?, self.item(first));
+        for need in partner.iter().flat_map(|it| &it.1.needs) {
+            if slice.insert(need.producer) {
+                slice.extend(self.slice(need.producer, None)?);
+            }
+        }
         let pair = Vec::from_iter([&request].into_iter().chain(&partner));
         let known = BTreeSet::from_iter(slice.iter().copied().chain([first]).chain(second));
         let reads = self.reads(first, &pair, &known);

@@ -78,14 +78,7 @@ fn cases(tests: usize) -> Vec<Resend> {
         has_traffic: true,
         ..Recording::default()
     };
-    let (cases, ..) = Cases::of(
-        &recording,
-        &RequestsSection {
-            except: UniqueList(vec![]),
-            within: Duration::ZERO,
-        },
-        [true; 2],
-    );
+    let cases = cases_of(&recording);
     Vec::from_iter((0..cases.total).map(|seed| cases.for_seed(seed).resend(seed).unwrap()))
 }
 
@@ -113,6 +106,10 @@ fn ids_and_tokens_become_variables_but_equal_constants_and_own_names_do_not() {
 /// Returns the suite of these requests, each with its body and the responses of both executions.
 /// `ID` stands for the number of the execution.
 fn suite(requests: &[(&str, &str, [&str; 2])]) -> Suite {
+    Suite::of(&recording(requests), &[])
+}
+
+fn recording(requests: &[(&str, &str, [&str; 2])]) -> Recording {
     let execution = |number: usize| {
         let filled = |text: &str| text.replace("ID", &(number + 1).to_string());
         let recorded = |(line, body, responses): &(&str, &str, [&str; 2])| {
@@ -125,11 +122,75 @@ fn suite(requests: &[(&str, &str, [&str; 2])]) -> Suite {
         };
         requests.iter().map(recorded).collect()
     };
-    let recording = Recording {
+    Recording {
         executions: [0, 1].map(execution),
+        has_traffic: true,
         ..Recording::default()
+    }
+}
+
+fn cases_of(recording: &Recording) -> Cases {
+    let section = RequestsSection {
+        except: UniqueList(vec![]),
+        within: Duration::ZERO,
     };
-    Suite::of(&recording, &[])
+    Cases::of(recording, &section, [true; 2]).0
+}
+
+#[test]
+fn a_write_is_paired_with_that_of_a_user_from_another_test() {
+    let cases = cases_of(&recording(&[
+        (
+            "POST /users",
+            r#"{"name": "annIDxyz"}"#,
+            [r#"{"id": 1ID}"#; 2],
+        ),
+        ("GET /users/1ID", "", ["{}"; 2]),
+        (
+            "POST /users",
+            r#"{"name": "bobIDxyz"}"#,
+            [r#"{"id": 2ID}"#; 2],
+        ),
+        ("POST /coupons", r#"{"code": "saleIDxyz"}"#, ["{}"; 2]),
+        ("POST /redeem/saleIDxyz", r#"{"user": 2ID}"#, ["{}"; 2]),
+    ]));
+    let has_two_users = |it: &Resend| {
+        let [first, second] = it.pair().unwrap();
+        first.send == second.send && first.body != second.body && first.body.0.contains("user")
+    };
+    let mut all = (0..cases.total).map(|seed| cases.resend(seed).unwrap());
+    let pair = all.find(has_two_users).expect("a pair of two users");
+    let created = pair.before.0.iter().filter(|it| it.send.0 == "POST /users");
+    assert_eq!(created.count(), 2, "{pair:?}");
+}
+
+#[test]
+fn a_number_that_a_creation_hands_out_is_compared_in_no_read() {
+    for (status, is_compared) in [(200, true), (201, false)] {
+        let mut recording = recording(&[
+            ("POST /orders", "", [r#"{"number": ID}"#; 2]),
+            ("GET /latest", "", [r#"{"number": ID}"#; 2]),
+        ]);
+        for execution in &mut recording.executions {
+            execution[0].status = Status(status);
+        }
+        let varying = Suite::of(&recording, &[]).varying;
+        let mut ignored = varying
+            .everywhere
+            .iter()
+            .chain(varying.only_at("GET /latest"));
+        assert_eq!(ignored.all(|it| it != "number"), is_compared, "{status}");
+    }
+}
+
+#[test]
+fn a_suite_whose_writes_all_fail_is_not_told_to_add_one() {
+    let mut recording = recording(&[("POST /orders", "", ["{}"; 2])]);
+    for execution in &mut recording.executions {
+        execution[0].status = Status(500);
+    }
+    let reason = cases_of(&recording).why_none.unwrap();
+    assert!(reason.contains("accepted no write of the tests, such as POST /orders"));
 }
 
 #[test]

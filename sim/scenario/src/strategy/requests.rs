@@ -14,6 +14,9 @@ use std::time::Duration;
 /// The limits on one stall of a thread. A request that makes no calls takes far less.
 const STALL: Span = Span::millis(1, 5);
 
+/// The number of timings with which a fix must survive stalls, which are drawn at random.
+const STALLED_TIMINGS: u64 = 32;
+
 pub(super) struct Requests;
 
 impl Strategy for Requests {
@@ -35,8 +38,12 @@ impl Strategy for Requests {
             None => format!("{request} is cut at one of its calls"),
         };
         if resend.interrupt.is_none() && run.can_inject(Preempt::NAME) {
-            let places = [Locks, Atomics, Stores, Calls];
-            let fault = build::preempt(&Target::All, &places, STALL, resend.hold);
+            // A lock that two threads want changes hands in a system call, in any language.
+            let places: &[_] = match seed / cases.total % 4 {
+                0 => &[Locks, Atomics, Stores, Calls],
+                _ => &[Calls],
+            };
+            let fault = build::preempt(&Target::All, places, STALL, resend.hold);
             let start = When::At(Duration::ZERO);
             run.faults
                 .push(ScheduledFault::new(Some("stalls"), start, fault));
@@ -76,9 +83,30 @@ impl Scenario {
             };
             let [first, second] = pair.map(|it| it.name());
             let has_write = |index| !own.is_read(index) && [first, second].contains(&names[index]);
-            names != [first, second] && names != [second, first] && (0..2).any(has_write)
+            // The same endpoint may be sent by another user.
+            let is_copy = pair[0].send == pair[1].send
+                && (&pair[0].headers, &pair[0].body) == (&pair[1].headers, &pair[1].body);
+            let is_own = names == [first, second] || names == [second, first];
+            (!is_own || (first == second && !is_copy)) && (0..2).any(has_write)
         };
         (0..cases.total).filter(is_other).collect()
+    }
+
+    /// Returns seeds that send the pair `own` while threads are stalled, if a sweep has such a case.
+    #[doc(hidden)]
+    pub fn seeds_of_stalled_pair(&self, own: &Resend) -> Vec<u64> {
+        let names = |it: &Resend| it.pair().map(|pair| pair.map(|it| it.name().to_string()));
+        let Some(cases) = self
+            .cases
+            .as_ref()
+            .filter(|_| self.can_inject(Preempt::NAME))
+        else {
+            return vec![];
+        };
+        let is_stalled = |it: Resend| it.interrupt.is_none() && names(&it) == names(own);
+        let first = (0..cases.total).find(|seed| cases.resend(*seed).is_some_and(is_stalled));
+        let rounds = |seed| (0..STALLED_TIMINGS).map(move |round| seed + round * cases.total);
+        first.into_iter().flat_map(rounds).collect()
     }
 }
 

@@ -139,6 +139,23 @@ fn other_calls_overtake_a_held_message_and_their_headers_stay_valid() {
 }
 
 #[test]
+fn an_arrival_does_not_visit_the_messages_that_are_held() {
+    let mut it = Connection::http2(Treatment::Hold, &[], 1000);
+    let questions = std::cell::Cell::new(0);
+    let has_ended = |_| questions.replace(questions.get() + 1) == usize::MAX;
+    let (fault, treatment) = (0, Treatment::Hold);
+    for call in (1..400).step_by(2) {
+        it.open(call);
+        let bytes = data(call, "a");
+        (it.proxy).sent(Server, &bytes, &mut |_| Some(Fate { fault, treatment }));
+        it.proxy.arrived(Server, &bytes);
+        let out = it.proxy.forward(SimTime(0), &has_ended);
+        assert!(out.bytes[Server as usize].is_empty());
+    }
+    assert!((200..800).contains(&questions.get()), "{questions:?}");
+}
+
+#[test]
 fn a_dropped_message_takes_the_rest_of_its_call_and_returns_its_window() {
     let mut it = Connection::http2(Treatment::Drop, &[2, 4], 3);
     for (call, letters) in [(1, "abc"), (3, "d"), (5, "e")] {

@@ -13,7 +13,7 @@ use squall_history::{
 };
 use squall_scenario::{
     Party, Plan, Scenario, ScheduledFault, Span, Trigger, When, faults,
-    internal::with_total_loss,
+    internal::{requests::Resend, with_total_loss},
     language::Part,
     shrink::with_faults,
     workloads::{Script, ScriptOp},
@@ -110,8 +110,7 @@ pub(crate) fn variation(plan: &Plan, index: u64) -> Variation {
     let (mut it, is_first) = (plan.clone().into_scenario(), index < ROUND);
     if let Some(resend) = plan.resend().filter(|it| it.request.is_some()) {
         let varied = resend.variation(index, plan.may_kill_in_request());
-        let about = varied.describe_interruption();
-        return finish(plan, it.with_resend(varied), about, index);
+        return with_requests(plan, varied, index);
     }
     if plan.runs_test() && move_holds(&mut it, index) {
         return finish(plan, it, "holds at nearby places".to_string(), index);
@@ -207,15 +206,19 @@ pub(crate) fn longer(plan: &Plan, factor: u64, index: u64) -> Variation {
     let mut it = plan.clone().into_scenario();
     // A fix often merges calls, so that the plan's own is no longer reached.
     if let Some(resend) = plan.resend().filter(|it| it.request.is_some()) {
-        let earlier = resend.earlier(factor - 1);
-        let about = earlier.describe_interruption();
-        return finish(plan, it.with_resend(earlier), about, index);
+        return with_requests(plan, resend.earlier(factor - 1), index);
     }
     let about = match index % 2 {
         0 => stretch(&mut it, 100 * factor),
         _ => prepend(&mut it, 100 * factor),
     };
     finish(plan, it, about, index)
+}
+
+/// Returns `plan` with another interruption, under the timing of the variation `index`.
+pub(crate) fn with_requests(plan: &Plan, resend: Resend, index: u64) -> Variation {
+    let (it, about) = (plan.clone().into_scenario(), resend.describe_interruption());
+    finish(plan, it.with_resend(resend), about, index)
 }
 
 /// Gives `changed` its timing. If it is not a valid plan, `plan` takes its place.

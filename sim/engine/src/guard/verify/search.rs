@@ -1,5 +1,7 @@
 //! Looks for a bug near its plan, once the plan's own timings have passed.
 
+mod requests;
+
 use crate::{
     Error,
     guard::regression::{
@@ -12,7 +14,6 @@ use crate::{
     },
     line::single_line,
     plural::plural,
-    scenario,
 };
 use squall_history::IncidentKind;
 use squall_report::{RunStatus, internal::RunResult};
@@ -32,9 +33,6 @@ const MISSES_MAX: u64 = 4;
 /// The number of further variations of a kind whose runs have had no verdict.
 const RETRIES: u64 = 2;
 
-/// The most variations at the end of a round that interrupt its last call.
-const LAST_CALL: u64 = 4;
-
 /// The fewest variations that must test something.
 const TESTED_MIN: u64 = nearby::ROUND / 4;
 
@@ -49,13 +47,7 @@ struct Kinds {
 impl Kinds {
     /// Notes the result of the variation `index`, and returns whether `checker` reached a verdict.
     fn add(&mut self, index: u64, result: &RunResult, checker: Option<&str>) -> bool {
-        let is_unknown = |name: &str| result.checkers.get(name) == Some(&RunStatus::Unknown);
-        let is_decided = result.verdict <= RunStatus::Invalid
-            && !is_unknown(IncidentKind::Aborted.name())
-            && !is_unknown("history")
-            && result.doubt().is_none()
-            && (result.is_empty_run() || !checker.is_some_and(is_unknown));
-        let kind = index % nearby::ROUND;
+        let (is_decided, kind) = (is_decided(result, checker), index % nearby::ROUND);
         if is_decided {
             self.decided.insert(kind);
             self.undecided.remove(&kind);
@@ -65,6 +57,16 @@ impl Kinds {
         }
         is_decided
     }
+}
+
+/// Returns whether a run has tested nothing, or else `checker` has reached a verdict.
+fn is_decided(result: &RunResult, checker: Option<&str>) -> bool {
+    let is_unknown = |name: &str| result.checkers.get(name) == Some(&RunStatus::Unknown);
+    result.verdict <= RunStatus::Invalid
+        && !is_unknown(IncidentKind::Aborted.name())
+        && !is_unknown("history")
+        && result.doubt().is_none()
+        && (result.is_empty_run() || !checker.is_some_and(is_unknown))
 }
 
 /// The search for one bug, and its results so far.
@@ -138,10 +140,7 @@ impl Search<'_, '_> {
         }
         if outcome.found.is_none() {
             match plan.resend().filter(|it| it.request.is_some()) {
-                Some(resend) => {
-                    self.vary_calls(resend.least_rounds(), &mut outcome)?;
-                    self.vary_partners(&mut outcome)?;
-                }
+                Some(resend) => self.vary_requests(resend, &mut outcome)?,
                 None => self.vary_faults(work, count, &mut outcome)?,
             }
         }
@@ -163,59 +162,14 @@ impl Search<'_, '_> {
         Ok(())
     }
 
-    /// Interrupts the plan's requests at all their calls, however many they now make.
-    fn vary_calls(&mut self, least_rounds: u64, outcome: &mut Outcome) -> Result<(), Error> {
-        for end in (1..).map(|round| round * nearby::ROUND) {
-            let last = self.vary(1, end - nearby::ROUND..end, outcome)?;
-            if outcome.found.is_none() && outcome.variations < end {
-                let reason =
-                    "the requests were not interrupted at all of their calls. Raise --budget";
-                outcome.undecided.get_or_insert(reason.to_string());
-            }
-            let has_more = end < least_rounds * nearby::ROUND || last >= Some(end - LAST_CALL);
-            if !has_more || outcome.found.is_some() || outcome.undecided.is_some() {
-                break;
-            }
-        }
-        Ok(())
-    }
-
-    /// Pairs the plan's writes with the tests' other requests, because a fix may guard only one path.
-    fn vary_partners(&mut self, outcome: &mut Outcome) -> Result<(), Error> {
-        let is_open = outcome.found.is_none() && outcome.undecided.is_none();
-        let origin = self.plan.with_all_pairs().zip(self.plan.resend());
-        let Some((scenario, own)) = origin.filter(|_| is_open) else {
-            return Ok(());
-        };
-        let systems = self.lab.executor.systems();
-        let all = scenario::parse(&scenario.name, &scenario.to_yaml_text(), systems)?.scenario;
-        let seeds = all.seeds_of_other_pairs(own);
-        let plans = seeds.iter().map(|seed| {
-            let plan = squall_scenario::plan(&all, *seed);
-            let about = format!("another partner: {}", plan.about);
-            Variation { plan, about }
-        });
-        let mut done = 0;
-        outcome.found = self.find(plans, 1.0, |result| {
-            done += 1;
-            outcome.variations += u64::from(!result.is_empty_run());
-            false
-        })?;
-        if outcome.found.is_none() && done < seeds.len() {
-            let reason = "the writes were not paired with all other requests. Raise --budget";
-            outcome.undecided = Some(reason.to_string());
-        }
-        Ok(())
-    }
-
     /// Runs the variations in `range` with `work` times the plan's work, and then more of the kinds that
-    /// had no verdict. Returns the last in the range that has tested something.
+    /// had no verdict. Returns those in the range that have tested something.
     fn vary(
         &mut self,
         work: u64,
         range: Range<u64>,
         outcome: &mut Outcome,
-    ) -> Result<Option<u64>, Error> {
+    ) -> Result<Vec<u64>, Error> {
         let (plan, optional, checker) = (self.plan, self.optional, self.checker);
         let variation = |index: u64| match work {
             1 => nearby::variation(plan, index),
@@ -227,7 +181,7 @@ impl Search<'_, '_> {
             }
         };
         let (mut kinds, mut indexes) = (Kinds::default(), Vec::from_iter(range.clone()));
-        let mut last = None;
+        let mut tested = Vec::new();
         for retry in 0..=RETRIES {
             let mut done = 0;
             let plans = indexes.iter().map(|it| variation(*it));
@@ -237,7 +191,7 @@ impl Search<'_, '_> {
                 let is_checked = |name| name == "no-panic" || result.has_tested(name);
                 let is_tested = !result.is_empty_run() && checker.is_none_or(is_checked);
                 outcome.tested_variations += u64::from(is_decided && is_tested);
-                last = last.max((retry == 0 && !result.is_empty_run()).then_some(indexes[done]));
+                tested.extend((retry == 0 && !result.is_empty_run()).then_some(indexes[done]));
                 done += 1;
                 done as u64 >= nearby::ROUND && optional.is_spent()
             })?;
@@ -257,7 +211,7 @@ impl Search<'_, '_> {
                 "the bug may have moved, because the plan has no verdict with {about}: {reason}"
             )
         });
-        Ok(last)
+        Ok(tested)
     }
 
     /// Returns the multiple of the plan's work with which the service makes the regression's calls,

@@ -10,7 +10,7 @@ use crate::{
     thresholds::SEEDS_FOR_SOMETIMES,
 };
 use serde_json::{Value, json};
-use squall_history::internal::claims::{FAULTS, RequestUse, UNDECIDED};
+use squall_history::internal::claims::{CUTS, FAULTS, RequestUse, UNDECIDED};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// One line of a sweep's account.
@@ -87,6 +87,9 @@ impl Sweep {
                 describe_gap(line.name, &count(tally.len() as u64, "run"), &line.reason());
             let standing = if line.runs.tested() > 0 || tally.len() == 0 {
                 Standing::Fine
+            } else if line.name == CUTS && has_all_runs {
+                // The summary has the number of cuts, and each endpoint has its own claim.
+                Standing::Fine
             } else if line.runs.is_required && is_enforced {
                 if let (true, Some((seed, _))) =
                     (line.name.starts_with(UNDECIDED), &line.runs.example)
@@ -162,7 +165,8 @@ impl Sweep {
         for (endpoint, usage) in &account.endpoints {
             let label = match usage {
                 _ if claims.get(endpoint).is_some_and(|it| it.tested() > 0) => continue,
-                RequestUse::Planned => continue,
+                RequestUse::Planned if claims.contains_key(endpoint) => continue,
+                RequestUse::Planned => "not reached".to_string(),
                 RequestUse::CoveredBy(_) => "compared after those".to_string(),
                 RequestUse::Omitted(reason) | RequestUse::Untested(reason) => {
                     format!("not tested, because {reason}")
