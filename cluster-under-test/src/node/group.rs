@@ -84,7 +84,7 @@ impl<E: Env> Group<E> {
                 other => break other?,
             }
         };
-        let (space, votes) = (log.space(), log.votes());
+        let (space, votes, metrics) = (log.space(), log.votes(), log.metrics_slot());
         let (pristine, reader) = (log.is_pristine(), log.reader());
         let append_timeout = config.election_timeout_max.max(Duration::from_millis(500));
         let announced_commit = AnnouncedCommit::default();
@@ -107,6 +107,7 @@ impl<E: Env> Group<E> {
         )
         .await
         .map_err(|e| StartError::Raft(e.to_string()))?;
+        metrics.get_or_init(|| raft.data_metrics());
         // These metrics include the last contact with the leader, which changes with every append.
         raft.server_metrics().notify_only_of(|it| {
             let memberships = [&it.membership_config, &it.committed_membership_config];

@@ -17,15 +17,18 @@ use crate::{
 };
 use openraft::{
     EntryPayload, OptionalSend, RaftLogReader,
+    metrics::RaftDataMetrics,
     storage::{IOFlushed, LogState, RaftLogStorage},
+    type_config::alias::WatchReceiverOf,
 };
+use openraft_rt::WatchReceiver as _;
 use squall_env::{Disk, Env};
 use std::{
     collections::BTreeMap,
     fmt::Debug,
     io,
     ops::RangeBounds,
-    sync::{Arc, Mutex},
+    sync::{Arc, Mutex, OnceLock},
 };
 
 /// The allocator that tracks the disk space available to a log.
@@ -46,7 +49,11 @@ pub(crate) struct LogStore<E: Env> {
     pending_truncation: Option<Option<u64>>,
     observer: Arc<dyn Observer>,
     votes: PendingVotes,
+    metrics: MetricsSlot<E>,
 }
+
+/// Raft's metrics, which exist only once Raft has taken the log.
+type MetricsSlot<E> = Arc<OnceLock<WatchReceiverOf<Types<E>, RaftDataMetrics<Types<E>>>>>;
 
 /// Reports the membership entries among `entries` to the observer.
 fn report_memberships<'e, E: Env>(
@@ -158,6 +165,7 @@ impl<E: Env> LogStore<E> {
             pending_truncation: None,
             observer,
             votes: PendingVotes::default(),
+            metrics: Arc::default(),
         })
     }
 
@@ -189,6 +197,30 @@ impl<E: Env> LogStore<E> {
     /// Returns the tracker in which this log records that it is saving a vote.
     pub(crate) fn votes(&self) -> PendingVotes {
         self.votes.clone()
+    }
+
+    /// Returns the slot in which the caller must store Raft's metrics.
+    pub(crate) fn metrics_slot(&self) -> MetricsSlot<E> {
+        self.metrics.clone()
+    }
+
+    /// Reports a commit that Raft has decided, but has not passed to `save_committed`.
+    ///
+    /// If a vote directly follows a commit, openraft saves that commit only after its next append.
+    /// Should this node win an election first, it would seem to commit an entry of an earlier term.
+    fn report_unsaved_commit(&self) {
+        let metrics = self.metrics.get();
+        let decided = metrics.and_then(|it| it.borrow_watched().local_committed);
+        let is_logged = |id: &LogId<E>| {
+            let cache = locked(&self.cache);
+            cache
+                .entries
+                .get(&id.index)
+                .is_some_and(|it| it.log_id == *id)
+        };
+        if let Some(id) = decided.filter(|id| Some(*id) > self.committed && is_logged(id)) {
+            self.observer.committed(id.index, id.leader_id.term);
+        }
     }
 
     /// Returns a reader that always sees the current log.
@@ -230,6 +262,9 @@ impl<E: Env> RaftLogStorage<Types<E>> for LogStore<E> {
         }
         locked(&self.cache).vote = Some(*vote);
         let (term, node) = (vote.leader_id.term, vote.leader_id.voted_for);
+        if node == self.id && vote.committed {
+            self.report_unsaved_commit();
+        }
         self.observer.vote(term, node, vote.committed);
         let (role, leader) = match (node == self.id, vote.committed) {
             (true, true) => (RaftRole::Leader, Some(node)),
