@@ -370,6 +370,9 @@ bugs! {
     CommitOldTerm = "commit-old-term",
     /// A candidate counts a late vote from an earlier term towards its current election.
     StaleVoteCounts = "stale-vote-counts",
+    /// A member takes a live connection as proof that its peer is only slow, so one lost message,
+    /// such as the response to a snapshot, blocks its call for many election timeouts.
+    LostMessageStalls = "lost-message-stalls",
 }
 
 impl released::Bug {

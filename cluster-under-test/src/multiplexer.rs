@@ -7,14 +7,20 @@
 //!   call ──┼── request 7, request 8, ... ─────────────→ ┤
 //!   call ──┘ ←────────── response 8, response 7, ... ── └── handler
 //! ```
+//!
+//! A proxy can lose one stream of a live connection. So a stream that falls silent is replaced. It
+//! may only be slow, and therefore still gets time to respond to the requests that it has.
 
+use crate::bug::Bug;
 use futures_util::Stream;
+use squall_env::{Env, LocalInstant};
 use squall_rpc::outcome::never_sent;
 use std::{
     collections::BTreeMap,
     pin::Pin,
     sync::{Arc, Mutex, MutexGuard},
     task::{Context, Poll, ready},
+    time::Duration,
 };
 use tokio::sync::{mpsc, oneshot};
 use tonic::{Code, Status};
@@ -23,14 +29,70 @@ use tonic::{Code, Status};
 pub(crate) struct Multiplexer<Q, A>(Arc<Mutex<State<Q, A>>>);
 
 struct State<Q, A> {
-    /// The sender that feeds the stream, or `None` while no stream is open.
-    requests: Option<mpsc::UnboundedSender<(u64, Q)>>,
+    /// The stream for new requests, or `None` while none is open.
+    current: Option<OpenStream<Q>>,
+    last_stream: u64,
     /// The callers that are waiting for a response, by request number.
     waiters: BTreeMap<u64, Waiter<A>>,
     last_number: u64,
 }
 
+struct OpenStream<Q> {
+    requests: mpsc::UnboundedSender<(u64, Q)>,
+    /// The time of the latest request.
+    last_request: LocalInstant,
+    /// The time of a request that is still unanswered, and after which no response has arrived.
+    silent_since: Option<LocalInstant>,
+    /// Dropping this notifies the stream's task that the stream was replaced.
+    _replaced: oneshot::Sender<()>,
+}
+
+/// The time of a request, and the silence after which it does not use the current stream.
+#[derive(Clone, Copy)]
+pub(crate) struct Silence {
+    now: LocalInstant,
+    limit: Duration,
+}
+
+impl Silence {
+    pub(crate) fn limit<E: Env>(limit: Duration) -> Silence {
+        Silence {
+            now: E::now(),
+            limit: match E::bug(Bug::LostMessageStalls) {
+                true => Duration::MAX,
+                false => limit,
+            },
+        }
+    }
+}
+
+/// The handle with which a stream's task fails the requests that the stream leaves unanswered.
+pub(crate) struct StreamEnd<Q, A> {
+    multiplexer: Multiplexer<Q, A>,
+    stream: u64,
+    replaced: oneshot::Receiver<()>,
+}
+
+impl<Q, A> StreamEnd<Q, A> {
+    /// Runs `stream`, which returns the reason for its end. Once it has been replaced, it may continue
+    /// for the time `linger`.
+    pub(crate) async fn run<E: Env>(self, stream: impl Future<Output = Status>, linger: Duration) {
+        let expired = async {
+            _ = self.replaced.await;
+            E::sleep(linger).await;
+        };
+        let reason = tokio::select! {
+            biased;
+            reason = stream => reason,
+            () = expired => Status::unavailable("the stream fell silent"),
+        };
+        self.multiplexer.fail_all(self.stream, &reason);
+    }
+}
+
 struct Waiter<A> {
+    /// The number of the stream that carries the request.
+    stream: u64,
     response: oneshot::Sender<Result<A, Status>>,
     /// True once the request has been handed to the gRPC stream. From then on, the peer may have
     /// received the request.
@@ -68,7 +130,8 @@ impl<Q, A> Clone for Multiplexer<Q, A> {
 impl<Q, A> Default for Multiplexer<Q, A> {
     fn default() -> Self {
         Multiplexer(Arc::new(Mutex::new(State {
-            requests: None,
+            current: None,
+            last_stream: 0,
             waiters: BTreeMap::new(),
             last_number: 0,
         })))
@@ -82,39 +145,35 @@ impl<Q, A> Multiplexer<Q, A> {
 
     /// Sends a request and waits for its response. The caller must apply a deadline.
     ///
-    /// If no gRPC stream is open, calls `open`, which must open one and send the given requests
-    /// over it.
+    /// If no gRPC stream is open, or the current one has been silent for too long, calls `open`. That
+    /// must open one, and send the given requests over it.
     pub(crate) async fn call(
         &self,
         request: Q,
-        open: impl FnOnce(RequestStream<Q, A>),
+        silence: Silence,
+        open: impl FnOnce(RequestStream<Q, A>, StreamEnd<Q, A>),
     ) -> Result<A, Status> {
         let (response, response_rx) = oneshot::channel();
         let (_guard, new_stream) = {
             let mut state = self.state();
             state.last_number += 1;
             let number = state.last_number;
-            state.waiters.insert(
-                number,
-                Waiter {
-                    response,
-                    sent: false,
-                },
-            );
-            let mut new_stream = None;
-            if state.requests.is_none() {
-                let (requests, receiver) = mpsc::unbounded_channel();
-                state.requests = Some(requests);
-                new_stream = Some(RequestStream {
-                    requests: receiver,
-                    multiplexer: self.clone(),
-                });
-            }
+            let Silence { now, limit } = silence;
+            state
+                .current
+                .take_if(|it| it.silent_since.is_some_and(|at| now.since(at) >= limit));
+            let new_stream = state.current.is_none().then(|| self.open(&mut state, now));
+            let waiter = Waiter {
+                stream: state.last_stream,
+                response,
+                sent: false,
+            };
+            state.waiters.insert(number, waiter);
+            let stream = state.current.as_mut().expect("a stream is open");
+            stream.last_request = now;
+            stream.silent_since.get_or_insert(now);
             // If the stream has just ended, its task fails this waiter through `fail_all`.
-            let _ = state
-                .requests
-                .as_ref()
-                .map(|requests| requests.send((number, request)));
+            let _ = stream.requests.send((number, request));
             (
                 WaiterGuard {
                     multiplexer: self,
@@ -123,12 +182,39 @@ impl<Q, A> Multiplexer<Q, A> {
                 new_stream,
             )
         };
-        if let Some(requests) = new_stream {
-            open(requests);
+        if let Some((requests, end)) = new_stream {
+            open(requests, end);
         }
         response_rx
             .await
             .unwrap_or_else(|_| Err(Status::unavailable("the response stream is closed")))
+    }
+
+    /// Makes a new stream the current one, and returns its parts for the task that drives it.
+    fn open(
+        &self,
+        state: &mut State<Q, A>,
+        now: LocalInstant,
+    ) -> (RequestStream<Q, A>, StreamEnd<Q, A>) {
+        let (sender, requests) = mpsc::unbounded_channel();
+        let (_replaced, replaced) = oneshot::channel();
+        state.last_stream += 1;
+        state.current = Some(OpenStream {
+            requests: sender,
+            last_request: now,
+            silent_since: None,
+            _replaced,
+        });
+        let requests = RequestStream {
+            requests,
+            multiplexer: self.clone(),
+        };
+        let end = StreamEnd {
+            multiplexer: self.clone(),
+            stream: state.last_stream,
+            replaced,
+        };
+        (requests, end)
     }
 
     /// Implements the planted bug `forward-number-reused`: numbers the next request after the last
@@ -140,20 +226,27 @@ impl<Q, A> Multiplexer<Q, A> {
 
     /// Delivers the response to the request with this number.
     pub(crate) fn complete(&self, number: u64, response: Result<A, Status>) {
+        let state = &mut *self.state();
         // The caller may have stopped waiting.
-        let _ = self
-            .state()
-            .waiters
-            .remove(&number)
-            .map(|waiter| waiter.response.send(response));
+        let waiter = state.waiters.remove(&number);
+        if let Some(stream) = &mut state.current
+            && waiter
+                .as_ref()
+                .is_none_or(|it| it.stream == state.last_stream)
+        {
+            stream.silent_since = (!state.waiters.is_empty()).then_some(stream.last_request);
+        }
+        let _ = waiter.map(|waiter| waiter.response.send(response));
     }
 
-    /// Fails all outstanding requests because the stream has ended. The next request opens a new
-    /// stream.
-    pub(crate) fn fail_all(&self, status: &Status) {
+    /// Fails the outstanding requests of a stream that has ended. If it was the current one, the next
+    /// request opens a new stream.
+    fn fail_all(&self, stream: u64, status: &Status) {
         let mut state = self.state();
-        state.requests = None;
-        for waiter in std::mem::take(&mut state.waiters).into_values() {
+        if stream == state.last_stream {
+            state.current = None;
+        }
+        for (_, waiter) in state.waiters.extract_if(.., |_, it| it.stream == stream) {
             let status = if waiter.sent {
                 status.clone()
             } else {
@@ -184,11 +277,42 @@ mod tests {
     use squall_rpc::{RejectionRules, outcome::Certainty, outcome::classify};
     use std::{cell::RefCell, pin::pin};
 
+    /// Returns the time of a request, with a limit of one second.
+    fn at(millis: u64) -> Silence {
+        Silence {
+            now: LocalInstant(0) + Duration::from_millis(millis),
+            limit: Duration::from_secs(1),
+        }
+    }
+
+    #[test]
+    fn replaces_a_silent_stream_and_still_accepts_its_responses() {
+        let multiplexer = Multiplexer::<&str, &str>::default();
+        let streams = RefCell::new(0);
+        let call = |millis| {
+            let open = |_, _| *streams.borrow_mut() += 1;
+            let mut call = Box::pin(multiplexer.call("", at(millis), open));
+            assert!(call.as_mut().now_or_never().is_none());
+            (call, *streams.borrow())
+        };
+        let answered = call(0);
+        multiplexer.complete(1, Ok(""));
+        let (late, lost, new) = (call(5000), call(5999), call(6000));
+        assert_eq!([answered.1, late.1, lost.1, new.1], [1, 1, 1, 2]);
+
+        multiplexer.complete(2, Ok("late"));
+        multiplexer.fail_all(1, &Status::unavailable("gone"));
+        assert_eq!(call(6500).1, 2);
+        multiplexer.complete(4, Ok("new"));
+        let results = [late, lost, new].map(|it| it.0.now_or_never().map(Result::ok));
+        assert_eq!(results, [Some(Some("late")), Some(None), Some(Some("new"))]);
+    }
+
     #[test]
     fn routes_responses_and_fails_unsent_requests_definitely() {
         let multiplexer = Multiplexer::<&str, &str>::default();
         let opened = RefCell::new(vec![]);
-        let open = |requests: RequestStream<_, _>| opened.borrow_mut().push(requests);
+        let open = |requests: RequestStream<_, _>, _| opened.borrow_mut().push(requests);
         let next = || {
             opened
                 .borrow_mut()
@@ -197,9 +321,9 @@ mod tests {
                 .flatten()
         };
         let (mut a, mut b, mut c) = (
-            pin!(multiplexer.call("a", open)),
-            pin!(multiplexer.call("b", open)),
-            pin!(multiplexer.call("c", open)),
+            pin!(multiplexer.call("a", at(0), open)),
+            pin!(multiplexer.call("b", at(0), open)),
+            pin!(multiplexer.call("c", at(0), open)),
         );
         assert!(a.as_mut().now_or_never().is_none() && b.as_mut().now_or_never().is_none());
         assert_eq!(
@@ -210,7 +334,7 @@ mod tests {
         assert_eq!(b.now_or_never().and_then(Result::ok), Some("to b"));
 
         assert!(c.as_mut().now_or_never().is_none());
-        multiplexer.fail_all(&Status::unavailable("gone"));
+        multiplexer.fail_all(1, &Status::unavailable("gone"));
         let certainty = |response: Option<Result<_, Status>>| {
             response
                 .and_then(Result::err)
@@ -221,8 +345,8 @@ mod tests {
 
         // Neither a request that failed as never sent nor a cancelled one is sent later.
         assert!(next().is_none());
-        assert!(multiplexer.call("d", open).now_or_never().is_none());
-        let mut e = pin!(multiplexer.call("e", open));
+        assert!(multiplexer.call("d", at(0), open).now_or_never().is_none());
+        let mut e = pin!(multiplexer.call("e", at(0), open));
         assert!(e.as_mut().now_or_never().is_none());
         assert_eq!(
             (

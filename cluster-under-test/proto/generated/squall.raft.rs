@@ -72,13 +72,15 @@ pub struct AppendReply {
     #[prost(enumeration = "append_reply::Outcome", tag = "1")]
     pub outcome: i32,
     /// For SUCCESS, the last matching log id. For CONFLICT, the log id that does not match.
+    /// For a beat with term 0 and no append, the last log id of the snapshot that the peer acknowledged last.
     #[prost(message, optional, tag = "2")]
     pub log_id: ::core::option::Option<LogId>,
-    /// For HIGHER_VOTE, the peer's vote.
+    /// For HIGHER_VOTE, the peer's vote. For a beat with term 0 and no append, the vote of that snapshot.
     #[prost(message, optional, tag = "3")]
     pub vote: ::core::option::Option<VoteState>,
     /// True if the peer needs commit index updates immediately, for example for a watch. Otherwise
-    /// they can wait for the next entries.
+    /// they can wait for the next entries. For a beat with term 0 and no append, true if the peer has
+    /// responded to all entries and snapshots that it has received.
     #[prost(bool, tag = "4")]
     pub awaited: bool,
     /// True if the peer cannot reserve more space for its log. Set only in the reply to a beat without

@@ -7,9 +7,10 @@
 //!   group 3 ──┘ ←──────── [reply 8, reply 7, ...] ─────── └── group 3
 //! ```
 
+use super::activity::Activity;
 use crate::{
     member::{ByGroup, with_deadline},
-    multiplexer::{Multiplexer, RequestStream},
+    multiplexer::{Multiplexer, RequestStream, Silence},
     pb::raft::{self as pb, append_reply::Outcome, raft_client::RaftClient, raft_server},
 };
 use futures_util::{FutureExt, Stream, StreamExt, stream};
@@ -40,6 +41,8 @@ pub(super) trait PeerStatus {
     fn vote_term(&self) -> u64;
     /// Returns whether the member cannot reserve more space for its log.
     fn is_disk_full(&self) -> bool;
+    /// Returns the member's work on entries and snapshots.
+    fn activity(&self) -> &Activity;
 }
 
 /// The maximum number of heartbeats and status probes from one peer that are handled concurrently.
@@ -83,13 +86,17 @@ impl<E: Env> BeatClient<E> {
     /// Returns whether the peer has disk space for the log of `group`. The caller must apply a
     /// deadline.
     pub(super) async fn has_space(&self, group: u64) -> Result<bool, Status> {
-        Ok(!self
-            .call(pb::Beat {
-                group,
-                ..Default::default()
-            })
-            .await?
-            .disk_full)
+        Ok(!self.status(group).await?.disk_full)
+    }
+
+    /// Returns the peer's report on its disk and its work in `group`. The caller must apply a
+    /// deadline.
+    pub(super) async fn status(&self, group: u64) -> Result<pb::AppendReply, Status> {
+        self.call(pb::Beat {
+            group,
+            ..Default::default()
+        })
+        .await
     }
 
     /// Returns whether the peer has not voted in any term after `term`. The caller must apply a
@@ -106,31 +113,34 @@ impl<E: Env> BeatClient<E> {
     }
 
     async fn call(&self, beat: pb::Beat) -> Result<pb::AppendReply, Status> {
+        // This is about half an election timeout, so a new stream can still prevent an election.
+        let silence = Silence::limit::<E>(self.open_timeout / 4);
         self.multiplexer
-            .call(beat, |beats| {
-                drop(E::spawn(drive_stream(
+            .call(beat, silence, |beats, end| {
+                let stream = drive_stream(
                     self.client.clone(),
                     self.multiplexer.clone(),
                     beats,
                     self.yields,
                     self.open_timeout,
-                )))
+                );
+                drop(E::spawn(end.run::<E>(stream, 4 * self.open_timeout)))
             })
             .await
     }
 }
 
 /// Opens a `Beat` stream to the peer. Until the stream ends, sends heartbeats and status probes
-/// over it and delivers the replies to their callers.
+/// over it and delivers the replies to their callers. Returns the reason for its end.
 async fn drive_stream<E: Env>(
     mut client: RaftClient<Channel<E>>,
     multiplexer: Multiplexer<pb::Beat, pb::AppendReply>,
     beats: RequestStream<pb::Beat, pb::AppendReply>,
     yields: usize,
     open_timeout: Duration,
-) {
+) -> Status {
     let beats = beats.map(|(number, beat)| pb::Beat { number, ..beat });
-    let error = match client
+    match client
         .beat(with_deadline(
             batched(beats, yields, |beats| pb::Beats { beats }),
             open_timeout,
@@ -150,8 +160,7 @@ async fn drive_stream<E: Env>(
             }
             Status::unavailable("the heartbeat stream ended")
         }
-    };
-    multiplexer.fail_all(&error);
+    }
 }
 
 /// Handles a peer's heartbeats and status probes for all Raft groups. If handling one of them
@@ -180,10 +189,15 @@ pub(super) fn serve_beats<S: raft_server::Raft + PeerStatus>(
                     } else {
                         Outcome::HigherVote
                     };
+                    // Reads confirm a term, and have no use for the report.
+                    let report = match beat.term {
+                        0 => group.activity().report(group.vote_term()),
+                        _ => pb::AppendReply::default(),
+                    };
                     pb::AppendReply {
                         outcome: outcome.into(),
                         disk_full: group.is_disk_full(),
-                        ..Default::default()
+                        ..report
                     }
                 }
             };

@@ -1,5 +1,6 @@
 //! Implements openraft's storage, network and runtime traits on top of an `Env`.
 
+mod activity;
 mod announced_commit;
 mod applied_state;
 mod beats;
@@ -11,6 +12,7 @@ mod joint;
 mod large_snapshot;
 mod log_reader;
 mod log_store;
+mod loss;
 mod mpsc;
 mod mutex;
 mod network;

@@ -8,10 +8,11 @@ use super::{
     announced_commit::AnnouncedCommit,
     beats::BeatClient,
     convert::{
-        SnapshotMeta, Vote, append_reply_from_pb, meta_to_pb, transfer_reply_from_pb,
+        SnapshotMeta, Vote, append_reply_from_pb, log_id_to_pb, meta_to_pb, transfer_reply_from_pb,
         transfer_to_pb, vote_from_pb, vote_reply_from_pb, vote_request_to_pb, vote_to_pb,
     },
     heartbeats::Heartbeats,
+    loss::{Finding, LossDetector},
     pending_votes::PendingVotes,
     pipeline::{PeerLink, Pipeline},
     planted,
@@ -49,7 +50,7 @@ use std::{
     time::Duration,
 };
 use tokio::sync::Notify;
-use tonic::Status;
+use tonic::{Response, Status};
 
 /// A timeout so long that it never fires in practice.
 const NO_TIMEOUT: Duration = Duration::from_secs(86_400);
@@ -201,6 +202,12 @@ impl<E: Env> NetworkFactory<E> {
         Peer(Box::new(PeerState {
             link: PeerLink {
                 client: RaftClient::new(paced),
+                loss: LossDetector::new(
+                    self.connections.beats(addr),
+                    self.group,
+                    pacing.clone(),
+                    append_timeout,
+                ),
                 stall: StallDetector::new(channel, pacing, append_timeout),
                 duplicator: duplicate,
                 append_timeout,
@@ -269,7 +276,7 @@ impl<E: Env> RaftNetworkV2<Types<E>> for Peer<E> {
                 .client
                 .append_once(with_deadline(append, option.soft_ttl()))
                 .await
-                .map(tonic::Response::into_inner),
+                .map(Response::into_inner),
         };
         let result = reply
             .and_then(|reply| append_reply_from_pb::<E>(&reply))
@@ -394,6 +401,8 @@ impl<E: Env> RaftNetworkV2<Types<E>> for Peer<E> {
             .snapshot_transfers
             .begin(E::now(), link.stall.pacing().clone());
         let chunks = snapshot_chunks::<E>(&vote, &snapshot.meta, snapshot.snapshot);
+        let last = snapshot.meta.last_log_id.as_ref().map(log_id_to_pb::<E>);
+        let sent_vote = vote_to_pb::<E>(&vote);
         // Delay the duplicate, so that the peer is already ahead of it.
         let duplicate = chunks.clone();
         link.duplicator.maybe_send(|mut client| async move {
@@ -410,6 +419,13 @@ impl<E: Env> RaftNetworkV2<Types<E>> for Peer<E> {
             biased;
             closed = cancel => return Err(StreamingError::Closed(closed)),
             reply = sending => reply,
+            finding = link.loss.investigate(E::now(), Some(sent_vote).zip(last)) => match finding {
+                Finding::Installed => Ok(Response::new(pb::SnapshotReply { vote: Some(sent_vote) })),
+                Finding::Lost => {
+                    link.loss.record_loss();
+                    Err(Status::deadline_exceeded("the snapshot was lost"))
+                }
+            },
             () = link.stall.stalled() => {
                 Err(Status::deadline_exceeded("the snapshot transfer stalled"))
             }

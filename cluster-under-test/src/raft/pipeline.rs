@@ -3,6 +3,7 @@
 use super::{
     announced_commit::AnnouncedCommit,
     convert::{Entry, append_reply_from_pb},
+    loss::{Finding, LossDetector},
     stall::StallDetector,
     transport::{AppendStream, Duplicator, open_append_stream, rpc_error},
     types::Types,
@@ -12,7 +13,7 @@ use crate::{
     bug::Bug,
     pb::raft::{self as pb, raft_client::RaftClient},
 };
-use futures_util::{FutureExt, Stream, StreamExt};
+use futures_util::{FutureExt, Stream, StreamExt, future::BoxFuture};
 use openraft::{
     EntryPayload,
     errors::RPCError,
@@ -29,6 +30,7 @@ pub(super) struct PeerLink<E: Env> {
     pub(super) client: RaftClient<Channel<E>>,
     pub(super) duplicator: Duplicator<E>,
     pub(super) stall: StallDetector<E>,
+    pub(super) loss: LossDetector<E>,
     /// The time for which an append to a silent peer may make no progress.
     pub(super) append_timeout: Duration,
     /// The maximum number of append requests in flight.
@@ -71,6 +73,10 @@ pub(super) struct Pipeline<'p, E: Env, S> {
     peer_awaits_commit: bool,
     /// True if the last request contained a membership entry.
     sent_membership: bool,
+    /// The time of the last response on this stream.
+    last_response: LocalInstant,
+    /// The search for the reason why the requests in flight have no response.
+    investigation: Option<BoxFuture<'static, Finding>>,
     timer: Option<(LocalInstant, E::Sleep)>,
     finished: bool,
 }
@@ -83,6 +89,10 @@ enum Step<E: Env> {
     DeferredDue,
     /// The oldest request in flight may have stalled.
     CheckDue,
+    /// The peer has been silent since this time, and must be asked why.
+    ProbeDue(LocalInstant),
+    /// A request or its response was lost.
+    Lost,
 }
 
 impl<'p, E: Env, S> Pipeline<'p, E, S>
@@ -100,6 +110,8 @@ where
             deferred: None,
             peer_awaits_commit: false,
             sent_membership: false,
+            last_response: LocalInstant(0),
+            investigation: None,
             timer: None,
             finished: false,
         }
@@ -150,7 +162,9 @@ where
                 Step::Reply(Ok(Some(reply))) => {
                     let now = E::now();
                     let previous = self.link.stall.record_response(now);
+                    (self.last_response, self.investigation) = (now, None);
                     if let Some(InFlight { sent, bytes }) = self.in_flight.pop_front() {
+                        self.link.loss.record_response(now.since(sent));
                         self.batch_size.record(bytes, now.since(sent.max(previous)));
                     }
                     self.peer_awaits_commit = reply.awaited;
@@ -181,6 +195,16 @@ where
                 Step::Reply(Err(status)) => {
                     self.finished = true;
                     return Some(Err(rpc_error::<E>(status)));
+                }
+                Step::ProbeDue(since) => {
+                    self.investigation = Some(self.link.loss.investigate(since, None).boxed());
+                }
+                Step::Lost => {
+                    self.finished = true;
+                    self.link.loss.record_loss();
+                    return Some(Err(rpc_error::<E>(Status::deadline_exceeded(
+                        "the append request or its response was lost",
+                    ))));
                 }
                 Step::CheckDue if !self.has_stalled() => {}
                 Step::CheckDue => {
@@ -317,14 +341,29 @@ where
         });
 
         let deferred_until = self.deferred.as_ref().map(|(_, until)| *until);
-        let deadline = check_at.into_iter().chain(deferred_until).min();
+        let silent_since = oldest_sent
+            .filter(|_| self.investigation.is_none())
+            .map(|sent| sent.max(self.last_response));
+        let probe_at = silent_since.map(|since| self.link.loss.first_probe(since));
+        let deadline = check_at
+            .into_iter()
+            .chain(deferred_until)
+            .chain(probe_at)
+            .min();
+        let lost = poll_fn(|cx| match &mut self.investigation {
+            Some(investigation) => investigation.poll_unpin(cx),
+            None => Poll::Pending,
+        });
 
         tokio::select! {
             biased;
             reply = stream.replies.next() => Step::Reply(reply.transpose()),
             request = next_request, if has_room => Step::Request(request),
-            () = sleep_until::<E>(&mut self.timer, deadline) => {
-                if deadline == deferred_until { Step::DeferredDue } else { Step::CheckDue }
+            _ = lost => Step::Lost,
+            () = sleep_until::<E>(&mut self.timer, deadline) => match silent_since {
+                _ if deadline == deferred_until => Step::DeferredDue,
+                Some(since) if deadline == probe_at => Step::ProbeDue(since),
+                _ => Step::CheckDue,
             }
         }
     }

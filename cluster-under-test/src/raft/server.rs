@@ -2,6 +2,7 @@
 
 use super::{
     LogReader, LogSpace, StateMachine,
+    activity::Activity,
     beats::{BeatReplyStream, PeerStatus, serve_beats},
     convert::{
         Entry, append_from_pb, append_reply_to_pb, meta_from_pb, transfer_from_pb,
@@ -64,6 +65,7 @@ pub(crate) struct RaftService<E: Env> {
     machine: StateMachine<E>,
     leader_contact: LeaderContact,
     votes: PendingVotes,
+    activity: Activity,
 }
 
 impl<E: Env> PeerStatus for RaftService<E> {
@@ -73,6 +75,10 @@ impl<E: Env> PeerStatus for RaftService<E> {
 
     fn is_disk_full(&self) -> bool {
         self.space.is_full()
+    }
+
+    fn activity(&self) -> &Activity {
+        &self.activity
     }
 }
 
@@ -85,6 +91,7 @@ impl<E: Env> Clone for RaftService<E> {
             machine: self.machine.clone(),
             leader_contact: self.leader_contact.clone(),
             votes: self.votes.clone(),
+            activity: self.activity.clone(),
         }
     }
 }
@@ -105,6 +112,7 @@ impl<E: Env> RaftService<E> {
             machine,
             leader_contact,
             votes,
+            activity: Activity::default(),
         }
     }
 }
@@ -145,13 +153,20 @@ impl<E: Env> raft_server::Raft for RaftService<E> {
     ) -> Result<Response<Self::AppendStream>, Status> {
         let (space, rejected) = (self.space.clone(), Arc::new(AtomicBool::new(false)));
         let was_rejected = rejected.clone();
+        // Only the responses own the count, because requests may still arrive after they have ended.
+        let unanswered = self.activity.begin_call(0);
+        let received = Arc::downgrade(&unanswered);
         let admitted = decode_appends::<E>(request.into_inner()).take_while(move |request| {
             let admits = request.entries.is_empty() || space.admits(estimated_size::<E>(request));
             rejected.store(!admits, Ordering::Relaxed);
+            if let Some(count) = received.upgrade().filter(|_| admits) {
+                count.fetch_add(1, Ordering::Relaxed);
+            }
             ready(admits)
         });
         let leader_contact = self.leader_contact.clone();
         let results = self.raft.stream_append(admitted).inspect(move |result| {
+            unanswered.fetch_sub(1, Ordering::Relaxed);
             // A log conflict also counts as contact with the leader.
             if !matches!(result, Ok(Err(AppendError::HigherVote(_))) | Err(_)) {
                 leader_contact.record::<E>();
@@ -266,6 +281,7 @@ impl<E: Env> raft_server::Raft for RaftService<E> {
         if !self.space.admits(data.len()) {
             return Err(no_space());
         }
+        let _call = self.activity.begin_call(1);
         let data = data.freeze();
         if E::bug(Bug::StaleSnapshotInstalls) {
             planted::install_unchecked(&self.machine, &meta, &data).await?;
@@ -280,6 +296,9 @@ impl<E: Env> raft_server::Raft for RaftService<E> {
             .await
             .map_err(raft_error)?;
         if reply.vote == vote {
+            if let Some((vote, last)) = head.vote.zip(head.meta.and_then(|it| it.last_log_id)) {
+                self.activity.acknowledge_snapshot(vote, last);
+            }
             self.leader_contact.record::<E>();
         }
         Ok(Response::new(pb::SnapshotReply {

@@ -1,7 +1,8 @@
 //! Decides when a transfer of entries or of a snapshot has stalled.
 //!
 //! The time that a transfer needs depends on its size, the link and the peer's disk, so it has no
-//! deadline. Only the time without progress is limited.
+//! deadline. Only the time without progress is limited. `loss.rs` ends a transfer sooner if the peer
+//! reports that it is not working on it.
 
 use squall_env::{Env, LocalInstant};
 use squall_rpc::{Channel, internal::Pacing};

@@ -7,7 +7,7 @@ use super::{
 use crate::{
     bug::Bug,
     member::with_deadline,
-    multiplexer::RequestStream,
+    multiplexer::{RequestStream, Silence, StreamEnd},
     mvcc::check_command,
     pb::{
         internal,
@@ -51,7 +51,8 @@ impl<E: Env> Replica<E> {
         }
     }
 
-    /// Requests a read index from the member at `addr`.
+    /// Requests a read index from the member at `addr`. The request has no effect, so it is sent
+    /// once more if it has no response after an election timeout.
     pub(super) async fn forward_read_index(
         &self,
         addr: SocketAddr,
@@ -61,10 +62,20 @@ impl<E: Env> Replica<E> {
             member: self.id,
             promised: self.log.vote_term(),
         };
-        match self
-            .forward(addr, PeerRequest::ReadIndex(request), within)
-            .await?
-        {
+        let send = |within| self.forward(addr, PeerRequest::ReadIndex(request), within);
+        let repeated = async {
+            E::sleep(self.election_timeout).await;
+            if E::bug(Bug::LostMessageStalls) {
+                return std::future::pending().await;
+            }
+            Box::pin(send(within)).await
+        };
+        let response = tokio::select! {
+            biased;
+            response = send(within) => response,
+            Ok(response) = repeated => Ok(response),
+        };
+        match response? {
             PeerResponse::Index(reply) => Ok(reply),
             _ => Err(unexpected_response()),
         }
@@ -83,18 +94,20 @@ impl<E: Env> Replica<E> {
             .entry(addr)
             .or_default()
             .clone();
-        let open = |questions| {
-            drop(E::spawn(drive_stream(
+        let open = |questions, end: StreamEnd<_, _>| {
+            let stream = drive_stream(
                 self.peer(addr),
                 forwarder.clone(),
                 questions,
                 self.request_timeout,
-            )))
+            );
+            drop(E::spawn(end.run::<E>(stream, self.request_timeout)))
         };
         if E::bug(Bug::ForwardNumberReused) {
             forwarder.reuse_numbers();
         }
-        let response = timeout::<E, _>(within, forwarder.call(question, open)).await;
+        let silence = Silence::limit::<E>(self.election_timeout);
+        let response = timeout::<E, _>(within, forwarder.call(question, silence, open)).await;
         response
             .map_err(|_| Status::deadline_exceeded(format!("the request to {addr} timed out")))?
     }
@@ -175,18 +188,18 @@ impl<E: Env> Replica<E> {
 }
 
 /// Opens a stream to the leader. Until the stream ends, sends forwarded requests over it and
-/// delivers the responses to their callers.
+/// delivers the responses to their callers. Returns the reason for its end.
 async fn drive_stream<E: Env>(
     mut peer: PeerClient<Channel<E>>,
     forwarder: Forwarder,
     questions: RequestStream<PeerRequest, PeerResponse>,
     time_limit: Duration,
-) {
+) -> Status {
     let questions = questions.map(|(number, question)| Question {
         number,
         question: Some(question),
     });
-    let reason = match peer.ask(with_deadline(questions, time_limit)).await {
+    match peer.ask(with_deadline(questions, time_limit)).await {
         Err(error) => error,
         Ok(responses) => {
             let mut responses = responses.into_inner();
@@ -211,6 +224,5 @@ async fn drive_stream<E: Env>(
                 }
             }
         }
-    };
-    forwarder.fail_all(&reason);
+    }
 }

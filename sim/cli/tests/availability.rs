@@ -2,11 +2,15 @@
 //! disk.
 
 use crate::support::{parse, scenario};
-use squall_history::{OpEnd, View};
+use squall_history::{EntryKind, OpEnd, SimTime, View};
 use squall_judge::{Verdict, check_history};
 use squall_run::{Pack, run};
 use squall_scenario::{Plan, Scenario, plan};
-use std::{collections::BTreeSet, sync::Arc, time::Duration};
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    sync::Arc,
+    time::Duration,
+};
 
 fn load_scenario(name: &str) -> Scenario {
     parse(name, &std::fs::read_to_string(scenario(name)).unwrap()).unwrap_or_else(|e| panic!("{e}"))
@@ -28,6 +32,7 @@ fn canaries_pass_without_their_bug(seeds: u64) {
         "heartbeat-abandoned",
         "minority-leader",
         "full-leader-stays",
+        "lost-message-stalls",
     ] {
         let mut scenario = load_scenario(&format!("canary/{name}.yaml"));
         scenario.bugs.clear();
@@ -149,6 +154,85 @@ workloads: [register: { clients: 2, keys: 200, think: 20ms, value_size: 4KiB, mi
 duration: 14s
 faults: [{ at: 2s, kill: { target: { follower: 1 } } }]";
     assert_detects(keys, "fixed-snapshot-deadline", "liveness");
+}
+
+/// Returns a scenario in which the quorum needs both running nodes when this fault on messages starts.
+/// Each client stays with one node.
+fn bare_quorum(fault: &str, operation: &str) -> String {
+    format!(
+        "format: 1\nname: x\ncluster: {{ nodes: 3, election_timeout: 500ms..1s }}\n\
+         clients: {{ sticky: each, timeout: 1s }}\nduration: 14s\n\
+         workloads: [register: {{ clients: 3, think: 200ms, mix: {{ {operation}: 1 }} }}]\nfaults:\n\
+         - {{ at: 2s, kill: {{ target: {{ follower: 1 }} }} }}\n\
+         - {{ at: 3s, message: {{ {fault} }} }}\n"
+    )
+}
+
+/// Returns the longest time from 3 s to 14 s in which one of the two best served clients has no success.
+fn longest_gap(source: &str) -> Duration {
+    let plan = plan(&parse("x", source).unwrap_or_else(|e| panic!("{e}")), 0);
+    let history = run(&plan, Arc::new(squall_etcd::Etcd)).unwrap().history;
+    let period = [3, 14].map(|it| SimTime(0) + Duration::from_secs(it));
+    let (mut clients, mut successes) = (BTreeMap::new(), [(); 3].map(|()| period.to_vec()));
+    for entry in &history {
+        match &entry.what {
+            EntryKind::Invoke { client, op, .. } => _ = clients.insert(*op, client.0 as usize - 1),
+            EntryKind::Ok { op, .. } if (period[0]..period[1]).contains(&entry.t) => {
+                successes[clients[op]].push(entry.t)
+            }
+            _ => {}
+        }
+    }
+    let mut gaps = successes.map(|mut times| {
+        times.sort();
+        times.windows(2).map(|it| it[1].since(it[0])).max().unwrap()
+    });
+    gaps.sort();
+    gaps[1]
+}
+
+#[test]
+fn one_lost_message_of_a_stream_is_repaired_soon() {
+    for (message, operation) in [
+        ("request: Append", "put"),
+        ("response: Append", "put"),
+        ("request: Beat", "get"),
+        ("response: Beat", "get"),
+        ("request: Ask", "put"),
+        ("response: Ask", "get"),
+    ] {
+        let source = bare_quorum(
+            &format!("drop: {{ {message}, count: 1, for: 11s }}"),
+            operation,
+        );
+        let gap = longest_gap(&source);
+        assert!(gap < Duration::from_secs(2), "{message}: {gap:?}");
+        let gap = longest_gap(&format!("{source}bugs: [lost-message-stalls]"));
+        assert!(gap > Duration::from_secs(2), "{message}: {gap:?}");
+    }
+}
+
+#[test]
+fn entries_that_are_always_late_still_arrive() {
+    let fault = "delay: { request: Append, by: 1800ms, for: 11s }";
+    let source = bare_quorum(fault, "put").replace("timeout: 1s }", "timeout: 5s }");
+    let gap = longest_gap(&source);
+    assert!(gap < Duration::from_secs(6), "{gap:?}");
+}
+
+#[test]
+fn a_lost_snapshot_or_its_lost_responses_stop_no_writes() {
+    let canary = std::fs::read_to_string(scenario("canary/lost-message-stalls.yaml")).unwrap();
+    let keys = &canary[canary.find("cluster:").unwrap()..canary.find("expect:").unwrap()];
+    let lost_request = keys.replace(
+        "response: InstallSnapshot, from",
+        "request: InstallSnapshot, to",
+    );
+    for keys in [keys, &lost_request] {
+        assert_detects(keys, "lost-message-stalls", "quorum-writes");
+    }
+    let all_responses = keys.replace("count: 1, ", "") + "available: { max_gap: 3s }";
+    assert_eq!(outcome(&all_responses).0, []);
 }
 
 #[test]
