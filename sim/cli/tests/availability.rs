@@ -236,6 +236,24 @@ fn a_lost_snapshot_or_its_lost_responses_stop_no_writes() {
 }
 
 #[test]
+fn a_fault_on_messages_exempts_only_its_links_and_its_time() {
+    for (fault, applies) in [
+        ("hold: { to: { follower: 1 }", true),
+        ("drop: { from: c1, to: leader", true),
+        ("hold: { request: Append, from: leader, count: 2", true),
+        ("hold: { request: Append, from: leader", false),
+        ("drop: { from: c1", false),
+    ] {
+        let keys = format!(
+            "cluster: {{ nodes: 3 }}\nworkloads: [register: {{ clients: 3, think: 100ms }}]\n\
+             clients: {{ timeout: 300ms }}\nduration: 7s\nquorum_writes: {{ within: 4s }}\n\
+             faults: [{{ at: 1500ms, message: {{ {fault}, for: 6s }} }} }}]"
+        );
+        assert_eq!(outcome(&keys), (vec![], applies), "{fault}");
+    }
+}
+
+#[test]
 #[ignore = "slow; CI runs it"]
 fn a_load_that_exceeds_the_links_or_disks_is_no_violation() {
     let scenario = |cluster: &str, fault: &str| {

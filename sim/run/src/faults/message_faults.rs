@@ -53,7 +53,7 @@ struct Active {
     affected: Vec<Link>,
     recorded: usize,
     seen: SeenMessages,
-    /// Set once the fault has ended, or has dropped its last message.
+    /// Set once the fault has ended, or has selected its last message.
     is_over: Arc<AtomicBool>,
 }
 
@@ -82,10 +82,7 @@ impl Active {
             return None;
         }
         self.matched += 1;
-        if matches!(self.rule.action, MessageAction::Drop)
-            && *count == self.matched.checked_sub(*skip)
-            && count.is_some()
-        {
+        if count.is_some() && *count == self.matched.checked_sub(*skip) {
             self.is_over.store(true, Relaxed);
         }
         (self.matched > *skip && count.is_none_or(|it| self.matched - skip <= it))

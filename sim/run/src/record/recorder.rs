@@ -349,6 +349,11 @@ impl Recorder {
             .or_else(|| state.inferred.as_ref()?.best_guess())
     }
 
+    /// Like [`Self::leader`], but never guesses.
+    pub(crate) fn reported_leader(&self) -> Option<NodeId> {
+        self.lock().events.leader()
+    }
+
     /// Starts to infer the leader.
     pub(crate) fn infer_leader(&self, mut inferred: InferredLeader) {
         let mut state = self.lock();

@@ -3,9 +3,12 @@
 //!
 //! Nodes outside the quorum may be dead, paused, partitioned or out of space. There is no such
 //! period while something is merely degraded, such as a lossy link: a majority-based protocol may
-//! keep a slow leader. A fault on messages counts as a cut of its link, unless it leaves either end
-//! without a majority: the messages that still pass may keep that node in office. A limited bandwidth or a slow disk is healthy if it can carry the load, but
-//! the quorum then gets the time to send all data to a member that has none.
+//! keep a slow leader. A limited bandwidth or a slow disk is healthy if it can carry the load, but the
+//! quorum then gets the time to send all data to a member that has none.
+//!
+//! A fault on messages counts as a cut of each link on which it has selected one, until it ends or
+//! has selected its last. There is no period while that leaves a possible leader without a majority,
+//! because the messages that still pass may keep it in office.
 
 use crate::{
     context::RunContext,
@@ -300,6 +303,7 @@ impl QuorumMonitor {
             return None;
         };
 
+        let leader = only_leader(context);
         let faults = self.faults();
         let incarnation = |party| context.machine.incarnation(context.host(party));
         let is_paused = |party| {
@@ -344,12 +348,16 @@ impl QuorumMonitor {
             let peers = healthy
                 .iter()
                 .filter(|it| connected(party, Party::Node(**it)));
-            matches!(party, Party::Node(_)) && 2 * peers.count() > voters.len()
+            2 * peers.count() > voters.len()
         };
-        if !filtered
+        let may_block = |party: Party| match party {
+            Party::Node(node) => !has_majority(party) && leader.is_none_or(|it| it == node),
+            Party::Client(_) => false,
+        };
+        let mut between_nodes = filtered
             .iter()
-            .all(|(from, to)| has_majority(*from) && has_majority(*to))
-        {
+            .filter(|link| matches!(link, (Party::Node(_), Party::Node(_))));
+        if between_nodes.any(|(from, to)| may_block(*from) || may_block(*to)) {
             return None;
         }
         let incarnations = nodes
@@ -369,6 +377,14 @@ impl QuorumMonitor {
             voters: voters.clone(),
             quorum,
         })
+    }
+}
+
+/// Returns the leader, or `None` if any node may lead: none is known, or there are several groups.
+fn only_leader(context: &RunContext) -> Option<NodeId> {
+    match context.plan.cluster.shards.0 {
+        ..=1 => context.recorder.reported_leader(),
+        _ => None,
     }
 }
 
