@@ -13,10 +13,8 @@ swarm:
   short_runs: { share: 80%, duration: 3s..5s }
   fault_free: 30%
   vary: [timeouts, elections, latency, keys, client-timeout, sticky, snapshots, load, mix, value-size]
-  conditions: [wan, idle, long-fault]
+  conditions: [wan, idle, quorum-fault]
 quorum_writes: { within: 8s }
-# Only the longest runs leave a quorum alone for that time, so a short sweep may have none.
-allow_untested: [quorum-writes]
 liveness: { within: 20s }
 sometimes:
   - leader-changed

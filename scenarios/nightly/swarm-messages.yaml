@@ -20,5 +20,7 @@ swarm:
   kinds: [message-drop, message-delay, message-hold, kill, pause, partition, transfer-leader]
   aimed: { every: 700ms..2s }
   vary: [elections, snapshots, workloads]
+  conditions: [quorum-fault]
+quorum_writes: { within: 8s }
 liveness: { within: 20s }
 sometimes: [leader-changed, log-truncated, snapshot-installed]

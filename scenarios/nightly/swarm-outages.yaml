@@ -1,4 +1,4 @@
-# A light load keeps long runs cheap. Each seed has a few short faults, and half of the seeds end
+# A light load keeps long runs cheap. Each seed has a few short faults, and ends
 # with one fault that outlasts the deadline for writes.
 format: 1
 name: swarm-outages
@@ -12,7 +12,7 @@ swarm:
   aimed: { every: 700ms..2s }
   fault_free: 30%
   vary: [elections]
-  conditions: [wan, long-fault]
+  conditions: [wan, quorum-fault]
 quorum_writes: { within: 8s }
 liveness: { within: 20s }
 sometimes: [leader-changed]

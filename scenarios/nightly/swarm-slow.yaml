@@ -12,7 +12,7 @@ swarm:
   families: [network, process, disk, membership, admin]
   fault_free: 30%
   vary: [elections, snapshots, value-size]
-  conditions: [slow-links, slow-disks, long-fault]
+  conditions: [slow-links, slow-disks, quorum-fault]
 quorum_writes: { within: 8s }
 liveness: { within: 20s }
 sometimes: [leader-changed, node-restarted, snapshot-installed]

@@ -254,6 +254,30 @@ fn a_fault_on_messages_exempts_only_its_links_and_its_time() {
 }
 
 #[test]
+fn every_nightly_run_with_quorum_writes_leaves_time_for_it() {
+    for name in [
+        "everything",
+        "swarm-kv",
+        "swarm-service",
+        "swarm-messages",
+        "swarm-slow",
+        "swarm-outages",
+    ] {
+        let scenario = load_scenario(&format!("nightly/{name}.yaml"));
+        let within = scenario.quorum_writes.as_ref().unwrap().within;
+        let mut plans = Vec::from_iter((0..20).map(|seed| plan(&scenario, seed)));
+        plans.retain(|it| it.quorum_writes.is_some());
+        assert!(!plans.is_empty(), "{name}");
+        assert!(
+            plans
+                .iter()
+                .all(|it| it.duration > scenario.duration + within),
+            "{name}"
+        );
+    }
+}
+
+#[test]
 #[ignore = "slow; CI runs it"]
 fn a_load_that_exceeds_the_links_or_disks_is_no_violation() {
     let scenario = |cluster: &str, fault: &str| {

@@ -153,6 +153,20 @@ impl Selector {
         }
     }
 
+    /// Draws a selection of the messages in one direction between the leader and one follower.
+    pub(super) fn draw_one_link(
+        rng: &mut SeededStream,
+        profile: &Profile,
+        duration: Span,
+    ) -> Selector {
+        let drawn = Selector::draw(rng, profile, &Target::LEADER, duration);
+        Selector {
+            from: drawn.from.or(Some(Target::OneFollower)),
+            to: drawn.to.or(Some(Target::OneFollower)),
+            ..drawn
+        }
+    }
+
     /// Returns selections of fewer messages. The defaults are not simpler, because they select more.
     fn narrower(&self) -> Vec<Selector> {
         let mut all = vec![

@@ -71,6 +71,9 @@ arguments! {
         /// `idle` (one seed in two) extends the run by an idle period. `long-fault` (one seed in
         /// two) extends the run by one fault that leaves a quorum connected. That fault lasts 5s
         /// longer than `quorum_writes.within`, or than `liveness.within` if the former is not set.
+        /// `quorum-fault` adds that period to every seed. Its fault is on messages if `kinds` names such
+        /// faults, and only restarts the nodes if an earlier one may have cost a member. Short runs then
+        /// omit `quorum_writes`, which they could not test.
         /// `slow-disks` (one seed in three) sets sync times of 20ms to 200ms, with longer election
         /// and client timeouts. `slow-links` (one seed in two) sets a `bandwidth` that barely
         /// carries the workloads' values, so that catching up takes seconds. `more-nodes` (one seed in
@@ -169,6 +172,8 @@ words! {
         Idle = "idle",
         /// One long fault at the end of the run, which leaves a quorum connected.
         LongFault = "long-fault",
+        /// Like `long-fault`, in every run that is not short. Short runs omit `quorum_writes`.
+        QuorumFault = "quorum-fault",
         /// Syncs that are slow for the whole run.
         SlowDisks = "slow-disks",
         /// A low bandwidth for the whole run.

@@ -11,7 +11,7 @@ use super::{
     settings::{draw_condition, select},
 };
 use crate::{
-    faults::{self, Fault},
+    faults::{self, Fault, long_fault},
     model::{Condition, DURATION_MAX, Scenario},
     plan::Draft,
     values::Span,
@@ -45,12 +45,27 @@ impl Strategy for Conditions {
             let idle = Span::millis(3_000, 6_000).draw(&mut rng);
             append(draft, duration, idle + recovery, &*faults::idle(idle));
         }
-        if let Some(mut rng) = select(draft, Condition::LongFault, 2) {
+        let always = select(draft, Condition::QuorumFault, 1);
+        let is_always = always.is_some();
+        if let Some(mut rng) = always.or_else(|| select(draft, Condition::LongFault, 2)) {
             let (plan, nodes) = (&draft.plan, draft.nodes);
             let deadline = plan.quorum_writes.as_ref().map(|property| property.within);
             let length = deadline.unwrap_or(plan.liveness.within) + OVERTIME;
-            let draw =
-                |_| faults::long_fault::draw(&mut rng, plan.profile.capabilities, nodes, length);
+            let kinds = plan.swarm.iter().flat_map(|it| &it.kinds.0);
+            let kinds = Vec::from_iter(kinds.map(|it| it.0));
+            let draw = |_| match is_always {
+                true => {
+                    let earlier = draft.faults.iter().map(|it| &*it.fault);
+                    long_fault::draw_for_quorum(
+                        &mut rng,
+                        &plan.profile,
+                        (nodes, &kinds),
+                        earlier,
+                        length,
+                    )
+                }
+                false => long_fault::draw(&mut rng, plan.profile.capabilities, nodes, length),
+            };
             let fault = (0..ATTEMPTS).map(draw).find(|it| plan.supports(it.kind()));
             let start = plan.duration.max(end + recovery);
             if let Some(fault) = fault {

@@ -63,6 +63,14 @@ fn shorten(draft: &mut Draft<'_>) {
     (draft.is_short, draft.nodes) = (true, plan.cluster.smallest());
     let fewest = u32::from(plan.swarm_shape.aimed.is_none());
     swarm.pick = KindCount(fewest, swarm.pick.1.min(2));
+    if plan
+        .swarm_shape
+        .conditions
+        .0
+        .contains(&Condition::QuorumFault)
+    {
+        plan.quorum_writes = None;
+    }
     plan.swarm_shape.conditions.0.clear();
 }
 

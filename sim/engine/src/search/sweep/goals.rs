@@ -19,7 +19,10 @@ pub(crate) fn note_coverage(
     history: &[Entry],
 ) {
     result.note_history(history);
-    note_claims(result, scenario);
+    // A short run may omit `quorum_writes`, and leave it to the other seeds.
+    note_selected_claims(result, scenario, |name| {
+        name != "quorum-writes" || plan.quorum_writes.is_some() || scenario.quorum_writes.is_none()
+    });
     if plan.resend().is_some() {
         return;
     }
@@ -55,8 +58,20 @@ pub(crate) fn note_coverage(
 
 /// Adds the claims that `scenario` requires, and the gaps that it accepts, to the result of a run.
 pub fn note_claims(result: &mut RunResult, scenario: &Scenario) {
+    note_selected_claims(result, scenario, |_| true);
+}
+
+/// Like [`note_claims`], but a claim that the run does not ask for is only listed as not tested.
+fn note_selected_claims(
+    result: &mut RunResult,
+    scenario: &Scenario,
+    asks_for: impl Fn(&str) -> bool,
+) {
     for claim in scenario.required_claims() {
-        result.require_claim(&claim.name, &claim.reason);
+        match asks_for(&claim.name) {
+            true => result.require_claim(&claim.name, &claim.reason),
+            false => result.note_gap(&claim.name, "short runs omit it".to_string()),
+        }
     }
     result.accept_gaps(scenario.accepted_gaps());
 }
