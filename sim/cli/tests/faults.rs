@@ -293,6 +293,26 @@ fn a_stopped_leader_hands_over_and_is_killed_only_after_the_grace_period() {
 }
 
 #[test]
+fn a_transfer_that_does_not_happen_has_timed_out() {
+    for obstacle in [
+        "kill: { target: { follower: 1 } }",
+        "message: { drop: { request: TransferLeader, for: 3s } }",
+    ] {
+        let faults = format!(
+            "  - {{ at: 1s, {obstacle} }}\n\
+             \x20 - {{ id: hand-over, at: 2s, transfer-leader: {{ to: {{ follower: 1 }} }} }}\n"
+        );
+        let (_, result) = effects(&history(3, &faults), "hand-over").remove(1);
+        assert!(result.had_no_effect(), "{obstacle}: {result}");
+        let text = result.to_string();
+        assert!(
+            text.ends_with(": timed out") && !text.contains("rejected"),
+            "{text}"
+        );
+    }
+}
+
+#[test]
 fn admin_requests_are_applied() {
     let history = history(
         3,

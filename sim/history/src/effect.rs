@@ -105,7 +105,7 @@ pub enum EffectResult {
     Spared,
     /// A request for the change was sent. This result does not say whether the request succeeded.
     Asked,
-    /// The request to make the change was rejected.
+    /// The request to make the change was rejected, or timed out.
     Refused,
 }
 
@@ -364,6 +364,11 @@ impl fmt::Display for Effect {
                 f.write_str(ask)?;
                 match (self.result, response) {
                     (EffectResult::Applied, _) => f.write_str(": done")?,
+                    (EffectResult::Refused, Some(response))
+                        if response == crate::internal::ADMIN_TIMED_OUT =>
+                    {
+                        f.write_str(": timed out")?
+                    }
                     (EffectResult::Refused, Some(response)) => write!(f, ": rejected: {response}")?,
                     (_, Some(response)) => write!(f, " ({response})")?,
                     _ => {}

@@ -5,6 +5,10 @@ pub mod claims {
     pub use crate::claims::*;
 }
 
+/// The error code with which an admin handler reports that its request was accepted, but that the change
+/// did not happen in time. It is stored in histories, because the released `EffectResult` cannot grow.
+pub const ADMIN_TIMED_OUT: &str = "timed-out";
+
 pub use crate::{
     access::Access,
     calls::messages::{ANY_METHOD, MessageFilter, matches_method, short_method},

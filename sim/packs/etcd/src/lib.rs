@@ -37,7 +37,7 @@ use squall_etcd_model::{
         call::{AdminRequest, Call},
     },
 };
-use squall_history::{LogEntryMeta, NodeId, Observation, Role};
+use squall_history::{LogEntryMeta, NodeId, Observation, Role, internal::ADMIN_TIMED_OUT};
 use squall_run::{
     Admin, AsSystem, BoxFuture, Failpoint, Lifecycle, NamedItem, NodeContext, Nodes, Profile,
     Reporter, SimEnv, System,
@@ -215,7 +215,10 @@ impl Nodes for ClusterNodes {
                 Box::pin(async move {
                     match action {
                         Admin::TransferLeader { to } => {
-                            admin.transfer_leader(u64::from(to.0)).await.map(drop)
+                            match admin.transfer_leader(u64::from(to.0)).await? {
+                                true => Ok(()),
+                                false => Err(ADMIN_TIMED_OUT.to_string()),
+                            }
                         }
                         Admin::Compact { keep } => admin.compact(keep).await.map(drop),
                         Admin::Snapshot | Admin::Defragment => admin.snapshot().await,

@@ -12,7 +12,8 @@ use squall_history::{Event, NodeId, SeededStream};
 use std::time::Duration;
 
 arguments! {
-    /// Requests that the leader transfer its leadership to another node.
+    /// Requests that the leader transfer its leadership to another node. A transfer that times out counts
+    /// as without effect.
     pub(crate) struct TransferLeader => PlannedTransferLeader, "a leadership transfer" {
         /// the new leader. If this matches several nodes, the first one that is not the current
         /// leader is used

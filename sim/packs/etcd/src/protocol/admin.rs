@@ -6,10 +6,10 @@ use super::{
 };
 use squall_client::describe_status;
 use squall_env::{Env, timeout};
-use squall_history::{NodeId, Observation};
+use squall_history::{NodeId, Observation, internal::ADMIN_TIMED_OUT};
 use squall_run::{Admin, SimEnv, protocol::Readiness};
 use std::time::Duration;
-use tonic::Status;
+use tonic::{Code, Status};
 
 /// The time for which a request waits for its node to be ready, and for which a membership change
 /// is retried. etcd rejects such changes until its members have been connected for 5 s.
@@ -27,7 +27,12 @@ pub(super) async fn perform(
     }
     let result = match request {
         Admin::TransferLeader { to } => match api.member(to).await {
-            Ok(Some(member)) => api.move_leader(member.id).await,
+            Ok(Some(member)) => match api.move_leader(member.id).await {
+                Err(status) if status.code() == Code::DeadlineExceeded => {
+                    return Err(ADMIN_TIMED_OUT.to_string());
+                }
+                result => result,
+            },
             Ok(None) => return Err(format!("{to} is not a member")),
             Err(status) => Err(status),
         },
