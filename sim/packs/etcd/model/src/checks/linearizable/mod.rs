@@ -4,7 +4,8 @@
 //! The algorithm depends on the history:
 //!
 //! * If it has only gets, puts and compare-and-swaps, each key is checked separately as a register,
-//!   because linearizability is a local property.
+//!   because linearizability is a local property. `unobserved` first merges most writes whose
+//!   outcome is unknown.
 //! * With deletes, ranges or transactions, the whole store is one object. If responses report
 //!   revisions, these determine the order: `quick` replays the history in one pass, and `revision`
 //!   runs an exact search if that is inconclusive.
@@ -32,6 +33,7 @@ mod quick;
 mod reader;
 mod revision;
 mod store;
+mod unobserved;
 
 pub use crate::compat::checks_linearizable::*;
 pub use differential::{DifferentialResult, differential};
@@ -75,6 +77,10 @@ const VISITS_MAX: u64 = 20_000_000;
 
 /// The approximate maximum memory that one search may use, in bytes.
 const BYTES_MAX: usize = 2 << 30;
+
+/// The most unknown outcomes on one key that are searched as they are, so that a witness can name
+/// their values.
+const UNMERGED_MAX: usize = 12;
 
 fn check(view: &View<'_>) -> Verdict {
     let all = view.ops();
@@ -229,8 +235,8 @@ fn check_keys(ops: &[CompletedOp]) -> Verdict {
                 op.output().map(|output| register_response(&op.ask, output)),
             )
         });
-        let case = ErasedHistory::new(&register, calls);
-        match case.decide(false, &mut in_bounds) {
+        let (case, decision) = decide_register(&register, calls, &mut in_bounds);
+        match decision {
             Decision::Linearizable(_) => {}
             Decision::Unknown { .. } => {
                 unknown = Some(format!(
@@ -248,6 +254,28 @@ fn check_keys(ops: &[CompletedOp]) -> Verdict {
         }
     }
     unknown.map_or(Verdict::Valid, Verdict::Unknown)
+}
+
+/// Decides whether the `calls` on one key are linearizable. Also returns the history that was searched.
+fn decide_register<'m>(
+    register: &'m Register<Value>,
+    calls: Vec<unobserved::RegisterCall>,
+    watchdog: &mut dyn FnMut(Progress) -> bool,
+) -> (ErasedHistory<'m>, Decision<Opaque>) {
+    let mut search = |calls| {
+        let case = ErasedHistory::new(register, calls);
+        let decision = case.decide(false, watchdog);
+        (case, decision)
+    };
+    let unknown = calls.iter().filter(|call| call.output.is_none()).count();
+    if unknown <= UNMERGED_MAX {
+        return search(calls);
+    }
+    let merged = unobserved::merged(&calls);
+    match search(unobserved::without_swaps(&merged)) {
+        found @ (_, Decision::Linearizable(_)) => found,
+        _ => search(merged),
+    }
 }
 
 fn value(held: Option<&str>) -> Value {
