@@ -123,6 +123,20 @@ fn verify_compares_the_failure_rates_before_and_now() {
 }
 
 #[test]
+fn keep_requires_no_harmless_fault_and_drops_unreached_goals() {
+    let harmless = "  - { id: harmless, at: 100ms, pause: { target: n2, for: 1ms } }\n\
+                    sometimes: [write-acknowledged, outcome-unknown]\n";
+    let project = project(&broken_store("store", harmless));
+    let dir = project.path();
+    command(dir, "sweep scenario.yaml --count 1 --jobs 1", 1);
+    command(dir, "keep reports/latest/store/0 --name bug --exact", 0);
+    let kept = fs::read_to_string(dir.join(KEPT)).unwrap();
+    assert_has(&kept, "id: harmless");
+    assert_has(&kept, "faults: [partition-1]");
+    assert_has(&kept, "sometimes: [write-acknowledged]");
+}
+
+#[test]
 fn verify_claims_no_fix_without_an_earlier_measurement() {
     let project = project(&quick("quick", ""));
     let shown = command(project.path(), "verify plan.yaml --timings 2", 4);

@@ -26,9 +26,10 @@ use crate::{
     violation::{Target, saved_target},
 };
 use measure::{Candidate, Measurement};
+use squall_history::Event;
 use squall_input::internal::atomic;
 use squall_judge::EARLY_FAULTS;
-use squall_report::internal::RunResult;
+use squall_report::internal::{Cause, RunResult};
 use squall_scenario::{
     ATTEMPTS_MAX, Expect, Plan, Regression, Scenario,
     shrink::{variations, with_faults},
@@ -218,7 +219,7 @@ pub fn keep_measured(
         .or_else(|| reduce::confirmed((&given.plan, run.as_ref()?), &target, systems))
         .map(|it| it.cause);
     let harmless = cause.as_ref().map_or(&[][..], |it| &it.harmless);
-    let mut alternatives = Vec::new();
+    let (mut alternatives, shrunk) = (Vec::new(), is_small.then(|| fault_ids(&stored)));
     if !limits.exact {
         let original = plan_path(&opened.path);
         if original != file && original.exists() {
@@ -266,6 +267,12 @@ pub fn keep_measured(
         .map_or(u64::MAX, |it| it / attempt_work.max(1));
     let affordable = by_work.min((limits.max_cost.as_secs_f64() / attempt_cpu_s) as u64);
     let mut regression = settings(kept, &target, &failing, affordable);
+    let sufficient = cause
+        .as_ref()
+        .map(sufficient_faults)
+        .into_iter()
+        .chain(shrunk);
+    require_only_needed(&mut regression, &fault_ids(&kept.plan), sufficient);
     let place = cause
         .iter()
         .flat_map(|it| &it.signature.place)
@@ -280,6 +287,13 @@ pub fn keep_measured(
 
     let mut scenario = regression::with_reduced(kept.plan.clone(), false).into_scenario();
     scenario.expect = expectation(&scenario, &target);
+    // The goals were written for all seeds of the scenario, and for all of its faults.
+    let is_reached = |event: &Event| {
+        failing
+            .iter()
+            .all(|run| run.events.contains_key(event.name()))
+    };
+    scenario.sometimes.retain(is_reached);
     (scenario.name, scenario.regression) = (name, Some(regression.clone()));
     let text = comments(&source, kept) + &scenario.to_yaml_text();
     fs::create_dir_all(&options.dir).map_err(Error::io(&options.dir))?;
@@ -323,6 +337,32 @@ pub fn keep_measured(
 fn without_faults(plan: &Plan, ids: &[String]) -> Plan {
     let is_kept = |index: usize| !ids.contains(&plan.planned_faults()[index].id);
     with_faults(plan, is_kept).unwrap_or_else(|| plan.clone())
+}
+
+fn fault_ids(plan: &Plan) -> Vec<String> {
+    Vec::from_iter(plan.planned_faults().iter().map(|it| it.id.clone()))
+}
+
+/// Returns the ids of the faults that were left when the search for `cause` ended.
+fn sufficient_faults(cause: &Cause) -> Vec<String> {
+    let needed = cause.faults.iter().map(|it| &it.id);
+    needed.chain(&cause.untested).cloned().collect()
+}
+
+/// Stops requiring the faults that the failure does not need. `kept` has the ids of the plan's faults,
+/// and each item of `sufficient` those of another plan with the same failure.
+///
+/// Only an item within `kept` counts, because another set of faults may cause the failure too.
+fn require_only_needed(
+    regression: &mut Regression,
+    kept: &[String],
+    sufficient: impl Iterator<Item = Vec<String>>,
+) {
+    let subsets = sufficient.filter(|ids| ids.iter().all(|id| kept.contains(id)));
+    if let (Some(required), Some(needed)) = (&mut regression.faults, subsets.min_by_key(Vec::len)) {
+        required.retain(|id| needed.contains(id));
+        regression.after_startup &= !needed.is_empty();
+    }
 }
 
 /// Returns whether two plans have the same faults and work.
@@ -428,4 +468,32 @@ fn comments(source: &str, kept: &Candidate) -> String {
         kept.plan.seed.as_deref().unwrap_or_default(),
         build_info::current().commit
     )
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_a_sufficient_subset_of_the_faults_is_required() {
+        let ids = |text: &str| Vec::from_iter(text.split_whitespace().map(String::from));
+        for (sufficient, required) in [
+            (&[][..], "a b"),
+            (&["b"], "b"),
+            (&["a b", ""], ""),
+            // The plan relies on other faults than the cause does.
+            (&["c"], "a b"),
+            (&["c", "a"], "a"),
+        ] {
+            let mut regression = Regression::new(1);
+            (regression.faults, regression.after_startup) = (Some(ids("a b")), true);
+            require_only_needed(
+                &mut regression,
+                &ids("a b"),
+                sufficient.iter().map(|it| ids(it)),
+            );
+            assert_eq!(regression.faults, Some(ids(required)), "{sufficient:?}");
+            assert_eq!(regression.after_startup, !required.is_empty());
+        }
+    }
 }
