@@ -350,11 +350,19 @@ fn replay_stops_steps_traces_and_diffs() {
         1,
     );
     assert!(
-        shown.contains("they first differ at entry ")
-            && shown.contains("\n  - {")
-            && shown.contains("\n  + {"),
+        shown.starts_with(&format!(
+            "- other.yaml (run now)\n+ {saved} (as recorded)\n"
+        )) && shown.contains("they first differ at entry ")
+            && !shown.contains('{'),
         "{shown}"
     );
+    let history = fs::read_to_string(dir.path().join(saved).join("history.jsonl")).unwrap();
+    let (rest, last) = history.trim_end().rsplit_once('\n').unwrap();
+    let later = format!("{rest}\n{}\n", last.replace("\"t\":", "\"t\":1"));
+    fs::write(dir.path().join("later.jsonl"), later).unwrap();
+    let compare = ["replay", saved, "--diff", "later.jsonl", "--ignore-times"];
+    expect_exit(&squall(dir.path(), &compare[..4]), 1);
+    expect_exit(&squall(dir.path(), &compare), 0);
     // A run that was saved by a different build replays with a warning.
     let run = dir.path().join(saved).join("run.json");
     let run_json = fs::read_to_string(&run).unwrap();

@@ -435,18 +435,37 @@ impl<'a> Replay<'a> {
     ///
     /// `other` is a saved run, a `.jsonl` history, or a plan, which is then run too.
     pub fn diff(&self, other: &Path) -> Result<Option<String>, Error> {
+        self.difference(other, false)
+    }
+
+    /// Like [`Replay::diff`]. If `ignores_times` is true, it compares only what each node, client and
+    /// fault does.
+    #[doc(hidden)]
+    pub fn difference(&self, other: &Path, ignores_times: bool) -> Result<Option<String>, Error> {
         let replayed = run_once(&self.plan, self.systems)?.run.history;
         let file = if other.is_dir() {
             SavedRun::new(other).history_path()
         } else {
             other.to_path_buf()
         };
-        let other = if file.extension().is_some_and(|ext| ext == "jsonl") && file.exists() {
+        let is_recorded = file.extension().is_some_and(|ext| ext == "jsonl") && file.exists();
+        let origin = if is_recorded {
+            "as recorded"
+        } else {
+            "run now"
+        };
+        let own_name = format!("{} (run now)", self.path.display());
+        let other_name = format!("{} ({origin})", other.display());
+        let other = if is_recorded {
             history::read(&file, &*self.pack)?
         } else {
             isolated_history(&load_plan(&plan_path(other), self.systems)?, self.systems)?
         };
-        Ok(history::first_difference(&replayed, &other))
+        let sides = [(&*own_name, &*replayed), (&*other_name, &*other)];
+        Ok(squall_report::internal::history_difference(
+            sides,
+            ignores_times,
+        ))
     }
 }
 

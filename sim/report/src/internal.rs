@@ -11,6 +11,7 @@ pub use crate::{
         Signature, Trials,
     },
     coverage::{Coverage, GoalKind},
+    difference::history_difference,
     known::FailureRate,
     lines::{Lines, SourceFile},
     new_lines::LogTemplates,

@@ -40,6 +40,7 @@ mod context;
 mod correlation;
 mod coverage;
 mod diagnosis;
+mod difference;
 mod evidence;
 mod excerpt;
 mod failure;

@@ -71,6 +71,11 @@ pub(crate) struct Args {
     /// history entry that differs
     #[arg(long, conflicts_with_all = REPORT_FLAGS, conflicts_with_all = ["format", "json"])]
     diff: Option<PathBuf>,
+    /// With --diff, compare only what each node, client and fault does, and not when
+    #[arg(long, requires = "diff", conflicts_with_all = REPORT_FLAGS)]
+    #[arg(conflicts_with_all = ["until", "stacks", "step", "trace", "causes_of", "system_calls", "packets"])]
+    #[arg(conflicts_with_all = ["files", "after_power_loss", "format", "json"])]
+    ignore_times: bool,
     #[command(flatten)]
     output: Output,
 }
@@ -143,11 +148,16 @@ pub(crate) fn run(args: &Args, systems: &Systems) -> Result<Exit, Error> {
         let (file, bytes, end) = (file.display(), capture.bytes, capture.end);
         println!("{file}: {bytes} bytes of packets, captured from time 0 to {end}");
     } else if let Some(other) = &args.diff {
-        if let Some(difference) = replay.diff(other)? {
+        if let Some(difference) = replay.difference(other, args.ignore_times)? {
             println!("{difference}");
             return Ok(Exit::Violation);
         }
-        println!("the two histories are identical");
+        let exception = if args.ignore_times {
+            ", apart from times"
+        } else {
+            ""
+        };
+        println!("the two histories are identical{exception}");
     } else {
         // A report can take two runs, and limits each of them itself.
         drop(limits);
