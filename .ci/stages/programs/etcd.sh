@@ -12,6 +12,10 @@ etcd=(--system systems/etcd.yaml)
 
 squall sweep scenarios/binaries/smoke.yaml --system systems/etcd.yaml --count 4
 
+echo "A learner is promoted"
+expect_exit 0 squall run scenarios/binaries/promotion.yaml "${etcd[@]}" --verbose
+expect_output 'member-promoted 1'
+
 echo "A rolling upgrade from 3.4 to 3.5"
 expect_exit 0 squall run scenarios/binaries/rolling-upgrade.yaml --system systems/etcd-upgrade.yaml --recheck --verbose \
   --node-binary "$SQUALL_ETCD_34/etcd" --upgrade-binary "$SQUALL_ETCD_35/etcd"

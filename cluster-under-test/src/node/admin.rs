@@ -114,6 +114,18 @@ impl<E: Env> Admin<E> {
             .map_err(status_message)
     }
 
+    /// Makes the learner `id` a voter. Fails unless it has caught up.
+    #[doc(hidden)]
+    pub async fn promote_learner(&self, id: u64) -> Result<(), String> {
+        match self.members.change(Change::Promote(id)).await {
+            Ok(_) => Ok(()),
+            Err(status) if status.message().ends_with("promote a learner member") => {
+                Err(format!("member {id} is already a voter"))
+            }
+            Err(status) => Err(status_message(status)),
+        }
+    }
+
     /// Removes a voter or learner.
     pub async fn remove_member(&self, id: u64) -> Result<(), String> {
         self.members

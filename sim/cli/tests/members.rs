@@ -1,7 +1,9 @@
 //! Whole runs with learners, with removed nodes that return, and with roles in partitions.
 
 use crate::support::{expect_exit, parse, scenario, squall};
-use squall_history::{BootData, EntryKind, Event, History, NodeId, Observation, View};
+use squall_history::{
+    BootData, EffectResult, EntryKind, Event, History, NodeId, Observation, View,
+};
 use squall_judge::{VerdictKind, check_history};
 use squall_run::{Pack, run};
 use squall_scenario::plan;
@@ -58,6 +60,40 @@ fn learner_catches_up_but_is_not_promoted() {
         6,
         "every node reports the membership that it uses"
     );
+}
+
+#[test]
+fn promotion_makes_a_learner_a_voter_and_fires_its_event() {
+    let history = valid_run(
+        "{ at: 1s, id: early, promote: {} }, { at: 1500ms, grow: { learner: true } }, \
+         { at: 2500ms, promote: {} }, \
+         { when: { event: member-promoted }, pause: { target: subject, for: 100ms } }",
+    );
+    let (voters, learners) = View::new(&history).members().unwrap();
+    assert_eq!((voters.len(), learners.len()), (6, 0));
+    let promotions = Vec::from_iter(history.iter().filter_map(|entry| match entry.what {
+        EntryKind::Event { event, node } if event.name() == "member-promoted" => {
+            Some((entry.t.0 > 2_500_000_000, node))
+        }
+        _ => None,
+    }));
+    assert_eq!(promotions, [(true, Some(NodeId(6)))]);
+    let has = |id: &str, result: EffectResult| {
+        history.iter().any(|entry| {
+            matches!(&entry.what, EntryKind::Effect(it) if it.fault.name() == id && it.result == result)
+        })
+    };
+    assert!(has("early", EffectResult::NoTarget));
+    assert!(has("promote", EffectResult::Applied));
+    assert!(has("pause", EffectResult::Started));
+}
+
+#[test]
+fn promotion_without_a_learner_is_rejected() {
+    let text = "format: 1\nname: x\nduration: 4s\nworkloads: [register: {}]\n\
+                faults: [{ at: 1s, grow: {} }, { at: 2s, promote: {} }]\n";
+    let error = parse("x", text).unwrap_err().to_string();
+    assert!(error.contains("`grow: { learner: true }`"), "{error}");
 }
 
 #[test]

@@ -183,15 +183,19 @@ fn assert_example_has_an_effect(kind: &faults::FaultKind) {
     } else {
         1
     };
+    let learner = match kind.name {
+        "promote" => "  - { at: 1s, grow: { learner: true } }\n",
+        _ => "",
+    };
     let text = format!(
         "format: 1\nname: example\ncluster: {{ nodes: 5, shards: {shards} }}\n\
          workloads:\n  - kv: {{ clients: 3, keys: 4 }}\nduration: 5s\n\
-         faults:\n  - {when}\n    {}\n",
+         faults:\n{learner}  - {when}\n    {}\n",
         kind.example
     );
     let ran = runs_valid(kind.name, &text, 3);
     let is_effect = |entry: &Entry| match &entry.what {
-        EntryKind::Effect(effect) => effect.took_effect() && !effect.fault.is_heal(),
+        EntryKind::Effect(effect) => effect.took_effect() && effect.fault.kind == kind.name,
         _ => false,
     };
     assert!(

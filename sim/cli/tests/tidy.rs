@@ -758,7 +758,11 @@ fn registry_entries_are_documented_and_their_examples_parse() {
                 "{}",
                 kind.name
             );
-            let parsed = support::parse("example", &scenario(some_load, kind.example));
+            let mut text = scenario(some_load, kind.example);
+            if kind.name == "promote" {
+                text += "  - { at: 0s, grow: { learner: true } }\n";
+            }
+            let parsed = support::parse("example", &text);
             assert_eq!(
                 parsed.unwrap_or_else(|e| panic!("{e}")).faults[0]
                     .fault

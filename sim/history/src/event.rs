@@ -97,6 +97,19 @@ pub const LEADER_INFERRED: Event = Event::custom(&EventKind {
     about: "a node's traffic suggests that it is the leader",
 });
 
+/// Recorded when a member that was reported as a learner is first reported as a voter. It applies to
+/// every service, but the released [`Event`] cannot get another variant.
+pub const MEMBER_PROMOTED: Event = Event::custom(&EventKind {
+    name: "member-promoted",
+    subject: Some(EventSubject::Node),
+    about: "a learner became a voter",
+});
+
+/// Returns the service-independent events that a scenario can name.
+pub fn general_events() -> impl Iterator<Item = Event> {
+    Event::ALL.iter().copied().chain([MEMBER_PROMOTED])
+}
+
 /// The declaration of a service-specific event.
 #[derive(Debug)]
 pub struct EventKind {

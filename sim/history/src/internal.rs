@@ -14,6 +14,7 @@ pub use crate::{
     calls::messages::{ANY_METHOD, MessageFilter, matches_method, short_method},
     command_results::{CommandResults, command_results, executions},
     error_level::{ErrorCount, ErrorLevel, ErrorSample},
+    event::{MEMBER_PROMOTED, general_events},
     execution::{
         Conclusion, ExecutionRecord, ExecutionStatus, ExperimentResult, FailedTest, OutageSign,
         Period, Reply, Ruling, SlowResponses, Variation,

@@ -36,6 +36,8 @@ pub(crate) struct NodeState {
     pub(crate) is_prepared: bool,
     pub(crate) is_upgraded: bool,
     pub(crate) is_leaving: bool,
+    /// True if a fault has added the node as a learner that only another fault may promote.
+    pub(crate) stays_learner: bool,
     /// True if faults may start the node even after its removal from the cluster.
     pub(crate) may_return: bool,
     pub(crate) boots: u32,
@@ -182,6 +184,12 @@ impl Lifecycle {
     /// Returns whether a fault has requested the node's removal from the cluster.
     pub fn is_leaving(&self) -> bool {
         self.state.lock().is_leaving
+    }
+
+    /// Returns whether faults still last, and require that the node does not request its own promotion.
+    #[doc(hidden)]
+    pub fn stays_learner(&self) -> bool {
+        self.state.lock().stays_learner && self.context.now() < self.context.faults_end()
     }
 
     /// Returns whether the process has been sent SIGTERM or SIGINT.

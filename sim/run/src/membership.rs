@@ -19,6 +19,7 @@ use squall_machine::{AbortKind, Process, SimDisk, SimNet};
 use squall_scenario::{Plan, PlannedFault, PlannedStart};
 use std::{
     collections::{BTreeMap, BTreeSet},
+    fmt,
     net::SocketAddr,
     sync::{
         Arc, Mutex, MutexGuard,
@@ -47,6 +48,27 @@ pub(crate) fn node_hosts(plan: &Plan) -> u32 {
         sum.saturating_add(f.fault.newcomers().saturating_mul(times(f)))
     });
     plan.nodes() + requested.min(RESERVE_NODES_MAX)
+}
+
+/// A request to a node. The released [`Admin`] cannot get more variants.
+pub(crate) enum Request {
+    Admin(Admin),
+    Promote(NodeId),
+}
+
+impl From<Admin> for Request {
+    fn from(request: Admin) -> Request {
+        Request::Admin(request)
+    }
+}
+
+impl fmt::Display for Request {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Request::Admin(request) => request.fmt(f),
+            Request::Promote(node) => write!(f, "promote {node} to a voter"),
+        }
+    }
 }
 
 pub(crate) struct Membership {
@@ -270,6 +292,8 @@ impl Membership {
                 .record_effect(fault, vec![], Change::Join, EffectResult::NoTarget);
         };
         self.joined.fetch_add(1, Ordering::Relaxed);
+        let request = request(node);
+        self.state(node).stays_learner = matches!(request, Admin::AddLearner { .. });
         self.boot(node);
         self.context.record_effect(
             fault,
@@ -277,19 +301,36 @@ impl Membership {
             Change::Join,
             EffectResult::Applied,
         );
-        self.request_change(fault, node, request(node));
+        self.request_change(fault, node, request.into());
+    }
+
+    /// Requests the promotion of each of `nodes` that is a learner in the last reported membership.
+    pub(crate) fn promote(&self, fault: &FaultRef, nodes: &[NodeId]) {
+        let (mut learners, voters) = (self.members(), self.voters());
+        learners.retain(|node| nodes.contains(node) && !voters.contains(node));
+        if learners.is_empty() {
+            let change = Change::Admin {
+                ask: "promote a learner".to_string(),
+                said: Some("no target is a learner".to_string()),
+            };
+            self.context
+                .record_effect(fault, vec![], change, EffectResult::NoTarget);
+        }
+        for node in learners {
+            self.request_change(fault, node, Request::Promote(node));
+        }
     }
 
     /// Requests that the cluster remove a node.
     pub(crate) fn shrink(&self, fault: &FaultRef, node: NodeId) {
         self.leaving().insert(node);
         self.state(node).is_leaving = true;
-        self.request_change(fault, node, Admin::RemoveMember { node });
+        self.request_change(fault, node, Admin::RemoveMember { node }.into());
     }
 
     /// Sends a membership change for the node `about` to the leader. If there is no leader to send
     /// it to, any other running member receives the request and forwards it.
-    fn request_change(&self, fault: &FaultRef, about: NodeId, request: Admin) {
+    fn request_change(&self, fault: &FaultRef, about: NodeId, request: Request) {
         let machine = &self.context.machine;
         let up = |id: &NodeId| *id != about && machine.is_running(machine.node(*id));
         match self
@@ -312,16 +353,18 @@ impl Membership {
     }
 
     /// Sends a request to a node's admin handler, and records the result when it arrives.
-    pub(crate) fn administer(&self, fault: &FaultRef, node: NodeId, request: Admin) {
+    pub(crate) fn administer(&self, fault: &FaultRef, node: NodeId, request: impl Into<Request>) {
+        let request = request.into();
         let process = self
             .context
             .machine
             .process(self.context.machine.node(node));
-        let pending = self
-            .hooks(node)
-            .administrator
-            .as_ref()
-            .map(|administrator| administrator(request.clone()));
+        let pending = match &request {
+            Request::Admin(admin) => {
+                (self.hooks(node).administrator.as_ref()).map(|it| it(admin.clone()))
+            }
+            Request::Promote(learner) => self.hooks(node).promoter.as_ref().map(|it| it(*learner)),
+        };
         let on = vec![Party::Node(node)];
         let change = move |message: Option<&str>| Change::Admin {
             ask: request.to_string(),

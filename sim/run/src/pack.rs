@@ -398,6 +398,9 @@ pub(crate) type Inspector = Box<dyn Fn() -> serde_json::Value + Send>;
 /// A function that handles admin requests on a node.
 pub(crate) type Administrator = Box<dyn Fn(Admin) -> BoxFuture<'static, Result<(), String>> + Send>;
 
+/// A function that promotes the given learner.
+pub(crate) type Promoter = Box<dyn Fn(NodeId) -> BoxFuture<'static, Result<(), String>> + Send>;
+
 /// A function that runs the commands of a system file on a node.
 pub(crate) type CommandHandler =
     Arc<dyn Fn(&CommandSpec) -> BoxFuture<'static, Result<(), CommandFailure>> + Send + Sync>;
@@ -434,6 +437,7 @@ pub(crate) struct NodeHooks {
     pub(crate) query: Option<Query>,
     pub(crate) inspector: Option<Inspector>,
     pub(crate) administrator: Option<Administrator>,
+    pub(crate) promoter: Option<Promoter>,
     pub(crate) commands: Option<CommandHandler>,
 }
 
@@ -521,6 +525,15 @@ impl NodeContext {
         administrator: impl Fn(Admin) -> BoxFuture<'static, Result<(), String>> + Send + 'static,
     ) {
         self.hooks().administrator = Some(Box::new(administrator));
+    }
+
+    /// Like [`on_admin`](Self::on_admin), for the request to promote the given learner.
+    #[doc(hidden)]
+    pub fn on_promotion(
+        &self,
+        promoter: impl Fn(NodeId) -> BoxFuture<'static, Result<(), String>> + Send + 'static,
+    ) {
+        self.hooks().promoter = Some(Box::new(promoter));
     }
 }
 

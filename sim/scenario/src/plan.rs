@@ -603,7 +603,13 @@ faults:
             );
         }
         assert!(all.insert("action"), "only a system file has actions");
-        for kind in ["preempt", "message-drop", "message-delay", "message-hold"] {
+        for kind in [
+            "preempt",
+            "promote",
+            "message-drop",
+            "message-delay",
+            "message-hold",
+        ] {
             assert!(all.insert(kind), "a swarm must name {kind}");
         }
         assert_eq!(all.len(), crate::faults::REGISTRY.len(), "{all:?}");

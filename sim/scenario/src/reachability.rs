@@ -13,6 +13,7 @@ use crate::{
 use squall_history::{
     Event, Op,
     calls::{CallFilter, CallPoint, Callers, FileCall},
+    internal::MEMBER_PROMOTED,
 };
 use std::sync::Arc;
 
@@ -140,9 +141,11 @@ impl Reachability {
             ),
             Event::Own(_) => {
                 let own = self.service.events.iter().find(|own| own.event == event);
-                return own.map_or(Some("this system has no such event"), |own| {
-                    (own.never)(&self.ops)
-                });
+                return match own {
+                    Some(own) => (own.never)(&self.ops),
+                    None if event == MEMBER_PROMOTED => self.why_impossible(Event::MemberAdded),
+                    None => Some("this system has no such event"),
+                };
             }
             Event::ShardMoving | Event::ShardMoved => (
                 self.profile.capabilities.shards && self.sharded && self.has_fault(&[Shards]),
@@ -246,9 +249,15 @@ impl Scenario {
     pub(crate) fn possible_events(&self) -> Vec<Event> {
         let possible = Reachability::of(self);
         let custom = self.service.events.iter().map(|info| info.event);
-        let all = Event::ALL.iter().copied().chain(custom);
+        let promotion = (!self.declares(MEMBER_PROMOTED)).then_some(MEMBER_PROMOTED);
+        let all = Event::ALL.iter().copied().chain(custom).chain(promotion);
         all.filter(|event| possible.why_impossible(*event).is_none())
             .collect()
+    }
+
+    /// Returns whether `event` is one of the service's own.
+    pub(crate) fn declares(&self, event: Event) -> bool {
+        self.service.events.iter().any(|info| info.event == event)
     }
 
     /// Returns the reason why the scenario's swarm never draws faults of this kind, or `None` if it
@@ -286,6 +295,10 @@ impl Scenario {
     /// Returns false if the profile excludes the fault kind with this name.
     pub(crate) fn supports(&self, kind: &str) -> bool {
         reason_for(&self.profile.unsupported_faults, kind).is_none()
+    }
+
+    fn may_add_learner(&self) -> bool {
+        self.swarm_shape.aimed.is_some() || self.faults.iter().any(|it| it.fault.adds_learner())
     }
 
     fn may_have_peers(&self) -> bool {
@@ -479,14 +492,10 @@ pub(crate) fn check_reachability(
                 NEEDS_SYSTEM_FILE,
             );
         }
-        if fault.fault.adds_learner() && binary.is_some() {
-            let reason = "the learners of a system file cannot report their final state";
-            report(
-                place,
-                "`learner` is not supported here",
-                reason,
-                UNSUPPORTED,
-            );
+        if fault.fault.kind() == faults::PROMOTE && !is_plan && !scenario.may_add_learner() {
+            let help = "add an earlier fault with `grow: { learner: true }`";
+            let reason = "no fault adds a member that stays a learner";
+            report(place, "`promote` has no effect here", reason, help);
         }
         let kind = faults::find(fault.fault.kind());
         if let Some(reason) = kind.and_then(|kind| scenario.why_no_effect(kind)) {

@@ -242,6 +242,14 @@ impl Nodes for ClusterNodes {
                     }
                 })
             });
+            let admin = running.admin();
+            node.on_promotion(move |learner| {
+                let admin = admin.clone();
+                Box::pin(async move {
+                    let promote = || admin.promote_learner(learner.0.into());
+                    change_membership(promote, "already a voter", retry_for).await
+                })
+            });
             let mut service = std::pin::pin!(service);
             tokio::select! {
                 biased;

@@ -662,6 +662,9 @@ impl<'r> Faults<'r> {
                 .interpreter
                 .run_action(&named, name, fault.fault.resolve_target(&view));
         }
+        if let Some(nodes) = fault.fault.promotes(&view) {
+            return self.interpreter.membership.promote(&named, &nodes);
+        }
         if let Some(policy) = fault.fault.preemption()
             && let targets = fault.fault.resolve_target(&view)
             && !targets.is_empty()

@@ -5,6 +5,7 @@ use squall_collections::{Lookup, LookupSet, internal::Collect};
 use squall_effect::{Party, budget::Configurations};
 use squall_history::{
     ClientId, DiskHealth, EntryKind, Event, EventSubject, Failure, NodeId, Observation, OpId, Role,
+    internal::MEMBER_PROMOTED,
 };
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -165,6 +166,11 @@ impl EventDeriver {
                 Some(Party::Node(*node)),
             ));
         }
+        // One report may show a promotion along with another change.
+        for node in self.promoted(what) {
+            let subject = Some(Party::Node(node));
+            all.push(DerivedEvent::recorded(MEMBER_PROMOTED, subject));
+        }
         let service = self.service.of(what, client).map(|event| (event, None));
         let general = self.general_event(what, link_is_cut);
         // An operation's entry yields at most one of the service's event and the general one, unless
@@ -246,6 +252,20 @@ impl EventDeriver {
             | EntryKind::FinalReads
             | EntryKind::End => None,
         }
+    }
+
+    /// Returns the known learners that are voters in `what`, if that reports a newer membership.
+    fn promoted(&self, what: &EntryKind) -> Vec<NodeId> {
+        let EntryKind::Node {
+            saw: Observation::Members { index, voters, .. },
+            ..
+        } = what
+        else {
+            return vec![];
+        };
+        let older = self.members.iter().filter(|(known, _)| index > known);
+        let learners = older.flat_map(|(_, members)| members.difference(&self.voters));
+        learners.filter(|it| voters.contains(it)).copied().collect()
     }
 
     /// Returns whether this observation removes a membership entry from the node's log.

@@ -215,6 +215,12 @@ pub trait PlannedAction: Debug + Send + Sync {
         None
     }
 
+    /// If the fault is a promotion, returns the nodes whose learners it promotes.
+    #[doc(hidden)]
+    fn promotes(&self, _view: &ClusterView) -> Option<Vec<squall_history::NodeId>> {
+        None
+    }
+
     /// Returns how the fault's effects are hidden from the commands, if they are.
     #[doc(hidden)]
     fn unseen(&self) -> Option<Unseen> {

@@ -15,7 +15,7 @@ use crate::{
 };
 use serde_yaml::{Mapping, Value as Yaml};
 use squall_effect::Preemption;
-use squall_history::{Event, SeededStream};
+use squall_history::{Event, NodeId, SeededStream};
 use std::{fmt::Debug, time::Duration};
 
 /// A kind of fault. It is implemented by the struct of the fault's arguments.
@@ -185,6 +185,11 @@ pub(crate) trait PlannedEffects {
 
     /// Returns the name of the system file's action that the fault runs, if any.
     fn action(&self) -> Option<&str> {
+        None
+    }
+
+    /// See [`PlannedAction::promotes`].
+    fn promotes(&self, _view: &ClusterView) -> Option<Vec<NodeId>> {
         None
     }
 
@@ -401,6 +406,10 @@ impl<K: Kind> PlannedAction for Planned<K> {
 
     fn action(&self) -> Option<&str> {
         self.0.action()
+    }
+
+    fn promotes(&self, view: &ClusterView) -> Option<Vec<NodeId>> {
+        self.0.promotes(view)
     }
 
     fn preemption(&self) -> Option<Preemption> {

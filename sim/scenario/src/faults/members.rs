@@ -1,4 +1,4 @@
-//! Membership changes in a running cluster: `grow`, `shrink` and `replace`.
+//! Membership changes in a running cluster: `grow`, `promote`, `shrink` and `replace`.
 
 use super::{
     Aim, AimContext, Family, Fault, Kind, PlannedEffects, Requirement, Strike, effects_for_each,
@@ -20,8 +20,18 @@ arguments! {
         /// the number of nodes to add, one after another
         nodes: Number<1, 4> = Number(1),
         /// whether the nodes stay learners, which replicate the log but never vote. The system may
-        /// limit their number: the built-in cluster allows one
+        /// limit their number: the built-in cluster allows one. With a system file, they become
+        /// voters when the faults end
         learner: bool = false,
+    }
+}
+
+arguments! {
+    /// Requests that a learner become a voter, and retries while it has not caught up. A swarm draws
+    /// this only if `kinds` names it.
+    pub(crate) struct Promote => PlannedPromote, "a promotion" {
+        /// the learners to promote; all of them if omitted
+        target: Option<NodeTarget>,
     }
 }
 
@@ -80,6 +90,26 @@ impl Kind for Grow {
             return Some(Strike::new(Box::new(fault), None));
         }
         context.retarget(fault, rng, target)
+    }
+}
+
+impl Kind for Promote {
+    const NAME: &'static str = "promote";
+    const FAMILY: Family = Family::Membership;
+    const EXAMPLE: &'static str = "promote: {}";
+    const AIM: Aim = Aim::causing(&[Event::MembershipProposed]).weights([8, 3, 2]);
+    const REQUIRES: &'static [Requirement] = Grow::REQUIRES;
+
+    fn draw(_rng: &mut SeededStream, _service: &Service) -> Self {
+        Promote { target: None }
+    }
+
+    fn aim(rng: &mut SeededStream, context: &AimContext<'_>, _target: &Target) -> Option<Strike> {
+        // The target of a sequence is hardly ever a learner.
+        Some(Strike::new(
+            Box::new(Self::draw(rng, context.service)),
+            None,
+        ))
     }
 }
 
@@ -185,6 +215,18 @@ impl PlannedEffects for PlannedGrow {
 
     fn newcomers(&self) -> u32 {
         self.nodes.to_u32()
+    }
+}
+
+impl PlannedEffects for PlannedPromote {
+    /// The released [`Effect`] cannot express a promotion.
+    fn effects(&self, _view: &ClusterView) -> Vec<(Duration, Effect)> {
+        vec![]
+    }
+
+    fn promotes(&self, view: &ClusterView) -> Option<Vec<NodeId>> {
+        let named = self.target.as_ref().map(|target| target.nodes(view));
+        Some(named.unwrap_or_else(|| view.nodes.clone()))
     }
 }
 

@@ -72,6 +72,7 @@ pub const REGISTRY: &[FaultKind] = &[
     FaultKind::of::<admin::Defragment>(),
     FaultKind::of::<action::Action>(),
     FaultKind::of::<members::Grow>(),
+    FaultKind::of::<members::Promote>(),
     FaultKind::of::<members::Shrink>(),
     FaultKind::of::<members::Replace>(),
     FaultKind::of::<clock::Skew>(),
@@ -111,6 +112,9 @@ pub(crate) const DEGRADATIONS: &[&str] = &[
     degrade::Loss::NAME,
     disk::Slow::NAME,
 ];
+
+/// The kind that needs an earlier fault to add a learner.
+pub(crate) const PROMOTE: &str = members::Promote::NAME;
 
 /// The kinds that can be limited to one process.
 pub(crate) const ON_ONE_PROCESS: &[&str] =

@@ -70,7 +70,9 @@ impl FaultKind {
 
     /// Returns whether a swarm draws this kind only if its `kinds` names it.
     pub(crate) fn is_opt_in(&self) -> bool {
-        self.requires(Requirement::MachineCode) || self.requires(Requirement::Messages)
+        self.requires(Requirement::MachineCode)
+            || self.requires(Requirement::Messages)
+            || self.name == super::PROMOTE
     }
 
     /// Returns whether faults of this kind can end a process.

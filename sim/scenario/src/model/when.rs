@@ -13,6 +13,7 @@ use serde_yaml::Value as Yaml;
 use squall_history::{
     Event, NodeId,
     calls::{CallFilter, CallPoint, Callers, Period},
+    internal::general_events,
 };
 use squall_input::{
     excerpt,
@@ -135,10 +136,7 @@ impl Value for Event {
                 "only a fault's `when` can name a call; a sweep reports faults that never fire";
             return decoder.error(invalid(node, "an event").help(help));
         }
-        let all = Event::ALL
-            .iter()
-            .copied()
-            .chain(collect_distinct(decoder.services(), custom_events));
+        let all = general_events().chain(collect_distinct(decoder.services(), custom_events));
         let words: Vec<(&str, Event)> = all.map(|event| (event.name(), event)).collect();
         decoder.word_of_service(node, "an event", &words, |service| {
             custom_events(service)
@@ -158,9 +156,7 @@ impl Value for Event {
 
     fn schema(vocabulary: &Vocabulary) -> Json {
         schema::words(
-            Event::ALL
-                .iter()
-                .copied()
+            general_events()
                 .chain(vocabulary.collect_distinct(custom_events))
                 .map(Event::name),
         )

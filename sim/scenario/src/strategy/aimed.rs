@@ -28,7 +28,7 @@ use crate::{
     target::{PlannedTarget, Target},
     values::{Span, span},
 };
-use squall_history::{Event, EventSubject, SeededStream, stream};
+use squall_history::{Event, EventSubject, SeededStream, internal::MEMBER_PROMOTED, stream};
 use std::time::Duration;
 use strike::{Position::*, Strikes};
 
@@ -64,6 +64,10 @@ fn draw(plan: &Scenario, seed: u64, nodes: u32, limit: usize) -> Vec<ScheduledFa
     events.retain(|event| aimed.events.0.is_empty() || aimed.events.0.contains(event));
     if aimed.events.0.is_empty() && !plan.profile.capabilities.leaders {
         events.retain(|event| *event != Event::LeaderChanged);
+    }
+    // This event must be named, so that the seeds of swarms that predate it keep their plans.
+    if aimed.events.0.is_empty() && !plan.declares(MEMBER_PROMOTED) {
+        events.retain(|event| *event != MEMBER_PROMOTED);
     }
     let planner = Planner {
         plan,

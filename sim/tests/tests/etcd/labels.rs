@@ -42,7 +42,8 @@ fn example_faults(include: fn(&faults::FaultKind) -> bool) -> String {
     };
     faults::REGISTRY
         .iter()
-        .filter(|kind| include(kind))
+        // A promotion is valid only along with a fault that adds a learner.
+        .filter(|kind| include(kind) && kind.name != "promote")
         .filter(|kind| !kind.requires(faults::Requirement::Actions))
         .filter(|kind| !kind.requires(faults::Requirement::MachineCode))
         .map(|kind| format!("  - {}\n    {}\n", when(kind.example), kind.example))

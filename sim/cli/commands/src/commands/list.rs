@@ -3,7 +3,7 @@
 
 use crate::system_file::SystemOptions;
 use squall_engine::{Error, Exit, Systems, reference};
-use squall_history::Event;
+use squall_history::{Event, internal::general_events};
 use squall_judge::Checker;
 use squall_report::{Format, REGISTRY, ReportKind};
 use squall_run::Pack;
@@ -188,7 +188,7 @@ pub(crate) fn run(args: &Args, systems: &Systems, options: &SystemOptions) -> Re
         }
         Topic::Events => {
             let event_row = |event: Event| row(event.name(), event.about());
-            let general = Event::ALL.iter().copied().map(event_row).collect();
+            let general = general_events().map(event_row).collect();
             print_by_system(systems, general, |pack| {
                 pack.events()
                     .iter()

@@ -22,9 +22,7 @@ pub(super) async fn perform(
     ready: Readiness,
     request: Admin,
 ) -> Result<(), String> {
-    if timeout::<SimEnv, _>(TIMEOUT, ready.wait()).await.is_err() {
-        return Err("the node is not ready".to_string());
-    }
+    until_ready(ready).await?;
     let result = match request {
         Admin::TransferLeader { to } => match api.member(to).await {
             Ok(Some(member)) => match api.move_leader(member.id).await {
@@ -47,11 +45,10 @@ pub(super) async fn perform(
             Err(status) => Err(status),
         },
         Admin::Defragment => api.defragment().await,
-        Admin::AddMember { node } => change_members(api, monitor, node, true).await,
-        Admin::RemoveMember { node } => change_members(api, monitor, node, false).await,
-        Admin::AddLearner { .. } => {
-            return Err("the nodes of a system file cannot stay learners".to_string());
+        Admin::AddMember { node } | Admin::AddLearner { node } => {
+            change_members(api, monitor, node, Wanted::Member).await
         }
+        Admin::RemoveMember { node } => change_members(api, monitor, node, Wanted::Absent).await,
         Admin::Snapshot | Admin::MoveShard { .. } => {
             return Err("etcd's API has no such request".to_string());
         }
@@ -59,23 +56,51 @@ pub(super) async fn perform(
     result.map_err(|status| describe_status(&status))
 }
 
-/// If `is_wanted` is false, removes `node`. Otherwise only waits until it is a member: a new node
-/// sends the request to add it itself, because its program must not start before that succeeds.
+/// Promotes `learner` through this host's node, once that is ready.
+pub(super) async fn promote(
+    api: &Api,
+    monitor: Option<&MemberMonitor>,
+    ready: Readiness,
+    learner: NodeId,
+) -> Result<(), String> {
+    until_ready(ready).await?;
+    let result = change_members(api, monitor, learner, Wanted::Voter).await;
+    result.map_err(|status| describe_status(&status))
+}
+
+async fn until_ready(ready: Readiness) -> Result<(), String> {
+    let result = timeout::<SimEnv, _>(TIMEOUT, ready.wait()).await;
+    result.map_err(|_| "the node is not ready".to_string())
+}
+
+/// The result of a membership change for one node.
+#[derive(Clone, Copy)]
+enum Wanted {
+    Member,
+    Voter,
+    Absent,
+}
+
+/// Removes or promotes `node`, or waits until it is a member: a new node sends the request to add it
+/// itself, because its program must not start before that succeeds.
 async fn change_members(
     api: &Api,
     monitor: Option<&MemberMonitor>,
     node: NodeId,
-    is_wanted: bool,
+    wanted: Wanted,
 ) -> Result<(), Status> {
     let deadline = SimEnv::now() + TIMEOUT;
     loop {
-        let result = match api.member(node).await {
-            Ok(member) if member.is_some() == is_wanted => Ok(()),
-            Ok(Some(member)) => api.remove(api.node, member.id).await,
-            Ok(None) => Err(Status::deadline_exceeded(format!(
+        let result = match (api.member(node).await, wanted) {
+            (Ok(Some(member)), Wanted::Voter) if member.is_learner => {
+                api.promote(api.node, member.id).await
+            }
+            (Ok(Some(member)), Wanted::Absent) => api.remove(api.node, member.id).await,
+            (Ok(Some(_)), _) | (Ok(None), Wanted::Absent) => Ok(()),
+            (Ok(None), _) => Err(Status::deadline_exceeded(format!(
                 "{node} has not joined yet"
             ))),
-            Err(status) => Err(status),
+            (Err(status), _) => Err(status),
         };
         if result.is_ok() || SimEnv::now() >= deadline {
             if let Some(monitor) = monitor {

@@ -102,9 +102,9 @@ impl MemberMonitor {
 
     /// Waits until the node is ready, has it promoted if it is a learner, and then polls its list
     /// of members until its process ends. `joins` is true if the node joined a running cluster.
-    pub(super) async fn run(self, ready: Readiness, joins: bool) {
+    pub(super) async fn run(self, ready: Readiness, joins: bool, lifecycle: Lifecycle) {
         ready.wait().await;
-        self.promote(joins).await;
+        self.promote(joins, &lifecycle).await;
         loop {
             self.refresh().await;
             SimEnv::sleep(POLL_INTERVAL).await;
@@ -112,14 +112,15 @@ impl MemberMonitor {
     }
 
     /// Requests the node's promotion until it is a voter. The request goes to the other nodes,
-    /// because a learner cannot serve it.
-    async fn promote(&self, joins: bool) {
+    /// because a learner cannot serve it. A node that must stay a learner waits until the faults end,
+    /// and no longer, because a learner cannot report its final state either.
+    async fn promote(&self, joins: bool, lifecycle: &Lifecycle) {
         let api = &self.api;
         for via in other_nodes(api) {
             if let Ok(status) = api.status(api.node).await {
                 let id = status.header.map_or(0, |header| header.member_id);
                 let is_done = if status.is_learner {
-                    api.promote(via, id).await.is_ok()
+                    !lifecycle.stays_learner() && api.promote(via, id).await.is_ok()
                 } else {
                     // A new member may be ready before it has learned that it is a learner.
                     let is_learner = |member: &pb::Member| member.id == id && member.is_learner;

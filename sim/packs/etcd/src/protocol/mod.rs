@@ -106,9 +106,11 @@ impl Protocol for EtcdProtocol {
         let api = Api::new(node, ports);
         let monitor = node.lifecycle.may_change_members().then(|| {
             let monitor = MemberMonitor::new(api.clone(), node.reporter.clone());
-            drop(SimEnv::spawn(
-                monitor.clone().run(ready.clone(), node.joins),
-            ));
+            drop(SimEnv::spawn(monitor.clone().run(
+                ready.clone(),
+                node.joins,
+                node.lifecycle.clone(),
+            )));
             monitor
         });
         let (query_api, query_monitor) = (api.clone(), monitor.clone());
@@ -120,6 +122,11 @@ impl Protocol for EtcdProtocol {
                 }
                 Some(vec![admin::final_state(&api).await?])
             })
+        });
+        let promoter = (api.clone(), monitor.clone(), ready.clone());
+        node.on_promotion(move |learner| {
+            let (api, monitor, ready) = promoter.clone();
+            Box::pin(async move { admin::promote(&api, monitor.as_ref(), ready, learner).await })
         });
         node.on_admin(move |request| {
             let (api, monitor, ready) = (api.clone(), monitor.clone(), ready.clone());

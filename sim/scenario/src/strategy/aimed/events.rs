@@ -1,6 +1,9 @@
 //! The events that start sequences and traps.
 
-use squall_history::Event::{self, *};
+use squall_history::{
+    Event::{self, *},
+    internal::MEMBER_PROMOTED,
+};
 
 /// Returns whether the event occurs in the normal operation of a service. A service's own events,
 /// such as those of `sometimes!`, are assumed to.
@@ -8,7 +11,7 @@ pub(super) fn needs_no_fault(event: Event) -> bool {
     matches!(
         event,
         SnapshotBuilt | LogPurged | WriteAcknowledged | Own(_)
-    )
+    ) && event != MEMBER_PROMOTED
 }
 
 /// Returns the probability, as a fraction, that a seed sets a trap for this event. The service has

@@ -17,7 +17,12 @@ fn is_usable(scenario: &Scenario, kind: &FaultKind) -> bool {
 fn selected_kinds(scenario: &Scenario) -> Vec<&'static FaultKind> {
     let is_unlimited = |swarm: &Swarm| swarm.kinds.0.is_empty() && swarm.families.0.is_empty();
     match scenario.swarm.iter().any(is_unlimited) {
-        true => faults::REGISTRY.iter().collect(),
+        // No chain adds a learner.
+        true => Vec::from_iter(
+            faults::REGISTRY
+                .iter()
+                .filter(|it| it.name != faults::PROMOTE),
+        ),
         false => scenario.swarm_kinds().collect(),
     }
 }
