@@ -286,3 +286,16 @@ fn a_huge_input_is_rejected_without_reading_all_of_it() {
         fs::remove_file(path).unwrap();
     }
 }
+
+#[test]
+fn shares_of_reads_and_writes_give_the_mix_to_write() {
+    for guess in ["reads: 70%", "write_ratio: 0.3", "reads: 70, writes: 30"] {
+        let text =
+            format!("format: 1\nname: x\nduration: 1s\nworkloads: [register: {{ {guess} }}]\n");
+        let error = crate::support::parse("x", &text).unwrap_err().to_string();
+        assert!(
+            error.contains("write `mix: { get: 70, put: 30 }`"),
+            "{error}"
+        );
+    }
+}

@@ -1,14 +1,16 @@
-//! Turns a guessed fault into the line that was meant. A line is suggested only if it decodes.
+//! Turns a guessed fault, event or workload into the line that was meant. A line is suggested only if it decodes.
 
-use super::call_filter::TriggerEvent;
+use super::call_filter::{TriggerEvent, names_call};
 use crate::{
     Decoder,
-    faults::{self, Fault, FaultKind},
+    faults::{self, Family, Fault, FaultKind},
     language::{Value as _, single_entry},
     values::methods::side_and_method,
-    yaml::{Diagnostic, Kind, Node, SourceLocation, flow},
+    workloads::WorkloadKind,
+    yaml::{Diagnostic, Fields, Kind, Node, SourceLocation, flow, invalid},
 };
 use serde_yaml::Value as Yaml;
+use squall_history::Event;
 use squall_input::excerpt;
 
 /// Words in the name of a fault, and the word that Squall has for them. An empty one adds nothing.
@@ -37,10 +39,48 @@ const WORDS: &[(&[&str], &str)] = &[
     (&["fill"], "full"),
 ];
 
+/// Verbs that name a fault only if their object is one of [`MEMBERS`] or absent, and that fault.
+const MEMBER_VERBS: &[(&[&str], &str)] = &[
+    (&["add", "join", "new", "grow"], "grow"),
+    (
+        &[
+            "remove",
+            "delete",
+            "leave",
+            "evict",
+            "decommission",
+            "shrink",
+        ],
+        "shrink",
+    ),
+    (&["promote"], "promote"),
+    (&["replace", "swap"], "replace"),
+];
+
+const MEMBERS: &[&str] = &[
+    "member", "members", "nodes", "voter", "learner", "peer", "server", "replica", "cluster",
+];
+
+/// Whole names of faults in other tools, without separators, and Squall's names for them.
+const NAMES: &[(&[&str], &str)] = &[
+    (&["scaleup", "scaleout"], "grow"),
+    (&["scaledown", "scalein"], "shrink"),
+    (
+        &[
+            "moveleader",
+            "changeleader",
+            "stepdown",
+            "transferleadership",
+            "leadershiptransfer",
+        ],
+        "transfer-leader",
+    ),
+];
+
 /// Keys that users guess, and the keys that they may mean, the likeliest first.
 const KEYS: &[(&[&str], &[&str])] = &[
     (
-        &["node", "nodes", "host", "targets", "target", "on"],
+        &["node", "nodes", "host", "member", "targets", "target", "on"],
         &["target", "isolate", "to"],
     ),
     (&["duration", "for", "length"], &["for", "restart_after"]),
@@ -89,10 +129,28 @@ fn words(name: &str) -> Vec<&str> {
         .collect()
 }
 
+/// Returns `name` in lower case, with a hyphen between the words of a name such as `addMember`.
+fn separated(name: &str) -> String {
+    let mut out = String::new();
+    for (previous, letter) in " ".chars().chain(name.chars()).zip(name.chars()) {
+        out.extend((previous.is_lowercase() && letter.is_uppercase()).then_some('-'));
+        out.extend(letter.to_lowercase());
+    }
+    out
+}
+
 /// Returns the kinds that `name` may mean, in the order of the registry.
 fn kinds_for(name: &str) -> Vec<&'static FaultKind> {
-    let name = name.to_lowercase();
+    let name = separated(name);
     let guessed = words(&name);
+    let verbs = Vec::from_iter(guessed.iter().filter(|it| !MEMBERS.contains(it)));
+    let by_verb = MEMBER_VERBS
+        .iter()
+        .find(|it| matches!(verbs[..], [verb] if it.0.contains(verb)));
+    let by_name = NAMES.iter().find(|it| it.0.contains(&&*guessed.concat()));
+    if let Some((_, ours)) = by_verb.or(by_name) {
+        return Vec::from_iter(faults::find(ours));
+    }
     let is_same = |ours: &str| {
         ours.split('-').count() == guessed.len() && ours.split('-').all(|it| guessed.contains(&it))
     };
@@ -156,20 +214,153 @@ fn line_to_write(d: &mut Decoder, name: &str, arguments: &Node) -> Option<String
     })
 }
 
-/// Returns `arguments`, and then copies with the required keys that guesses often lack.
-fn completions(arguments: &Node) -> impl Iterator<Item = Node> {
-    let (target, duration) = (("target", "all"), ("for", "2s"));
-    let additions = [vec![], vec![duration], vec![target], vec![target, duration]];
-    additions.into_iter().map(|added| {
-        let mut node = arguments.clone();
-        if let Kind::Map(entries) = &mut node.kind {
-            let lacking = added.into_iter().filter(|it| arguments.get(it.0).is_none());
-            entries.extend(
-                lacking.map(|(key, value)| (Node::of(&key.into()), Node::of(&value.into()))),
-            );
+/// Returns the `arguments` of the guessed fault `name`, and then copies with the required keys that
+/// guesses often lack.
+fn completions(name: &str, arguments: &Node) -> Vec<Node> {
+    let kind = kinds_for(name).first().copied();
+    let changes_members = kind.is_some_and(|it| it.family == Family::Membership);
+    let mut arguments = arguments.clone();
+    if changes_members && arguments.as_text().is_some() {
+        let target =
+            (!arguments.is_null()).then(|| (Node::of(&"target".into()), arguments.clone()));
+        arguments.kind = Kind::Map(Vec::from_iter(target));
+    }
+    if kind.is_some_and(|it| it.name == "grow") {
+        // Squall names the new node.
+        if let Kind::Map(entries) = &mut arguments.kind {
+            entries.retain(|it| {
+                !matches!(
+                    it.0.as_text(),
+                    Some("target" | "node" | "member" | "name" | "id")
+                )
+            });
         }
-        node
-    })
+        if separated(name).contains("learner") {
+            arguments = with_defaults(&arguments, &[("learner", "true")]);
+        }
+    }
+    let target = ("target", if changes_members { "one" } else { "all" });
+    let (duration, rate) = (("for", "2s"), ("rate", "20%"));
+    let additions = [
+        &[][..],
+        &[duration],
+        &[target],
+        &[target, duration],
+        &[target, duration, rate],
+    ];
+    Vec::from_iter(additions.map(|added| with_defaults(&arguments, added)))
+}
+
+/// Returns the mapping `node` with those of the `defaults` whose keys it lacks.
+fn with_defaults(node: &Node, defaults: &[(&str, &str)]) -> Node {
+    let mut completed = node.clone();
+    if let Kind::Map(entries) = &mut completed.kind {
+        let lacking = defaults.iter().filter(|it| node.get(it.0).is_none());
+        entries.extend(lacking.map(|it| (Node::of(&it.0.into()), Node::of(&it.1.into()))));
+    }
+    completed
+}
+
+/// Improves the last error, which is that the group of faults `group` has no known kind in `fields`.
+pub(super) fn explain_group(d: &mut Decoder, group: &str, fields: &Fields<'_>) -> Option<()> {
+    let (name, place) = fields.first_remaining()?;
+    let arguments = fields.peek(name)?;
+    let line = |d: &mut Decoder, name: &str, arguments: &Node| {
+        (completions(name, arguments).iter()).find_map(|it| line_to_write(d, name, it))
+    };
+    let help =
+        match line(d, &format!("{group}-{name}"), arguments).or_else(|| line(d, name, arguments)) {
+            Some(help) => help,
+            None => {
+                // A fault of that name may exist outside of the group, with fewer keys.
+                let (known, mut reduced) = (faults::find(name)?.arguments(), arguments.clone());
+                let Kind::Map(entries) = &mut reduced.kind else {
+                    return None;
+                };
+                let is_unknown = |key: &Node| known.iter().all(|it| key.as_text() != Some(it.name));
+                let (key, _) = entries.iter().find(|it| is_unknown(&it.0))?;
+                let key = excerpt(key.as_text()?);
+                entries.retain(|it| !is_unknown(&it.0));
+                format!(
+                    "{} in place of `{group}`; it cannot select by `{key}`",
+                    line(d, name, &reduced)?
+                )
+            }
+        };
+    let message = format!("`{group}` has no fault `{}`", excerpt(name));
+    *d.mistakes.last_mut()? = Diagnostic::new(place, message).help(help);
+    Some(())
+}
+
+/// Returns the error for an event that is written as a mapping, like the value of `when`.
+pub(super) fn guessed_event(d: &mut Decoder, node: &Node) -> Option<Diagnostic> {
+    let (event, key, before) = (node.get("event")?, d.key, d.mistakes.len());
+    let is_valid = Event::read(d, event).is_some();
+    d.mistakes.truncate(before);
+    let help = match key {
+        "until" if is_valid => format!("write `until: {}`", event.as_text()?),
+        _ if is_valid => format!("write only the name, `{}`", event.as_text()?),
+        "until" if names_call(d, event) => {
+            "remove `until`, so that the fault ends by its `for`: only `when` can wait for a message or a call".to_string()
+        }
+        _ => "write only the name of an event from `squall list events`".to_string(),
+    };
+    Some(invalid(node, "an event").help(help))
+}
+
+/// Adds the `mix` to write to the errors of a workload whose `arguments` give shares of reads or writes.
+pub(super) fn explain_shares(d: &mut Decoder, kind: &WorkloadKind, arguments: &Node) -> Option<()> {
+    let Kind::Map(entries) = &arguments.kind else {
+        return None;
+    };
+    let share = |verb: &str| {
+        let is_share = |key: &str| {
+            let suffixes = ["s", "_ratio", "_fraction", "_percent", "_share"];
+            key.strip_prefix(verb)
+                .is_some_and(|it| suffixes.contains(&it))
+        };
+        let (key, value) = entries
+            .iter()
+            .find(|it| it.0.as_text().is_some_and(is_share))?;
+        let error = d.mistakes.iter().position(|it| it.place == key.place)?;
+        let text = value.as_text()?;
+        let number: f64 = text.trim_end_matches('%').parse().ok()?;
+        let is_fraction = text.contains('.') && !text.ends_with('%');
+        Some((
+            error,
+            (number * if is_fraction { 100.0 } else { 1.0 }).round() as u64,
+        ))
+    };
+    let (reads, writes) = (share("read"), share("write"));
+    let weight = |own: Option<(usize, u64)>, other: Option<(usize, u64)>| {
+        own.map(|it| it.1).or_else(|| 100u64.checked_sub(other?.1))
+    };
+    let weights = [weight(reads, writes)?, weight(writes, reads)?];
+    let mut mixes = [
+        ["get", "put"],
+        ["read", "write"],
+        ["read", "add"],
+        ["read", "append"],
+    ]
+    .into_iter()
+    .map(|verbs| {
+        Yaml::Mapping(
+            verbs
+                .map(Yaml::from)
+                .into_iter()
+                .zip(weights.map(Yaml::from))
+                .collect(),
+        )
+    });
+    let mix = mixes.find(|mix| {
+        let before = d.mistakes.len();
+        (kind.read)(d, &Node::of(&single_entry("mix", mix.clone())));
+        d.mistakes.drain(before..).next().is_none()
+    })?;
+    for (error, _) in reads.into_iter().chain(writes) {
+        d.mistakes[error].help = Some(format!("write `mix: {}`", flow(&mix)));
+    }
+    Some(())
 }
 
 /// Returns the error for a `when` that guesses how to wait for a message.
@@ -216,7 +407,10 @@ pub(super) fn unknown_fault(
         "remove this item: a fault ends by its own `for: 2s` or `restart_after: 2s`, and all \
          faults end after `duration`"
             .to_string()
-    } else if let Some(line) = completions(arguments).find_map(|it| line_to_write(d, name, &it)) {
+    } else if let Some(line) = completions(name, arguments)
+        .iter()
+        .find_map(|it| line_to_write(d, name, it))
+    {
         line
     } else {
         let examples = Vec::from_iter(kinds_for(name).iter().map(|it| it.example));
@@ -332,6 +526,22 @@ mod tests {
                 "delay: { method: Put, by: 2s, for: 1s }",
                 "message: { delay: { request: Put, for: 1s, by: 2s } }",
             ),
+            ("add_member: { learner: true }", "grow: { learner: true }"),
+            ("add-learner: n4", "grow: { learner: true }"),
+            ("addNode: {}", "grow: {}"),
+            ("scale_up: { nodes: 2 }", "grow: { nodes: 2 }"),
+            ("remove_member: { target: n2 }", "shrink: { target: n2 }"),
+            ("decommission: n2", "shrink: { target: n2 }"),
+            ("remove_node: {}", "shrink: { target: one }"),
+            ("move_leader: { to: n3 }", "transfer-leader: { to: n3 }"),
+            (
+                "message: { lose: { request: Put, for: 1s } }",
+                "message: { drop: { request: Put, for: 1s } }",
+            ),
+            (
+                "message: { duplicate: { request: Put, for: 1s } }",
+                "duplicate: { target: all, rate: 20%, for: 1s }",
+            ),
         ] {
             let text = errors(guess);
             assert!(text.contains(&format!("write `{line}`")), "{text}");
@@ -341,6 +551,10 @@ mod tests {
         for ending in ["heal: all", "start_node: n1"] {
             assert!(errors(ending).contains("a fault ends by its own `for"));
         }
+        assert!(errors("promote_learner: {}").contains("write `promote: {}`"));
+        let until =
+            "message: { hold: { request: Put, until: { event: leader-changed }, for: 1s } }";
+        assert!(errors(until).contains("write `until: leader-changed`"));
         assert!(errors("start_partition: n1").contains("`partition: {"));
         assert!(errors("network_delay: 3").contains("write it like `delay: { target"));
     }

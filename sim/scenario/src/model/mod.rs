@@ -18,6 +18,7 @@ mod fault_checks;
 mod growth;
 mod guesses;
 mod limits;
+mod misplaced;
 mod names;
 mod never;
 mod never_checks;

@@ -73,7 +73,11 @@ pub fn parse_with_profiles(
         name_keys(&mut errors, &tree);
         with_current_system(&tree)
             .and_then(|tree| decode(&tree).ok())
-            .ok_or_else(|| Diagnostics::new(name, source, errors))
+            .ok_or_else(|| {
+                let errors_of = |tree: &Node| decode(tree).err().unwrap_or_default();
+                super::misplaced::explain(&mut errors, (&tree, source.len()), &errors_of);
+                Diagnostics::new(name, source, errors)
+            })
     })
 }
 

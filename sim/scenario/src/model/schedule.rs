@@ -1,7 +1,7 @@
 //! Faults with their schedules, in scenarios and in plans.
 
 use super::{
-    guesses::{entry_of, read_arguments, unknown_fault},
+    guesses::{entry_of, explain_group, read_arguments, unknown_fault},
     names::Name,
     when::{EventTrigger, Repeat, SCHEDULE_KEYS, Trigger, When, read_when},
 };
@@ -225,6 +225,8 @@ fn read_kind(d: &mut Decoder, fields: &mut Fields<'_>) -> Option<Box<dyn Fault>>
     });
     if found.is_some() {
         group.finish(d);
+    } else if group.taken().is_empty() {
+        explain_group(d, name, &group);
     }
     fault
 }

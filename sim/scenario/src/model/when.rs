@@ -131,6 +131,9 @@ impl Value for Event {
     as_written!();
 
     fn read(decoder: &mut Decoder, node: &Node) -> Option<Self> {
+        if let Some(error) = super::guesses::guessed_event(decoder, node) {
+            return decoder.error(error);
+        }
         if names_call(decoder, node) {
             let help =
                 "only a fault's `when` can name a call; a sweep reports faults that never fire";

@@ -1,6 +1,6 @@
 //! The `workloads` list. Each item is a mapping with one key, the workload's kind.
 
-use super::no_workload;
+use super::{guesses::explain_shares, no_workload};
 use crate::{
     Decoder, Service, Vocabulary,
     language::{Value, as_written, read_all, schema, single_entry},
@@ -48,6 +48,7 @@ impl Value for Box<dyn Workload> {
             .expect("`one_of` must return a known workload kind");
         let completed = with_defaults(decoder, name, node);
         let workload = (kind.read)(decoder, completed.as_ref().unwrap_or(node));
+        explain_shares(decoder, kind, node);
         fields.finish(decoder);
         workload
     }

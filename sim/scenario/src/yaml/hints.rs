@@ -39,6 +39,16 @@ const SYNONYMS: &[(&str, &str)] = &[
     ("method", "request"),
     ("sender", "subject"),
     ("half", "minority"),
+    ("leader-elected", "leader-changed"),
+    ("new-leader", "leader-changed"),
+    ("node-started", "node-restarted"),
+    ("snapshot-created", "snapshot-built"),
+    ("snapshot-taken", "snapshot-built"),
+    ("log-compacted", "log-purged"),
+    ("member-joined", "member-added"),
+    ("learner-added", "member-added"),
+    ("learner-promoted", "member-promoted"),
+    ("member-left", "member-removed"),
 ];
 
 /// Keywords for faults and targets that destroy data or affect many nodes. They are suggested only
@@ -86,7 +96,6 @@ pub(crate) fn is_same_word(a: &str, b: &str) -> bool {
 /// Returns the help text for `text`, which is not one of the valid `words`. Returns `None` if
 /// neither the mistake nor the intended word can be guessed.
 pub(super) fn meant(text: &str, words: &[&str]) -> Option<String> {
-    let lower = text.to_lowercase();
     let is_allowed = |ours: &str| {
         ours.split(':')
             .next()
@@ -95,7 +104,7 @@ pub(super) fn meant(text: &str, words: &[&str]) -> Option<String> {
     let synonym = || {
         SYNONYMS
             .iter()
-            .find(|(theirs, ours)| *theirs == lower && is_allowed(ours))
+            .find(|(theirs, ours)| is_same_word(theirs, text) && is_allowed(ours))
             .map(|(_, ours)| *ours)
     };
     if let Some(word) = words.iter().find(|word| word.eq_ignore_ascii_case(text)) {
@@ -141,9 +150,22 @@ pub(super) fn closest<'w>(text: &str, words: &[&'w str]) -> Option<&'w str> {
     (if is_drastic {
         is_typo
     } else {
-        distance <= 1 + length / 4
+        distance <= 1 + length / 4 && !has_another_part(&text, word)
     })
     .then_some(word)
+}
+
+/// Returns whether two compound words differ in a whole part, as `member-demoted` and `member-removed`
+/// do. The parts that they share make them look like misspellings of each other.
+fn has_another_part(text: &str, word: &str) -> bool {
+    let [written, valid] = [text, word].map(|it| Vec::from_iter(it.split(['-', '_'])));
+    let is_typo = |(a, b): (&&str, &&str)| {
+        let has_same_start = a.chars().next() == b.chars().next();
+        a.starts_with(b)
+            || b.starts_with(a)
+            || strsim::osa_distance(a, b) <= 1 + usize::from(has_same_start)
+    };
+    written.len() > 1 && written.len() == valid.len() && !written.iter().zip(&valid).all(is_typo)
 }
 
 /// Returns help text for an error if `text` contains an invisible character or a lookalike of an
@@ -246,6 +268,33 @@ mod tests {
             suggest("reboot", &words),
             "use one of `partition`, `pause`, `kill`"
         );
+    }
+
+    #[test]
+    fn a_shared_part_does_not_make_another_word_a_typo() {
+        let words = [
+            "member-added",
+            "member-removed",
+            "snapshot-installed",
+            "restart_after",
+        ];
+        for text in [
+            "member-promoted",
+            "member-demoted",
+            "member-updated",
+            "restart_later",
+        ] {
+            assert!(suggest(text, &words).starts_with("use one of"), "{text}");
+        }
+        for (text, word) in [
+            ("membr-remvoed", "member-removed"),
+            ("snapshot-install", "snapshot-installed"),
+            ("restart-after", "restart_after"),
+            ("memberadded", "member-added"),
+            ("member_joined", "member-added"),
+        ] {
+            assert_eq!(suggest(text, &words), format!("did you mean `{word}`?"));
+        }
     }
 
     #[test]

@@ -200,7 +200,27 @@ const CASES: &[Case] = &[
         "    kill: { target: one, power_loss: true }",
         "    slow: { target: one }",
     ),
+    // Guesses.
+    InSchema("power_loss: true", "as: victim"),
+    InSchema(
+        "kill: { target: one, power_loss: true }",
+        "add_member: { learner: true }",
+    ),
+    InSchema(
+        "kill: { target: one, power_loss: true }",
+        "message: { duplicate: { request: Put, for: 1s } }",
+    ),
+    InSchema(
+        "kill: { target: one, power_loss: true }",
+        "message: { hold: { request: any, until: { event: leader-changed }, for: 1s } }",
+    ),
+    InSchema(
+        "sometimes: [leader-changed]",
+        "sometimes: [event: leader-changed]",
+    ),
+    InSchema("mix: { get: 1 }", "reads: 70%"),
     // Events, targets and features that are impossible in this scenario or system.
+    BeyondSchema("kill: { target: one, power_loss: true }", "promote: {}"),
     BeyondSchema(
         "sometimes: [leader-changed]",
         "sometimes: [leader-changed, lock-acquired]",
