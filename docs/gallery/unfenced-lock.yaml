@@ -4,7 +4,7 @@ format: 1
 name: unfenced-lock
 about: A lock holder is paused until its lease expires, and then writes as if it still held the lock.
 seed: "2"
-world_seed: 1
+world_seed: 10
 bugs: [no-fencing]
 cluster: { nodes: 3 }
 workloads:

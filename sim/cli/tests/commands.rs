@@ -92,6 +92,7 @@ mod setup;
 #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
 mod stacks;
 mod standalone;
+mod steps;
 mod support;
 mod sweep;
 mod symptoms;

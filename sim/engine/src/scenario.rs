@@ -227,6 +227,7 @@ pub fn expectations(scenario: &Scenario, path: &Path, seeds: u64) -> SelectedSce
         let id = match (&entry.id, entry.when) {
             (None, _) => return kind,
             (Some(id), squall_scenario::When::Every { .. }) => format!("{id}-1"),
+            (Some(id), when) if when.is_step() && !is_plan(scenario) => format!("{id}-1"),
             (Some(id), _) => id.clone(),
         };
         squall_history::FaultRef { id, kind }.name().to_string()

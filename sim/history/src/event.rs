@@ -105,11 +105,6 @@ pub const MEMBER_PROMOTED: Event = Event::custom(&EventKind {
     about: "a learner became a voter",
 });
 
-/// Returns the service-independent events that a scenario can name.
-pub fn general_events() -> impl Iterator<Item = Event> {
-    Event::ALL.iter().copied().chain([MEMBER_PROMOTED])
-}
-
 /// The declaration of a service-specific event.
 #[derive(Debug)]
 pub struct EventKind {

@@ -9,12 +9,16 @@ pub mod claims {
 /// did not happen in time. It is stored in histories, because the released `EffectResult` cannot grow.
 pub const ADMIN_TIMED_OUT: &str = "timed-out";
 
+pub use crate::watched::{
+    ENTRY_APPENDED, ENTRY_COMMITTED, LEADER_DEPOSED, LEADER_ELECTED, NodeEvent, VOTE_GRANTED,
+    WATCHED_EVENTS, general_events,
+};
 pub use crate::{
     access::Access,
     calls::messages::{ANY_METHOD, MessageFilter, matches_method, short_method},
     command_results::{CommandResults, command_results, executions},
     error_level::{ErrorCount, ErrorLevel, ErrorSample},
-    event::{MEMBER_PROMOTED, general_events},
+    event::MEMBER_PROMOTED,
     execution::{
         Conclusion, ExecutionRecord, ExecutionStatus, ExperimentResult, FailedTest, OutageSign,
         Period, Reply, Ruling, SlowResponses, Variation,

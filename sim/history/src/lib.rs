@@ -67,6 +67,7 @@ mod stats;
 mod targets;
 mod time;
 mod view;
+mod watched;
 
 pub use codec::{Codec, FORMAT, ReadError, read_jsonl, to_line, write_jsonl};
 pub use command::{CommandExit, CommandOp, Schedule};

@@ -122,7 +122,17 @@ impl StatsBuilder {
             EntryKind::Effect(effect) if effect.took_effect() && !effect.fault.is_heal() => {
                 *self.stats.faults.entry(effect.fault.clone()).or_default() += 1;
             }
-            EntryKind::Effect(effect) if effect.had_no_effect() => {
+            // A restart of a node that is already down only starts it.
+            EntryKind::Effect(effect)
+                if effect.change == crate::EffectChange::Boot
+                    && effect.result == crate::EffectResult::Stopped
+                    && self.stats.missed.contains(&effect.fault) =>
+            {
+                self.stats.faults.entry(effect.fault.clone()).or_insert(1);
+            }
+            EntryKind::Effect(effect)
+                if effect.had_no_effect() || effect.result == crate::EffectResult::Asked =>
+            {
                 _ = self.stats.missed.insert(effect.fault.clone())
             }
             EntryKind::Node {

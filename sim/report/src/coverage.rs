@@ -110,7 +110,7 @@ impl Coverage {
     }
 
     /// Returns a missed goal, named by its id, for each of the `missed` faults that waited in vain for
-    /// a message.
+    /// an event, or whose request was refused.
     pub(crate) fn of_unmatched_selectors(
         missed: &BTreeSet<FaultRef>,
         history: &[Entry],
@@ -120,12 +120,22 @@ impl Coverage {
                 let EntryKind::Effect(effect) = &entry.what else {
                     return None;
                 };
-                let EffectChange::Said { text } = &effect.change else {
-                    return None;
+                let text = match (&effect.change, effect.result) {
+                    (EffectChange::Said { text }, EffectResult::NoTarget)
+                        if effect.on.is_empty() =>
+                    {
+                        text.clone()
+                    }
+                    (
+                        EffectChange::Admin {
+                            said: Some(text), ..
+                        },
+                        EffectResult::Refused,
+                    ) => format!("its request ended with: {text}"),
+                    _ => return None,
                 };
-                let is_unmatched = effect.result == EffectResult::NoTarget && effect.on.is_empty();
-                (is_unmatched && effect.fault == *fault).then(|| Coverage {
-                    detail: text.clone(),
+                (effect.fault == *fault).then(|| Coverage {
+                    detail: text,
                     strict: false,
                     ..Coverage::new(GoalKind::FaultEffect, &fault.id, 0)
                 })

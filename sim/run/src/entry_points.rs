@@ -16,6 +16,7 @@ use crate::{
         capture::Capture,
         disk_survey::DiskSurvey,
         link_survey::LinkTap,
+        output_survey::OutputTap,
         recorder::ContinueFn,
         setup_recorder::SetupRecorder,
         tee::tee,
@@ -125,6 +126,10 @@ pub fn run_with_traffic(
         && plan.roles(plan.nodes()).len() > 1
     {
         tap = Some(tee(Arc::new(LinkTap::new(plan, survey.links.clone())), tap));
+    }
+    if let Some(survey) = options.calls.as_ref().filter(|_| plan.infers_leader()) {
+        let (nodes, outputs) = (plan.nodes(), survey.outputs.clone());
+        tap = Some(tee(Arc::new(OutputTap { nodes, outputs }), tap));
     }
     let branch = Branch {
         overrides: options.overrides,

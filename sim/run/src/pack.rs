@@ -682,6 +682,14 @@ impl CurrentOp {
         *self.0.lock().expect("this mutex is never poisoned") = op;
     }
 
+    /// Makes the next operation try only `node`.
+    pub(crate) fn steer(&self, node: NodeId) {
+        self.1
+            .lock()
+            .expect("this mutex is never poisoned")
+            .steer(node);
+    }
+
     /// Limits the time for the next operation.
     pub(crate) fn set_timeout(&self, timeout: Option<std::time::Duration>) {
         self.1.lock().expect("this mutex is never poisoned").timeout = timeout;

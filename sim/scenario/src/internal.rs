@@ -23,9 +23,10 @@ pub mod need {
 
 pub use crate::faults::message::{on_messages, selects_messages};
 pub use crate::faults::message_rule::{MessageAction, MessageRule};
+pub use crate::faults::send::Sends;
 pub use crate::model::{Aim, CANDIDATES_PER_RUN, Capacity, FAULTS_EXTENDED, NODES_MAX, WhatIf};
 pub use crate::model::{LIST_TESTS, PlannedWarmUp, WARM_UP_CLIENT, WARMED_UP, after_warm_up};
-pub use crate::model::{Places, held_places};
+pub use crate::model::{Places, Step, WAIT_KIND, held_places};
 pub use crate::plan::outline::{Outline, Outliner, has_feedback};
 pub use crate::probe::places::{profile_plan, set_places};
 pub use crate::topology::Topology;

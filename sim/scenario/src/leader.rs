@@ -2,10 +2,14 @@
 
 use crate::{
     faults,
-    model::{Scenario, ScheduledFault, When},
+    model::{Scenario, ScheduledFault},
     target::Target,
 };
-use squall_history::{Event, calls::Callers};
+use squall_history::{
+    Event,
+    calls::{CallFilter, Callers},
+    internal::{LEADER_ELECTED, NodeEvent},
+};
 
 impl Scenario {
     /// Returns whether targets such as `leader`, and the event `leader-changed`, work in this
@@ -23,18 +27,17 @@ impl Scenario {
 
     /// Returns whether a run infers the leader, which it does only if something refers to it.
     pub fn infers_leader(&self) -> bool {
+        let mut events = self.awaited_events().chain(self.sometimes.iter().copied());
+        let has_target =
+            |it: &ScheduledFault| faults::targets(&*it.fault).iter().any(Target::needs_leader);
         self.can_infer_leader()
-            && (self.sometimes.contains(&Event::LeaderChanged)
-                || self.faults.iter().any(refers_to_leader))
+            && (events.any(refers_to_leader) || self.faults.iter().any(has_target))
     }
 }
 
-fn refers_to_leader(entry: &ScheduledFault) -> bool {
-    let callers = entry.when.call_filter().and_then(|filter| filter.on);
+fn refers_to_leader(event: Event) -> bool {
+    let callers = CallFilter::of(event).and_then(|filter| filter.on);
+    let callers = callers.or(NodeEvent::of(event).map(|it| it.on));
     matches!(callers, Some(Callers::Leader | Callers::Followers))
-        || matches!(entry.when, When::On(trigger) if trigger.event == Event::LeaderChanged)
-        || entry.fault.until() == Some(Event::LeaderChanged)
-        || faults::targets(&*entry.fault)
-            .iter()
-            .any(Target::needs_leader)
+        || [Event::LeaderChanged, LEADER_ELECTED].contains(&NodeEvent::base(event))
 }

@@ -118,7 +118,7 @@ impl Plan {
         let (mut plan, default) = (self.with_world_seed(seed), crate::Cluster::default());
         (plan.faults, plan.workloads) = (vec![], vec![]);
         let written = &mut plan.written;
-        (written.faults, written.workloads) = (vec![], vec![]);
+        (written.faults, written.steps, written.workloads) = (vec![], vec![], vec![]);
         (written.cluster.network, written.cluster.disk) = (default.network, default.disk);
         (written.bandwidth, written.quorum_writes) = (None, None);
         written.what_if = Default::default();
@@ -130,7 +130,7 @@ impl Plan {
     pub fn for_loss_run(&self, run: LossRun, duration: Duration) -> Plan {
         let mut plan = self.clone();
         if let LossRun::Control(_) = run {
-            (plan.faults, plan.written.faults) = (vec![], vec![]);
+            (plan.faults, plan.written.faults, plan.written.steps) = (vec![], vec![], vec![]);
         }
         (plan.loss_run, plan.written.duration) = (Some(run), duration);
         plan
@@ -201,6 +201,9 @@ impl TryFrom<Scenario> for Plan {
         }
         if written.requests.is_some() {
             unresolved.push("`requests`".to_string());
+        }
+        if !written.has_planned_steps() {
+            unresolved.push("`steps`".to_string());
         }
         let mut faults = Vec::new();
         for (i, fault) in written.faults.iter().enumerate() {
@@ -283,7 +286,10 @@ fn finish(draft: Draft<'_>, workloads: Vec<Box<dyn PlannedWorkload>>) -> Plan {
         PlannedStart::At(at) => at,
         PlannedStart::On(_) => Duration::ZERO,
     });
+    let endings = Vec::from_iter(drawn.iter().map(|it| it.until));
     let mut faults = assign_ids(drawn);
+    let endings = faults.iter().zip(endings);
+    plan.endings = (endings.filter_map(|(it, until)| Some((it.id.clone(), until?)))).collect();
     enforce_damage_budget(&mut plan, nodes, &mut faults);
     plan.faults = faults.iter().map(ScheduledFault::from).collect();
     if draft.may_lack_causes {
@@ -354,9 +360,7 @@ fn remove_orphans(plan: &mut Scenario, faults: &mut Vec<PlannedFault>) {
     loop {
         let events = plan.possible_events();
         let is_bound = |target: &Target| match target {
-            Target::Chosen(PlannedTarget::Bound(name)) => {
-                faults.iter().any(|other| other.bind.as_ref() == Some(name))
-            }
+            Target::Chosen(PlannedTarget::Bound(name)) => plan.binds(name),
             _ => true,
         };
         let is_orphan = |fault: &ScheduledFault| {
@@ -606,6 +610,7 @@ faults:
         for kind in [
             "preempt",
             "promote",
+            "send",
             "message-drop",
             "message-delay",
             "message-hold",

@@ -16,6 +16,7 @@ mod stack;
 mod summary;
 mod temporary;
 mod test_points;
+mod winners;
 
 #[doc(hidden)]
 pub use crate::model::FailedProbe;

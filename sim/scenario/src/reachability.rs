@@ -4,8 +4,8 @@
 
 use crate::{
     Decoder, Profile, Service,
-    faults::{self, Family, FaultKind, Requirement},
-    model::{Scenario, Vary, When},
+    faults::{self, Family, FaultKind, Requirement, send::Sends},
+    model::{STEP_DUE, Scenario, Vary, When},
     target::{PlannedTarget, Target},
     vocabulary::reason_for,
     yaml::{Diagnostic, SourceLocation},
@@ -13,7 +13,7 @@ use crate::{
 use squall_history::{
     Event, Op,
     calls::{CallFilter, CallPoint, Callers, FileCall},
-    internal::MEMBER_PROMOTED,
+    internal::{LEADER_ELECTED, MEMBER_PROMOTED, NodeEvent, WATCHED_EVENTS},
 };
 use std::sync::Arc;
 
@@ -144,6 +144,13 @@ impl Reachability {
                 return match own {
                     Some(own) => (own.never)(&self.ops),
                     None if event == MEMBER_PROMOTED => self.why_impossible(Event::MemberAdded),
+                    None if event == LEADER_ELECTED => self.why_impossible(Event::LeaderChanged),
+                    None if WATCHED_EVENTS.contains(&event) => {
+                        let is_reported = binary.is_none() && self.profile.capabilities.log;
+                        (!is_reported)
+                            .then_some("this system does not report its votes and entries")
+                    }
+                    None if event == STEP_DUE => None,
                     None => Some("this system has no such event"),
                 };
             }
@@ -159,7 +166,8 @@ impl Reachability {
     /// Like [`Self::why_impossible`], but `event` may also represent calls.
     fn why_never_triggered(&self, scenario: &Scenario, event: Event) -> Option<&'static str> {
         let Some(filter) = CallFilter::of(event) else {
-            return self.why_impossible(event);
+            let on = NodeEvent::of(event).map(|it| it.on);
+            return (self.why_impossible(NodeEvent::base(event))).or(self.why_nobody(scenario, on));
         };
         let is_in_process = self.profile.binary.is_none() && scenario.system_file().is_none();
         let needs_disk = filter.path.is_some()
@@ -187,9 +195,16 @@ impl Reachability {
             CallPoint::Send(_) if !scenario.may_have_peers() => {
                 Some("a single node has no links to other nodes")
             }
-            _ if matches!(filter.on, Some(Callers::Leader | Callers::Followers)) => {
-                self.why_unmatched(&Target::LEADER)
-            }
+            _ => self.why_nobody(scenario, filter.on),
+        }
+    }
+
+    /// Returns the reason why no node can be among `callers`.
+    fn why_nobody(&self, scenario: &Scenario, callers: Option<Callers>) -> Option<&'static str> {
+        match callers? {
+            Callers::Leader | Callers::Followers => self.why_unmatched(&Target::LEADER),
+            Callers::Learners => self.why_impossible(Event::MemberAdded),
+            Callers::Named(name) if !scenario.binds(name) => Some("no fault or step has that `as`"),
             _ => None,
         }
     }
@@ -255,8 +270,14 @@ impl Scenario {
             .collect()
     }
 
+    /// Returns the reason why `event`, which may represent calls, cannot occur in this scenario.
+    pub(crate) fn why_never(&self, event: Event) -> Option<&'static str> {
+        Reachability::of(self).why_never_triggered(self, event)
+    }
+
     /// Returns whether `event` is one of the service's own.
-    pub(crate) fn declares(&self, event: Event) -> bool {
+    #[doc(hidden)]
+    pub fn declares(&self, event: Event) -> bool {
         self.service.events.iter().any(|info| info.event == event)
     }
 
@@ -393,6 +414,34 @@ fn why_constant(vary: Vary, scenario: &Scenario) -> Option<&'static str> {
     (!can_vary).then_some(reason)
 }
 
+/// Returns the reason why the clients of `scenario` cannot make these operations.
+fn why_unsent(sends: Sends, scenario: &Scenario) -> Option<String> {
+    let nodes = scenario
+        .cluster
+        .nodes
+        .0
+        .iter()
+        .max()
+        .filter(|_| sends.is_for_all);
+    let needed = sends.count * nodes.unwrap_or(&1);
+    let found = scenario.senders(sends.is_write).len();
+    let verb = if sends.is_write { "write" } else { "read" };
+    match scenario.client_options.sticky {
+        Some(_) => Some("`sticky` clients cannot choose a node".to_string()),
+        None => (found < needed as usize).then(|| {
+            format!(
+                "it needs a client for each operation, which makes {needed}, but only {found} can \
+                 {verb}. Scripts, commands and workloads that wait do not count"
+            )
+        }),
+    }
+}
+
+/// Returns the reason why a history cannot hold `event`.
+fn why_too_long(event: Event) -> Option<&'static str> {
+    (event.name().len() > 100).then_some("a history has at most 100 bytes for the name of an event")
+}
+
 /// Returns true if [`check_reachability`] accepts every fault of the scenario.
 pub(crate) fn faults_are_reachable(scenario: &Scenario) -> bool {
     let mut decoder = Decoder::default();
@@ -415,7 +464,10 @@ pub(crate) fn check_never(d: &mut Decoder, scenario: &Scenario, places: &[Source
     };
     for (place, never) in places.iter().zip(&scenario.never) {
         let event = never.limit().event;
-        if let Some(reason) = possible.why_impossible(event) {
+        if let Some(reason) = possible
+            .why_never_triggered(scenario, event)
+            .or(why_too_long(event))
+        {
             let text = format!("forbidding `{}` checks nothing: {reason}", event.name());
             d.mistakes.push(Diagnostic::new(*place, text).help(MISSING));
         }
@@ -449,7 +501,10 @@ pub(crate) fn check_reachability(
         .zip(&scenario.sometimes)
         .filter(|_| !is_plan)
     {
-        if let Some(reason) = possible.why_impossible(*event) {
+        if let Some(reason) = possible
+            .why_never_triggered(scenario, *event)
+            .or(why_too_long(*event))
+        {
             let what = format!("`{}` can never happen here", event.name());
             report(node, &what, reason, MISSING);
         }
@@ -479,6 +534,10 @@ pub(crate) fn check_reachability(
         {
             let what = "this fault's target can never match";
             report(place, what, reason, MISSING);
+        }
+        let sent = fault.fault.sends().filter(|_| !is_plan);
+        if let Some(reason) = sent.and_then(|it| why_unsent(it, scenario)) {
+            report(place, "`send` cannot work here", &reason, MISSING);
         }
         if fault.fault.upgrades() && binary.is_some_and(|binary| !binary.can_upgrade) {
             let reason = "the system file has no `upgrade` section";

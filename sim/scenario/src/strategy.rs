@@ -13,6 +13,7 @@ mod picked;
 pub(crate) mod requests;
 mod rotation;
 mod settings;
+mod steps;
 mod test_schedules;
 #[cfg(test)]
 mod tests;
@@ -38,6 +39,7 @@ pub(crate) const REGISTRY: &[&dyn Strategy] = &[
     &conditions::Conditions,
     &warm_up::WarmSetups,
     &requests::Requests,
+    &steps::Steps,
 ];
 
 /// One way to search for bugs. All steps are optional.

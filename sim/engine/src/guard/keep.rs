@@ -360,7 +360,8 @@ fn require_only_needed(
 ) {
     let subsets = sufficient.filter(|ids| ids.iter().all(|id| kept.contains(id)));
     if let (Some(required), Some(needed)) = (&mut regression.faults, subsets.min_by_key(Vec::len)) {
-        required.retain(|id| needed.contains(id));
+        // The other ids are those of waits, which no experiment has removed.
+        required.retain(|id| needed.contains(id) || !(kept.contains(id) || needed.is_empty()));
         regression.after_startup &= !needed.is_empty();
     }
 }
@@ -430,12 +431,10 @@ fn settings(
     let variations = affordable.saturating_sub(regression.attempts) / nearby::COST;
     regression.variations = Some(variations).filter(|it| *it < regression::VARIATIONS);
     if !kept.plan.faults.is_empty() {
-        let ids = kept
-            .plan
-            .planned_faults()
-            .iter()
-            .map(|it| it.id.to_string());
-        let common = ids.filter(|id| failing.iter().all(|run| run.named.contains_key(id)));
+        let waits = kept.plan.wait_ids().into_iter().map(String::from);
+        let ids = fault_ids(&kept.plan).into_iter().chain(waits);
+        let has_occurred = |run, id: &str| regression::has_occurred(&kept.plan, run, id);
+        let common = ids.filter(|id| failing.iter().all(|run| has_occurred(run, id)));
         regression.faults = Some(common.collect());
         regression.after_startup = failing
             .iter()

@@ -76,9 +76,8 @@ pub(crate) fn guarding_checker(regression: &Regression) -> Option<&str> {
 
 /// Returns true if the faults that the bug needs all took effect in `run`, and its checker tested it.
 pub(crate) fn has_situation(plan: &Plan, regression: &Regression, run: &RunResult) -> bool {
-    let (all, took_effect) = (plan.planned_faults(), |id: &String| {
-        run.named.contains_key(id)
-    });
+    let all = plan.planned_faults();
+    let took_effect = |id: &String| has_occurred(plan, run, id);
     !run.is_empty_run()
         && guarding_checker(regression).is_none_or(|checker| run.has_tested(checker))
         && match &regression.faults {
@@ -87,8 +86,21 @@ pub(crate) fn has_situation(plan: &Plan, regression: &Regression, run: &RunResul
         }
 }
 
+/// Returns whether the fault `id` had an effect in an attempt or, if that is a step that only waits,
+/// whether its event came.
+pub(crate) fn has_occurred(plan: &Plan, run: &RunResult, id: &str) -> bool {
+    match plan.wait_ids().contains(&id) {
+        true => run.missed.iter().all(|it| it != id),
+        false => run.named.contains_key(id),
+    }
+}
+
 /// Describes what the fault with this id waits for, if it has a trigger.
 pub(crate) fn describe_trigger(plan: &Plan, id: &str) -> Option<String> {
+    if let Some(step) = plan.steps().into_iter().find(|it| it.id == id) {
+        let event = single_line(step.wait?.0.name());
+        return Some(format!("`{id}` waits for {event}"));
+    }
     let fault = plan.planned_faults().iter().find(|it| it.id == id)?;
     let PlannedStart::On(trigger) = fault.start else {
         return None;
@@ -109,6 +121,9 @@ pub fn attempt_record(report: &RunReport) -> Record {
     for fault in report.facts.faults.keys() {
         record.named.entry(fault.id.clone()).or_insert(1);
     }
+    record
+        .missed
+        .extend(crate::lab::experiment::failed_waits(report));
     record
 }
 
@@ -246,7 +261,7 @@ pub(crate) fn why_untested(
              put its new name in `regression.cause`"
         ));
     }
-    let is_idle = |id: &&str| !attempts.iter().any(|run| run.named.contains_key(*id));
+    let is_idle = |id: &&str| !attempts.iter().any(|run| has_occurred(plan, run, id));
     let all: Vec<&str> = plan.planned_faults().iter().map(|f| &*f.id).collect();
     let idle = match &regression.faults {
         Some(required) => required.iter().map(|id| &**id).filter(is_idle).collect(),

@@ -12,7 +12,8 @@ mod store;
 
 pub use jobs::may_test_startup;
 pub(crate) use jobs::{
-    DetectJob, FindFailureJob, OwnRun, ResultJob, attempt_result, find_failure, occurs,
+    DetectJob, FindFailureJob, OwnRun, ResultJob, attempt_result, failed_waits, find_failure,
+    occurs,
 };
 pub use rate::Tally;
 pub(crate) use store::Store;

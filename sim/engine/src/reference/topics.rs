@@ -93,7 +93,14 @@ pub(super) fn pages(systems: &Systems) -> Vec<Page> {
             &[
                 ("targets", tables::targets(&services)),
                 ("events", tables::events(&services)),
+                ("event keys", event_keys()),
             ],
+        ),
+        Page::new(
+            "steps.md",
+            "Faults that wait for events and for each other; loops",
+            include_str!("pages/steps.md.in"),
+            &[],
         ),
         Page::new(
             "phases.md",
@@ -172,8 +179,20 @@ fn nested_keys(heading: &str, topic: Topic) -> String {
     };
     let parts = squall_scenario::parts()
         .into_iter()
-        .filter(|(path, _)| !path.is_empty() && topic_of(path) == topic);
+        .filter(|(path, _)| !["", EVENT_KEYS].contains(path) && topic_of(path) == topic);
     sections(parts.map(|(path, keys)| format!("{heading} `{path}`\n\n{}", tables::keys(&keys))))
+}
+
+/// The mapping that has only the keys which select events.
+const EVENT_KEYS: &str = "sometimes";
+
+fn event_keys() -> String {
+    let parts = squall_scenario::parts().into_iter();
+    sections(
+        parts
+            .filter(|it| it.0 == EVENT_KEYS)
+            .map(|it| tables::keys(&it.1)),
+    )
 }
 
 fn workload_file(service: &Service) -> String {

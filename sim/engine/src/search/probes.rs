@@ -227,6 +227,7 @@ fn run_probe(request: &str, systems: &Systems) -> Result<Observed, Error> {
     observed.add_links(&links.topology, &links.series);
     squall_scenario::internal::requests::add_recording(&mut observed, survey.take_requests());
     observed.prints = survey.prints();
+    observed.add_output(survey.output());
     observed.add_reached(&run.history, survey.reached());
     let view = squall_history::View::new(&run.history);
     if is_checked {

@@ -100,15 +100,25 @@ pub enum Callers {
     Leader,
     /// All nodes but the leader, if there is one.
     Followers,
+    /// The members that do not vote, each according to its own log.
+    Learners,
+    /// These nodes.
+    #[doc(hidden)]
+    Nodes(&'static [NodeId]),
+    /// The nodes that have most recently got this name with `as`.
+    #[doc(hidden)]
+    Named(&'static str),
 }
 
 impl Callers {
-    /// Returns whether `node` is one of these nodes.
+    /// Returns whether `node` is one of these nodes. No node counts as a learner, or has a name.
     pub fn includes(self, node: NodeId, leader: impl FnOnce() -> Option<NodeId>) -> bool {
         match self {
             Callers::Node(own) => own == node,
             Callers::Leader => leader() == Some(node),
             Callers::Followers => leader() != Some(node),
+            Callers::Nodes(all) => all.contains(&node),
+            Callers::Learners | Callers::Named(_) => false,
         }
     }
 }
@@ -119,6 +129,11 @@ impl fmt::Display for Callers {
             Callers::Node(node) => node.fmt(f),
             Callers::Leader => f.write_str("leader"),
             Callers::Followers => f.write_str("followers"),
+            Callers::Learners => f.write_str("learners"),
+            Callers::Nodes(all) => {
+                f.write_str(&Vec::from_iter(all.iter().map(NodeId::to_string)).join(" or "))
+            }
+            Callers::Named(name) => write!(f, "{{ as: {name} }}"),
         }
     }
 }

@@ -343,7 +343,13 @@ impl<'s> Assessor<'s, '_> {
         for event in &self.selected.sometimes {
             let assessment = self.add(GoalKind::Event, event, tally.occurrences(event));
             if assessment.count == 0 {
-                let message = format!("`{event}` is listed under `sometimes` but never happened");
+                let mut message =
+                    format!("`{event}` is listed under `sometimes` but never happened");
+                // The fault that most often waited in vain is the likely reason.
+                if let Some((id, it)) = tally.unmatched.iter().min_by_key(|it| !it.1.runs) {
+                    let (runs, reason) = (count(it.runs as u64, "run"), flat(&it.example.1));
+                    message += &format!(". `{id}` had no effect in {runs}. In one, {reason}");
+                }
                 assessment.missed(standing, message);
             }
         }

@@ -4,7 +4,7 @@ use crate::{
     clients::{
         client_program::StartedProgram,
         op_queue::{OpQueue, SharedOpQueue},
-        progress::{Progress, Shared},
+        progress::{Order, Progress, Shared},
         session::Session,
     },
     faults::load_factor::LoadFactor,
@@ -14,6 +14,7 @@ use crate::{
     service_events::{FinalReadPlan, FinalReads, Repetition},
     thresholds::WARM_UP_FAILURES_MAX,
 };
+use squall_collections::internal::DynSort;
 use squall_env::Env;
 use squall_history::{ClientId, Entry, EntryKind, NodeId, Op, OpId, OpResponse, SimTime};
 use squall_judge::internal::{DELIVERED_LATE, FINAL_READ_FAILED, RECOVERED_LATE};
@@ -78,6 +79,7 @@ impl<E: Env> Driver<E> {
             in_flight: BTreeMap::new(),
             first_failures: BTreeMap::new(),
             sources: BTreeMap::new(),
+            orders: BTreeMap::new(),
         };
         let shared = Shared {
             history,
@@ -88,6 +90,7 @@ impl<E: Env> Driver<E> {
             progress: Mutex::new(progress),
             changed: Notify::new(),
             wake_clients: Notify::new(),
+            has_orders: Notify::new(),
         };
         Driver {
             shared: Arc::new(shared),
@@ -181,24 +184,20 @@ impl<E: Env> Driver<E> {
     /// Records that a client's process was killed. If the client had an operation in flight, its
     /// outcome is recorded as unknown.
     pub(crate) fn on_client_killed(&self, client: ClientId) {
-        let (in_flight, source) = {
-            let mut progress = self.shared.lock();
-            (
-                progress.in_flight.remove(&client),
-                progress.sources.get(&client).cloned(),
-            )
-        };
-        if let (Some((op, request)), Some(source)) = (in_flight, source) {
-            self.shared.history.write(EntryKind::Info {
-                op,
-                why: "its client was killed".to_string(),
-            });
-            source
-                .lock()
-                .expect("this mutex is never poisoned")
-                .source
-                .unanswered(&request);
-        }
+        self.shared.lock().orders.remove(&client);
+        self.shared.abandon(client, "its client was killed");
+    }
+
+    /// Gives each of `orders` to one of the `candidates`, and returns the nodes of those that got one.
+    /// Idle clients go first, and then those that have waited longest.
+    pub(crate) fn order(&self, mut candidates: Vec<ClientId>, orders: Vec<Order>) -> Vec<NodeId> {
+        let mut progress = self.shared.lock();
+        candidates.retain(|it| !progress.orders.contains_key(it));
+        candidates.dyn_sort_by_key(|it| progress.in_flight.get(it).map(|it| it.0));
+        let given = Vec::from_iter(candidates.into_iter().zip(orders));
+        progress.orders.extend(given.iter().copied());
+        self.shared.has_orders.notify_waiters();
+        given.into_iter().map(|it| it.1.node).collect()
     }
 
     /// Forgets all clients, after their processes have been killed permanently.

@@ -1,14 +1,22 @@
 //! The processes of clients, which may be killed and started again.
 
 use crate::{
-    clients::{command_clients::CommandClients, driver::Driver},
+    clients::{command_clients::CommandClients, driver::Driver, progress::Order},
     context::RunContext,
     pack::BoxFuture,
 };
-use squall_effect::PowerLoss;
-use squall_history::ClientId;
+use squall_effect::{Party, PowerLoss};
+use squall_history::{
+    ClientId, EffectChange,
+    EffectResult::{Applied, NoTarget},
+    FaultRef, NodeId,
+};
 use squall_machine::SimEnv;
-use std::sync::{Arc, OnceLock};
+use squall_scenario::internal::Sends;
+use std::{
+    collections::BTreeSet,
+    sync::{Arc, OnceLock},
+};
 
 /// The clients of a run. Each has its own host, except for those that run commands.
 pub(crate) struct Clients {
@@ -59,6 +67,35 @@ impl Clients {
             driver.on_client_killed(client);
         }
         ran
+    }
+
+    /// Makes running clients send operations through the nodes among `targets`, and records that.
+    pub(crate) fn send(&self, fault: &FaultRef, sends: Sends, targets: &[Party]) {
+        let (machine, is_write) = (&self.context.machine, sends.is_write);
+        let mut clients = self.context.plan.senders(is_write);
+        clients.retain(|it| machine.is_running(machine.client_host(*it)));
+        let orders = (0..sends.count)
+            .flat_map(|_| targets)
+            .filter_map(|it| match *it {
+                Party::Node(node) => Some(Order { is_write, node }),
+                Party::Client(_) => None,
+            });
+        let clients = clients.into_iter().map(ClientId).collect();
+        let nodes = (self.driver.get()).map_or(vec![], |it| it.order(clients, orders.collect()));
+        let names = BTreeSet::from_iter(&nodes)
+            .into_iter()
+            .map(NodeId::to_string);
+        let (names, noun) = (
+            Vec::from_iter(names).join(", "),
+            ["read", "write"][usize::from(is_write)],
+        );
+        let (text, result) = match nodes.len() {
+            0 if targets.is_empty() => ("its target had no node".to_string(), NoTarget),
+            0 => (format!("no running client could {noun}"), NoTarget),
+            1 => (format!("send a {noun} through {names}"), Applied),
+            count => (format!("send {count} {noun}s through {names}"), Applied),
+        };
+        (self.context).record_effect(fault, vec![], EffectChange::Said { text }, result);
     }
 
     /// Kills all clients permanently.

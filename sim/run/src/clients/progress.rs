@@ -9,7 +9,7 @@ use crate::{
     service_events::FinalReads,
     thresholds::CLIENT_TIMEOUT_SLACK,
 };
-use squall_history::{ClientId, NodeId, Op, OpId, SimTime};
+use squall_history::{ClientId, EntryKind, NodeId, Op, OpId, SimTime};
 use squall_scenario::ClientOptions;
 use std::{
     collections::BTreeMap,
@@ -42,6 +42,15 @@ pub(crate) struct Progress {
     /// The node of each operation's first failed attempt, which the history omits after a retry.
     pub(crate) first_failures: BTreeMap<OpId, NodeId>,
     pub(crate) sources: BTreeMap<ClientId, SharedOpQueue>,
+    /// The orders that clients have not taken yet.
+    pub(crate) orders: BTreeMap<ClientId, Order>,
+}
+
+/// The demand of a `send` fault on one client.
+#[derive(Clone, Copy)]
+pub(crate) struct Order {
+    pub(crate) is_write: bool,
+    pub(crate) node: NodeId,
 }
 
 impl Progress {
@@ -73,11 +82,29 @@ pub(crate) struct Shared {
     pub(crate) changed: Notify,
     /// Wakes every client that is waiting between operations.
     pub(crate) wake_clients: Notify,
+    pub(crate) has_orders: Notify,
 }
 
 impl Shared {
     pub(crate) fn lock(&self) -> MutexGuard<'_, Progress> {
         self.progress.lock().expect("this mutex is never poisoned")
+    }
+
+    /// Records that the operation of `client` has an unknown outcome, and returns whether it has one.
+    pub(crate) fn abandon(&self, client: ClientId, why: &str) -> bool {
+        let (in_flight, source) = {
+            let mut progress = self.lock();
+            let source = progress.sources.get(&client).cloned();
+            (progress.in_flight.remove(&client), source)
+        };
+        let (Some((op, request)), Some(source)) = (in_flight, source) else {
+            return false;
+        };
+        let why = why.to_string();
+        self.history.write(EntryKind::Info { op, why });
+        let mut queue = source.lock().expect("this mutex is never poisoned");
+        queue.source.unanswered(&request);
+        true
     }
 
     /// Returns the minimum pause between two operations of a client.

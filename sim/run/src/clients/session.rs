@@ -5,7 +5,7 @@ use crate::{
     clients::{
         due_time::{due, faster},
         op_queue::SharedOpQueue,
-        progress::Shared,
+        progress::{Order, Shared},
     },
     faults::load_factor::BURST,
     pack::{Client, CurrentOp, NewClient},
@@ -18,6 +18,9 @@ use tokio::sync::Notify;
 
 /// The pause between two probes, which are operations that test whether the service responds.
 const PROBE_INTERVAL: Duration = Duration::from_millis(100);
+
+/// The most operations that a client passes over to find the kind that it must send.
+const SKIPPED_MAX: usize = 100;
 
 /// The state of one client, which performs its workload's operations and records their outcomes.
 pub(crate) struct Session<E: Env> {
@@ -50,12 +53,73 @@ impl<E: Env> Session<E> {
         self.shared.lock().healed.is_some()
     }
 
-    /// Performs the operations in `queue`, each at its scheduled time, until the load is stopped.
+    /// Performs the operations in `queue`, and those that faults order, until the load is stopped.
     pub(crate) async fn run(self, queue: SharedOpQueue) {
-        let lock = || queue.lock().expect("this mutex is never poisoned");
         let mut must_reconnect =
             self.shared.options != self.shared.healed_options && !self.is_healed();
-        let mut client = self.connect();
+        let (mut client, mut order) = (self.connect(), None);
+        loop {
+            let task = async {
+                if let Some(order) = order {
+                    Box::pin(self.obey(order, &queue, &mut *client)).await;
+                }
+                self.work(&queue, &mut client, &mut must_reconnect).await;
+            };
+            order = tokio::select! {
+                biased;
+                next = self.next_order() => Some(next),
+                () = task => break,
+            };
+            if self
+                .shared
+                .abandon(self.id, "a `send` fault needed its client")
+            {
+                self.current.set(None);
+                client.close();
+                client = self.connect();
+            }
+        }
+        client.close();
+        self.shared.lock().running -= 1;
+        self.shared.changed.notify_one();
+    }
+
+    async fn next_order(&self) -> Order {
+        loop {
+            let notified = self.shared.has_orders.notified();
+            if let Some(order) = self.shared.lock().orders.remove(&self.id) {
+                return order;
+            }
+            notified.await;
+        }
+    }
+
+    /// Performs the next write or read in `queue`. The workload is told that those before it have failed.
+    async fn obey(&self, order: Order, queue: &SharedOpQueue, client: &mut dyn Client) {
+        let lock = || queue.lock().expect("this mutex is never poisoned");
+        for _ in 0..SKIPPED_MAX {
+            let Some((_, op)) = lock().peek() else { return };
+            lock().advance();
+            if op.may_write() != order.is_write {
+                lock().source.unanswered(&op);
+                continue;
+            }
+            self.current.steer(order.node);
+            return match self.perform(client, &op).await {
+                Some(answer) => lock().source.answered(&op, &answer),
+                None => lock().source.unanswered(&op),
+            };
+        }
+    }
+
+    /// Performs the operations in `queue`, each at its scheduled time, until the load is stopped.
+    async fn work(
+        &self,
+        queue: &SharedOpQueue,
+        client: &mut Box<dyn Client>,
+        must_reconnect: &mut bool,
+    ) {
+        let lock = || queue.lock().expect("this mutex is never poisoned");
         let now = E::now();
         let begun = *lock().begun.get_or_insert(now);
         let (mut started, mut ended, mut last_failed) = (now, now, false);
@@ -107,8 +171,8 @@ impl<E: Env> Session<E> {
             if self.shared.lock().stop {
                 break;
             }
-            if must_reconnect && self.is_healed() {
-                must_reconnect = false;
+            if *must_reconnect && self.is_healed() {
+                *must_reconnect = false;
                 // A program that is failing may wait long before it connects again.
                 let may_keep = !last_failed && self.shared.lock().keeps_programs;
                 let kept = client
@@ -116,7 +180,7 @@ impl<E: Env> Session<E> {
                     .filter(|_| may_keep)
                     .and_then(|it| it.take());
                 client.close();
-                client = self.connect();
+                *client = self.connect();
                 if let Some((started, program)) = kept.zip(client.program()) {
                     program.adopt(started);
                 }
@@ -125,7 +189,7 @@ impl<E: Env> Session<E> {
             // Probes are extra operations: the workload does not see them, and `op` remains its
             // next one.
             if let Some(probe) = self.write_probe(&op, last_failed) {
-                let answer = self.perform(&mut *client, &probe).await;
+                let answer = self.perform(&mut **client, &probe).await;
                 // `op` keeps its pace, which may be no pause at all, for every further probe.
                 if answer.is_none() {
                     self.pause(started + PROBE_INTERVAL).await;
@@ -136,12 +200,12 @@ impl<E: Env> Session<E> {
             }
             if in_doubt && !self.is_waited_for() {
                 let probe = lock().source.probe();
-                in_doubt = self.perform(&mut *client, &probe).await.is_none();
+                in_doubt = self.perform(&mut **client, &probe).await.is_none();
                 ended = E::now();
                 continue;
             }
             lock().advance();
-            let answer = self.perform(&mut *client, &op).await;
+            let answer = self.perform(&mut **client, &op).await;
             last_failed = answer.is_none();
             if op.may_write() {
                 failed_writes = if last_failed { failed_writes + 1 } else { 0 };
@@ -155,9 +219,6 @@ impl<E: Env> Session<E> {
             }
             ended = E::now();
         }
-        client.close();
-        self.shared.lock().running -= 1;
-        self.shared.changed.notify_one();
     }
 
     /// Returns an extra write to perform before the operation `next`, if recovery still requires a

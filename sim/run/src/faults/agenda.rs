@@ -6,7 +6,7 @@ use crate::faults::{
 };
 use squall_effect::{Effect, Party, Span};
 use squall_history::{Event, FaultRef, NodeId, SimTime, calls::CallFilter};
-use squall_scenario::{PlannedFault, PlannedStart, PlannedTrigger};
+use squall_scenario::{PlannedFault, PlannedStart, PlannedTrigger, ScheduledFault};
 use std::{collections::BTreeMap, sync::Arc, time::Duration};
 
 /// A scheduled action.
@@ -26,6 +26,8 @@ pub(crate) enum Action {
     EndMessageFault(usize),
     /// Advances the unseen restart for which the commands are frozen.
     ContinueUnseen,
+    /// Advances the current step, whose timeout or delay has passed, or whose fault has fired.
+    ContinueStep,
 }
 
 /// A fault that waits for an event.
@@ -60,6 +62,7 @@ impl Agenda {
                 PlannedStart::At(at) => agenda.schedule(SimTime(0) + at, Action::Fire(fault, None)),
                 // `CallTriggers` counts these.
                 PlannedStart::On(wait) if CallFilter::of(wait.event).is_some() => {}
+                PlannedStart::On(_) if ScheduledFault::from(&fault).when.is_step() => {}
                 PlannedStart::On(wait) => {
                     agenda.waiting.push(Waiting {
                         fault,
@@ -113,6 +116,7 @@ impl Agenda {
             !matches!(
                 action,
                 Action::Fire(..)
+                    | Action::ContinueStep
                     | Action::AwaitRemount { .. }
                     | Action::FollowUp(_, _, Effect::Load { .. } | Effect::RestoreLoad { .. })
             )
@@ -142,7 +146,9 @@ impl Agenda {
     /// Delays the faults that have not started, and the periods in which events trigger them.
     pub(crate) fn suspend(&mut self, delay: Duration) {
         self.suspended += delay;
-        self.delay(delay, |it| matches!(it, Action::Fire(..)));
+        self.delay(delay, |it| {
+            matches!(it, Action::Fire(..) | Action::ContinueStep)
+        });
     }
 
     fn delay(&mut self, delay: Duration, is_selected: impl Fn(&Action) -> bool) {
@@ -162,6 +168,29 @@ impl Agenda {
             .extract_if(.., |_, it| is_started(it))
             .map(|(_, it)| it)
             .collect()
+    }
+
+    /// Removes and returns the remaining effects of `firing`, one occurrence of a fault, in order.
+    pub(crate) fn take_effects(&mut self, firing: Firing) -> Vec<Effect> {
+        let is_own = |it: &Action| matches!(it, Action::FollowUp(by, ..) | Action::AwaitReady(by, _) if *by == firing);
+        let own = self.actions.extract_if(.., |_, it| is_own(it));
+        let effect = |(_, action)| match action {
+            Action::FollowUp(_, _, effect) => Some(effect),
+            _ => None,
+        };
+        own.filter_map(effect).collect()
+    }
+
+    /// Removes and returns the remaining effects of all occurrences of `fault`.
+    pub(crate) fn take_effects_of(&mut self, fault: &FaultRef) -> Vec<Action> {
+        let is_own = |it: &Action| matches!(it, Action::FollowUp(_, by, _) if by == fault);
+        let own = self.actions.extract_if(.., |_, it| is_own(it));
+        own.map(|(_, it)| it).collect()
+    }
+
+    /// Returns the time of the last action before `end`.
+    pub(crate) fn last_before(&self, end: SimTime) -> Option<SimTime> {
+        self.actions.range(..(end, 0)).next_back().map(|it| it.0.0)
     }
 
     /// Returns the time of the next action.

@@ -1,13 +1,18 @@
 //! Counts the calls that faults wait for. This happens in the calling task, so a trigger does not
 //! affect the run until it fires.
 
+mod listeners;
+
+pub(crate) use listeners::CALL_HEARD;
+
 use crate::{
     context::RunContext, faults::seen_messages::SeenMessages, membership::Membership,
     record::call_survey::CallSurvey,
 };
+use listeners::Listeners;
 use squall_collections::internal::DynSort;
 use squall_history::{
-    EffectChange, EffectResult, EntryKind, FaultRef, NodeId, Party, SimTime,
+    EffectChange, EffectResult, EntryKind, Event, FaultRef, NodeId, Party, SimTime,
     calls::{
         CallFilter, CallPoint, CallRecord, NodeCall, Period, Side, describe_client_call,
         matches_pattern, trigger_observation,
@@ -100,20 +105,36 @@ impl Group {
         }
     }
 
+    fn new(filter: &'static CallFilter, members: Vec<(usize, PlannedTrigger)>) -> Group {
+        Group {
+            filter,
+            members,
+            seen: 0,
+            free_at: SimTime(0),
+            changed: BTreeSet::new(),
+            prepared: BTreeSet::new(),
+            passed: (filter.point == CallPoint::Sent).then(SeenMessages::default),
+        }
+    }
+
+    /// Follows a call, and returns whether it counts.
+    fn matches(&mut self, context: &RunContext, it: &Occurrence<'_>, is_active: bool) -> bool {
+        let is_prepared = is_active && self.is_prepared(it);
+        let is_among =
+            |on| matches!(it.host, Party::Node(node) if context.recorder.is_among(on, node));
+        self.selects(context, it)
+            && is_prepared
+            && self.filter.during.is_none_or(|period| period == it.period)
+            && self.filter.on.is_none_or(is_among)
+    }
+
     /// Counts a call, and returns the members that it fires.
     fn count(&mut self, context: &RunContext, it: &Occurrence<'_>) -> Vec<(usize, PlannedTrigger)> {
         let PlannedTrigger { count, within, .. } = self.members[0].1;
         let time = context.scheduled_time(it.at).since(SimTime(0));
         let is_active =
             it.at >= self.free_at && within.is_none_or(|span| (span.min..span.max).contains(&time));
-        let is_prepared = is_active && self.is_prepared(it);
-        let counts = self.selects(context, it)
-            && is_prepared
-            && self.filter.during.is_none_or(|period| period == it.period)
-            && self.filter.on.is_none_or(|on| {
-                matches!(it.host, Party::Node(node) if on.includes(node, || context.recorder.leader()))
-            });
-        self.seen += u32::from(counts);
+        self.seen += u32::from(self.matches(context, it, is_active));
         if self.seen < count {
             if let (
                 true,
@@ -177,15 +198,7 @@ fn groups(faults: &[PlannedFault]) -> Vec<Group> {
                 .find(|it| key(it.members[0].1) == key(trigger))
             {
                 Some(group) => group.members.push((index, trigger)),
-                None => groups.push(Group {
-                    filter,
-                    members: vec![(index, trigger)],
-                    seen: 0,
-                    free_at: SimTime(0),
-                    changed: BTreeSet::new(),
-                    prepared: BTreeSet::new(),
-                    passed: (filter.point == CallPoint::Sent).then(SeenMessages::default),
-                }),
+                None => groups.push(Group::new(filter, vec![(index, trigger)])),
             }
         }
     }
@@ -201,6 +214,7 @@ pub(crate) struct HeldCall {
 
 struct State {
     groups: Vec<Group>,
+    listeners: Listeners,
     held: Vec<HeldCall>,
 }
 
@@ -222,12 +236,14 @@ impl CallTriggers {
         is_supervised: bool,
     ) -> Arc<CallTriggers> {
         let groups = groups(context.plan.planned_faults());
-        for message in groups.iter().flat_map(|it| &it.filter.message) {
+        let listeners = Listeners::of(&context.plan);
+        let all = Vec::from_iter(groups.iter().chain(listeners.groups()));
+        for message in all.iter().flat_map(|it| &it.filter.message) {
             context
                 .recorder
                 .with_assertions(|it| it.await_message(message));
         }
-        let is_needed = survey.is_some() || context.call_tap.is_some() || !groups.is_empty();
+        let is_needed = survey.is_some() || context.call_tap.is_some() || !all.is_empty();
         let triggers = Arc::new(CallTriggers {
             context: Arc::downgrade(context),
             membership: Arc::downgrade(membership),
@@ -235,6 +251,7 @@ impl CallTriggers {
             is_supervised,
             state: Mutex::new(State {
                 groups,
+                listeners,
                 held: Vec::new(),
             }),
         });
@@ -249,10 +266,21 @@ impl CallTriggers {
         std::mem::take(&mut self.lock().held)
     }
 
+    /// Holds the callers at `event` from now on, if it represents calls, because a step waits for it.
+    pub(crate) fn hold_at(&self, event: Option<Event>) {
+        self.lock().listeners.awaited = event;
+    }
+
+    /// Removes and returns the calls that may end faults or start a step.
+    pub(crate) fn take_heard(&self) -> Vec<(Event, Party)> {
+        std::mem::take(&mut self.lock().listeners.heard)
+    }
+
     /// Cancels all triggers, and releases the nodes that wait for one. The faults can end before
     /// the plan's duration, and nothing would release a node after that.
     pub(crate) fn disarm(&self, context: &RunContext) {
         let groups = std::mem::take(&mut self.lock().groups);
+        self.lock().listeners.stop_announcing();
         groups.iter().for_each(|it| it.record_no_match(context));
         for call in self.take_held() {
             context.machine.release(context.host(call.host));
@@ -266,13 +294,21 @@ impl CallTriggers {
     /// Counts a call for all triggers, and returns whether any fires.
     fn count(&self, context: &RunContext, it: &Occurrence<'_>) -> bool {
         let (mut state, mut fired, host) = (self.lock(), Vec::new(), it.host);
+        let is_awaited = state.listeners.hear(context, it);
+        let is_late = context.scheduled_time(it.at) >= SimTime(0) + context.plan.duration;
         state.groups.retain_mut(|group| {
-            fired.extend(group.count(context, it));
+            if !is_late {
+                fired.extend(group.count(context, it));
+            }
             !group.members.is_empty()
         });
         fired.dyn_sort_by_key(|(index, _)| *index);
         let Some((_, first)) = fired.first() else {
-            return false;
+            let faults = vec![];
+            state
+                .held
+                .extend(is_awaited.then_some(HeldCall { host, faults }));
+            return is_awaited;
         };
         let (node, description) = match (host, it.call) {
             (Party::Node(node), call) => (node, call.describe(it.side)),
@@ -305,7 +341,8 @@ impl CallObserver for CallTriggers {
         {
             return true;
         }
-        if context.scheduled_time(at) >= SimTime(0) + context.plan.duration {
+        let is_late = context.scheduled_time(at) >= SimTime(0) + context.plan.duration;
+        if is_late && self.lock().listeners.is_empty() {
             return false;
         }
         let mut state = membership.state(node);
@@ -316,9 +353,8 @@ impl CallObserver for CallTriggers {
                 NodeCall::File(..) | NodeCall::Reach(_) | NodeCall::Message { .. }
             );
         drop(state);
-        if let (Some(survey), Side::Before, NodeCall::File(call, paths)) =
-            (&self.survey, side, call)
-        {
+        let survey = self.survey.as_ref().filter(|_| !is_late);
+        if let (Some(survey), Side::Before, NodeCall::File(call, paths)) = (survey, side, call) {
             let (call, path) = (*call, paths[0].clone());
             survey.record(CallRecord {
                 at,
@@ -328,7 +364,7 @@ impl CallObserver for CallTriggers {
                 in_recovery,
             });
         }
-        if let (Some(survey), Side::After, NodeCall::Print) = (&self.survey, side, call) {
+        if let (Some(survey), Side::After, NodeCall::Print) = (survey, side, call) {
             survey.record_print();
         }
         let period = if in_recovery {
@@ -363,20 +399,17 @@ impl CallObserver for CallTriggers {
         }
         match host {
             Party::Node(node) => self.observe(node, side, call),
-            Party::Client(_) => {
-                context.scheduled_time(at) < SimTime(0) + context.plan.duration
-                    && self.count(
-                        &context,
-                        &Occurrence {
-                            at,
-                            host,
-                            boot: 0,
-                            period: Period::Service,
-                            side,
-                            call,
-                        },
-                    )
-            }
+            Party::Client(_) => self.count(
+                &context,
+                &Occurrence {
+                    at,
+                    host,
+                    boot: 0,
+                    period: Period::Service,
+                    side,
+                    call,
+                },
+            ),
         }
     }
 

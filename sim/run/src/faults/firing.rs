@@ -27,11 +27,14 @@
 //!   0 ── faults ── duration │ wait for the first write │ the same faults │ heal
 //! ```
 
+mod endings;
+mod steps;
+
 use crate::{
     clients::command_clients::STOP_FAULTS,
     faults::{
         agenda::{Action, Agenda},
-        call_triggers::{CallTriggers, HeldCall},
+        call_triggers::{CALL_HEARD, CallTriggers, HeldCall},
         freezer::END_FAULTS,
         grace_periods::GracePeriods,
         interpreter::Interpreter,
@@ -47,9 +50,11 @@ use crate::{
     record::recorder::AwaitedEvent,
     recovery::disk_error_restarts::{awaits_remount, restart, restart_read_only_nodes},
 };
+use endings::{Ending, Running};
 use squall_effect::{DiskChange, Effect, Exemption, FailpointAction, Party, Preemption};
 use squall_history::{
     ClientId, EffectChange as Change, EffectResult, EntryKind, Event, FaultRef, NodeId, SimTime,
+    calls::CallFilter,
 };
 use squall_judge::internal::find_early_faults;
 use squall_scenario::{ClusterView, PlannedFault, faults::Family, internal::FAULTS_EXTENDED};
@@ -57,6 +62,7 @@ use std::{
     collections::{BTreeMap, BTreeSet},
     time::Duration,
 };
+use steps::Steps;
 
 /// The interval at which a rolling restart checks whether a restarted node is ready.
 const READY_POLL: Duration = Duration::from_millis(20);
@@ -67,7 +73,11 @@ const WORK_POLL: Duration = Duration::from_millis(100);
 /// The scheduler of a plan's faults.
 pub(crate) struct Faults<'r> {
     interpreter: &'r Interpreter,
+    calls: &'r CallTriggers,
     agenda: Agenda,
+    steps: Steps<'r>,
+    /// The faults that an event or a step may end.
+    running: Vec<Running>,
     /// The nodes or clients that each named fault targeted, keyed by the name in the fault's `as:`
     /// key.
     bound: BTreeMap<String, Vec<Party>>,
@@ -87,10 +97,13 @@ pub(crate) struct Faults<'r> {
 }
 
 impl<'r> Faults<'r> {
-    pub(crate) fn new(interpreter: &'r Interpreter) -> Faults<'r> {
+    pub(crate) fn new(interpreter: &'r Interpreter, calls: &'r CallTriggers) -> Faults<'r> {
         let context = &interpreter.context;
         Faults {
             interpreter,
+            calls,
+            steps: Steps::new(context),
+            running: Vec::new(),
             agenda: Agenda::new(context.plan.planned_faults()),
             unseen: UnseenRestarts::new(context),
             bound: BTreeMap::new(),
@@ -107,20 +120,21 @@ impl<'r> Faults<'r> {
     }
 
     /// Fires faults until the plan's duration has passed.
-    pub(crate) async fn run(mut self, calls: &CallTriggers) {
-        let context = &self.interpreter.context;
-        let endings = context.plan.faults.iter().filter_map(|it| it.fault.until());
+    pub(crate) async fn run(mut self) {
+        let (context, calls) = (&self.interpreter.context, self.calls);
         // Always watch for failpoint hits, because this loop schedules the restart or resume after
         // one.
         context.recorder.await_events(
-            self.agenda
-                .awaited()
-                .chain(endings)
+            (self.agenda.awaited())
+                .chain(context.plan.awaited_events())
                 .chain([Event::FailpointHit])
                 .collect(),
         );
-        if self.fire_until_end(calls).await && context.plan.repeats_early_faults() {
-            self.repeat_early_faults(calls).await;
+        self.run_steps();
+        let has_lasted = self.fire_until_end().await;
+        self.abandon_steps();
+        if has_lasted && context.plan.repeats_early_faults() {
+            self.repeat_early_faults().await;
         }
         calls.disarm(context);
         self.end_message_faults(|_, _| true);
@@ -154,13 +168,16 @@ impl<'r> Faults<'r> {
 
     /// Fires faults until the period of faults ends. Returns false if a test program ends first, or
     /// if the service is stuck.
-    async fn fire_until_end(&mut self, calls: &CallTriggers) -> bool {
+    async fn fire_until_end(&mut self) -> bool {
         let context = &self.interpreter.context;
         loop {
             let end = context.faults_end();
             let next = self.agenda.next().map_or(end, |at| at.min(end));
             if let Some(awaited) = context.recorder.next_event(&context.machine, next).await {
-                self.handle_calls(calls.take_held());
+                for (event, host) in self.calls.take_heard() {
+                    self.react(event, Some(host));
+                }
+                self.handle_calls(self.calls.take_held());
                 if awaited.event == TEST_ENDED {
                     return false;
                 }
@@ -217,8 +234,18 @@ impl<'r> Faults<'r> {
         {
             self.continue_unseen();
         }
-        self.end_message_faults(|_, until| until == Some(event));
+        // The calls that matter here have been heard, while their hosts were held.
+        if event != CALL_HEARD && CallFilter::of(event).is_none() {
+            self.react(event, subject);
+        }
         self.agenda.on_event(at, event, subject);
+    }
+
+    /// Passes an event to the faults that end with it, and then to the current step.
+    fn react(&mut self, event: Event, subject: Option<Party>) {
+        self.end_message_faults(|_, until| until == Some(event));
+        self.end_running(|it| it.until == Some(event));
+        self.count_for_step(event, subject);
     }
 
     /// Delays the faults that have not started, and the end of the period of faults, by `delay`.
@@ -257,6 +284,7 @@ impl<'r> Faults<'r> {
                 );
             }
             Action::ContinueUnseen => self.continue_unseen(),
+            Action::ContinueStep => self.continue_step(),
         }
     }
 
@@ -316,7 +344,7 @@ impl<'r> Faults<'r> {
 
     /// If no fault has reached a working service, waits until the service works and then fires the
     /// same faults at the same intervals.
-    async fn repeat_early_faults(&mut self, calls: &CallTriggers) {
+    async fn repeat_early_faults(&mut self) {
         let context = &self.interpreter.context;
         let mut requests = context.plan.workloads.iter().flat_map(|it| it.asks());
         let expects_writes = requests.any(|op| op.is_plain_write());
@@ -339,7 +367,7 @@ impl<'r> Faults<'r> {
                 (deadline, has_stopped) = (context.now() + context.plan.liveness.within, true);
             }
             context.extend_faults(WORK_POLL);
-            if context.now() >= deadline || !self.fire_until_end(calls).await {
+            if context.now() >= deadline || !self.fire_until_end().await {
                 return;
             }
         }
@@ -359,7 +387,7 @@ impl<'r> Faults<'r> {
                 .duration
                 .saturating_sub(first.since(SimTime(0)));
             context.extend_faults(length.max(WORK_POLL));
-            self.fire_until_end(calls).await;
+            self.fire_until_end().await;
         }
     }
 
@@ -396,7 +424,7 @@ impl<'r> Faults<'r> {
             }
         }
         self.end_message_faults(|_, _| true);
-        self.overlaps = Overlaps::default();
+        (self.overlaps, self.running) = Default::default();
         for (fault, effect) in self.lasting.take() {
             self.interpreter.perform(&fault, effect);
         }
@@ -638,16 +666,12 @@ impl<'r> Faults<'r> {
         if self.are_faults_stopped() {
             return context.record_effect(&named, vec![], Change::Nothing, EffectResult::Spared);
         }
-        if context.plan.repeats_early_faults() {
+        if context.plan.repeats_early_faults() && !self.steps.has_fault(&fault.id) {
             self.fired.push((context.now(), fault.clone(), subject));
         }
         let mut effects = fault.fault.effects(&view);
         if let Some(name) = &fault.bind {
-            // If the target resolves to nothing, the name keeps its previous binding.
-            let target_party = fault.fault.resolve_target(&view);
-            if !target_party.is_empty() {
-                self.bound.insert(name.clone(), target_party);
-            }
+            self.bind(name, fault.fault.resolve_target(&view));
         }
         if let Some(timeout) = fault.fault.client_timeout() {
             let end = context.now() + fault.fault.max_duration();
@@ -656,6 +680,12 @@ impl<'r> Faults<'r> {
         if let Some((failed_writes, times)) = fault.fault.leavable_spike() {
             let end = context.now() + fault.fault.max_duration();
             (self.interpreter.load_factor).allow_leaving(failed_writes, times, end);
+        }
+        if fault.fault.family() == Family::Load
+            && let Some(sends) = fault.fault.written().sends()
+        {
+            let targets = fault.fault.resolve_target(&view);
+            return self.interpreter.clients.send(&named, sends, &targets);
         }
         if let Some(name) = fault.fault.action() {
             return self
@@ -680,6 +710,7 @@ impl<'r> Faults<'r> {
             let number = self
                 .messages
                 .start(named, rule, fault.fault.written().until());
+            self.note_running(fault, || Ending::Messages(number));
             return self.agenda.schedule(end, Action::EndMessageFault(number));
         }
         if effects.is_empty() {
@@ -711,6 +742,7 @@ impl<'r> Faults<'r> {
         } else {
             GracePeriods::shorten(self.interpreter, &mut effects);
         }
+        self.note_running(fault, || Ending::of(firing, fault, &effects));
         let (at_once, later): (Vec<_>, Vec<_>) =
             effects.into_iter().partition(|(after, _)| after.is_zero());
         for (after, effect) in later {
@@ -720,6 +752,14 @@ impl<'r> Faults<'r> {
         at_once
             .into_iter()
             .for_each(|(_, effect)| self.perform(firing, &named, effect));
+    }
+
+    /// Gives `hosts` the name of an `as`. Without any, the name keeps its previous meaning.
+    fn bind(&mut self, name: &str, hosts: Vec<Party>) {
+        if !hosts.is_empty() {
+            self.interpreter.context.recorder.bind(name, &hosts);
+            self.bound.insert(name.to_string(), hosts);
+        }
     }
 
     /// Influences what survives if `fault` is a power loss.

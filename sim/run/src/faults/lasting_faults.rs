@@ -23,7 +23,8 @@ impl LastingFaults {
     }
 }
 
-fn end_of(effect: Effect) -> Option<Effect> {
+/// Returns the effect that undoes `effect`, unless that is the boot of a node.
+pub(super) fn end_of(effect: Effect) -> Option<Effect> {
     Some(match effect {
         Effect::Cut(links) => Effect::Heal(links),
         Effect::DegradeLink { links, change } => Effect::RestoreLink { links, change },

@@ -70,6 +70,12 @@ impl LoadFactor {
         left.fold(times, |times, it| times.div_ceil(it.1))
     }
 
+    /// Lifts the timeout and the exemptions of the spike that was to last until `end`.
+    pub(crate) fn end_early(&self, end: SimTime) {
+        self.timeouts().retain(|it| it.1 != end);
+        self.leavable().retain(|it| it.2 != end);
+    }
+
     /// Waits for the start of the next burst.
     pub(crate) async fn next_burst(&self) {
         self.bursts.notified().await;

@@ -5,7 +5,8 @@ use crate::{
 };
 use squall_effect::{Effect, Link, Party};
 use squall_history::{
-    EffectChange as Change, EffectResult, Event, EventKind, FaultRef, SimTime, calls::CallPoint,
+    EffectChange as Change, EffectResult, Event, EventKind, FaultRef, SimTime,
+    calls::{CallFilter, CallPoint},
 };
 use squall_machine::{HostId, internal::SentMessage};
 use squall_scenario::{
@@ -28,15 +29,10 @@ pub(crate) const MESSAGE_MATCHED: Event = Event::custom(&EventKind {
     about: "a fault selected a message",
 });
 
-/// Returns whether a fault of the plan selects messages, or waits for one.
+/// Returns whether the plan selects messages, or names one as an event.
 pub(crate) fn needs_messages(plan: &Plan) -> bool {
-    plan.faults.iter().any(|it| {
-        selects_messages(&*it.fault)
-            || it
-                .when
-                .call_filter()
-                .is_some_and(|it| it.point == CallPoint::Sent)
-    })
+    let is_message = |event| CallFilter::of(event).is_some_and(|it| it.point == CallPoint::Sent);
+    plan.faults.iter().any(|it| selects_messages(&*it.fault)) || plan.named_events().any(is_message)
 }
 
 /// One occurrence of a fault.

@@ -20,7 +20,7 @@ use crate::{
     membership::Membership,
     pack::Pack,
     phases::{commands, no_workload},
-    record::{call_survey::CallSurvey, time_limits::record_time_limits},
+    record::{call_survey::CallSurvey, time_limits::record_time_limits, watched::Watched},
     recovery::{
         disk_error_restarts::{limit_remounts, try_restart},
         error_level::test_error_level,
@@ -106,6 +106,9 @@ impl Director {
             let event = squall_judge::NO_WORKLOAD;
             self.context.record(EntryKind::Event { event, node: None });
         }
+        if let Some(watched) = Watched::of(&self.context.plan) {
+            self.context.recorder.derive_also(watched);
+        }
         limit_remounts(&self.interpreter);
         let membership = &self.interpreter.membership;
         membership
@@ -130,7 +133,7 @@ impl Director {
                 ..
             } = &self.interpreter;
             with_background(
-                Faults::new(&self.interpreter).run(&self.calls),
+                Faults::new(&self.interpreter, &self.calls).run(),
                 quorum.record_periods(context, membership, damage),
             )
             .await;
@@ -173,7 +176,7 @@ impl Director {
         // Stalls are costly, and would only slow down the requests that prepare the data.
         let faults = has_begun
             .notified()
-            .then(|()| Faults::new(interpreter).run(&self.calls));
+            .then(|()| Faults::new(interpreter, &self.calls).run());
         let play = with_background(play, faults);
         with_background(play, interpreter.membership.restart_on_request()).await;
         self.finish_at_once();

@@ -1,7 +1,7 @@
 //! Collects the calls of a run, without changing it.
 
-use crate::record::link_survey::Links;
-use squall_history::{Party, SimTime, calls::CallRecord};
+use crate::record::{link_survey::Links, output_survey::Outputs};
+use squall_history::{NodeId, Party, SimTime, calls::CallRecord};
 use squall_scenario::internal::requests::Recording;
 use std::{
     collections::BTreeMap,
@@ -26,6 +26,7 @@ const TIMES_MAX: usize = 8;
 pub struct CallSurvey {
     collected: Mutex<Collected>,
     pub(crate) links: Arc<Mutex<Links>>,
+    pub(crate) outputs: Outputs,
 }
 
 #[derive(Debug, Default)]
@@ -71,6 +72,16 @@ impl CallSurvey {
             .clone()
     }
 
+    /// Returns the lines that each node has printed, if the run infers its leader.
+    #[doc(hidden)]
+    pub fn output(&self) -> Vec<(SimTime, NodeId, String)> {
+        let outputs = self.outputs.lock().expect("this mutex is never poisoned");
+        let lines = outputs
+            .iter()
+            .flat_map(|(node, it)| it.lines().map(|it| (it.0, *node, it.2)));
+        lines.collect()
+    }
+
     /// Removes and returns the requests of the tests, if the plan has recorded them.
     #[doc(hidden)]
     pub fn take_requests(&self) -> Recording {
@@ -106,6 +117,7 @@ impl CallSurvey {
 
     pub(crate) fn clear(&self) {
         *self.lock() = Collected::default();
+        (self.outputs.lock().expect("this mutex is never poisoned")).clear();
     }
 
     pub(crate) fn record(&self, record: CallRecord) {

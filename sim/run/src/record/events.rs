@@ -23,7 +23,7 @@ pub(crate) struct EventDeriver {
     configurations: Configurations,
     in_flight: Lookup<OpId, ClientId>,
     was_acknowledged: bool,
-    in_final_reads: bool,
+    pub(super) in_final_reads: bool,
     /// The events that the scenario lists under `never`. Every occurrence of these is recorded.
     forbidden: BTreeSet<Event>,
     /// The indexes of the membership entries in each node's log.

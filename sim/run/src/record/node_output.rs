@@ -24,7 +24,7 @@ fn size(line: &Line) -> usize {
 }
 
 /// The first and the last lines of one node's output.
-#[derive(Default)]
+#[derive(Debug, Default)]
 pub(crate) struct NodeOutput {
     head: Vec<Line>,
     head_size: usize,

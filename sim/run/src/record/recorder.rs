@@ -8,6 +8,7 @@ use crate::{
         events::{DerivedEvent, EventDeriver},
         io_tracker::IoTracker,
         tee::tee,
+        watched::Watched,
     },
     service_events::ServiceEvents,
 };
@@ -19,6 +20,7 @@ use squall_history::{
     ClientId, Entry, EntryKind, Event, History, Incident, IncidentKind, NodeId, Observation,
     SimTime,
     assertions::SdkReport,
+    calls::Callers,
     internal::{Notice, incidents},
 };
 use squall_judge::Elections;
@@ -104,6 +106,7 @@ struct RecorderState {
     elections: Elections,
     assertions: Assertions,
     inferred: Option<InferredLeader>,
+    watched: Option<Watched>,
     /// The events that can trigger faults. Their occurrences are queued in `unseen`.
     awaited: BTreeSet<Event>,
     unseen: VecDeque<AwaitedEvent>,
@@ -224,6 +227,7 @@ impl Recorder {
             elections: Elections::default(),
             assertions: Assertions::default(),
             inferred: None,
+            watched: None,
             awaited: BTreeSet::new(),
             unseen: VecDeque::new(),
             event_waker: None,
@@ -342,11 +346,36 @@ impl Recorder {
     /// Returns the node that most recently became leader, if it is still running. If the leader is
     /// inferred, returns the best guess.
     pub(crate) fn leader(&self) -> Option<NodeId> {
+        self.lock().leader()
+    }
+
+    /// Returns whether `node` is now one of the nodes `on`.
+    pub(crate) fn is_among(&self, on: Callers, node: NodeId) -> bool {
         let state = self.lock();
-        state
-            .events
-            .leader()
-            .or_else(|| state.inferred.as_ref()?.best_guess())
+        match &state.watched {
+            Some(watched) => watched.is_among(on, node, state.leader()),
+            None => on.includes(node, || state.leader()),
+        }
+    }
+
+    /// Notes that `name` now means these hosts.
+    pub(crate) fn bind(&self, name: &str, hosts: &[Party]) {
+        if let Some(watched) = &mut self.lock().watched {
+            watched.names.insert(name.to_string(), hosts.to_vec());
+        }
+    }
+
+    pub(crate) fn has_begun_final_reads(&self) -> bool {
+        self.lock().events.in_final_reads
+    }
+
+    /// Starts to derive the events that only some plans name.
+    pub(crate) fn derive_also(&self, mut watched: Watched) {
+        let mut state = self.lock();
+        for entry in &state.history {
+            watched.recall(&entry.what);
+        }
+        state.watched = Some(watched);
     }
 
     /// Like [`Self::leader`], but never guesses.
@@ -372,7 +401,8 @@ impl Recorder {
             && !state.overflowed
             && let Some(inferred) = &mut state.inferred
         {
-            let events = inferred.delivered(at, from, to, bytes);
+            let mut events = inferred.delivered(at, from, to, bytes);
+            state.add_watched(None, &mut events);
             state.publish(at, events);
         }
     }
@@ -518,6 +548,18 @@ impl Recorder {
 }
 
 impl RecorderState {
+    fn leader(&self) -> Option<NodeId> {
+        let guess = || self.inferred.as_ref()?.best_guess();
+        self.events.leader().or_else(guess)
+    }
+
+    fn add_watched(&mut self, what: Option<&EntryKind>, events: &mut Vec<DerivedEvent>) {
+        if self.watched.is_some() && (what.is_some() || !events.is_empty()) {
+            let leader = self.leader();
+            (self.watched.iter_mut()).for_each(|it| it.extend(what, leader, events));
+        }
+    }
+
     fn record(&mut self, t: SimTime, what: EntryKind, any_cut: bool) {
         if self.stopped {
             return;
@@ -536,8 +578,10 @@ impl RecorderState {
             events.extend(inferred.observe(t, &what));
         }
         if self.is_muted {
+            self.watched.iter_mut().for_each(|it| it.recall(&what));
             return;
         }
+        self.add_watched(Some(&what), &mut events);
         self.history.push(Entry { t, what });
         self.publish(t, events);
         self.run_monitor();

@@ -30,7 +30,8 @@ arguments! {
 }
 
 arguments! {
-    /// Requests that nodes write a snapshot now and purge their logs.
+    /// Requests that nodes write a snapshot now, and purge their logs apart from the latest entries. The built-in
+    /// cluster keeps fewer of those with a lower `snapshot_every`.
     pub(crate) struct Snapshot => PlannedSnapshot, "a snapshot" {
         /// the nodes that take a snapshot
         target: NodeTarget,

@@ -76,6 +76,12 @@ pub trait Fault: Debug + Send + Sync {
         None
     }
 
+    /// Returns the operations that the fault sends through its target, if it does.
+    #[doc(hidden)]
+    fn sends(&self) -> Option<super::send::Sends> {
+        None
+    }
+
     /// Returns the next weaker fault with the same targets: a kill for a power loss or a disk error,
     /// a pause for a kill, and a hold for a dropped message.
     #[doc(hidden)]

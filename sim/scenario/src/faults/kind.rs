@@ -110,6 +110,11 @@ pub(crate) trait Kind: Arguments<Planned: PlannedEffects> {
         None
     }
 
+    /// See [`Fault::sends`].
+    fn sends(&self) -> Option<super::send::Sends> {
+        None
+    }
+
     /// See [`Fault::weaker`].
     fn weaker(&self) -> Option<Box<dyn Fault>> {
         None
@@ -303,6 +308,10 @@ impl<K: Kind> Fault for K {
 
     fn need(&self) -> &'static str {
         Kind::need(self)
+    }
+
+    fn sends(&self) -> Option<super::send::Sends> {
+        Kind::sends(self)
     }
 
     fn until(&self) -> Option<Event> {

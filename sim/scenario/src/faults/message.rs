@@ -8,6 +8,7 @@ use crate::{
     Profile, Service,
     effect::{ClusterView, Effect, Party},
     language::arguments,
+    model::Selected,
     target::{PlannedTarget, Target},
     values::{Number, Span, methods::Messages},
 };
@@ -33,7 +34,7 @@ arguments! {
         /// the most messages to affect; all if omitted
         count: Option<Number<1, 1_000_000>>,
         /// an event that ends the fault early
-        until: Option<Event>,
+        until: Option<Selected>,
         /// the duration of the fault
         duration ["for"]: Span,
     }
@@ -272,7 +273,7 @@ macro_rules! message_kind {
             }
 
             fn until(&self) -> Option<Event> {
-                self.selector.until
+                self.selector.until.map(|it| it.0)
             }
 
             $($method)*

@@ -31,6 +31,7 @@ mod registry;
 mod reset;
 mod restart;
 mod rolling;
+pub(crate) mod send;
 mod shards;
 mod stop;
 
@@ -91,6 +92,7 @@ pub const REGISTRY: &[FaultKind] = &[
     FaultKind::of::<damage::Truncate>(),
     FaultKind::of::<load::Spike>(),
     FaultKind::of::<load::Idle>(),
+    FaultKind::of::<send::SendOps>(),
     FaultKind::of::<failpoint::FailpointFault>(),
     FaultKind::of::<shards::MoveShard>(),
     FaultKind::of::<http2::DrainConnections>(),

@@ -72,7 +72,7 @@ impl FaultKind {
     pub(crate) fn is_opt_in(&self) -> bool {
         self.requires(Requirement::MachineCode)
             || self.requires(Requirement::Messages)
-            || self.name == super::PROMOTE
+            || [super::PROMOTE, super::send::SendOps::NAME].contains(&self.name)
     }
 
     /// Returns whether faults of this kind can end a process.

@@ -1,9 +1,10 @@
 //! The keys of `when` that select a node's calls.
 
+use super::names::Name;
 use crate::{
     Decoder, Vocabulary,
-    language::{Value, as_text, as_written, schema, word_value},
-    yaml::{Node, invalid},
+    language::{Value, arguments, as_text, as_written, schema, word_value},
+    yaml::{Kind, Node, invalid},
 };
 use serde_json::{Value as Json, json};
 use serde_yaml::Value as Yaml;
@@ -11,9 +12,11 @@ use squall_history::{
     Event, NodeId,
     assertions::short_message,
     calls::{CallFilter, CallPoint, Callers, FileCall, Period, is_valid_pattern},
+    internal::NodeEvent,
 };
+use std::{any::Any, sync::Mutex};
 
-/// The value of `event` in `when`, which may also name a call.
+/// The value of `event` in a selector, which may also name a call.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct TriggerEvent(pub(super) Event);
 
@@ -51,7 +54,8 @@ impl Value for TriggerEvent {
     }
 
     fn write(&self) -> Yaml {
-        CallFilter::of(self.0).map_or_else(|| self.0.write(), |it| it.point.to_string().into())
+        let plain = || NodeEvent::base(self.0).write();
+        CallFilter::of(self.0).map_or_else(plain, |it| it.point.to_string().into())
     }
 
     fn form() -> String {
@@ -148,14 +152,43 @@ word_value!(
     [("recovery", Period::Recovery), ("service", Period::Service)]
 );
 
-const CALLERS: &str = "a node such as `n1`, `leader` or `followers`";
+const CALLERS: &str = "`n1`, `[n1, n2]`, `leader`, `followers`, `learners` or `{ as: NAME }`";
+
+arguments! {
+    /// The nodes that a fault or a step has named.
+    struct NamedNodes, "`on`" {
+        /// the name
+        name ["as"]: Name,
+    }
+}
+
+/// Returns a lasting copy of `value`. Each is leaked once, because a trigger is `Copy`.
+fn interned<T: PartialEq + Send + Sync + 'static>(value: T) -> &'static T {
+    static ALL: Mutex<Vec<&'static (dyn Any + Send + Sync)>> = Mutex::new(Vec::new());
+    let mut all = ALL.lock().expect("this mutex is never poisoned");
+    let known = (all.iter().copied()).find_map(|it| it.downcast_ref().filter(|it| **it == value));
+    known.unwrap_or_else(|| {
+        let leaked: &'static T = Box::leak(Box::new(value));
+        all.push(leaked);
+        leaked
+    })
+}
 
 impl Value for Callers {
     as_written!();
 
     fn read(decoder: &mut Decoder, node: &Node) -> Option<Self> {
+        if let Kind::List(_) = node.kind {
+            return Some(Callers::Nodes(interned(Vec::<NodeId>::read(
+                decoder, node,
+            )?)));
+        }
+        if node.get("as").is_some() {
+            let name = NamedNodes::read(decoder, node)?.name.0;
+            return Some(Callers::Named(interned(name)));
+        }
         let nodes = (1..=99).map(|id| Callers::Node(NodeId(id)));
-        let all = [Callers::Leader, Callers::Followers]
+        let all = [Callers::Leader, Callers::Followers, Callers::Learners]
             .into_iter()
             .chain(nodes);
         decoder.scalar(node, CALLERS, |text| {
@@ -165,14 +198,22 @@ impl Value for Callers {
     }
 
     fn write(&self) -> Yaml {
-        self.to_string().into()
+        match self {
+            Callers::Nodes(all) => all.to_vec().write(),
+            Callers::Named(name) => NamedNodes {
+                name: Name(name.to_string()),
+            }
+            .write(),
+            _ => self.to_string().into(),
+        }
     }
 
     fn form() -> String {
         CALLERS.to_string()
     }
 
-    fn schema(_vocabulary: &Vocabulary) -> Json {
-        schema::pattern("^(leader|followers|n[1-9][0-9]?)$")
+    fn schema(vocabulary: &Vocabulary) -> Json {
+        let one = schema::pattern("^(leader|followers|learners|n[1-9][0-9]?)$");
+        json!({ "anyOf": [one, Vec::<NodeId>::schema(vocabulary), NamedNodes::schema(vocabulary)] })
     }
 }

@@ -6,6 +6,7 @@ use super::{
     cluster::{Cluster, Disk, Zones},
     cluster_section::{ClusterSection, NetworkSection, Settings},
     crash_points::CrashPoints,
+    entry::FaultEntry,
     limits::{CLIENTS_MAX, DURATION_MAX},
     names::{BugName, CheckerName, Located, LocatedList, Name, PlanOnly, Prose, SystemName},
     never::{Never, NeverArguments},
@@ -17,9 +18,10 @@ use super::{
     recorded_role::RecordedRole,
     regression::{NeededCall, RegressionSection},
     scenario::Scenario,
-    schedule::ScheduledFault,
+    selector::{Selected, Selector},
     setup::{ChosenParams, SetupTime},
     spellings::widen,
+    steps::{self, WrittenSteps},
     swarm::{Aimed, ShortRuns, SwarmSection},
     test_name::TestName,
     warm_up_section::WarmUp,
@@ -35,7 +37,6 @@ use crate::{
 };
 use serde_json::{Value as Json, json};
 use serde_yaml::Value as Yaml;
-use squall_history::Event;
 use std::time::Duration;
 
 /// The version of the scenario file format.
@@ -111,10 +112,14 @@ arguments! {
         /// the settings that clients use from the start of the run until all faults end
         clients: ClientOptions = ClientOptions::default(),
         /// the length of the period in which faults are injected and clients send requests.
-        /// Required unless `phases` is given
+        /// Required unless `phases` or `steps` is given
         duration: Option<Duration>,
         /// the faults and their schedules
-        faults: LocatedList<ScheduledFault>,
+        faults: LocatedList<FaultEntry>,
+        /// waits and faults that follow each other. Without `duration`, the run ends after the last
+        steps: Option<WrittenSteps>,
+        /// whether the faults end after the last step, if that precedes the end of `duration`
+        ends_with_steps: PlanOnly<bool>,
         /// consecutive parts of the run, each with its own duration, faults and load
         phases: Option<LocatedList<Phase>>,
         /// measurements of the service, to which swarms and default deadlines are fitted. With
@@ -155,7 +160,7 @@ arguments! {
         /// events that must each occur in at least one run when the scenario is run with 20 or more
         /// seeds. If one never occurs, the scenario is reported as vacuous: it did not exercise
         /// what it was meant to test
-        sometimes: LocatedList<Event>,
+        sometimes: LocatedList<Selected>,
         /// events that make a run invalid if they occur
         never: LocatedList<Never>,
         /// the expected verdict
@@ -224,7 +229,20 @@ fn check_document(args: &Document, check: &mut Check<'_>) {
         check.error("failover", "`failover` must be between 10ms and 10m");
     }
     if let Some(regression) = &args.regression {
-        regression.check_against(args.world_seed.0.is_some(), &args.faults, check);
+        let ids = args.faults.0.iter().flat_map(|it| it.value.id.as_deref());
+        let ids = Vec::from_iter(ids.chain(args.steps.iter().flat_map(WrittenSteps::ids)));
+        regression.check_against(args.world_seed.0.is_some(), &ids, check);
+    }
+    let rivals = [
+        ("phases", args.phases.is_some()),
+        ("crash_points", args.crash_points.is_some()),
+        ("requests", args.requests.is_some()),
+    ];
+    if let Some((key, _)) = rivals.iter().find(|it| it.1 && args.steps.is_some()) {
+        check.error(
+            "steps",
+            format!("a scenario cannot have both `steps` and `{key}`"),
+        );
     }
     let clients: u32 = args
         .workloads
@@ -268,6 +286,7 @@ fn check_document(args: &Document, check: &mut Check<'_>) {
                  own duration",
             );
         }
+        (None, None) if args.steps.is_some() && args.swarm.is_none() => {}
         // An unknown key may be a misspelling of `duration`, and is reported anyway.
         (None, None) if !check.has_unknown_keys() => {
             _ = check.error("", "a scenario needs the key `duration`")
@@ -408,12 +427,7 @@ impl Scenario {
     /// Converts the scenario into a YAML value.
     pub(crate) fn to_value(&self) -> Yaml {
         let named = |id: &String| Name(id.clone());
-        let placed = |place: SourceLocation| {
-            move |it: &ScheduledFault| Located {
-                place,
-                value: it.clone(),
-            }
-        };
+        let (faults, steps) = steps::to_written(self);
         let place = SourceLocation::START;
         let checkers: Vec<CheckerName> = self.checkers.iter().cloned().map(CheckerName).collect();
         let document = Document {
@@ -441,7 +455,14 @@ impl Scenario {
             workloads: Workloads(self.workloads.clone()),
             clients: self.client_options.clone(),
             duration: Some(self.duration),
-            faults: List(self.faults.iter().map(placed(place)).collect()),
+            faults: List(
+                faults
+                    .into_iter()
+                    .map(|value| Located { place, value })
+                    .collect(),
+            ),
+            steps,
+            ends_with_steps: PlanOnly(self.ends_with_steps().then_some(true)),
             phases: None,
             crash_points: self.crash_points.clone(),
             requests: self.requests.clone(),
@@ -467,7 +488,10 @@ impl Scenario {
             sometimes: List(
                 self.sometimes
                     .iter()
-                    .map(|it| Located { place, value: *it })
+                    .map(|it| Located {
+                        place,
+                        value: Selected(*it),
+                    })
                     .collect(),
             ),
             never: List(
@@ -530,7 +554,8 @@ pub(crate) fn scenario_schema(vocabulary: &Vocabulary) -> Json {
     }
     let not_null = json!({ "not": { "type": "null" } });
     let given = |key: &str| json!({ "required": [key], "properties": { key: not_null } });
-    schema["oneOf"] = json!([given("duration"), given("phases")]);
+    let timed = json!({ "anyOf": [given("duration"), given("steps")] });
+    schema["oneOf"] = json!([timed, given("phases")]);
     schema["patternProperties"] =
         json!({ "^x-": { "description": "ignored; use it to define YAML anchors" } });
     schema["$schema"] = "http://json-schema.org/draft-07/schema#".into();
@@ -560,6 +585,7 @@ pub(crate) fn parts() -> Vec<(&'static str, Vec<Argument>)> {
         ("available", arguments_of::<Available>()),
         ("quorum_writes", arguments_of::<QuorumWrites>()),
         ("latency_bound", arguments_of::<LatencyBound>()),
+        ("sometimes", arguments_of::<Selector>()),
         ("never", arguments_of::<NeverArguments>()),
         ("expect", arguments_of::<Violation>()),
         ("sensitivity", arguments_of::<Sensitivity>()),

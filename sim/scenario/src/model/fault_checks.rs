@@ -2,6 +2,7 @@
 //! they refer to.
 
 use super::{
+    entry::FaultEntry,
     growth::Growth,
     limits::FAULTS_MAX,
     names::Located,
@@ -120,7 +121,7 @@ impl ScheduledFault {
 
 /// Reports an error for each fault that exceeds `bounds`, such as one that starts too late or names
 /// a missing client.
-pub(crate) fn check(d: &mut Decoder, faults: &[Located<ScheduledFault>], bounds: RunBounds) {
+pub(crate) fn check(d: &mut Decoder, faults: &[Located<FaultEntry>], bounds: RunBounds) {
     for Located { place, value: it } in faults {
         if it.bad_within(bounds.end) {
             let error = Diagnostic::new(
@@ -155,12 +156,14 @@ pub(crate) fn check_nodes(
 }
 
 /// Reports duplicate fault ids, and `{ as: NAME }` targets for which no fault has `as: NAME`.
+/// `of_steps` has the names that steps give.
 ///
 /// In a scenario, it is also an error to use a name before the fault that defines it can start. A
 /// plan may do so, because its times were drawn at random.
 pub(crate) fn check_names(
     d: &mut Decoder,
     all: &[(SourceLocation, ScheduledFault)],
+    of_steps: &[&str],
     is_plan: bool,
 ) {
     let mut seen = std::collections::BTreeSet::new();
@@ -179,6 +182,9 @@ pub(crate) fn check_names(
             let Target::Chosen(PlannedTarget::Bound(name)) = target else {
                 continue;
             };
+            if of_steps.contains(&&*name) {
+                continue;
+            }
             // A fault may use the name that it binds itself, to mean its previous targets.
             let binders = all
                 .iter()

@@ -1,6 +1,6 @@
 //! Turns a guessed fault, event or workload into the line that was meant. A line is suggested only if it decodes.
 
-use super::call_filter::{TriggerEvent, names_call};
+use super::call_filter::TriggerEvent;
 use crate::{
     Decoder,
     faults::{self, Family, Fault, FaultKind},
@@ -292,18 +292,14 @@ pub(super) fn explain_group(d: &mut Decoder, group: &str, fields: &Fields<'_>) -
     Some(())
 }
 
-/// Returns the error for an event that is written as a mapping, like the value of `when`.
+/// Returns the error for an event that is written as a mapping where only a name can stand.
 pub(super) fn guessed_event(d: &mut Decoder, node: &Node) -> Option<Diagnostic> {
-    let (event, key, before) = (node.get("event")?, d.key, d.mistakes.len());
+    let (event, before) = (node.get("event")?, d.mistakes.len());
     let is_valid = Event::read(d, event).is_some();
     d.mistakes.truncate(before);
-    let help = match key {
-        "until" if is_valid => format!("write `until: {}`", event.as_text()?),
-        _ if is_valid => format!("write only the name, `{}`", event.as_text()?),
-        "until" if names_call(d, event) => {
-            "remove `until`, so that the fault ends by its `for`: only `when` can wait for a message or a call".to_string()
-        }
-        _ => "write only the name of an event from `squall list events`".to_string(),
+    let help = match is_valid {
+        true => format!("write only the name, `{}`", event.as_text()?),
+        false => "write only the name of an event from `squall list events`".to_string(),
     };
     Some(invalid(node, "an event").help(help))
 }
@@ -404,8 +400,8 @@ pub(super) fn unknown_fault(
     // `start_node` ends a kill, but `start_partition` begins a fault.
     let is_start = name.starts_with("start") && words(name).is_empty();
     let help = if is_start || words(name).iter().any(|it| ENDINGS.contains(it)) {
-        "remove this item: a fault ends by its own `for: 2s` or `restart_after: 2s`, and all \
-         faults end after `duration`"
+        "remove this item: a fault ends by its own `for: 2s` or `restart_after: 2s`, at its \
+         `until: EVENT`, or at a step's `end: ID`"
             .to_string()
     } else if let Some(line) = completions(name, arguments)
         .iter()
@@ -554,7 +550,7 @@ mod tests {
         assert!(errors("promote_learner: {}").contains("write `promote: {}`"));
         let until =
             "message: { hold: { request: Put, until: { event: leader-changed }, for: 1s } }";
-        assert!(errors(until).contains("write `until: leader-changed`"));
+        assert_eq!(errors(until), "");
         assert!(errors("start_partition: n1").contains("`partition: {"));
         assert!(errors("network_delay: 3").contains("write it like `delay: { target"));
     }

@@ -1,5 +1,9 @@
 //! The `never` section: events that must not occur in a run.
 
+use super::{
+    call_filter::TriggerEvent,
+    selector::{Selected, Selector},
+};
 use crate::{
     Decoder, Vocabulary,
     language::{Check, Value, arguments, as_written},
@@ -15,7 +19,7 @@ arguments! {
     /// An item of `never`, written as a mapping.
     pub(crate) struct NeverArguments, "an item of `never`" {
         /// the event to forbid
-        event: Event,
+        @flat selector: Selector,
         /// the time of the run from which occurrences count. If neither `after` nor `within` is
         /// given, all occurrences count, including those after the faults have ended
         after: Option<Duration>,
@@ -67,7 +71,7 @@ impl Value for Window {
 
 /// An item of `never`: an event that must not occur, or must not occur too often in a period.
 #[derive(Clone, Debug, PartialEq)]
-pub struct Never(NeverArguments);
+pub struct Never(NeverArguments, Event);
 
 impl Never {
     /// Returns the latest time that the limit names, or zero if it names none.
@@ -77,20 +81,21 @@ impl Never {
     }
 
     pub(super) fn at_all(event: Event) -> Never {
-        Never(NeverArguments {
-            event,
+        let arguments = NeverArguments {
+            selector: Selector::of(event),
             after: None,
             within: None,
             at_most: Number(0),
-        })
+        };
+        Never(arguments, event)
     }
 
     /// Returns the limit that a run records in its history for the `never` checker.
     pub fn limit(&self) -> EventLimit {
-        let Never(args) = self;
+        let Never(args, event) = self;
         let from = args.after.or(args.within.map(|window| window.0.min));
         EventLimit {
-            event: args.event,
+            event: *event,
             from: SimTime(0) + from.unwrap_or_default(),
             until: args.within.map(|window| SimTime(0) + window.0.max),
             at_most: args.at_most.to_u32(),
@@ -103,14 +108,19 @@ impl Value for Never {
 
     fn read(decoder: &mut Decoder, node: &Node) -> Option<Self> {
         match node.kind {
-            Kind::Map(_) => NeverArguments::read(decoder, node).map(Never),
-            _ => Event::read(decoder, node).map(Never::at_all),
+            Kind::Map(_) => {
+                let mut arguments = NeverArguments::read(decoder, node)?;
+                let event = arguments.selector.event(decoder, node)?;
+                arguments.selector = Selector::of(event);
+                Some(Never(arguments, event))
+            }
+            _ => Selected::read(decoder, node).map(|it| Never::at_all(it.0)),
         }
     }
 
     fn write(&self) -> Yaml {
-        if *self == Never::at_all(self.0.event) {
-            self.0.event.write()
+        if *self == Never::at_all(self.1) {
+            Selected(self.1).write()
         } else {
             self.0.write()
         }
@@ -121,6 +131,6 @@ impl Value for Never {
     }
 
     fn schema(vocabulary: &Vocabulary) -> Json {
-        json!({ "anyOf": [Event::schema(vocabulary), NeverArguments::schema(vocabulary)] })
+        json!({ "anyOf": [TriggerEvent::schema(vocabulary), NeverArguments::schema(vocabulary)] })
     }
 }

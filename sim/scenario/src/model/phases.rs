@@ -1,6 +1,7 @@
 //! Phases: consecutive parts of a run, each with its own load and faults.
 
 use super::{
+    entry::FaultEntry,
     fault_checks::{RunBounds, check},
     limits::DURATION_MAX,
     names::{Located, LocatedList, Prose},
@@ -11,7 +12,7 @@ use crate::{
     Decoder, Vocabulary, faults,
     language::{Value, arguments, as_written},
     values::Number,
-    yaml::{Kind, Node, SourceLocation},
+    yaml::{Kind, Node},
 };
 use serde_json::{Value as Json, json};
 use serde_yaml::Value as Yaml;
@@ -27,7 +28,7 @@ arguments! {
         /// the clients' request rate in this phase, relative to the rate that the workloads specify
         load: Load = Load::Normal,
         /// the faults, with times relative to the start of the phase
-        faults: LocatedList<ScheduledFault>,
+        faults: LocatedList<FaultEntry>,
     }
     check |args, check| {
         if args.duration.is_zero() || args.duration > DURATION_MAX {
@@ -93,7 +94,7 @@ pub(crate) fn flatten(
     d: &mut Decoder,
     phases: &[Located<Phase>],
     bounds: RunBounds,
-) -> (Duration, Vec<(SourceLocation, ScheduledFault)>) {
+) -> (Duration, Vec<Located<FaultEntry>>) {
     let (mut start, mut all) = (Duration::ZERO, Vec::new());
     for Located {
         place,
@@ -119,23 +120,14 @@ pub(crate) fn flatten(
         };
         if let Some(times) = times {
             let fault = faults::load(times, phase.duration);
-            all.push((
-                *place,
-                ScheduledFault {
-                    id: None,
-                    bind: None,
-                    when: When::At(start),
-                    fault,
-                },
-            ));
+            let (scheduled, until) = (ScheduledFault::new(None, When::At(start), fault), None);
+            let (place, value) = (*place, FaultEntry { scheduled, until });
+            all.push(Located { place, value });
         }
-        all.extend(
-            phase
-                .faults
-                .0
-                .iter()
-                .map(|fault| (fault.place, fault.value.clone().in_phase(start, end))),
-        );
+        for mut fault in phase.faults.0.iter().cloned() {
+            fault.value.scheduled = fault.value.scheduled.in_phase(start, end);
+            all.push(fault);
+        }
         start = end;
     }
     (start, all)

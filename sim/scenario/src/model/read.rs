@@ -4,6 +4,7 @@ use super::{
     binary,
     cluster_section::ClusterSection,
     document::{Document, with_standard_keys},
+    entry::{self, FaultEntry},
     fault_checks::{self, RunBounds},
     growth::last_possible_node,
     limits::DURATION_MAX,
@@ -13,6 +14,7 @@ use super::{
     scenario::Scenario,
     schedule::ScheduledFault,
     setup::{self, SetupTime},
+    steps,
     workload_list::Workloads,
 };
 use crate::{
@@ -164,19 +166,19 @@ fn check_faults(d: &mut Decoder, tree: &Node) {
     let mut read = |item: &Node| {
         Some(Located {
             place: item.place,
-            value: ScheduledFault::read(&mut scratch, item)?,
+            value: FaultEntry::read(&mut scratch, item)?,
         })
     };
-    let faults: Vec<Located<ScheduledFault>> = items.iter().filter_map(&mut read).collect();
+    let faults: Vec<Located<FaultEntry>> = items.iter().filter_map(&mut read).collect();
     fault_checks::check(d, &faults, RunBounds { clients, end });
     // Skip these checks if a fault failed to decode: it may be the one that binds a name or adds a
     // node.
-    if faults.len() == items.len() && get("phases").is_none() {
+    if faults.len() == items.len() && get("phases").or(get("steps")).is_none() {
         let faults: Vec<(SourceLocation, ScheduledFault)> = faults
             .into_iter()
-            .map(|placed| (placed.place, placed.value))
+            .map(|placed| (placed.place, placed.value.scheduled))
             .collect();
-        fault_checks::check_names(d, &faults, get("world_seed").is_some());
+        fault_checks::check_names(d, &faults, &[], get("world_seed").is_some());
         if let Some(cluster) = cluster {
             fault_checks::check_nodes(
                 d,
@@ -220,24 +222,32 @@ fn assemble(d: &mut Decoder, document: Document, tree: &Node) -> Scenario {
         clients: Some(clients),
         end: None,
     };
-    let (of_phases, mut placed) = match &document.phases {
+    let (of_phases, mut entries) = match &document.phases {
         Some(phases) => phases::flatten(d, &phases.0, bounds),
         None => (Duration::ZERO, vec![]),
     };
-    let duration = document.duration.unwrap_or(of_phases);
+    let of_steps = document
+        .steps
+        .as_ref()
+        .map(|it| it.longest(liveness.within));
+    let duration = document.duration.or(of_steps).unwrap_or(of_phases);
     // An invalid duration has already been reported, so do not check faults against it.
     let end = Some(duration)
-        .filter(|end| (!end.is_zero() || document.duration.is_some()) && *end <= DURATION_MAX);
+        .filter(|end| (!end.is_zero() || document.duration.is_some()) && *end <= DURATION_MAX)
+        .filter(|_| of_steps.is_none() || document.duration.is_some());
     fault_checks::check(d, &document.faults.0, RunBounds { end, ..bounds });
     never_checks::check(d, &document, tree, end);
     let never_places: Vec<SourceLocation> = document.never.0.iter().map(|it| it.place).collect();
-    let own = document
-        .faults
-        .0
-        .into_iter()
-        .map(|Located { place, value: it }| (place, it));
-    placed = own.chain(placed).collect();
-    fault_checks::check_names(d, &placed, document.world_seed.0.is_some());
+    let of_phases = entries.len();
+    let (steps, step_places) = steps::assemble(document.steps.as_ref(), &mut entries);
+    fault_checks::check(d, &entries[of_phases..], bounds);
+    let (placed, endings) = entry::split(document.faults.0.into_iter().chain(entries).collect());
+    let names = Vec::from_iter(
+        super::step::singles(&steps)
+            .into_iter()
+            .flat_map(|it| it.bind.as_deref()),
+    );
+    fault_checks::check_names(d, &placed, &names, document.world_seed.0.is_some());
     fault_checks::check_nodes(
         d,
         &placed,
@@ -279,6 +289,9 @@ fn assemble(d: &mut Decoder, document: Document, tree: &Node) -> Scenario {
         client_options: document.clients,
         duration,
         faults,
+        endings,
+        steps,
+        ends_with_steps: document.duration.is_none() || document.ends_with_steps.0 == Some(true),
         calibration: document.calibration,
         crash_points: document.crash_points,
         crash_list: None,
@@ -318,7 +331,7 @@ fn assemble(d: &mut Decoder, document: Document, tree: &Node) -> Scenario {
         checkers: document.checkers.map_or(vec![], |names| {
             names.0.into_iter().map(|name| name.0).collect()
         }),
-        sometimes: document.sometimes.into_values(),
+        sometimes: document.sometimes.0.iter().map(|it| it.value.0).collect(),
         never: document.never.into_values(),
         expect: document.expect,
         bites: document.bites,
@@ -344,6 +357,7 @@ fn assemble(d: &mut Decoder, document: Document, tree: &Node) -> Scenario {
     if d.scope.service.is_some() {
         check_reachability(d, &scenario, swarm_place, &sometimes_places, &fault_places);
         check_never(d, &scenario, &never_places);
+        steps::check(d, &scenario, &step_places, &fault_places);
         super::claims::check(d, &scenario, tree);
         if let Some(place) = swarm_place {
             crate::strategy::check(d, &scenario, place);

@@ -2,8 +2,7 @@
 
 use super::{
     call_filter::PathPattern,
-    names::{LocatedList, Name, Prose},
-    schedule::ScheduledFault,
+    names::{Name, Prose},
 };
 use crate::{
     language::{Check, arguments},
@@ -81,7 +80,7 @@ impl RegressionSection {
     pub(super) fn check_against(
         &self,
         has_timing_seed: bool,
-        faults: &LocatedList<ScheduledFault>,
+        faults: &[&str],
         check: &mut Check<'_>,
     ) {
         if !has_timing_seed {
@@ -90,11 +89,7 @@ impl RegressionSection {
                 .help = Some("remove it, or save a failing run with `squall keep`".to_string());
         }
         for Name(id) in self.faults.iter().flat_map(|ids| &ids.0) {
-            if !faults
-                .0
-                .iter()
-                .any(|fault| fault.value.id.as_ref() == Some(id))
-            {
+            if !faults.contains(&&**id) {
                 let text = format!("`regression.faults` lists `{id}`, but no fault has that id");
                 check.error("regression", text).help = Some("remove it from the list".to_string());
             }

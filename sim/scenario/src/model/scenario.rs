@@ -9,15 +9,16 @@ use super::{
     properties::{Available, Expect, LatencyBound, Liveness, QuorumWrites, Sensitivity},
     regression::Regression,
     schedule::ScheduledFault,
+    step::{Item, Step},
     swarm::{Swarm, SwarmShape},
 };
 use crate::{
     Params, Profile, Service,
     requests::{Cases, RequestsSection, Resend},
-    workloads::Workload,
+    workloads::{COMMANDS, Workload},
 };
-use squall_history::{Event, EventKind, internal::ErrorLevel};
-use std::{sync::Arc, time::Duration};
+use squall_history::{Event, EventKind, Op, internal::ErrorLevel};
+use std::{collections::BTreeMap, sync::Arc, time::Duration};
 
 /// The event recorded when a run outlasts its `duration` to repeat its early faults.
 #[doc(hidden)]
@@ -69,6 +70,12 @@ pub struct Scenario {
     pub duration: Duration,
     /// The scheduled faults, including those of phases.
     pub faults: Vec<ScheduledFault>,
+    /// The event that ends a fault early, by the fault's id.
+    pub(crate) endings: BTreeMap<String, Event>,
+    /// The `steps` section, whose faults are among `faults`.
+    pub(crate) steps: Vec<Item<Step>>,
+    /// Whether the faults end after the last step.
+    pub(crate) ends_with_steps: bool,
     /// The `calibration` section. It is `None` in a plan.
     pub(crate) calibration: Option<CalibrationSetting>,
     /// The `crash_points` section and, once probes have run, its points. Both are `None` in a plan.
@@ -164,7 +171,7 @@ impl Scenario {
     /// Removes the faults, and makes a run measure the requests of `level` at its end.
     #[doc(hidden)]
     pub fn into_control(mut self, level: ErrorLevel) -> Scenario {
-        self.faults.clear();
+        (self.faults, self.steps) = (vec![], vec![]);
         self.errors_to_measure = Some(Arc::new(level));
         self
     }
@@ -174,6 +181,7 @@ impl Scenario {
     pub fn without_faults(&self) -> Scenario {
         Scenario {
             faults: vec![],
+            steps: vec![],
             swarm: None,
             swarm_shape: SwarmShape::default(),
             calibration: None,
@@ -222,7 +230,33 @@ impl Scenario {
     /// Returns whether the scenario's own faults, `never` or scripts need its whole `duration`.
     pub(crate) fn needs_whole_run(&self) -> bool {
         let has_script = self.workloads.iter().any(|it| it.last_at().is_some());
-        has_script || !self.faults.is_empty() || !self.never.is_empty()
+        has_script || !self.faults.is_empty() || !self.steps.is_empty() || !self.never.is_empty()
+    }
+
+    /// Returns the numbers of the clients that `send` can give a write, or else a read. Others wait
+    /// in their operations, or have fixed ones.
+    #[doc(hidden)]
+    pub fn senders(&self, is_write: bool) -> Vec<u32> {
+        let (mut all, mut last) = (Vec::new(), 0);
+        for workload in &self.workloads {
+            let ops = workload.asks();
+            let is_wanted = |op: &Op| {
+                if is_write {
+                    op.is_plain_write()
+                } else {
+                    !op.may_write()
+                }
+            };
+            let is_fixed = workload.last_at().is_some() || workload.kind() == COMMANDS.name;
+            if !is_fixed
+                && ops.iter().any(is_wanted)
+                && ops.iter().all(|it| it.max_duration().is_zero())
+            {
+                all.extend(last + 1..=last + workload.clients());
+            }
+            last += workload.clients();
+        }
+        all
     }
 
     /// Returns the total number of clients of all workloads.

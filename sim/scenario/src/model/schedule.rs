@@ -176,7 +176,7 @@ impl ScheduledFault {
     }
 }
 
-fn read_kind(d: &mut Decoder, fields: &mut Fields<'_>) -> Option<Box<dyn Fault>> {
+pub(super) fn read_kind(d: &mut Decoder, fields: &mut Fields<'_>) -> Option<Box<dyn Fault>> {
     let mut names: Vec<&'static str> = faults::REGISTRY.iter().map(|k| k.keys().0).collect();
     names.dedup();
     let has_kind = names.iter().any(|name| fields.peek(name).is_some());
@@ -233,7 +233,7 @@ fn read_kind(d: &mut Decoder, fields: &mut Fields<'_>) -> Option<Box<dyn Fault>>
 
 /// The maximum length of a repeating fault's id. It leaves space for the number that planning
 /// appends.
-const ID_MAX: usize = 60;
+pub(super) const ID_MAX: usize = 60;
 
 impl Value for ScheduledFault {
     as_written!();
@@ -322,7 +322,7 @@ impl Value for ScheduledFault {
             ("every", Span::schema(vocabulary)),
             ("repeat", Repeat::schema(vocabulary)),
             ("within", Span::schema(vocabulary)),
-            ("when", EventTrigger::schema(vocabulary)),
+            ("when", EventTrigger::trigger_schema(vocabulary)),
         ]
         .into_iter()
         .map(|(key, schema)| (key.to_string(), schema))

@@ -1,19 +1,23 @@
 //! A fault's schedule: the keys `at`, `between`, `every` and `when`.
 
-use super::call_filter::{EarlierCall, Message, PathPattern, TriggerEvent, names_call};
+use super::{
+    call_filter::{TriggerEvent, names_call},
+    selector::{Selected, Selector},
+    step::STEP_DUE,
+};
 use crate::{
     Decoder, Service, Vocabulary,
     language::{Value, arguments, as_written, schema, syntax_of},
-    values::{Number, Span, methods::Messages},
+    values::{Number, Span},
     vocabulary::collect_distinct,
     yaml::{Diagnostic, Fields, Node, invalid},
 };
-use serde_json::Value as Json;
+use serde_json::{Value as Json, json};
 use serde_yaml::Value as Yaml;
 use squall_history::{
-    Event, NodeId,
-    calls::{CallFilter, CallPoint, Callers, Period},
-    internal::general_events,
+    Event,
+    calls::CallFilter,
+    internal::{NodeEvent, WATCHED_EVENTS, general_events},
 };
 use squall_input::{
     excerpt,
@@ -64,8 +68,16 @@ impl When {
 
     /// Returns whether the fault waits for an event that is neither `possible` nor a call.
     pub(crate) fn waits_in_vain(self, possible: &[Event]) -> bool {
-        matches!(self, When::On(trigger) if !possible.contains(&trigger.event))
+        let is_possible = |it: Event| possible.contains(&it) || WATCHED_EVENTS.contains(&it);
+        matches!(self, When::On(trigger) if !is_possible(NodeEvent::base(trigger.event)))
             && self.call_filter().is_none()
+            && !self.is_step()
+    }
+
+    /// Returns whether the fault is that of the step with its id.
+    #[doc(hidden)]
+    pub fn is_step(self) -> bool {
+        matches!(self, When::On(trigger) if trigger.event == STEP_DUE)
     }
 
     /// Returns the earliest time at which the fault can start.
@@ -136,7 +148,7 @@ impl Value for Event {
         }
         if names_call(decoder, node) {
             let help =
-                "only a fault's `when` can name a call; a sweep reports faults that never fire";
+                "a call or a message is an event only in `when`, `until`, `sometimes` and `never`";
             return decoder.error(invalid(node, "an event").help(help));
         }
         let all = general_events().chain(collect_distinct(decoder.services(), custom_events));
@@ -170,21 +182,7 @@ arguments! {
     /// The `when` mapping of a fault.
     pub(crate) struct EventTrigger, "`when`" {
         /// the event to wait for
-        event: TriggerEvent,
-        /// for `reached`: the message of an assertion, or the name of an event, in a program's code
-        message: Option<Message> = None,
-        /// for `sent`: the requests or responses
-        @flat messages: Messages,
-        /// for a call: the files that it concerns, relative to the data directory
-        path: Option<PathPattern> = None,
-        /// for a call: whether the node must be recovering from a restart, or not
-        during: Option<Period> = None,
-        /// for a call: the nodes whose calls count
-        on: Option<Callers> = None,
-        /// for a send or `sent`: the nodes that may receive it
-        to: Option<Vec<NodeId>> = None,
-        /// for a call: an earlier call of the same process, such as `rename snap-*.tmp`
-        follows: Option<EarlierCall> = None,
+        @flat selector: Selector,
         /// the number of occurrences of the event to wait for
         count: Number<1, 1_000_000> = Number(1),
         /// the delay from the `count`-th occurrence of the event until the fault fires
@@ -194,67 +192,36 @@ arguments! {
 
 impl EventTrigger {
     pub(super) fn new(event: Event, count: u32, after: Span) -> EventTrigger {
-        let filter = CallFilter::of(event);
         EventTrigger {
-            event: TriggerEvent(event),
-            message: filter.and_then(|it| it.message.clone()).map(Message),
-            messages: Messages::of(filter.and_then(CallFilter::messages)),
-            path: filter.and_then(|it| it.path.clone()).map(PathPattern),
-            during: filter.and_then(|it| it.during),
-            on: filter.and_then(|it| it.on),
-            to: filter.map(|it| it.to.clone()).filter(|it| !it.is_empty()),
-            follows: filter.and_then(|it| it.follows.clone()).map(EarlierCall),
+            selector: Selector::of(event),
             count: Number(count.into()),
             after: TriggerDelay(after),
         }
     }
 
-    /// Returns the event, narrowed by the keys that select calls. `node` is the mapping.
-    fn filtered_event(&self, d: &mut Decoder, node: &Node) -> Option<Event> {
-        let point = CallFilter::of(self.event.0).map(|it| it.point);
-        let problem = match (point == Some(CallPoint::Sent), self.messages.filter()) {
-            (true, _) if self.path.is_some() => Some("`path` does not apply to `sent`"),
-            (false, Some(_)) => Some("`request` and `response` apply only to `sent`"),
-            _ => None,
+    /// Decodes the value of `when`, which may be only the name of an event.
+    pub(super) fn read_trigger(d: &mut Decoder, node: &Node) -> Option<Trigger> {
+        if let Some(error) = super::guesses::guessed_trigger(d, node) {
+            return d.error(error);
+        }
+        let trigger = match node.as_text() {
+            Some(_) => {
+                EventTrigger::new(Selected::read(d, node)?.0, 1, Span::fixed(Duration::ZERO))
+            }
+            None => Value::read(d, node)?,
         };
-        if let Some(problem) = problem {
-            let help = "to wait for a message, write `event: sent, request: METHOD` or `event: sent, response: METHOD`";
-            return d.error(Diagnostic::new(node.place, problem).help(help));
-        }
-        let is_reached = point == Some(CallPoint::Reached);
-        let problem = match (is_reached, &self.message, &self.path) {
-            (true, None, _) => Some("`reached` needs a `message`"),
-            (true, _, Some(_)) => Some("`path` does not apply to `reached`"),
-            (false, Some(_), _) => Some("`message` applies only to `reached`"),
-            _ => None,
-        };
-        if let Some(problem) = problem {
-            let help = "to wait for an assertion, write `event: reached, message: TEXT`";
-            return d.error(Diagnostic::new(node.place, problem).help(help));
-        }
-        if self.to.is_some() && !matches!(point, Some(CallPoint::Send(_) | CallPoint::Sent)) {
-            let error = Diagnostic::new(node.place, "`to` applies only to sends");
-            return d.error(error.help("remove it, or wait for `before-send` or `after-send`"));
-        }
-        if let Some(mut filter) = CallFilter::of(self.event.0).cloned() {
-            filter.to = self.to.clone().unwrap_or_default();
-            filter.message = self.message.clone().map(|message| message.0);
-            filter.set_messages(self.messages.filter());
-            filter.path = self.path.clone().map(|path| path.0);
-            (filter.during, filter.on) = (self.during, self.on);
-            filter.follows = self.follows.clone().map(|call| call.0);
-            return Some(filter.into_event());
-        }
-        if self.path.is_some()
-            || self.during.is_some()
-            || self.on.is_some()
-            || self.follows.is_some()
-        {
-            let text = "`path`, `during`, `on` and `follows` apply only to calls";
-            let error = Diagnostic::new(node.place, text);
-            return d.error(error.help("remove the key, or wait for a call such as `after-sync`"));
-        }
-        Some(self.event.0)
+        Some(Trigger {
+            event: trigger.selector.event(d, node)?,
+            count: trigger.count.to_u32(),
+            after: trigger.after.0,
+            repeat: 1,
+            within: None,
+        })
+    }
+
+    /// Returns the schema of the values that [`read_trigger`](Self::read_trigger) accepts.
+    pub(super) fn trigger_schema(vocabulary: &Vocabulary) -> Json {
+        json!({ "anyOf": [EventTrigger::schema(vocabulary), TriggerEvent::schema(vocabulary)] })
     }
 }
 
@@ -313,20 +280,11 @@ pub(super) fn read_when(d: &mut Decoder, fields: &mut Fields<'_>) -> Option<When
                     within: within?,
                 }),
             },
-            _ => {
-                if let Some(error) = super::guesses::guessed_trigger(d, node) {
-                    return d.error(error);
-                }
-                let trigger: EventTrigger = Value::read(d, node)?;
-                let repeat = repeat.flatten().unwrap_or(1);
-                Some(When::On(Trigger {
-                    event: trigger.filtered_event(d, node)?,
-                    count: trigger.count.to_u32(),
-                    after: trigger.after.0,
-                    repeat,
-                    within: within.flatten(),
-                }))
-            }
+            _ => Some(When::On(Trigger {
+                repeat: repeat.flatten().unwrap_or(1),
+                within: within.flatten(),
+                ..EventTrigger::read_trigger(d, node)?
+            })),
         });
     if let Some(When::At(_) | When::Between(_)) = when {
         if let Some(node) = within_node {

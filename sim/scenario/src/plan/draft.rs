@@ -12,7 +12,7 @@ use crate::{
     values::{Span, span},
     workloads::PlannedWorkload,
 };
-use squall_history::{SeededStream, stream};
+use squall_history::{Event, SeededStream, stream};
 use std::{collections::BTreeMap, time::Duration};
 
 /// The number of consecutive seeds that share a setup phase, so that their runs can be clones.
@@ -22,6 +22,7 @@ const SEEDS_PER_SETUP: u64 = 64;
 pub(crate) struct Occurrence {
     pub(super) id: Option<String>,
     pub(super) bind: Option<String>,
+    pub(super) until: Option<Event>,
     pub(crate) start: PlannedStart,
     pub(crate) fault: Box<dyn PlannedAction>,
 }
@@ -31,6 +32,7 @@ impl Occurrence {
         Occurrence {
             id: None,
             bind: None,
+            until: None,
             start,
             fault,
         }
@@ -134,7 +136,7 @@ impl<'s> Draft<'s> {
         }
         self.plan.workloads = workloads.iter().map(|load| load.written()).collect();
         let (growth, mut seen) = (Growth::of(scenario), BTreeMap::<String, u32>::new());
-        for entry in &scenario.faults {
+        for entry in scenario.faults.iter().filter(|it| !it.when.is_step()) {
             let (fault, when) = (&entry.fault, entry.when);
             let describe = || format!("{} {} {}", fault.kind(), when.to_text(), fault.label());
             let mut label = entry.id.clone().unwrap_or_else(describe);
@@ -156,6 +158,7 @@ impl<'s> Draft<'s> {
     /// Adds the occurrences of a fault. The labels of their streams contain `label`.
     pub(crate) fn add(&mut self, entry: &ScheduledFault, label: &str) {
         let (arguments, end) = (self.rng(format!("fault {label}")), self.plan.duration);
+        let until = entry.id.as_ref().and_then(|id| self.scenario.ending_of(id));
         // The span may include the end of the run, but no fault may start then.
         let draw = |span: Span| match span.draw(&mut arguments.at("at").stream()) {
             time if time < end => time,
@@ -183,14 +186,24 @@ impl<'s> Draft<'s> {
                     .faults
                     .extend(all.into_iter().zip(1..).map(|(mut it, ordinal)| {
                         it.id = entry.id.as_ref().map(|id| format!("{id}-{ordinal}"));
-                        it.bind.clone_from(&entry.bind);
+                        (it.bind, it.until) = (entry.bind.clone(), until);
                         it
                     }));
             }
         };
         let mut fault = Occurrence::new(start, entry.fault.plan(&arguments));
-        (fault.id, fault.bind) = (entry.id.clone(), entry.bind.clone());
+        (fault.id, fault.bind, fault.until) = (entry.id.clone(), entry.bind.clone(), until);
         self.faults.push(fault);
+    }
+
+    /// Gives the fault that was added last this id.
+    pub(crate) fn rename_last(&mut self, id: &str) {
+        self.faults.last_mut().expect("a fault was added").id = Some(id.to_string());
+    }
+
+    /// Returns the ids that the faults have so far.
+    pub(crate) fn fault_ids(&self) -> impl Iterator<Item = &str> {
+        self.faults.iter().filter_map(|it| it.id.as_deref())
     }
 
     /// Like [`add`](Self::add), for a fault that starts at a fixed time.
@@ -240,9 +253,10 @@ impl<'s> Draft<'s> {
         }
     }
 
-    /// Returns the time at which the timed faults and the sequences are over.
+    /// Returns the time at which the timed faults and the sequences are over, unless events end them.
     pub(crate) fn faults_end(&self) -> Duration {
         let ends = self.faults.iter().filter_map(|it| match it.start {
+            PlannedStart::At(_) if it.until.is_some() => None,
             PlannedStart::At(at) => Some(at + it.fault.max_duration()),
             PlannedStart::On(_) => None,
         });

@@ -359,6 +359,12 @@ impl Probes<'_, '_> {
             let run = self.lose(&Target::LEADER)?;
             self.values.leader = run.leader(&self.base.0);
             if self.values.leader.is_some() {
+                if let Some(pattern) = &run.winner_pattern {
+                    self.note(format!(
+                        "to aim faults at the moment of an election, add `leadership: {{ leader: \
+                         '{pattern}' }}` to the system file. Only the winners printed that"
+                    ));
+                }
                 return self.add_failover(&run);
             }
         }

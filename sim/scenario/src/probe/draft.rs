@@ -45,6 +45,7 @@ impl Draft {
     pub(super) fn new(scenario: &Scenario) -> Draft {
         let mut draft = scenario.clone();
         (draft.faults, draft.bugs, draft.never, draft.sometimes) = Default::default();
+        draft.steps.clear();
         (
             draft.swarm,
             draft.swarm_shape,

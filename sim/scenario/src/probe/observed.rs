@@ -4,6 +4,7 @@ use super::{
     assertions::{Reached, summarize},
     stack::Stack,
     temporary::{is_disposable, pattern_of, scratch_files},
+    winners,
 };
 use crate::{Plan, Scenario, model::Places, requests::Recording, topology::Topology};
 use serde::{Deserialize, Serialize};
@@ -141,6 +142,12 @@ pub struct Observed {
     effects: BTreeMap<String, (Duration, Option<NodeId>)>,
     system_calls: Vec<(Duration, u64)>,
     has_inferred_leader: bool,
+    /// The leader that was last inferred after the fault [`LAST`].
+    #[serde(skip)]
+    successor: Option<NodeId>,
+    /// A pattern for the line that only the winner of an election prints.
+    #[serde(default)]
+    pub(super) winner_pattern: Option<String>,
     /// True if some write is not the execution of a command.
     #[serde(skip)]
     has_other_writes: bool,
@@ -190,9 +197,11 @@ impl Observed {
                 EntryKind::Fail { op, .. } | EntryKind::Info { op, .. } => {
                     self.failed_writes.extend(self.pending.remove(op));
                 }
-                EntryKind::Event { event, .. } => {
-                    self.has_inferred_leader |=
-                        *event == LEADER_INFERRED && !self.effects.contains_key(LAST)
+                EntryKind::Event { event, node } if *event == LEADER_INFERRED => {
+                    match self.effects.contains_key(LAST) {
+                        true => self.successor = *node,
+                        false => self.has_inferred_leader = true,
+                    }
                 }
                 EntryKind::Effect(effect) => {
                     let first = self.effects.entry(effect.fault.id.clone());
@@ -242,6 +251,16 @@ impl Observed {
     #[doc(hidden)]
     pub fn add_links(&mut self, topology: &Topology, series: &BTreeMap<[NodeId; 2], Vec<u64>>) {
         self.stack = Stack::of(topology, series);
+    }
+
+    /// Adds the output of the nodes, after the whole history.
+    #[doc(hidden)]
+    pub fn add_output(&mut self, lines: Vec<(SimTime, NodeId, String)>) {
+        if let (Some((lost, Some(old))), Some(outage)) = (self.effect(LAST), self.outage()) {
+            let lines = lines.into_iter().map(|it| (elapsed(it.0), it.1, it.2));
+            let period = [lost, lost + outage];
+            self.winner_pattern = winners::pattern(lines.collect(), period, old, self.successor);
+        }
     }
 
     /// Adds the times at which hosts reached assertions in the run with this history.

@@ -92,10 +92,7 @@ fn valid_faults(plan: &Scenario) -> Vec<bool> {
         end: Some(plan.duration),
     };
     let is_bound = |target: &Target| match target {
-        Target::Chosen(PlannedTarget::Bound(name)) => {
-            let mut faults = plan.faults.iter();
-            faults.any(|fault| fault.bind.as_ref() == Some(name))
-        }
+        Target::Chosen(PlannedTarget::Bound(name)) => plan.binds(name),
         _ => true,
     };
     let is_valid = |scheduled: &ScheduledFault| {

@@ -84,6 +84,94 @@ enum Case {
 }
 
 const CASES: &[Case] = &[
+    // Steps, `until` and selected events.
+    BeyondSchema(
+        "expect: valid",
+        "steps: [{ after: 1s, until: leader-elected }]\nexpect: valid",
+    ),
+    BeyondSchema(
+        "sometimes: [leader-changed]",
+        "sometimes: [{ event: leader-changed, on: { as: a } }]",
+    ),
+    InSchema("expect: valid", "steps: 3\nexpect: valid"),
+    BeyondSchema("expect: valid", "steps: []\nexpect: valid"),
+    BeyondSchema(
+        "expect: valid",
+        "steps: [{ steps: [after: 1s], after: 1s }]\nexpect: valid",
+    ),
+    InSchema(
+        "expect: valid",
+        "steps: [{ at: 1s, between: 1s..2s, within: 1s..2s, every: 1s, repeat: 2 }]\nexpect: valid",
+    ),
+    InSchema(
+        "expect: valid",
+        "steps: [wait: 1s, await: leader-elected, sleep: 1s, heal: all]\nexpect: valid",
+    ),
+    BeyondSchema(
+        "expect: valid",
+        "steps: [timeout: 1s, { when: leader-elected, timeout: 0s }, id: a]\nexpect: valid",
+    ),
+    BeyondSchema(
+        "expect: valid",
+        "steps: [{ when: { event: leader-elected, after: 1s }, after: 1s }, { after: 1s, as: a }]\nexpect: valid",
+    ),
+    BeyondSchema(
+        "expect: valid",
+        "steps: [{ after: 1s, id: aaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaa }]\nexpect: valid",
+    ),
+    BeyondSchema(
+        "expect: valid",
+        "steps: [{ repeat: 200, steps: [{ repeat: 200, steps: [after: 1s] }] }]\nexpect: valid",
+    ),
+    BeyondSchema(
+        "expect: valid",
+        "steps: [{ id: cut-off, after: 1s }, kill: { target: subject }, end: cut-of]\nexpect: valid",
+    ),
+    BeyondSchema(
+        "expect: valid",
+        "steps: [{ id: a, compact: {} }, end: a, when: member-added]\nexpect: valid",
+    ),
+    BeyondSchema(
+        "expect: valid",
+        "steps: [{ compact: {}, until: leader-elected }]\nexpect: valid",
+    ),
+    BeyondSchema(
+        "expect: valid",
+        "steps: [{ preempt: { target: n1 }, until: leader-elected }]\nexpect: valid",
+    ),
+    BeyondSchema(
+        "expect: valid",
+        "steps: [when: { event: write-acknowledged, on: n1 }]\nexpect: valid",
+    ),
+    BeyondSchema(
+        "expect: valid",
+        "steps: [send: { count: 2 }]\nexpect: valid",
+    ),
+    InSchema(
+        "expect: valid",
+        "steps: [send: {}]\nphases: [duration: 1s]\nexpect: valid",
+    ),
+    InSchema(
+        "expect: valid",
+        "steps: [send: { op: delete }]\nexpect: valid",
+    ),
+    InSchema("expect: valid", "steps: [send: { to: n1 }]\nexpect: valid"),
+    BeyondSchema(
+        "duration: 10s\n",
+        "duration: 10s\nsteps: [send: {}]\nclients: { sticky: each }\n",
+    ),
+    InSchema(
+        "swarm: { pick",
+        "swarm: { aimed: { events: [after-sync] }, pick",
+    ),
+    InSchema(
+        "swarm: { pick",
+        "swarm: { aimed: { events: [event: leader-changed, event: a] }, pick",
+    ),
+    BeyondSchema(
+        "sometimes: [leader-changed]",
+        "sometimes: [{ event: sent, request: [AppendEntries, InstallSnapshot, TransferLeader, PreVote, Vote, Put, DeleteRange, Range, Txn, Compact] }]",
+    ),
     // Chains.
     BeyondSchema("swarm: { pick", "swarm: { chains: [clock], pick"),
     BeyondSchema("swarm: { pick", "swarm: { feedback: true, pick"),
@@ -209,14 +297,6 @@ const CASES: &[Case] = &[
     InSchema(
         "kill: { target: one, power_loss: true }",
         "message: { duplicate: { request: Put, for: 1s } }",
-    ),
-    InSchema(
-        "kill: { target: one, power_loss: true }",
-        "message: { hold: { request: any, until: { event: leader-changed }, for: 1s } }",
-    ),
-    InSchema(
-        "sometimes: [leader-changed]",
-        "sometimes: [event: leader-changed]",
     ),
     InSchema("mix: { get: 1 }", "reads: 70%"),
     // Events, targets and features that are impossible in this scenario or system.
@@ -650,10 +730,6 @@ const CASES: &[Case] = &[
     BeyondSchema("at: 3s", "between: 4s..3s"),
     BeyondSchema("every: 2s..3s", "every: 0s"),
     InSchema("every: 2s..3s", "every: 2s\n    repeat: 0"),
-    InSchema(
-        "when: { event: leader-changed, count: 2 }",
-        "when: leader-changed",
-    ),
     InSchema("event: leader-changed, count: 2", "count: 2"),
     InSchema(
         "event: leader-changed, count: 2",
@@ -676,7 +752,6 @@ const CASES: &[Case] = &[
         "event: leader-changed, count: 2",
         "event: after-sync, on: n7",
     ),
-    InSchema("sometimes: [leader-changed]", "sometimes: [after-sync]"),
     InSchema("event: leader-changed, count: 2", "event: leader-change"),
     InSchema(
         "event: leader-changed, count: 2",
@@ -1158,6 +1233,19 @@ fn corpus() -> String {
         "## a swarm with faults that the system does not support\n{}\n",
         render_diagnostics(&unsupported_swarm)
     ));
+    for (load, keys) in [
+        (
+            "kv",
+            "steps: [after: 1s]\nfaults: [{ at: 5s, kill: { target: n1 } }]",
+        ),
+        (
+            "tickets",
+            "system: primary-backup\nsteps: [when: vote-granted]",
+        ),
+    ] {
+        let source = format!("format: 1\nname: x\nworkloads: [{load}: {{}}]\n{keys}\n");
+        text.push_str(&format!("## {keys}\n{}\n", render_diagnostics(&source)));
+    }
     text.push_str(&binary_corpus());
     text.push_str(&role_corpus());
     text.push_str(&own_test_corpus());
@@ -1512,6 +1600,8 @@ fn corpus_covers_every_diagnostic_message() {
     missing.retain(|m| !m.starts_with("crash_points.rs") && !m.starts_with("crash_states.rs"));
     // These need a system whose methods are known. sim/cli/tests/message_faults.rs tests them.
     missing.retain(|m| !m.contains("has no method") && !m.contains("methods are case-sensitive"));
+    // These describe an event that no run records, and a value in the reference manual.
+    missing.retain(|m| !m.starts_with("steps.rs") && !m.ends_with("a list, each a step"));
     // This is the reason for a gap. sim/cli/tests/claims.rs tests it.
     missing.retain(|m| !m.contains("while clients wrote"));
     // This is a warning of commands. sim/cli/tests/container_life.rs tests it.

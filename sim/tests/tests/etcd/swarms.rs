@@ -73,8 +73,8 @@ fn every_fault_kind_meets_every_request_kind() {
     let mut all: BTreeSet<_> = workloads.chain(SWARMS.iter().flat_map(requests)).collect();
     all.remove("script");
     let mut kinds: BTreeSet<_> = faults::REGISTRY.iter().map(|kind| kind.name).collect();
-    // Two of these apply only to binaries, and a plain `grow` includes a promotion.
-    kinds.retain(|kind| !["action", "preempt", "promote"].contains(kind));
+    // Two of these apply only to binaries, a plain `grow` includes a promotion, and `send` is load.
+    kinds.retain(|kind| !["action", "preempt", "promote", "send"].contains(kind));
     let mut expected = pairs(kinds, &all);
     // A sharded cluster rejects the workloads' compactions, which name no group.
     expected.remove(&["move-shard", "compact"].map(String::from));

@@ -135,6 +135,7 @@ pub(crate) fn variation(plan: &Plan, index: u64) -> Variation {
             let by = Duration::from_secs(if is_first { 5 } else { 1 << rng.below(5) });
             edit_scripts(&mut it, |_, ops| ops.iter_mut().for_each(|op| op.at += by));
             postpone(&mut it, by, |_| true);
+            it.delay_steps(by);
             "a later start".to_string()
         }
         Kind::Prepend(percent) => prepend(&mut it, drawn(percent, rng)),
@@ -147,6 +148,12 @@ pub(crate) fn variation(plan: &Plan, index: u64) -> Variation {
                     *count = scaled.div_ceil(100).min(1_000_000) as u32;
                 }
             }
+            it.edit_steps(|step| {
+                if let Some((_, count)) = &mut step.wait {
+                    let scaled = u64::from(*count) * rng.in_range(50..=300);
+                    *count = scaled.div_ceil(100).min(1_000_000) as u32;
+                }
+            });
             stretch(&mut it, 300)
         }
         Kind::Crash(call) => {
@@ -310,6 +317,7 @@ fn prepend(plan: &mut Scenario, percent: u64) -> String {
     let extra = scaled(plan.duration, percent - 100);
     repeat_scripts(plan, extra);
     postpone(plan, extra, |_| true);
+    plan.delay_steps(extra);
     format!("{} times the work", percent as f64 / 100.0)
 }
 
@@ -342,6 +350,12 @@ fn scale_faults(plan: &mut Scenario, percent: u64) {
             }
         });
     }
+    let default = plan.liveness.within;
+    plan.edit_steps(|step| {
+        let timeout = scaled(step.timeout.unwrap_or(default), percent);
+        step.timeout = step.wait.map(|_| timeout.min(DURATION_MAX));
+        step.after = Span::fixed(scaled(step.after.min, percent).min(DURATION_MAX));
+    });
     plan.duration = scaled(plan.duration, percent);
 }
 
@@ -419,6 +433,8 @@ fn move_crash(
     let extra = duration * if is_frequent { 1 } else { 3 };
     repeat_scripts(plan, extra);
     postpone(plan, extra, |it| start(it) > Some(own));
+
+    plan.outlast_steps();
 
     let mut filter = CallFilter::new(match call {
         Some(call) => CallPoint::File(Side::After, call),

@@ -94,6 +94,14 @@ pub fn may_test_startup(plan: &Plan) -> bool {
         .any(|settings| settings.after_startup)
 }
 
+/// Returns the ids of the steps without a fault that have waited in vain.
+pub(crate) fn failed_waits(report: &squall_report::RunReport) -> impl Iterator<Item = String> {
+    let missed = report.facts.missed.iter();
+    missed
+        .filter(|it| it.kind == squall_scenario::internal::WAIT_KIND)
+        .map(|it| it.id.clone())
+}
+
 /// Returns the result of a run of a plan that is known to have exposed a bug. Its `named` field also
 /// has the generated ids of faults, so that two faults of one kind can be distinguished.
 pub(crate) fn attempt_result(plan: &Plan, checked: &CheckedRun) -> RunResult {
@@ -101,6 +109,7 @@ pub(crate) fn attempt_result(plan: &Plan, checked: &CheckedRun) -> RunResult {
     for fault in checked.report.facts.faults.keys() {
         result.named.entry(fault.id.clone()).or_insert(1);
     }
+    (result.missed).extend(failed_waits(&checked.report));
     if may_test_startup(plan) {
         result.allow_early_faults();
     }

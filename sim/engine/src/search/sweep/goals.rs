@@ -2,7 +2,7 @@
 
 use squall_collections::internal::Collect;
 use squall_history::{
-    Entry, EntryKind, Event, LEADER_INFERRED,
+    Entry, EntryKind, Event, FaultRef, LEADER_INFERRED,
     assertions::quote,
     calls::{CallFilter, FileCall, NodeCall, Side, matches_pattern, parse_trigger},
 };
@@ -26,6 +26,7 @@ pub(crate) fn note_coverage(
     if plan.resend().is_some() {
         return;
     }
+    note_waits(result, plan, history);
     for command in plan.possible_commands() {
         let passed = result.kinds.get(&command.to_string()).map_or(0, |it| it.ok);
         result.note_goal(GoalKind::Command, &command.name, passed);
@@ -54,6 +55,17 @@ pub(crate) fn note_coverage(
     }
     let overlap = clients_overlap(history).into();
     result.note_goal(GoalKind::Situation, "overlapping clients", overlap);
+}
+
+/// Counts the steps that only wait and whose event has come, like faults that have had an effect.
+fn note_waits(result: &mut RunResult, plan: &Plan, history: &[Entry]) {
+    let waits = plan.wait_ids().into_iter().collect_set();
+    if !waits.is_empty() {
+        for (id, _) in fired_calls(history).filter(|it| waits.contains(it.0)) {
+            let name = FaultRef::from_planned_id(id).name().to_string();
+            *result.named.entry(name).or_default() += 1;
+        }
+    }
 }
 
 /// Adds the claims that `scenario` requires, and the gaps that it accepts, to the result of a run.

@@ -7,7 +7,7 @@ use squall_history::{
     EffectResult, Entry, EntryKind, NodeId, Observation, Party, SimTime,
     calls::{CallFilter, CallPoint, Callers, Period, parse_trigger},
 };
-use squall_scenario::{Plan, PlannedStart};
+use squall_scenario::{Plan, PlannedStart, PlannedTrigger};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// A call that has fired a fault.
@@ -41,6 +41,30 @@ fn arguments(node: NodeId, filter: &CallFilter, count: u32) -> Option<String> {
     Some(all)
 }
 
+/// Returns the first fault that follows the wait of the step `id`, and that wait as its trigger.
+fn step_trigger(plan: &Plan, id: &str) -> Option<(String, PlannedStart)> {
+    let steps = plan.steps();
+    let rest = &steps[steps.iter().position(|it| it.id == id)?..];
+    let (event, count) = rest[0].wait?;
+    let mut trigger = PlannedTrigger {
+        event,
+        count,
+        after: std::time::Duration::ZERO,
+        repeat: 1,
+        within: None,
+    };
+    for step in rest
+        .iter()
+        .take_while(|it| it.id == id || it.wait.is_none())
+    {
+        trigger.after += step.after.min;
+        if plan.planned_faults().iter().any(|it| it.id == step.id) {
+            return Some((step.id.clone(), PlannedStart::On(trigger)));
+        }
+    }
+    None
+}
+
 /// Lists the calls that have fired faults. No call is counted before the entry `start`.
 pub(super) fn firings(plan: &Plan, history: &[Entry], start: usize) -> Vec<Firing> {
     let mut all = Vec::<Firing>::new();
@@ -49,11 +73,12 @@ pub(super) fn firings(plan: &Plan, history: &[Entry], start: usize) -> Vec<Firin
             continue;
         };
         let id = parse_trigger(saw).map(|it| it.0);
-        let fault = plan
-            .planned_faults()
-            .iter()
-            .find(|it| Some(&it.id[..]) == id);
-        let Some((fault, PlannedStart::On(trigger))) = fault.map(|it| (it.id.clone(), it.start))
+        let of_step = id.and_then(|id| step_trigger(plan, id));
+        let is_of_step = of_step.is_some();
+        let mut faults = plan.planned_faults().iter();
+        let fault = faults.find(|it| Some(&it.id[..]) == id);
+        let Some((fault, PlannedStart::On(trigger))) =
+            of_step.or(fault.map(|it| (it.id.clone(), it.start)))
         else {
             continue;
         };
@@ -61,7 +86,8 @@ pub(super) fn firings(plan: &Plan, history: &[Entry], start: usize) -> Vec<Firin
             continue;
         };
         // Otherwise the plan counts the calls of several nodes, which interleave differently.
-        let is_own_count = filter.to.is_empty()
+        let is_own_count = !is_of_step
+            && filter.to.is_empty()
             && (filter.path.is_none()
                 || !matches!(filter.point, CallPoint::Send(_) | CallPoint::Reply(_))
                 || trigger.count == 1)

@@ -1,0 +1,298 @@
+//! Runs the steps of a plan, one after the other.
+//!
+//! ```text
+//! wait for `when`, up to `timeout` │ wait for `after` │ end faults │ fire its own │ the next step
+//! ```
+//!
+//! A step that times out still ends faults, because those may be the reason. Its own does not fire.
+
+use super::Faults;
+use crate::{context::RunContext, faults::agenda::Action};
+use squall_effect::Party;
+use squall_history::{
+    EffectChange, EffectResult, EntryKind, Event, FaultRef, NodeId, SimTime,
+    calls::trigger_observation, internal::LEADER_ELECTED,
+};
+use squall_scenario::{
+    PlannedFault, PlannedStart, format_duration,
+    internal::{Step, WAIT_KIND},
+};
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    time::Duration,
+};
+
+/// The most kinds of event that are listed as having happened during a wait.
+const LISTED_MAX: usize = 4;
+
+#[derive(Clone, Copy, PartialEq)]
+enum Stage {
+    /// The step has not begun.
+    Ready,
+    /// It has waited for its event since this time, and has seen this number of them.
+    Waiting(SimTime, u32),
+    Delayed,
+    Due,
+    /// The fault of the previous step is on the agenda.
+    Queued,
+    /// The last step has fired at the first time, and the faults end by the second.
+    Ending(SimTime, SimTime),
+    Finished,
+}
+
+pub(super) struct Steps<'r> {
+    all: Vec<&'r Step>,
+    faults: BTreeMap<&'r str, &'r PlannedFault>,
+    /// The ids of the faults that some step ends.
+    ended: BTreeSet<&'r str>,
+    current: usize,
+    stage: Stage,
+    /// The subject of the latest wait.
+    subject: Option<Party>,
+    /// The winner of the latest election, unless a step has waited for that.
+    new_leader: Option<NodeId>,
+}
+
+impl<'r> Steps<'r> {
+    pub(super) fn new(context: &'r RunContext) -> Steps<'r> {
+        let (plan, all) = (&context.plan, context.plan.steps());
+        let faults = plan.faults.iter().zip(plan.planned_faults());
+        let faults = faults.filter(|it| it.0.when.is_step());
+        // The setup phase may have had an election.
+        let is_reported = !all.is_empty() && plan.profile().capabilities.leaders;
+        Steps {
+            faults: faults.map(|(_, it)| (&*it.id, it)).collect(),
+            ended: all.iter().flat_map(|it| &it.ends).map(|it| &**it).collect(),
+            stage: if all.is_empty() {
+                Stage::Finished
+            } else {
+                Stage::Ready
+            },
+            all,
+            current: 0,
+            subject: None,
+            new_leader: is_reported.then(|| context.recorder.leader()).flatten(),
+        }
+    }
+
+    pub(super) fn exist(&self) -> bool {
+        !self.all.is_empty()
+    }
+
+    pub(super) fn has_fault(&self, id: &str) -> bool {
+        self.faults.contains_key(id)
+    }
+
+    pub(super) fn may_end(&self, id: &str) -> bool {
+        self.ended.contains(id)
+    }
+}
+
+impl Faults<'_> {
+    /// Advances the steps until one must wait.
+    pub(super) fn run_steps(&mut self) {
+        loop {
+            match (self.steps.stage, self.steps.all.get(self.steps.current)) {
+                (Stage::Ready, None) => self.finish_steps(),
+                (Stage::Ready, Some(step)) => self.begin_step(step),
+                (Stage::Due, Some(step)) => self.perform_step(step),
+                _ => return,
+            }
+        }
+    }
+
+    /// Handles [`Action::ContinueStep`].
+    pub(super) fn continue_step(&mut self) {
+        self.steps.stage = match self.steps.stage {
+            Stage::Waiting(..) => {
+                let step = self.steps.all[self.steps.current];
+                self.record_missed_step(String::new());
+                self.calls.hold_at(None);
+                self.end_running(|it| step.ends.contains(&it.fault.id));
+                (self.steps.subject, self.steps.current) = (None, self.steps.current + 1);
+                Stage::Ready
+            }
+            Stage::Delayed => Stage::Due,
+            Stage::Queued => Stage::Ready,
+            Stage::Ready | Stage::Due | Stage::Ending(..) | Stage::Finished => {
+                unreachable!("no step has an action")
+            }
+        };
+        self.run_steps();
+    }
+
+    /// Passes an event to the current step.
+    pub(super) fn count_for_step(&mut self, event: Event, subject: Option<Party>) {
+        if let (true, Some(Party::Node(node))) = (event == LEADER_ELECTED, subject) {
+            self.steps.new_leader = Some(node);
+        }
+        self.count_occurrence(event, subject);
+        self.run_steps();
+    }
+
+    /// Records the step in which the faults have ended, if any.
+    pub(super) fn abandon_steps(&mut self) {
+        let later = self.steps.all.len().saturating_sub(self.steps.current + 1);
+        if matches!(self.steps.stage, Stage::Waiting(..) | Stage::Delayed) {
+            self.record_missed_step(match later {
+                0 => ". The faults then ended".to_string(),
+                _ => format!(". The faults then ended, with {later} more of the steps to come"),
+            });
+        }
+        self.agenda.cancel(|it| matches!(it, Action::ContinueStep));
+        self.calls.hold_at(None);
+        self.steps.stage = Stage::Finished;
+    }
+
+    fn begin_step(&mut self, step: &Step) {
+        let context = &self.interpreter.context;
+        let Some((event, _)) = step.wait else {
+            return self.delay_step(step);
+        };
+        let timeout = step.timeout.unwrap_or(context.plan.liveness.within);
+        self.steps.stage = Stage::Waiting(context.now(), 0);
+        self.agenda
+            .schedule(context.now() + timeout, Action::ContinueStep);
+        self.calls.hold_at(Some(event));
+        if let Some(node) = self.steps.new_leader
+            && context.recorder.leader() == Some(node)
+        {
+            self.count_occurrence(LEADER_ELECTED, Some(Party::Node(node)));
+        }
+    }
+
+    fn count_occurrence(&mut self, event: Event, subject: Option<Party>) {
+        let Stage::Waiting(since, seen) = self.steps.stage else {
+            return;
+        };
+        let step = self.steps.all[self.steps.current];
+        let Some((_, count)) = step.wait.filter(|it| it.0 == event) else {
+            return;
+        };
+        self.steps.new_leader.take_if(|_| event == LEADER_ELECTED);
+        self.steps.stage = Stage::Waiting(since, seen + 1);
+        if seen + 1 < count {
+            return;
+        }
+        let (node, description) = match subject {
+            Some(Party::Node(node)) => (node, format!("at `{}`", event.name())),
+            _ => (NodeId(1), format!("when `{}` occurred", event.name())),
+        };
+        let saw = trigger_observation(&step.id, &description);
+        (self.interpreter.context).record(EntryKind::Node { node, saw });
+        self.agenda.cancel(|it| matches!(it, Action::ContinueStep));
+        self.calls.hold_at(None);
+        self.steps.subject = subject;
+        if let Some(name) = &step.bind {
+            self.bind(name, Vec::from_iter(subject));
+        }
+        self.delay_step(step);
+    }
+
+    fn delay_step(&mut self, step: &Step) {
+        let delay = match self.steps.faults.get(&*step.id).map(|it| it.start) {
+            Some(PlannedStart::On(trigger)) => step.after.min + trigger.after,
+            _ => step.after.min,
+        };
+        self.steps.stage = Stage::Due;
+        if !delay.is_zero() {
+            let due = self.interpreter.context.now() + delay;
+            self.agenda.schedule(due, Action::ContinueStep);
+            self.steps.stage = Stage::Delayed;
+        }
+    }
+
+    fn perform_step(&mut self, step: &Step) {
+        let was_disturbed = self.is_disturbed();
+        self.end_running(|it| step.ends.contains(&it.fault.id));
+        (self.steps.stage, self.steps.current) = (Stage::Ready, self.steps.current + 1);
+        let Some(fault) = self.steps.faults.get(&*step.id).copied() else {
+            return;
+        };
+        let (subject, now) = (self.steps.subject, self.interpreter.context.now());
+        if !self.gate.objects(fault, was_disturbed) {
+            return self.fire(fault, subject);
+        }
+        self.agenda
+            .schedule(now, Action::Fire(fault.clone(), subject));
+        self.agenda.schedule(now, Action::ContinueStep);
+        self.steps.stage = Stage::Queued;
+    }
+
+    fn finish_steps(&mut self) {
+        let context = &self.interpreter.context;
+        self.steps.stage = match context.plan.ends_with_steps() {
+            true => Stage::Ending(context.now(), context.faults_end()),
+            false => Stage::Finished,
+        };
+        self.fit_end_to_steps();
+    }
+
+    /// After the last step, ends the period of faults as soon as those with a length or an `until` are over.
+    pub(super) fn fit_end_to_steps(&mut self) {
+        let (context, Stage::Ending(since, limit)) = (&self.interpreter.context, self.steps.stage)
+        else {
+            return;
+        };
+        let longest_wait = since + context.plan.liveness.within;
+        let waiting = self.running.iter().filter(|it| it.until.is_some());
+        let ends = waiting.map(|it| it.planned_end.min(longest_wait));
+        let last = ends.chain(self.agenda.last_before(limit)).max();
+        // Whatever is due then, or was sent by the last step, must still start.
+        let end = last.unwrap_or(since).max(context.now()) + Duration::from_millis(1);
+        context.extend_faults(end.min(limit).max(context.now()).since(context.now()));
+    }
+
+    /// Records that the current step did not act, and what happened instead.
+    fn record_missed_step(&self, ending: String) {
+        let (context, step) = (
+            &self.interpreter.context,
+            self.steps.all[self.steps.current],
+        );
+        let text = match (self.steps.stage, step.wait) {
+            (Stage::Waiting(since, seen), Some((event, count))) => {
+                let waited = Duration::from_millis(context.now().since(since).as_millis() as u64);
+                let wanted = match count {
+                    1 => format!("`{}`", event.name()),
+                    _ => format!("{count} of `{}`, and saw {seen}", event.name()),
+                };
+                let (waited, instead) = (format_duration(waited), describe_since(context, since));
+                format!("its step waited {waited} for {wanted}. Meanwhile, {instead}")
+            }
+            _ => format!("its step had to wait {}", format_duration(step.after.min)),
+        };
+        let fault = self.steps.faults.get(&*step.id);
+        let kind = fault.map_or(WAIT_KIND, |it| it.fault.kind()).to_string();
+        let (id, text) = (step.id.clone(), text + &ending);
+        let change = EffectChange::Said { text };
+        context.record_effect(
+            &FaultRef { id, kind },
+            vec![],
+            change,
+            EffectResult::NoTarget,
+        );
+    }
+}
+
+/// Describes the events and the operations from the time `since`, and the present leader.
+fn describe_since(context: &RunContext, since: SimTime) -> String {
+    let (mut events, mut succeeded) = (BTreeMap::<&str, u64>::new(), 0);
+    context.recorder.inspect(|history| {
+        for entry in history.iter().rev().take_while(|it| it.t >= since) {
+            match &entry.what {
+                EntryKind::Event { event, .. } => *events.entry(event.name()).or_default() += 1,
+                EntryKind::Ok { .. } => succeeded += 1,
+                _ => {}
+            }
+        }
+    });
+    let listed = events.iter().take(LISTED_MAX);
+    let mut parts = vec![format!("{succeeded} of the operations succeeded")];
+    parts.extend(listed.map(|(name, count)| match count {
+        1 => format!("`{name}` occurred once"),
+        _ => format!("`{name}` occurred {count} times"),
+    }));
+    let leader = context.recorder.leader();
+    parts.extend(leader.map(|node| format!("the latest leader was {node}")));
+    parts.join(", ")
+}

@@ -1,0 +1,75 @@
+//! The `send` fault, which makes clients write or read through chosen nodes.
+
+use super::{Aim, Family, Kind, PlannedEffects};
+use crate::{
+    Service,
+    effect::{ClusterView, Effect},
+    language::{arguments, words},
+    target::{NodeTarget, Target},
+    values::Number,
+};
+use squall_history::SeededStream;
+use std::time::Duration;
+
+words! {
+    /// The kind of operation that `send` makes.
+    pub(crate) enum Operation, "an operation" {
+        /// The client's next write.
+        Write = "write",
+        /// Its next read.
+        Read = "read",
+    }
+}
+
+arguments! {
+    /// Makes clients send their next write or read at once, each to one node and without a retry. Idle
+    /// clients go first, and a busy one abandons its operation. A swarm draws this only if `kinds` names it.
+    pub(crate) struct SendOps => PlannedSend, "a `send` fault" {
+        /// the kind of operation
+        op: Operation = Operation::Write,
+        /// the nodes that receive the operations
+        through: NodeTarget = NodeTarget(Target::All),
+        /// the number of operations for each node. Each needs a client of its own
+        count: Number<1, 200> = Number(1),
+    }
+}
+
+/// The operations that a fault sends through each of its nodes.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Sends {
+    /// False for reads.
+    pub is_write: bool,
+    /// The number of operations.
+    pub count: u32,
+    pub(crate) is_for_all: bool,
+}
+
+impl Kind for SendOps {
+    const NAME: &'static str = "send";
+    const FAMILY: Family = Family::Load;
+    const EXAMPLE: &'static str = "send: { op: write, through: leader }";
+    const AIM: Aim = Aim::PLAIN;
+
+    fn draw(rng: &mut SeededStream, _service: &Service) -> Self {
+        SendOps {
+            op: *rng.pick(&[Operation::Write, Operation::Read]),
+            through: NodeTarget(Target::All),
+            count: Number(1),
+        }
+    }
+
+    fn sends(&self) -> Option<Sends> {
+        Some(Sends {
+            is_write: self.op == Operation::Write,
+            count: self.count.to_u32(),
+            is_for_all: self.through.0 == Target::All,
+        })
+    }
+}
+
+impl PlannedEffects for PlannedSend {
+    /// The released [`Effect`] cannot express an operation.
+    fn effects(&self, _view: &ClusterView) -> Vec<(Duration, Effect)> {
+        vec![]
+    }
+}

@@ -1,0 +1,169 @@
+//! An item of `faults`: a scheduled fault, and the event that ends it early.
+
+use super::{limits::DURATION_MAX, names::Located, schedule::ScheduledFault, selector::Selected};
+use crate::{
+    Decoder, Vocabulary,
+    faults::{self, Fault},
+    language::{Argument, Part, Value, as_written},
+    yaml::{Diagnostic, Kind, Node, SourceLocation},
+};
+use serde_json::{Map, Value as Json, json};
+use serde_yaml::Value as Yaml;
+use squall_history::Event;
+use std::collections::{BTreeMap, BTreeSet};
+
+#[derive(Clone, Debug, PartialEq)]
+pub(crate) struct FaultEntry {
+    pub(super) scheduled: ScheduledFault,
+    pub(super) until: Option<Event>,
+}
+
+impl std::ops::Deref for FaultEntry {
+    type Target = ScheduledFault;
+
+    fn deref(&self) -> &ScheduledFault {
+        &self.scheduled
+    }
+}
+
+/// Returns whether a kind of fault needs `for`, and has no cycles that it would have to plan for so long.
+fn needs_only_length(keys: &[Argument]) -> bool {
+    keys.iter().any(|it| it.name == "for" && it.needed)
+        && keys.iter().all(|it| !["down", "period"].contains(&it.name))
+}
+
+/// Returns the mapping `entry`, whose fault lasts as long as any run if it needs `for` but has none.
+pub(super) fn open_ended(entry: &Node) -> Node {
+    let mut entry = entry.clone();
+    for kind in faults::REGISTRY {
+        let (key, nested) = kind.keys();
+        let mut arguments = entry.entry_mut(key).map(|it| &mut it.1);
+        if let Some(nested) = nested {
+            arguments = arguments.and_then(|it| Some(&mut it.entry_mut(nested)?.1));
+        }
+        if let Some(arguments) = arguments.filter(|it| it.get("for").is_none())
+            && needs_only_length(&kind.arguments())
+            && let Kind::Map(entries) = &mut arguments.kind
+        {
+            let [mut key, mut value] = ["for".into(), DURATION_MAX.write()].map(|it| Node::of(&it));
+            (key.place, value.place) = (arguments.place, arguments.place);
+            entries.push((key, value));
+        }
+    }
+    entry
+}
+
+/// Returns the reason why nothing can end `fault` early, and the fix.
+pub(super) fn why_endless(fault: &dyn Fault) -> Option<(&'static str, &'static str)> {
+    let mut lasts = fault.stays_down();
+    fault.boxed().parts(&mut |key, part| {
+        let is_time = matches!(part, Part::Span(_) | Part::Time(_));
+        lasts |= is_time && ["for", "restart_after", "down_for", "return_after"].contains(&key);
+    });
+    let planned = fault.planned();
+    if fault.kind() == "preempt" || planned.is_some_and(|it| it.unseen().is_some()) {
+        return Some(("cannot end early", "let it end by itself"));
+    }
+    let lasts = lasts || faults::find(fault.kind()).is_some_and(|it| it.is_rolling);
+    (!lasts).then_some(("is over at once", "only a fault that lasts can be ended"))
+}
+
+/// Decodes the `until` of `fault`.
+pub(super) fn read_until(d: &mut Decoder, node: &Node, fault: Option<&dyn Fault>) -> Option<Event> {
+    let event = Selected::read(d, node)?.0;
+    match fault.and_then(why_endless) {
+        Some((reason, help)) => {
+            let text = format!("`until` has no effect, because this fault {reason}");
+            d.error(Diagnostic::new(node.place, text).help(help))
+        }
+        None => Some(event),
+    }
+}
+
+/// Makes `for` optional in each kind of fault within `schema`, and returns a schema that requires it again.
+fn take_lengths(schema: &mut Json) -> Option<Json> {
+    if let Some(keys) = schema.get_mut("required").and_then(Json::as_array_mut)
+        && keys.extract_if(.., |key| key == "for").count() > 0
+    {
+        return Some(json!({ "required": ["for"] }));
+    }
+    let nested = schema.get_mut("properties")?.as_object_mut()?.iter_mut();
+    let nested =
+        Map::from_iter(nested.filter_map(|(key, it)| Some((key.clone(), take_lengths(it)?))));
+    (!nested.is_empty()).then(|| json!({ "properties": nested }))
+}
+
+impl Value for FaultEntry {
+    as_written!();
+
+    fn read(d: &mut Decoder, node: &Node) -> Option<Self> {
+        let Some(until) = node.get("until").filter(|it| !it.is_null()) else {
+            let scheduled = ScheduledFault::read(d, &without(node, "until"))?;
+            let until = None;
+            return Some(FaultEntry { scheduled, until });
+        };
+        // The length of a fault that repeats keeps its occurrences apart.
+        let rest = match node.get("every").or(node.get("repeat")) {
+            Some(_) => without(node, "until"),
+            None => open_ended(&without(node, "until")),
+        };
+        let scheduled = ScheduledFault::read(d, &rest);
+        let until = Some(read_until(
+            d,
+            until,
+            scheduled.as_ref().map(|it| &*it.fault),
+        )?);
+        let scheduled = scheduled?;
+        Some(FaultEntry { scheduled, until })
+    }
+
+    fn write(&self) -> Yaml {
+        let mut written = self.scheduled.write();
+        if let (Some(event), Some(keys)) = (self.until, written.as_mapping_mut()) {
+            keys.insert("until".into(), Selected(event).write());
+        }
+        written
+    }
+
+    fn form() -> String {
+        ScheduledFault::form()
+    }
+
+    fn schema(vocabulary: &Vocabulary) -> Json {
+        let mut schema = ScheduledFault::schema(vocabulary);
+        schema["else"] = take_lengths(&mut schema).into();
+        schema["if"] = json!({ "required": ["until"] });
+        schema["properties"]["until"] = Selected::schema(vocabulary);
+        schema
+    }
+}
+
+fn without(mapping: &Node, key: &str) -> Node {
+    let mut rest = mapping.clone();
+    if let Kind::Map(entries) = &mut rest.kind {
+        entries.retain(|it| it.0.as_text() != Some(key));
+    }
+    rest
+}
+
+/// The event that ends each fault, by its id.
+type Endings = BTreeMap<String, Event>;
+
+/// Separates the faults from the events that end them. A fault that has one gets an id.
+pub(super) fn split(
+    entries: Vec<Located<FaultEntry>>,
+) -> (Vec<(SourceLocation, ScheduledFault)>, Endings) {
+    let mut taken = BTreeSet::from_iter(entries.iter().filter_map(|it| it.value.id.clone()));
+    let (mut faults, mut endings) = (Vec::new(), Endings::new());
+    for Located { place, value } in entries {
+        let mut scheduled = value.scheduled;
+        if let Some(event) = value.until {
+            let mut ids = (1..).map(|number| format!("{}-{number}", scheduled.fault.kind()));
+            let id = (scheduled.id.clone()).or_else(|| ids.find(|it| taken.insert(it.clone())));
+            endings.extend(id.clone().map(|id| (id, event)));
+            scheduled.id = id;
+        }
+        faults.push((place, scheduled));
+    }
+    (faults, endings)
+}

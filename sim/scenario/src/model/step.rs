@@ -1,0 +1,82 @@
+//! A step, and the groups and choices in which steps are nested.
+
+use crate::values::Span;
+use squall_history::{Event, EventKind, EventSubject};
+use std::time::Duration;
+
+/// The trigger of a step's fault. No run records it.
+pub(crate) const STEP_DUE: Event = Event::custom(&EventKind {
+    name: "step-due",
+    subject: Some(EventSubject::Node),
+    about: "the step of a fault is due",
+});
+
+/// The kind under which a history has a step without a fault whose wait has failed.
+pub const WAIT_KIND: &str = "wait";
+
+/// One step, without its fault.
+#[derive(Clone, Debug, PartialEq)]
+pub struct Step {
+    /// The id of the step and of its fault.
+    pub id: String,
+    /// The event that the step waits for, and the number of its occurrences.
+    pub wait: Option<(Event, u32)>,
+    /// The longest wait, unless that is `liveness.within`.
+    pub timeout: Option<Duration>,
+    /// The delay after the wait. A plan has one value.
+    pub after: Span,
+    /// The ids of the faults that the step ends, before its own fires.
+    pub ends: Vec<String>,
+    /// The name that a step without a fault gives to the subject of its event.
+    pub bind: Option<String>,
+}
+
+/// An item of `steps`. A plan has only single ones.
+#[derive(Clone, Debug, PartialEq)]
+pub(crate) enum Item<S> {
+    Single(S),
+    /// Items that run in order, this number of times.
+    Group(u32, Vec<Item<S>>),
+    /// Items of which each round draws one.
+    Choice(Vec<Item<S>>),
+}
+
+impl<S> Item<S> {
+    fn map<T>(&self, convert: &mut dyn FnMut(&S) -> T) -> Item<T> {
+        match self {
+            Item::Single(step) => Item::Single(convert(step)),
+            Item::Group(rounds, all) => Item::Group(*rounds, map(all, convert)),
+            Item::Choice(all) => Item::Choice(map(all, convert)),
+        }
+    }
+
+    /// Returns the greatest sum of `measure` that the steps of a run can have.
+    fn most(&self, measure: &dyn Fn(&S) -> u128) -> u128 {
+        match self {
+            Item::Single(step) => measure(step),
+            Item::Group(rounds, all) => most(all, measure).saturating_mul((*rounds).into()),
+            Item::Choice(all) => all.iter().map(|it| it.most(measure)).max().unwrap_or(0),
+        }
+    }
+}
+
+pub(super) fn map<S, T>(items: &[Item<S>], convert: &mut dyn FnMut(&S) -> T) -> Vec<Item<T>> {
+    items.iter().map(|it| it.map(convert)).collect()
+}
+
+pub(super) fn most<S>(items: &[Item<S>], measure: &dyn Fn(&S) -> u128) -> u128 {
+    let each = items.iter().map(|it| it.most(measure));
+    each.fold(0, u128::saturating_add)
+}
+
+/// Returns the single steps among `items`, in the order of the file.
+pub(super) fn singles<S>(items: &[Item<S>]) -> Vec<&S> {
+    let mut all = Vec::new();
+    for item in items {
+        match item {
+            Item::Single(step) => all.push(step),
+            Item::Group(_, inner) | Item::Choice(inner) => all.extend(singles(inner)),
+        }
+    }
+    all
+}

@@ -1,0 +1,152 @@
+//! Steps: waits and faults that follow each other, instead of having times.
+//!
+//! A step only waits, and ends earlier faults. Its own fault is an ordinary one of the scenario, with
+//! the step's id and the trigger `STEP_DUE`. Whatever removes or weakens faults therefore needs no
+//! knowledge of steps, and leaves their timing as it is.
+
+mod checks;
+mod syntax;
+#[cfg(test)]
+mod tests;
+
+pub(super) use checks::check;
+pub(super) use syntax::{WrittenSteps, assemble, to_written};
+
+use super::{
+    scenario::Scenario,
+    step::{Item, Step, map, singles},
+    when::When,
+};
+use crate::values::Span;
+use squall_history::Event;
+use std::{collections::BTreeSet, time::Duration};
+
+impl Scenario {
+    /// Returns the steps in the order of the file. Those of a plan run in that order, once each.
+    #[doc(hidden)]
+    pub fn steps(&self) -> Vec<&Step> {
+        singles(&self.steps)
+    }
+
+    /// Returns whether the faults end after the last step, if that precedes the end of `duration`.
+    #[doc(hidden)]
+    pub fn ends_with_steps(&self) -> bool {
+        self.ends_with_steps && !self.steps.is_empty()
+    }
+
+    /// Returns the event that ends the fault with this id, as given beside its trigger.
+    #[doc(hidden)]
+    pub fn ending_of(&self, id: &str) -> Option<Event> {
+        self.endings.get(id).copied()
+    }
+
+    /// Returns the events that end faults.
+    #[doc(hidden)]
+    pub fn ending_events(&self) -> impl Iterator<Item = Event> {
+        self.faults.iter().flat_map(|it| {
+            let beside = it.id.as_ref().and_then(|id| self.ending_of(id));
+            beside.into_iter().chain(it.fault.until())
+        })
+    }
+
+    /// Returns the events that start or end faults or steps.
+    #[doc(hidden)]
+    pub fn awaited_events(&self) -> impl Iterator<Item = Event> {
+        let triggers = self.faults.iter().filter_map(|it| match it.when {
+            When::On(trigger) if !it.when.is_step() => Some(trigger.event),
+            _ => None,
+        });
+        let waits = self.steps().into_iter().filter_map(|it| Some(it.wait?.0));
+        triggers.chain(waits).chain(self.ending_events())
+    }
+
+    /// Returns those events, and the ones in `sometimes` and `never`.
+    #[doc(hidden)]
+    pub fn named_events(&self) -> impl Iterator<Item = Event> {
+        let forbidden = self.never.iter().map(|it| it.limit().event);
+        let listed = self.sometimes.iter().copied().chain(forbidden);
+        self.awaited_events().chain(listed)
+    }
+
+    /// Returns the ids of the steps that wait for an event, and have no fault.
+    #[doc(hidden)]
+    pub fn wait_ids(&self) -> Vec<&str> {
+        let faults = BTreeSet::from_iter(self.faults.iter().flat_map(|it| &it.id));
+        let waits = self.steps().into_iter().filter(|it| it.wait.is_some());
+        Vec::from_iter(
+            waits
+                .filter(|it| !faults.contains(&it.id))
+                .map(|it| &*it.id),
+        )
+    }
+
+    /// Returns whether a fault or a step has this name in its `as`.
+    pub(crate) fn binds(&self, name: &str) -> bool {
+        let of_steps = self.steps().into_iter().map(|it| &it.bind);
+        (self.faults.iter().map(|it| &it.bind).chain(of_steps))
+            .any(|it| it.as_deref() == Some(name))
+    }
+
+    /// Changes each step.
+    #[doc(hidden)]
+    pub fn edit_steps(&mut self, mut edit: impl FnMut(&mut Step)) {
+        self.steps = map(&self.steps, &mut |step| {
+            let mut step = step.clone();
+            edit(&mut step);
+            step
+        });
+    }
+
+    /// Lets the steps begin later, if there are any.
+    #[doc(hidden)]
+    pub fn delay_steps(&mut self, by: Duration) {
+        let is_taken = |id: &String| self.steps().iter().any(|it| it.id == *id);
+        let id = (1..)
+            .map(|it| format!("start-{it}"))
+            .find(|it| !is_taken(it));
+        if let Some(id) = id.filter(|_| !self.steps.is_empty()) {
+            let (wait, timeout, after, ends) = (None, None, Span::fixed(by), vec![]);
+            let step = Step {
+                id,
+                wait,
+                timeout,
+                after,
+                ends,
+                bind: None,
+            };
+            self.steps.insert(0, Item::Single(step));
+        }
+    }
+
+    /// Makes the faults last for the whole `duration`, even if the steps end earlier.
+    #[doc(hidden)]
+    pub fn outlast_steps(&mut self) {
+        self.ends_with_steps = false;
+    }
+
+    /// Returns whether the steps have no choice left.
+    pub(crate) fn has_planned_steps(&self) -> bool {
+        let is_planned = |it: &Item<Step>| matches!(it, Item::Single(it) if it.after.is_fixed());
+        self.steps.iter().all(is_planned)
+    }
+
+    /// Removes the steps and the ids in `end` that edits have left without any effect.
+    pub(crate) fn tidy_steps(&mut self) {
+        let ids = BTreeSet::from_iter(self.faults.iter().flat_map(|it| &it.id));
+        self.steps.retain_mut(|item| {
+            let Item::Single(step) = item else {
+                return true;
+            };
+            step.ends.retain(|id| ids.contains(id));
+            let waits = step.wait.is_some() || !step.after.max.is_zero();
+            waits || !step.ends.is_empty() || ids.contains(&step.id)
+        });
+    }
+
+    /// Keeps only these steps of a plan, and their faults.
+    pub(crate) fn with_steps(mut self, steps: Vec<Item<Step>>) -> Scenario {
+        let kept = BTreeSet::from_iter(singles(&steps).into_iter().map(|it| &it.id));
+        (self.faults).retain(|it| !it.when.is_step() || it.id.iter().any(|id| kept.contains(id)));
+        Scenario { steps, ..self }
+    }
+}

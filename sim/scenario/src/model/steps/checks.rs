@@ -1,0 +1,93 @@
+//! Checks the steps of a scenario, and the events that end its faults, against its other parts.
+
+use crate::{
+    Decoder, faults,
+    model::{Scenario, When, entry::why_endless},
+    target::Target,
+    yaml::{Diagnostic, SourceLocation, suggest},
+};
+use squall_history::FaultRef;
+
+/// `places` has the place of each step, and `fault_places` that of each fault.
+pub(in crate::model) fn check(
+    d: &mut Decoder,
+    scenario: &Scenario,
+    places: &[SourceLocation],
+    fault_places: &[SourceLocation],
+) {
+    // A plan must load whatever has been removed from it.
+    if scenario.world_seed.is_some() {
+        return;
+    }
+    let mut report = |place: &SourceLocation, text: String, help: &str| {
+        d.mistakes.push(Diagnostic::new(*place, text).help(help));
+    };
+    let steps = scenario.steps();
+    let fault_of = |id: &str| (scenario.faults.iter()).find(|it| it.id.as_deref() == Some(id));
+    // Two faults with one id are reported elsewhere.
+    let faults_with = |id: &str| {
+        scenario
+            .faults
+            .iter()
+            .filter(|it| it.id.as_deref() == Some(id))
+            .count()
+    };
+    let has_times = (scenario.faults.iter())
+        .any(|it| !matches!(it.when, When::On(it) if it.within.is_none()))
+        || scenario.never.iter().any(|it| !it.last_time().is_zero())
+        || scenario.workloads.iter().any(|it| it.last_at().is_some());
+    if let Some(place) = places
+        .first()
+        .filter(|_| has_times && scenario.ends_with_steps())
+    {
+        let text =
+            "the run may end with its steps before the times in `faults`, `never` or a script";
+        report(place, text.to_string(), "add `duration`");
+    }
+    let mut awaited = Vec::new();
+    for (index, (step, place)) in steps.iter().zip(places).enumerate() {
+        awaited.extend(step.wait.map(|it| (it.0, place)));
+        let own = fault_of(&step.id).filter(|it| it.when.is_step());
+        let is_like = |id: &str| id == step.id || FaultRef::from_planned_id(id).name() == step.id;
+        let mut others = scenario.faults.iter().filter(|it| !it.when.is_step());
+        if others.any(|it| it.id.as_deref().is_some_and(is_like))
+            || (steps[..index].iter().any(|it| it.id == step.id) && faults_with(&step.id) < 2)
+        {
+            let text = format!("the id `{}` is not unique", step.id);
+            report(place, text, "give this step another `id`");
+        }
+        let has_subject =
+            |it: &&crate::model::Step| it.wait.is_some_and(|it| it.0.subject().is_some());
+        let latest_wait = steps[..=index].iter().rfind(|it| it.wait.is_some());
+        if own.is_some_and(|it| faults::targets(&*it.fault).contains(&Target::SUBJECT))
+            && !latest_wait.is_some_and(has_subject)
+        {
+            let text = "`subject` needs a `when` whose event is about a node or a client".into();
+            report(place, text, "add one to this step, or to an earlier one");
+        }
+        for id in &step.ends {
+            match fault_of(id).map(|it| why_endless(&*it.fault)) {
+                Some(None) => {}
+                Some(Some((reason, help))) => {
+                    report(place, format!("the fault `{id}` {reason}"), help)
+                }
+                None => {
+                    let ids =
+                        Vec::from_iter(scenario.faults.iter().flat_map(|it| it.id.as_deref()));
+                    let help = format!("`end` takes the `id` of a fault: {}", suggest(id, &ids));
+                    report(place, format!("no fault has the id `{id}`"), &help);
+                }
+            }
+        }
+    }
+    for (fault, place) in scenario.faults.iter().zip(fault_places) {
+        let ending = fault.id.as_ref().and_then(|id| scenario.ending_of(id));
+        awaited.extend(ending.map(|event| (event, place)));
+    }
+    for (event, place) in awaited {
+        if let Some(reason) = scenario.why_never(event) {
+            let text = format!("`{}` can never happen here: {reason}", event.name());
+            report(place, text, "wait for another event, or add its cause");
+        }
+    }
+}

@@ -1,0 +1,331 @@
+//! Reads and writes the `steps` section.
+
+use crate::{
+    Decoder, Vocabulary, faults,
+    language::{Part, Value, as_written, schema},
+    model::{
+        entry::{FaultEntry, open_ended, read_until},
+        guesses::entry_of,
+        limits::{DURATION_MAX, FAULTS_MAX},
+        names::{Located, Name},
+        scenario::Scenario,
+        schedule::{ID_MAX, ScheduledFault, read_kind},
+        selector::Selected,
+        step::{Item, STEP_DUE, Step, map, most, singles},
+        when::{EventTrigger, Repeat, When},
+    },
+    values::{List, Span},
+    yaml::{Diagnostic, Fields, Kind, Node, SourceLocation},
+};
+use serde_json::{Map, Value as Json, json};
+use serde_yaml::{Mapping, Value as Yaml};
+use std::{collections::BTreeMap, time::Duration};
+
+/// The most groups and choices that a step can be nested in.
+const DEPTH_MAX: usize = 8;
+
+/// A step with its fault. Its id is empty if the file has none.
+#[derive(Clone, Debug, PartialEq)]
+pub(crate) struct WrittenStep {
+    step: Step,
+    fault: Option<FaultEntry>,
+}
+
+#[derive(Clone, Debug, PartialEq)]
+pub(crate) struct WrittenSteps(Vec<Item<Located<WrittenStep>>>);
+
+fn optional<V: Value>(
+    d: &mut Decoder,
+    fields: &mut Fields<'_>,
+    key: &'static str,
+) -> Option<Option<V>> {
+    (fields.optional(key)).map_or(Some(None), |node| V::read(d, node).map(Some))
+}
+
+fn read_list(
+    d: &mut Decoder,
+    node: &Node,
+    depth: usize,
+) -> Option<Vec<Item<Located<WrittenStep>>>> {
+    let items = d.list(node, "a list of steps")?;
+    if items.is_empty() || depth > DEPTH_MAX {
+        let text = format!("a list of steps needs a step, and can be nested {DEPTH_MAX} times");
+        return d.error(Diagnostic::new(node.place, text));
+    }
+    let all = Vec::from_iter(items.iter().map(|it| read_item(d, it, depth + 1)));
+    all.into_iter().collect()
+}
+
+fn read_item(d: &mut Decoder, node: &Node, depth: usize) -> Option<Item<Located<WrittenStep>>> {
+    if let Kind::List(_) = node.kind {
+        return Some(Item::Group(1, read_list(d, node, depth)?));
+    }
+    if node.get("steps").or(node.get("one_of")).is_none() {
+        let (place, value) = (node.place, read_step(d, node)?);
+        return Some(Item::Single(Located { place, value }));
+    }
+    let mut fields = d.fields(node, "a group of steps")?;
+    let rounds = optional::<Repeat>(d, &mut fields, "repeat");
+    let found = fields.one_of(d, &["steps", "one_of"]);
+    let inner = found.and_then(|(key, list)| Some((key, read_list(d, list, depth)?)));
+    fields.finish(d);
+    Some(match (inner?, rounds?.map(|it| it.to_u32())) {
+        (("steps", all), rounds) => Item::Group(rounds.unwrap_or(1), all),
+        ((_, all), None) => Item::Choice(all),
+        ((_, all), Some(rounds)) => Item::Group(rounds, vec![Item::Choice(all)]),
+    })
+}
+
+/// Reports the keys of a fault or a group that a single step does not have.
+fn reject_schedule(d: &mut Decoder, fields: &mut Fields<'_>) {
+    for (key, help) in [
+        ("at", "write `after`, which counts from the previous step"),
+        ("between", "write `after` with a range"),
+        ("within", "write `timeout` for the longest wait"),
+        (
+            "every",
+            "write `{ repeat: 5, steps: [{ after: 1s, ... }] }`",
+        ),
+        ("repeat", "write `{ repeat: 5, steps: [...] }`"),
+        ("wait", "write `when: EVENT`, or `after: 1s`"),
+        ("await", "write `when: EVENT`"),
+        ("sleep", "write `after: 1s`"),
+        ("heal", "give the fault an `id`, and write `end: ID`"),
+    ] {
+        if let Some(node) = fields.peek(key) {
+            let error = Diagnostic::new(node.place, format!("a step has no key `{key}`"));
+            d.mistakes.push(error.help(help));
+            fields.discard(key);
+        }
+    }
+}
+
+fn read_step(d: &mut Decoder, node: &Node) -> Option<WrittenStep> {
+    let (node, errors) = (&open_ended(node), d.mistakes.len());
+    let mut fields = d.fields(node, "a step")?;
+    reject_schedule(d, &mut fields);
+    let id = optional::<Name>(d, &mut fields, "id");
+    let when = fields.optional("when");
+    let trigger = when.map_or(Some(None), |it| EventTrigger::read_trigger(d, it).map(Some));
+    let timeout = optional::<Duration>(d, &mut fields, "timeout");
+    let after = optional::<Span>(d, &mut fields, "after");
+    let ends = fields
+        .optional("end")
+        .map_or(Some(vec![]), |it| match it.as_text() {
+            Some(_) => Name::read(d, it).map(|it| vec![it]),
+            None => List::<Name>::read(d, it).map(|it| it.0),
+        });
+    let (bind, until) = (
+        optional::<Name>(d, &mut fields, "as"),
+        fields.optional("until"),
+    );
+    let has_fault = fields.first_remaining().is_some();
+    let fault = has_fault.then(|| read_kind(d, &mut fields)).flatten();
+    let until = until.and_then(|it| read_until(d, it, fault.as_deref()));
+    fields.finish(d);
+    let (id, trigger, timeout, after, ends) = (id?, trigger?, timeout?, after?, ends?);
+    let id = id.map_or(String::new(), |it| it.0);
+    let inner_delay = trigger.map(|it| it.after).filter(|it| !it.max.is_zero());
+    let problem = match (trigger, timeout) {
+        _ if d.mistakes.len() > errors => return None,
+        (None, Some(_)) => "`timeout` needs `when`. For a delay, write `after`".to_string(),
+        (_, Some(Duration::ZERO)) => "`timeout` must be greater than 0".to_string(),
+        _ if after.and(inner_delay).is_some() => "this step has `after` twice".to_string(),
+        _ if !has_fault && until.is_some() => "`until` needs a fault in the same step".to_string(),
+        _ if !has_fault
+            && bind != Some(None)
+            && trigger.is_none_or(|it| it.event.subject().is_none()) =>
+        {
+            "`as` needs a fault, or a `when` whose event is about a node or a client".to_string()
+        }
+        (None, _) if !has_fault && after.is_none() && ends.is_empty() => {
+            "a step needs `when`, `after`, `end` or a fault".to_string()
+        }
+        _ if id.len() > ID_MAX && !d.scope.is_plan => {
+            format!("the `id` of a step can have at most {ID_MAX} characters")
+        }
+        _ => String::new(),
+    };
+    if !problem.is_empty() {
+        return d.error(Diagnostic::new(node.place, problem));
+    }
+    let (bind, when) = (
+        bind?.map(|it| it.0),
+        When::once(STEP_DUE, 1, Duration::ZERO, None),
+    );
+    Some(WrittenStep {
+        step: Step {
+            id,
+            wait: trigger.map(|it| (it.event, it.count)),
+            timeout,
+            after: after.or(inner_delay).unwrap_or(Span::fixed(Duration::ZERO)),
+            ends: ends.into_iter().map(|it| it.0).collect(),
+            bind: bind.clone().filter(|_| !has_fault),
+        },
+        fault: fault.map(|fault| FaultEntry {
+            scheduled: ScheduledFault {
+                bind,
+                ..ScheduledFault::new(None, when, fault)
+            },
+            until,
+        }),
+    })
+}
+
+fn write_item(item: &Item<Located<WrittenStep>>) -> Yaml {
+    let list = |all: &[_]| Some(Yaml::from_iter(all.iter().map(write_item)));
+    let entries = match item {
+        Item::Group(rounds, all) => vec![("repeat", Some((*rounds).into())), ("steps", list(all))],
+        Item::Choice(all) => vec![("one_of", list(all))],
+        Item::Single(Located { value, .. }) => {
+            let (step, fault) = (&value.step, value.fault.as_ref());
+            let when = step.wait.map(|(event, count)| match count {
+                1 => Selected(event).write(),
+                _ => EventTrigger::new(event, count, Span::fixed(Duration::ZERO)).write(),
+            });
+            let is_idle = when.is_none() && fault.is_none() && step.ends.is_empty();
+            let has_delay = is_idle || !step.after.max.is_zero();
+            let ends = Yaml::from_iter(step.ends.iter().map(String::as_str));
+            let mut entries = vec![
+                ("id", Some(step.id.as_str().into())),
+                (
+                    "as",
+                    fault
+                        .map_or(&step.bind, |it| &it.bind)
+                        .as_deref()
+                        .map(Into::into),
+                ),
+                ("when", when),
+                ("timeout", step.timeout.map(|it| it.write())),
+                ("after", has_delay.then(|| step.after.write())),
+                ("end", (!step.ends.is_empty()).then_some(ends)),
+            ];
+            entries.extend(
+                fault
+                    .map(|it| entry_of(&*it.fault))
+                    .map(|it| (it.0, Some(it.1))),
+            );
+            let until = fault.and_then(|it| it.until);
+            entries.push(("until", until.map(|it| Selected(it).write())));
+            entries
+        }
+    };
+    let given = entries
+        .into_iter()
+        .filter_map(|(key, value)| Some((key.into(), value?)));
+    Mapping::from_iter(given).into()
+}
+
+impl Value for WrittenSteps {
+    as_written!();
+
+    fn read(d: &mut Decoder, node: &Node) -> Option<Self> {
+        let items = read_list(d, node, 0)?;
+        if most(&items, &|_| 1) > FAULTS_MAX as u128 {
+            let text = format!("a run can have at most {FAULTS_MAX} steps");
+            return d.error(Diagnostic::new(node.place, text).help("lower `repeat`"));
+        }
+        Some(WrittenSteps(items))
+    }
+
+    fn write(&self) -> Yaml {
+        self.0.iter().map(write_item).collect()
+    }
+
+    fn form() -> String {
+        "a list, each a step".to_string()
+    }
+
+    fn schema(vocabulary: &Vocabulary) -> Json {
+        let name = Name::schema(vocabulary);
+        let list = json!({ "$ref": "#/properties/steps" });
+        let of_fault =
+            |key: &str| json!({ "$ref": format!("#/properties/faults/items/properties/{key}") });
+        let mut keys = Map::from_iter(
+            [
+                ("timeout", Duration::schema(vocabulary)),
+                ("after", Span::schema(vocabulary)),
+                ("end", json!({ "anyOf": [name, schema::list(&name)] })),
+                ("steps", list.clone()),
+                ("one_of", list.clone()),
+            ]
+            .map(|(key, schema)| (key.to_string(), schema)),
+        );
+        let kinds = faults::REGISTRY.iter().map(|it| it.keys().0);
+        for key in kinds.chain(["id", "as", "when", "until", "repeat"]) {
+            keys.insert(key.to_string(), of_fault(key));
+        }
+        let group = json!({ "type": "array", "allOf": [list] });
+        json!({ "type": "array", "items": { "anyOf": [schema::closed(keys, &[]), group] } })
+    }
+}
+
+impl WrittenSteps {
+    /// Returns the ids that the file gives.
+    pub(in crate::model) fn ids(&self) -> impl Iterator<Item = &str> {
+        singles(&self.0).into_iter().map(|it| &*it.value.step.id)
+    }
+
+    /// Returns a time within which the steps and their faults are over. `timeout` is that of a step
+    /// without one.
+    pub(in crate::model) fn longest(&self, timeout: Duration) -> Duration {
+        let length = |it: &Located<WrittenStep>| {
+            let (step, mut lasts) = (&it.value.step, Duration::ZERO);
+            for entry in it.value.fault.iter() {
+                entry.fault.boxed().parts(&mut |_, part| match part {
+                    Part::Span(span) if span.max < DURATION_MAX => lasts += span.max,
+                    _ => {}
+                });
+            }
+            let ends = |it: &FaultEntry| it.until.or(it.fault.until()).is_some();
+            lasts += timeout * u32::from(it.value.fault.as_ref().is_some_and(ends));
+            let wait = step.wait.map(|_| step.timeout.unwrap_or(timeout));
+            (wait.unwrap_or_default() + step.after.max + lasts).as_millis()
+        };
+        let seconds = most(&self.0, &length) / 1000 + 1;
+        Duration::from_secs(seconds.min(DURATION_MAX.as_secs().into()) as u64)
+    }
+}
+
+/// Gives each step an id, and moves its fault to `faults`. Returns the steps, and the place of each.
+pub(in crate::model) fn assemble(
+    written: Option<&WrittenSteps>,
+    faults: &mut Vec<Located<FaultEntry>>,
+) -> (Vec<Item<Step>>, Vec<SourceLocation>) {
+    let mut places = Vec::new();
+    let items = written.map_or(&[][..], |it| &it.0);
+    let steps = map(items, &mut |Located { place, value }| {
+        let (mut step, place) = (value.step.clone(), *place);
+        places.push(place);
+        if step.id.is_empty() {
+            step.id = format!("step{}", places.len());
+        }
+        if let Some(mut value) = value.fault.clone() {
+            value.scheduled.id = Some(step.id.clone());
+            faults.push(Located { place, value });
+        }
+        step
+    });
+    (steps, places)
+}
+
+/// Returns the `faults` and the `steps` of a scenario's file.
+pub(in crate::model) fn to_written(scenario: &Scenario) -> (Vec<FaultEntry>, Option<WrittenSteps>) {
+    let entries = scenario.faults.iter().map(|it| FaultEntry {
+        scheduled: it.clone(),
+        until: it.id.as_ref().and_then(|id| scenario.ending_of(id)),
+    });
+    let (own, others): (Vec<_>, Vec<_>) = entries.partition(|it| it.when.is_step());
+    let own = BTreeMap::from_iter(own.iter().map(|it| (it.id.as_deref(), it)));
+    let items = map(&scenario.steps, &mut |step| {
+        let (mut step, fault) = (step.clone(), own.get(&Some(&*step.id)).copied().cloned());
+        // An edit of the plan may have delayed the fault.
+        if let Some(When::On(trigger)) = fault.as_ref().map(|it| it.when) {
+            step.after.min += trigger.after.min;
+            step.after.max += trigger.after.max;
+        }
+        let (place, value) = (SourceLocation::START, WrittenStep { step, fault });
+        Located { place, value }
+    });
+    (others, (!items.is_empty()).then_some(WrittenSteps(items)))
+}

@@ -1,0 +1,120 @@
+//! Proposes `leadership.leader` from the words that only the winners of elections print.
+//!
+//! The proposal is only a note. A pattern decides verdicts once the user has put it in the system file.
+
+use squall_collections::internal::DynSort;
+use squall_history::NodeId;
+use std::{collections::BTreeSet, time::Duration};
+
+/// The most lines in which a winner's phrase may occur. A leader prints others for as long as it leads.
+const LINES_MAX: usize = 6;
+
+/// Words that make one of several such phrases the likeliest.
+const TITLES: [&str; 5] = ["leader", "primary", "master", "won", "elected"];
+
+/// A line of output, with its time and its node.
+pub(super) type Line = (Duration, NodeId, String);
+
+/// Returns the runs of two or more words in `line` that only single spaces separate.
+fn phrases(line: &str) -> Vec<String> {
+    let parts = line.split(|c: char| !c.is_ascii_alphanumeric() && c != ' ');
+    let mut all = Vec::new();
+    for words in parts.map(|it| Vec::from_iter(it.split(' '))) {
+        let runs = words.split(|it| it.is_empty() || it.contains(|c: char| c.is_ascii_digit()));
+        all.extend(runs.filter(|it| it.len() > 1).map(|it| it.join(" ")));
+    }
+    all
+}
+
+/// Returns the number that follows `phrase` in `line`.
+fn number_after(phrase: &str, line: &str) -> Option<u64> {
+    let rest = line.split_once(phrase)?.1.strip_prefix(' ')?;
+    rest.split(|c: char| !c.is_ascii_digit())
+        .next()?
+        .parse()
+        .ok()
+}
+
+/// Returns a regular expression for the line of a winner. The leader `old` was lost at the start of
+/// `outage`, and `new` is its successor, if that is known.
+pub(super) fn pattern(
+    mut lines: Vec<Line>,
+    outage: [Duration; 2],
+    old: NodeId,
+    new: Option<NodeId>,
+) -> Option<String> {
+    lines.dyn_sort_by_key(|it| it.0);
+    let [lost, served] = outage;
+    let during = lines.iter().filter(|it| lost < it.0 && it.0 <= served);
+    let mut seen = BTreeSet::new();
+    let candidates = during.flat_map(|it| phrases(&it.2));
+    let proposals = candidates
+        .filter(|it| seen.insert(it.clone()))
+        .filter_map(|phrase| {
+            let with_it = lines.iter().filter(|it| it.2.contains(&phrase));
+            let with_it = Vec::from_iter(with_it.take(LINES_MAX + 1));
+            let (before, after) = with_it.split_at(with_it.partition_point(|it| it.0 <= lost));
+            let (first, second) = (before.last()?, after.first()?);
+            let is_of_winners = with_it.len() <= LINES_MAX
+                && first.1 == old
+                && after.len() == 1
+                && new.is_none_or(|it| it == second.1);
+            let terms = [first, second].map(|it| number_after(&phrase, &it.2));
+            let has_term = phrase.ends_with("term") && terms[0].is_some() && terms[0] < terms[1];
+            let group = if has_term { r" (?<term>\d+)" } else { "" };
+            let lowercase = phrase.to_lowercase();
+            let has_title = lowercase.split(' ').any(|it| TITLES.contains(&it));
+            is_of_winners.then(|| (has_title, phrase + group))
+        });
+    // Without a title, the last is the safest, because a candidate that loses prints the earlier ones.
+    let all = Vec::from_iter(proposals);
+    let best = all.iter().find(|it| it.0).or(all.last());
+    best.map(|it| it.1.clone())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn proposed(lines: &[(u64, u32, &str)]) -> Option<String> {
+        let line = |it: &(u64, u32, &str)| (Duration::from_secs(it.0), NodeId(it.1), it.2.into());
+        let outage = [10, 20].map(Duration::from_secs);
+        pattern(
+            lines.iter().map(line).collect(),
+            outage,
+            NodeId(1),
+            Some(NodeId(2)),
+        )
+    }
+
+    #[test]
+    fn only_what_each_winner_and_no_other_node_prints_is_proposed() {
+        let election = |at, [winner, other]: [u32; 2], [candidate, won]: [&'static str; 2]| {
+            [
+                (at, winner, candidate),
+                (at + 1, winner, won),
+                (at + 2, winner, "sees a new leader"),
+                (at + 2, other, "sees a new leader"),
+            ]
+        };
+        let first = election(
+            1,
+            [1, 3],
+            ["starts a campaign", "t=1 a1f became leader at term 2"],
+        );
+        let second = election(
+            12,
+            [2, 3],
+            ["starts a campaign", "t=9 b7e became leader at term 3"],
+        );
+        let pattern = proposed(&[first, second].concat());
+        assert_eq!(pattern.unwrap(), r"became leader at term (?<term>\d+)");
+
+        let untitled = [(1, [1, 3]), (12, [2, 3])]
+            .map(|it| election(it.0, it.1, ["asks for votes", "takes over"]));
+        assert_eq!(proposed(&untitled.concat()).unwrap(), "takes over");
+        let by_loser = election(12, [3, 2], ["starts a campaign", "became leader at term 3"]);
+        assert_eq!(proposed(&[first, by_loser].concat()), None);
+        assert_eq!(proposed(&second), None);
+    }
+}

@@ -1,0 +1,79 @@
+//! The strategy of `steps`: each seed unrolls the groups, and draws anew in each round.
+
+use super::Strategy;
+use crate::{
+    model::{Item, Scenario, ScheduledFault, Step},
+    plan::Draft,
+    values::Span,
+};
+use squall_history::FaultRef;
+use std::collections::BTreeMap;
+
+pub(super) struct Steps;
+
+impl Strategy for Steps {
+    fn applies(&self, scenario: &Scenario) -> bool {
+        !scenario.steps.is_empty()
+    }
+
+    fn draw_faults(&self, draft: &mut Draft<'_>) {
+        let (mut unrolled, scenario) = (Unrolled::default(), draft.scenario);
+        unrolled.add(draft, &scenario.steps);
+        draft.plan.steps = unrolled.steps;
+    }
+}
+
+#[derive(Default)]
+struct Unrolled {
+    steps: Vec<Item<Step>>,
+    /// The number of occurrences of each step so far, and the number that a later step ends.
+    counts: BTreeMap<String, (u32, u32)>,
+    choices: u32,
+}
+
+impl Unrolled {
+    fn add(&mut self, draft: &mut Draft<'_>, items: &[Item<Step>]) {
+        for item in items {
+            match item {
+                Item::Single(step) => self.add_step(draft, step),
+                Item::Group(rounds, all) => (0..*rounds).for_each(|_| self.add(draft, all)),
+                Item::Choice(all) => {
+                    self.choices += 1;
+                    let chosen = draft.stream(&format!("choice {}", self.choices)).pick(all);
+                    self.add(draft, std::slice::from_ref(chosen));
+                }
+            }
+        }
+    }
+
+    fn add_step(&mut self, draft: &mut Draft<'_>, step: &Step) {
+        let scenario = draft.scenario;
+        let ends = Vec::from_iter(step.ends.iter().flat_map(|id| self.take_ended(draft, id)));
+        let (count, _) = self.counts.entry(step.id.clone()).or_default();
+        *count += 1;
+        let id = format!("{}-{count}", step.id);
+        let is_own = |it: &&ScheduledFault| it.when.is_step() && it.id.as_ref() == Some(&step.id);
+        if let Some(fault) = scenario.faults.iter().find(is_own) {
+            draft.add(fault, &format!("of step {id}"));
+            draft.rename_last(&id);
+        }
+        let after = Span::fixed(step.after.draw(&mut draft.stream(&format!("step {id}"))));
+        self.steps.push(Item::Single(Step {
+            id,
+            after,
+            ends,
+            ..step.clone()
+        }));
+    }
+
+    /// Returns the ids of the occurrences of the fault `id` that may still last.
+    fn take_ended(&mut self, draft: &Draft<'_>, id: &str) -> Vec<String> {
+        if let Some((count, ended)) = self.counts.get_mut(id) {
+            let first = std::mem::replace(ended, *count) + 1;
+            return Vec::from_iter((first..=*count).map(|number| format!("{id}-{number}")));
+        }
+        let is_occurrence = |it: &&str| *it == id || FaultRef::from_planned_id(it).name() == id;
+        let ids = draft.fault_ids().filter(is_occurrence);
+        ids.map(String::from).collect()
+    }
+}
