@@ -227,7 +227,7 @@ fn a_bug_is_fixed_if_its_situation_is_survived_and_no_variation_has_it() {
             Nearby(5) => Err(timed_out()),
             _ => passes(),
         })),
-        ("a pair makes only two calls", "none of 24", with(|_, plan| match call(plan) {
+        ("a pair makes only two calls", "none of 28", with(|_, plan| match call(plan) {
             ..=2 => passes(),
             _ => empty(),
         }).pair()),

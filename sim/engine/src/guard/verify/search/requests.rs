@@ -12,11 +12,9 @@ use squall_scenario::internal::requests::Resend;
 /// The most variations at the end of a round that interrupt its last call.
 const LAST_CALL: u64 = 4;
 
-/// The most calls whose interruption is repeated under harsher conditions.
-const HARSHER_MAX: usize = 2;
-
-/// The number of timings of each variation with a crowd.
-const CROWD_TIMINGS: u64 = 2;
+/// For each of the nearest calls, which get harsher conditions, the number of timings with a crowd.
+/// Those decide whether the crowd takes the connection of a request.
+const CROWD_TIMINGS: [u64; 2] = [4, 1];
 
 impl Outcome {
     fn is_open(&self) -> bool {
@@ -37,12 +35,13 @@ impl Search<'_, '_> {
         alike.retain(|it| (it.interrupt, &it.request) == (own.interrupt, &own.request));
         alike.sort_by_key(|it| (it.call.0.abs_diff(own.call.0), !it.call.0));
         alike.dedup();
-        let harsher = alike.iter().take(HARSHER_MAX).flat_map(Resend::harsher);
         let mut plans = Vec::new();
-        for resend in harsher {
-            // Whether a crowd takes the connection of a request depends on the timing.
-            let timings = 0..if resend.crowd.0 > 0 { CROWD_TIMINGS } else { 1 };
-            plans.extend(timings.map(|it| nearby::with_requests(self.plan, resend.clone(), it)));
+        for (resend, crowds) in alike.iter().zip(CROWD_TIMINGS) {
+            for harsher in resend.harsher() {
+                let timings = 0..if harsher.crowd.0 > 0 { crowds } else { 1 };
+                let with_timing = |index| nearby::with_requests(self.plan, harsher.clone(), index);
+                plans.extend(timings.map(with_timing));
+            }
         }
         self.run_each(plans, outcome)?;
         self.vary_partners(own, outcome)
