@@ -102,6 +102,7 @@ pub(crate) struct Queue {
 }
 
 impl Queue {
+    #[inline(always)]
     pub(crate) fn push(&mut self, at: SimTime, event: TimerEvent) -> Key {
         assert!(
             at >= self.now,
@@ -129,6 +130,7 @@ impl Queue {
         self.take(key).is_some()
     }
 
+    #[inline(always)]
     fn take(&mut self, key: Key) -> Option<TimerEvent> {
         let (_, event) =
             self.slots[key.slot()].take_if(|(sequence, _)| *sequence == key.sequence())?;
@@ -137,6 +139,7 @@ impl Queue {
     }
 
     /// Removes and returns the earliest event that is due at `now`.
+    #[inline(always)]
     pub(crate) fn pop(&mut self, now: SimTime) -> Option<TimerEvent> {
         assert!(
             now >= self.now,
@@ -171,6 +174,7 @@ impl Queue {
     }
 
     /// Returns the key of the earliest event, discarding the keys of cancelled ones.
+    #[inline(always)]
     fn first(&mut self) -> Option<Key> {
         loop {
             let Reverse(key) = *self.order.peek()?;

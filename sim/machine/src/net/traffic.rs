@@ -227,6 +227,7 @@ impl Traffic<'_> {
     }
 
     /// Delivers the segments from `end` that have reached the other host.
+    #[inline(always)]
     pub(crate) fn segments_arrive(&mut self, now: SimTime, id: ConnId, end: usize) {
         let Some((from, to)) = self.route(id, end) else {
             return;
@@ -358,6 +359,7 @@ impl Traffic<'_> {
 
     /// Delivers the receiver's acknowledgement to the sender `end`. If the reverse link is cut, the
     /// sender instead starts to probe for the lost acknowledgement.
+    #[inline(always)]
     fn acknowledge(&mut self, now: SimTime, id: ConnId, end: usize) {
         let Some((from, to)) = self.route(id, end) else {
             return;
@@ -436,6 +438,7 @@ impl Traffic<'_> {
 
     /// Frees `read` bytes of the send window of `end`, because its peer has read them. This is
     /// deferred while acknowledgements cannot get through.
+    #[inline(always)]
     pub(super) fn window_opens(&mut self, now: SimTime, id: ConnId, end: usize, read: usize) {
         let Some((from, to)) = self.route(id, end) else {
             return;
