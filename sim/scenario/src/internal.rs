@@ -21,9 +21,9 @@ pub mod need {
     };
 }
 
+pub use crate::faults::fault::Sends;
 pub use crate::faults::message::{on_messages, selects_messages};
 pub use crate::faults::message_rule::{MessageAction, MessageRule};
-pub use crate::faults::send::Sends;
 pub use crate::model::{Aim, CANDIDATES_PER_RUN, Capacity, FAULTS_EXTENDED, NODES_MAX, WhatIf};
 pub use crate::model::{LIST_TESTS, PlannedWarmUp, WARM_UP_CLIENT, WARMED_UP, after_warm_up};
 pub use crate::model::{Places, Step, WAIT_KIND, held_places};

@@ -4,7 +4,7 @@
 
 use crate::{
     Decoder, Profile, Service,
-    faults::{self, Family, FaultKind, Requirement, send::Sends},
+    faults::{self, Family, FaultKind, Requirement, fault::Sends},
     model::{STEP_DUE, Scenario, Vary, When},
     target::{PlannedTarget, Target},
     vocabulary::reason_for,

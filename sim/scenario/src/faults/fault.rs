@@ -12,6 +12,16 @@ use squall_effect::Preemption;
 use squall_history::Event;
 use std::{fmt::Debug, time::Duration};
 
+/// The operations that a fault sends through each of its nodes.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Sends {
+    /// False for reads.
+    pub is_write: bool,
+    /// The number of operations.
+    pub count: u32,
+    pub(crate) is_for_all: bool,
+}
+
 /// A fault as written in a scenario: its kind and arguments, without its schedule.
 pub trait Fault: Debug + Send + Sync {
     /// Returns the name of the fault's kind.
@@ -78,7 +88,7 @@ pub trait Fault: Debug + Send + Sync {
 
     /// Returns the operations that the fault sends through its target, if it does.
     #[doc(hidden)]
-    fn sends(&self) -> Option<super::send::Sends> {
+    fn sends(&self) -> Option<Sends> {
         None
     }
 

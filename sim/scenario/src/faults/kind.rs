@@ -111,7 +111,7 @@ pub(crate) trait Kind: Arguments<Planned: PlannedEffects> {
     }
 
     /// See [`Fault::sends`].
-    fn sends(&self) -> Option<super::send::Sends> {
+    fn sends(&self) -> Option<super::fault::Sends> {
         None
     }
 
@@ -310,7 +310,7 @@ impl<K: Kind> Fault for K {
         Kind::need(self)
     }
 
-    fn sends(&self) -> Option<super::send::Sends> {
+    fn sends(&self) -> Option<super::fault::Sends> {
         Kind::sends(self)
     }
 

@@ -31,7 +31,7 @@ mod registry;
 mod reset;
 mod restart;
 mod rolling;
-pub(crate) mod send;
+mod send;
 mod shards;
 mod stop;
 

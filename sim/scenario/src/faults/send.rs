@@ -1,6 +1,6 @@
 //! The `send` fault, which makes clients write or read through chosen nodes.
 
-use super::{Aim, Family, Kind, PlannedEffects};
+use super::{Aim, Family, Kind, PlannedEffects, fault::Sends};
 use crate::{
     Service,
     effect::{ClusterView, Effect},
@@ -32,16 +32,6 @@ arguments! {
         /// the number of operations for each node. Each needs a client of its own
         count: Number<1, 200> = Number(1),
     }
-}
-
-/// The operations that a fault sends through each of its nodes.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Sends {
-    /// False for reads.
-    pub is_write: bool,
-    /// The number of operations.
-    pub count: u32,
-    pub(crate) is_for_all: bool,
 }
 
 impl Kind for SendOps {
