@@ -145,6 +145,9 @@ pub struct ExecutionRecord {
     pub failed: Vec<FailedTest>,
     /// The tests that passed, if others failed and the runner names them.
     pub passed: Vec<String>,
+    /// True if the runner stopped at its limit of several failures, so that later tests did not run.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub has_hit_limit: bool,
     /// The number of tests that passed with responses both before and after the start of a fault.
     pub passed_across_fault: u64,
     /// The title of its failure. It is only displayed, and decides nothing.

@@ -110,6 +110,10 @@ fn reason(finding: &TestRuling, execution: &ExecutionRecord) -> &'static str {
              whose errors Squall does not recognize. If it only reports the outage, add a pattern to the \
              command's `outages`, or handle outages in the command and set `strict`"
         }
+        (Ruling::Unclear, Some(Doubt::AnotherTestFailed)) => {
+            "That may be a bug, but another test failed in an experiment about it. Let the runner \
+             continue after a failure, or give each test a command of its own"
+        }
         (Ruling::Unclear, Some(Doubt::NeverPassedAgain)) => {
             "An outage explains that, but the command never passed after the faults. Let it clean up \
              before it starts, or put $SQUALL_EXECUTION in its names"

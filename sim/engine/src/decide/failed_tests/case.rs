@@ -59,7 +59,7 @@ impl FailureCase<'_, '_> {
             (_, None) => Some(true),
             (_, name) if has(other, name) => Some(true),
             (_, Some(name)) if other.passed.contains(name) => Some(false),
-            _ if has(other, &None) || !other.passed.is_empty() => None,
+            _ if has(other, &None) || !other.passed.is_empty() || other.has_hit_limit => None,
             // The runner names only failures. It may have stopped at a single new one.
             _ => (other.failed.len() > 1 || has(self.execution, &other.failed.first()?.name))
                 .then_some(false),

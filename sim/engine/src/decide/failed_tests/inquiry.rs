@@ -69,6 +69,7 @@ pub(super) struct TestRuling {
 pub(super) enum Doubt {
     TimingsDisagree,
     UnknownProtocol,
+    AnotherTestFailed,
     NeverPassedAgain,
     TooManyExperiments,
     ExperimentAborted,
@@ -363,9 +364,6 @@ impl<'i, 'l> Inquiry<'i, 'l> {
         } else if !hidden.has_ended() {
             // The execution never ended, and the fault may be the reason.
             return Ok(Blame::Decided(self.unclear(Doubt::ExperimentAborted)));
-        } else if hidden.has_failed.is_none() {
-            // Another test has ended the execution, so this one passes as far as is known.
-            return Ok(Blame::Freeze);
         } else if self.case.is_due_to_restart()? {
             return Ok(Blame::Decided(Ruling::Restart));
         } else if is_unserved && self.needs_rest_of_response(moment, &hidden, &twin, thaw)? {
@@ -386,6 +384,9 @@ impl<'i, 'l> Inquiry<'i, 'l> {
         let again = self.freeze(moment, thaw, true)?;
         if again.passes() && is_unserved {
             return Ok(Blame::Freeze);
+        } else if again.has_ended() && again.has_failed.and(hidden.has_failed).is_none() {
+            // Another test has ended the execution, so this one may not have run.
+            return Ok(Blame::Decided(self.unclear(Doubt::AnotherTestFailed)));
         } else if again.passes() || !self.freeze(moment, thaw, false)?.passes() {
             return Ok(Blame::Decided(self.unclear(Doubt::TimingsDisagree)));
         }
@@ -404,9 +405,15 @@ impl<'i, 'l> Inquiry<'i, 'l> {
         let known = hidden.map_or(Vec::new(), |it| it.failed);
         let is_new = |it: &FailedTest| known.iter().all(|other| other.name != it.name);
         // A suite that gives up on a request cannot know whether it has taken effect.
-        let gives_up = (lost.record.iter()).any(|it| it.failed.iter().any(is_new));
-        if gives_up || !lost.passes() || self.case.execution.declares_outage {
+        let mut new = (lost.record.iter()).flat_map(|it| it.failed.iter().filter(|it| is_new(it)));
+        let has_new_failure = new.clone().next().is_some();
+        let execution = self.case.execution;
+        let gave_up = new.any(|new| execution.failed.iter().any(|it| it.name == new.name));
+        if gave_up || lost.has_failed == Some(true) || execution.declares_outage {
             return Ok(Ruling::Outage);
+        } else if has_new_failure || !lost.passes() {
+            // The suite did not give up in the run itself, so this rerun explains nothing.
+            return Ok(self.unclear(Doubt::AnotherTestFailed));
         } else if lost.outages().next().is_none() {
             return Ok(self.unclear(Doubt::TimingsDisagree));
         }

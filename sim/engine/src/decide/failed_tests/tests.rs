@@ -137,6 +137,7 @@ fn failure(periods: &[Period]) -> ExecutionRecord {
         has_hung: false,
         failed: vec![failed_test("a")],
         passed: vec![],
+        has_hit_limit: false,
         passed_across_fault: 0,
         // These words must excuse nothing.
         message: "connection refused: timed out".to_string(),
@@ -223,6 +224,11 @@ fn continues_after(reply: Reply) -> Facts {
         outage(reply, FAULT, 1200),
         responses(1300, 1400),
     ]))
+}
+
+fn with_failure_of_b(mut facts: Facts) -> Facts {
+    facts.executions[0].failed.push(failed_test("b"));
+    facts
 }
 
 fn rejects(period: Period) -> Facts {
@@ -432,10 +438,10 @@ fn excused_failures() -> Vec<Row> {
             LostRequest(_) | LostReply(_) => survives_cut(),
             _ => fails(),
         }),
-        row("its suite gives up on a lost request", continues_after(Reply::Lost), Outage, |rerun| match rerun {
+        row("its suite gives up on a lost request", with_failure_of_b(continues_after(Reply::Lost)), Outage, |rerun| match rerun {
             Hidden(FAULT) => passes(),
             LostRequest(_) => fails_differently(),
-            _ => fails(),
+            _ => vec![ExecutionRecord { failed: vec![failed_test("a"), failed_test("b")], ..failure(&[]) }],
         }),
         row("a delay is enough", rejects_slow_responses(), Outage, |rerun| match rerun {
             Delay => fails(),
@@ -615,6 +621,22 @@ fn the_failure_of_another_test_does_not_demonstrate_an_excuse() {
         row("without the fault", ends_in_outage(), Ruling::NoExcuse, |rerun| match rerun {
             NoFault => fails_differently(),
             _ => fails(),
+        }),
+        row("with a lost request", continues_after(Reply::Lost), Ruling::Unclear, |rerun| match rerun {
+            Hidden(FAULT) => passes(),
+            LostRequest(_) => fails_differently(),
+            _ => fails(),
+        }),
+        row("with the hidden fault", ends_in_outage(), Ruling::Unclear, |rerun| match rerun {
+            Hidden(_) | HiddenLonger => fails_differently(),
+            _ => passes(),
+        }),
+        row("up to the runner's limit", ends_in_outage(), Ruling::Unclear, |rerun| match rerun {
+            Hidden(_) | HiddenLonger => {
+                let failed = vec![failed_test("b"), failed_test("c")];
+                vec![ExecutionRecord { failed, has_hit_limit: true, ..failure(&[]) }]
+            }
+            _ => passes(),
         }),
     ]);
 }

@@ -203,6 +203,7 @@ impl Transcript {
         ExecutionEvidence {
             requests: exchanges.flat_map(|it| requests(it, nodes)).collect(),
             tests: tests.collect(),
+            has_hit_limit: attempt.report.has_hit_limit(),
             is_temporary: attempt.exit == Some(TEMPORARY_FAILURE),
             matches_outages: attempt.has_outage_line,
         }

@@ -405,6 +405,7 @@ impl Executor {
             has_hung: false,
             failed: Vec::new(),
             passed: Vec::new(),
+            has_hit_limit: evidence.has_hit_limit,
             passed_across_fault: passed_across(evidence, &faults, &active, has_passed),
             faults,
             message: String::new(),

@@ -66,6 +66,8 @@ struct Results {
     has_closed_failure: bool,
     /// True if the lines contradict each other.
     is_inconsistent: bool,
+    /// True if the runner has stopped at a limit of several failures.
+    has_hit_limit: bool,
 }
 
 impl Results {
@@ -142,6 +144,11 @@ pub(crate) struct Report {
 }
 
 impl Report {
+    /// Returns whether a runner that may name only its failures has stopped after several of them.
+    pub(crate) fn has_hit_limit(&self) -> bool {
+        self.results.iter().any(|it| it.has_hit_limit)
+    }
+
     fn note_first_failure(&mut self) {
         if self.first_failure.is_none()
             && let Some(index) = self.results.iter().position(|it| it.has_failed)

@@ -63,6 +63,8 @@ impl Pytest {
         if let Some(totals) = &totals {
             self.count(line, totals.get(2).map(|it| it.as_str()), counts);
         }
+        results.has_hit_limit |=
+            line.starts_with('!') && line.contains(" stopping after ") && results.failures > 1;
         let heading = line.starts_with('=').then(|| line.trim_matches(['=', ' ']));
         match (&self.section, heading) {
             (_, Some("FAILURES" | "ERRORS")) => {

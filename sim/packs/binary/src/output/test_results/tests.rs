@@ -348,3 +348,15 @@ fn a_test_may_start_a_runner_that_fails() {
         }
     }
 }
+
+#[test]
+fn a_limit_of_several_failures_is_noticed() {
+    for (ending, expected) in [("!!!! stopping after 2 failures !!!!", true), ("", false)] {
+        let mut report = Report::default();
+        let summary = "= short test summary info =|FAILED t.py::a - no|FAILED t.py::b - no";
+        for line in summary.split('|').chain([ending, "2 failed in 0.1s"]) {
+            report.push(line, None);
+        }
+        assert_eq!(report.has_hit_limit(), expected);
+    }
+}
