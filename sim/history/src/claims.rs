@@ -8,7 +8,7 @@ pub const FAULTS: &str = "faults";
 /// The claim that a pair or a cut of the tests' requests has matched an undisturbed run.
 pub const RACES: &str = "races";
 
-/// The same for a cut alone. A sweep needs it only if it ends before its last seed.
+/// Like [`RACES`], but only for cuts. A sweep needs it only if it ends before its last seed.
 pub const CUTS: &str = "cuts";
 
 /// The start of the claim that a pair or a cut with a sign of a race has none. The endpoint follows.
@@ -26,6 +26,8 @@ pub enum RequestUse {
     Omitted(String),
     /// It may write, but cannot be sent again, for this reason.
     Untested(String),
+    /// It may write, but the service has rejected it each time, and changed nothing.
+    Rejected,
 }
 
 /// The use of everything that the tests have sent, as far as it is known before any run.

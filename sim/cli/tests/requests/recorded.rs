@@ -24,7 +24,7 @@ ports: { client: 80 }
 unsupported_faults: [preempt]
 params:
   mode: [racy, locked, split, broken]
-  kind: [plain, rpc, rpc-tip, total-paid, download, link, payment, own-server]
+  kind: [plain, rpc, rpc-tip, total-paid, download, link, payment, own-server, upload]
 commands:
   tests: { run: [/usr/bin/python3, -S, '{system_dir}/test_wallet.py', '{first.ip}', '{param.kind}'] }
 ";
@@ -62,6 +62,17 @@ fn a_pair_that_appends_more_than_any_order_is_undecided_until_that_is_accepted()
     let project = wallet();
     let sweep = format!("{SWEEP} --set kind=payment");
     let line = r#"allow_untested: ["undecided POST /pay/*"]"#;
+    project.expect(&sweep, 4, &[line]);
+    project.scenario(600, &[TESTS, "requests: {}\n", line]);
+    project.expect(&sweep, 0, &[]);
+}
+
+#[test]
+#[ignore = "slow; CI runs it"]
+fn a_recorded_write_that_nothing_tests_is_unknown_until_that_is_accepted() {
+    let project = wallet();
+    let sweep = format!("{SWEEP} --set kind=upload --set mode=locked");
+    let line = r#"allow_untested: ["POST /tip/jar"]"#;
     project.expect(&sweep, 4, &[line]);
     project.scenario(600, &[TESTS, "requests: {}\n", line]);
     project.expect(&sweep, 0, &[]);

@@ -43,5 +43,8 @@ else:
     if KIND == "download":
         send("GET", "show", name)
         send("GET", "export")
+    elif KIND == "upload":
+        connection.request("POST", "/tip/jar", "x" * 1_100_000)
+        connection.getresponse().read()
     send("GET" if KIND == "link" else "POST", "pay" if KIND == "payment" else "withdraw", name)
     assert send("GET", "show", name)["balance"] == 30

@@ -32,6 +32,7 @@ pub(super) fn of(recording: &Recording, suite: &Suite, uses: &Uses) -> RequestAc
             None if !request.may_write() => {
                 RequestUse::Omitted("it made no change, and shows the data of no write".into())
             }
+            _ if !request.is_accepted && !request.has_changes => RequestUse::Rejected,
             _ if !request.is_accepted => {
                 RequestUse::Untested("it never succeeded in the tests".into())
             }

@@ -13,6 +13,8 @@ use serde_json::{Value, json};
 use squall_history::internal::claims::{CUTS, FAULTS, RequestUse, UNDECIDED};
 use std::collections::{BTreeMap, BTreeSet};
 
+const REJECTED: &str = "it never succeeded in the tests";
+
 /// One line of a sweep's account.
 pub(crate) struct ClaimLine<'s> {
     pub(crate) name: &'s str,
@@ -29,6 +31,7 @@ impl ClaimLine<'_> {
             (_, Some((_, reason))) => flat(reason),
             (Some(RequestUse::CoveredBy(other)), _) => format!("it is compared after {other}"),
             (Some(RequestUse::Omitted(reason) | RequestUse::Untested(reason)), _) => flat(reason),
+            (Some(RequestUse::Rejected), _) => REJECTED.to_string(),
             (Some(RequestUse::Planned), _) => "none of its pairs and cuts ran".to_string(),
             (None, None) if self.name == FAULTS => "no fault fired".to_string(),
             (None, None) => "it had nothing to check".to_string(),
@@ -38,8 +41,18 @@ impl ClaimLine<'_> {
     fn may_write(&self) -> bool {
         matches!(
             self.request,
-            Some(RequestUse::Planned | RequestUse::Untested(_))
+            Some(RequestUse::Planned | RequestUse::Untested(_) | RequestUse::Rejected)
         )
+    }
+
+    /// Returns whether a sweep cannot pass without this claim. That includes each recorded write,
+    /// unless the sweep is only a sample of the seeds, and another seed would test it.
+    fn is_required(&self, has_all_runs: bool) -> bool {
+        match self.request {
+            Some(RequestUse::Untested(_)) => true,
+            Some(RequestUse::Planned) => has_all_runs || self.runs.is_required,
+            _ => self.runs.is_required,
+        }
     }
 }
 
@@ -70,6 +83,10 @@ impl Sweep {
             && self.failed_runs().next().is_none()
     }
 
+    fn has_all_runs(&self, selected: &SelectedScenario) -> bool {
+        self.tally(&selected.scenario).len() as u64 >= selected.seeds && !self.context.is_shard
+    }
+
     /// Assesses the claims that a scenario requires or names, and its recorded writes.
     pub(super) fn assess_claims<'s>(
         &'s self,
@@ -80,7 +97,7 @@ impl Sweep {
             tally.len() < SEEDS_FOR_SOMETIMES && self.context.swarms.contains_key(scenario);
         // If every run is empty, that is the one reason.
         let is_enforced = self.enforces_claims() && tally.empty_runs() < tally.len();
-        let has_all_runs = tally.len() as u64 >= selected.seeds && !self.context.is_shard;
+        let has_all_runs = self.has_all_runs(selected);
         let assess = |line: ClaimLine<'s>| {
             let is_checker = selected.checkers.iter().any(|it| it == line.name);
             let mut message =
@@ -90,7 +107,7 @@ impl Sweep {
             } else if line.name == CUTS && has_all_runs {
                 // The summary has the number of cuts, and each endpoint has its own claim.
                 Standing::Fine
-            } else if line.runs.is_required && is_enforced {
+            } else if line.is_required(has_all_runs) && is_enforced {
                 if let (true, Some((seed, _))) =
                     (line.name.starts_with(UNDECIDED), &line.runs.example)
                 {
@@ -146,7 +163,7 @@ impl Sweep {
                     "result": result,
                     "reason": (result == ClaimResult::NotTested).then(|| line.reason()),
                     "covered_by": covering,
-                    "required": line.runs.is_required,
+                    "required": line.is_required(self.has_all_runs(selected)),
                     "accepted": accepted.contains(line.name),
                     "tested_runs": line.runs.tested(),
                 }));
@@ -168,6 +185,7 @@ impl Sweep {
                 RequestUse::Planned if claims.contains_key(endpoint) => continue,
                 RequestUse::Planned => "not reached".to_string(),
                 RequestUse::CoveredBy(_) => "compared after those".to_string(),
+                RequestUse::Rejected => format!("not tested, because {REJECTED}"),
                 RequestUse::Omitted(reason) | RequestUse::Untested(reason) => {
                     format!("not tested, because {reason}")
                 }
