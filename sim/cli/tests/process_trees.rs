@@ -204,6 +204,22 @@ fn a_swarm_draws_the_listed_processes_and_its_plans_load() {
 }
 
 #[test]
+fn a_pause_of_one_process_excuses_the_quorum_only_until_its_event() {
+    let store = Store::new();
+    store.system(RESPAWNS, "");
+    let keys = |until| {
+        format!(
+            "quorum_writes: {{ within: 500ms }}\nfaults: [{{ at: 200ms, {until} \
+             pause: {{ target: n1, process: sleep, for: 1m }} }}]"
+        )
+    };
+    store.scenario(LOAD, &keys(""));
+    assert_has(&store.expect("run x.yaml", 4), "`quorum-writes` was not");
+    store.scenario(LOAD, &keys("until: write-acknowledged,"));
+    store.expect("run x.yaml", 0);
+}
+
+#[test]
 fn a_role_resolves_to_all_its_nodes() {
     let store = Store::new();
     let script = "for source in files dns; do\n\

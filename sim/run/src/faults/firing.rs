@@ -234,7 +234,7 @@ impl<'r> Faults<'r> {
         {
             self.continue_unseen();
         }
-        // The calls that matter here have been heard, while their hosts were held.
+        // The relevant calls have already been handled, while their hosts were held.
         if event != CALL_HEARD && CallFilter::of(event).is_none() {
             self.react(event, subject);
         }
@@ -457,7 +457,7 @@ impl<'r> Faults<'r> {
     ) {
         let context = &self.interpreter.context;
         let until = (context.now() + duration).min(context.faults_end());
-        self.interpreter.quorum.disturb_until(until);
+        self.interpreter.quorum.disturb(None, context.now()..until);
         for target in targets {
             if let Some(preempted) = PreemptedNode::start(context, fault, target, policy, until) {
                 self.agenda
@@ -738,7 +738,7 @@ impl<'r> Faults<'r> {
                 .choose(context, (firing, &named), &scope, hosts);
             self.interpreter
                 .quorum
-                .disturb_until(now + fault.fault.max_duration());
+                .disturb(Some(firing), now..now + fault.fault.max_duration());
         } else {
             GracePeriods::shorten(self.interpreter, &mut effects);
         }

@@ -7,12 +7,12 @@
 //! quorum then gets the time to send all data to a member that has none.
 //!
 //! A fault on messages counts as a cut of each link on which it has selected one, until it ends or
-//! has selected its last. There is no period while that leaves a possible leader without a majority,
+//! has selected its last. No period begins while that leaves a possible leader without a majority,
 //! because the messages that still pass may keep it in office.
 
 use crate::{
     context::RunContext,
-    faults::damage::Damage,
+    faults::{damage::Damage, overlap::Firing},
     membership::Membership,
     recovery::load_meter::{LoadMeter, were_clients_congested},
 };
@@ -24,6 +24,7 @@ use squall_judge::{QUORUM_CONNECTED, QUORUM_DISTURBED, QUORUM_DUE};
 use squall_scenario::internal::Capacity;
 use std::{
     collections::BTreeSet,
+    ops::Range,
     sync::{
         Arc, Mutex, MutexGuard,
         atomic::{AtomicBool, Ordering::Relaxed},
@@ -55,8 +56,8 @@ struct ActiveFaults {
     /// The number of active faults that degrade a link, a disk or a process and are not tracked by
     /// another field.
     degraded: i64,
-    /// The time at which the last fault on one process of a node ends.
-    disturbed_until: Option<SimTime>,
+    /// The end of each fault on single processes or threads, with its firing if it can end early.
+    disturbances: Vec<(Option<Firing>, SimTime)>,
 }
 
 fn remove_one<T: PartialEq>(from: &mut Vec<T>, item: &T) {
@@ -85,11 +86,21 @@ impl QuorumMonitor {
         self.0.lock().expect("this mutex is never poisoned")
     }
 
-    /// Records a fault on one process, which degrades its node until `end`.
-    pub(crate) fn disturb_until(&self, end: SimTime) {
+    /// Records a fault on one process, which degrades its node during `period`.
+    pub(crate) fn disturb(&self, firing: Option<Firing>, period: Range<SimTime>) {
         let mut faults = self.faults();
         faults.changes += 1;
-        faults.disturbed_until = faults.disturbed_until.max(Some(end));
+        faults.disturbances.retain(|it| it.1 >= period.start);
+        faults.disturbances.push((firing, period.end));
+    }
+
+    /// Records that `firing` has ended early, if it is a fault on one process.
+    pub(crate) fn end_disturbance(&self, firing: Firing) {
+        let mut faults = self.faults();
+        if let Some(index) = (faults.disturbances.iter()).position(|it| it.0 == Some(firing)) {
+            faults.changes += 1;
+            faults.disturbances.swap_remove(index);
+        }
     }
 
     /// Records that a fault on messages affects `link` until it `is_over`.
@@ -314,7 +325,7 @@ impl QuorumMonitor {
         // office.
         let full_and_partitioned = !faults.full.is_empty() && !faults.cuts.is_empty();
         if faults.degraded != 0
-            || faults.disturbed_until >= Some(context.now())
+            || faults.disturbances.iter().any(|it| it.1 >= context.now())
             || !faults.drifting.is_empty()
             || full_and_partitioned
             || clients().any(is_paused)

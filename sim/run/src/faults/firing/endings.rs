@@ -80,6 +80,7 @@ impl Faults<'_> {
 
     /// Applies the remaining effects of a firing, except those of its further cycles.
     fn end_effects(&mut self, firing: Firing, fault: &FaultRef, mut down: Vec<Party>) {
+        self.interpreter.quorum.end_disturbance(firing);
         let context = &self.interpreter.context;
         let is_running = |party: Party| context.machine.is_running(context.host(party));
         let is_healthy =
