@@ -122,6 +122,11 @@ impl ScheduledFault {
 /// Reports an error for each fault that exceeds `bounds`, such as one that starts too late or names
 /// a missing client.
 pub(crate) fn check(d: &mut Decoder, faults: &[Located<FaultEntry>], bounds: RunBounds) {
+    if let Some(first_extra) = faults.get(FAULTS_MAX) {
+        let text = format!("a plan can have at most {FAULTS_MAX} faults");
+        let error = Diagnostic::new(first_extra.place, text);
+        return (d.mistakes).push(error.help("move the later ones to another scenario"));
+    }
     for Located { place, value: it } in faults {
         if it.bad_within(bounds.end) {
             let error = Diagnostic::new(

@@ -462,3 +462,12 @@ fn a_grow_can_be_removed_with_its_zone_but_not_from_under_a_fault() {
         "{empty}"
     );
 }
+
+#[test]
+#[ignore = "slow; CI runs it"]
+fn more_faults_than_a_plan_can_have_are_rejected() {
+    let head = "format: 1\nname: x\ncluster: { nodes: 3 }\nworkloads: [notes: {}]\nduration: 2s";
+    let faults = "  - { at: 1s, kill: { target: n1 } }\n".repeat(super::FAULTS_MAX + 1);
+    let error = only_error(&format!("{head}\nfaults:\n{faults}"));
+    assert!(error.message.contains("at most 10000"), "{error:?}");
+}
