@@ -8,6 +8,6 @@ workloads:
 duration: 8s
 swarm:
   pick: 2..3
-  kinds: [message-drop, message-delay, message-hold]
+  kinds: [message-drop, message-delay, message-hold, message-duplicate]
   fault_free: 0%
 liveness: { within: 20s }

@@ -1,4 +1,4 @@
-# The member has installed the snapshot and answers heartbeats, but the leader keeps waiting for the
+# The member has installed the snapshot and acknowledges heartbeats, but the leader keeps waiting for the
 # response. When the other follower stops, no write can commit.
 format: 1
 name: lost-message-stalls

@@ -1,4 +1,4 @@
-//! Tracks a follower's work on entries and snapshots, so that its leader can tell a slow disk from a
+//! Tracks a follower's work on entries and snapshots, so that its leader can distinguish a slow disk from a
 //! lost message (`loss.rs`).
 
 use crate::pb::raft as pb;

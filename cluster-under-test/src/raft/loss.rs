@@ -1,6 +1,6 @@
 //! Detects that a transfer of entries or of a snapshot has lost a message on a live connection.
 //!
-//! The sender cannot tell such a loss from a slow disk, so it asks the peer with status probes. A
+//! The sender cannot distinguish such a loss from a slow disk, so it sends the peer status probes. A
 //! peer that is still working keeps its time (`stall.rs`). If it is idle, no response will come.
 
 use super::beats::BeatClient;
@@ -40,7 +40,7 @@ impl Wait {
     }
 }
 
-/// What the probes found out about a transfer.
+/// The state of a transfer, according to the probes.
 pub(super) enum Finding {
     /// The peer is idle, so the request or its response was lost.
     Lost,

@@ -89,7 +89,7 @@ enum Step<E: Env> {
     DeferredDue,
     /// The oldest request in flight may have stalled.
     CheckDue,
-    /// The peer has been silent since this time, and must be asked why.
+    /// The peer has been silent since this time, and must be probed.
     ProbeDue(LocalInstant),
     /// A request or its response was lost.
     Lost,

@@ -10,6 +10,6 @@ duration: 8s
 faults:
   - every: 700ms..2s
     move-shard: {}
-swarm: { pick: 1..3, kinds: [message-drop, message-delay, message-hold] }
+swarm: { pick: 1..3, kinds: [message-drop, message-delay, message-hold, message-duplicate] }
 liveness: { within: 20s }
 sometimes: [shard-moved, leader-changed, outcome-unknown]

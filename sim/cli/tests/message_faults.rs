@@ -56,6 +56,40 @@ fn a_hold_ends_at_its_event() {
 }
 
 #[test]
+fn a_duplicated_write_takes_effect_after_its_client_has_moved_on() {
+    let project = Project::new();
+    let keys = "cluster: { nodes: 3 }
+workloads: [register: { clients: 1, keys: 1, think: 100ms }]
+faults: [{ at: 1500ms, message: { duplicate: { request: Put, count: 1, for: 2s } } }]";
+    project.scenario(5, &[keys]);
+    project.expect("run s.yaml --save --recheck", 0, &["1 unknown", "1 fired"]);
+    assert_eq!(count(&entries(&project, 1500..3400), &[r#"{"info":"#]), 1);
+    let trace = project.expect("replay reports/latest/s/0 --trace 3500ms..3501ms", 0, &[]);
+    assert!(trace.contains("Put"), "{trace}");
+}
+
+#[test]
+fn only_a_request_can_be_duplicated() {
+    let project = Project::new();
+    let fault = "faults: [{ at: 1s, message: { duplicate: { response: Vote, for: 1s } } }]";
+    project.scenario(3, &[CLUSTER, fault]);
+    let errors = text(&squall(project.path(), &["lint", "s.yaml"]).stderr);
+    assert!(errors.contains("only a request can be"), "{errors}");
+}
+
+#[test]
+fn a_sweep_names_a_step_that_times_out_in_some_runs() {
+    let project = Project::new();
+    let steps = "steps:
+  - when: write-acknowledged
+  - { pause: { target: one, for: 2s } }
+  - { id: failover, when: leader-changed, timeout: 2s }";
+    project.scenario(4, &[CLUSTER, steps]);
+    let parts = ["`failover-1` had no effect in", "for `leader-changed`"];
+    project.expect("sweep s.yaml --count 8", 0, &parts);
+}
+
+#[test]
 fn a_node_crashes_just_after_it_sends_a_vote() {
     let project = Project::new();
     let faults = "faults:

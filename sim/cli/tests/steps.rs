@@ -377,3 +377,19 @@ fn a_churn_of_leaders_finds_figure_8_and_its_plan_is_kept_and_verified() {
         &["NOT FIXED"],
     );
 }
+
+#[test]
+fn steps_are_completed_only_if_every_wait_succeeded() {
+    for (target, expected) in [("leader", 1), ("one-follower", 0)] {
+        let history = valid(&format!(
+            "steps:
+  - {{ when: write-acknowledged, pause: {{ target: {target}, for: 3s }} }}
+  - {{ when: leader-changed, timeout: 3s }}
+  - after: 100ms
+sometimes: [steps-completed]"
+        ));
+        let events = RunStats::of(&history).events;
+        let completed = events.iter().filter(|it| it.0.name() == "steps-completed");
+        assert_eq!(completed.map(|it| it.1).sum::<u64>(), expected, "{target}");
+    }
+}

@@ -10,8 +10,8 @@ pub mod claims {
 pub const ADMIN_TIMED_OUT: &str = "timed-out";
 
 pub use crate::watched::{
-    ENTRY_APPENDED, ENTRY_COMMITTED, LEADER_DEPOSED, LEADER_ELECTED, NodeEvent, VOTE_GRANTED,
-    WATCHED_EVENTS, general_events,
+    ENTRY_APPENDED, ENTRY_COMMITTED, LEADER_DEPOSED, LEADER_ELECTED, NodeEvent, STEPS_COMPLETED,
+    VOTE_GRANTED, WATCHED_EVENTS, general_events,
 };
 pub use crate::{
     access::Access,

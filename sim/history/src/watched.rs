@@ -31,11 +31,18 @@ of_node! {
     ENTRY_COMMITTED = "entry-committed", "a node advanced its commit index";
 }
 
+/// The last step of a plan has fired, and none has timed out.
+pub const STEPS_COMPLETED: Event = Event::custom(&EventKind {
+    name: "steps-completed",
+    subject: None,
+    about: "the last step fired, and no step has timed out",
+});
+
 /// Returns the service-independent events that a scenario can name.
 pub fn general_events() -> impl Iterator<Item = Event> {
     let watched = WATCHED_EVENTS.iter().copied();
     let all = Event::ALL.iter().copied().chain([MEMBER_PROMOTED]);
-    all.chain(watched)
+    all.chain(watched).chain([STEPS_COMPLETED])
 }
 
 /// The occurrences of an event that concern certain nodes. In a plan, this is itself an [`Event`].

@@ -44,3 +44,6 @@ pub const UNGUIDED_EVERY: u64 = 5;
 /// The significance level: a finding counts as resolved once the probability that it is absent by
 /// mere chance falls below this value.
 pub(crate) const RESOLVED_SIGNIFICANCE: f64 = 0.05;
+
+/// A sweep warns about a step or a fault that waits in vain in at least one of this many runs.
+pub(crate) const RUNS_PER_MISSED_FAULT: usize = 4;

@@ -614,6 +614,7 @@ faults:
             "message-drop",
             "message-delay",
             "message-hold",
+            "message-duplicate",
         ] {
             assert!(all.insert(kind), "a swarm must name {kind}");
         }

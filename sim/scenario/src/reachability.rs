@@ -13,7 +13,7 @@ use crate::{
 use squall_history::{
     Event, Op,
     calls::{CallFilter, CallPoint, Callers, FileCall},
-    internal::{LEADER_ELECTED, MEMBER_PROMOTED, NodeEvent, WATCHED_EVENTS},
+    internal::{LEADER_ELECTED, MEMBER_PROMOTED, NodeEvent, STEPS_COMPLETED, WATCHED_EVENTS},
 };
 use std::sync::Arc;
 
@@ -150,7 +150,7 @@ impl Reachability {
                         (!is_reported)
                             .then_some("this system does not report its votes and entries")
                     }
-                    None if event == STEP_DUE => None,
+                    None if event == STEP_DUE || event == STEPS_COMPLETED => None,
                     None => Some("this system has no such event"),
                 };
             }
@@ -165,6 +165,9 @@ impl Reachability {
 
     /// Like [`Self::why_impossible`], but `event` may also represent calls.
     fn why_never_triggered(&self, scenario: &Scenario, event: Event) -> Option<&'static str> {
+        if event == STEPS_COMPLETED && scenario.steps().is_empty() {
+            return Some("the scenario has no `steps`");
+        }
         let Some(filter) = CallFilter::of(event) else {
             let on = NodeEvent::of(event).map(|it| it.on);
             return (self.why_impossible(NodeEvent::base(event))).or(self.why_nobody(scenario, on));

@@ -114,6 +114,8 @@ impl Traffic<'_> {
         }
         if out.is_broken {
             return self.reset(now, id);
+        } else if out.resets_client {
+            return self.abort(now, id, 0, io::ErrorKind::ConnectionReset);
         }
         for end in 0..2 {
             if is_received[end] {

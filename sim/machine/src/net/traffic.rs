@@ -274,7 +274,8 @@ impl Traffic<'_> {
                 (Body::Data(_), EndState::Closed | EndState::Gone)
                 | (Body::Fin, EndState::Gone) => false,
             };
-            if !wanted {
+            if !wanted && (end == 0 || !conn.relay.as_ref().is_some_and(|it| it.proxy.is_severed()))
+            {
                 // The peer has forgotten the connection or no longer reads, so it responds with a
                 // reset. If the reset is lost, the sender retransmits as usual.
                 self.send_reset(now, id, 1 - end);

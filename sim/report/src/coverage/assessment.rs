@@ -9,8 +9,8 @@ use crate::{
     result::RunResult,
     tally::ScenarioTally,
     thresholds::{
-        EMPTY_RUNS_PER_TESTED, SEEDS_FOR_SOMETIMES, SWARM_RUNS_FOR_SOMETIMES, SWARM_RUNS_PER_KIND,
-        UNSUCCESSFUL_OPS_MIN,
+        EMPTY_RUNS_PER_TESTED, RUNS_PER_MISSED_FAULT, SEEDS_FOR_SOMETIMES,
+        SWARM_RUNS_FOR_SOMETIMES, SWARM_RUNS_PER_KIND, UNSUCCESSFUL_OPS_MIN,
     },
 };
 use squall_collections::internal::DynSort;
@@ -355,11 +355,22 @@ impl<'s> Assessor<'s, '_> {
         }
     }
 
-    /// Assesses the scripted faults that matched no message in any run.
+    /// Assesses the scripted faults and the steps that waited in vain for a message or an event.
     fn selectors(&mut self) {
         let (tally, runs) = (self.tally, self.runs);
         if self.swarm().is_some() {
             return;
+        }
+        // One line is enough, because the first step that waits in vain often causes the others.
+        let partial = tally.unmatched.iter().filter(|it| it.1.runs < runs);
+        if let Some((id, it)) = partial.min_by_key(|it| !it.1.runs)
+            && it.runs * RUNS_PER_MISSED_FAULT >= runs
+        {
+            let (missed, reason) = (it.runs, flat(&it.example.1));
+            let message =
+                format!("`{id}` had no effect in {missed} of {runs} runs. In one, {reason}");
+            self.add(GoalKind::FaultEffect, id, (runs - missed) as u64)
+                .missed(Standing::Warning, message);
         }
         for name in &tally.missed {
             let mut own = tally.unmatched.iter().filter(|it| is_id_of(it.0, name));

@@ -94,7 +94,7 @@ impl<E: Env> Session<E> {
         }
     }
 
-    /// Performs the next write or read in `queue`. The workload is told that those before it have failed.
+    /// Performs the next write or read in `queue`. For the workload, those before it have failed.
     async fn obey(&self, order: Order, queue: &SharedOpQueue, client: &mut dyn Client) {
         let lock = || queue.lock().expect("this mutex is never poisoned");
         for _ in 0..SKIPPED_MAX {

@@ -115,6 +115,7 @@ impl Rules {
                 MessageAction::Drop => Treatment::Drop,
                 MessageAction::Delay(by) => Treatment::Delay(by),
                 MessageAction::Hold => Treatment::Hold,
+                MessageAction::Duplicate => Treatment::Strand,
             };
             Some(Fate {
                 fault: *number,

@@ -147,7 +147,7 @@ impl Watched {
             Observation::Role { .. } => {
                 return self.leaders.remove(&node).then_some(LEADER_DEPOSED);
             }
-            // `granted` means that a quorum has done so. The node may only have heard from the winner.
+            // `granted` means that a quorum has done so. The node may only have received a message from the winner.
             Observation::Vote {
                 term,
                 voted_for,

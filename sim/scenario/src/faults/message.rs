@@ -1,4 +1,5 @@
-//! Faults on single requests and responses: `message-drop`, `message-delay` and `message-hold`.
+//! Faults on single requests and responses: `message-drop`, `message-delay`, `message-hold` and
+//! `message-duplicate`.
 
 use super::{
     Aim, AimContext, Family, Kind, PlannedEffects, Requirement, Strike,
@@ -73,6 +74,23 @@ arguments! {
     pub(crate) struct HoldMessages => PlannedHold, "a `hold` fault" {
         /// the messages
         @flat selector: Selector,
+    }
+}
+
+arguments! {
+    /// Resets a request's connection for its sender, and still delivers the request when the fault
+    /// ends. If the sender has retried, the receiver gets a late duplicate. A swarm draws this only if
+    /// `kinds` names it.
+    pub(crate) struct DuplicateRequests => PlannedDuplicate, "a `duplicate` fault on messages" {
+        /// the requests
+        @flat selector: Selector,
+    }
+    check |args, check| {
+        if args.selector.messages.filter().is_some_and(|it| it.is_response) {
+            check.error("response", "only a request can be duplicated").help = Some(
+                "write `request`. To make the sender repeat a request that has taken effect, `drop` its response".to_string(),
+            );
+        }
     }
 }
 
@@ -168,6 +186,19 @@ impl Selector {
         }
     }
 
+    /// Selects the first request of the same calls.
+    fn first_request(mut self) -> Selector {
+        let mut filter = self.messages.filter().unwrap_or_else(any_request);
+        if std::mem::take(&mut filter.is_response) {
+            std::mem::swap(&mut self.from, &mut self.to);
+        }
+        Selector {
+            messages: Messages::of(Some(&filter)),
+            count: Some(Number(1)),
+            ..self
+        }
+    }
+
     /// Returns selections of fewer messages. The defaults are not simpler, because they select more.
     fn narrower(&self) -> Vec<Selector> {
         let mut all = vec![
@@ -197,6 +228,13 @@ impl Selector {
     }
 }
 
+fn any_request() -> MessageFilter {
+    MessageFilter {
+        is_response: false,
+        patterns: vec![ANY_METHOD.to_string()],
+    }
+}
+
 impl PlannedSelector {
     fn rule(&self, action: MessageAction, view: &ClusterView) -> MessageRule {
         let resolve = |target: &Option<PlannedTarget>| match target {
@@ -218,7 +256,8 @@ impl PlannedSelector {
         MessageRule {
             action,
             links: links.filter(|(from, to)| from != to).collect(),
-            filter: self.messages.filter(),
+            filter: (self.messages.filter())
+                .or_else(|| (action == MessageAction::Duplicate).then(any_request)),
             port: self.port.map(|it| it.0 as u16),
             skip: self.skip.0,
             count: self.count.map(|it| it.0),
@@ -292,7 +331,7 @@ macro_rules! message_kind {
             fn custom_duration(&self) -> Option<Duration> {
                 match $action(self) {
                     MessageAction::Delay(by) => Some(self.selector.duration + by),
-                    MessageAction::Drop | MessageAction::Hold => None,
+                    MessageAction::Drop | MessageAction::Hold | MessageAction::Duplicate => None,
                 }
             }
 
@@ -341,4 +380,22 @@ message_kind!(
     "message: { hold: { from: leader, to: followers, until: leader-changed, for: 3s } }",
     |selector| HoldMessages { selector },
     |_| MessageAction::Hold
+);
+
+message_kind!(
+    DuplicateRequests,
+    PlannedDuplicate,
+    "message-duplicate",
+    "message: { duplicate: { request: any, from: leader, to: one-follower, count: 1, for: 2s } }",
+    |selector: Selector| DuplicateRequests {
+        selector: selector.first_request()
+    },
+    |_| MessageAction::Duplicate,
+    fn need(&self) -> &'static str {
+        super::need::RESET
+    },
+    fn weaker(&self) -> Option<Box<dyn super::Fault>> {
+        let selector = self.selector.clone();
+        Some(Box::new(HoldMessages { selector }))
+    }
 );

@@ -13,6 +13,8 @@ pub enum MessageAction {
     Delay(Duration),
     /// Delivers them when the fault ends.
     Hold,
+    /// Resets each request's connection for its sender, and still delivers it when the fault ends.
+    Duplicate,
 }
 
 /// A fault on messages, with its targets resolved.
@@ -41,6 +43,7 @@ impl fmt::Display for MessageRule {
             MessageAction::Drop => "drop ",
             MessageAction::Delay(_) => "delay ",
             MessageAction::Hold => "hold ",
+            MessageAction::Duplicate => "fail, and later deliver, ",
         })?;
         if let Some(count) = self.count {
             write!(f, "{count} of the ")?;
@@ -54,7 +57,7 @@ impl fmt::Display for MessageRule {
         }
         match self.action {
             MessageAction::Delay(by) => write!(f, " by {by:?}"),
-            MessageAction::Drop | MessageAction::Hold => Ok(()),
+            MessageAction::Drop | MessageAction::Hold | MessageAction::Duplicate => Ok(()),
         }
     }
 }

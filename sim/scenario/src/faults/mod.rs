@@ -102,6 +102,7 @@ pub const REGISTRY: &[FaultKind] = &[
     FaultKind::of::<message::DropMessages>(),
     FaultKind::of::<message::DelayMessages>(),
     FaultKind::of::<message::HoldMessages>(),
+    FaultKind::of::<message::DuplicateRequests>(),
 ];
 
 /// The kinds with which an aimed swarm degrades all links or disks. Each entry is equally likely.

@@ -34,6 +34,7 @@ const WORDS: &[(&[&str], &str)] = &[
     (&["throttle"], "bandwidth"),
     (&["split", "netsplit", "isolate", "disconnect"], "partition"),
     (&["lose", "block"], "drop"),
+    (&["repeat", "replay", "resend"], "duplicate"),
     (&["time"], "clock"),
     (&["fsync", "storage"], "disk"),
     (&["fill"], "full"),
@@ -292,7 +293,7 @@ pub(super) fn explain_group(d: &mut Decoder, group: &str, fields: &Fields<'_>) -
     Some(())
 }
 
-/// Returns the error for an event that is written as a mapping where only a name can stand.
+/// Returns the error for an event that is written as a mapping where only a name is allowed.
 pub(super) fn guessed_event(d: &mut Decoder, node: &Node) -> Option<Diagnostic> {
     let (event, before) = (node.get("event")?, d.mistakes.len());
     let is_valid = Event::read(d, event).is_some();
@@ -535,8 +536,8 @@ mod tests {
                 "message: { drop: { request: Put, for: 1s } }",
             ),
             (
+                "message: { repeat: { request: Put, for: 1s } }",
                 "message: { duplicate: { request: Put, for: 1s } }",
-                "duplicate: { target: all, rate: 20%, for: 1s }",
             ),
         ] {
             let text = errors(guess);

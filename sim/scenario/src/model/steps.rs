@@ -34,7 +34,7 @@ impl Scenario {
         self.ends_with_steps && !self.steps.is_empty()
     }
 
-    /// Returns the event that ends the fault with this id, as given beside its trigger.
+    /// Returns the event that ends the fault with this id, as given next to its trigger.
     #[doc(hidden)]
     pub fn ending_of(&self, id: &str) -> Option<Event> {
         self.endings.get(id).copied()

@@ -1,4 +1,4 @@
-//! The strategy of `steps`: each seed unrolls the groups, and draws anew in each round.
+//! The strategy of `steps`: each seed unrolls the groups, and draws new values in each round.
 
 use super::Strategy;
 use crate::{

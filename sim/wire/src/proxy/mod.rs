@@ -1,4 +1,4 @@
-//! A proxy in front of each end of a connection, which drops, delays or holds single messages.
+//! A proxy in front of each end of a connection, which drops, delays, holds or strands single messages.
 //!
 //! ```text
 //!   write ─► divided into units, each message gets its fate ─► network ─► queue ─► receiver
@@ -11,6 +11,7 @@
 mod http1;
 mod http2;
 mod queue;
+mod stranded;
 #[cfg(test)]
 mod tests;
 mod unit;
@@ -26,6 +27,7 @@ use queue::Queues;
 pub use queue::{Diversion, Forwarded};
 use squall_history::SimTime;
 use std::sync::Arc;
+use stranded::Stranded;
 use unit::{Division, Role, Unit};
 pub use unit::{Fate, Treatment};
 
@@ -46,13 +48,44 @@ pub struct Proxy {
     /// For each end, the number of bytes that it has written, and that belong to a unit.
     written: [usize; 2],
     divided: [usize; 2],
+    /// For each end, the number of bytes that have crossed the network.
+    arrived: [u64; 2],
     queues: Queues,
+    stranded: Option<Stranded>,
 }
 
 impl Proxy {
     /// Follows a write. `decide` receives the name of each message that starts in it: a gRPC path,
     /// an HTTP method and path, or nothing. Returns the names of the messages that end in it.
     pub fn sent(
+        &mut self,
+        by: ConnectionEnd,
+        bytes: &[u8],
+        decide: &mut dyn FnMut(&str) -> Option<Fate>,
+    ) -> Vec<Arc<str>> {
+        let mut strands = None;
+        let completed = self.divide(by, bytes, &mut |name| {
+            let fate = decide(name)?;
+            if fate.treatment != Treatment::Strand {
+                return Some(fate);
+            }
+            strands.get_or_insert(fate.fault);
+            None
+        });
+        if let Some(fault) = strands {
+            assert!(by == Client, "only a request can be stranded");
+            (self.stranded).get_or_insert_with(|| Stranded::new(fault, self.arrived));
+        }
+        if let Some(stranded) = &mut self.stranded
+            && by == Client
+            && !completed.is_empty()
+        {
+            stranded.complete(self.written[by as usize] as u64);
+        }
+        completed
+    }
+
+    fn divide(
         &mut self,
         by: ConnectionEnd,
         bytes: &[u8],
@@ -128,6 +161,7 @@ impl Proxy {
 
     /// Receives bytes from `by` that have crossed the network.
     pub fn arrived(&mut self, by: ConnectionEnd, bytes: &[u8]) {
+        self.arrived[by as usize] += bytes.len() as u64;
         self.queues.arrived(by, bytes);
     }
 
@@ -141,12 +175,19 @@ impl Proxy {
 
     /// Returns what the ends receive now. `has_ended` returns true for the number of an ended fault.
     pub fn forward(&mut self, now: SimTime, has_ended: &dyn Fn(usize) -> bool) -> Forwarded {
-        self.queues.forward(now, has_ended)
+        let mut out = self.queues.forward(now, has_ended);
+        (self.stranded).take_if(|it| !it.divert((now, has_ended), self.arrived, &mut out));
+        out
+    }
+
+    /// Returns whether the client has been reset, and the proxy takes the server's bytes in its place.
+    pub fn is_severed(&self) -> bool {
+        self.stranded.as_ref().is_some_and(Stranded::is_severed)
     }
 
     /// Returns whether the end of the stream from `by` must wait behind a message.
     pub fn is_withholding(&self, by: ConnectionEnd) -> bool {
-        self.queues.is_withholding(by)
+        self.queues.is_withholding(by) || (by == Client && self.stranded.is_some())
     }
 
     /// Returns the number of held bytes that occupy the TCP window of `by`. Those of HTTP/2 do not,

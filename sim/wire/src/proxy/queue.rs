@@ -40,6 +40,8 @@ pub struct Forwarded {
     pub due: Option<SimTime>,
     /// True if the connection must be reset, because it has lost a message.
     pub is_broken: bool,
+    /// True if the connection must be reset for the client alone.
+    pub resets_client: bool,
 }
 
 /// A unit that has arrived.

@@ -282,3 +282,26 @@ fn bytes_pass_after_a_connection_leaves_http() {
         assert!(it.received[0].ends_with(b"\nPING") && it.received[1] == response.as_bytes());
     }
 }
+
+#[test]
+fn a_stranded_request_reaches_the_server_after_its_client_was_reset() {
+    let mut it = Connection::new(Treatment::Strand, &[1], 1000);
+    it.send(Client, b"PUT /a HTTP/1.1\r\nContent-Length: 2\r\n\r\nx");
+    assert!(!it.proxy.is_severed());
+    it.send(Client, b"y");
+    assert!(it.proxy.is_severed() && it.received[0].is_empty());
+    let due = it.forward(5, true).due.unwrap();
+    assert!(it.received[0].starts_with(b"PUT /a") && it.received[0].ends_with(b"xy"));
+    it.send(Server, b"HTTP/1.1 204 No Content\r\n\r\n");
+    assert!(it.received[1].is_empty());
+    assert!(!it.forward(due.0 - 1, true).is_broken && it.forward(due.0, true).is_broken);
+}
+
+#[test]
+fn a_request_that_is_incomplete_at_the_end_of_its_fault_is_only_held() {
+    let mut it = Connection::new(Treatment::Strand, &[1], 1000);
+    it.send(Client, b"PUT /a HTTP/1.1\r\nContent-Length: 2\r\n\r\nx");
+    assert!(!it.forward(5, true).resets_client);
+    it.send(Client, b"y");
+    assert!(!it.proxy.is_severed() && it.received[0].ends_with(b"xy"));
+}

@@ -11,6 +11,8 @@ pub enum Treatment {
     Delay(Duration),
     /// Delivers it when the fault ends.
     Hold,
+    /// Resets the connection for the client, and still delivers the request when the fault ends.
+    Strand,
 }
 
 /// The fault that has selected a message.

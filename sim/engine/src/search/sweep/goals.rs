@@ -73,7 +73,7 @@ pub fn note_claims(result: &mut RunResult, scenario: &Scenario) {
     note_selected_claims(result, scenario, |_| true);
 }
 
-/// Like [`note_claims`], but a claim that the run does not ask for is only listed as not tested.
+/// Like [`note_claims`], but a claim that the run does not require is only listed as not tested.
 fn note_selected_claims(
     result: &mut RunResult,
     scenario: &Scenario,

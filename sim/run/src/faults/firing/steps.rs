@@ -11,7 +11,8 @@ use crate::{context::RunContext, faults::agenda::Action};
 use squall_effect::Party;
 use squall_history::{
     EffectChange, EffectResult, EntryKind, Event, FaultRef, NodeId, SimTime,
-    calls::trigger_observation, internal::LEADER_ELECTED,
+    calls::trigger_observation,
+    internal::{LEADER_ELECTED, STEPS_COMPLETED},
 };
 use squall_scenario::{
     PlannedFault, PlannedStart, format_duration,
@@ -51,6 +52,7 @@ pub(super) struct Steps<'r> {
     subject: Option<Party>,
     /// The winner of the latest election, unless a step has waited for that.
     new_leader: Option<NodeId>,
+    has_timed_out: bool,
 }
 
 impl<'r> Steps<'r> {
@@ -71,6 +73,7 @@ impl<'r> Steps<'r> {
             all,
             current: 0,
             subject: None,
+            has_timed_out: false,
             new_leader: is_reported.then(|| context.recorder.leader()).flatten(),
         }
     }
@@ -107,6 +110,7 @@ impl Faults<'_> {
             Stage::Waiting(..) => {
                 let step = self.steps.all[self.steps.current];
                 self.record_missed_step(String::new());
+                self.steps.has_timed_out = true;
                 self.calls.hold_at(None);
                 self.end_running(|it| step.ends.contains(&it.fault.id));
                 (self.steps.subject, self.steps.current) = (None, self.steps.current + 1);
@@ -221,6 +225,12 @@ impl Faults<'_> {
 
     fn finish_steps(&mut self) {
         let context = &self.interpreter.context;
+        if !self.steps.has_timed_out && context.plan.named_events().any(|it| it == STEPS_COMPLETED)
+        {
+            context
+                .recorder
+                .publish_event(context.now(), STEPS_COMPLETED);
+        }
         self.steps.stage = match context.plan.ends_with_steps() {
             true => Stage::Ending(context.now(), context.faults_end()),
             false => Stage::Finished,
