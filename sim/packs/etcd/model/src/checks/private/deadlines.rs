@@ -188,6 +188,15 @@ pub(super) fn check_cancelled_calls(round: &Round<'_>) -> Option<Witness> {
     })
 }
 
+/// Returns whether the call at `position` may still wait for its own write, although reads find its key.
+/// That key may be from an earlier call with the same lease, and a fault can delay only the writes.
+fn may_await_its_write(round: &Round<'_>, position: usize) -> bool {
+    let key_at = |at| round.acquire_at(at).map(|it| (it.name, it.lease));
+    let invoked = round.ops[position].0.invoked;
+    round.facts.calm_since.is_none_or(|calm| invoked < calm)
+        && (0..position).any(|at| key_at(at) == key_at(position))
+}
+
 /// Checks that calls return once their key is at the head of the queue.
 pub(super) fn check_calls_return(rounds: &[Round<'_>]) -> Option<Witness> {
     // A failpoint can delay any number of responses.
@@ -208,6 +217,7 @@ pub(super) fn check_calls_return(rounds: &[Round<'_>]) -> Option<Witness> {
         let positions = (0..round.ops.len()).filter(is_stuck);
         let by_call: BTreeMap<usize, &CompletedOp> = positions
             .filter_map(|at| Some((round.acquire_of(at)?.0, round.ops[at].0)))
+            .filter(|(started_at, _)| !may_await_its_write(round, *started_at))
             .collect_map();
         stuck.extend(by_call.into_values());
     }

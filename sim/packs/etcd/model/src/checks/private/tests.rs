@@ -423,6 +423,8 @@ fn an_abandoned_call_on_the_leader_leaves_the_queue() {
 #[test]
 fn calls_at_the_head_of_the_queue_return() {
     let stuck = |script: Script| script.send(campaign(A), waiting(&[entry(A, 5)], 6));
-    expect(stuck(stuck(leading())), VALID);
-    expect(stuck(stuck(stuck(leading()))), "never-granted");
+    expect(stuck(stuck(leading().healed())), VALID);
+    expect(stuck(stuck(stuck(leading().healed()))), "never-granted");
+    // During faults, these calls may find the first one's key while a slow disk delays their writes.
+    expect(stuck(stuck(stuck(leading()))), VALID);
 }
