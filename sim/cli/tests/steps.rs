@@ -388,8 +388,36 @@ fn steps_are_completed_only_if_every_wait_succeeded() {
   - after: 100ms
 sometimes: [steps-completed]"
         ));
-        let events = RunStats::of(&history).events;
-        let completed = events.iter().filter(|it| it.0.name() == "steps-completed");
-        assert_eq!(completed.map(|it| it.1).sum::<u64>(), expected, "{target}");
+        assert_eq!(completions(&history), expected, "{target}");
     }
+}
+
+#[test]
+fn an_election_before_the_previous_fault_does_not_end_a_wait() {
+    let history = valid(
+        "steps:
+  - { when: write-acknowledged, partition: { isolate: leader } }
+  - { id: next, when: leader-elected, pause: { target: subject, for: 10ms } }",
+    );
+    let paused = times(&history, "next-1", EffectResult::Started);
+    assert!(is_just_after(paused[0], wins(&history)[1].0));
+}
+
+#[test]
+fn a_role_or_a_name_selects_the_receiver_of_a_message() {
+    for (receiver, expected) in [("leader", 0), ("followers", 1), ("{ as: one }", 1)] {
+        let history = valid(&format!(
+            "steps:
+  - {{ when: write-acknowledged, as: one, pause: {{ target: one-follower, for: 10ms }} }}
+  - {{ when: {{ event: sent, request: Append, to: {receiver} }}, timeout: 2s }}
+sometimes: [steps-completed]"
+        ));
+        assert_eq!(completions(&history), expected, "{receiver}");
+    }
+}
+
+fn completions(history: &History) -> u64 {
+    let events = RunStats::of(history).events;
+    let completed = events.iter().filter(|it| it.0.name() == "steps-completed");
+    completed.map(|it| it.1).sum()
 }

@@ -110,7 +110,7 @@ impl Coverage {
     }
 
     /// Returns a missed goal, named by its id, for each of the `missed` faults that waited in vain for
-    /// an event, or whose request was refused.
+    /// an event, or whose request was refused or got no response.
     pub(crate) fn of_unmatched_selectors(
         missed: &BTreeSet<FaultRef>,
         history: &[Entry],
@@ -141,7 +141,20 @@ impl Coverage {
                 })
             })
         };
-        missed.iter().filter_map(explain).collect()
+        let unanswered = |fault: &FaultRef| {
+            let mut effects = history.iter().rev().filter_map(|entry| match &entry.what {
+                EntryKind::Effect(effect) if effect.fault == *fault => Some(effect),
+                _ => None,
+            });
+            (effects.next()?.result == EffectResult::Asked).then(|| Coverage {
+                detail: "its request got no response, so it may still have had one".to_string(),
+                strict: false,
+                ..Coverage::new(GoalKind::FaultEffect, &fault.id, 0)
+            })
+        };
+        let all = missed.iter();
+        all.filter_map(|it| explain(it).or_else(|| unanswered(it)))
+            .collect()
     }
 
     /// Returns the missed goal of a valid run in which writes kept failing.

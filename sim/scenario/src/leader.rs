@@ -36,8 +36,11 @@ impl Scenario {
 }
 
 fn refers_to_leader(event: Event) -> bool {
-    let callers = CallFilter::of(event).and_then(|filter| filter.on);
+    let filter = CallFilter::of(event);
+    let callers = filter.and_then(|it| it.on);
     let callers = callers.or(NodeEvent::of(event).map(|it| it.on));
-    matches!(callers, Some(Callers::Leader | Callers::Followers))
+    let is_role = |it| matches!(it, Some(Callers::Leader | Callers::Followers));
+    is_role(callers)
+        || is_role(filter.and_then(CallFilter::receiving_role))
         || [Event::LeaderChanged, LEADER_ELECTED].contains(&NodeEvent::base(event))
 }

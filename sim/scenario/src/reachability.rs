@@ -198,7 +198,8 @@ impl Reachability {
             CallPoint::Send(_) if !scenario.may_have_peers() => {
                 Some("a single node has no links to other nodes")
             }
-            _ => self.why_nobody(scenario, filter.on),
+            _ => (self.why_nobody(scenario, filter.on))
+                .or(self.why_nobody(scenario, filter.receiving_role())),
         }
     }
 

@@ -159,6 +159,8 @@ pub struct CallFilter {
     pub follows: Option<(FileCall, String)>,
     /// For [`CallPoint::Sent`], the requests or responses.
     messages: Option<MessageFilter>,
+    /// The role or the name of the receiving nodes, in place of `to`.
+    receiving_role: Option<Callers>,
 }
 
 /// The filters that have become events, by name. Each is leaked once, because an event is `Copy`.
@@ -181,6 +183,7 @@ impl CallFilter {
             to: Vec::new(),
             follows: None,
             messages: None,
+            receiving_role: None,
         }
     }
 
@@ -194,6 +197,22 @@ impl CallFilter {
     #[doc(hidden)]
     pub fn set_messages(&mut self, messages: Option<MessageFilter>) {
         self.messages = messages;
+    }
+
+    /// Returns the role or the name that selects the receiving nodes, if `to` does not list them.
+    #[doc(hidden)]
+    pub fn receiving_role(&self) -> Option<Callers> {
+        self.receiving_role
+    }
+
+    /// Selects the receiving nodes.
+    #[doc(hidden)]
+    pub fn set_receivers(&mut self, receivers: Callers) {
+        (self.to, self.receiving_role) = match receivers {
+            Callers::Node(node) => (vec![node], None),
+            Callers::Nodes(all) => (all.to_vec(), None),
+            role => (vec![], Some(role)),
+        };
     }
 
     /// Returns the event that represents this filter. Its name describes the whole filter.
@@ -240,6 +259,9 @@ impl fmt::Display for CallFilter {
         }
         for (index, node) in self.to.iter().enumerate() {
             write!(f, " {} {node}", if index == 0 { "to" } else { "or" })?;
+        }
+        if let Some(role) = self.receiving_role {
+            write!(f, " to {role}")?;
         }
         f.write_str(match self.during {
             Some(Period::Recovery) => " during recovery",

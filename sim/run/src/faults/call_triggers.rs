@@ -60,6 +60,11 @@ impl Group {
             point, path, to, ..
         } = self.filter;
         let is_match = |name: &String| path.as_ref().is_none_or(|path| matches_pattern(path, name));
+        let is_receiver = |party| match (party, self.filter.receiving_role()) {
+            (Party::Node(node), Some(role)) => context.recorder.is_among(role, node),
+            (Party::Node(node), None) => to.is_empty() || to.contains(&node),
+            (Party::Client(_), role) => to.is_empty() && role.is_none(),
+        };
         let follows_change =
             path.is_some() && matches!(point, CallPoint::Send(_) | CallPoint::Reply(_));
         match it.call {
@@ -70,13 +75,13 @@ impl Group {
                 false
             }
             _ if !point.includes(it.side, it.call) => false,
-            NodeCall::Send(Some(node)) if !to.is_empty() && !to.contains(node) => false,
+            NodeCall::Send(Some(node)) if !is_receiver(Party::Node(*node)) => false,
             NodeCall::Message {
                 link,
                 is_response,
                 name,
             } => {
-                (to.is_empty() || to.iter().any(|node| link.1 == Party::Node(*node)))
+                is_receiver(link.1)
                     && self
                         .filter
                         .messages()

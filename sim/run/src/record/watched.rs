@@ -59,7 +59,10 @@ impl Watched {
             .iter()
             .filter_map(|it| Some((*it, NodeEvent::of(*it)?)));
         let of_nodes = BTreeMap::from_iter(of_nodes);
-        let mut callers = named.iter().filter_map(|it| CallFilter::of(*it)?.on);
+        let filters = named.iter().filter_map(|it| CallFilter::of(*it));
+        let mut callers = filters
+            .flat_map(|it| [it.on, it.receiving_role()])
+            .flatten();
         let is_needed = callers.any(|it| matches!(it, Callers::Learners | Callers::Named(_)));
         (is_needed || !plain.is_empty() || !of_nodes.is_empty()).then(|| Watched {
             plain,

@@ -10,7 +10,7 @@ use crate::{
 use serde_json::{Value as Json, json};
 use serde_yaml::Value as Yaml;
 use squall_history::{
-    Event, EventSubject, NodeId,
+    Event, EventSubject,
     calls::{CallFilter, CallPoint, Callers, Period},
     internal::NodeEvent,
 };
@@ -31,7 +31,7 @@ arguments! {
         /// the nodes whose events, calls or messages count
         on: Option<Callers> = None,
         /// for a send or `sent`: the nodes that may receive it
-        to: Option<Vec<NodeId>> = None,
+        to: Option<Callers> = None,
         /// for a call: an earlier call of the same process, such as `rename snap-*.tmp`
         follows: Option<EarlierCall> = None,
     }
@@ -48,7 +48,10 @@ impl Selector {
             path: filter.and_then(|it| it.path.clone()).map(PathPattern),
             during: filter.and_then(|it| it.during),
             on: on.or(NodeEvent::of(event).map(|it| it.on)),
-            to: filter.map(|it| it.to.clone()).filter(|it| !it.is_empty()),
+            to: filter.and_then(|it| match it.to.is_empty() {
+                true => it.receiving_role(),
+                false => Some(Callers::Nodes(&it.to)),
+            }),
             follows: filter.and_then(|it| it.follows.clone()).map(EarlierCall),
         }
     }
@@ -81,7 +84,9 @@ impl Selector {
             return d.error(error.help("remove it, or wait for `before-send` or `after-send`"));
         }
         if let Some(mut filter) = CallFilter::of(self.event.0).cloned() {
-            filter.to = self.to.clone().unwrap_or_default();
+            if let Some(receivers) = self.to {
+                filter.set_receivers(receivers);
+            }
             filter.message = self.message.clone().map(|message| message.0);
             filter.set_messages(self.messages.filter());
             filter.path = self.path.clone().map(|path| path.0);

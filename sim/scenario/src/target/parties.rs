@@ -150,6 +150,16 @@ fn list<T: PartialEq + std::fmt::Display>(
 
 /// Decodes a list of nodes and clients, such as `[n1, c3]`.
 pub(super) fn parties(decoder: &mut Decoder, node: &Node) -> Option<Vec<Party>> {
+    let is_role = |it: &&Node| {
+        let is_role = |text: &str| text.contains("leader") || text.contains("follower");
+        it.get("as").or(it.get("follower")).is_some() || it.as_text().is_some_and(is_role)
+    };
+    if let crate::yaml::Kind::List(items) = &node.kind
+        && let Some(role) = items.iter().find(is_role)
+    {
+        let error = Diagnostic::new(role.place, "a list takes only names, such as n1 or c1");
+        return decoder.error(error.help("write one fault for each role, with the same time"));
+    }
     list(
         decoder,
         node,

@@ -15,7 +15,9 @@ use squall_history::{
     internal::{LEADER_ELECTED, STEPS_COMPLETED},
 };
 use squall_scenario::{
-    PlannedFault, PlannedStart, format_duration,
+    PlannedFault, PlannedStart,
+    faults::Family,
+    format_duration,
     internal::{Step, WAIT_KIND},
 };
 use std::{
@@ -50,7 +52,7 @@ pub(super) struct Steps<'r> {
     stage: Stage,
     /// The subject of the latest wait.
     subject: Option<Party>,
-    /// The winner of the latest election, unless a step has waited for that.
+    /// The winner of the latest election, unless a step has since waited for that or fired a fault.
     new_leader: Option<NodeId>,
     has_timed_out: bool,
 }
@@ -213,6 +215,8 @@ impl Faults<'_> {
         let Some(fault) = self.steps.faults.get(&*step.id).copied() else {
             return;
         };
+        // The earlier winner may be the node that this fault removes.
+        (self.steps.new_leader).take_if(|_| fault.fault.family() != Family::Load);
         let (subject, now) = (self.steps.subject, self.interpreter.context.now());
         if !self.gate.objects(fault, was_disturbed) {
             return self.fire(fault, subject);
