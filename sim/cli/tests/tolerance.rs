@@ -57,6 +57,31 @@ fn a_follower_that_is_left_out_is_a_violation() {
 
 #[test]
 #[ignore = "slow; CI runs it"]
+fn a_later_restart_does_not_hide_a_follower_that_was_left_out() {
+    let project = project();
+    let faults = "faults:
+  - { at: 1s, partition: { isolate: n3, for: 1s } }
+  - { at: 13s, restart: { target: n1 } }
+# This leaves one trial at the end, so that the server does not leave out the nodes that trials cut off.
+repeat_early_faults: true";
+    for (behavior, code, parts) in [
+        (
+            "left-out",
+            1,
+            &["n3 seems not to have", "only the faults before 12.999"][..],
+        ),
+        ("correct", 0, &[]),
+    ] {
+        configure(&project, behavior, 3, "", "");
+        project.scenario(14, &["cluster: { nodes: 3 }\n", LOAD, faults]);
+        project.expect(RUN, code, parts);
+        let check = format!("check {} --system system.yaml", trials(&project).0);
+        project.expect(&check, code, parts);
+    }
+}
+
+#[test]
+#[ignore = "slow; CI runs it"]
 fn a_livelock_is_reported_without_the_whole_overtime() {
     let project = project();
     configure(&project, "churns", 3, "", &[LOAD, PARTITION].concat());

@@ -2,6 +2,7 @@
 
 pub(crate) mod error_control;
 pub(crate) mod failed_tests;
+mod fault_periods;
 pub(crate) mod follow_up;
 pub(crate) mod loss_control;
 pub(crate) mod requests;

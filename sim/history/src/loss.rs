@@ -42,9 +42,16 @@ pub enum LossStep {
     Livelocked(u64),
     /// One of the further runs could not finish.
     Undecided,
+    /// The next step is from a rerun whose faults end at this time of the run.
+    Earlier(u64),
 }
 
 impl LossStep {
+    /// Returns whether this step shows that the faults have cost the cluster its tolerance.
+    pub fn is_violation(self) -> bool {
+        matches!(self, LossStep::Stuck(_) | LossStep::Livelocked(_))
+    }
+
     /// Returns whether this step is the result of further runs, and so was appended to its history.
     pub fn is_conclusion(self) -> bool {
         !matches!(
@@ -115,6 +122,13 @@ impl Loss {
                     f,
                     "is still cut off, and the nodes have been busy for {} without a write",
                     time(wait)
+                )
+            }
+            LossStep::Earlier(at) => {
+                write!(
+                    f,
+                    "is needed for writes in a rerun whose faults end at {}",
+                    time(at)
                 )
             }
             LossStep::NotTolerated => f.write_str("is needed for writes even without faults"),

@@ -2,7 +2,7 @@
 
 use crate::{Verdict, Witness};
 use squall_history::{
-    View, format_duration,
+    SimTime, View, format_duration,
     internal::{Loss, LossStep, Notice, list_nodes},
 };
 use std::time::Duration;
@@ -11,19 +11,26 @@ use std::time::Duration;
 pub const LOST_TOLERANCE: &str = "lost-tolerance";
 
 pub(crate) fn check_tolerance(view: &View<'_>) -> Verdict {
-    let mut undecided = Vec::new();
+    let (mut undecided, mut earlier) = (Vec::new(), None);
     for (_, entry) in view.entries() {
         let Some(Notice::Loss { loss, step }) = Notice::of(&entry.what) else {
             continue;
         };
         match step {
             LossStep::Undecided => undecided.push(loss),
+            LossStep::Earlier(at) => earlier = Some(SimTime(at)),
             LossStep::Stuck(wait) | LossStep::Livelocked(wait) => {
                 let mut summary = summary(&loss, Duration::from_nanos(wait));
                 if let LossStep::Livelocked(_) = step {
                     summary += crate::livelock::LIVELOCK;
                 }
-                return Witness::new(LOST_TOLERANCE, entry.t, vec![], summary).into();
+                if let Some(at) = earlier {
+                    summary += &format!(
+                        ". The rerun has only the faults before {at}, because later ones can cure the node"
+                    );
+                }
+                return Witness::new(LOST_TOLERANCE, earlier.unwrap_or(entry.t), vec![], summary)
+                    .into();
             }
             // The engine concludes every stall. By itself one shows nothing, because many clusters
             // need all their nodes.
@@ -57,7 +64,7 @@ fn summary(loss: &Loss, wait: Duration) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use squall_history::{Entry, NodeId, SimTime};
+    use squall_history::{Entry, NodeId};
 
     #[test]
     fn only_the_conclusion_of_a_stalled_trial_counts() {

@@ -125,14 +125,14 @@ impl Plan {
         Some(plan)
     }
 
-    /// Returns the plan of a further run that concludes a trial. Its period of faults lasts `duration`.
+    /// Returns the plan of a further run about the loss of nodes. Its period of faults lasts `duration`.
     #[doc(hidden)]
-    pub fn for_loss_run(&self, run: LossRun, duration: Duration) -> Plan {
+    pub fn for_loss_run(&self, run: Option<LossRun>, duration: Duration) -> Plan {
         let mut plan = self.clone();
-        if let LossRun::Control(_) = run {
+        if let Some(LossRun::Control(_)) = run {
             (plan.faults, plan.written.faults, plan.written.steps) = (vec![], vec![], vec![]);
         }
-        (plan.loss_run, plan.written.duration) = (Some(run), duration);
+        (plan.loss_run, plan.written.duration) = (run, duration);
         plan
     }
 

@@ -1,7 +1,8 @@
 //! The facts about the original run that the experiments need.
 
+use crate::decide::fault_periods::service_faults;
 use squall_history::{
-    ClientId, CommandOp, Effect, EffectChange, Entry, EntryKind, Observation, Party, SimTime,
+    ClientId, CommandOp, Entry, EntryKind, Observation, SimTime,
     internal::{ExecutionRecord, ExecutionStatus, executions},
 };
 use squall_run::internal::{CLOCK_RESTORED, frozen_periods};
@@ -118,41 +119,4 @@ impl Facts {
         let since = self.last_pass(execution);
         (self.service_faults.iter()).all(|it| it.end < since || it.start > execution.end)
     }
-}
-
-fn affects_service(effect: &Effect) -> bool {
-    let is_node = |party| matches!(party, Party::Node(_));
-    match &effect.change {
-        EffectChange::Shape { links, .. } => links.iter().any(|it| is_node(it.0) && is_node(it.1)),
-        EffectChange::Load { .. } => false,
-        _ => !effect.fault.is_heal() && (effect.is_start() || !effect.had_no_effect()),
-    }
-}
-
-fn service_faults(history: &[Entry]) -> Vec<Range<SimTime>> {
-    let (mut periods, mut active, mut down) = (Vec::new(), Vec::new(), Vec::new());
-    for Entry { t, what } in history {
-        match what {
-            EntryKind::Effect(effect) if effect.is_end() => {
-                let index = active.iter().position(|(it, _)| *it == &effect.fault);
-                periods.extend(index.map(|index| active.swap_remove(index).1..*t));
-            }
-            EntryKind::Effect(effect) if affects_service(effect) => match effect.is_start() {
-                true => active.push((&effect.fault, *t)),
-                false => periods.push(*t..*t),
-            },
-            EntryKind::Healed { .. } => periods.extend(active.drain(..).map(|it| it.1..*t)),
-            EntryKind::Node { node, saw } => match saw {
-                Observation::Stopped => down.push((node, *t)),
-                Observation::Booted { .. } => {
-                    periods.extend(down.extract_if(.., |it| it.0 == node).map(|it| it.1..*t));
-                }
-                _ => {}
-            },
-            _ => {}
-        }
-    }
-    let open = (active.iter().map(|it| it.1)).chain(down.iter().map(|it| it.1));
-    periods.extend(open.map(|start| start..SimTime::MAX));
-    periods
 }

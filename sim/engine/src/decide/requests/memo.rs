@@ -32,7 +32,9 @@ impl Concluded {
         let concluded = Concluded {
             digest: digest.to_string(),
             comparison: resent(history).and_then(|it| it.1),
-            losses: history.iter().filter_map(conclusion).collect(),
+            losses: (history.iter().filter_map(conclusion))
+                .take_while(|it| !matches!(it.1, LossStep::Earlier(_)))
+                .collect(),
         };
         (concluded.comparison.is_some() || !concluded.losses.is_empty()).then_some(concluded)
     }

@@ -17,6 +17,9 @@ static PYTEST_RESULT: LazyLock<Regex> = LazyLock::new(|| {
 static PYTEST_FAILURE: LazyLock<Regex> =
     LazyLock::new(|| pattern(r"^(?:FAILED|ERROR) ([^\s\[]+(?:\[.*?\])?)(?: - |$)"));
 
+/// The line with which pytest ends at the limit of `--maxfail`.
+static PYTEST_STOP: LazyLock<Regex> = LazyLock::new(|| pattern(r"^!+ stopping after \d+ failures"));
+
 static PYTEST_TOTALS: LazyLock<Regex> =
     LazyLock::new(|| pattern(r"^[= ]*(no tests ran|\d+ ([a-z]+))(, \d+ [a-z ]+)* in [\d.]+s"));
 
@@ -63,8 +66,7 @@ impl Pytest {
         if let Some(totals) = &totals {
             self.count(line, totals.get(2).map(|it| it.as_str()), counts);
         }
-        results.has_hit_limit |=
-            line.starts_with('!') && line.contains(" stopping after ") && results.failures > 1;
+        results.has_hit_limit |= results.failures > 1 && PYTEST_STOP.is_match(line);
         let heading = line.starts_with('=').then(|| line.trim_matches(['=', ' ']));
         match (&self.section, heading) {
             (_, Some("FAILURES" | "ERRORS")) => {
