@@ -78,6 +78,14 @@ fn only_a_request_can_be_duplicated() {
 }
 
 #[test]
+fn nothing_can_wait_for_the_completion_of_the_steps() {
+    let project = Project::new();
+    project.scenario(3, &[CLUSTER, "steps: [when: steps-completed]"]);
+    let errors = text(&squall(project.path(), &["lint", "s.yaml"]).stderr);
+    assert!(errors.contains("add another step"), "{errors}");
+}
+
+#[test]
 fn a_sweep_names_a_step_that_times_out_in_some_runs() {
     let project = Project::new();
     let steps = "steps:

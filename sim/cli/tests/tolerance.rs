@@ -59,24 +59,33 @@ fn a_follower_that_is_left_out_is_a_violation() {
 #[ignore = "slow; CI runs it"]
 fn a_later_restart_does_not_hide_a_follower_that_was_left_out() {
     let project = project();
-    let faults = "faults:
-  - { at: 1s, partition: { isolate: n3, for: 1s } }
-  - { at: 13s, restart: { target: n1 } }
-# This leaves one trial at the end, so that the server does not leave out the nodes that trials cut off.
-repeat_early_faults: true";
-    for (behavior, code, parts) in [
+    let partition = "{ at: 1s, partition: { isolate: n3, for: 1s } }";
+    let restart = |node| format!("{{ at: 13s, restart: {{ target: {node} }} }}");
+    let cycles =
+        "{ at: 200ms, crash-loop: { target: n1, for: 13500ms, up: 12700ms, down: 100ms } }";
+    let kill = "{ at: 1s, kill: { target: n3, restart_after: 100ms } }";
+    for (behavior, first, second, violation) in [
         (
             "left-out",
-            1,
-            &["n3 seems not to have", "only the faults before 12.999"][..],
+            partition,
+            &*restart("n1"),
+            "n3 seems not to have",
         ),
-        ("correct", 0, &[]),
+        ("left-out", partition, cycles, "n3 seems not to have"),
+        ("hangs-once", kill, &restart("n3"), "n3 worked earlier"),
+        ("correct", partition, &restart("n1"), ""),
     ] {
         configure(&project, behavior, 3, "", "");
-        project.scenario(14, &["cluster: { nodes: 3 }\n", LOAD, faults]);
-        project.expect(RUN, code, parts);
+        // This leaves one trial at the end. The server would leave out the node that it cuts off.
+        let keys = format!("faults: [{first}, {second}]\nrepeat_early_faults: true");
+        project.scenario(14, &["cluster: { nodes: 3 }\n", LOAD, &keys]);
+        let (code, parts) = match violation {
+            "" => (0, vec![]),
+            _ => (1, vec![violation, "with only the faults before 1"]),
+        };
+        project.expect(RUN, code, &parts);
         let check = format!("check {} --system system.yaml", trials(&project).0);
-        project.expect(&check, code, parts);
+        project.expect(&check, code, &parts);
     }
 }
 

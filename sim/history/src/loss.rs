@@ -42,8 +42,6 @@ pub enum LossStep {
     Livelocked(u64),
     /// One of the further runs could not finish.
     Undecided,
-    /// The next step is from a rerun whose faults end at this time of the run.
-    Earlier(u64),
 }
 
 impl LossStep {
@@ -122,13 +120,6 @@ impl Loss {
                     f,
                     "is still cut off, and the nodes have been busy for {} without a write",
                     time(wait)
-                )
-            }
-            LossStep::Earlier(at) => {
-                write!(
-                    f,
-                    "is needed for writes in a rerun whose faults end at {}",
-                    time(at)
                 )
             }
             LossStep::NotTolerated => f.write_str("is needed for writes even without faults"),

@@ -81,6 +81,15 @@ pub enum Notice {
     Resent(Box<ResendRecord>),
     /// Their results have been compared with those of undisturbed runs.
     Compared(Box<Comparison>),
+    /// A rerun without the later faults has a violation of `liveness`, which those faults cure.
+    Cured {
+        /// The time at which the faults of the rerun end.
+        at: SimTime,
+        /// The kind of its violation.
+        kind: String,
+        /// The description of that violation.
+        summary: String,
+    },
 }
 
 /// The parts of a node's panic or fatal error.
@@ -113,7 +122,7 @@ impl Notice {
             Notice::GracefulRestart { node, .. } | Notice::Profile { node, .. } => {
                 Some(Party::Node(*node))
             }
-            Notice::Assertions(_) => None,
+            Notice::Assertions(_) | Notice::Cured { .. } => None,
             Notice::Execution(record) => Some(Party::Client(record.client)),
         }
     }
@@ -147,6 +156,12 @@ impl fmt::Display for Notice {
                 )
             }
             Notice::Resent(_) => f.write_str("has responded to the requests that were sent again"),
+            Notice::Cured { at, kind, .. } => {
+                write!(
+                    f,
+                    "has the violation `{kind}` in a rerun whose faults end at {at}"
+                )
+            }
             Notice::Compared(comparison) => write!(f, "was sent {}", comparison.summary),
             Notice::Assertions(_) => f.write_str("is at the end of the run"),
         }

@@ -16,5 +16,5 @@ pub use crate::{
         FAULTS_ABANDONED, FAULTS_HELD, RESTART_DID_NOT_HELP, RESTART_HELPED, nodes_with_disk_errors,
     },
     symptom::{Symptom, SymptomKind, symptom_of, symptom_of_model, symptom_of_operation},
-    tolerance::LOST_TOLERANCE,
+    tolerance::{CURABLE, LOST_TOLERANCE, describe_lost_tolerance},
 };

@@ -10,31 +10,28 @@ use std::time::Duration;
 /// The kind of this violation of `liveness`.
 pub const LOST_TOLERANCE: &str = "lost-tolerance";
 
+/// The violations of `liveness` that concern one stuck node, so that a later fault can cure them.
+pub const CURABLE: [&str; 4] = [
+    LOST_TOLERANCE,
+    "not-rejoined",
+    "lagging-replica",
+    "dead-replica",
+];
+
 pub(crate) fn check_tolerance(view: &View<'_>) -> Verdict {
-    let (mut undecided, mut earlier) = (Vec::new(), None);
+    let mut undecided = Vec::new();
     for (_, entry) in view.entries() {
-        let Some(Notice::Loss { loss, step }) = Notice::of(&entry.what) else {
-            continue;
+        let (loss, step) = match Notice::of(&entry.what) {
+            Some(Notice::Loss { loss, step }) => (loss, step),
+            Some(Notice::Cured { at, kind, summary }) => return cured(at, &kind, &summary),
+            _ => continue,
         };
-        match step {
-            LossStep::Undecided => undecided.push(loss),
-            LossStep::Earlier(at) => earlier = Some(SimTime(at)),
-            LossStep::Stuck(wait) | LossStep::Livelocked(wait) => {
-                let mut summary = summary(&loss, Duration::from_nanos(wait));
-                if let LossStep::Livelocked(_) = step {
-                    summary += crate::livelock::LIVELOCK;
-                }
-                if let Some(at) = earlier {
-                    summary += &format!(
-                        ". The rerun has only the faults before {at}, because later ones can cure the node"
-                    );
-                }
-                return Witness::new(LOST_TOLERANCE, earlier.unwrap_or(entry.t), vec![], summary)
-                    .into();
-            }
-            // The engine concludes every stall. By itself one shows nothing, because many clusters
-            // need all their nodes.
-            _ => {}
+        // The engine concludes every stall. By itself one shows nothing, because many clusters
+        // need all their nodes.
+        if let Some(summary) = describe_lost_tolerance(&loss, step) {
+            return Witness::new(LOST_TOLERANCE, entry.t, vec![], summary).into();
+        } else if step == LossStep::Undecided {
+            undecided.push(loss);
         }
     }
     undecided.first().map_or(Verdict::Valid, |loss| {
@@ -44,6 +41,27 @@ pub(crate) fn check_tolerance(view: &View<'_>) -> Verdict {
             list_nodes(&loss.lost)
         ))
     })
+}
+
+/// Returns the violation of a rerun whose faults end at the time `at`.
+fn cured(at: SimTime, kind: &str, summary: &str) -> Verdict {
+    let summary = format!(
+        "{summary}. That was found with only the faults before {at}, because later ones can cure a node"
+    );
+    match CURABLE.iter().find(|it| **it == kind) {
+        Some(kind) => Verdict::invalid(kind, at, summary),
+        None => Verdict::Unknown(summary),
+    }
+}
+
+/// Returns the summary of the violation that `step` shows, if it shows one.
+pub fn describe_lost_tolerance(loss: &Loss, step: LossStep) -> Option<String> {
+    let (wait, ending) = match step {
+        LossStep::Stuck(wait) => (wait, ""),
+        LossStep::Livelocked(wait) => (wait, crate::livelock::LIVELOCK),
+        _ => return None,
+    };
+    Some(summary(loss, Duration::from_nanos(wait)) + ending)
 }
 
 fn summary(loss: &Loss, wait: Duration) -> String {

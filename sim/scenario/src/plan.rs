@@ -23,7 +23,7 @@ use squall_effect::{
     Party,
     budget::{Budget, Voters},
 };
-use squall_history::internal::LossRun;
+use squall_history::{SimTime, internal::LossRun};
 use std::{
     collections::{BTreeMap, BTreeSet},
     time::Duration,
@@ -40,6 +40,8 @@ pub struct Plan {
     faults: Vec<PlannedFault>,
     /// Set only in the further runs that conclude a trial. It is never written.
     loss_run: Option<LossRun>,
+    /// Set only in the reruns that omit the later faults. It is never written either.
+    cut_off: Option<SimTime>,
 }
 
 impl std::ops::Deref for Plan {
@@ -125,15 +127,29 @@ impl Plan {
         Some(plan)
     }
 
-    /// Returns the plan of a further run about the loss of nodes. Its period of faults lasts `duration`.
+    /// Returns the plan of a further run that concludes a trial. Its period of faults lasts `duration`.
     #[doc(hidden)]
-    pub fn for_loss_run(&self, run: Option<LossRun>, duration: Duration) -> Plan {
+    pub fn for_loss_run(&self, run: LossRun, duration: Duration) -> Plan {
         let mut plan = self.clone();
-        if let Some(LossRun::Control(_)) = run {
+        if let LossRun::Control(_) = run {
             (plan.faults, plan.written.faults, plan.written.steps) = (vec![], vec![], vec![]);
         }
-        (plan.loss_run, plan.written.duration) = (run, duration);
+        (plan.loss_run, plan.written.duration) = (Some(run), duration);
         plan
+    }
+
+    /// Returns the plan of a rerun whose faults end at this time of its history, at the latest.
+    #[doc(hidden)]
+    pub fn cut_off_at(&self, time: Option<SimTime>) -> Plan {
+        let mut plan = self.clone();
+        plan.cut_off = time;
+        plan
+    }
+
+    /// Returns the argument of [`Plan::cut_off_at`].
+    #[doc(hidden)]
+    pub fn cut_off(&self) -> Option<SimTime> {
+        self.cut_off
     }
 
     /// Returns the argument of [`Plan::for_loss_run`], if that created this plan.
@@ -241,6 +257,7 @@ impl TryFrom<Scenario> for Plan {
                 workloads,
                 faults,
                 loss_run: None,
+                cut_off: None,
             }),
             _ => Err(NotAPlan(unresolved)),
         }
@@ -303,6 +320,7 @@ fn finish(draft: Draft<'_>, workloads: Vec<Box<dyn PlannedWorkload>>) -> Plan {
         workloads,
         faults,
         loss_run: None,
+        cut_off: None,
     }
 }
 

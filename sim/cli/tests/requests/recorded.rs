@@ -76,6 +76,9 @@ fn a_recorded_write_that_nothing_tests_is_unknown_until_that_is_accepted() {
     project.expect(&sweep, 4, &[line]);
     project.scenario(600, &[TESTS, "requests: {}\n", line]);
     project.expect(&sweep, 0, &[]);
+    project.scenario(600, &[TESTS, "requests: { except: ['POST /tip/*'] }"]);
+    let report = project.expect(&sweep, 0, &["`except` covers it"]);
+    assert!(!report.contains("matches no request"), "{report}");
 }
 
 #[test]

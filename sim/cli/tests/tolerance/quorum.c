@@ -16,6 +16,8 @@ static void stop(int signal) { is_stopping = signal; }
 
 int main(int argc, char **argv) {
     int is_first = !strcmp(argv[2], "10.0.0.1"), nodes = atoi(argv[3]), on = 1;
+    FILE *boots = IS("hangs-once") ? fopen("boots", "a") : NULL;
+    if (boots && fputc('x', boots) && !fflush(boots) && ftell(boots) == 2) pause();
     struct sockaddr_in address = {.sin_family = AF_INET, .sin_port = htons(80)};
     socklen_t size = sizeof address;
     int listener = socket(AF_INET, SOCK_STREAM, 0), peers = socket(AF_INET, SOCK_DGRAM, 0);

@@ -9,11 +9,7 @@
 //! before the loss is for a node that needs a quorum to rejoin. If busy nodes have ended the first
 //! wait, they would end a longer one at the same point, so that rerun is left out. So is the other, if
 //! they have stayed busy since a wait before the loss.
-//!
-//! A later fault, such as a restart, can cure a stuck node before the trials. So if the service has
-//! had its whole time for recovery between two faults, a rerun ends there, and has trials of its own.
 
-use super::fault_periods::{pauses, service_faults};
 use crate::{
     Error, Systems,
     lab::{change::Change, executor::Job, further_runs, simulate},
@@ -24,52 +20,46 @@ use squall_history::{
     internal::{Loss, LossRun, LossStep, Notice},
 };
 use squall_run::Run;
-use squall_scenario::{Plan, PlannedStart};
+use squall_scenario::Plan;
 use std::time::Duration;
 
 /// The duration of the load in a control run. It is the plan's own if that proves too short.
 const CONTROL_LOAD: Duration = Duration::from_secs(1);
 
-/// The time by which the faults of a rerun end before the one that may cure a node.
-const LEAD: Duration = Duration::from_millis(1);
-
-/// The most pauses between faults after which the loss is tried. The latest ones are chosen.
-const PAUSES_MAX: usize = 3;
-
-/// A further run, whose faults end after `duration`. It returns the steps of its trials and its CPU time.
+/// A further run. It returns the last step of its trial, if that began, and its CPU time.
 #[derive(Serialize, Deserialize)]
 pub(crate) struct LossJob {
-    /// Without this, the run has the usual trials.
-    run: Option<LossRun>,
+    run: LossRun,
     duration: Duration,
     change: Change,
+    /// The plan's [`Plan::cut_off`], which is not a part of its text.
+    cut_off: Option<SimTime>,
 }
 
 impl Job for LossJob {
     const NAME: &'static str = "loss";
-    type Output = (Vec<(Loss, LossStep)>, Duration);
+    type Output = (Option<LossStep>, Duration);
 
     fn execute(self, plan: &Plan, systems: &Systems) -> Result<Self::Output, Error> {
-        let plan = plan.for_loss_run(self.run, self.duration);
+        let plan = (plan.cut_off_at(self.cut_off)).for_loss_run(self.run.clone(), self.duration);
         let run = simulate::unchecked(&plan, &self.change, systems)?;
-        Ok((steps(&run.history).collect(), run.cpu))
+        let last = steps(&run.history)
+            .last()
+            .filter(|(loss, _)| match &self.run {
+                LossRun::Control(_) => true,
+                LossRun::Extended(stalled) | LossRun::Postponed(stalled) => loss == stalled,
+            });
+        Ok((last.map(|(_, step)| step), run.cpu))
     }
 }
 
-fn steps(history: &[Entry]) -> impl Iterator<Item = (Loss, LossStep)> {
+pub(super) fn steps(history: &[Entry]) -> impl Iterator<Item = (Loss, LossStep)> {
     history
         .iter()
         .filter_map(|entry| match Notice::of(&entry.what)? {
             Notice::Loss { loss, step } => Some((loss, step)),
             _ => None,
         })
-}
-
-fn has_stalled((_, step): &(Loss, LossStep)) -> bool {
-    matches!(
-        step,
-        LossStep::Stalled(_) | LossStep::Busy(_) | LossStep::StillBusy(_)
-    )
 }
 
 /// Adds to `run` the conclusions of its stalled trials, and the CPU time that they took. A trial is
@@ -80,139 +70,80 @@ pub(crate) fn decide(
     run: &mut Run,
     systems: &Systems,
 ) -> Result<(), Error> {
-    let has_ended = (run.history.last()).is_some_and(|it| it.what == EntryKind::End);
-    let own = Vec::from_iter(steps(&run.history).filter(|_| has_ended));
-    if own.is_empty() {
+    if run
+        .history
+        .last()
+        .is_none_or(|it| it.what != EntryKind::End)
+    {
         return Ok(());
     }
-    let mut decider = Decider {
-        plan,
-        change,
-        systems,
-        conclusions: Vec::new(),
-        cpu: Duration::ZERO,
-        error: None,
-    };
     let known = |loss: &Loss| systems.memo().take_loss(&run.digest, loss);
-    if !decider.conclude_all(own, plan.duration, known)? {
-        decider.try_before_cures(&run.history)?;
-    }
-    let notices = decider.conclusions.into_iter();
-    let notices = notices.map(|(loss, step)| Notice::Loss { loss, step });
-    further_runs::append(run, notices.collect());
-    run.cpu += decider.cpu;
-    decider.error.map_or(Ok(()), Err)
+    let own = steps(&run.history).collect();
+    let concluded = conclude_all(plan, change, own, known, systems)?;
+    let notice = |(loss, step)| Notice::Loss { loss, step };
+    further_runs::append(run, concluded.steps.into_iter().map(notice).collect());
+    run.cpu += concluded.cpu;
+    concluded.result
 }
 
-struct Decider<'d> {
-    plan: &'d Plan,
-    change: &'d Change,
-    systems: &'d Systems,
-    conclusions: Vec<(Loss, LossStep)>,
-    cpu: Duration,
+/// The conclusions about the stalled trials of one run, up to the first violation.
+pub(super) struct Concluded {
+    pub(super) steps: Vec<(Loss, LossStep)>,
+    pub(super) cpu: Duration,
     /// The first error of a further run.
-    error: Option<Error>,
+    pub(super) result: Result<(), Error>,
 }
 
-impl Decider<'_> {
-    fn launch(
-        &mut self,
-        run: Option<LossRun>,
-        duration: Duration,
-    ) -> Result<Vec<(Loss, LossStep)>, Error> {
-        let change = match run {
-            Some(LossRun::Control(_)) => Change::default(),
-            Some(LossRun::Extended(_) | LossRun::Postponed(_)) | None => self.change.clone(),
-        };
-        let job = LossJob {
-            run,
-            duration,
-            change,
-        };
-        let (steps, cpu) = further_runs::launch(job, self.plan, self.systems)?;
-        self.cpu += cpu;
-        Ok(steps)
-    }
-
-    /// Returns the last step of the trial that `run` is about, if that began.
-    fn last_step(&mut self, run: LossRun, duration: Duration) -> Result<Option<LossStep>, Error> {
-        let last = self.launch(Some(run.clone()), duration)?.pop();
-        let last = last.filter(|(loss, _)| match &run {
-            LossRun::Control(_) => true,
-            LossRun::Extended(stalled) | LossRun::Postponed(stalled) => loss == stalled,
-        });
-        Ok(last.map(|(_, step)| step))
-    }
-
-    /// Concludes the stalled trials of a run whose faults lasted `duration`, up to the first
-    /// violation. Returns whether there is one.
-    fn conclude_all(
-        &mut self,
-        steps: Vec<(Loss, LossStep)>,
-        duration: Duration,
-        known: impl Fn(&Loss) -> Option<LossStep>,
-    ) -> Result<bool, Error> {
-        for (loss, first) in steps.into_iter().filter(has_stalled) {
-            let further = |run, duration| self.last_step(run, duration);
-            let step = match known(&loss)
-                .map_or_else(|| conclude((&loss, first), duration, further), Ok)
-            {
-                Ok(step) => step,
-                Err(Error::Interrupted) => return Err(Error::Interrupted),
-                Err(error) => {
-                    self.error.get_or_insert(error);
-                    LossStep::Undecided
-                }
+/// Concludes the stalled trials among `steps`, unless they are `known`. Fails only if it is interrupted.
+pub(super) fn conclude_all(
+    plan: &Plan,
+    change: &Change,
+    steps: Vec<(Loss, LossStep)>,
+    known: impl Fn(&Loss) -> Option<LossStep>,
+    systems: &Systems,
+) -> Result<Concluded, Error> {
+    let (mut conclusions, mut cpu, mut result) = (Vec::new(), Duration::ZERO, Ok(()));
+    for (loss, step) in steps {
+        if !matches!(
+            step,
+            LossStep::Stalled(_) | LossStep::Busy(_) | LossStep::StillBusy(_)
+        ) {
+            continue;
+        }
+        let further = |run, duration| -> Result<Option<LossStep>, Error> {
+            let change = match run {
+                LossRun::Control(_) => Change::default(),
+                LossRun::Extended(_) | LossRun::Postponed(_) => change.clone(),
             };
-            self.conclusions.push((loss, step));
-            if step.is_violation() {
-                return Ok(true);
+            let job = LossJob {
+                run,
+                duration,
+                change,
+                cut_off: plan.cut_off(),
+            };
+            let (step, time) = further_runs::launch(job, plan, systems)?;
+            cpu += time;
+            Ok(step)
+        };
+        match known(&loss).map_or_else(|| conclude((&loss, step), plan.duration, further), Ok) {
+            Ok(step) => {
+                conclusions.push((loss, step));
+                if step.is_violation() {
+                    break;
+                }
+            }
+            Err(Error::Interrupted) => return Err(Error::Interrupted),
+            Err(error) => {
+                result = result.and(Err(error));
+                conclusions.push((loss, LossStep::Undecided));
             }
         }
-        Ok(false)
     }
-
-    /// Repeats the trials in reruns that end with a long pause between two faults.
-    fn try_before_cures(&mut self, history: &[Entry]) -> Result<(), Error> {
-        let all = pauses(service_faults(history), self.plan.liveness.within);
-        for pause in all.into_iter().rev().take(PAUSES_MAX) {
-            let duration = planned_time(self.plan, history, pause.end).saturating_sub(LEAD);
-            let steps = match self.launch(None, duration) {
-                Err(Error::Interrupted) => return Err(Error::Interrupted),
-                Err(error) => {
-                    self.error.get_or_insert(error);
-                    continue;
-                }
-                Ok(steps) => steps,
-            };
-            let before = self.conclusions.len();
-            self.conclude_all(steps, duration, |_| None)?;
-            // The error of an undecided trial is reported, and other conclusions are only notes.
-            let last = self.conclusions.split_off(before).pop();
-            if let Some((loss, step)) = last.filter(|it| it.1.is_violation()) {
-                let earlier = (loss.clone(), LossStep::Earlier((pause.end - LEAD).0));
-                self.conclusions.extend([earlier, (loss, step)]);
-                break;
-            }
-        }
-        Ok(())
-    }
-}
-
-/// Returns the time in the plan of the fault that started at `time`. The run may have postponed it.
-fn planned_time(plan: &Plan, history: &[Entry], time: SimTime) -> Duration {
-    let entries = history.iter().filter(|it| it.t == time);
-    let starts = entries.filter_map(|entry| {
-        let EntryKind::Effect(effect) = &entry.what else {
-            return None;
-        };
-        let mut faults = plan.planned_faults().iter();
-        match faults.find(|it| it.id == effect.fault.id)?.start {
-            PlannedStart::At(at) => Some(at),
-            PlannedStart::On(_) => None,
-        }
-    });
-    starts.fold(time.since(SimTime(0)), Duration::min)
+    Ok(Concluded {
+        steps: conclusions,
+        cpu,
+        result,
+    })
 }
 
 /// Returns the losses that a cluster must survive without faults if `loss` is to count.

@@ -2,7 +2,10 @@
 
 use crate::{
     Error, Systems,
-    decide::{error_control::ErrorControlJob, loss_control::LossJob, requests::ResendJob},
+    decide::{
+        cures::CutOffJob, error_control::ErrorControlJob, loss_control::LossJob,
+        requests::ResendJob,
+    },
     diagnose::{
         cause::{ObserveJob, OutputJob, SaveCauseJob},
         explain::TraceResponseJob,
@@ -36,6 +39,7 @@ const JOBS: &[Entry] = &[
     entry::<FilesJob>(),
     entry::<FindFailureJob>(),
     entry::<LossJob>(),
+    entry::<CutOffJob>(),
     entry::<ObserveJob>(),
     entry::<OutputJob>(),
     entry::<RerunJob>(),

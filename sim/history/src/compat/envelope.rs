@@ -95,6 +95,7 @@ impl Notice {
             | Notice::GracefulRestart { .. }
             | Notice::Profile { .. }
             | Notice::Resent(_)
+            | Notice::Cured { .. }
             | Notice::Compared(_) => wrap(WHOLE, &self),
         };
         EntryKind::Node { node, saw }
@@ -122,7 +123,7 @@ impl Notice {
         }
         match unwrap(WHOLE, saw) {
             Some(Notice::Loss { step, .. }) if step.is_conclusion() => return None,
-            Some(Notice::Compared(_)) => return None,
+            Some(Notice::Compared(_) | Notice::Cured { .. }) => return None,
             _ => {}
         }
         let mut state = state.clone();

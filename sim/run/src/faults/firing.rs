@@ -166,13 +166,15 @@ impl<'r> Faults<'r> {
         }
     }
 
-    /// Fires faults until the period of faults ends. Returns false if a test program ends first, or
-    /// if the service is stuck.
+    /// Fires faults until the period of faults ends. Returns false if a test program ends first, if
+    /// the service is stuck, or if a rerun omits the later faults.
     async fn fire_until_end(&mut self) -> bool {
         let context = &self.interpreter.context;
         loop {
             let end = context.faults_end();
             let next = self.agenda.next().map_or(end, |at| at.min(end));
+            let cut_off = context.plan.cut_off().filter(|at| *at <= next);
+            let next = cut_off.unwrap_or(next);
             if let Some(awaited) = context.recorder.next_event(&context.machine, next).await {
                 for (event, host) in self.calls.take_heard() {
                     self.react(event, Some(host));
@@ -183,6 +185,10 @@ impl<'r> Faults<'r> {
                 }
                 self.handle_event(awaited);
                 continue;
+            }
+            if cut_off.is_some() {
+                context.extend_faults(Duration::ZERO);
+                return false;
             }
             let due = self.agenda.due_fault(context.now());
             let may_wait = next >= end || due.is_some_and(|it| it.fault.unseen().is_none());

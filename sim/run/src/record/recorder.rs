@@ -304,21 +304,6 @@ impl Recorder {
         self.lock().announce(at, event, Some(subject));
     }
 
-    /// Records an event without a subject, and passes it to the faults that wait for it.
-    pub(crate) fn publish_event(&self, at: SimTime, event: Event) {
-        let (mut state, subject, recorded) = (self.lock(), None, true);
-        if !state.stopped {
-            state.publish(
-                at,
-                vec![DerivedEvent {
-                    event,
-                    subject,
-                    recorded,
-                }],
-            );
-        }
-    }
-
     /// Waits for the next occurrence of an event set with [`Recorder::await_events`]. Returns
     /// `None` if there is none by the time `until`.
     pub(crate) async fn next_event(

@@ -1,11 +1,23 @@
 //! States what becomes of each request that the tests have sent, and why a suite has no pair or cut.
 
 use super::{
-    recording::Recording,
+    recording::{LeftOut, Recording},
     suite::{Suite, general_endpoint},
 };
-use squall_history::internal::claims::{RequestAccount, RequestUse};
+use crate::model::Prose;
+use squall_history::internal::{
+    claims::{RequestAccount, RequestUse},
+    matches_method,
+};
 use std::collections::{BTreeMap, BTreeSet};
+
+const EXEMPT: &str = "`except` covers it";
+
+/// Returns whether a `pattern` of `except` matches a request that cannot be sent again.
+pub(super) fn covers(pattern: &str, request: &LeftOut) -> bool {
+    let path = request.line.split('?').next().unwrap_or_default();
+    matches_method(pattern, path) || matches_method(pattern, &general_endpoint(&request.line))
+}
 
 /// The endpoints that the scripts send.
 #[derive(Default)]
@@ -17,7 +29,12 @@ pub(super) struct Uses {
 }
 
 /// Returns the use of every request in `recording`.
-pub(super) fn of(recording: &Recording, suite: &Suite, uses: &Uses) -> RequestAccount {
+pub(super) fn of(
+    recording: &Recording,
+    suite: &Suite,
+    uses: &Uses,
+    except: &[Prose],
+) -> RequestAccount {
     let mut endpoints = BTreeMap::new();
     let mut requests = Vec::from_iter(&suite.requests);
     // The most informative request of an endpoint comes last.
@@ -25,7 +42,7 @@ pub(super) fn of(recording: &Recording, suite: &Suite, uses: &Uses) -> RequestAc
     for request in requests {
         let name = &request.endpoint;
         let usage = match uses.observers.get(name) {
-            _ if request.is_exempt => RequestUse::Omitted("`except` covers it".into()),
+            _ if request.is_exempt => RequestUse::Omitted(EXEMPT.into()),
             Some(write) if !request.may_write() => RequestUse::CoveredBy(write.clone()),
             _ if uses.planned.contains(name) => RequestUse::Planned,
             Some(write) if !request.has_changes => RequestUse::CoveredBy(write.clone()),
@@ -47,6 +64,11 @@ pub(super) fn of(recording: &Recording, suite: &Suite, uses: &Uses) -> RequestAc
         let (name, reason) = (general_endpoint(&request.line), request.reason.clone());
         if request.line.starts_with("GET ") && !request.has_changes {
             endpoints.entry(name).or_insert(RequestUse::Omitted(reason));
+            continue;
+        } else if except.iter().any(|it| covers(&it.0, request)) {
+            endpoints
+                .entry(name)
+                .or_insert(RequestUse::Omitted(EXEMPT.into()));
             continue;
         }
         // A pair of small requests does not cover a large one or a stream.

@@ -449,7 +449,7 @@ impl Cases {
         }
         lister.cases.dyn_sort_by_key(|it| it.0);
         let cases = Cases {
-            account: account::of(recording, &suite, &lister.uses),
+            account: account::of(recording, &suite, &lister.uses, &section.except.0),
             why_none: lister
                 .cases
                 .is_empty()
@@ -462,7 +462,7 @@ impl Cases {
         let (requests, writes, total) = (all.len(), writes.len(), cases.total);
         let line =
             format!("requests: {requests}, kinds of write: {writes}, pairs and cuts: {total}");
-        (cases, line, notes(&suite, section))
+        (cases, line, notes(recording, &suite, section))
     }
 
     /// Returns the cases of a suite that could not be recorded, for this `reason`.
@@ -509,13 +509,15 @@ impl Cases {
 }
 
 /// Returns a note for each pattern in `except` that has no effect.
-fn notes(suite: &Suite, section: &RequestsSection) -> Vec<String> {
+fn notes(recording: &Recording, suite: &Suite, section: &RequestsSection) -> Vec<String> {
     let is_used = |pattern: &str| {
         let names = suite
             .requests
             .iter()
             .flat_map(|it| [it.endpoint.split('#').next(), Some(&it.endpoint)]);
+        let mut left_out = suite.unmatched.iter().chain(&recording.left_out);
         names.flatten().any(|name| matches_method(pattern, name))
+            || left_out.any(|it| account::covers(pattern, it))
     };
     let unused = section.except.0.iter().filter(|it| !is_used(&it.0));
     let note = |pattern: &str| {

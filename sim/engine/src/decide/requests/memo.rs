@@ -32,9 +32,7 @@ impl Concluded {
         let concluded = Concluded {
             digest: digest.to_string(),
             comparison: resent(history).and_then(|it| it.1),
-            losses: (history.iter().filter_map(conclusion))
-                .take_while(|it| !matches!(it.1, LossStep::Earlier(_)))
-                .collect(),
+            losses: history.iter().filter_map(conclusion).collect(),
         };
         (concluded.comparison.is_some() || !concluded.losses.is_empty()).then_some(concluded)
     }

@@ -231,9 +231,8 @@ impl Faults<'_> {
         let context = &self.interpreter.context;
         if !self.steps.has_timed_out && context.plan.named_events().any(|it| it == STEPS_COMPLETED)
         {
-            context
-                .recorder
-                .publish_event(context.now(), STEPS_COMPLETED);
+            let event = STEPS_COMPLETED;
+            context.record(EntryKind::Event { event, node: None });
         }
         self.steps.stage = match context.plan.ends_with_steps() {
             true => Stage::Ending(context.now(), context.faults_end()),

@@ -6,7 +6,7 @@ use crate::{
     target::Target,
     yaml::{Diagnostic, SourceLocation, suggest},
 };
-use squall_history::FaultRef;
+use squall_history::{FaultRef, internal::STEPS_COMPLETED};
 
 /// `places` has the place of each step, and `fault_places` that of each fault.
 pub(in crate::model) fn check(
@@ -43,6 +43,12 @@ pub(in crate::model) fn check(
         let text =
             "the run may end with its steps before the times in `faults`, `never` or a script";
         report(place, text.to_string(), "add `duration`");
+    }
+    if let Some(place) = places.first()
+        && scenario.awaited_events().any(|it| it == STEPS_COMPLETED)
+    {
+        let text = "only `sometimes` and `never` can name `steps-completed`".to_string();
+        report(place, text, "to act after the steps, add another step");
     }
     let mut awaited = Vec::new();
     for (index, (step, place)) in steps.iter().zip(places).enumerate() {

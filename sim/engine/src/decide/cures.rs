@@ -1,0 +1,108 @@
+//! Finds a stuck node that a later fault has cured, so that the checks after the heal missed it.
+//!
+//! If the service has had its whole time for recovery between two faults, a rerun omits the later
+//! faults, and ends with the usual checks. Shorter pauses get none, because a rerun costs as much as
+//! another seed.
+
+use super::{
+    fault_periods::{pauses, service_faults},
+    loss_control,
+};
+use crate::{
+    Error, Systems,
+    lab::{change::Change, executor::Job, further_runs, simulate},
+};
+use serde::{Deserialize, Serialize};
+use squall_history::{
+    Entry, EntryKind, SimTime,
+    internal::{Loss, LossStep, Notice},
+};
+use squall_judge::{
+    Verdict, check_history,
+    internal::{CURABLE, LOST_TOLERANCE, describe_lost_tolerance},
+};
+use squall_run::{Run, internal::Trial};
+use squall_scenario::Plan;
+use std::time::Duration;
+
+const CHECKER: &str = "liveness";
+
+/// The most pauses that get a rerun. The latest ones are chosen.
+const PAUSES_MAX: usize = 3;
+
+/// The time by which the faults of a rerun end before the one that may cure a node.
+const LEAD: Duration = Duration::from_millis(1);
+
+/// A rerun whose faults end at this time.
+#[derive(Serialize, Deserialize)]
+pub(crate) struct CutOffJob(SimTime, Change);
+
+#[derive(Serialize, Deserialize)]
+pub(crate) struct CutOffResult {
+    /// The kind and the summary of a violation that needs no further run.
+    violation: Option<(String, String)>,
+    trials: Vec<(Loss, LossStep)>,
+    cpu: Duration,
+}
+
+impl Job for CutOffJob {
+    const NAME: &'static str = "cut-off";
+    type Output = CutOffResult;
+
+    fn execute(self, plan: &Plan, systems: &Systems) -> Result<CutOffResult, Error> {
+        let run = simulate::unchecked(&plan.cut_off_at(Some(self.0)), &self.1, systems)?;
+        Ok(CutOffResult {
+            violation: stuck_node(&run.history),
+            trials: loss_control::steps(&run.history).collect(),
+            cpu: run.cpu,
+        })
+    }
+}
+
+/// Returns the kind and the summary of a violation that a later fault could cure.
+fn stuck_node(history: &[Entry]) -> Option<(String, String)> {
+    let results = check_history(history, &[CHECKER.to_string()], &[]);
+    results.verdicts.into_iter().find_map(|it| match it {
+        (CHECKER, Verdict::Invalid(it)) if CURABLE.contains(&it.kind) => {
+            Some((it.kind.to_string(), it.summary))
+        }
+        _ => None,
+    })
+}
+
+/// Adds to `run` the first violation that such a rerun has, and the CPU time of all of them.
+pub(crate) fn decide(
+    plan: &Plan,
+    change: &Change,
+    run: &mut Run,
+    systems: &Systems,
+) -> Result<(), Error> {
+    let is_checked = plan.checkers.is_empty() || plan.checkers.iter().any(|it| it == CHECKER);
+    let has_ended = (run.history.last()).is_some_and(|it| it.what == EntryKind::End);
+    if !(is_checked && has_ended) || plan.nodes() == 1 || change.trial != Trial::default() {
+        return Ok(());
+    }
+    let all = pauses(service_faults(&run.history), plan.liveness.within);
+    if all.is_empty() || stuck_node(&run.history).is_some() {
+        return Ok(());
+    }
+    for pause in all.into_iter().rev().take(PAUSES_MAX) {
+        let at = pause.end - LEAD;
+        let rerun = further_runs::launch(CutOffJob(at, change.clone()), plan, systems)?;
+        let plan = plan.cut_off_at(Some(at));
+        let trials = loss_control::conclude_all(&plan, change, rerun.trials, |_| None, systems)?;
+        run.cpu += rerun.cpu + trials.cpu;
+        let lost = trials.steps.last().and_then(|(loss, step)| {
+            Some((
+                LOST_TOLERANCE.to_string(),
+                describe_lost_tolerance(loss, *step)?,
+            ))
+        });
+        if let Some((kind, summary)) = rerun.violation.or(lost) {
+            further_runs::append(run, vec![Notice::Cured { at, kind, summary }]);
+            break;
+        }
+        trials.result?;
+    }
+    Ok(())
+}
