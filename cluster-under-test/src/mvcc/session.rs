@@ -13,7 +13,7 @@ use crate::{
 };
 use bytes::Bytes;
 use prost::Message as _;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 /// The maximum number of unacknowledged responses in a session. Further requests are rejected.
 pub(super) const RESPONSES_MAX: usize = 128;
@@ -158,30 +158,45 @@ impl Sessions {
     ///
     /// An entry without content marks the last response that a client has acknowledged. The new
     /// owner would otherwise take a late duplicate of an acknowledged request for a new request.
+    /// Every open session has such an entry. The last entry has no answer, and holds the highest id.
     pub(super) fn export_slot(&self, slot: Slot) -> Vec<MovedAnswer> {
         let of_session = |(id, session): (&u64, &Session)| {
             let of_slot = session
                 .responses
                 .iter()
                 .filter(|(_, response)| response.slot == Some(slot));
-            let acknowledged = (session.acknowledged > 1).then(|| internal::SessionAnswer {
-                sequence: session.acknowledged - 1,
+            let acknowledged = internal::SessionAnswer {
+                sequence: session.acknowledged.saturating_sub(1),
                 ..Default::default()
-            });
+            };
             of_slot
                 .map(to_wire)
-                .chain(acknowledged)
+                .chain([acknowledged])
                 .map(|answer| MovedAnswer {
                     session: *id,
                     answer: Some(answer),
                 })
                 .collect::<Vec<_>>()
         };
-        self.open.iter().flat_map(of_session).collect()
+        let highest = (self.opened > 0).then_some(MovedAnswer {
+            session: self.opened,
+            answer: None,
+        });
+        let all = self.open.iter().flat_map(of_session);
+        all.chain(highest).collect()
     }
 
     /// Imports the cached responses of a moved slot. Sessions that are not open here are skipped.
-    pub(super) fn import_slot(&mut self, slot: Slot, responses: &[MovedAnswer]) {
+    ///
+    /// Closes the sessions that the previous owner has evicted. Their responses for the slot are
+    /// lost, so a retry would be applied again.
+    pub(super) fn import_slot(&mut self, slot: Slot, responses: &[&MovedAnswer]) {
+        if let Some((highest, others)) = responses.split_last()
+            && highest.answer.is_none()
+        {
+            let kept = BTreeSet::from_iter(others.iter().map(|it| it.session));
+            (self.open).retain(|id, _| *id > highest.session || kept.contains(id));
+        }
         for MovedAnswer {
             session,
             answer: response,

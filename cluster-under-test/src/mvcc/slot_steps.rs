@@ -400,8 +400,8 @@ impl WriteBatch<'_> {
         let responses = pieces
             .iter()
             .filter(|_| !self.bugs.sessions_stay)
-            .map(|piece| &piece.answers);
-        responses.for_each(|responses| self.store.sessions.import_slot(slot, responses));
+            .flat_map(|piece| &piece.answers);
+        (self.store.sessions).import_slot(slot, &Vec::from_iter(responses));
         self.store
             .keys_attached_to(slot, &ended_leases)
             .into_iter()
@@ -612,6 +612,35 @@ mod tests {
         cluster.step(1, Step::Collect, 2, None).unwrap();
         cluster.step(1, Step::Freeze, 2, None).unwrap();
         assert_eq!(cluster.read(1, 0).unwrap().len(), 2);
+    }
+
+    #[test]
+    fn a_session_that_the_previous_owner_evicted_repeats_no_request() {
+        let mut cluster = Cluster(Default::default());
+        let join = |cluster: &mut Cluster, group, session, most| {
+            let request = Request::SessionJoin(SessionJoin { session, most });
+            cluster.apply(group, &command(request)).unwrap();
+        };
+        let put = |cluster: &mut Cluster, group: usize, session| {
+            let session = Some(SessionMark {
+                session,
+                sequence: 1,
+                answered: 1,
+            });
+            let more = Command {
+                session,
+                ..Default::default()
+            };
+            cluster.put(group, "a/1", "one", group as u64, more)
+        };
+        (1..=2).for_each(|group| join(&mut cluster, group, 1, 9));
+        assert_eq!(put(&mut cluster, 1, 1), Ok(2));
+        // Only the first group evicts session 1, and it has not joined session 3 yet.
+        join(&mut cluster, 1, 2, 1);
+        (2..=3).for_each(|session| join(&mut cluster, 2, session, 9));
+        cluster.move_slot();
+        assert_eq!(put(&mut cluster, 2, 1), Err(RequestError::SessionNotFound));
+        assert!(put(&mut cluster, 2, 2).is_ok() && put(&mut cluster, 2, 3).is_ok());
     }
 
     #[test]
