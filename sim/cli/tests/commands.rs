@@ -49,6 +49,7 @@ mod image_runs;
 mod import_cycles;
 #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
 mod inputs;
+mod invariants;
 mod isolation;
 mod known_causes;
 mod known_failures;

@@ -327,8 +327,7 @@ impl Selection {
             checker: checker.to_string(),
             kind: witness.kind.to_string(),
         });
-        // Each assertion is a separate bug.
-        target.cause = finding.assertion().and_then(|_| cause_of(&finding));
+        target.cause = cause_of(&finding).filter(|_| finding.is_named_property());
         Some(Failure::new(target, &finding))
     }
 }

@@ -14,6 +14,9 @@ pub const CUTS: &str = "cuts";
 /// The start of the claim that a pair or a cut with a sign of a race has none. The endpoint follows.
 pub const UNDECIDED: &str = "undecided ";
 
+/// The start of the claim that an entry of a system file's `invariants` holds. Its name follows.
+pub const INVARIANT: &str = "invariant/";
+
 /// The part that the requests to one endpoint have in the pairs and cuts.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]

@@ -19,6 +19,8 @@ pub enum Subject {
     Command(String),
     /// The assertion with this message.
     Assertion(String),
+    /// The entry of a system file's `invariants` with this name.
+    Invariant(String),
     /// The requests with this method and pattern of paths.
     Endpoint(String),
     /// A program with this error message. Fingerprints hash its words, so any text that Squall
@@ -80,6 +82,7 @@ impl fmt::Display for Identity {
         let (Subject::Check(text)
         | Subject::Command(text)
         | Subject::Assertion(text)
+        | Subject::Invariant(text)
         | Subject::Endpoint(text)
         | Subject::Error(text)) = &self.subject;
         f.write_str(text)?;

@@ -54,6 +54,8 @@ pub enum IncidentKind {
     EndlessLoop,
     /// A node exited, and its restart policy or a fault makes that acceptable.
     Exit,
+    /// A node reported a value that violates one of a system file's `invariants`.
+    Invariant,
 }
 
 impl IncidentKind {
@@ -77,6 +79,7 @@ impl IncidentKind {
             IncidentKind::HungTest => ("hung-test", "did not finish its test"),
             IncidentKind::FailedCommand => ("failed-command", "ran a failing command"),
             IncidentKind::Assertion => ("assertion", "violated an assertion"),
+            IncidentKind::Invariant => ("invariant", "violated an invariant"),
             IncidentKind::InvalidMessage => ("invalid-message", "sent an invalid SDK message"),
             IncidentKind::Aborted => ("aborted", "stopped because the run was aborted"),
             IncidentKind::UnclearFailure => ("unclear-failure", "had an unclear failure"),

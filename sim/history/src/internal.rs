@@ -26,8 +26,11 @@ pub use crate::{
     file_calls::{Access as FileAccess, FileCallRecord},
     identity::{Identity, Subject},
     incident::{concluded, conclusion_of, error_incident, identity_of, in_test, named_incident},
+    log_summary::{ErrorLine, InvariantState, LogSummary, line_template},
     loss::{Loss, LossRun, LossStep, list_nodes},
-    notice::{ExitDetails, Notice, assertions, exit_details, incidents, resent, stalls},
+    notice::{
+        ExitDetails, Notice, assertions, exit_details, incidents, log_summary, resent, stalls,
+    },
     places::{
         EXIT_PLACE, Hold, PlaceProfile, REPLY_PLACE, ReachedPlace, Sharing, TIMER_PLACE,
         USUAL_STALL_MAX, is_event_place,

@@ -50,6 +50,7 @@ mod incident;
 #[doc(hidden)]
 pub mod internal;
 mod legacy;
+mod log_summary;
 mod loss;
 mod lost_operation;
 mod notice;

@@ -4,6 +4,7 @@
 mod tests;
 
 use crate::error_level::ErrorLevel;
+use crate::log_summary::LogSummary;
 use crate::loss::{Loss, LossStep};
 use crate::places::PlaceProfile;
 use crate::resend::{Comparison, ResendRecord};
@@ -90,6 +91,8 @@ pub enum Notice {
         /// The description of that violation.
         summary: String,
     },
+    /// The invariants and the errors in the nodes' output, at the end of the run.
+    Logs(Box<LogSummary>),
 }
 
 /// The parts of a node's panic or fatal error.
@@ -122,7 +125,7 @@ impl Notice {
             Notice::GracefulRestart { node, .. } | Notice::Profile { node, .. } => {
                 Some(Party::Node(*node))
             }
-            Notice::Assertions(_) | Notice::Cured { .. } => None,
+            Notice::Assertions(_) | Notice::Logs(_) | Notice::Cured { .. } => None,
             Notice::Execution(record) => Some(Party::Client(record.client)),
         }
     }
@@ -163,7 +166,7 @@ impl fmt::Display for Notice {
                 )
             }
             Notice::Compared(comparison) => write!(f, "was sent {}", comparison.summary),
-            Notice::Assertions(_) => f.write_str("is at the end of the run"),
+            Notice::Assertions(_) | Notice::Logs(_) => f.write_str("is at the end of the run"),
         }
     }
 }
@@ -216,6 +219,17 @@ pub fn assertions(history: &[Entry]) -> Option<AssertionSummary> {
         Notice::Assertions(summary) => Some(summary),
         _ => None,
     }
+}
+
+/// Returns the summary of the nodes' output, unless it is empty or the run was stopped early.
+pub fn log_summary(history: &[Entry]) -> Option<LogSummary> {
+    // Only conclusions and the entries that end the run follow it, and they all have its time.
+    let end = history.last()?.t;
+    let mut last = history.iter().rev().take_while(|entry| entry.t == end);
+    last.find_map(|entry| match Notice::of(&entry.what)? {
+        Notice::Logs(summary) => Some(*summary),
+        _ => None,
+    })
 }
 
 /// Returns the details of the exit of `node` at the time `at`, if its program supplied any.

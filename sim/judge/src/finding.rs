@@ -74,6 +74,14 @@ impl Finding {
             _ => None,
         }
     }
+
+    /// Returns whether an assertion or an invariant has failed. Each of those is a separate bug.
+    pub fn is_named_property(&self) -> bool {
+        matches!(
+            self.subject,
+            Some(Subject::Assertion(_) | Subject::Invariant(_))
+        )
+    }
 }
 
 impl From<Finding> for Verdict {

@@ -5,6 +5,7 @@
 
 mod assertions;
 mod crashes;
+mod invariants;
 mod lost_files;
 mod requests;
 mod rule;
@@ -23,6 +24,7 @@ const RULES: &[Rule] = &[
     test_results::RULE,
     requests::RULE,
     assertions::RULE,
+    invariants::RULE,
     crashes::RULE,
 ];
 
@@ -39,7 +41,9 @@ pub(crate) const CHECKER: Checker = Checker {
 /// Returns whether a run needs this checker even if its scenario lists only others.
 pub(crate) fn is_required(view: &View<'_>) -> bool {
     let evidence = Evidence::of(view);
-    evidence.has(IncidentKind::Assertion) || evidence.doubt(RULES).is_some()
+    evidence.has(IncidentKind::Assertion)
+        || evidence.has(IncidentKind::Invariant)
+        || evidence.doubt(RULES).is_some()
 }
 
 fn check(rules: &[Rule], view: &View<'_>) -> Verdict {

@@ -1,8 +1,9 @@
 //! The evidence that a run without clients has tested something.
 
 use squall_history::{
-    CommandExit, Entry, EntryKind, Event, EventKind, EventSubject, assertions::Facts,
-    internal::assertions,
+    CommandExit, Entry, EntryKind, Event, EventKind, EventSubject,
+    assertions::Facts,
+    internal::{assertions, log_summary},
 };
 
 /// The event recorded at the start of a run whose scenario has no workload.
@@ -57,7 +58,8 @@ pub(crate) fn nothing_tested(history: &[Entry]) -> Option<String> {
         return Some("the program ran no tests. Check the arguments that select them".to_string());
     }
     let has_assertions = assertions(history).is_some_and(|it| it.count(Facts::EVALUATED) > 0);
-    (!has_assertions && !history.iter().any(is_evidence)).then(|| {
+    let has_invariants = || log_summary(history).is_some_and(|it| it.has_tested_invariant());
+    (!has_assertions && !history.iter().any(is_evidence) && !has_invariants()).then(|| {
         "there is no workload, and no test or check passed. Add `workloads` to the scenario, \
          `checks` to the system file, or an assertion that the service evaluates"
             .to_string()

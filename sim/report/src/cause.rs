@@ -120,7 +120,7 @@ fn of_parts(subject: &Subject, underlying: &Option<String>, function: &Option<St
     };
     let mut parts = vec![match subject {
         Subject::Assertion(message) => of_assertion(message),
-        Subject::Check(check) => name(check, "-_"),
+        Subject::Check(check) | Subject::Invariant(check) => name(check, "-_"),
         Subject::Command(command) => name(command, "-_./"),
         Subject::Endpoint(endpoint) => of_assertion(endpoint),
         Subject::Error(message) => of_error(message),
@@ -145,6 +145,11 @@ fn of_assertion(message: &str) -> String {
 /// Returns whether a violation is the failure of an assertion in a program's code.
 pub(crate) fn is_assertion(checker: &str, kind: &str) -> bool {
     checker == NO_PANIC && kind == IncidentKind::Assertion.name()
+}
+
+/// Like [`is_assertion`], but also true for an invariant.
+pub(crate) fn is_named_property(checker: &str, kind: &str) -> bool {
+    is_assertion(checker, kind) || (checker == NO_PANIC && kind == IncidentKind::Invariant.name())
 }
 
 /// Returns the last identifiers in the name of a function, joined by dots.

@@ -5,7 +5,7 @@
 use crate::{
     BinaryDetails, ParseError, RunReport,
     bugs::{Cause, CauseLine, Extent},
-    cause::{cause_of, is_assertion, of_summary},
+    cause::{cause_of, is_named_property, of_summary},
     chart::sorted_violations,
     fingerprint,
     hints::Hints,
@@ -155,8 +155,8 @@ impl Violation {
     /// Returns whether `fingerprint` starts with this violation's checker and kind.
     fn has(&self, fingerprint: &str) -> bool {
         let cause = || (self.cause.clone()).unwrap_or_else(|| of_summary(&self.summary));
-        // A run can fail several assertions, of which a summary describes only the first.
-        if is_assertion(&self.checker, &self.kind)
+        // A run can fail several assertions or invariants, and a summary describes only the first.
+        if is_named_property(&self.checker, &self.kind)
             && fingerprint
                 .split('/')
                 .nth(2)
@@ -379,7 +379,7 @@ impl FailureSummary {
                 if self
                     .violations
                     .iter()
-                    .any(|it| is_assertion(&it.checker, &it.kind) && !it.has(fingerprint)) =>
+                    .any(|it| is_named_property(&it.checker, &it.kind) && !it.has(fingerprint)) =>
             {
                 return vec![];
             }

@@ -155,6 +155,7 @@ impl Sweep {
                         .details
                         .extend(lines.iter().map(|it| one_line(it, LIST_MAX)));
                 }
+                remarks.extend(self.tally(name).leads.remark());
                 all.extend(remarks.into_iter().map(|it| (name, it)));
             }
         }

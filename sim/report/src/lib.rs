@@ -52,6 +52,7 @@ mod impact;
 pub mod internal;
 mod known;
 mod known_groups;
+mod leads;
 mod lines;
 mod lost_operations;
 mod message_path;

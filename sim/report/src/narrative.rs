@@ -125,10 +125,11 @@ fn is_failure(observation: &Observation) -> bool {
     )
 }
 
-/// Returns whether an observation holds the evidence from a command, whose operation has a line.
+/// Returns whether an observation holds the evidence from a command, whose operation has a line,
+/// or a summary of the whole run.
 fn is_evidence(observation: &Observation) -> bool {
     let notice = Notice::of_observation(NodeId::NONE, observation);
-    matches!(notice, Some(Notice::Execution(_)))
+    matches!(notice, Some(Notice::Execution(_) | Notice::Logs(_)))
 }
 
 fn node_reason(observation: &Observation, is_involved: bool) -> Option<Reason> {

@@ -8,14 +8,14 @@ use crate::{
 };
 use serde::{Deserialize, Serialize};
 use squall_collections::internal::DynSort;
-use squall_history::{NodeId, Party, SimTime};
+use squall_history::{NodeId, Party, SimTime, internal::line_template};
 use squall_wire::TraceEvent;
 use std::{
     cmp::Reverse,
     collections::{BTreeMap, BTreeSet},
 };
 
-/// The maximum number of characters in a template, and in a line that is shown.
+/// The maximum number of characters in a line that is shown.
 const LINE_MAX: usize = 200;
 
 /// The maximum number of lines that are shown.
@@ -39,23 +39,6 @@ const ALARMING: [&str; 12] = [
     "warn",
 ];
 
-/// The words of a date, which changes when a clock jumps.
-const DATE_WORDS: &str =
-    "Jan Feb Mar Apr May Jun Jul Aug Sep Oct Nov Dec Mon Tue Wed Thu Fri Sat Sun";
-
-/// Returns the words of `line` without its numbers, ids and dates.
-fn template(line: &str) -> String {
-    let words = line.split(|c: char| !c.is_alphanumeric() && !"-_".contains(c));
-    let is_constant = |word: &&str| {
-        word.contains(char::is_alphabetic)
-            && !word.contains(|c: char| c.is_ascii_digit())
-            && (word.len() != 3 || !DATE_WORDS.split(' ').any(|it| it == *word))
-    };
-    let mut text = Vec::from_iter(words.filter(is_constant)).join(" ");
-    text.truncate(text.floor_char_boundary(LINE_MAX));
-    text
-}
-
 /// Returns the lines that nodes wrote, each with its node.
 fn node_lines(output: &[TraceEvent]) -> impl Iterator<Item = (NodeId, &TraceEvent)> {
     output.iter().filter_map(|line| match line.from {
@@ -71,7 +54,11 @@ pub struct LogTemplates(BTreeSet<String>);
 impl LogTemplates {
     /// Collects the templates of a run's output.
     pub fn of(output: &[TraceEvent]) -> LogTemplates {
-        LogTemplates(node_lines(output).map(|it| template(&it.1.text)).collect())
+        LogTemplates(
+            node_lines(output)
+                .map(|it| line_template(&it.1.text))
+                .collect(),
+        )
     }
 
     /// Adds the templates of another run.
@@ -136,7 +123,7 @@ impl NewLines {
         // Each line has the positions of its first and its last occurrence.
         let mut found: BTreeMap<String, (NewLine, usize, usize)> = BTreeMap::new();
         for (index, (node, line)) in node_lines(output).enumerate() {
-            let template = template(&line.text);
+            let template = line_template(&line.text);
             if template.is_empty() || known.0.contains(&template) {
                 continue;
             }

@@ -15,7 +15,10 @@ use crate::{
 use claims::Claims;
 use serde::{Deserialize, Serialize};
 use squall_collections::internal::{Collect, DynSort};
-use squall_history::{Entry, Latency, NodeId, OpCounts, Recovery, internal::Subject};
+use squall_history::{
+    Entry, Latency, NodeId, OpCounts, Recovery,
+    internal::{ErrorLine, Subject, log_summary},
+};
 use squall_judge::{
     EARLY_FAULTS, EMPTY_RUN, Verdict,
     internal::{Finding, Symptom, finding_of, row_of},
@@ -247,6 +250,9 @@ pub struct RunResult {
     /// The nodes whose loss the cluster does not survive even without faults.
     #[serde(default)]
     pub(crate) untolerated_loss: Vec<NodeId>,
+    /// The first line of each kind in the nodes' output that reads like an error.
+    #[serde(default)]
+    pub(crate) error_lines: Vec<ErrorLine>,
     #[serde(default, with = "renamed")]
     pub fingerprint: Option<String>,
     pub events: BTreeMap<String, u64>,
@@ -301,6 +307,7 @@ impl RunResult {
             late_s: BTreeMap::new(),
             endpoints: Endpoints::default(),
             untolerated_loss: vec![],
+            error_lines: vec![],
             events: BTreeMap::new(),
             faults: BTreeMap::new(),
             named: BTreeMap::new(),
@@ -368,8 +375,12 @@ impl RunResult {
         result.coverage.extend(unmatched);
         let missed = facts.missed.iter().map(|fault| fault.name()).collect_set();
         let (events, servers) = (facts.events.iter(), facts.answered_by.iter());
+        let logs = log_summary(history).unwrap_or_default();
+        let mut claims = claims::of_requests(history);
+        claims.extend(claims::of_invariants(logs.invariants, &result.findings));
         let mut result = RunResult {
-            claims: claims::of_requests(history),
+            claims,
+            error_lines: logs.errors,
             canary: canary.map(|checker| CanaryResult {
                 checker: checker.to_string(),
                 caught: report.violated().contains(&checker),

@@ -6,6 +6,7 @@ use crate::{
     account::Account,
     coverage::GoalKind,
     known::Match,
+    leads::Leads,
     recovery::RecoveryTimes,
     remarks::Basis,
     result::{IDLE_PHASE, RunResult},
@@ -161,6 +162,7 @@ pub(crate) struct ScenarioTally {
     pub(crate) account: Account,
     /// The sum of the evidence in the valid runs.
     pub(crate) basis: Basis,
+    pub(crate) leads: Leads,
     pub(crate) ok: u64,
     /// The total virtual time of all runs, in milliseconds. This and the following sums are
     /// integers, so that they do not depend on the order of runs.
@@ -346,6 +348,7 @@ impl ScenarioTally {
         if has_verdict(verdict) {
             self.reach.add(&record);
             self.account.add(&seed, &record);
+            self.leads.add(&seed, &record);
         }
         if verdict == RunStatus::Valid {
             self.basis.add(&seed, &record);

@@ -106,6 +106,7 @@ mod pins;
 pub mod protocol;
 mod record;
 mod recovery;
+mod reported_output;
 mod requests;
 mod restarts;
 mod service_events;

@@ -221,3 +221,6 @@ pub(crate) const STALLED_WORK_MAX: f64 = 10_000_000.0;
 /// The system calls that a run which makes progress gets in addition, for each second of its plan's
 /// duration. That is about 3,000 writes to a single node.
 pub(crate) const SERVING_WORK_PER_SECOND: f64 = 50_000.0;
+
+/// The number of values that one invariant stores. With more, it is not tested.
+pub(crate) const INVARIANT_KEYS_MAX: usize = 100_000;

@@ -5,6 +5,7 @@
 //! If those pass, its variations look for the same violation.
 
 pub(crate) mod header;
+mod invariant;
 pub(crate) mod nearby;
 pub(crate) mod survey;
 
@@ -80,6 +81,7 @@ pub(crate) fn has_situation(plan: &Plan, regression: &Regression, run: &RunResul
     let took_effect = |id: &String| has_occurred(plan, run, id);
     !run.is_empty_run()
         && guarding_checker(regression).is_none_or(|checker| run.has_tested(checker))
+        && invariant::why_untested(regression, std::slice::from_ref(run)).is_none()
         && match &regression.faults {
             Some(required) => required.iter().all(took_effect),
             None => all.is_empty() || all.iter().any(|it| took_effect(&it.id)),
@@ -248,6 +250,9 @@ pub(crate) fn why_untested(
              workload or the property that it checks",
             plural(attempts.len(), "timing")
         ));
+    }
+    if let Some(reason) = invariant::why_untested(regression, attempts) {
+        return Some(reason);
     }
     if let Some(check) = missing_check(plan, regression) {
         return Some(format!(

@@ -96,6 +96,7 @@ impl Notice {
             | Notice::Profile { .. }
             | Notice::Resent(_)
             | Notice::Cured { .. }
+            | Notice::Logs(_)
             | Notice::Compared(_) => wrap(WHOLE, &self),
         };
         EntryKind::Node { node, saw }
@@ -124,6 +125,8 @@ impl Notice {
         match unwrap(WHOLE, saw) {
             Some(Notice::Loss { step, .. }) if step.is_conclusion() => return None,
             Some(Notice::Compared(_) | Notice::Cured { .. }) => return None,
+            // Reading the output does not change a run.
+            Some(Notice::Logs(_)) => return None,
             _ => {}
         }
         let mut state = state.clone();

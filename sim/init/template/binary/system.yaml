@@ -22,6 +22,12 @@ setup: []
 # needs a restart after a disk error by design, and `durable: false` for a cache that `commands` test.
 # guarantees: { durable: true, recovers_from_disk_errors: true, graceful_restarts: false }
 
+# Rules for the values that nodes print, or return to a status request (see docs/reference/invariants.md).
+# invariants:
+#   one-leader: { matches: 'leader in term (?<term>\d+)', unique: term }
+#   commits-grow: { matches: 'committed (?<index>\d+)', never_decreases: index }
+#   same-state: { get: /status, matches: 'index=(?<index>\d+) hash=(?<hash>\w+)', agree: hash, per: index }
+
 # How a job from `squall night init` gets your service onto a new machine.
 # install: { packages: [libssl-dev], run: [make] }
 

@@ -72,13 +72,15 @@ pub(super) struct Evidence<'v> {
     pub(super) incidents: Vec<Unexpected>,
     /// True if programs have used an assertion SDK, and the run reached its end.
     pub(super) has_assertions: bool,
+    /// True if the run has tested one of the system file's `invariants`, and reached its end.
+    pub(super) has_invariants: bool,
     /// The conclusion about a pair or a cut, with the index and the time of its entry.
     pub(super) comparison: Option<(usize, SimTime, Box<Comparison>)>,
 }
 
 impl<'v> Evidence<'v> {
     pub(super) fn of(view: &'v View<'v>) -> Evidence<'v> {
-        let (mut incidents, mut has_assertions) = (Vec::new(), false);
+        let (mut incidents, mut has_assertions, mut has_invariants) = (Vec::new(), false, false);
         let (mut undecided, mut uncompared, mut comparison) = (BTreeMap::new(), None, None);
         for (index, entry) in view.entries() {
             match Notice::of(&entry.what) {
@@ -122,6 +124,7 @@ impl<'v> Evidence<'v> {
                     (uncompared, comparison) = (None, Some((index, entry.t, it)))
                 }
                 Some(Notice::Assertions(_)) => has_assertions = true,
+                Some(Notice::Logs(summary)) => has_invariants = summary.has_tested_invariant(),
                 _ => {}
             }
         }
@@ -130,6 +133,7 @@ impl<'v> Evidence<'v> {
             view,
             incidents,
             has_assertions,
+            has_invariants,
             comparison,
         }
     }

@@ -11,6 +11,7 @@ pub(crate) mod health;
 pub(crate) mod images;
 pub(crate) mod incidents;
 pub(crate) mod interpreter;
+pub(crate) mod invariants;
 pub(crate) mod launch;
 pub(crate) mod node;
 pub(crate) mod programs;
@@ -19,6 +20,7 @@ pub(crate) mod python_installation;
 pub(crate) mod sdk;
 pub(crate) mod start_order;
 pub(crate) mod startup;
+pub(crate) mod status;
 pub(crate) mod stuck;
 
 use crate::{
@@ -323,6 +325,8 @@ fn limits(
     limits.test_stall = document.test.as_ref().map(|test| test.max_stall);
     limits.starts_test_early = starts_early(document);
     limits.guarantees = document.guarantees.to_guarantees();
+    let invariants = document.invariants.0.iter();
+    limits.invariants = Vec::from_iter(invariants.map(|(name, it)| (name.clone(), it.required)));
     limits.params = document.allowed_params();
     limits.commands = document.commands().map(|(spec, _)| spec).collect();
     if let Some(items) = &document.setup {

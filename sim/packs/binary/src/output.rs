@@ -1,6 +1,7 @@
 //! Interprets a node's output: its role, its events, and the reason for its exit.
 
 pub(crate) mod dead_thread;
+pub(crate) mod error_words;
 pub(crate) mod exception;
 pub(crate) mod first_error;
 pub(crate) mod root_cause;

@@ -18,6 +18,7 @@ use squall_collections::internal::DynSort;
 use squall_history::{
     NodeId,
     assertions::{Facts, Property, quote, unquote},
+    internal::ErrorLine,
 };
 use squall_judge::{VerdictKind, current_kind};
 use std::collections::BTreeMap;
@@ -117,6 +118,8 @@ impl RunResult {
             late_s: &'r BTreeMap<Late, f64>,
             #[serde(skip_serializing_if = "<[_]>::is_empty")]
             untolerated_loss: &'r [NodeId],
+            #[serde(skip_serializing_if = "<[_]>::is_empty")]
+            error_lines: &'r [ErrorLine],
             #[serde(skip_serializing_if = "Endpoints::is_empty")]
             endpoints: &'r Endpoints,
             #[serde(skip_serializing_if = "Option::is_none")]
@@ -135,6 +138,7 @@ impl RunResult {
             tests: &self.tests,
             late_s: &self.late_s,
             untolerated_loss: &self.untolerated_loss,
+            error_lines: &self.error_lines,
             endpoints: &self.endpoints,
             work: Some(self.work).filter(|it| *it > 0),
         }
@@ -168,6 +172,7 @@ impl From<&Record> for RunResult {
             tests: BTreeMap::new(),
             late_s: BTreeMap::new(),
             untolerated_loss: vec![],
+            error_lines: vec![],
             endpoints: Endpoints::default(),
             work: 0,
             checkers: checkers.map(|(name, word)| (name.clone(), status(word))).collect(),

@@ -6,14 +6,14 @@
 
 use crate::{
     RunStatus,
-    result::{FindingClass, RunResult},
+    result::{FindingClass, RunFinding, RunResult},
 };
 use serde::{Deserialize, Serialize};
 use squall_history::{
     Entry,
     internal::{
-        Agreement,
-        claims::{CUTS, FAULTS, RACES, UNDECIDED},
+        Agreement, InvariantState, Subject,
+        claims::{CUTS, FAULTS, INVARIANT, RACES, UNDECIDED},
         resent,
     },
 };
@@ -185,6 +185,27 @@ pub(crate) fn of_requests(history: &[Entry]) -> Claims {
     claims
 }
 
+/// Returns the claims of a system file's invariants. A run that was stopped early has no `states`,
+/// but may have `findings`.
+pub(crate) fn of_invariants(
+    mut states: BTreeMap<String, InvariantState>,
+    findings: &[RunFinding],
+) -> impl Iterator<Item = (String, Claim)> + use<> {
+    for finding in findings {
+        if let Some(Subject::Invariant(name)) = &finding.subject {
+            states.insert(name.clone(), InvariantState::Violated);
+        }
+    }
+    states.into_iter().filter_map(|(name, state)| {
+        let claim = match state {
+            InvariantState::Held => Claim::checked(RunStatus::Valid)?,
+            InvariantState::Violated => Claim::checked(RunStatus::Invalid)?,
+            InvariantState::Untested(reason) => Claim::untested(reason),
+        };
+        Some((format!("{INVARIANT}{name}"), claim))
+    })
+}
+
 impl RunResult {
     /// Brings the claims that follow from the verdicts, the faults and the events up to date.
     pub(crate) fn settle_claims(&mut self) {
@@ -274,7 +295,8 @@ pub(crate) fn describe_gap(name: &str, runs: &str, reason: &str) -> String {
 pub(crate) fn how_to_accept(name: &str) -> String {
     let is_plain = name
         .chars()
-        .all(|it| it.is_ascii_alphanumeric() || it == '-');
+        .all(|it| it.is_ascii_alphanumeric() || it == '-')
+        || name.starts_with(INVARIANT);
     let value = match is_plain {
         true => name.to_string(),
         false => serde_json::Value::from(name).to_string(),

@@ -124,6 +124,7 @@ fn scenario(sweep: &Sweep, selected: &SelectedScenario) -> Value {
         "work": tally.work(),
     });
     tally.basis.write_json(&mut all);
+    tally.leads.write_json(&mut all);
     if let Some(requests) = sweep.context.requests.get(&selected.scenario) {
         all["ignored_fields"] = json!(requests.ignored_fields);
     }

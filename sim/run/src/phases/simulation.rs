@@ -461,11 +461,13 @@ struct Ending {
 
 impl Ending {
     /// Returns the history so far if a program has aborted the run with an endless loop, or after an
-    /// assertion had failed.
+    /// assertion or an invariant had failed.
     fn after_abort(recorder: &Recorder) -> Option<Ending> {
         let abort = take_abort_if(|kind| {
             !matches!(kind, AbortKind::Internal | AbortKind::MissingFile)
-                && (recorder.with_assertions(|it| it.has_failure()) || recorder.has_endless_loop())
+                && (recorder.with_assertions(|it| it.has_failure())
+                    || recorder.with_invariants(|it| it.has_violation())
+                    || recorder.has_endless_loop())
         })?;
         let at = recorder.finish_aborted(match abort.kind {
             // The watchdog's own message depends on the speed of this computer.

@@ -5,7 +5,9 @@ use crate::{
     faults::inferred_leader::InferredLeader,
     record::{
         assertions::Assertions,
+        error_lines::ErrorLines,
         events::{DerivedEvent, EventDeriver},
+        invariants::{CapturedValues, Invariants, Source},
         io_tracker::IoTracker,
         tee::tee,
         watched::Watched,
@@ -21,7 +23,7 @@ use squall_history::{
     SimTime,
     assertions::SdkReport,
     calls::Callers,
-    internal::{Notice, incidents},
+    internal::{LogSummary, Notice, incidents},
 };
 use squall_judge::Elections;
 use squall_machine::{HostId, Machine, Tap, Watcher};
@@ -105,6 +107,8 @@ struct RecorderState {
     events: EventDeriver,
     elections: Elections,
     assertions: Assertions,
+    invariants: Invariants,
+    error_lines: ErrorLines,
     inferred: Option<InferredLeader>,
     watched: Option<Watched>,
     /// The events that can trigger faults. Their occurrences are queued in `unseen`.
@@ -226,6 +230,8 @@ impl Recorder {
             events: EventDeriver::new(service_events),
             elections: Elections::default(),
             assertions: Assertions::default(),
+            invariants: Invariants::default(),
+            error_lines: ErrorLines::default(),
             inferred: None,
             watched: None,
             awaited: BTreeSet::new(),
@@ -417,8 +423,38 @@ impl Recorder {
         access(&mut self.lock().assertions)
     }
 
-    /// Appends the summary of the assertions, and the entry that ends the history.
+    /// Calls `access` with the invariants. It must not use the recorder or the machine.
+    pub(crate) fn with_invariants<T>(&self, access: impl FnOnce(&mut Invariants) -> T) -> T {
+        access(&mut self.lock().invariants)
+    }
+
+    /// Checks the values that a node has reported, and records a violation. A node whose disk holds
+    /// corrupted data may report anything.
+    pub(crate) fn capture(&self, source: Source, any_cut: bool, values: CapturedValues<'_>) {
+        let mut state = self.lock();
+        if !state.damaged.contains(&source.node)
+            && let Some(incident) = state.invariants.add(source, values)
+        {
+            let host = Party::Node(source.node);
+            let what = Notice::Incident { host, incident }.into_entry();
+            // Each invariant is reported once, so its violation must not be left out.
+            let was_muted = std::mem::take(&mut state.is_muted);
+            state.record(source.at, what, any_cut);
+            state.is_muted = was_muted;
+        }
+    }
+
+    /// Notes a line of output that reads like an error, unless corrupted data explains it.
+    pub(crate) fn note_error_line(&self, at: SimTime, node: NodeId, text: String) {
+        let state = &mut *self.lock();
+        if !state.damaged.contains(&node) {
+            state.error_lines.add(at, node, text, state.has_effect);
+        }
+    }
+
+    /// Appends the summaries of the output and of the assertions, and the entry that ends the history.
     pub(crate) fn finish(&self, now: (SimTime, bool), last: EntryKind) {
+        self.lock().summarize_logs(now.0);
         for what in self
             .with_assertions(Assertions::finish)
             .into_iter()
@@ -457,7 +493,9 @@ impl Recorder {
 
     /// Notes that the node's disk was replaced, and so holds no corrupted data.
     pub(crate) fn forget_damage(&self, node: NodeId) {
-        self.lock().damaged.remove(&node);
+        let mut state = self.lock();
+        state.damaged.remove(&node);
+        state.invariants.forget(node);
     }
 
     /// Returns whether the node's disk holds corrupted data.
@@ -587,6 +625,18 @@ impl RecorderState {
         self.run_monitor();
     }
 
+    /// Appends the summary of the output. The monitor does not run, so no run ends differently for it.
+    fn summarize_logs(&mut self, t: SimTime) {
+        let summary = LogSummary {
+            invariants: self.invariants.states(),
+            errors: self.error_lines.take(),
+        };
+        if summary != LogSummary::default() && !self.stopped && self.history.len() < HISTORY_MAX {
+            let what = Notice::Logs(Box::new(summary)).into_entry();
+            self.history.push(Entry { t, what });
+        }
+    }
+
     /// Records derived events, and queues those that can trigger faults.
     fn publish(&mut self, t: SimTime, events: Vec<DerivedEvent>) {
         for derived in events {
@@ -597,6 +647,7 @@ impl RecorderState {
             } = derived;
             if let (Event::DiskDamaged, Some(Party::Node(node))) = (event, subject) {
                 self.damaged.insert(node);
+                self.invariants.forget(node);
             }
             if self.awaited.contains(&event) {
                 self.announce(t, event, subject);

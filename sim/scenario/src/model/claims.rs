@@ -5,7 +5,7 @@ use crate::{
     Decoder, format_duration,
     yaml::{Diagnostic, Node},
 };
-use squall_history::internal::claims::{CUTS, FAULTS, RACES, UNDECIDED};
+use squall_history::internal::claims::{CUTS, FAULTS, INVARIANT, RACES, UNDECIDED};
 
 /// The kind of fault that a phase without load is planned as. It disturbs nothing.
 const IDLE_PHASE: &str = "load-idle";
@@ -87,7 +87,17 @@ impl Scenario {
                 "it had nothing to check. Add a workload that it applies to",
             );
         }
+        for (name, _) in self.invariant_claims().filter(|it| it.1) {
+            let reason = "none of its nodes ran to the end".to_string();
+            all.push(RequiredClaim { name, reason });
+        }
         all
+    }
+
+    /// Returns the claim of each of the system file's `invariants`, and whether it is required.
+    fn invariant_claims(&self) -> impl Iterator<Item = (String, bool)> {
+        let all = self.profile().binary.iter().flat_map(|it| &it.invariants);
+        all.map(|(name, is_required)| (format!("{INVARIANT}{name}"), *is_required))
     }
 }
 
@@ -97,6 +107,8 @@ pub(super) fn check(d: &mut Decoder, scenario: &Scenario, tree: &Node) {
         return;
     };
     let claims = scenario.requested_claims().into_iter().map(|it| it.name);
+    let optional = scenario.invariant_claims().filter(|it| !it.1);
+    let claims = claims.chain(optional.map(|it| it.0));
     let events = scenario.sometimes.iter().map(|it| it.name().to_string());
     let faults = scenario.faults.iter();
     let faults = faults.map(|it| it.id.clone().unwrap_or_else(|| it.fault.kind().to_string()));

@@ -69,6 +69,9 @@ pub struct BinarySystem {
     /// True if the test program starts in a setup phase, and learns of the plan's `test` at time 0.
     #[doc(hidden)]
     pub starts_test_early: bool,
+    /// The name of each of the `invariants`, and whether every scenario must test it.
+    #[doc(hidden)]
+    pub invariants: Vec<(String, bool)>,
     /// The service's guarantees across restarts and disk errors.
     pub guarantees: Guarantees,
 }
@@ -103,6 +106,7 @@ impl BinarySystem {
             allows_no_workload: false,
             test_stall: None,
             starts_test_early: false,
+            invariants: Vec::new(),
             guarantees: Guarantees::default(),
         }
     }

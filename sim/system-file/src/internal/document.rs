@@ -12,6 +12,7 @@ use super::{
     files::{DataFile, DataPath},
     guarantees::{GuaranteesSection, Outline, check_guarantees},
     http::{Http, params_in},
+    invariants::{Invariant, InvariantName},
     nodes::{NodeKind, Role, RoleName},
     params::{Choices, ParamName},
     ports::Ports,
@@ -128,6 +129,8 @@ arguments! {
         expected_failures: List<ExpectedFailure>,
         /// events for `when` and `sometimes`, each with the output line that reports it
         events: Map<EventName, Pattern>,
+        /// the rules for values that nodes print, or return to a status request, by name
+        invariants: Map<InvariantName, Invariant>,
         /// further paths that the program can read, each with its path on the host, relative to
         /// this file
         mounts: Map<NodeMountPoint, HostPath>,

@@ -95,6 +95,7 @@ pub(super) fn reject_server_keys(check: &mut Check<'_>) {
         "fatal",
         "stagger",
         "guarantees",
+        "invariants",
         "image",
         "workdir",
         "health",

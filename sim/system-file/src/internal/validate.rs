@@ -6,6 +6,7 @@ use super::{
     container_checks::check_start_order,
     document::Document,
     http::params_in,
+    invariant_sources::check_invariants,
     nodes::NodeKind,
     params::with_params,
     topology::{Boot, NodeInfo, Topology},
@@ -45,6 +46,7 @@ pub(super) fn complete(
     }
     let kinds = document.kinds();
     errors.extend(check_start_order(&kinds));
+    errors.extend(check_invariants(document, &kinds));
     let topology = Topology::smallest(&kinds);
     let mut of_any_node = Values::new();
     of_any_node.extend(topology.nodes.iter().flat_map(|node| node.values()));

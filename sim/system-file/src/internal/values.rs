@@ -331,6 +331,10 @@ impl RolePattern {
         self.pattern.0.as_str()
     }
 
+    pub(super) fn regex(&self) -> &Regex {
+        &self.pattern.0
+    }
+
     pub fn has_term(&self) -> bool {
         self.pattern
             .0

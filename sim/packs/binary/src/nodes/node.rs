@@ -3,18 +3,19 @@
 use crate::{
     events::{self, CACHE_EMPTIED, JOB_COMPLETED, NODE_EXITED},
     file::{
-        Boot, Command, Document, NodeKind, Restart, StopSignal, Topology, shared_mounts,
-        with_params,
+        Boot, Command, Document, NodeKind, Restart, StopSignal, Topology, invariants_of,
+        shared_mounts, with_params,
     },
     nodes::{
         command::Invocation,
         crash::{Nature, is_bug},
         exit::{Circumstances, Conclusion, conclude},
         incidents::{Host, Monitor},
+        invariants::InvariantReader,
         programs::RolePrograms,
         progress::{EARLY_EXIT, Progress, abort, describe, describe_unavailable},
         start_order::{await_dependencies, dependent_role},
-        startup,
+        startup, status,
     },
     output::{ExitReason, generalize},
     suite::{
@@ -291,7 +292,12 @@ impl Launcher {
             }));
         }
         let (launcher, follower, index) = (self.clone(), progress.clone(), own.kind);
-        let on_output = move |_, line: &str| follower.on_line(&launcher.kinds[index], line);
+        let invariants = InvariantReader::new(invariants_of(&self.document, kind), &progress);
+        status::start_polling(&invariants, &node, &progress.ready);
+        let on_output = move |_, line: &str| {
+            invariants.on_line(line);
+            follower.on_line(&launcher.kinds[index], line);
+        };
         let started = SimEnv::now();
         // Contacts are recorded from the first request for them on.
         let retrying = Process::running()

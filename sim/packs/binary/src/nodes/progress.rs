@@ -4,7 +4,7 @@ use crate::{
     events::{self, NODE_READY, NODE_UPGRADED},
     file::{NodeKind, Pattern},
     nodes::{command::Invocation, health::HealthCheck, incidents::Monitor},
-    output::{OutputSummary, observations},
+    output::{OutputSummary, error_words::reads_like_error, generalize, observations, shorten},
 };
 use squall_env::Env;
 use squall_history::{Observation, Role};
@@ -63,7 +63,12 @@ impl Progress {
     }
 
     pub(crate) fn on_line(&self, kind: &NodeKind, line: &str) {
-        self.output().push(kind, &self.secrets.hide(line));
+        let shown = self.secrets.hide(line);
+        self.output().push(kind, &shown);
+        if reads_like_error(&shown) {
+            self.reporter
+                .report_error_line(generalize(&shorten(&shown)));
+        }
         for observation in observations(kind, line) {
             // Without terms, a line that the leader repeats would count as a change of leader.
             let has_no_term = matches!(

@@ -10,7 +10,7 @@ use crate::{
     thresholds::SEEDS_FOR_SOMETIMES,
 };
 use serde_json::{Value, json};
-use squall_history::internal::claims::{CUTS, FAULTS, RequestUse, UNDECIDED};
+use squall_history::internal::claims::{CUTS, FAULTS, INVARIANT, RequestUse, UNDECIDED};
 use std::collections::{BTreeMap, BTreeSet};
 
 const REJECTED: &str = "it never succeeded in the tests";
@@ -21,7 +21,7 @@ pub(crate) struct ClaimLine<'s> {
     runs: ClaimRuns,
     /// The use of the requests to the endpoint with this name.
     request: Option<&'s RequestUse>,
-    /// True if the scenario names it, or has the faults that it concerns.
+    /// True if the scenario or the system file names it, or has the faults that it concerns.
     is_listed: bool,
 }
 
@@ -70,7 +70,7 @@ impl Sweep {
             name,
             runs: claims.get(name).cloned().unwrap_or_default(),
             request: requests.and_then(|it| it.endpoints.get(name)),
-            is_listed: listed.contains(name),
+            is_listed: listed.contains(name) || name.starts_with(INVARIANT),
         };
         names.into_iter().map(line).collect()
     }

@@ -7,7 +7,10 @@ use crate::{
     plain::flat,
 };
 use squall_collections::internal::DynSort;
-use squall_history::{Entry, internal::assertions};
+use squall_history::{
+    Entry,
+    internal::{assertions, log_summary},
+};
 use squall_judge::{
     Witness,
     internal::{NO_PANIC, program_findings, rows},
@@ -18,7 +21,11 @@ const LINES_MAX: usize = 10;
 
 pub(super) fn assertion_lines(report: &RunReport, history: &[Entry]) -> String {
     let Some(summary) = assertions(history) else {
-        return String::new();
+        let has_invariants = log_summary(history).is_some_and(|it| it.has_tested_invariant());
+        return match has_invariants {
+            true => other_failures(report, history),
+            false => String::new(),
+        };
     };
     let mut out = format!("assertions  {}\n", totals(&summary)) + &other_failures(report, history);
     for message in Shortfall::NeverSent.list(&summary) {

@@ -3,6 +3,7 @@
 use crate::{
     Record, RunStatus, Sweep,
     bugs::CauseLine,
+    leads::LEADS,
     plain::{count, flat, one_line},
     remarks::{DOUBTS, ENDPOINTS, Remark},
     result::claims::LATENESS,
@@ -39,7 +40,7 @@ pub(super) fn limits(sweep: &Sweep) -> String {
     let is_listed = |it: &Remark| match it.label {
         DOUBTS => sweep.word() != "UNKNOWN",
         ENDPOINTS => sweep.failures().is_empty(),
-        _ => it.label == LATENESS,
+        _ => it.label == LATENESS || it.label == LEADS,
     };
     let listed = sweep.remarks().into_iter().filter(|(_, it)| is_listed(it));
     out.extend(listed.map(|(scenario, it)| it.to_text(scenario)));

@@ -3,6 +3,7 @@
 mod assertions;
 mod brief;
 mod check;
+mod invariants;
 mod sweep;
 
 pub(super) use sweep::sweep;
@@ -313,6 +314,7 @@ pub(super) fn run_detailed(
     writeln!(out, "faults      {} fired{idle}", r.facts.faults.len()).expect(infallible);
     out += &reasons_for_no_effect(history, &missed);
     out += &assertions::assertion_lines(r, history);
+    out += &invariants::invariant_lines(history);
     out += &remark_lines(r, history);
     out += &accepted_failures(history);
     out += &stall_lines(r, history);

@@ -1,7 +1,7 @@
 //! The transports that a system file describes: HTTP templates and client programs.
 
 mod generic;
-mod http;
+pub(crate) mod http;
 mod json_lines;
 mod sender;
 #[cfg(test)]

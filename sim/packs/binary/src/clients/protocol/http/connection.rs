@@ -19,11 +19,11 @@ const RESPONSE_MAX: usize = 16 << 20;
 /// The maximum number of headers in a response.
 const HEADERS_MAX: usize = 128;
 
-pub(super) struct HttpResponse {
+pub(crate) struct HttpResponse {
     pub(super) status: u16,
     pub(super) headers: Vec<(String, String)>,
     /// The body. Bytes that are not UTF-8 are replaced.
-    pub(super) body: String,
+    pub(crate) body: String,
     /// True if the connection can carry another request.
     pub(super) keeps_alive: bool,
     /// True if only the close of the connection marked the end of the body.
@@ -63,7 +63,7 @@ impl fmt::Display for HttpResponse {
     }
 }
 
-pub(super) struct Connection {
+pub(crate) struct Connection {
     stream: Box<dyn ByteStream>,
     /// The bytes of the current response that have arrived.
     buffer: Vec<u8>,
@@ -79,7 +79,7 @@ fn malformed(problem: impl fmt::Display) -> io::Error {
 }
 
 impl Connection {
-    pub(super) fn new(stream: Box<dyn ByteStream>) -> Connection {
+    pub(crate) fn new(stream: Box<dyn ByteStream>) -> Connection {
         Connection {
             stream,
             buffer: Vec::new(),
@@ -97,7 +97,7 @@ impl Connection {
     }
 
     /// Sends a request and reads its response, which has no body if `is_head` is true.
-    pub(super) async fn exchange(
+    pub(crate) async fn exchange(
         &mut self,
         request: &[u8],
         is_head: bool,

@@ -1,6 +1,6 @@
 //! The `http` protocol: clients send the requests of a system file's templates.
 
-mod connection;
+pub(crate) mod connection;
 mod extract;
 mod network;
 mod render;

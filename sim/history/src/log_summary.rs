@@ -1,0 +1,70 @@
+//! The summary of the nodes' output in one run: the state of each invariant, and the error lines.
+
+use crate::{NodeId, SimTime};
+use serde::{Deserialize, Serialize};
+use std::collections::BTreeMap;
+
+/// The most bytes in a [template](line_template).
+const TEMPLATE_MAX: usize = 200;
+
+/// The words of a date, which changes when a clock jumps.
+const DATE_WORDS: &str =
+    "Jan Feb Mar Apr May Jun Jul Aug Sep Oct Nov Dec Mon Tue Wed Thu Fri Sat Sun";
+
+/// The summary that precedes the end of a history, unless it is empty or the run was stopped early.
+/// It is not part of the digest. A violation is also an [`Incident`](crate::Incident), which is.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default)]
+pub struct LogSummary {
+    /// The `invariants` of the system file, by name.
+    pub invariants: BTreeMap<String, InvariantState>,
+    /// The first line of each kind that reads like an error, in order of time.
+    pub errors: Vec<ErrorLine>,
+}
+
+/// The result of one invariant in one run.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum InvariantState {
+    /// The nodes have reported values that could have violated it, and none did.
+    Held,
+    /// Two reports contradict it.
+    Violated,
+    /// It was not tested, for this reason.
+    Untested(String),
+}
+
+/// A line of a node's output that reads like an error.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct ErrorLine {
+    /// The node that printed it.
+    pub node: NodeId,
+    /// The time at which it was printed.
+    #[serde(rename = "at_ns")]
+    pub at: SimTime,
+    /// The start of the line, without timestamps, addresses and secrets.
+    pub text: String,
+    /// True if a fault had fired by then, or the time for faults had passed.
+    pub follows_faults: bool,
+}
+
+impl LogSummary {
+    /// Returns whether any invariant has held or was violated.
+    pub fn has_tested_invariant(&self) -> bool {
+        let mut all = self.invariants.values();
+        all.any(|it| !matches!(it, InvariantState::Untested(_)))
+    }
+}
+
+/// Returns the words of `line` without its numbers, ids and dates. Lines of one kind have the same.
+pub fn line_template(line: &str) -> String {
+    let words = line.split(|c: char| !c.is_alphanumeric() && !"-_".contains(c));
+    let is_constant = |word: &&str| {
+        word.contains(char::is_alphabetic)
+            && !word.contains(|c: char| c.is_ascii_digit())
+            && (word.len() != 3 || !DATE_WORDS.split(' ').any(|it| it == *word))
+    };
+    let mut text = Vec::from_iter(words.filter(is_constant)).join(" ");
+    text.truncate(text.floor_char_boundary(TEMPLATE_MAX));
+    text
+}

@@ -1,0 +1,112 @@
+//! Captures the values of a system file's `invariants` from a node's output and status responses.
+
+use crate::{
+    file::{NodeInvariant, StatusRequest},
+    nodes::{incidents::Monitor, progress::Progress},
+    output::shorten,
+};
+use regex_lite::Captures;
+use squall_input::internal::secrets::Secrets;
+use squall_run::{
+    Reporter,
+    internal::{CapturedValues, InvariantRule},
+};
+use std::sync::Arc;
+
+/// The invariants of one boot of a node.
+pub(crate) struct InvariantReader {
+    invariants: Vec<NodeInvariant>,
+    reporter: Reporter,
+    secrets: Arc<Secrets>,
+    monitor: Arc<Monitor>,
+}
+
+impl InvariantReader {
+    /// Declares `invariants`, so that the run lists them even if they never get a value.
+    pub(crate) fn new(invariants: Vec<NodeInvariant>, progress: &Progress) -> Arc<InvariantReader> {
+        for invariant in &invariants {
+            let reason = match invariant.request {
+                None => "no line of output matched its pattern. Check the pattern",
+                Some(_) => "no status request was completed. Check `ready` and `every`",
+            };
+            (progress.reporter).declare_invariant(&invariant.name, reason.to_string());
+        }
+        Arc::new(InvariantReader {
+            invariants,
+            reporter: progress.reporter.clone(),
+            secrets: progress.secrets.clone(),
+            monitor: progress.monitor.clone(),
+        })
+    }
+
+    /// Returns the distinct status requests.
+    pub(crate) fn requests(&self) -> Vec<StatusRequest> {
+        let mut all = Vec::new();
+        for request in self.invariants.iter().flat_map(|it| &it.request) {
+            all.extend((!all.contains(request)).then(|| request.clone()));
+        }
+        all
+    }
+
+    fn of(&self, request: Option<&StatusRequest>) -> impl Iterator<Item = &NodeInvariant> {
+        let all = self.invariants.iter();
+        all.filter(move |it| it.request.as_ref() == request)
+    }
+
+    pub(crate) fn on_line(&self, line: &str) {
+        for invariant in self.of(None) {
+            // A search without groups is faster, and most lines do not match.
+            let mut matching = invariant.patterns.iter().filter(|it| it.is_match(line));
+            if let Some(found) = matching.find_map(|it| it.captures(line)) {
+                self.report(invariant, &found, line);
+            }
+        }
+    }
+
+    /// Reports each match in the response to `request`, which messages call `label`.
+    pub(crate) fn on_response(&self, request: &StatusRequest, label: &str, response: Response) {
+        for invariant in self.of(Some(request)) {
+            let patterns = invariant.patterns.iter();
+            for found in patterns.flat_map(|it| it.captures_iter(&response.body)) {
+                self.report(invariant, &found, &format!("{label}: {}", &found[0]));
+            }
+            let last = shorten(&self.secrets.hide(&response.outcome));
+            let label = self.secrets.hide(label);
+            let reason = format!("no response to {label} matched its pattern (the last: {last})");
+            self.reporter.declare_invariant(&invariant.name, reason);
+        }
+    }
+
+    /// Does nothing if an optional group has not matched.
+    fn report(&self, invariant: &NodeInvariant, found: &Captures<'_>, line: &str) {
+        // A process that replaces a killed one starts from scratch, although its node has not restarted.
+        if invariant.rule == InvariantRule::NeverDecreases && self.monitor.disruption().has_occurred
+        {
+            return;
+        }
+        let groups = [&invariant.value, &invariant.per].map(|names| {
+            let texts = names.iter().map(|name| {
+                let text = self.secrets.hide(found.name(name)?.as_str());
+                Some((name.as_str(), text.to_string()))
+            });
+            texts.collect::<Option<Vec<_>>>()
+        });
+        if let [Some(value), Some(per)] = &groups {
+            self.reporter.report_values(CapturedValues {
+                invariant: &invariant.name,
+                rule: invariant.rule,
+                value,
+                per,
+                line: &shorten(&self.secrets.hide(line)),
+            });
+        }
+    }
+}
+
+/// The result of a status request.
+pub(crate) struct Response {
+    /// The text in which to search. It is empty if the request failed.
+    pub(crate) body: String,
+    /// A description for a user whose pattern never matches.
+    pub(crate) outcome: String,
+}

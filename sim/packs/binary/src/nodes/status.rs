@@ -1,0 +1,100 @@
+//! Sends the status requests of a system file's `invariants`.
+//!
+//! They come from the node's own host, so a partition does not hide its state. Each waits for the
+//! previous one, so that responses are read in the order in which the node has made them.
+
+use crate::{
+    clients::protocol::http::connection::Connection,
+    file::{StatusMessage, StatusRequest},
+    nodes::invariants::{InvariantReader, Response},
+};
+use squall_env::{ByteStream, Env, Net, timeout_at};
+use squall_history::assertions::quote;
+use squall_run::{NodeContext, SimEnv, SimNet, protocol::Readiness};
+use std::{io, net::SocketAddr, sync::Arc, time::Duration};
+use tokio::io::{AsyncReadExt, AsyncWriteExt};
+
+/// The time after which a request is abandoned.
+const TIMEOUT: Duration = Duration::from_secs(5);
+
+/// The silence that ends the response to `send`, if the node leaves the connection open.
+const SILENCE: Duration = Duration::from_millis(100);
+
+/// The size of the response to `send` at which the rest is ignored, in bytes.
+const RESPONSE_MAX: usize = 1 << 20;
+
+/// Starts a task for each status request, which repeats it from the time that the node is `ready`.
+pub(crate) fn start_polling(reader: &Arc<InvariantReader>, node: &NodeContext, ready: &Readiness) {
+    for request in reader.requests() {
+        let address = SocketAddr::new(node.hosts[&node.id].ip(), request.port);
+        let (reader, net, ready) = (reader.clone(), node.net.clone(), ready.clone());
+        let label = match &request.message {
+            StatusMessage::Get(path) => format!("GET {path}"),
+            StatusMessage::Send(text) => quote(text),
+        };
+        drop(SimEnv::spawn(async move {
+            ready.wait().await;
+            loop {
+                let attempt = exchange(&net, address, &request);
+                let result = timeout_at::<SimEnv, _>(SimEnv::now() + TIMEOUT, attempt).await;
+                let result = result.unwrap_or_else(|_| Err(io::ErrorKind::TimedOut.into()));
+                let response = result.unwrap_or_else(|error| Response {
+                    body: String::new(),
+                    outcome: format!("port {}: {error}", request.port),
+                });
+                reader.on_response(&request, &label, response);
+                SimEnv::sleep(request.every).await;
+            }
+        }));
+    }
+}
+
+async fn exchange(
+    net: &SimNet,
+    address: SocketAddr,
+    request: &StatusRequest,
+) -> io::Result<Response> {
+    let stream: Box<dyn ByteStream> = Box::new(Net::connect(net, address).await?);
+    match &request.message {
+        StatusMessage::Get(path) => {
+            let head =
+                format!("GET {path} HTTP/1.1\r\nHost: {address}\r\nConnection: close\r\n\r\n");
+            let response = Connection::new(stream)
+                .exchange(head.as_bytes(), false)
+                .await?;
+            Ok(Response {
+                outcome: response.to_string(),
+                body: response.body,
+            })
+        }
+        StatusMessage::Send(text) => {
+            let body = exchange_text(stream, text).await?;
+            let outcome = quote(&body);
+            Ok(Response { body, outcome })
+        }
+    }
+}
+
+/// Sends `text`, and returns the response. Unless the node closes the connection, an unfinished last
+/// line is left out, because it may end in the middle of a number.
+async fn exchange_text(mut stream: Box<dyn ByteStream>, text: &str) -> io::Result<String> {
+    stream.write_all(text.as_bytes()).await?;
+    let mut bytes = Vec::new();
+    let mut is_closed = stream.read_buf(&mut bytes).await? == 0;
+    while !is_closed && bytes.len() < RESPONSE_MAX {
+        let read = stream.read_buf(&mut bytes);
+        match timeout_at::<SimEnv, _>(SimEnv::now() + SILENCE, read).await {
+            Ok(Ok(count)) => is_closed = count == 0,
+            Ok(Err(_)) | Err(_) => break,
+        }
+    }
+    if !is_closed {
+        bytes.truncate(
+            bytes
+                .iter()
+                .rposition(|it| *it == b'\n')
+                .map_or(0, |it| it + 1),
+        );
+    }
+    Ok(String::from_utf8_lossy(&bytes).into_owned())
+}

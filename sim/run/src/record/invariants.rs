@@ -1,0 +1,248 @@
+//! Checks the values that nodes report against the `invariants` of a system file.
+//!
+//! Values are compared as they arrive, so the history has only the first violation of each invariant,
+//! however much the nodes print. An invariant holds only if its values could have violated it.
+
+mod number;
+#[cfg(test)]
+mod tests;
+
+use crate::thresholds::INVARIANT_KEYS_MAX;
+use number::Number;
+use squall_history::{
+    Incident, IncidentKind, NodeId, SimTime,
+    assertions::{escape, short_message},
+    internal::{InvariantState, Subject, named_incident},
+};
+use std::collections::BTreeMap;
+
+/// The requirement of an invariant.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum InvariantRule {
+    /// No two nodes report the same value.
+    Unique,
+    /// No value is lower than an earlier one from the same process.
+    NeverDecreases,
+    /// No value is lower than an earlier one from the same node, even before a restart.
+    NeverDecreasesAcrossRestarts,
+    /// All values are equal.
+    Agree,
+}
+
+/// The values that one match of an invariant's pattern has captured.
+#[derive(Clone, Copy, Debug)]
+pub struct CapturedValues<'a> {
+    /// The name of the invariant.
+    pub invariant: &'a str,
+    /// Its requirement.
+    pub rule: InvariantRule,
+    /// The name and the text of each group that makes up the value, the most significant first.
+    pub value: &'a [(&'a str, String)],
+    /// The name and the text of each group in `per`. Only values for which these are equal are compared.
+    pub per: &'a [(&'a str, String)],
+    /// The text that a violation quotes.
+    pub line: &'a str,
+}
+
+/// The origin of a value.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Source {
+    pub(crate) at: SimTime,
+    pub(crate) node: NodeId,
+    /// The number of the node's boot.
+    pub(crate) boot: u32,
+}
+
+/// A value that later ones are compared with.
+struct Report {
+    source: Source,
+    value: Vec<String>,
+    line: String,
+}
+
+/// The node, if the rule concerns each node alone, and the texts that compared reports share.
+type Key = (Option<NodeId>, Vec<String>);
+
+/// The state of one invariant.
+#[derive(Default)]
+struct Tracker {
+    reports: BTreeMap<Key, Report>,
+    /// The reason why it has not been tested so far.
+    reason: String,
+    /// The reason why some values could not be checked, which no other value makes up for.
+    problem: Option<String>,
+    has_value: bool,
+    is_tested: bool,
+    is_violated: bool,
+}
+
+/// The invariants of one run, by name.
+#[derive(Default)]
+pub(crate) struct Invariants(BTreeMap<String, Tracker>);
+
+impl Invariants {
+    /// Adds an invariant, or replaces the `reason` that applies as long as it has no value.
+    pub(crate) fn declare(&mut self, name: &str, reason: String) {
+        let tracker = self.0.entry(name.to_string()).or_default();
+        if !tracker.has_value {
+            tracker.reason = reason;
+        }
+    }
+
+    /// Checks `values`, and returns the invariant's first violation.
+    pub(crate) fn add(&mut self, source: Source, values: CapturedValues<'_>) -> Option<Incident> {
+        let tracker = self.0.get_mut(values.invariant);
+        let tracker = tracker.expect("an invariant is declared before it has a value");
+        if tracker.is_violated {
+            return None;
+        }
+        let incident = tracker.add(source, values);
+        tracker.is_violated = incident.is_some();
+        incident
+    }
+
+    /// Discards the reports of a node that has lost data, and so cannot be held to them.
+    pub(crate) fn forget(&mut self, node: NodeId) {
+        for tracker in self.0.values_mut() {
+            tracker.reports.retain(|_, it| it.source.node != node);
+        }
+    }
+
+    pub(crate) fn has_violation(&self) -> bool {
+        self.0.values().any(|it| it.is_violated)
+    }
+
+    pub(crate) fn states(&self) -> BTreeMap<String, InvariantState> {
+        let all = self.0.iter();
+        all.map(|(name, it)| (name.clone(), it.state())).collect()
+    }
+}
+
+impl Tracker {
+    fn state(&self) -> InvariantState {
+        match &self.problem {
+            _ if self.is_violated => InvariantState::Violated,
+            Some(problem) => InvariantState::Untested(problem.clone()),
+            None if self.is_tested => InvariantState::Held,
+            None => InvariantState::Untested(self.reason.clone()),
+        }
+    }
+
+    fn add(&mut self, source: Source, values: CapturedValues<'_>) -> Option<Incident> {
+        use InvariantRule::{Agree, NeverDecreases, NeverDecreasesAcrossRestarts, Unique};
+        let (rule, value, per) = (values.rule, texts(values.value), texts(values.per));
+        if !std::mem::replace(&mut self.has_value, true) {
+            self.reason = describe_gap(values);
+        }
+        let is_ordered = matches!(rule, NeverDecreases | NeverDecreasesAcrossRestarts);
+        if is_ordered && numbers(&value).is_none() {
+            self.problem.get_or_insert_with(|| {
+                format!(
+                    "{} reported {}, but `never_decreases` needs numbers such as 12 or 0x1f. \
+                     Correct the pattern",
+                    source.node,
+                    describe(values.value, &value)
+                )
+            });
+            return None;
+        }
+        let key = match rule {
+            Unique => (None, [per, value.clone()].concat()),
+            Agree => (None, per),
+            NeverDecreases | NeverDecreasesAcrossRestarts => (Some(source.node), per),
+        };
+        let report = Report {
+            source,
+            value,
+            line: values.line.to_string(),
+        };
+        self.is_tested |= rule == Unique;
+        let is_full = self.reports.len() >= INVARIANT_KEYS_MAX;
+        let Some(earlier) = self.reports.get_mut(&key) else {
+            match is_full {
+                true => _ = self.problem.get_or_insert_with(describe_excess),
+                false => _ = self.reports.insert(key, report),
+            }
+            return None;
+        };
+        let is_other_node = earlier.source.node != source.node;
+        let (is_test, is_violation) = match rule {
+            Unique => (true, is_other_node),
+            Agree => (is_other_node, earlier.value != report.value),
+            NeverDecreases if earlier.source.boot != source.boot => (false, false),
+            NeverDecreases | NeverDecreasesAcrossRestarts => {
+                (true, numbers(&report.value) < numbers(&earlier.value))
+            }
+        };
+        self.is_tested |= is_test;
+        if is_violation {
+            return Some(violation(values, earlier, &report));
+        }
+        if is_ordered {
+            *earlier = report;
+        }
+        None
+    }
+}
+
+fn texts(groups: &[(&str, String)]) -> Vec<String> {
+    groups.iter().map(|(_, text)| text.clone()).collect()
+}
+
+fn numbers(texts: &[String]) -> Option<Vec<Number>> {
+    texts.iter().map(|text| Number::parse(text)).collect()
+}
+
+/// Returns the names of `groups` with these `texts`, as in `epoch 2, counter 7`.
+fn describe(groups: &[(&str, String)], texts: &[String]) -> String {
+    let parts = groups.iter().zip(texts);
+    let parts = parts.map(|((name, _), text)| format!("{name} {}", escape(&short_message(text))));
+    Vec::from_iter(parts).join(", ")
+}
+
+/// Returns the reason why an invariant that has values may still not be tested.
+fn describe_gap(values: CapturedValues<'_>) -> String {
+    let names = Vec::from_iter(values.per.iter().map(|it| it.0)).join("` and `");
+    let scope = match values.per {
+        [] => String::new(),
+        _ => format!(" for the same `{names}`"),
+    };
+    let subject = match values.rule {
+        InvariantRule::Unique | InvariantRule::Agree => "no two nodes reported a value",
+        InvariantRule::NeverDecreases => "no process reported two values",
+        InvariantRule::NeverDecreasesAcrossRestarts => "no node reported two values",
+    };
+    format!("{subject}{scope}, so nothing was compared")
+}
+
+fn describe_excess() -> String {
+    format!(
+        "the nodes reported more than {INVARIANT_KEYS_MAX} distinct values. Narrow the pattern, or \
+         shorten the run"
+    )
+}
+
+fn violation(values: CapturedValues<'_>, earlier: &Report, later: &Report) -> Incident {
+    let [old, new] = [earlier, later].map(|it| describe(values.value, &it.value));
+    let scope = match values.per {
+        [] => String::new(),
+        per => format!(" for {}", describe(per, &texts(per))),
+    };
+    let Source { at, node, boot } = earlier.source;
+    let restart = match node == later.source.node && boot != later.source.boot {
+        true => ", before a restart",
+        false => "",
+    };
+    let contradiction = match values.rule {
+        InvariantRule::Unique => format!("as {node} did"),
+        InvariantRule::Agree => format!("but {node} reported {old}"),
+        InvariantRule::NeverDecreases | InvariantRule::NeverDecreasesAcrossRestarts => {
+            format!("which is lower than its {old}")
+        }
+    };
+    let name = values.invariant;
+    let message = format!("`{name}`: it reported {new}{scope}, {contradiction} at {at}{restart}");
+    let quote = |it: &Report| format!("{} {}| {}", it.source.at, it.source.node, escape(&it.line));
+    let (subject, quotes) = (Subject::Invariant(name.into()), [earlier, later].map(quote));
+    named_incident(IncidentKind::Invariant, subject, message, quotes.into())
+}

@@ -1,0 +1,133 @@
+//! Tests of the rules of invariants.
+
+use super::{InvariantRule::*, *};
+
+/// A node, its boot, the text of `per`, and the parts of the value with spaces between them.
+type Row<'a> = (u32, u32, &'a str, &'a str);
+
+fn declared() -> Invariants {
+    let mut all = Invariants::default();
+    all.declare("rule", "no line matched".to_string());
+    all
+}
+
+fn add(all: &mut Invariants, rule: InvariantRule, row: Row<'_>) -> Option<Incident> {
+    let (node, boot, key, line) = (NodeId(row.0), row.1, row.2, row.3);
+    let value = Vec::from_iter(line.split(' ').map(|it| ("term", it.to_string())));
+    let values = CapturedValues {
+        invariant: "rule",
+        rule,
+        value: &value,
+        per: &[("shard", key.to_string())],
+        line,
+    };
+    let at = SimTime(1_000_000_000);
+    all.add(Source { at, node, boot }, values)
+}
+
+fn state(rule: InvariantRule, rows: &[Row<'_>]) -> InvariantState {
+    let mut all = declared();
+    rows.iter().for_each(|row| _ = add(&mut all, rule, *row));
+    all.states()["rule"].clone()
+}
+
+fn is_untested(state: InvariantState, part: &str) -> bool {
+    matches!(state, InvariantState::Untested(reason) if reason.contains(part))
+}
+
+#[test]
+fn the_first_violation_is_that_of_a_comparison_of_all_pairs() {
+    let contradicts = |rule, a: &Row<'_>, b: &Row<'_>| {
+        let is_violation = match rule {
+            Unique => a.0 != b.0 && a.3 == b.3,
+            Agree => a.3 != b.3,
+            NeverDecreases => (a.0, a.1) == (b.0, b.1) && b.3 < a.3,
+            NeverDecreasesAcrossRestarts => a.0 == b.0 && b.3 < a.3,
+        };
+        a.2 == b.2 && is_violation
+    };
+    // Each of three reports has one of two nodes, two keys and three values, and may follow a restart.
+    for code in 0..24usize.pow(3) {
+        let (mut boots, mut rows) = ([1, 1], Vec::new());
+        for digit in [code % 24, code / 24 % 24, code / 576] {
+            boots[digit % 2] += (digit / 2 % 2) as u32;
+            let (key, value) = (["a", "b"][digit / 4 % 2], ["1", "2", "3"][digit / 8]);
+            rows.push((1 + digit as u32 % 2, boots[digit % 2], key, value));
+        }
+        for rule in [Unique, Agree, NeverDecreases, NeverDecreasesAcrossRestarts] {
+            let is_first = |i: &usize| rows[..*i].iter().any(|a| contradicts(rule, a, &rows[*i]));
+            let mut all = declared();
+            let found = (0..3).filter(|i| add(&mut all, rule, rows[*i]).is_some());
+            let expected = Vec::from_iter((0..3).find(is_first));
+            assert_eq!(Vec::from_iter(found), expected, "{rule:?} {rows:?}");
+        }
+    }
+}
+
+#[test]
+fn an_invariant_holds_only_if_its_values_could_have_violated_it() {
+    assert!(is_untested(state(Unique, &[]), "no line matched"));
+    assert_eq!(state(Unique, &[(1, 1, "a", "1")]), InvariantState::Held);
+    let (restarted, apart) = ([(1, 1, "a", "1"), (1, 2, "a", "1")], (2, 1, "b", "1"));
+    let agreement = state(Agree, &[restarted[0], restarted[1], apart]);
+    assert!(is_untested(agreement, "for the same `shard`"));
+    assert!(is_untested(state(NeverDecreases, &restarted), "no process"));
+    let held = [
+        state(NeverDecreasesAcrossRestarts, &restarted),
+        state(Agree, &[(1, 1, "b", "1"), apart]),
+    ];
+    assert_eq!(held, [InvariantState::Held, InvariantState::Held]);
+}
+
+#[test]
+fn values_are_ordered_as_numbers_with_the_first_group_most_significant() {
+    for (low, high) in [
+        ("9", "10"),
+        ("-1", "0"),
+        ("0xf", "0x10"),
+        ("999999", "1e+06"),
+        ("0.5", "1"),
+        ("18446744073709551614", "18446744073709551615"),
+        ("1 9", "2 0"),
+    ] {
+        let of = |a, b| state(NeverDecreases, &[(1, 1, "", a), (1, 1, "", b)]);
+        assert_eq!(of(low, high), InvariantState::Held, "{low} {high}");
+        assert_eq!(of(high, low), InvariantState::Violated, "{high} {low}");
+    }
+}
+
+#[test]
+fn a_value_that_cannot_be_checked_leaves_the_invariant_untested() {
+    for text in ["ff", "1e5", "NaN", "-inf", ""] {
+        let rows = [(1, 1, "", "1"), (1, 1, "", text), (1, 1, "", "2")];
+        assert!(is_untested(state(NeverDecreases, &rows), "needs numbers"));
+    }
+    let mut all = declared();
+    for term in 0..=INVARIANT_KEYS_MAX {
+        add(&mut all, Unique, (1, 1, "", &term.to_string()));
+    }
+    assert!(is_untested(all.states()["rule"].clone(), "more than"));
+    assert!(add(&mut all, Unique, (2, 1, "", "0")).is_some());
+}
+
+#[test]
+fn a_node_that_has_lost_data_is_not_held_to_its_reports() {
+    let (mut all, rule) = (declared(), NeverDecreasesAcrossRestarts);
+    add(&mut all, rule, (1, 1, "", "5"));
+    add(&mut all, rule, (2, 1, "", "5"));
+    all.forget(NodeId(1));
+    assert!(add(&mut all, rule, (1, 2, "", "0")).is_none());
+    assert!(add(&mut all, rule, (2, 2, "", "0")).is_some());
+}
+
+#[test]
+fn a_violation_quotes_both_lines_without_control_characters() {
+    let mut all = declared();
+    add(&mut all, Agree, (1, 1, "7", "a\u{1b}"));
+    let incident = add(&mut all, Agree, (2, 1, "7", "b")).unwrap();
+    let at = SimTime(1_000_000_000);
+    let message = "`rule`: it reported term b for shard 7, but n1 reported term a\\u001b";
+    assert_eq!(incident.message, format!("{message} at {at}"));
+    let quotes = [format!("{at} n1| a\\u001b"), format!("{at} n2| b")];
+    assert_eq!(incident.output, quotes);
+}

@@ -1,0 +1,39 @@
+//! The parts of a node's [`Reporter`] that pass on what its program prints.
+
+use crate::{
+    pack::Reporter,
+    record::invariants::{CapturedValues, Source},
+};
+
+impl Reporter {
+    fn is_alive(&self) -> bool {
+        let machine = &self.context.machine;
+        machine.incarnation(machine.node(self.node)) == Some(self.incarnation)
+    }
+
+    /// Declares an invariant, or replaces the `reason` that applies as long as it has no value.
+    #[doc(hidden)]
+    pub fn declare_invariant(&self, name: &str, reason: String) {
+        let recorder = &self.context.recorder;
+        recorder.with_invariants(|all| all.declare(name, reason));
+    }
+
+    /// Checks values against a declared invariant. They are ignored if the process has been killed.
+    #[doc(hidden)]
+    pub fn report_values(&self, values: CapturedValues<'_>) {
+        if self.is_alive() {
+            let (at, any_cut) = self.context.machine.now_and_cut();
+            let (node, boot) = (self.node, self.incarnation);
+            (self.context.recorder).capture(Source { at, node, boot }, any_cut, values);
+        }
+    }
+
+    /// Notes a line that reads like an error. It is ignored if the process has been killed.
+    #[doc(hidden)]
+    pub fn report_error_line(&self, text: String) {
+        if self.is_alive() {
+            let context = &self.context;
+            (context.recorder).note_error_line(context.now(), self.node, text);
+        }
+    }
+}
