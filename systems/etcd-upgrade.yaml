@@ -41,3 +41,13 @@ events:
   txn-rejected: 'failed to apply request.*request_(?:put|delete_range).*mvcc: required revision'
   version-3-4: 'etcd Version: 3\.4\.'
   version-3-5: '"etcd-version":"3\.5\.'
+invariants:
+  one-leader-per-term: { from: leader, unique: term }
+  # A node prints a term before it saves it, so a restart may undo one.
+  terms-grow: { from: [leader, candidate, follower], never_decreases: term }
+  same-leader:
+    matches: '(?:elected leader|changed leader from \w+ to) (?<leader>\w+) at term (?<term>\d+)'
+    agree: leader
+    per: term
+    # A single node has no other to agree with.
+    required: false

@@ -40,6 +40,18 @@ leadership:
   leader: "Peer state changed: leading - broadcast"
   follower: "Peer state changed: following - broadcast"
   candidate: "Peer state changed: looking"
+invariants:
+  # The upper half of a zxid is the epoch, which a leader has saved before it prints this line.
+  one-leader-per-epoch:
+    matches: &established 'Have quorum of supporters.* zxid: (?<zxid>0x[0-9a-f]+)'
+    unique: zxid
+  epochs-grow: { matches: *established, never_decreases: zxid, across_restarts: true, required: false }
+  same-data:
+    matches: 'highest zxid is (?<zxid>0x[1-9a-f][0-9a-f]*), digest is (?<digest>\d+)'
+    agree: digest
+    per: zxid
+    # Only a node that restarts prints this line.
+    required: false
 events: { new-log: Creating new log file }
 failover: 2s
 unsupported_faults: [duplicate]

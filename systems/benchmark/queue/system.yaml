@@ -13,6 +13,10 @@ ready: listening on
 # The service exits after a disk error, and relies on the disk to keep synced data.
 restart: on-exit
 unsupported_faults: [wipe, disk-bitflip, disk-truncate, disk-misdirect, duplicate]
+invariants:
+  segments-grow: { matches: '^opening segment (?<segment>\d+)', never_decreases: segment, required: false }
+  # Only a compaction names a segment that is already durable.
+  segments-survive: { matches: '^compacting before segment (?<segment>\d+)', never_decreases: segment, across_restarts: true, required: false }
 protocol: http
 http:
   fail: [503]

@@ -11,6 +11,11 @@ ready: listening on
 # The service exits after a disk error, and relies on the disk to keep synced data.
 restart: on-exit
 unsupported_faults: [wipe, disk-bitflip, disk-truncate, disk-misdirect, duplicate]
+invariants:
+  one-leader-per-term: { matches: '^leader in term (?<term>\d+)', unique: term }
+  terms-grow: { matches: '^(?:leader|candidate|follower) in term (?<term>\d+)', never_decreases: term }
+  # Only a leader has saved its term before it prints it.
+  terms-survive: { matches: '^leader in term (?<term>\d+)', never_decreases: term, across_restarts: true, required: false }
 protocol: http
 http:
   fail: [503]

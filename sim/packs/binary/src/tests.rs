@@ -284,7 +284,7 @@ fn the_hash_covers_the_command_line_but_not_host_paths() {
 fn the_hash_of_a_released_system_file_is_stable() {
     let hash = |system: &str| pack(system).environment()["system file"].clone();
     assert_eq!(
-        // The file has gained events since its release.
+        // The file has gained events and invariants since its release.
         hash(
             shipped("etcd")
                 .split("  conf-change-ignored")
