@@ -16,6 +16,8 @@ pub struct StackLimits {
     frames: usize,
     /// If false, idle threads are only counted.
     lists_idle: bool,
+    /// If false, the frames of the language's runtime are left out.
+    lists_runtime: bool,
 }
 
 impl StackLimits {
@@ -26,6 +28,7 @@ impl StackLimits {
         threads: usize::MAX,
         frames: usize::MAX,
         lists_idle: true,
+        lists_runtime: true,
     };
     /// The limits for the report of one run in a terminal.
     pub const RUN: StackLimits = StackLimits {
@@ -34,6 +37,7 @@ impl StackLimits {
         threads: 3,
         frames: 12,
         lists_idle: true,
+        lists_runtime: true,
     };
     /// Like [`StackLimits::RUN`], without idle threads.
     #[doc(hidden)]
@@ -47,7 +51,8 @@ impl StackLimits {
         stacks: 2,
         threads: 2,
         frames: 6,
-        lists_idle: true,
+        lists_idle: false,
+        lists_runtime: false,
     };
 }
 
@@ -72,15 +77,16 @@ pub(crate) fn format_named_stacks(
         }
         // A program that never starts may wait for the wrong thing.
         let folds = limits != StackLimits::NONE
-            && (dump.reason != DumpReason::Aborted || !limits.lists_idle);
-        let (idle, active): (Vec<_>, Vec<_>) =
-            dump.stacks.iter().partition(|it| folds && is_idle(it));
+            && (dump.reason != DumpReason::Aborted || limits == StackLimits::BRIEF);
+        let is_folded =
+            |it: &&Stack| folds && (is_idle(it) || (!limits.lists_runtime && is_in_runtime(it)));
+        let (idle, active): (Vec<_>, Vec<_>) = dump.stacks.iter().partition(is_folded);
         if limits.lists_idle || !active.is_empty() {
             lines.push(format!("{}:", title(dump, names)));
         }
         for stack in active.iter().take(limits.stacks) {
             lines.extend(owners(stack, limits.threads));
-            lines.extend(frames(stack, limits.frames));
+            lines.extend(frames(stack, limits));
         }
         let listed = idle
             .iter()
@@ -120,8 +126,8 @@ const IDLE_CALLS: [&str; 9] = [
     "waitpid",
 ];
 
-/// Returns whether the threads wait for a connection, an event, a signal or a child, or are a pool
-/// that waits on a condition variable.
+/// Returns whether the threads wait for a connection, a request, an event, a signal or a child, or are
+/// a pool that waits on a condition variable.
 pub(crate) fn is_idle(stack: &Stack) -> bool {
     let runtime = stack.frames.iter().take(stack.focus.max(1));
     let mut calls = runtime.filter_map(|it| Some(it.function.as_ref()?.to_lowercase()));
@@ -129,7 +135,36 @@ pub(crate) fn is_idle(stack: &Stack) -> bool {
         IDLE_CALLS.iter().any(|it| name.contains(it))
             || (stack.count > 1 && name.contains("cond") && name.contains("wait"))
     };
-    !stack.is_suspect && calls.any(waits)
+    let awaits_requests =
+        !stack.threads.is_empty() && stack.threads.iter().all(|it| it.awaits_request);
+    !stack.is_suspect && (awaits_requests || calls.any(waits))
+}
+
+/// Returns whether the threads are the runtime's own, such as those of a garbage collector.
+pub(crate) fn is_in_runtime(stack: &Stack) -> bool {
+    !stack.is_suspect && !stack.frames.is_empty() && stack.frames.iter().all(is_runtime)
+}
+
+/// Older stacks do not mark such frames.
+fn is_runtime(frame: &Frame) -> bool {
+    let is_known = |name: &str| {
+        [
+            "start_thread",
+            "clone",
+            "clone3",
+            "_start",
+            "runtime.goexit",
+            "runtime.main",
+        ]
+        .contains(&name)
+            || name.starts_with("__libc_")
+    };
+    frame.is_runtime
+        || frame.function.as_deref().is_some_and(is_known)
+        || frame
+            .file
+            .as_ref()
+            .is_some_and(|it| it.starts_with("/rustc/"))
 }
 
 /// Describes idle threads in one line.
@@ -175,17 +210,23 @@ fn owners(stack: &Stack, limit: usize) -> Vec<String> {
     lines
 }
 
-/// Returns up to `limit` frames, which include the innermost ones of the program itself.
-fn frames(stack: &Stack, limit: usize) -> Vec<String> {
-    let len = stack.frames.len();
-    let first = stack
-        .focus
-        .saturating_sub(limit / 2)
-        .min(len.saturating_sub(limit));
-    let shown = stack.frames.iter().enumerate().skip(first).take(limit);
+/// Returns as many frames as `limits` allows, which include the innermost ones of the program itself.
+fn frames(stack: &Stack, limits: StackLimits) -> Vec<String> {
+    let (mut all, limit) = (
+        Vec::from_iter(stack.frames.iter().enumerate()),
+        limits.frames,
+    );
+    let first = match limits.lists_runtime {
+        true => (stack.focus.saturating_sub(limit / 2)).min(all.len().saturating_sub(limit)),
+        false => {
+            all.retain(|(index, it)| *index >= stack.focus && !is_runtime(it));
+            0
+        }
+    };
+    let shown = all.iter().skip(first).take(limit);
     let mut lines =
         Vec::from_iter(shown.map(|(index, it)| format!("    #{index:<2} {}", frame(it))));
-    if stack.is_truncated || first + lines.len() < len {
+    if stack.is_truncated || first + lines.len() < all.len() {
         lines.push("    ...".to_string());
     }
     lines
@@ -208,19 +249,8 @@ pub(crate) fn own_frames(stack: &Stack) -> Vec<String> {
         };
         Some(format!("{name} ({}:{line})", short_path(file)))
     };
-    let is_standard = |it: &&Frame| {
-        it.file.as_ref().is_some_and(|it| it.starts_with("/rustc/"))
-            || it.function.as_deref() == Some("runtime.main")
-    };
     let own = stack.frames.iter().skip(stack.focus);
-    let is_start = |it: &Frame| {
-        matches!(
-            it.function.as_deref(),
-            Some("start_thread" | "clone" | "clone3" | "_start" | "runtime.goexit")
-        )
-    };
-    own.take_while(|it| !is_start(it))
-        .filter(|it| !is_standard(it))
+    own.filter(|it| !is_runtime(it))
         .filter_map(describe)
         .take(FRAMES_MAX)
         .collect()
@@ -272,5 +302,40 @@ The saved run's stacks.txt has 2 more stacks.
         let text = format_stacks(&dumps, StackLimits::RUN);
         assert_eq!(text.split_once(":\n  ").unwrap().1, expected);
         assert!(!format_stacks(&dumps, StackLimits::NONE).contains("idle"));
+    }
+
+    #[test]
+    fn a_summary_has_neither_idle_threads_nor_frames_of_the_runtime() {
+        let stack = |functions: &[&str], awaits_request: bool| {
+            let (mut stack, mut thread) = (Stack::default(), ThreadState::default());
+            (thread.state, thread.awaits_request) = ("waits".into(), awaits_request);
+            (stack.count, stack.threads) = (1, vec![thread]);
+            for function in functions {
+                let mut frame = Frame::default();
+                (frame.function, frame.address) = (Some(function.to_string()), "a.out".into());
+                frame.is_runtime = function.starts_with("rt.");
+                stack.frames.push(frame);
+            }
+            stack
+        };
+        let mut dump = StackDump::default();
+        dump.stacks = vec![
+            stack(&["rt.read", "session"], true),
+            stack(&["rt.park", "rt.collect"], false),
+            stack(&["rt.read", "ask_peer", "rt.poll", "handle"], false),
+        ];
+        assert_eq!(own_frames(&dump.stacks[2]), ["ask_peer", "handle"]);
+        let dumps = [dump];
+        let text = format_stacks(&dumps, StackLimits::SWEEP);
+        assert!(
+            text.contains("#1  ask_peer") && text.contains("#3  handle"),
+            "{text}"
+        );
+        assert!(!text.contains("rt.") && !text.contains("session"), "{text}");
+        let places = crate::bugs::CodePlace::of_stacks(&dumps, None);
+        assert_eq!(
+            Vec::from_iter(places.iter().map(|it| &it.frames[0])),
+            ["ask_peer"]
+        );
     }
 }

@@ -6,7 +6,7 @@ use crate::{
     narrative::seconds,
     node_log,
     schedule::schedule_lines,
-    stacks::{is_idle, own_frames},
+    stacks::{is_idle, is_in_runtime, own_frames},
 };
 use squall_history::{
     Entry, EntryKind, Observation,
@@ -68,7 +68,8 @@ impl CodePlace {
                     .take(NAMED_MAX),
             );
             if shown.is_empty() {
-                shown.extend(dump.stacks.iter().filter(|it| !is_idle(it)).take(NAMED_MAX));
+                let is_busy = |it: &&Stack| !is_idle(it) && !is_in_runtime(it);
+                shown.extend(dump.stacks.iter().filter(is_busy).take(NAMED_MAX));
             }
             shown.into_iter().map(|stack| {
                 let state = stack.threads.first().map_or("waits", |it| &it.state);

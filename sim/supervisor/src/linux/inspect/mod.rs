@@ -39,9 +39,14 @@ fn log_program(log: &StackLog, reason: DumpReason, kernel: &mut Kernel, endless:
 }
 
 fn sample_all(k: &mut Kernel, endless: Option<u32>) -> Vec<Sample> {
-    let states = Vec::from_iter((0..k.threads.len()).map(|index| match endless {
-        Some(id) if id == k.threads[index].id => "computes without waiting".to_string(),
-        _ => waits::describe(k, index),
+    let states = Vec::from_iter((0..k.threads.len()).map(|index| {
+        let text = match endless {
+            Some(id) if id == k.threads[index].id => "computes without waiting".to_string(),
+            _ => waits::describe(k, index),
+        };
+        let mut state = k.threads[index].describe(text);
+        state.awaits_request = waits::awaits_request(k, index);
+        state
     }));
     let holders = k.threads.iter().filter_map(|it| waits::mutex_holder(k, it));
     let culprits = Vec::from_iter(holders.chain(endless));
@@ -50,7 +55,7 @@ fn sample_all(k: &mut Kernel, endless: Option<u32>) -> Vec<Sample> {
         let unwinder = Unwinder::new(&process.tracee, &process.executable);
         let own = k.threads.iter().zip(&states).filter(|it| it.0.pid == *pid);
         samples.extend(own.map(|(thread, state)| Sample {
-            thread: Some(thread.describe(state.clone())),
+            thread: Some(state.clone()),
             trace: unwinder.thread(&thread.traced),
             is_culprit: culprits.contains(&thread.id),
         }));

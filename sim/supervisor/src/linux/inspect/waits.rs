@@ -96,6 +96,31 @@ fn target(k: &Kernel, thread: &Thread) -> Option<String> {
     }
 }
 
+/// Returns whether `thread` waits only for input from listeners and from accepted connections.
+pub(super) fn awaits_request(k: &mut Kernel, index: usize) -> bool {
+    use libc::*;
+    const RECEIVING: [i64; 8] = [
+        SYS_read,
+        SYS_readv,
+        SYS_recvfrom,
+        SYS_recvmsg,
+        SYS_poll,
+        SYS_ppoll,
+        SYS_select,
+        SYS_pselect6,
+    ];
+    let thread = &k.threads[index];
+    if thread.wait.is_none() || !RECEIVING.contains(&(thread.traced.call().0 as i64)) {
+        return false;
+    }
+    let files = awaited_files(k, thread);
+    let serves = |id: &FileId| match k.files.find(*id).map(|it| &it.object) {
+        Some(Object::Socket(it)) => it.transport.is_listening() || it.transport.is_accepted(),
+        _ => false,
+    };
+    !files.is_empty() && files.iter().all(serves)
+}
+
 fn awaited_files(k: &Kernel, thread: &Thread) -> Vec<FileId> {
     use libc::*;
     if let Some((_, id)) = thread.call.as_ref().and_then(|it| it.descriptor) {

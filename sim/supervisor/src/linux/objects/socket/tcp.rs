@@ -326,6 +326,10 @@ impl Transport for TcpSocket {
         matches!(self.state, State::Listening(_))
     }
 
+    fn is_accepted(&self) -> bool {
+        self.is_accepted
+    }
+
     fn accept(&mut self) -> Result<(Box<dyn Transport>, Address), Errno> {
         let State::Listening(queue) = &self.state else {
             return Err(Errno::EINVAL);

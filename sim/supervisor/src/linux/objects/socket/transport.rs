@@ -98,6 +98,11 @@ pub(crate) trait Transport: Send {
         false
     }
 
+    /// Returns whether this is the server's end of a TCP connection.
+    fn is_accepted(&self) -> bool {
+        false
+    }
+
     /// Returns the next connection and its peer's address.
     fn accept(&mut self) -> Result<(Box<dyn Transport>, Address), Errno> {
         Err(Errno::EOPNOTSUPP)

@@ -51,7 +51,7 @@ fn address(code: &Code) -> String {
 fn frame_at(line: SourceLine, address: String) -> Frame {
     let mut frame = Frame::default();
     (frame.function, frame.file) = (line.function.map(shorten), line.file.map(shorten));
-    (frame.line, frame.address) = (line.line, address);
+    (frame.line, frame.address, frame.is_runtime) = (line.line, address, line.is_runtime);
     frame
 }
 
@@ -113,6 +113,7 @@ impl<'a> Resolver<'a> {
                 }
                 let mut frame = frame_at(line, address(code));
                 frame.is_inlined = lines.len() > 0;
+                frame.is_runtime |= is_interpreter;
                 frames.push(frame);
             }
         }
