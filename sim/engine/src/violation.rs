@@ -387,9 +387,9 @@ impl Failure {
             at: witness.at,
             summary: single_line(symptom.as_ref().map_or(&witness.summary, |it| &it.summary)),
             ops: witness.ops.clone(),
-            is_loss: symptom
-                .as_ref()
-                .is_some_and(|it| it.kind == SymptomKind::LostWrite),
+            is_loss: symptom.as_ref().is_some_and(|it| {
+                matches!(it.kind, SymptomKind::LostWrite | SymptomKind::UndoneWrite)
+            }),
             proof: symptom
                 .iter()
                 .flat_map(|it| &it.ops)

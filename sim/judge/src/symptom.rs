@@ -47,6 +47,8 @@ pub enum SymptomKind {
     TwoHolders,
     /// A program crashed, and its first error is known.
     Crash,
+    /// A read returned a write that was never acknowledged, and that write then disappeared.
+    UndoneWrite,
     /// A symptom that a later release has stored.
     #[serde(other)]
     Other,
@@ -65,6 +67,7 @@ impl SymptomKind {
             SymptomKind::UnwrittenValue => "unwritten value",
             SymptomKind::TwoHolders => "two holders of a lock",
             SymptomKind::Crash => "crash",
+            SymptomKind::UndoneWrite => "undone write",
             SymptomKind::Other => "other",
         }
     }

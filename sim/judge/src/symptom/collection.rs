@@ -61,7 +61,19 @@ pub(super) fn diagnose<V: Clone + Ord>(object: &Object<'_, V>, read: &Step<V>) -
     }
     let mut missing: Vec<(&V, bool)> = expected.into_iter().collect();
     missing.retain(|(value, _)| !counts.contains_key(value));
-    missing.dyn_sort_by_key(|(value, is_preferred)| (!is_preferred, removed.contains(value)));
+    let is_acknowledged = |value: &V| {
+        adds.get(value)
+            .into_iter()
+            .flatten()
+            .any(|it| it.op.is_ok())
+    };
+    missing.dyn_sort_by_key(|(value, is_preferred)| {
+        (
+            !is_preferred,
+            removed.contains(value),
+            !is_acknowledged(value),
+        )
+    });
     let present = counts.keys().copied();
     let unexpected = present.clone().filter(|it| !adds.contains_key(it));
     let suspects = unexpected.chain(missing.iter().map(|it| it.0));

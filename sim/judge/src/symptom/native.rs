@@ -6,7 +6,7 @@ use super::{
 };
 use crate::Witness;
 use squall_collections::internal::{Collect, DynSort};
-use squall_history::{CompletedOp, Entry, EntryKind, OpEnd, OpId, View, abbreviate};
+use squall_history::{CompletedOp, Entry, EntryKind, Observation, OpEnd, OpId, View, abbreviate};
 
 /// The number of a witness's operations whose results are examined.
 const SUSPECTS_MAX: usize = 8;
@@ -14,7 +14,7 @@ const SUSPECTS_MAX: usize = 8;
 /// The approximate number of operations that are examined, over all keys, for one result.
 const WORK_MAX: usize = 20_000_000;
 
-/// The longest description of a request, in characters.
+/// The longest description of a request or an error, in characters.
 const REQUEST_MAX: usize = 60;
 
 /// Returns the symptom of a violation that `checker` reported for `history`, if one can be proved.
@@ -98,9 +98,44 @@ fn examine(
             describe: &describe,
             show,
         };
-        let proof = diagnose(&object, suspect.id.0).filter(|it| fits(it.kind))?;
+        let mut proof = diagnose(&object, suspect.id.0).filter(|it| fits(it.kind))?;
+        if proof.kind == SymptomKind::UndoneWrite {
+            proof.text += &fate_of_write(view, &proof.ops, suspect);
+        }
         Some(Symptom::proved(proof))
     })
+}
+
+/// Continues the sentence of an undone write with its error, and with the last restart between the
+/// read that returned it and the one that `missed` it. `cited` are the operations of the proof.
+fn fate_of_write(view: &View<'_>, cited: &[u64], missed: &CompletedOp) -> String {
+    let error = view.entries().filter_map(|(_, entry)| match &entry.what {
+        EntryKind::Info { op, why } if cited.contains(&op.0) => Some(why),
+        _ => None,
+    });
+    let error = error
+        .last()
+        .map(|why| format!(": it ended with {:?}", shortened(why.clone())));
+    let earlier = view.ops().iter().filter(|op| cited.contains(&op.id.0));
+    let seen_at = earlier
+        .map(|op| op.ended_at)
+        .filter(|it| *it < missed.invoked_at)
+        .max();
+    let restarts = view
+        .entries()
+        .filter_map(|(position, entry)| match entry.what {
+            EntryKind::Node {
+                node,
+                saw:
+                    Observation::Booted {
+                        incarnation: 2.., ..
+                    },
+            } if seen_at < Some(position) && position < missed.ended_at => {
+                Some(format!(", and {node} restarted between the reads"))
+            }
+            _ => None,
+        });
+    String::from_iter(error.into_iter().chain(restarts.last()))
 }
 
 fn operation(op: &CompletedOp) -> Operation {
@@ -116,12 +151,20 @@ fn operation(op: &CompletedOp) -> Operation {
     }
 }
 
-fn describe(op: &CompletedOp) -> String {
-    let mut request = op.ask.to_string();
-    if let Some((end, _)) = request.char_indices().nth(REQUEST_MAX) {
-        request.replace_range(end.., "…");
+fn shortened(mut text: String) -> String {
+    if let Some((end, _)) = text.char_indices().nth(REQUEST_MAX) {
+        text.replace_range(end.., "…");
     }
-    format!("{}'s {} ({request})", op.client, op.id)
+    text
+}
+
+fn describe(op: &CompletedOp) -> String {
+    format!(
+        "{}'s {} ({})",
+        op.client,
+        op.id,
+        shortened(op.ask.to_string())
+    )
 }
 
 /// Quotes a key or a value unless it is one plain word.

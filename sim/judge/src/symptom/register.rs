@@ -275,8 +275,23 @@ impl<'s, V: Clone + Ord> Register<'s, V> {
                 (false, false) => format!("{} missed it too and overwrote it", object.name(step)),
             };
             let text = format!("{}; {end}", self.describe(miss, missed));
-            Some(miss.proof(SymptomKind::LostWrite, text, &[missed, step]))
+            Some(match self.unacknowledged(miss) {
+                Some(write) => {
+                    let text = format!("{text}. {} had not been acknowledged", object.name(write));
+                    miss.proof(SymptomKind::UndoneWrite, text, &[write, missed, step])
+                }
+                None => miss.proof(SymptomKind::LostWrite, text, &[missed, step]),
+            })
         })
+    }
+
+    /// Returns the write that `miss` cites, if only reads show that any missed write took effect.
+    fn unacknowledged(&self, miss: &Miss<'s, V>) -> Option<&'s Step<V>> {
+        let source = |step: &&Step<V>| {
+            let write = self.only_source(step).filter(|_| is_read(step));
+            write.filter(|it| !it.op.is_ok())
+        };
+        Option::<Vec<_>>::from_iter(miss.newer.iter().map(source))?.pop()
     }
 
     /// Two conditional writes replaced a value that the register held only once. Whichever came

@@ -423,7 +423,7 @@ fn is_as_named(model: &str, calls: &[RawCall], symptom: &Symptom) -> bool {
         UnwrittenValue if model != "counter" => some_value(&|writes| writes.is_empty()),
         FailedWrite => some_value(&|all| !all.is_empty() && all.iter().all(|it| has_failed(it))),
         // The last read is among the proof, unless a compare-and-swap has overwritten the write.
-        LostWrite => {
+        LostWrite | UndoneWrite => {
             let last = calls.iter().rfind(is_read);
             last.is_some_and(|it| symptom.ops.contains(&it.id.0))
                 || cited.iter().any(|it| &*it.kind == "cas")

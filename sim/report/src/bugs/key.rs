@@ -51,7 +51,10 @@ pub fn family_of(finding: &Finding) -> Option<&'static str> {
 fn family(symptom: SymptomKind) -> Option<&'static str> {
     Some(match symptom {
         // The later operations decide which of these a history can prove.
-        SymptomKind::LostWrite | SymptomKind::StaleRead | SymptomKind::StaleOrLost => MISSED_WRITE,
+        SymptomKind::LostWrite
+        | SymptomKind::UndoneWrite
+        | SymptomKind::StaleRead
+        | SymptomKind::StaleOrLost => MISSED_WRITE,
         SymptomKind::FailedWrite => "failed-write",
         SymptomKind::AppliedTwice | SymptomKind::DeliveredTwice => "duplicate",
         SymptomKind::UnwrittenValue => "unwritten-value",
