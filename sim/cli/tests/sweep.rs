@@ -1034,7 +1034,7 @@ fn merged_shards_equal_an_unsharded_sweep() {
                 // Each shard investigates its first failure in full, and the others as repeats.
                 let cause = &mut f["findings"][0]["cause"];
                 *cause = cause["place"].take();
-                assert_eq!(*cause, serde_json::json!(["unknown"]));
+                assert_eq!(*cause, serde_json::json!(["needs at most an outage"]));
                 ["cpu_s", "rss_mb", "made", "kept"]
                     .iter()
                     .for_each(|field| _ = f.as_object_mut().unwrap().remove(*field));

@@ -39,7 +39,12 @@ impl Signature {
 
     /// Returns whether the headline adds anything to the name of the violation.
     pub fn is_informative(&self) -> bool {
-        !(self.place.iter()).any(|it| matches!(it, Place::Error | Place::Rule | Place::Unknown))
+        !(self.place.iter()).any(|it| {
+            matches!(
+                it,
+                Place::Error | Place::Rule | Place::General | Place::Unknown
+            )
+        })
     }
 
     /// Returns the sites at which data must be lost.

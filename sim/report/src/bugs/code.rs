@@ -132,6 +132,8 @@ impl Cause {
             | Place::Damage
             | Place::Error
             | Place::Rule
+            | Place::Needs(_)
+            | Place::General
             | Place::Unknown => None,
         });
         // The headline of a repeat is its place.

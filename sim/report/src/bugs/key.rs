@@ -24,6 +24,16 @@ impl BugKey {
             .is_some_and(|it| it.place.is_empty())
     }
 
+    /// Returns the identity that release d832eaf0 gave this bug, if that was shared by all bugs with its
+    /// manifestation and no known place.
+    pub(crate) fn widened(&self) -> Option<BugKey> {
+        let mut places = self.signature.iter().flat_map(|it| &it.place);
+        places.any(Place::is_by_faults).then(|| BugKey {
+            manifestation: self.manifestation.clone(),
+            signature: Some(Signature::at([Place::Unknown])),
+        })
+    }
+
     /// Returns a name that is the same in every sweep, such as `lost-write-3fa9c1`.
     pub fn id(&self) -> String {
         let name = self.manifestation.split('/').take(2).last();
@@ -34,6 +44,8 @@ impl BugKey {
                     place: Default::default(),
                     ..it.with_losses()
                 },
+                // So does the one that takes the place of `unknown` unless it needs more.
+                false if it.place.contains(&Place::General) => Signature::at([Place::Unknown]),
                 false => it,
             }
         });
@@ -138,7 +150,8 @@ impl RunFinding {
     /// Returns each identity under which a stored file may name the bug.
     pub(crate) fn identities(&self) -> impl Iterator<Item = BugKey> + use<> {
         let current = Some(self.bug()).filter(|it| it.signature.is_some());
-        current.into_iter().chain(self.former_bug())
+        let wide = current.as_ref().and_then(BugKey::widened);
+        current.into_iter().chain(wide).chain(self.former_bug())
     }
 }
 

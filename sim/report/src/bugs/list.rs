@@ -104,7 +104,7 @@ impl<'s> Bug<'s> {
             .any(|it| match it {
                 Place::Rule => !is_step,
                 Place::Error => self.finding().is_some_and(has_only_file),
-                other => matches!(other, Place::Unknown | Place::LocalRead),
+                other => other.is_by_faults() || matches!(other, Place::Unknown | Place::LocalRead),
             })
     }
 

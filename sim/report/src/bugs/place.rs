@@ -51,6 +51,9 @@ impl TryFrom<String> for FileSite {
     }
 }
 
+/// The name of a class of faults. Without the alias, serde would borrow it from its input.
+type Class = &'static str;
+
 /// One part of the place of a bug. It is stored as the text that it displays as.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(into = "String", try_from = "String")]
@@ -73,11 +76,57 @@ pub enum Place {
     Error,
     /// The rule that the manifestation names.
     Rule,
-    /// No place is known.
+    /// No place is known, but the failure needs a fault of this class, which is one of [`Place::CLASSES`].
+    Needs(Class),
+    /// No place is known, and the failure needs no fault of those classes.
+    General,
+    /// No place is known. Earlier releases stored this for both of the above.
     Unknown,
 }
 
 impl Place {
+    /// The class of the faults that destroy durable data.
+    pub const DAMAGE: &str = "damage";
+
+    /// The classes of fault that distinguish bugs without a known place. Weaker faults only set the
+    /// scene, and vary between the runs of one bug.
+    pub const CLASSES: [&str; 9] = [
+        "clock",
+        Place::DAMAGE,
+        "disk-error",
+        "failed-read",
+        "failed-sync",
+        "failed-write",
+        "membership",
+        "power-loss",
+        "restart",
+    ];
+
+    /// Returns the class of fault without which no run has a bug at this place.
+    pub fn class(&self) -> Option<&'static str> {
+        match self {
+            Place::Failed(FileAccess::Read, _) => Some("failed-read"),
+            Place::Failed(FileAccess::Write, _) => Some("failed-write"),
+            Place::Failed(FileAccess::Sync, _) => Some("failed-sync"),
+            Place::Lost(_) => Some("power-loss"),
+            Place::Damage => Some(Place::DAMAGE),
+            Place::Race(_) => Some("stall"),
+            Place::Needs(class) => Some(class),
+            Place::Test(_)
+            | Place::Request(_)
+            | Place::LocalRead
+            | Place::Error
+            | Place::Rule
+            | Place::General
+            | Place::Unknown => None,
+        }
+    }
+
+    /// Returns whether this names only the faults of a bug, and nothing in the program.
+    pub fn is_by_faults(&self) -> bool {
+        matches!(self, Place::Needs(_) | Place::General)
+    }
+
     /// Returns whether this adds anything to the violation that an experiment can test.
     pub fn is_testable(&self) -> bool {
         match self {
@@ -86,9 +135,13 @@ impl Place {
             | Place::Damage
             | Place::Race(_)
             | Place::Test(_) => true,
-            Place::Request(_) | Place::LocalRead | Place::Error | Place::Rule | Place::Unknown => {
-                false
-            }
+            Place::Request(_)
+            | Place::LocalRead
+            | Place::Error
+            | Place::Rule
+            | Place::Needs(_)
+            | Place::General
+            | Place::Unknown => false,
         }
     }
 }
@@ -108,6 +161,8 @@ impl fmt::Display for Place {
             Place::LocalRead => f.write_str("local read"),
             Place::Error => f.write_str("error"),
             Place::Rule => f.write_str("rule"),
+            Place::Needs(class) => write!(f, "needs {class}"),
+            Place::General => f.write_str("needs at most an outage"),
             Place::Unknown => f.write_str("unknown"),
         }
     }
@@ -136,9 +191,11 @@ impl TryFrom<String> for Place {
             Place::LocalRead,
             Place::Error,
             Place::Rule,
+            Place::General,
             Place::Unknown,
         ]
-        .into_iter();
+        .into_iter()
+        .chain(Place::CLASSES.map(Place::Needs));
         (plain.find(|it| it.to_string() == text))
             .or_else(|| failed(after("failed ")?))
             .or_else(|| after("lost ")?.try_into().ok().map(Place::Lost))
@@ -167,11 +224,13 @@ mod tests {
             Place::LocalRead,
             Place::Error,
             Place::Rule,
+            Place::Needs("failed-sync"),
+            Place::General,
             Place::Unknown,
         ] {
             assert_eq!(Place::try_from(place.to_string()), Ok(place));
         }
-        for text in ["", "lost log", "failed open of log", "rules"] {
+        for text in ["", "lost log", "failed open of log", "rules", "needs luck"] {
             assert!(Place::try_from(text.to_string()).is_err(), "{text}");
         }
     }

@@ -96,6 +96,7 @@ fn need_phrase(need: &str) -> String {
         "any-restart" => "any restart".to_string(),
         "disk-bitflip" => "a flipped bit on the disk".to_string(),
         "disk-truncate" => "a file that has lost its end".to_string(),
+        Place::DAMAGE => "damage to stored data".to_string(),
         "wipe" => "a replaced disk".to_string(),
         "stop" => "a graceful stop".to_string(),
         "clock" => "a clock fault".to_string(),
@@ -148,7 +149,8 @@ impl Place {
             }
             Place::Error => "identified by the program's own error".to_string(),
             Place::Rule => "identified by the broken rule".to_string(),
-            Place::Unknown => "has no known place in the program".to_string(),
+            Place::Needs(class) => format!("needs {}, at an unknown place", need_phrase(class)),
+            Place::General | Place::Unknown => "has no known place in the program".to_string(),
         }
     }
 }

@@ -127,7 +127,7 @@ impl<'s> Groups<'s> {
                 };
                 let Some(entry) = [it.bug()]
                     .into_iter()
-                    .chain(it.former_bug())
+                    .chain(it.identities())
                     .find_map(covering)
                 else {
                     continue;

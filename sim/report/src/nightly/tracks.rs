@@ -46,9 +46,10 @@ impl Occurrence<'_> {
         let mut places = own.signature.iter().flat_map(|it| &it.place);
         let is_alike = is_alike
             && places.all(|it| !it.is_testable() || matches!(it, Place::Lost(_) | Place::Test(_)));
-        former.is_former()
+        let has_gained_place = former.is_former()
             && !own.is_former()
-            && (is_alike || self.details.ids.contains(&former.id()))
+            && (is_alike || self.details.ids.contains(&former.id()));
+        (has_gained_place || own.widened().as_ref() == Some(former))
             // While a known failure has the former bug, sweeps still report it.
             && all.iter().all(|it| it.night < self.night || it.details.bug != earlier.details.bug)
     }

@@ -1,13 +1,14 @@
 //! Finds the place that identifies a bug, and tests whether another failure is at that place.
 //!
-//! A fault whose need is in doubt never contributes to a place.
+//! A fault whose need is in doubt never contributes to a place in the program. A bug without such a
+//! place is identified by the classes of its faults.
 
 use super::{
     bench::{Bench, under},
     faults::Reduction,
     files::surviving,
     jobs::{Observed, Question},
-    signature::{class_of, replaced, without},
+    signature::{RESTART, class_of, replaced, weakened, without},
 };
 use crate::{lab::series::Halt, violation::Target};
 use squall_collections::internal::Collect;
@@ -46,17 +47,70 @@ fn leads_to(class: &str, place: &Place) -> bool {
         Place::Lost(_) => class == POWER_LOSS,
         Place::Damage => DAMAGE.contains(&class),
         Place::Race(_) => class == STALL,
+        Place::Needs(needed) => names_of(class).any(|it| it == *needed),
         Place::Test(_)
         | Place::Request(_)
         | Place::LocalRead
         | Place::Error
         | Place::Rule
+        | Place::General
         | Place::Unknown => false,
     }
 }
 
+/// Returns the [classes of places](Place::class) that a fault of `class` serves.
+fn names_of(class: &str) -> impl Iterator<Item = &str> {
+    let own = if DAMAGE.contains(&class) {
+        Place::DAMAGE
+    } else {
+        class
+    };
+    let failed = accesses(class)
+        .iter()
+        .filter_map(|it| Place::Failed(*it, None).class());
+    [own].into_iter().chain(failed.map(|it| -> &str { it }))
+}
+
 fn is_on_disk(class: &str) -> bool {
-    class == POWER_LOSS || DAMAGE.contains(&class) || !accesses(class).is_empty()
+    [POWER_LOSS, Place::DAMAGE].contains(&class)
+        || DAMAGE.contains(&class)
+        || !accesses(class).is_empty()
+}
+
+/// Returns the place of a failure that has none in the program.
+fn by_faults(reduction: &Reduction, failed_calls: &[FileCallRecord]) -> BTreeSet<Place> {
+    let named = |class: &str| {
+        let call = failed_calls
+            .iter()
+            .find(|it| accesses(class).contains(&it.access()));
+        let name = call
+            .and_then(|it| place_of(it).class())
+            .or(names_of(class).next())?;
+        Place::CLASSES
+            .into_iter()
+            .find(|it| *it == name)
+            .map(Place::Needs)
+    };
+    // Restarts come with most faults on disks, and no pause can replace that of a single node.
+    let on_disk = reduction
+        .classes()
+        .filter(|it| is_on_disk(it))
+        .collect_set();
+    let is_alone = |class: &&str| *class == RESTART && reduction.plan.nodes() == 1;
+    let others = reduction
+        .certain_classes()
+        .chain(reduction.classes().filter(is_alone));
+    let others = others.filter(|it| *it != RESTART || on_disk.is_empty());
+    let mut place = on_disk
+        .iter()
+        .copied()
+        .chain(others)
+        .filter_map(named)
+        .collect_set();
+    if place.is_empty() {
+        place.insert(Place::General);
+    }
+    place
 }
 
 /// Returns the place that the violation itself names.
@@ -178,12 +232,10 @@ pub(super) fn find(
         );
     }
     if place.is_empty() {
-        let is_local = is_local_read(bench, &reduction.plan, &reduction.run)?;
-        place.insert(if is_local {
-            Place::LocalRead
-        } else {
-            Place::Unknown
-        });
+        place = match is_local_read(bench, &reduction.plan, &reduction.run)? {
+            true => [Place::LocalRead].into(),
+            false => by_faults(reduction, &cause.failed_calls),
+        };
     }
     cause.signature.place = evident(bench.target, reduction).map_or(place, |it| [it].into());
     Ok(())
@@ -192,9 +244,9 @@ pub(super) fn find(
 /// Returns the signature of a repeat at `place`.
 pub(super) fn implied(place: &BTreeSet<Place>) -> Signature {
     let mut signature = Signature::at(place.clone());
-    let classes = [FAILED_READ, FAILED_WRITE, FAILED_SYNC, POWER_LOSS, STALL].into_iter();
+    let classes = place.iter().filter_map(Place::class);
     signature.needs = classes
-        .filter(|class| place.iter().any(|it| leads_to(class, it)))
+        .filter(|it| *it != Place::DAMAGE)
         .map(String::from)
         .collect();
     signature.files = signature.lost_sites();
@@ -211,10 +263,14 @@ pub(super) fn restricted(plan: &Plan, place: &BTreeSet<Place>) -> Option<Plan> {
         .filter(needs_fault)
         .all(has_fault)
         .then_some(())?;
-    let is_vague = place.contains(&Place::Unknown) || place.contains(&Place::LocalRead);
+    let is_by_faults = place.iter().any(Place::is_by_faults);
+    let is_vague =
+        is_by_faults || place.contains(&Place::Unknown) || place.contains(&Place::LocalRead);
     let is_foreign = |fault: &ScheduledFault| {
         let class = class_of(fault);
-        (is_on_disk(class) || (is_vague && class == STALL))
+        (is_on_disk(class)
+            || (is_vague && class == STALL)
+            || (is_by_faults && Place::CLASSES.contains(&class)))
             && !place.iter().any(|it| leads_to(class, it))
     };
     let mut plan = plan.clone();
@@ -232,6 +288,19 @@ fn failing(bench: &mut Bench<'_>, plan: &Plan) -> Result<Option<Plan>, Halt> {
         }
     }
     Ok(None)
+}
+
+/// Returns whether the failure of `plan` names no place itself, and is a local read just if `is_local`.
+fn has_vague_place(bench: &mut Bench<'_>, plan: &Plan, is_local: bool) -> Result<bool, Halt> {
+    let target = bench.target;
+    if own_place(target).is_some() {
+        return Ok(false);
+    } else if !Place::may_be_local(&target.violation.checker, target.family()) || plan.nodes() == 1
+    {
+        return Ok(!is_local);
+    }
+    let run = bench.observe(plan.clone())?;
+    Ok(is_local_read(bench, plan, &run)? == is_local)
 }
 
 /// Returns whether the failure of `plan` has this part of a place.
@@ -257,16 +326,16 @@ pub(super) fn has_part(bench: &mut Bench<'_>, plan: &Plan, part: &Place) -> Resu
         Place::Test(_) | Place::Request(_) | Place::Error => {
             own_place(bench.target).as_ref() == Some(part)
         }
-        Place::LocalRead | Place::Unknown if own_place(bench.target).is_some() => false,
-        Place::LocalRead | Place::Unknown
-            if !Place::may_be_local(&bench.target.violation.checker, bench.target.family())
-                || plan.nodes() == 1 =>
-        {
-            *part == Place::Unknown
-        }
-        Place::LocalRead | Place::Unknown => {
-            let run = bench.observe(plan.clone())?;
-            is_local_read(bench, plan, &run)? == (*part == Place::LocalRead)
+        Place::LocalRead => has_vague_place(bench, plan, true)?,
+        Place::General | Place::Unknown => has_vague_place(bench, plan, false)?,
+        Place::Needs(class) => {
+            let weaker = weakened(plan, class).filter(|_| *class == RESTART);
+            match weaker.or_else(|| without(plan, |it| leads_to(class_of(it), part))) {
+                Some(rest) if rest.faults != plan.faults => {
+                    has_vague_place(bench, plan, false)? && failing(bench, &rest)?.is_none()
+                }
+                _ => false,
+            }
         }
         Place::Rule => Place::is_rule(&bench.target.violation.checker, bench.target.family()),
     })
@@ -280,6 +349,13 @@ pub(super) fn has_place(
 ) -> Result<bool, Halt> {
     if place.contains(&Place::Rule) {
         return has_part(bench, plan, &Place::Rule);
+    }
+    // Only an investigation shows whether such a fault leads to a place in the program.
+    if place
+        .iter()
+        .any(|it| matches!(it, Place::Needs(class) if is_on_disk(class)))
+    {
+        return Ok(false);
     }
     let narrow = match restricted(plan, place) {
         Some(narrow) if narrow.faults == plan.faults => Some(narrow),
