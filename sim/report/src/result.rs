@@ -23,7 +23,7 @@ use squall_judge::{
     EARLY_FAULTS, EMPTY_RUN, Verdict,
     internal::{Finding, Symptom, finding_of, row_of},
 };
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 /// The label of a finding or a note that comes from Squall instead of a checker.
 pub(crate) const HARNESS: &str = "harness";
@@ -102,6 +102,10 @@ pub struct RunFinding {
     /// True if the checker reported another violation first.
     #[serde(default, rename = "later", skip_serializing_if = "std::ops::Not::not")]
     pub is_later: bool,
+    /// The [classes](crate::bugs::Place::class) of the faults that took effect in the run, and of the
+    /// weaker ones that they include. Earlier releases did not store them.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub fault_classes: Option<BTreeSet<String>>,
 }
 
 impl RunFinding {
@@ -127,6 +131,7 @@ impl RunFinding {
             cause: None,
             at_s,
             is_later: false,
+            fault_classes: None,
         }
     }
 

@@ -28,6 +28,7 @@ pub(crate) use allowance::{Stage, SweepBudget};
 pub(crate) use bill::Bill;
 pub(crate) use jobs::{ObserveJob, OutputJob, SaveCauseJob};
 pub(crate) use ledger::{CauseOptions, CauseProgress, Ledger};
+pub(crate) use place::note_fault_classes;
 pub(crate) use work::may_vary;
 
 use crate::{

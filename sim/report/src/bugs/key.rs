@@ -110,6 +110,14 @@ impl RunFinding {
         }
     }
 
+    /// Returns whether this finding resembles `bug`, and its run has the faults that `bug` needs.
+    pub fn may_have(&self, bug: &BugKey) -> bool {
+        let places = bug.signature.iter().flat_map(|it| &it.place);
+        let has = |class: &str| self.fault_classes.iter().all(|it| it.contains(class));
+        let is_alike = self.resembles(bug) || self.manifestation() == bug.manifestation;
+        is_alike && places.filter_map(Place::class).all(has)
+    }
+
     /// Returns whether the violated rule identifies the bug, without any experiment.
     pub fn is_rule(&self) -> bool {
         self.class == FindingClass::Violation && Place::is_rule(&self.checker, self.family())

@@ -26,13 +26,19 @@ pub struct Bug<'s> {
     pub example: &'s RunResult,
     /// The released form of `example`.
     pub record: &'s Record,
-    /// The runs with the same manifestation whose cause was not tested. They belong to no bug, and
-    /// only the most frequent bug with that manifestation lists them.
+    /// The runs whose cause was not tested, but that [may have](RunFinding::may_have) this bug. They
+    /// belong to no bug, and only the most frequent one that they may have lists them.
     pub untested: Option<Box<Bug<'s>>>,
 }
 
 fn cause_of(run: &RunResult) -> Option<&Cause> {
     run.findings.first()?.cause.as_deref()
+}
+
+/// Returns whether `run`, whose cause was not tested, may have the tested `bug`.
+fn may_repeat(run: &RunResult, bug: &BugKey) -> bool {
+    let main = run.findings.first();
+    main.is_some_and(|it| it.manifestation() == bug.manifestation && it.may_have(bug))
 }
 
 fn identity(run: &RunResult) -> (&str, Seed) {
@@ -156,15 +162,25 @@ impl Sweep {
         for run in self.failed_runs() {
             by_key.entry(run.result.bug()).or_default().push(run);
         }
-        let all = by_key.into_iter();
-        let all = all.filter_map(|(key, runs)| Bug::of(key, &runs));
-        let (mut bugs, untested): (Vec<_>, Vec<_>) = all.partition(Bug::is_tested);
+        let (tested, untested): (Vec<_>, Vec<_>) =
+            by_key.into_iter().partition(|it| it.0.signature.is_some());
+        let mut bugs = Vec::from_iter(tested.into_iter().filter_map(|it| Bug::of(it.0, &it.1)));
         bugs.dyn_sort_by_key(|bug| Reverse(bug.count()));
-        for group in untested {
-            let is_alike = |bug: &&mut Bug<'_>| bug.key.manifestation == group.key.manifestation;
-            match bugs.iter_mut().find(is_alike) {
-                Some(bug) => bug.untested = Some(Box::new(group)),
-                None => bugs.push(group),
+        let tested = bugs.len();
+        for (key, runs) in untested {
+            let mut by_bug = BTreeMap::<_, Vec<_>>::new();
+            for run in runs {
+                let index = bugs[..tested]
+                    .iter()
+                    .position(|it| may_repeat(&run.result, &it.key));
+                by_bug.entry(index).or_default().push(run);
+            }
+            for (index, runs) in by_bug {
+                let group = Bug::of(key.clone(), &runs);
+                match index {
+                    Some(index) => bugs[index].untested = group.map(Box::new),
+                    None => bugs.extend(group),
+                }
             }
         }
         bugs.dyn_sort_by_key(|bug| Reverse(bug.count()));
@@ -180,14 +196,12 @@ impl Sweep {
         let results = self.failed_runs().map(|run| &run.result);
         let (violations, others): (Vec<_>, Vec<_>) =
             results.partition(|it| it.filed_violation().is_some());
-        let bugs = BTreeSet::from_iter(violations.iter().map(|it| it.bug()));
+        let bugs = violations.iter().map(|it| (it.bug(), it));
+        let (tested, untested): (Vec<_>, Vec<_>) = bugs.partition(|it| it.0.signature.is_some());
+        let tested = BTreeSet::from_iter(tested.into_iter().map(|it| it.0));
         // A failure that waits for its test is probably a repeat.
-        let is_repeat = |bug: &&BugKey| {
-            bug.signature.is_none()
-                && bugs
-                    .iter()
-                    .any(|it| it != *bug && it.manifestation == bug.manifestation)
-        };
-        others.len() + bugs.len() - bugs.iter().filter(is_repeat).count()
+        let new =
+            (untested.into_iter()).filter(|it| !tested.iter().any(|bug| may_repeat(it.1, bug)));
+        others.len() + tested.len() + BTreeSet::from_iter(new.map(|it| it.0)).len()
     }
 }

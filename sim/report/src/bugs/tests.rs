@@ -88,6 +88,16 @@ fn sweep_of(runs: impl IntoIterator<Item = RunResult>) -> Sweep {
     sweep
 }
 
+/// Returns the seeds of each bug, and after a plus those of its untested runs.
+fn seeds(sweep: &Sweep) -> Vec<String> {
+    let own = |bug: &Bug<'_>| Vec::from_iter(bug.runs.iter().map(|it| &*it.seed)).join(" ");
+    let describe = |bug: &Bug<'_>| match &bug.untested {
+        Some(untested) => format!("{} + {}", own(bug), own(untested)),
+        None => own(bug),
+    };
+    sweep.bugs().iter().map(describe).collect()
+}
+
 fn text(cause: &Cause) -> String {
     cause.lines().iter().map(ToString::to_string).collect()
 }
@@ -104,6 +114,53 @@ fn runs_are_grouped_by_cause_and_untested_ones_are_not_another_bug() {
         Vec::from_iter(sweep.bugs().iter().map(describe)),
         [(3, 2, true, 2), (1, 0, true, 0), (1, 6, false, 0)]
     );
+}
+
+#[test]
+fn a_run_that_lacks_a_needed_fault_is_not_listed_under_that_bug() {
+    let with_faults = |seed, classes: &[&str]| {
+        let mut run = failed(seed, "gap", None);
+        run.findings[0].fault_classes = Some(classes.iter().map(|it| it.to_string()).collect());
+        run
+    };
+    let sweep = sweep_of([
+        failed(0, "gap", Some(unsynced_table(Extent::Complete))),
+        with_faults(1, &["power-loss", "restart"]),
+        with_faults(2, &["restart"]),
+        with_faults(3, &[]),
+        failed(4, "gap", None),
+    ]);
+    assert_eq!(seeds(&sweep), ["2 3", "0 + 1 4"]);
+    assert_eq!(sweep.distinct_failures(), 2);
+}
+
+#[test]
+fn bugs_without_a_place_differ_by_their_faults_and_an_old_entry_covers_all() {
+    let run = |place: Place| {
+        failed(
+            0,
+            "gap",
+            Some(Cause::new(Signature::at([place]), Extent::Complete)),
+        )
+    };
+    let places = [
+        Place::Needs("failed-sync"),
+        Place::Needs("restart"),
+        Place::General,
+    ];
+    let covered = |marked: Place| {
+        let mut entry = crate::KnownFailure::default();
+        entry.set_bug(run(marked).bug());
+        let known = crate::KnownFailures::new(vec![entry], 0);
+        places.clone().map(|it| run(it).is_known(&known))
+    };
+    assert_eq!(covered(places[0].clone()), [true, false, false]);
+    assert_eq!(covered(places[1].clone()), [false, true, false]);
+    assert_eq!(covered(Place::General), [false, false, true]);
+    assert_eq!(covered(Place::Unknown), [true; 3]);
+    let [sync, restart, general] = places.map(|it| run(it).bug().id());
+    assert!(sync != restart && restart != general && sync != general);
+    assert_eq!(general, run(Place::Unknown).bug().id());
 }
 
 #[test]

@@ -55,7 +55,7 @@ pub(super) struct Claim {
     pub(super) budget_s: Option<(f64, f64)>,
     /// True if those are measured seconds.
     pub(super) is_timed: bool,
-    /// True if no failure with this manifestation has a cause yet.
+    /// True if the failure cannot repeat any bug whose cause has been found.
     pub(super) is_first: bool,
     /// The number of manifestations that were tested before this one.
     pub(super) rank: usize,

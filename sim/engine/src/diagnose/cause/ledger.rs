@@ -225,9 +225,9 @@ impl Ledger {
             .charge(finding.manifestation(), Cost::default());
     }
 
-    /// Returns whether no failure with the manifestation of `finding` has a cause yet.
+    /// Returns whether `finding` cannot repeat any bug whose cause has been found.
     pub(crate) fn is_first(&self, finding: &RunFinding) -> bool {
-        self.state().bugs.iter().all(|it| !finding.resembles(it))
+        self.state().bugs.iter().all(|it| !finding.may_have(it))
     }
 
     pub(crate) fn charge(&self, purpose: Purpose, cost: Cost) {

@@ -5,10 +5,10 @@
 
 use super::{
     bench::{Bench, under},
-    faults::Reduction,
+    faults::{Reduction, id_of},
     files::surviving,
     jobs::{Observed, Question},
-    signature::{RESTART, class_of, replaced, weakened, without},
+    signature::{RESTART, class, class_of, replaced, weakened, without},
 };
 use crate::{lab::series::Halt, violation::Target};
 use squall_collections::internal::Collect;
@@ -17,7 +17,7 @@ use squall_history::{
     calls::site_pattern,
     internal::{FileAccess, FileCallRecord},
 };
-use squall_report::internal::{Cause, Place, Signature};
+use squall_report::internal::{Cause, FindingClass, Place, RunFinding, RunResult, Signature};
 use squall_scenario::{
     Plan, ScheduledFault,
     internal::need::{DISK_ERROR, FAILED_READ, FAILED_SYNC, FAILED_WRITE, POWER_LOSS, STALL},
@@ -69,6 +69,30 @@ fn names_of(class: &str) -> impl Iterator<Item = &str> {
         .iter()
         .filter_map(|it| Place::Failed(*it, None).class());
     [own].into_iter().chain(failed.map(|it| -> &str { it }))
+}
+
+/// Adds the classes of the faults of `plan` that `has_fired` selects by their ids to the violations of `result`.
+pub(crate) fn note_fault_classes(
+    result: &mut RunResult,
+    plan: &Plan,
+    has_fired: impl Fn(&str) -> bool,
+) {
+    if result.violations().next().is_none() {
+        return;
+    }
+    let mut classes = BTreeSet::new();
+    for fault in plan.faults.iter().filter(|it| has_fired(id_of(it))) {
+        let weaker = std::iter::successors(fault.fault.weaker(), |it| it.weaker());
+        let needs = [fault.fault.need()]
+            .into_iter()
+            .chain(weaker.map(|it| it.need()));
+        classes.extend(needs.map(class).flat_map(names_of).map(String::from));
+    }
+    // A checker can have a thousand later violations without a subject.
+    let is_named = |it: &&mut RunFinding| !it.is_later || it.subject.is_some();
+    for finding in result.findings.iter_mut().filter(is_named) {
+        finding.fault_classes = (finding.class == FindingClass::Violation).then(|| classes.clone());
+    }
 }
 
 fn is_on_disk(class: &str) -> bool {

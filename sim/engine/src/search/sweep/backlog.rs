@@ -71,9 +71,20 @@ impl Pending {
 /// The failures with one appearance.
 #[derive(Default)]
 struct Group {
-    /// The next one is first.
+    /// In the [order](Pending::order) of their tests.
     waiting: Vec<Pending>,
     tested: usize,
+}
+
+impl Group {
+    /// Returns the index of the failure to test next. One that cannot be a repeat goes first.
+    fn next(&self, ledger: &Ledger) -> Option<usize> {
+        let new = self
+            .waiting
+            .iter()
+            .position(|it| ledger.is_first(it.finding()));
+        new.or((!self.waiting.is_empty()).then_some(0))
+    }
 }
 
 #[derive(Default)]
@@ -116,7 +127,10 @@ impl Backlog {
 
     /// Returns the number of manifestations without a cause whose failures wait to be tested.
     pub(super) fn waiting_manifestations(&self, ledger: &Ledger) -> usize {
-        let next = self.groups.values().filter_map(|it| it.waiting.first());
+        let next = self
+            .groups
+            .values()
+            .filter_map(|it| it.waiting.get(it.next(ledger)?));
         let new = next.map(Pending::finding).filter(|it| ledger.is_first(it));
         new.map(RunFinding::manifestation).collect_set().len()
     }
@@ -142,7 +156,8 @@ impl Backlog {
 
     fn take_one(&mut self, ledger: &Ledger, stage: Stage) -> Option<Pending> {
         let candidates = self.groups.values_mut().filter_map(|group| {
-            let (next, tested) = (group.waiting.first()?, group.tested);
+            let index = group.next(ledger)?;
+            let (next, tested) = (&group.waiting[index], group.tested);
             let finding = next.finding();
             let is_first = ledger.is_first(finding);
             // The search must have earned a run, or two for a manifestation that has a cause.
@@ -155,14 +170,14 @@ impl Backlog {
             let terms = (Some(stage), next.progress.is_new);
             let is_due = !self.busy.contains(finding.manifestation())
                 && ledger.allows(finding, terms, (&next.progress.bill, needed));
-            is_due.then_some(((!is_first, tested, next.order()), group))
+            is_due.then_some(((!is_first, tested, next.order()), &mut group.waiting, index))
         });
-        let waiting = &mut candidates.min_by(|a, b| a.0.cmp(&b.0))?.1.waiting;
+        let (_, waiting, index) = candidates.min_by(|a, b| a.0.cmp(&b.0))?;
         // Parallel tests do not see each other's costs, so each needs an allowance of its own.
-        if !self.busy.is_empty() && !ledger.has_floor(waiting[0].finding()) {
+        if !self.busy.is_empty() && !ledger.has_floor(waiting[index].finding()) {
             return None;
         }
-        let mut pending = waiting.remove(0);
+        let mut pending = waiting.remove(index);
         ledger.enlist(pending.finding());
         (pending.progress.stage, pending.position) = (Some(stage), self.busy.len());
         let was_idle = self

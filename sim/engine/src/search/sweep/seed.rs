@@ -10,7 +10,7 @@ use crate::{
         create_report_dir, replay_hint, run_dir, save_aborted, save_recorded_to, trace_window,
     },
     decide::requests::Concluded,
-    diagnose::cause::Ledger,
+    diagnose::cause::{Ledger, note_fault_classes},
     guard::{known::KnownSources, regression::attempt_plan},
     history,
     lab::{
@@ -314,16 +314,23 @@ impl SeedTask {
             Some(_) => attempt_result(plan, checked),
             None => with_coverage(scenario, plan, checked),
         };
-        match (self.has_known_failures, &self.save) {
+        let record = match (self.has_known_failures, &self.save) {
             (false, Save::Nowhere) => record,
             (has_known, _) => with_later_violations(record, checked, has_known),
-        }
+        };
+        with_fault_classes(record, plan, checked)
     }
 }
 
 fn with_coverage(scenario: &Scenario, plan: &Plan, checked: &CheckedRun) -> RunResult {
     let mut record = RunResult::of(&checked.report, &checked.run.history);
     note_coverage(&mut record, scenario, plan, &checked.run.history);
+    record
+}
+
+fn with_fault_classes(mut record: RunResult, plan: &Plan, checked: &CheckedRun) -> RunResult {
+    let fired = &checked.report.facts.faults;
+    note_fault_classes(&mut record, plan, |id| fired.keys().any(|it| it.id == id));
     record
 }
 
