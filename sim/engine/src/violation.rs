@@ -279,9 +279,16 @@ pub(crate) fn save_target(
     if target.is_plain() && !is_refiled {
         return Ok(());
     }
-    let (path, mut json) = (Path::new(dir).join(TARGET_FILE), serde_json::json!(target));
-    json["format"] = 1.into();
-    atomic::write(&path, format!("{json}\n")).map_err(Error::io(&path))
+    target.save_in(Path::new(dir))
+}
+
+impl Target {
+    /// Makes this the violation that commands choose in the saved run in `dir`.
+    pub(crate) fn save_in(&self, dir: &Path) -> Result<(), Error> {
+        let (path, mut json) = (dir.join(TARGET_FILE), serde_json::json!(self));
+        json["format"] = 1.into();
+        atomic::write(&path, format!("{json}\n")).map_err(Error::io(&path))
+    }
 }
 
 /// Returns the violation that a sweep found to be new in the saved run of this plan file, if

@@ -3,6 +3,7 @@
 mod cause;
 mod code;
 mod fired;
+mod independent;
 mod key;
 mod list;
 mod place;
@@ -15,6 +16,7 @@ mod wording;
 
 pub use cause::{Cause, CodePlace, Ext4Test, Extent, NeededFault, Signature, Trials};
 pub use fired::{FiredFault, fired_faults, stalled_functions};
+pub(crate) use independent::follows;
 pub use key::{BugKey, family_of};
 pub use list::Bug;
 pub use place::{FileSite, Place};

@@ -16,11 +16,14 @@ pub(crate) struct Correlation<'s> {
 }
 
 impl Bug<'_> {
-    /// Lists the kinds of violation that the runs have besides those under which they are filed.
+    /// Lists the kinds of violation that the runs have besides those that have an entry.
     pub(crate) fn other_violations(&self) -> Option<String> {
         let mut counts = std::collections::BTreeMap::new();
         for run in &self.runs {
-            let first = run.violations().filter(|it| !it.is_later);
+            let listed = run.independent_violations();
+            let first = run
+                .violations()
+                .filter(|it| !it.is_later && !listed.contains(it));
             let is_other = |kind: &String| !run.group().split('/').take(2).eq(kind.split('/'));
             for kind in first.map(|it| it.violation()).filter(is_other) {
                 *counts.entry(kind).or_default() += 1;

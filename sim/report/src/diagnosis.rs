@@ -95,11 +95,7 @@ fn untested_line(bug: &Bug<'_>) -> Option<CauseLine> {
 fn brief_cause(bug: &Bug<'_>, violation: Option<&Violation>, origin: Origin) -> Vec<CauseLine> {
     let mut lines = match bug.cause() {
         Some(cause) => cause.brief_lines(),
-        None => Vec::from_iter(
-            bug.example
-                .filed_violation()
-                .map(|_| CauseLine::not_tested()),
-        ),
+        None => Vec::from_iter(bug.example.filed_violation().map(|_| not_tested(bug))),
     };
     let Some(violation) = violation.filter(|_| is_unfinished(bug)) else {
         return lines;
@@ -135,6 +131,17 @@ fn is_unfinished(bug: &Bug<'_>) -> bool {
         && bug.cause().is_none_or(|it| it.extent == Extent::Partial)
 }
 
+/// Returns the line that takes the place of the cause of `bug`.
+fn not_tested(bug: &Bug<'_>) -> CauseLine {
+    match bug.is_secondary {
+        true => CauseLine::new(
+            "cause",
+            "not tested; run `squall sweep --resume` to find it",
+        ),
+        false => CauseLine::not_tested(),
+    }
+}
+
 impl Sweep {
     pub(crate) fn diagnosis<'s>(&'s self, bug: &Bug<'s>) -> Diagnosis<'s> {
         let (record, fingerprint) = (bug.record, bug.example.group());
@@ -145,7 +152,9 @@ impl Sweep {
         let (shrunk_dir, cause_dir) = (format!("{kept}/{SHRUNK_DIR}"), bug.cause_dir());
         let of_cause = cause_dir.as_deref().and_then(summary);
         let tested = of_cause.and_then(|it| it.tested_violation().or(it.violation(fingerprint)));
-        let shrunk = summary(&shrunk_dir).and_then(|it| it.violation(fingerprint));
+        let shrunk = summary(&shrunk_dir)
+            .filter(|_| !bug.is_secondary)
+            .and_then(|it| it.violation(fingerprint));
         let own = summary(kept).and_then(|it| it.violation(fingerprint));
         let (violation, origin) = match (tested, shrunk) {
             (Some(_), _) => (tested, Origin::Cause),
@@ -162,7 +171,11 @@ impl Sweep {
         let stacks = of_cause.map(|it| it.stacks(fingerprint));
         let stacks = stacks.filter(|it| !it.is_empty());
 
-        let plan = self.small.get(kept).map(|small| small.plan.as_str());
+        let plan = self
+            .small
+            .get(kept)
+            .filter(|_| !bug.is_secondary)
+            .map(|small| small.plan.as_str());
         let replayed = plan.map(|_| format!("{kept}/plan.min.yaml"));
         let replay = replayed.or(cause_dir.clone()).map(CommandLine::replay);
         let replay = replay.map(|it| self.with_system(it));
@@ -197,11 +210,13 @@ impl Sweep {
             let error = logs.first_error(&hints.names).filter(is_new);
             brief.extend(error.map(|it| CauseLine::new("log", it)));
         }
+        brief.extend(bug.other_violations().map(|it| CauseLine::new("also", it)));
         let commands = Vec::from_iter(replay.into_iter().chain(self.commands(record)));
-        let explain = record
-            .kept
-            .as_ref()
-            .filter(|_| is_unfinished(bug) && plan.is_none());
+        let own_run = match bug.is_secondary {
+            true => bug.cause_dir(),
+            false => record.kept.clone(),
+        };
+        let explain = own_run.filter(|_| is_unfinished(bug) && plan.is_none());
         let explain = explain.map(|dir| self.with_system(CommandLine::new("explain").path(dir)));
         Diagnosis {
             violation,
@@ -229,7 +244,7 @@ impl Sweep {
             lines = cause.experiment_lines();
             lines.extend(violation.and_then(|it| it.stall_line(cause)));
         } else if bug.example.filed_violation().is_some() {
-            lines.push(CauseLine::not_tested());
+            lines.push(not_tested(bug));
             if let Some(violation) = violation {
                 lines.push(violation.fault_line(origin == Origin::Shrunk));
                 let lost = violation.lost_file_operations.as_ref();

@@ -131,6 +131,9 @@ pub trait SweepResults {
     /// Returns a run that fails the sweep, filed under its first new finding.
     fn failed_result(&self, scenario: &str, seed: &str) -> Option<&RunResult>;
 
+    /// Returns the same run, filed under each of its other independent violations that is not known.
+    fn secondary_results(&self, scenario: &str, seed: &str) -> Vec<&RunResult>;
+
     /// Changes a run that fails the sweep, in a way that leaves its verdict as it is.
     fn amend(&mut self, scenario: &str, seed: &str, change: &dyn Fn(&mut RunResult));
 
@@ -195,6 +198,13 @@ impl SweepResults for Sweep {
 
     fn failed_result(&self, scenario: &str, seed: &str) -> Option<&RunResult> {
         Some(&self.failed_run(scenario, seed)?.result)
+    }
+
+    fn secondary_results(&self, scenario: &str, seed: &str) -> Vec<&RunResult> {
+        let run = self.failed_run(scenario, seed).into_iter();
+        run.flat_map(|it| self.new_secondary(it))
+            .map(|it| &it.result)
+            .collect()
     }
 }
 
@@ -412,6 +422,18 @@ impl Sweep {
             .filter(|run| run.result.test_result() == TestResult::Failed)
     }
 
+    fn new_secondary<'s>(&'s self, run: &'s FullRun) -> impl Iterator<Item = &'s FullRun> {
+        let is_new = |it: &&FullRun| {
+            self.known.is_empty() || it.result.first_new_finding(&self.known) == Some(0)
+        };
+        run.secondary.iter().filter(is_new)
+    }
+
+    /// Returns each failed run once for every independent violation that is not known.
+    pub(crate) fn filings(&self) -> impl Iterator<Item = &FullRun> {
+        (self.failed_runs()).flat_map(|run| std::iter::once(run).chain(self.new_secondary(run)))
+    }
+
     /// Returns the canary scenarios that ran all their seeds without finding their planted bug.
     pub fn missed_canaries(&self) -> Vec<&SelectedScenario> {
         self.uncaught_canaries()
@@ -492,7 +514,7 @@ impl Sweep {
     pub fn groups(&self) -> Vec<FailureGroup<'_>> {
         let (mut groups, mut runs) = (BTreeMap::new(), Vec::from_iter(self.failed_runs()));
         runs.dyn_sort_by_key(|it| (it.result.kept.is_none(), it.result.cost()));
-        for FullRun { result, record } in runs {
+        for FullRun { result, record, .. } in runs {
             let group = groups.entry(result.group()).or_insert(FailureGroup {
                 fingerprint: result.group().to_string(),
                 scenarios: BTreeSet::new(),

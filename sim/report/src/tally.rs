@@ -36,12 +36,22 @@ pub(crate) struct FullRun {
     pub(crate) result: RunResult,
     /// The released form of `result`, to which the API returns references.
     pub(crate) record: Record,
+    /// The same run, filed under each of its other independent violations.
+    pub(crate) secondary: Vec<FullRun>,
+    /// True for the elements of `secondary`.
+    pub(crate) is_secondary: bool,
 }
 
 impl FullRun {
     fn of(result: RunResult) -> FullRun {
-        let record = result.to_record();
-        FullRun { result, record }
+        let new = |result: RunResult, secondary, is_secondary| FullRun {
+            record: result.to_record(),
+            result,
+            secondary,
+            is_secondary,
+        };
+        let secondary = result.refiled().into_iter().map(|it| new(it, vec![], true));
+        new(result, secondary.collect(), false)
     }
 }
 
@@ -263,7 +273,7 @@ impl ScenarioTally {
     pub(crate) fn amend(&mut self, seed: &Seed, change: &dyn Fn(&mut RunResult)) {
         if let Some((run, summary)) = self.full_records.get_mut(seed).zip(self.runs.get_mut(seed)) {
             change(&mut run.result);
-            run.record = run.result.to_record();
+            *run = FullRun::of(run.result.clone());
             summary.saved_dir = run.result.kept.as_deref().map(Into::into);
         }
     }

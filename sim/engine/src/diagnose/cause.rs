@@ -103,10 +103,8 @@ pub(super) fn investigate(
         adjust(&mut found.cause);
         if !budget.is_cancelled() {
             // An archive or a shared directory may be read-only.
-            bench.conclude(
-                &mut found,
-                dir.filter(|it| tempfile::tempfile_in(it).is_ok()),
-            );
+            let dir = dir.filter(|it| tempfile::tempfile_in(it).is_ok());
+            bench.conclude(&mut found, dir.map(|it| it.join(Cause::DIR)).as_deref());
         }
         Some(found)
     })

@@ -173,10 +173,13 @@ pub struct Cause {
     /// The test of the disk model, if the failure needs a loss of data.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub disk_model: Option<Ext4Test>,
-    /// True if a run with only the needed faults is saved in [`Cause::DIR`], below the failed run.
+    /// True if a run with only the needed faults is saved in [`Cause::dir`], below the failed run.
     /// The times in this cause are then those of that run.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub is_saved: bool,
+    /// True if the failed run was filed under another violation when this one was tested.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_secondary: bool,
     /// The number of runs that the experiments took.
     pub runs: u32,
     /// Their CPU-seconds.
@@ -186,6 +189,17 @@ pub struct Cause {
 impl Cause {
     /// The directory, within a saved run, of the run that has only the needed faults.
     pub const DIR: &str = "cause";
+
+    /// Returns the name of that directory, if this is the cause of the finding with this `label`.
+    pub fn dir(&self, label: &str) -> String {
+        let plain = label
+            .chars()
+            .map(|it| if it.is_ascii_alphanumeric() { it } else { '-' });
+        match self.is_secondary {
+            true => format!("{}-{}", Cause::DIR, String::from_iter(plain.take(200))),
+            false => Cause::DIR.to_string(),
+        }
+    }
 
     /// Returns a cause without details.
     pub fn new(signature: Signature, extent: Extent) -> Cause {
@@ -209,6 +223,7 @@ impl Cause {
             plan_sha256: None,
             disk_model: None,
             is_saved: false,
+            is_secondary: false,
             runs: 0,
             cpu_s: 0.0,
         }

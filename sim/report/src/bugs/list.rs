@@ -26,6 +26,8 @@ pub struct Bug<'s> {
     pub example: &'s RunResult,
     /// The released form of `example`.
     pub record: &'s Record,
+    /// True if the saved run of `example` is filed under another violation, which commands then choose.
+    pub is_secondary: bool,
     /// The runs whose cause was not tested, but that [may have](RunFinding::may_have) this bug. They
     /// belong to no bug, and only the most frequent one that they may have lists them.
     pub untested: Option<Box<Bug<'s>>>,
@@ -46,14 +48,15 @@ fn identity(run: &RunResult) -> (&str, Seed) {
 }
 
 /// Returns a key by which the best example of a bug sorts first.
-fn rank(run: &RunResult) -> impl Ord {
-    let cause = cause_of(run);
+fn rank(filed: &FullRun) -> impl Ord {
+    let (run, cause) = (&filed.result, cause_of(&filed.result));
     let faults = || cause.iter().flat_map(|it| &it.faults);
     (
         run.kept.is_none(),
         cause.map_or(Extent::Repeat, |it| it.extent),
         cause.is_none(),
         !cause.is_some_and(|it| it.is_saved),
+        filed.is_secondary,
         faults().any(|it| !it.is_certain),
         faults().count(),
         run.cost(),
@@ -63,7 +66,7 @@ fn rank(run: &RunResult) -> impl Ord {
 
 impl<'s> Bug<'s> {
     fn of(key: BugKey, all: &[&'s FullRun]) -> Option<Bug<'s>> {
-        let example = all.iter().min_by_key(|it| rank(&it.result))?;
+        let example = all.iter().min_by_key(|it| rank(it))?;
         let mut runs = Vec::from_iter(all.iter().map(|it| &it.result));
         runs.dyn_sort_by_key(|it| identity(it));
         Some(Bug {
@@ -71,6 +74,7 @@ impl<'s> Bug<'s> {
             runs,
             example: &example.result,
             record: &example.record,
+            is_secondary: example.is_secondary,
             untested: None,
         })
     }
@@ -82,6 +86,7 @@ impl<'s> Bug<'s> {
             runs: vec![example],
             example,
             record,
+            is_secondary: false,
             untested: None,
         }
     }
@@ -127,7 +132,8 @@ impl<'s> Bug<'s> {
     /// Returns the directory of the saved run that has only the needed faults.
     pub fn cause_dir(&self) -> Option<String> {
         let kept = self.example.kept.as_ref()?;
-        (self.cause()?.is_saved).then(|| format!("{kept}/{}", Cause::DIR))
+        let cause = self.cause().filter(|it| it.is_saved)?;
+        Some(format!("{kept}/{}", cause.dir(&self.finding()?.label)))
     }
 
     /// Returns the number of runs with each fingerprint, the most frequent first.
@@ -159,7 +165,7 @@ impl Sweep {
     #[doc(hidden)]
     pub fn bugs(&self) -> Vec<Bug<'_>> {
         let mut by_key = BTreeMap::<_, Vec<_>>::new();
-        for run in self.failed_runs() {
+        for run in self.filings() {
             by_key.entry(run.result.bug()).or_default().push(run);
         }
         let (tested, untested): (Vec<_>, Vec<_>) =

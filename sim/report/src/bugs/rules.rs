@@ -28,6 +28,11 @@ const RULE_CHECKERS: [&str; 11] = [
 /// The checkers whose violation means that the service's own state is corrupt.
 const STATE_CHECKERS: [&str; 3] = [RAFT, "replicas-equal", "shards"];
 
+/// Returns whether a violation of `checker` means that the service did not serve, or was too slow.
+pub(super) fn is_outage(checker: &str) -> bool {
+    ["available", "liveness", "prompt", "quorum-writes"].contains(&checker)
+}
+
 impl Place {
     /// Returns whether the rule alone identifies a violation of `checker` whose symptom has this `family`.
     pub fn is_rule(checker: &str, family: Option<&str>) -> bool {

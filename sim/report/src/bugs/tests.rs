@@ -163,6 +163,79 @@ fn bugs_without_a_place_differ_by_their_faults_and_an_old_entry_covers_all() {
     assert_eq!(general, run(Place::Unknown).bug().id());
 }
 
+/// Returns a run whose violations are given as `CHECKER/KIND`, in the order of their times.
+fn with_violations(seed: u32, names: &[&str]) -> RunResult {
+    let mut run = failed(seed, "gap", None);
+    run.findings.clear();
+    for (index, name) in names.iter().enumerate().rev() {
+        let (checker, kind) = name.split_once('/').unwrap();
+        run.file_under(RunFinding::violation_of(
+            checker,
+            kind,
+            Some(index as f64),
+            name.to_string(),
+        ));
+    }
+    run
+}
+
+#[test]
+fn each_independent_violation_has_an_entry_and_a_consequence_has_none() {
+    for (names, entries) in [
+        (&["linearizable/no-order", "liveness/no-writes"][..], 2),
+        (&["linearizable/no-order", "no-panic/panic"], 2),
+        (
+            &[
+                "linearizable/no-order",
+                "available/gap",
+                "liveness/no-writes",
+            ],
+            2,
+        ),
+        (
+            &[
+                "linearizable/no-order",
+                "no-panic/panic",
+                "liveness/no-writes",
+            ],
+            2,
+        ),
+        (&["linearizable/no-order", "watch/gap"], 1),
+        (&["no-panic/panic", "liveness/not-served"], 1),
+        (
+            &[
+                "raft/vote",
+                "no-panic/panic",
+                "linearizable/no-order",
+                "liveness/not-served",
+            ],
+            1,
+        ),
+    ] {
+        let mut sweep = sweep_of([with_violations(0, names)]);
+        assert_eq!(
+            (sweep.bugs().len(), sweep.failures().len()),
+            (entries, 1),
+            "{names:?}"
+        );
+        sweep.is_brief = true;
+        let text = Format::TEXT.sweep(&sweep).unwrap();
+        assert!(names.iter().all(|it| text.contains(it)), "{text}");
+    }
+}
+
+#[test]
+fn a_known_violation_has_no_entry_beside_a_new_one() {
+    let names = ["linearizable/no-order", "liveness/no-writes"];
+    for (known, new) in [(names[0], names[1]), (names[1], names[0])] {
+        let mut entry = crate::KnownFailure::default();
+        entry.fingerprints.push(known.into());
+        let mut sweep = Sweep::with_known_failures(crate::KnownFailures::new(vec![entry], 0));
+        sweep.add_result(with_violations(0, &names));
+        assert_eq!(Vec::from_iter(sweep.bugs().iter().map(Bug::title)), [new]);
+    }
+}
+
 #[test]
 fn the_order_of_the_records_does_not_matter() {
     let whole = sweep_of(runs());

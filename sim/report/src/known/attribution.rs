@@ -1,7 +1,7 @@
 //! Attributes each finding of a run to the bugs that experiments have shown to cause it.
 
 use crate::{
-    bugs::{BugKey, Place},
+    bugs::{BugKey, Place, follows},
     result::{FindingClass, RunFinding, RunResult},
 };
 use squall_collections::internal::Collect;
@@ -21,20 +21,6 @@ pub(crate) fn unexplained(result: &RunResult) -> Vec<RunFinding> {
     };
     let is_open = |it: &Attributed| it.bugs.is_empty() || is_alone(it);
     all.filter(is_open).map(|it| it.finding).collect()
-}
-
-/// Returns whether `finding` counts as a consequence of the violation `origin` in the same run.
-fn follows(finding: &RunFinding, origin: &RunFinding) -> bool {
-    let is_violation = |it: &RunFinding| it.class == FindingClass::Violation;
-    let is_later = match finding.class {
-        FindingClass::Violation => origin.at_s.is_some() && finding.at_s >= origin.at_s,
-        FindingClass::Undecided => true,
-        FindingClass::EmptyRun | FindingClass::EarlyFaults | FindingClass::NoVerdict => false,
-    };
-    let is_corrupt = is_violation(origin) && Place::is_corruption(&origin.checker);
-    // A checker reports one violation first, under which runs are filed. It need not be the earliest.
-    let is_sibling = origin.is_rule() && !origin.is_later && finding.checker == origin.checker;
-    (is_corrupt && is_later) || (is_sibling && finding.is_rule())
 }
 
 /// Returns whether `bug` is that of a test which is not the one that failed in `finding`.

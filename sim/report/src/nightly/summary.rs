@@ -77,7 +77,7 @@ impl<'s> Groups<'s> {
     }
 
     fn add_new(&mut self, sweep: &'s Sweep) {
-        let (bugs, mut runs) = (sweep.bugs(), Vec::from_iter(sweep.failed_runs()));
+        let (bugs, mut runs) = (sweep.bugs(), Vec::from_iter(sweep.filings()));
         runs.sort_by_cached_key(|FullRun { result, .. }| {
             let is_example = bugs.iter().any(|bug| std::ptr::eq(bug.example, result));
             (!is_example, result.kept.is_none(), result.cost())
@@ -153,12 +153,20 @@ fn first_violations(result: &RunResult) -> impl Iterator<Item = &RunFinding> {
 }
 
 /// Names those of `findings` that may be consequences of the run's main finding: the checks that
-/// could not decide, and as `CHECKER/KIND` the violations that are neither earlier nor crashes.
+/// could not decide, and as `CHECKER/KIND` the violations that are not earlier, independent or crashes.
 fn consequences(result: &RunResult, findings: Vec<RunFinding>) -> impl Iterator<Item = String> {
     let main = result.filed_violation();
     let mut first = result.violations().filter(|it| !it.is_later);
     let start = main.and_then(|(checker, _)| first.find(|it| it.checker == checker)?.at_s);
+    let independent = result.independent_violations();
     findings.into_iter().filter_map(move |it| match it.class {
+        FindingClass::Violation
+            if independent
+                .iter()
+                .any(|own| own.violation() == it.violation()) =>
+        {
+            None
+        }
         FindingClass::Violation => {
             let follows = start.is_some() && it.at_s >= start && it.checker != NO_PANIC;
             (follows && main != Some((&it.checker, &it.kind))).then(|| it.violation())
@@ -269,7 +277,7 @@ impl NightlyHistory {
         }
         line["night"]["commands"] = json!(commands);
         line["night"]["issues"] = json!(issues);
-        let results = || sweep.failed_runs().map(|run| &run.result);
+        let results = || sweep.filings().map(|run| &run.result);
         let consequences = results().flat_map(|it| {
             consequences(it, it.findings.clone()).map(move |kind| (&it.scenario, it.group(), kind))
         });

@@ -149,14 +149,14 @@ impl<'a> Bench<'a> {
         self.notes.series.cost - self.earlier
     }
 
-    /// Adds the code behind the failure to the cause of `found`, and saves its run below the failed run
+    /// Adds the code behind the failure to the cause of `found`, and saves its run
     /// in `dir`. The cause holds without either.
     pub(super) fn conclude(&mut self, found: &mut Investigation, dir: Option<&Path>) {
         let job = SaveCauseJob {
             target: self.target.clone(),
             passing_output: dir.and_then(|_| self.passing_output(&found.plan)),
             cause: found.cause.clone(),
-            dir: dir.map(|it| it.join(Cause::DIR).into()),
+            dir: dir.map(Into::into),
         };
         if let Ok(code) = self
             .notes

@@ -275,9 +275,13 @@ impl Job for SaveCauseJob {
         .concat();
         if let Some(dir) = &self.dir {
             cause.code.clone_from(&code);
+            let is_secondary = cause.is_secondary;
             (recording.passing_output, recording.cause) =
                 (self.passing_output, Some((checker.clone(), cause)));
             save_recorded_to(plan, None, &checked, &recording, Path::new(dir))?;
+            if is_secondary {
+                self.target.save_in(Path::new(dir))?;
+            }
         }
         Ok((Some(code), job_cpu_s(checked.report.cpu_s)))
     }

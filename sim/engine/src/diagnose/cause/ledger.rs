@@ -59,6 +59,8 @@ pub(crate) struct CauseProgress {
     pub(crate) is_new: bool,
     /// If true, they take no account of the bugs that the sweep has found so far.
     pub(crate) ignores_bugs: bool,
+    /// True if the saved run is filed under another violation.
+    pub(crate) is_secondary: bool,
     /// Their costs, until the owner [pays](Ledger::pay) them.
     pub(crate) bill: Bill,
     repeats: Notes,
@@ -457,7 +459,9 @@ impl Ledger {
                 }
                 bench.charge(&mut found.cause);
             } else if let Some(dir) = result.kept.as_ref().filter(|_| is_final) {
-                bench.conclude(&mut found, Some(Path::new(dir)));
+                found.cause.is_secondary = progress.is_secondary;
+                let dir = Path::new(dir).join(found.cause.dir(&finding.label));
+                bench.conclude(&mut found, Some(&dir));
             }
             result.findings[index].cause = Some(found.cause.into());
         }

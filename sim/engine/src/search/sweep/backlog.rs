@@ -7,7 +7,10 @@ use crate::{
     lab::work::Cost,
 };
 use squall_collections::internal::{Collect, DynSort};
-use squall_report::internal::{RunFinding, RunResult};
+use squall_report::{
+    Sweep,
+    internal::{Extent, RunFinding, RunResult, SweepResults},
+};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// The most failures with one appearance that wait. The others stay untested.
@@ -68,6 +71,36 @@ impl Pending {
     }
 }
 
+/// Removes the causes that an earlier process has not finished.
+pub(super) fn drop_unfinished(result: &mut RunResult) {
+    for finding in &mut result.findings {
+        finding
+            .cause
+            .take_if(|it| it.extent != Extent::Repeat && !it.is_saved);
+    }
+}
+
+/// Returns a result for each other independent violation of `run` that needs a cause, with only that
+/// violation. An unsaved run has none, because two tests must not both save it.
+pub(super) fn open_secondary(
+    launcher: &Launcher<'_>,
+    sweep: &Sweep,
+    run: &RunResult,
+) -> Vec<RunResult> {
+    let alone = |result: &RunResult| {
+        let mut result = result.clone();
+        result.findings.truncate(1);
+        drop_unfinished(&mut result);
+        result
+    };
+    let all = sweep
+        .secondary_results(&run.scenario, &run.seed)
+        .into_iter()
+        .map(alone);
+    all.filter(|it| it.kept.is_some() && launcher.causes.is_open(it, &launcher.known))
+        .collect()
+}
+
 /// The failures with one appearance.
 #[derive(Default)]
 struct Group {
@@ -99,13 +132,28 @@ pub(super) struct Backlog {
 }
 
 impl Backlog {
-    /// Adds a failure if it needs a cause. `result` must be filed under its new violation.
-    pub(super) fn add(&mut self, launcher: &Launcher<'_>, request: Request, result: RunResult) {
-        if launcher.causes.is_open(&result, &launcher.known) {
+    /// Adds the violations of a failed run of `sweep` that need a cause. `result` must be filed under
+    /// its new violation.
+    pub(super) fn add(
+        &mut self,
+        launcher: &Launcher<'_>,
+        request: &Request,
+        (sweep, result): (&Sweep, RunResult),
+    ) {
+        let secondary = open_secondary(launcher, sweep, &result)
+            .into_iter()
+            .map(|it| (it, true));
+        let main = launcher
+            .causes
+            .is_open(&result, &launcher.known)
+            .then_some((result, false));
+        for (result, is_secondary) in main.into_iter().chain(secondary) {
+            let mut progress = CauseProgress::default();
+            progress.is_secondary = is_secondary;
             self.insert(Pending {
-                request,
+                request: request.clone(),
                 result,
-                progress: CauseProgress::default(),
+                progress,
                 is_announced: false,
                 position: 0,
             });
@@ -170,7 +218,11 @@ impl Backlog {
             let terms = (Some(stage), next.progress.is_new);
             let is_due = !self.busy.contains(finding.manifestation())
                 && ledger.allows(finding, terms, (&next.progress.bill, needed));
-            is_due.then_some(((!is_first, tested, next.order()), &mut group.waiting, index))
+            is_due.then_some((
+                (!is_first, next.progress.is_secondary, tested, next.order()),
+                &mut group.waiting,
+                index,
+            ))
         });
         let (_, waiting, index) = candidates.min_by(|a, b| a.0.cmp(&b.0))?;
         // Parallel tests do not see each other's costs, so each needs an allowance of its own.

@@ -101,21 +101,31 @@ fn example_dirs(sweep: &Sweep) -> BTreeSet<String> {
 /// Loads `failure.json` for each example, for its shrunk run, and for its run with only the needed
 /// faults. Runs saved by older releases have no such file.
 pub(crate) fn load_summaries(sweep: &mut Sweep, on_event: OnEvent<'_>) {
-    for example in example_dirs(sweep).into_iter().map(SavedRun::new) {
-        let of_cause = SavedRun::new(example.dir().join(Cause::DIR));
-        for saved in [example.shrunk_run(), of_cause, example] {
-            let path = saved.summary_path();
-            match fs::read_to_string(&path).map(|text| FailureSummary::from_json(&text)) {
-                Ok(Ok(summary)) => {
-                    let dir = saved.dir().display().to_string();
-                    sweep.failure_summaries.insert(dir, summary);
-                }
-                Ok(Err(reason)) => on_event(SweepEvent::DamagedSummary {
-                    path: &path,
-                    reason: reason.to_string(),
-                }),
-                Err(_) => {}
+    let examples = example_dirs(sweep).into_iter().map(SavedRun::new);
+    let runs = examples.flat_map(|it| {
+        [
+            it.shrunk_run(),
+            SavedRun::new(it.dir().join(Cause::DIR)),
+            it,
+        ]
+    });
+    let secondary = sweep
+        .bugs()
+        .into_iter()
+        .filter(|it| it.cause().is_some_and(|it| it.is_secondary));
+    let secondary = Vec::from_iter(secondary.filter_map(|it| it.cause_dir()).map(SavedRun::new));
+    for saved in runs.chain(secondary) {
+        let path = saved.summary_path();
+        match fs::read_to_string(&path).map(|text| FailureSummary::from_json(&text)) {
+            Ok(Ok(summary)) => {
+                let dir = saved.dir().display().to_string();
+                sweep.failure_summaries.insert(dir, summary);
             }
+            Ok(Err(reason)) => on_event(SweepEvent::DamagedSummary {
+                path: &path,
+                reason: reason.to_string(),
+            }),
+            Err(_) => {}
         }
     }
 }

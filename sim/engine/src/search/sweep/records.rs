@@ -249,8 +249,8 @@ impl RecordLog {
         if let Some(amendment) = Amendment::of(tested) {
             self.sweep
                 .amend(&tested.scenario, &tested.seed, &|it| amendment.apply(it));
-            self.amendments
-                .insert((tested.scenario.clone(), tested.seed.clone()), amendment);
+            let run = (tested.scenario.clone(), tested.seed.clone());
+            self.amendments.entry(run).or_default().push(amendment);
         }
     }
 

@@ -11,7 +11,7 @@
 mod step;
 
 use super::{
-    backlog::{Backlog, Pending},
+    backlog::{Backlog, Pending, drop_unfinished, open_secondary},
     event::{OnEvent, SweepEvent},
     launcher::Launcher,
     launcher::remove_saved,
@@ -34,7 +34,7 @@ use crate::{
 };
 use squall_report::{
     TestResult,
-    internal::{Extent, RunResult, SweepResults},
+    internal::{RunResult, SweepResults},
 };
 use std::{collections::BTreeSet, fs, ops::Range, path::Path};
 use step::{Arrived, Step};
@@ -292,22 +292,16 @@ impl Runner<'_> {
         for mut result in
             failures.filter_map(|it| log.sweep.failed_result(&it.scenario, &it.seed).cloned())
         {
-            for finding in &mut result.findings {
-                finding
-                    .cause
-                    .take_if(|it| it.extent != Extent::Repeat && !it.is_saved);
-            }
+            drop_unfinished(&mut result);
             launcher.causes.note(&result, Bill::default());
-            let saved = result
-                .kept
-                .as_ref()
-                .filter(|_| launcher.causes.is_open(&result, &launcher.known));
+            let is_open = launcher.causes.is_open(&result, &launcher.known)
+                || !open_secondary(launcher, &log.sweep, &result).is_empty();
+            let saved = result.kept.as_ref().filter(|_| is_open);
             match saved.map(|dir| SavedRun::new(dir).load_plan(launcher.executor.systems())) {
-                Some(Ok(plan)) => backlog.add(
-                    launcher,
-                    Request::of_plan(&plan, String::new(), None),
-                    result,
-                ),
+                Some(Ok(plan)) => {
+                    let request = Request::of_plan(&plan, String::new(), None);
+                    backlog.add(launcher, &request, (&log.sweep, result));
+                }
                 Some(Err(error)) => launcher.warn(&result, &error),
                 None => {}
             }
@@ -480,7 +474,9 @@ impl Runner<'_> {
         let log = &mut state.execution.log;
         log.report(record, self.on_event)?;
         if let Some(failure) = log.sweep.failed_result(&scenario, &seed) {
-            state.backlog.add(self.launcher, request, failure.clone());
+            state
+                .backlog
+                .add(self.launcher, &request, (&log.sweep, failure.clone()));
             ledger.reserve(reserved_ms(&log.sweep, self.settings));
         }
         (self.on_event)(SweepEvent::Progress {

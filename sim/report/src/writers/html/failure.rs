@@ -108,12 +108,15 @@ pub(super) fn failure(sweep: &Sweep, position: usize, bug: &Bug<'_>) -> Markup {
     let page = link(kept, "report.html").filter(|_| record.verdict != RunStatus::NonDeterministic);
     let example = format!("{} seed {}", flat(&record.scenario), flat(&record.seed));
     let shrink = kept
-        .filter(|_| diagnosis.plan.is_none() && record.verdict == RunStatus::Invalid)
+        .filter(|_| {
+            diagnosis.plan.is_none() && !bug.is_secondary && record.verdict == RunStatus::Invalid
+        })
         .map(|kept| sweep.with_system(CommandLine::new("shrink").path(kept)));
     let page_in = |dir: &str| link(kept, &format!("{dir}/report.html"));
     let source = match diagnosis.origin {
         Origin::Example => None,
-        Origin::Cause => page_in(Cause::DIR).zip(Some("the run with only the needed faults")),
+        Origin::Cause => link(bug.cause_dir().as_deref(), "report.html")
+            .zip(Some("the run with only the needed faults")),
         Origin::Shrunk => page_in(SHRUNK_DIR).zip(Some("the shrunk run")),
     };
     html! {

@@ -20,8 +20,8 @@ pub(super) struct Amendment {
     kept: Option<String>,
 }
 
-/// The amendment for each scenario and seed.
-pub(super) type Amendments = BTreeMap<(String, String), Amendment>;
+/// The amendments for each scenario and seed, in order.
+pub(super) type Amendments = BTreeMap<(String, String), Vec<Amendment>>;
 
 impl Amendment {
     pub(super) fn of(tested: &RunResult) -> Option<Amendment> {
@@ -61,13 +61,13 @@ pub(super) fn rewrite(path: &Path, all: &Amendments) -> io::Result<Option<File>>
         let may_have_failed = str::from_utf8(&line).is_ok_and(|it| it.contains("\"invalid\""));
         if may_have_failed
             && let Ok(mut result) = RunResult::from_line(&line)
-            && let Some(amendment) = all.get(&(result.scenario.clone(), result.seed.clone()))
+            && let Some(amendments) = all.get(&(result.scenario.clone(), result.seed.clone()))
         {
             // A shared file system may not show the lock of another machine.
             if result.made.iter().any(|it| it.machine != hostname()) {
                 return Ok(None);
             }
-            amendment.apply(&mut result);
+            amendments.iter().for_each(|it| it.apply(&mut result));
             (line, is_changed) = (result.to_line().into_bytes(), true);
         }
         line.push(b'\n');

@@ -1,0 +1,71 @@
+//! Decides which violations of one run are signs of separate bugs.
+
+use super::{Place, rules::is_outage};
+use crate::{
+    cause::{NO_PANIC, is_assertion},
+    result::{FindingClass, KNOWN_FAILURES, RunFinding, RunResult},
+};
+
+/// Returns whether `finding` counts as a consequence of the violation `origin` in the same run.
+pub(crate) fn follows(finding: &RunFinding, origin: &RunFinding) -> bool {
+    let is_violation = |it: &RunFinding| it.class == FindingClass::Violation;
+    let is_later = match finding.class {
+        FindingClass::Violation => origin.at_s.is_some() && finding.at_s >= origin.at_s,
+        FindingClass::Undecided => true,
+        FindingClass::EmptyRun | FindingClass::EarlyFaults | FindingClass::NoVerdict => false,
+    };
+    let is_corrupt = is_violation(origin) && Place::is_corruption(&origin.checker);
+    // A checker reports one violation first, under which runs are filed. It need not be the earliest.
+    let is_sibling = origin.is_rule() && !origin.is_later && finding.checker == origin.checker;
+    (is_corrupt && is_later) || (is_sibling && finding.is_rule())
+}
+
+/// Returns whether the violation `origin` of another checker accounts for the violation `finding`.
+pub(super) fn explains(origin: &RunFinding, finding: &RunFinding) -> bool {
+    let can_stop_service = origin.checker == NO_PANIC || Place::is_corruption(&origin.checker);
+    origin.checker != finding.checker
+        && (follows(finding, origin) || (can_stop_service && is_outage(&finding.checker)))
+}
+
+/// Returns whether two violations of a run probably show one defect.
+fn are_alike(a: &RunFinding, b: &RunFinding) -> bool {
+    let sites = |it: &RunFinding| it.bug().signature.unwrap_or_default().lost_sites();
+    let is_wrong_result = |it: &RunFinding| it.checker != NO_PANIC && !is_outage(&it.checker);
+    let has_no_symptom = a.family().is_none() || b.family().is_none();
+    a.manifestation() == b.manifestation()
+        || (is_outage(&a.checker) && is_outage(&b.checker))
+        || (is_wrong_result(a) && is_wrong_result(b) && has_no_symptom)
+        || (!sites(a).is_empty() && sites(a) == sites(b))
+}
+
+impl RunResult {
+    /// Returns the violations besides the main one that no other accounts for.
+    pub(crate) fn independent_violations(&self) -> Vec<&RunFinding> {
+        let mut listed = Vec::from_iter(self.violations().take(1));
+        // Each assertion is a separate bug. Other checkers repeat themselves once a run is wrong.
+        let is_candidate = |it: &&RunFinding| !it.is_later || is_assertion(&it.checker, &it.kind);
+        let candidates = self.violations().skip(1).filter(is_candidate);
+        for finding in candidates.filter(|_| self.filed_violation().is_some()) {
+            if !self.violations().any(|it| explains(it, finding))
+                && !listed.iter().any(|it| are_alike(it, finding))
+            {
+                listed.push(finding);
+            }
+        }
+        listed.into_iter().skip(1).collect()
+    }
+
+    /// Returns a copy of the result for each independent violation, filed under that violation.
+    pub(crate) fn refiled(&self) -> Vec<RunResult> {
+        let refile = |finding: &RunFinding| {
+            let mut copy = self.clone();
+            copy.notes.remove(KNOWN_FAILURES);
+            copy.file_under(finding.clone());
+            copy
+        };
+        self.independent_violations()
+            .into_iter()
+            .map(refile)
+            .collect()
+    }
+}
