@@ -42,7 +42,9 @@ pub(crate) struct Diagnosis<'s> {
     pub(crate) brief: Vec<CauseLine>,
     /// The directory of the smallest saved run.
     pub(crate) smallest: Option<String>,
-    /// The commands that reproduce the bug, starting with that of the smallest run.
+    /// The directory of the saved run to which the reason, the story and the first command refer.
+    pub(crate) shown: Option<String>,
+    /// The commands that reproduce the bug.
     pub(crate) commands: Vec<CommandLine>,
     /// The command that finishes the cause, or else the first of `commands`.
     pub(crate) next: Option<CommandLine>,
@@ -156,9 +158,11 @@ impl Sweep {
             .filter(|_| !bug.is_secondary)
             .and_then(|it| it.violation(fingerprint));
         let own = summary(kept).and_then(|it| it.violation(fingerprint));
+        // The times in a cause are not those of the shrunk run.
+        let has_times = cause_dir.is_some() || bug.cause().is_some_and(|it| !it.faults.is_empty());
         let (violation, origin) = match (tested, shrunk) {
             (Some(_), _) => (tested, Origin::Cause),
-            (None, Some(_)) if bug.cause().is_none() => (shrunk, Origin::Shrunk),
+            (None, Some(_)) if !has_times => (shrunk, Origin::Shrunk),
             (None, _) => (own, Origin::Example),
         };
         let source = match origin {
@@ -168,17 +172,29 @@ impl Sweep {
         };
         let hints = source.zip(violation).map(|(all, it)| all.hints_on(it));
         let hints = hints.unwrap_or_default();
-        let stacks = of_cause.map(|it| it.stacks(fingerprint));
-        let stacks = stacks.filter(|it| !it.is_empty());
+        let stacks = source.map(|it| it.stacks(fingerprint));
+        let stacks = stacks.filter(|it| !it.is_empty() || origin == Origin::Shrunk);
 
         let plan = self
             .small
             .get(kept)
             .filter(|_| !bug.is_secondary)
             .map(|small| small.plan.as_str());
-        let replayed = plan.map(|_| format!("{kept}/plan.min.yaml"));
-        let replay = replayed.or(cause_dir.clone()).map(CommandLine::replay);
-        let replay = replay.map(|it| self.with_system(it));
+        let plan_path = plan.map(|_| format!("{kept}/plan.min.yaml"));
+        let replay =
+            |path: &Option<String>| Some(self.with_system(CommandLine::replay(path.clone()?)));
+        let mut commands =
+            Vec::from_iter(replay(&cause_dir).into_iter().chain(self.commands(record)));
+        if let Some(command) = replay(&plan_path) {
+            commands.insert(
+                usize::from(origin != Origin::Shrunk).min(commands.len()),
+                command,
+            );
+        }
+        let shown = match origin {
+            Origin::Shrunk => Some(shrunk_dir.clone()),
+            Origin::Cause | Origin::Example => cause_dir.clone().or(record.kept.clone()),
+        };
         let smaller = plan.map(|_| shrunk_dir).or(cause_dir);
         let stacks = stacks.or_else(|| Some(summary(kept)?.stacks(fingerprint)));
         let stacks = stacks.unwrap_or_default();
@@ -194,7 +210,8 @@ impl Sweep {
             lines.extend(places.iter().cloned().chain(untested_line(bug)));
             with_names(lines, &hints)
         });
-        let reason = tested.map_or(record.main_reason(), Violation::reason);
+        let reduced = violation.filter(|_| origin != Origin::Example);
+        let reason = reduced.map_or(record.main_reason(), Violation::reason);
         let retries = hints.retry_rows().into_iter();
         let retries = Vec::from_iter(retries.map(|it| CauseLine::new("retry", it)));
         lines.extend(retries.clone());
@@ -211,7 +228,8 @@ impl Sweep {
             brief.extend(error.map(|it| CauseLine::new("log", it)));
         }
         brief.extend(bug.other_violations().map(|it| CauseLine::new("also", it)));
-        let commands = Vec::from_iter(replay.into_iter().chain(self.commands(record)));
+        let other_plan = plan_path.filter(|_| origin != Origin::Shrunk);
+        brief.extend(other_plan.map(|it| CauseLine::new("shrunk", it)));
         let own_run = match bug.is_secondary {
             true => bug.cause_dir(),
             false => record.kept.clone(),
@@ -227,6 +245,7 @@ impl Sweep {
             lines,
             brief,
             hints,
+            shown,
             smallest: smaller.or(record.kept.clone()),
             next: explain.or(commands.first().cloned()),
             commands,

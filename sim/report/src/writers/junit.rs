@@ -71,7 +71,7 @@ fn failed(kind: NonSuccessKind, name: &str, message: &str) -> TestCaseStatus {
     status
 }
 
-/// Describes a bug with its cause, and the command that replays its smallest run.
+/// Describes a bug with its cause, and the command that replays its example.
 fn describe_bug(sweep: &Sweep, bug: &Bug<'_>) -> String {
     let (id, runs, diagnosis) = (
         bug.key.id(),

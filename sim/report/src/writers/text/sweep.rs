@@ -212,8 +212,12 @@ fn failure(sweep: &Sweep, bug: &Bug<'_>) -> String {
     // or a value.
     let is_checked = matches!(record.verdict, RunStatus::Invalid | RunStatus::Unknown);
     let mut reason = (diagnosis.reason).replace('\n', if is_checked { "\\n" } else { "\n" });
-    if diagnosis.origin == Origin::Cause && diagnosis.reason != record.main_reason() {
-        reason += " (in the run with only the needed faults)";
+    if diagnosis.reason != record.main_reason() {
+        reason += match diagnosis.origin {
+            Origin::Example => "",
+            Origin::Cause => " (in the run with only the needed faults)",
+            Origin::Shrunk => " (in the shrunk run)",
+        };
     }
     out += &field("reason", &reason);
     out.extend(bug.describe_symptoms().map(|it| field("seen", &it)));
