@@ -19,5 +19,6 @@ pub use fired::{FiredFault, fired_faults, stalled_functions};
 pub(crate) use independent::follows;
 pub use key::{BugKey, family_of};
 pub use list::Bug;
+pub(crate) use list::SHRUNK_DIR;
 pub use place::{FileSite, Place};
 pub use wording::CauseLine;

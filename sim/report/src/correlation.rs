@@ -25,7 +25,16 @@ impl Bug<'_> {
                 .violations()
                 .filter(|it| !it.is_later && !listed.contains(it));
             let is_other = |kind: &String| !run.group().split('/').take(2).eq(kind.split('/'));
-            for kind in first.map(|it| it.violation()).filter(is_other) {
+            let is_merged = |kind: &String| {
+                self.merged
+                    .iter()
+                    .filter_map(Bug::finding)
+                    .any(|it| it.violation() == *kind)
+            };
+            for kind in first
+                .map(|it| it.violation())
+                .filter(|it| is_other(it) && !is_merged(it))
+            {
                 *counts.entry(kind).or_default() += 1;
             }
         }

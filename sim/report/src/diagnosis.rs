@@ -3,15 +3,12 @@
 
 use crate::{
     CommandLine, Sweep,
-    bugs::{Bug, CauseLine, CodePlace, Extent},
+    bugs::{Bug, CauseLine, CodePlace, Extent, SHRUNK_DIR},
     failure::Violation,
     hints::Hints,
     plain::count,
 };
 use squall_history::stacks::StackDump;
-
-/// The directory, within a saved run, of the run of its shrunk plan.
-pub(crate) const SHRUNK_DIR: &str = "small";
 
 /// The run that a diagnosis describes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -79,6 +76,14 @@ fn where_lines(bug: &Bug<'_>, stacks: &[StackDump], hints: &Hints) -> Vec<CauseL
         ),
     }));
     lines
+}
+
+/// Returns the line on the groups that have proved to be `bug`, if there are any.
+fn merged_line(bug: &Bug<'_>) -> Option<CauseLine> {
+    let describe = |it: &Bug<'_>| format!("{} ({})", it.key.id(), count(it.count(), "run"));
+    let all = Vec::from_iter(bug.merged.iter().map(describe)).join(", ");
+    let text = format!("{all}, whose reduced runs show this bug");
+    (!all.is_empty()).then(|| CauseLine::new("merged", text))
 }
 
 /// Returns the line on the runs that look like those of `bug`, if there are any.
@@ -207,7 +212,13 @@ impl Sweep {
             if bug.cause().is_some_and(|it| it.extent == Extent::Partial) {
                 lines[0].text += "; `squall explain` tests the rest";
             }
-            lines.extend(places.iter().cloned().chain(untested_line(bug)));
+            lines.extend(
+                places
+                    .iter()
+                    .cloned()
+                    .chain(merged_line(bug))
+                    .chain(untested_line(bug)),
+            );
             with_names(lines, &hints)
         });
         let reduced = violation.filter(|_| origin != Origin::Example);

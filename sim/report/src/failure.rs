@@ -14,6 +14,7 @@ use crate::{
     narrative::{LineKind, StoryLine, narrative, seconds},
     node_log::describe_latest_abort,
     plain::{flat, one_line},
+    result::RunFinding,
     stalls::name_functions,
     suspects::{Suspect, involved_nodes, suspects},
 };
@@ -324,6 +325,21 @@ impl FailureSummary {
         let lost = self.lost_operations().filter(|it| !it.tested);
         sections.extend(lost.map(LostOperations::to_text));
         (!sections.is_empty()).then(|| sections.join("\n"))
+    }
+
+    /// Returns the violations as findings, with their fingerprints, symptoms and times.
+    pub(crate) fn findings(&self) -> Vec<RunFinding> {
+        let finding = |it: &Violation| {
+            let at_s = Some(SimTime(it.at_ns).as_secs_f64());
+            let mut finding =
+                RunFinding::violation_of(&it.checker, &it.kind, at_s, it.summary.clone());
+            finding
+                .fingerprint
+                .extend(it.cause.iter().map(|cause| format!("/{cause}")));
+            finding.symptom.clone_from(&it.symptom);
+            finding
+        };
+        self.violations.iter().map(finding).collect()
     }
 
     /// Returns the violation whose cause was tested.

@@ -1,5 +1,7 @@
 //! Lists the bugs of a sweep.
 
+mod merge;
+
 use super::{BugKey, Cause, Extent, Place};
 use crate::{
     Record, Sweep,
@@ -13,6 +15,9 @@ use std::{
     cmp::Reverse,
     collections::{BTreeMap, BTreeSet},
 };
+
+/// The directory, within a saved run, of the run of its shrunk plan.
+pub(crate) const SHRUNK_DIR: &str = "small";
 
 /// The failed runs of a sweep that have one manifestation and one place.
 #[derive(Clone, Debug, PartialEq)]
@@ -31,6 +36,8 @@ pub struct Bug<'s> {
     /// The runs whose cause was not tested, but that [may have](RunFinding::may_have) this bug. They
     /// belong to no bug, and only the most frequent one that they may have lists them.
     pub untested: Option<Box<Bug<'s>>>,
+    /// The groups with another identity whose reduced runs show this bug. `runs` includes theirs.
+    pub merged: Vec<Bug<'s>>,
 }
 
 fn cause_of(run: &RunResult) -> Option<&Cause> {
@@ -76,6 +83,7 @@ impl<'s> Bug<'s> {
             record: &example.record,
             is_secondary: example.is_secondary,
             untested: None,
+            merged: vec![],
         })
     }
 
@@ -88,7 +96,25 @@ impl<'s> Bug<'s> {
             record,
             is_secondary: false,
             untested: None,
+            merged: vec![],
         }
+    }
+
+    /// Adds the runs of a group that has proved to be this bug.
+    fn absorb(&mut self, mut other: Bug<'s>) {
+        let add = |own: &mut Bug<'s>, other: &Bug<'s>| {
+            own.runs.extend(&other.runs);
+            own.runs.dyn_sort_by_key(|it| identity(it));
+            own.runs.dedup_by_key(|it| identity(it));
+        };
+        add(self, &other);
+        match (&mut self.untested, other.untested.take()) {
+            (Some(own), Some(untested)) => add(own, &untested),
+            (own @ None, untested) => *own = untested,
+            (Some(_), None) => {}
+        }
+        self.merged.append(&mut other.merged);
+        self.merged.push(other);
     }
 
     /// Returns the number of runs, without the untested ones.
@@ -136,14 +162,22 @@ impl<'s> Bug<'s> {
         Some(format!("{kept}/{}", cause.dir(&self.finding()?.label)))
     }
 
-    /// Returns the number of runs with each fingerprint, the most frequent first.
+    /// Returns the directory that has the run of the shrunk plan, if there is one.
+    pub(crate) fn shrunk_dir(&self) -> Option<String> {
+        let kept = self.example.kept.as_ref().filter(|_| !self.is_secondary)?;
+        Some(format!("{kept}/{SHRUNK_DIR}"))
+    }
+
+    /// Returns the number of runs with each fingerprint, the most frequent first, and those of
+    /// merged groups last.
     pub fn fingerprints(&self) -> Vec<(&'s str, u64)> {
         let mut counts = BTreeMap::new();
         for run in &self.runs {
             *counts.entry(run.group()).or_default() += 1;
         }
         let mut counts = Vec::from_iter(counts);
-        counts.dyn_sort_by_key(|(_, runs)| Reverse(*runs));
+        let is_merged = |name: &str| self.merged.iter().any(|it| it.example.group() == name);
+        counts.dyn_sort_by_key(|(name, runs)| (is_merged(name), Reverse(*runs)));
         counts
     }
 
@@ -189,6 +223,7 @@ impl Sweep {
                 }
             }
         }
+        merge::merge(self, &mut bugs);
         bugs.dyn_sort_by_key(|bug| Reverse(bug.count()));
         bugs
     }

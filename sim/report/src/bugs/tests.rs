@@ -237,6 +237,49 @@ fn a_known_violation_has_no_entry_beside_a_new_one() {
 }
 
 #[test]
+fn entries_are_merged_only_if_a_reduced_run_shows_one_as_a_consequence() {
+    let (rule, crash, outage) = ("raft/vote", "no-panic/panic", "liveness/not-served");
+    let read = "linearizable/no-order";
+    for (first, second, entries) in [
+        (&[rule][..], &[rule, crash][..], 1),
+        (&[rule], &[crash], 2),
+        // The crash came first.
+        (&[rule], &[crash, rule], 2),
+        (&[crash, outage], &[crash, outage], 1),
+        (&[crash], &[crash, outage], 2),
+        (&[read, outage], &[read, outage], 2),
+    ] {
+        let mut sweep = Sweep::default();
+        let own = *second.iter().rfind(|it| **it != first[0]).unwrap();
+        for (seed, name, reduced) in [(0, first[0], first), (1, own, second)] {
+            let mut run = with_violations(seed, &[name]);
+            let mut cause = Cause::new(Signature::at([Place::Error]), Extent::Complete);
+            cause.is_saved = true;
+            run.findings[0].cause = Some(cause.into());
+            let violation = |(at, name): (usize, &&str)| {
+                let (checker, kind) = name.split_once('/').unwrap();
+                serde_json::json!({
+                    "checker": checker, "kind": kind, "summary": "", "at_ns": at,
+                    "suspects": [], "faults": 0, "story": [],
+                })
+            };
+            let violations = Vec::from_iter(reduced.iter().enumerate().map(violation));
+            let summary = serde_json::json!({ "format": 1, "violations": violations });
+            let summary = serde_json::from_value(summary).unwrap();
+            sweep
+                .failure_summaries
+                .insert(format!("reports/s/{seed}/cause"), summary);
+            sweep.add_result(run);
+        }
+        let bugs = sweep.bugs();
+        assert_eq!(bugs.len(), entries, "{first:?} {second:?}");
+        if entries == 1 {
+            assert_eq!((bugs[0].count(), bugs[0].example.group()), (2, first[0]));
+        }
+    }
+}
+
+#[test]
 fn the_order_of_the_records_does_not_matter() {
     let whole = sweep_of(runs());
     for first in 0..runs().len() {

@@ -163,6 +163,7 @@ fn bug(sweep: &Sweep, bug: &Bug<'_>) -> Value {
         "smallest_run": diagnosis.smallest,
         "commands": strings(&diagnosis.commands),
         "runs": runs(bug),
+        "merged_ids": Vec::from_iter(bug.merged.iter().map(|it| it.key.id())),
         "untested_runs": bug.untested.as_deref().map_or(vec![], runs),
     });
     add_symptoms(&mut all, bug.runs.iter().copied());

@@ -266,7 +266,13 @@ fn add_suites(report: &mut Report, sweep: &Sweep) {
     let bugs = sweep.bugs();
     let texts = bugs
         .iter()
-        .map(|bug| (&bug.key, describe_bug(sweep, bug)))
+        .flat_map(|bug| {
+            let text = describe_bug(sweep, bug);
+            bug.merged
+                .iter()
+                .chain([bug])
+                .map(move |it| (&it.key, text.clone()))
+        })
         .collect_map();
     for name in names {
         let mut suite = TestSuite::new(name.to_string());

@@ -3,8 +3,9 @@
 
 use crate::{
     CommandLine, Record, RunStatus, Sweep,
-    bugs::{Bug, Cause, CauseLine},
-    diagnosis::{Origin, SHRUNK_DIR},
+    bugs::SHRUNK_DIR,
+    bugs::{Bug, CauseLine},
+    diagnosis::Origin,
     lost_operations::{LostOperations, action, fate},
     narrative::{LineKind, StoryLine, seconds},
     plain::{count, flat, one_line, printable},
