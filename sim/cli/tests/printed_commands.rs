@@ -382,6 +382,11 @@ fn drafts_and_tables_escape_untrusted_text() {
     }
     fs::write(&records, format!("{record}\n")).unwrap();
     fs::write(dir.join("reports/latest/planted/3/timeline.txt"), hostile).unwrap();
+    // A draft has the reason of the run with only the needed faults.
+    let path = dir.join("reports/latest/planted/3/cause/failure.json");
+    let mut summary: Value = serde_json::from_str(&fs::read_to_string(&path).unwrap()).unwrap();
+    summary["violations"][0]["summary"] = hostile.into();
+    fs::write(path, summary.to_string()).unwrap();
     let table = expect_exit(
         &squall(
             dir,

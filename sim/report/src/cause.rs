@@ -152,6 +152,9 @@ pub(crate) fn is_named_property(checker: &str, kind: &str) -> bool {
     is_assertion(checker, kind) || (checker == NO_PANIC && kind == IncidentKind::Invariant.name())
 }
 
+/// The start of the fingerprint of a failed check.
+pub(crate) const FAILED_CHECK: &str = "no-panic/failed-check";
+
 /// Returns the last identifiers in the name of a function, joined by dots.
 fn of_function(name: &str) -> String {
     let words = name.split(|c: char| !c.is_ascii_alphanumeric() && c != '_');

@@ -15,7 +15,7 @@ pub use crate::{
     known::FailureRate,
     lines::{Lines, SourceFile},
     new_lines::LogTemplates,
-    nightly::{FailureDetails, Marking, details_of, mark_line, system_of},
+    nightly::{BugRow, FailureDetails, Marking, bug_rows, details_of, mark_line, system_of},
     plain::escape_for_log,
     result::claims::LATENESS,
     result::{FindingClass, RunFinding, RunResult, WORK_PER_SECOND},

@@ -11,11 +11,13 @@
 
 mod details;
 mod marks;
+mod rows;
 mod summary;
 mod tracks;
 
 pub use details::FailureDetails;
 pub use marks::{Marking, mark_line};
+pub use rows::{BugRow, bug_rows};
 pub(crate) use tracks::Track;
 pub use tracks::findings;
 

@@ -151,8 +151,10 @@ fn nightly_history_is_read_and_extended(release: &str, position: &str) {
         .enumerate()
     {
         found["standard_fingerprint"] = found["fingerprint"].clone();
-        if let (None, Some(ids)) = (found.get("bugs"), added["found"][index].get("bugs")) {
-            found["bugs"] = ids.clone();
+        for key in ["bugs", "example", "reduced_run", "reduced_why"] {
+            if let (None, Some(value)) = (found.get(key), added["found"][index].get(key)) {
+                found[key] = value.clone();
+            }
         }
         // The wording of a cause may change.
         if let Some(text) = found.get_mut("explanation") {

@@ -35,6 +35,8 @@ fn run(seed: usize, findings: &[RunFinding]) -> RunResult {
     run
 }
 
+type Failures = [(usize, Vec<RunFinding>)];
+
 /// A history, whose marks are the known failures.
 #[derive(Default)]
 struct Job(NightlyHistory);
@@ -47,21 +49,30 @@ impl Job {
     }
 
     /// Adds a nightly run with 40 seeds, of which the given numbers have the given findings.
-    fn night(&mut self, failures: &[(usize, Vec<RunFinding>)]) -> Sweep {
+    fn night(&mut self, failures: &Failures) -> Sweep {
+        self.night_of(&[("s", failures)])
+    }
+
+    /// Like [`Job::night`], with several scenarios.
+    fn night_of(&mut self, scenarios: &[(&str, &Failures)]) -> Sweep {
         let mut sweep = Sweep::with_known_failures(self.known());
-        sweep.selected.push(SelectedScenario {
-            scenario: "s".into(),
-            file: ("s.yaml".into(), false),
-            canary: None,
-            sometimes: vec![],
-            checkers: vec![],
-            faults: vec![],
-            seeds: 40,
-        });
-        let mut failures =
-            (failures.iter()).flat_map(|(count, it)| std::iter::repeat_n(it, *count));
-        for seed in 0..40 {
-            sweep.add_result(run(seed, failures.next().map_or(&[], |it| it)));
+        for (name, failures) in scenarios {
+            sweep.selected.push(SelectedScenario {
+                scenario: name.to_string(),
+                file: (format!("{name}.yaml"), false),
+                canary: None,
+                sometimes: vec![],
+                checkers: vec![],
+                faults: vec![],
+                seeds: 40,
+            });
+            let mut failures =
+                (failures.iter()).flat_map(|(count, it)| std::iter::repeat_n(it, *count));
+            for seed in 0..40 {
+                let mut run = run(seed, failures.next().map_or(&[], |it| it));
+                run.scenario = name.to_string();
+                sweep.add_result(run);
+            }
         }
         let night = NightlyRun {
             at: self.0.sorted().0.len() as u64,
@@ -92,6 +103,20 @@ impl Job {
         }
         self.0.apply(&self.known());
         marking
+    }
+
+    /// Returns the scenarios, the status and the count of each bug.
+    fn rows(&self) -> Vec<String> {
+        let (nights, marks) = self.0.sorted();
+        let describe = |row: &BugRow<'_>| {
+            let Finding { status, count, .. } = row.finding;
+            format!("{} {} {count}", row.describe_scenarios(), status.as_str())
+        };
+        let findings = self.0.findings(&nights, &marks, 0);
+        bug_rows(&self.0, &nights, &findings)
+            .iter()
+            .map(describe)
+            .collect()
     }
 
     /// Returns the lost file, the status and the count of each finding.
@@ -286,4 +311,57 @@ fn a_jump_fails_every_night_until_the_rate_is_accepted() {
         assert!(job.night(&[(40, lost(file))]).passed());
         assert!(job.table()[0].ends_with("known"));
     }
+}
+
+#[test]
+fn a_bug_has_one_row_and_is_not_resolved_while_any_scenario_has_it() {
+    let (mut job, fails) = (Job::default(), [(9, lost("table"))]);
+    let mut night = |a: &Failures, b: &Failures, c: &Failures| {
+        job.night_of(&[("a", a), ("b", b), ("c", c)]);
+        job.rows()
+    };
+    assert_eq!(night(&fails, &[], &[]), ["a new 9"]);
+    assert_eq!(night(&[], &fails, &[]), ["b and 1 more ongoing 18"]);
+    assert_eq!(night(&fails, &fails, &[]), ["a and 1 more ongoing 36"]);
+    assert!(night(&[], &[], &[])[0].ends_with("resolved 36"));
+    assert_eq!(night(&[], &[], &fails), ["c and 2 more regressed 45"]);
+}
+
+#[test]
+fn untested_runs_have_their_own_row_only_if_they_cannot_have_the_bug() {
+    for (class, expected) in [
+        ("power-loss", &["s new 5"][..]),
+        ("restart", &["s new 3", "s new 2"]),
+    ] {
+        let (mut job, mut untested) = (Job::default(), lost(""));
+        untested[0].fault_classes = Some([class.to_string()].into());
+        job.night(&[(3, lost("table")), (2, untested)]);
+        assert_eq!(job.rows(), expected);
+    }
+}
+
+#[test]
+fn the_mark_of_a_violation_does_not_cover_an_independent_one() {
+    let both = vec![
+        violation("a/lost", "table"),
+        violation("liveness/no-writes", ""),
+    ];
+    let mut job = Job::default();
+    job.night(&[(2, both.clone())]);
+    assert_eq!(job.rows(), ["s new 2", "s new 2"]);
+    assert_eq!(job.mark("a/lost").consequences, []);
+    assert_eq!(run(0, &both).first_new_finding(&job.known()), Some(1));
+}
+
+#[test]
+fn a_bug_without_a_place_continues_the_history_of_an_earlier_release() {
+    let at = |place| {
+        let mut findings = lost("");
+        findings[0].cause = Some(Cause::new(Signature::at([place]), Extent::Complete).into());
+        findings
+    };
+    let mut job = Job::default();
+    job.night(&[(9, at(Place::Unknown))]);
+    job.night(&[(9, at(Place::Needs("restart")))]);
+    assert_eq!(job.rows(), ["s ongoing 18"]);
 }

@@ -64,6 +64,24 @@ pub struct FailureDetails {
     /// The results of the experiments, as a report prints them.
     #[serde(skip_serializing_if = "String::is_empty")]
     pub explanation: String,
+    /// The bug into which the sweep has merged these runs.
+    #[serde(with = "as_cause", skip_serializing_if = "Option::is_none")]
+    pub(super) merged_into: Option<BugKey>,
+    /// True if the runs were not tested, but lack a fault that each bug with their symptom needs.
+    #[serde(rename = "distinct", skip_serializing_if = "std::ops::Not::not")]
+    pub is_distinct: bool,
+    /// True if the sweep's report has this run as the example of its bug.
+    #[serde(rename = "example", skip_serializing_if = "std::ops::Not::not")]
+    pub(super) is_example: bool,
+    /// True if the saved run is filed under another violation.
+    #[serde(rename = "secondary", skip_serializing_if = "std::ops::Not::not")]
+    pub is_secondary: bool,
+    /// The directory, within the saved run, of the reduced run that reports show.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub reduced_run: Option<String>,
+    /// The reason of that run.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub reduced_why: Option<String>,
     /// The fingerprints of the findings that followed a tested bug, and that it does not cover.
     #[serde(skip_serializing_if = "BTreeSet::is_empty")]
     pub(super) consequences: BTreeSet<String>,

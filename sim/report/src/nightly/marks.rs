@@ -4,15 +4,13 @@ use super::{FindingStatus, NightlyHistory, NightlyRun, details::as_cause, tracks
 use crate::{
     KnownFailure, KnownFailures,
     bugs::{BugKey, Place},
-    cause::{NOT_CAUGHT, covers},
+    cause::{FAILED_CHECK, NOT_CAUGHT, covers},
     known::FailureRate,
     renamed,
 };
 use serde::{Deserialize, Serialize};
 use squall_collections::internal::Collect;
 use std::collections::{BTreeMap, BTreeSet};
-
-const FAILED_CHECK: &str = "no-panic/failed-check";
 
 /// The value of a `known` line. Scripts expect a `fingerprint` in each, but that is a condition only
 /// in a mark without `fingerprints` and `cause`.

@@ -6,8 +6,9 @@ use super::{
 };
 use crate::{
     KnownFailure, Record, SelectedScenario, Sweep,
-    bugs::BugKey,
+    bugs::{Bug, BugKey},
     cause::{NO_PANIC, NOT_CAUGHT},
+    diagnosis::Origin,
     known::unexplained,
     recovery::leaderless,
     result::{FindingClass, RunFinding, RunResult},
@@ -78,14 +79,43 @@ impl<'s> Groups<'s> {
 
     fn add_new(&mut self, sweep: &'s Sweep) {
         let (bugs, mut runs) = (sweep.bugs(), Vec::from_iter(sweep.filings()));
-        runs.sort_by_cached_key(|FullRun { result, .. }| {
-            let is_example = bugs.iter().any(|bug| std::ptr::eq(bug.example, result));
-            (!is_example, result.kept.is_none(), result.cost())
-        });
+        let is_example = |bug: &Bug<'_>, run: &RunResult| std::ptr::eq(bug.example, run);
+        let parts = || bugs.iter().flat_map(|bug| bug.merged.iter().chain([bug]));
+        runs.sort_by_cached_key(
+            |FullRun {
+                 result,
+                 is_secondary,
+                 ..
+             }| {
+                let is_example = parts().any(|bug| is_example(bug, result));
+                (
+                    !is_example,
+                    result.kept.is_none(),
+                    *is_secondary,
+                    result.cost(),
+                )
+            },
+        );
         for run in runs {
             let (result, bug) = (&run.result, run.result.bug());
+            let has_run =
+                |it: &Bug<'_>| it.key == bug && it.runs.iter().any(|it| std::ptr::eq(*it, result));
+            let whole = bugs.iter().find(|it| it.merged.iter().any(has_run));
+            let is_alike =
+                |it: &Bug<'_>| it.is_tested() && it.key.manifestation == bug.manifestation;
+            let is_distinct =
+                bug.signature.is_none() && parts().any(is_alike) && bugs.iter().any(has_run);
             let (id, tested) = (bug.id(), Some(bug).filter(|it| it.signature.is_some()));
             let group = self.slot(run, (result.group(), result.main_reason()), tested, None);
+            if group.count == 0 {
+                group.details.is_example = bugs.iter().any(|bug| is_example(bug, result));
+                note_reduced_run(sweep, run, &mut group.details);
+            }
+            group.details.is_distinct |= is_distinct;
+            if let Some(whole) = whole {
+                group.details.ids.insert(whole.key.id());
+                group.details.merged_into = Some(whole.key.clone());
+            }
             group.count += 1;
             group.details.ids.insert(id);
             let former = result.findings.first().and_then(RunFinding::former_bug);
@@ -142,6 +172,23 @@ impl<'s> Groups<'s> {
             }
         }
     }
+}
+
+/// Adds the reduced run that a report shows for `run`, if it has one.
+fn note_reduced_run(sweep: &Sweep, run: &FullRun, details: &mut FailureDetails) {
+    let mut bug = Bug::single(&run.result, &run.record);
+    (bug.is_secondary, details.is_secondary) = (run.is_secondary, run.is_secondary);
+    let diagnosis = sweep.diagnosis(&bug);
+    let below = |(shown, kept): (&String, &String)| {
+        Some(shown.strip_prefix(kept)?.strip_prefix('/')?.to_string())
+    };
+    details.reduced_run = diagnosis
+        .shown
+        .as_ref()
+        .zip(run.result.kept.as_ref())
+        .and_then(below);
+    details.reduced_why =
+        (diagnosis.origin != Origin::Example).then(|| diagnosis.reason.to_string());
 }
 
 /// Returns one violation of each checker: the one under which the run is filed, or else the first.

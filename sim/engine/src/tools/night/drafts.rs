@@ -10,10 +10,9 @@ use crate::{
 use squall_input::internal::atomic;
 use squall_report::{
     CommandLine, Finding, FindingStatus, NightlyHistory, escape_line, escape_markdown,
-    internal::{BugKey, Cause, details_of, system_of},
+    internal::{BugKey, BugRow, Cause, bug_rows, details_of, system_of},
 };
 use std::{
-    cmp::Reverse,
     collections::BTreeSet,
     fs,
     path::{Path, PathBuf},
@@ -39,48 +38,22 @@ pub struct Drafts {
     pub skipped: usize,
 }
 
-/// The findings that one draft describes: those of one bug, or a single untested one. The first has the
-/// best example.
-type Subject<'a> = Vec<&'a Finding<'a>>;
-
-/// Returns the subjects that need an issue, in the order of `findings`.
-fn subjects<'a>(findings: &'a [Finding<'a>], history: &NightlyHistory) -> Vec<Subject<'a>> {
-    let details = |finding: &Finding<'_>| details_of(history, finding);
-    let is_fresh =
-        |it: &Finding<'_>| matches!(it.status, FindingStatus::New | FindingStatus::Regressed);
-    let open = findings
-        .iter()
-        .filter(|it| it.known.is_none() && it.status != FindingStatus::Resolved);
-    let mut subjects = Vec::<Subject<'a>>::new();
-    for finding in open.clone().filter(|it| is_fresh(it)) {
-        let own = details(finding);
-        let has_issue = open
-            .clone()
-            .any(|other| match (&own.bug, &details(other).bug) {
-                // An earlier nightly run found the bug in another scenario.
-                (Some(bug), Some(same)) => bug == same && !is_fresh(other),
-                // The issue of a tested bug also covers the untested runs that look like it.
-                (None, Some(_)) => other.last.fingerprint == finding.last.fingerprint,
-                (_, None) => false,
-            });
-        if has_issue && own.jump.is_none() {
-            continue;
-        }
-        let is_same = |it: &&mut Subject<'a>| own.bug.is_some() && details(it[0]).bug == own.bug;
-        match subjects.iter_mut().find(is_same) {
-            Some(subject) => subject.push(finding),
-            None => subjects.push(vec![finding]),
-        }
-    }
-    for subject in &mut subjects {
-        subject.sort_by_key(|it| {
-            (
-                it.last.kept.is_none(),
-                Reverse(details(it).explanation.len()),
-            )
-        });
-    }
-    subjects
+/// Returns whether the bug of `row` needs an issue. `rows` are all bugs.
+fn needs_issue(row: &BugRow<'_>, rows: &[BugRow<'_>], history: &NightlyHistory) -> bool {
+    let (finding, details) = (&row.finding, details_of(history, &row.finding));
+    // The issue of a tested bug also covers the untested runs that may have it.
+    let covers = |other: &BugRow<'_>| {
+        other.bug.is_some()
+            && other.finding.last.fingerprint == finding.last.fingerprint
+            && other.finding.known.is_none()
+            && other.finding.status != FindingStatus::Resolved
+    };
+    let is_own = row.bug.is_some() || details.is_distinct || details.jump.is_some();
+    matches!(
+        finding.status,
+        FindingStatus::New | FindingStatus::Regressed
+    ) && finding.known.is_none()
+        && (is_own || !rows.iter().any(covers))
 }
 
 /// Writes an issue draft into `dir` for each new or regressed bug that is not marked as known.
@@ -89,11 +62,13 @@ pub fn write_drafts(
     history: &NightlyHistory,
     dir: &Path,
 ) -> Result<Drafts, Error> {
-    let (subjects, mut names, mut files) =
-        (subjects(findings, history), BTreeSet::new(), Vec::new());
-    for subject in subjects.iter().take(MAX_DRAFTS) {
-        let (finding, others) = (subject[0], &subject[1..]);
-        let id = details_of(history, finding).bug.as_ref().map(BugKey::id);
+    let rows = bug_rows(history, &history.sorted().0, findings);
+    let subjects = Vec::from_iter(rows.iter().filter(|it| needs_issue(it, &rows, history)));
+    let (mut names, mut files) = (BTreeSet::new(), Vec::new());
+    for row in subjects.iter().take(MAX_DRAFTS) {
+        let (finding, id) = (&row.finding, row.bug.map(BugKey::id));
+        let others = row.members[1..].iter().map(|it| &findings[*it]);
+        let others = &Vec::from_iter(others.filter(|it| it.status.is_seen()));
         fs::create_dir_all(dir).map_err(Error::io(dir))?;
         let slug = |text: &str| {
             text.chars()
@@ -138,7 +113,7 @@ fn code_block(language: &str, text: &str) -> String {
     format!("{fence}{language}\n{}{more}\n{fence}\n", lines.join("\n"))
 }
 
-/// `others` are the findings of the same bug in other scenarios.
+/// `others` are the further findings of the same bug.
 fn render_draft(
     finding: &Finding<'_>,
     others: &[&Finding<'_>],
@@ -176,14 +151,23 @@ fn render_draft(
         escape_markdown(&last.scenario),
         system.unwrap_or_default(),
         cause.unwrap_or_default(),
-        code_block("", &escape_line(&last.why)),
+        code_block(
+            "",
+            &escape_line(details.reduced_why.as_ref().unwrap_or(&last.why))
+        ),
         last.count,
         escape_markdown(short_commit(&night.commit))
     );
     if !others.is_empty() {
-        let places = others
-            .iter()
-            .map(|it| format!("{} ({})", it.last.scenario, it.last.count));
+        let places = others.iter().map(|Finding { last: other, .. }| {
+            match other.fingerprint == last.fingerprint {
+                true => format!("{} ({})", other.scenario, other.count),
+                false => format!(
+                    "{} ({}, as {})",
+                    other.scenario, other.count, other.fingerprint
+                ),
+            }
+        });
         let places = escape_markdown(&Vec::from_iter(places).join(", "));
         text.push_str(&format!("It also failed runs of {places}.\n\n"));
     }
@@ -200,45 +184,59 @@ fn render_draft(
     let build = Project::building(CommandLine::program())
         .map_or(String::new(), |project| format!("{}\n", project.build));
     let rerun = code_block("sh", &format!("{build}{}", history.command(finding)));
-    text.push_str(&format!(
-        "To reproduce it at commit {}:\n\n{rerun}\n",
-        escape_markdown(&night.commit)
-    ));
+    let commit = escape_markdown(&night.commit);
     let Some(saved) = last
         .kept
         .as_ref()
         .map(|dir| SavedRun::new(relocate(dir.as_ref())))
     else {
-        return text;
+        return text + &format!("To reproduce it at commit {commit}:\n\n{rerun}\n");
     };
-    // The run that has only the needed faults, or else the whole run.
-    let reduced = Some(SavedRun::new(saved.dir().join(Cause::DIR)));
-    let reduced = reduced.filter(|it| details.bug.is_some() && it.plan_path().exists());
-    let smallest = reduced.as_ref().unwrap_or(&saved);
+    // Earlier releases did not store the name, and a history is untrusted.
+    let name = details
+        .reduced_run
+        .as_deref()
+        .or(details.bug.as_ref().map(|_| Cause::DIR));
+    let name = name.filter(|it| it.chars().all(|it| it.is_ascii_alphanumeric() || it == '-'));
+    let reduced = name.map(|it| SavedRun::new(saved.dir().join(it)));
+    let reduced = reduced.filter(|it| it.plan_path().exists());
+    let shown = reduced.as_ref().unwrap_or(&saved);
     // A single replay cannot show that two runs differ.
     if !last.fingerprint.starts_with("harness/non-deterministic") {
-        let replay = smallest
+        let replay = shown
             .replay_command()
             .with_system_of(&history.command(finding));
-        text.push_str(&format!(
+        text += &format!(
             "To replay the saved run:\n\n{}\n",
             code_block("sh", &replay.to_string())
-        ));
+        );
     }
+    text += &match reduced {
+        Some(_) => format!("That run was reduced from this one, at commit {commit}:\n\n{rerun}\n"),
+        None => format!("To reproduce it at commit {commit}:\n\n{rerun}\n"),
+    };
     if !matches!(saved_target(&saved.plan_path()), Ok(None)) {
         text.push_str("If this run also has a known failure, its timeline may show that one.\n\n");
     }
     let read = |path: PathBuf| fs::read_to_string(path).ok();
-    let plan = read(saved.shrunk_plan_path()).or_else(|| read(smallest.plan_path()));
-    let timeline = read(saved.shrunk_run().story_path())
-        .or_else(|| read(smallest.story_path()))
-        .or_else(|| read(saved.dir().join("timeline.txt")));
-    for (heading, language, excerpt) in [("The plan", "yaml", plan), ("The run", "", timeline)] {
+    let (mut plan, mut smaller) = (read(shown.plan_path()), read(saved.shrunk_plan_path()));
+    if shown.dir() == saved.shrunk_run().dir() {
+        plan = smaller.take().or(plan);
+    }
+    // Only the main violation of a run is shrunk.
+    smaller.take_if(|_| details.is_secondary);
+    let timeline = read(shown.story_path()).or_else(|| read(shown.dir().join("timeline.txt")));
+    for (heading, language, excerpt) in [
+        ("The plan", "yaml", plan),
+        ("The run", "", timeline),
+        (
+            "A shrunk plan, whose run differs from this one",
+            "yaml",
+            smaller,
+        ),
+    ] {
         if let Some(excerpt) = excerpt {
-            text.push_str(&format!(
-                "{heading}:\n\n{}\n",
-                code_block(language, &excerpt)
-            ));
+            text += &format!("{heading}:\n\n{}\n", code_block(language, &excerpt));
         }
     }
     text

@@ -12,7 +12,7 @@ use crate::{
     guard::known::{self, KnownSources},
     search::{
         merge::completeness::describe_missing,
-        sweep::{manifest::MANIFEST_FILE, records::read_sweep},
+        sweep::{manifest::MANIFEST_FILE, outcome::load_summaries, records::read_sweep},
     },
 };
 use squall_input::internal::atomic;
@@ -56,6 +56,7 @@ pub fn add_sweeps(
         if sweep.runs() == 0 {
             return Err(NightError::EmptySweep(dir).into());
         }
+        load_summaries(&mut sweep, &|_| {});
         sweep.context.incomplete = describe_missing(&manifest, &sweep).filter(|_| !is_inferred);
         if let Some(missing) = sweep.context.incomplete.clone() {
             let sweep = dir.clone();

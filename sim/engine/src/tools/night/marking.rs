@@ -9,7 +9,7 @@ use crate::{
     clock::unix_ms,
     guard::known::{self, KnownSources},
     project,
-    search::sweep::records::read_sweep,
+    search::sweep::{outcome::load_summaries, records::read_sweep},
 };
 use squall_report::{
     KnownFailure, NightlyHistory, NightlyRun, escape_line,
@@ -92,9 +92,10 @@ pub fn mark_failure(
 
 /// Adds the sweep in `dir` to `history`, which is from `path`, if it is readable and not yet there.
 fn add_in_memory(history: &mut NightlyHistory, dir: &Path, path: &Path) {
-    let Ok((_, sweep, _)) = read_sweep(dir, vec![path.to_path_buf()]) else {
+    let Ok((_, mut sweep, _)) = read_sweep(dir, vec![path.to_path_buf()]) else {
         return;
     };
+    load_summaries(&mut sweep, &|_| {});
     let night = NightlyRun::of(&sweep, |_| String::new());
     let is_same = |other: &NightlyRun| (other.at, &other.digest) == (night.at, &night.digest);
     if !history.sorted().0.iter().any(is_same) {

@@ -3,7 +3,7 @@
 use super::{format_date, page};
 use crate::{
     Finding, KnownIssue, NightlyHistory, NightlyRun,
-    nightly::{Track, details_of},
+    nightly::{BugRow, Track, bug_rows, details_of},
     plain::printable,
 };
 use maud::{Markup, html};
@@ -18,19 +18,26 @@ const NIGHTLY_RUN_WIDTH: usize = 9;
 /// are greyed out.
 const STALE_AFTER: usize = 3;
 
-/// Draws the latest of `all` nightly runs in which the finding's scenario ran.
+/// Draws the latest of `all` nightly runs in which a scenario of the bug ran.
 fn over_time(
     history: &NightlyHistory,
     all: &[NightlyRun],
-    finding: &Finding<'_>,
-    track: &Track<'_>,
+    row: &BugRow<'_>,
+    tracks: &[Track<'_>],
 ) -> Markup {
     let first = all.len().saturating_sub(NIGHTS_MAX);
     let nights = &all[first..];
     let failed = |at: usize| {
-        let ran = nights[at].scenarios.get(&finding.last.scenario);
-        ran.filter(|ran| ran.runs > 0)?;
-        Some(track.failure_in(first + at).map_or(0, |found| found.count))
+        let mut ran = row
+            .scenarios
+            .iter()
+            .filter_map(|it| nights[at].scenarios.get(*it));
+        let found = row
+            .members
+            .iter()
+            .filter_map(|it| tracks[*it].failure_in(first + at));
+        ran.any(|it| it.runs > 0)
+            .then(|| found.fold(0, |sum, it| it.count.saturating_add(sum)))
     };
     html! {
         svg width=(nights.len() * NIGHTLY_RUN_WIDTH) height="10" role="img"
@@ -55,7 +62,7 @@ fn over_time(
 fn findings_table(
     history: &NightlyHistory,
     nights: &[NightlyRun],
-    findings: &[(Finding<'_>, Track<'_>)],
+    (rows, tracks): (&[BugRow<'_>], &[Track<'_>]),
 ) -> Markup {
     html! {
         table {
@@ -71,25 +78,26 @@ fn findings_table(
                 }
             }
             tbody {
-                @for (finding, track) in findings {
+                @for row in rows {
+                    @let finding = &row.finding;
                     @let details = details_of(history, finding);
                     @let recent = &nights[nights.len().saturating_sub(STALE_AFTER)..];
-                    @let scenario = &finding.last.scenario;
-                    @let stale = !recent.iter().any(|night| night.scenarios.contains_key(scenario));
+                    @let has_run = |name: &&str| recent.iter().any(|it| it.scenarios.contains_key(*name));
+                    @let stale = !row.scenarios.iter().any(has_run);
                     tr class=(if stale || !finding.status.is_seen() { "later" } else { "" }) {
                         td {
                             code { (printable(&finding.last.fingerprint)) }
-                            @if let Some(bug) = &details.bug {
+                            @if let Some(bug) = row.bug {
                                 ", bug " code { (printable(&bug.id())) }
                             }
                             br;
                             (printable(&finding.last.why))
-                            @for cause in details.bug.iter().flat_map(|bug| &bug.signature) {
+                            @for cause in row.bug.iter().flat_map(|bug| &bug.signature) {
                                 br; "Cause: " (printable(&cause.headline()))
                             }
                         }
                         td {
-                            (printable(&finding.last.scenario))
+                            (printable(&row.scenarios.join(", ")))
                             @if stale { " (has not run recently)" }
                         }
                         td {
@@ -108,7 +116,7 @@ fn findings_table(
                                 br; (date_and_commit(finding.nights.1))
                             }
                         }
-                        td { (over_time(history, nights, finding, track)) }
+                        td { (over_time(history, nights, row, tracks)) }
                         td {
                             code { (history.command(finding).to_string()) }
                             @if let Some((run, sweep)) = links(finding) {
@@ -199,7 +207,11 @@ fn render(
     known: &[KnownIssue],
     now: u64,
 ) -> String {
-    let findings = history.tracked_findings(nights, known, now);
+    let (findings, tracks): (Vec<_>, Vec<_>) = history
+        .tracked_findings(nights, known, now)
+        .into_iter()
+        .unzip();
+    let rows = bug_rows(history, nights, &findings);
     let shown = &nights[nights.len().saturating_sub(NIGHTS_MAX)..];
     let of = |value: &dyn Fn(&NightlyRun) -> f64| shown.iter().map(value).collect::<Vec<f64>>();
     let runs =
@@ -234,9 +246,9 @@ fn render(
         ),
         ("canaries caught (%)", of(&caught)),
     ];
-    let open = findings
+    let open = rows
         .iter()
-        .filter(|(finding, _)| finding.status.is_seen())
+        .filter(|row| row.finding.status.is_seen())
         .count();
     let with_missing = |night| Some((night, history.missing(night)?));
     let incomplete = Vec::from_iter(shown.iter().rev().filter_map(with_missing));
@@ -244,7 +256,7 @@ fn render(
         header {
             h1 { "Nightly runs" }
             p {
-                "Nightly runs: " (nights.len()) ". Findings: " (findings.len()) ", of which " (open)
+                "Nightly runs: " (nights.len()) ". Findings: " (rows.len()) ", of which " (open)
                 " occurred in the latest nightly run."
             }
         }
@@ -262,7 +274,7 @@ fn render(
             section {
                 h2 { "Findings" }
                 div class="wide" tabindex="0" role="region" aria-label="Findings" {
-                    (findings_table(history, nights, &findings))
+                    (findings_table(history, nights, (&rows, &tracks)))
                 }
             }
             section {

@@ -10,7 +10,7 @@ use squall_engine::{
 };
 use squall_report::{
     Finding, KnownFailure, NightlyHistory, NightlyRun,
-    internal::{BugKey, Marking, details_of},
+    internal::{BugKey, Marking, bug_rows, details_of},
 };
 use std::{cell::Cell, collections::BTreeSet, path::PathBuf};
 use tabled::{builder::Builder, settings::Style};
@@ -130,7 +130,7 @@ pub(super) fn add(args: &AddArgs, warn: &dyn Fn(NightWarning)) -> Result<Exit, E
     })
 }
 
-/// Renders the findings, followed by a summary of the latest nightly run.
+/// Renders a row for each bug, followed by a summary of the latest nightly run.
 fn findings_table(
     history: &NightlyHistory,
     findings: &[Finding<'_>],
@@ -145,18 +145,19 @@ fn findings_table(
     if findings.is_empty() {
         return format!("{summary}, no findings so far\n");
     }
-    let bug_of = |finding: &Finding<'_>| details_of(history, finding).bug.as_ref();
-    let bugs = BTreeSet::from_iter(findings.iter().filter_map(bug_of));
+    let rows = bug_rows(history, nights, findings);
+    let bugs = BTreeSet::from_iter(rows.iter().filter_map(|row| row.bug));
     let mut table = Builder::default();
     table.push_record([
         "finding", "bug", "scenario", "status", "runs", "since", "known",
     ]);
-    for finding in findings {
+    for row in &rows {
+        let finding = &row.finding;
         let (first_night, _) = finding.nights;
         let row = [
             finding.last.fingerprint.as_str(),
-            &bug_of(finding).map_or("untested".to_string(), BugKey::id),
-            &finding.last.scenario,
+            &row.bug.map_or("untested".to_string(), BugKey::id),
+            &row.describe_scenarios(),
             finding.status.as_str(),
             &finding.count.to_string(),
             short_commit(&first_night.commit),
