@@ -3,6 +3,7 @@
 //! The script is generated from the history, and uses the fixed runtime in `rig`. It keeps the order
 //! of the operations and the faults, and looks for one symptom.
 
+mod draft;
 mod faults;
 mod operations;
 mod pair;
@@ -106,13 +107,19 @@ impl Standalone {
                 ("system_dir", &literal(&programs.system_dir().into())),
             ],
         );
+        let cause = violation.cause.as_ref().map(|it| secrets.hide(it));
         let report = fill(
             include_str!("standalone/report.txt"),
             &[
                 ("name", &file.document.name.0),
                 ("title", symptom.title),
-                ("configuration", &quoted_block(&programs::describe(&nodes))),
+                (
+                    "configuration",
+                    &quoted_block(&programs::describe(&nodes, &commands)),
+                ),
                 ("steps", &quoted_block(&steps.story.join("\n"))),
+                ("requests", &draft::requests(&data)),
+                ("cause", &draft::cause(cause.as_deref())),
                 ("expected", symptom.expected),
                 ("observed", &quoted_block(&secrets.hide(&violation.account))),
                 ("control", control),

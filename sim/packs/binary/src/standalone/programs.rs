@@ -28,6 +28,9 @@ use std::{
 const SCRIPT_EXTENSIONS: [&str; 8] = ["cjs", "js", "lua", "mjs", "pl", "py", "rb", "sh"];
 const SCRIPT_SIZE_MAX: u64 = 1 << 20;
 
+/// The variable that lists the nodes for a client.
+const NODES_VARIABLE: &str = "SQUALL_NODES";
+
 pub(super) struct Programs<'a> {
     file: &'a SystemFile,
     pub(super) plan: &'a Plan,
@@ -235,7 +238,7 @@ impl<'a> Programs<'a> {
             all.insert(format!("command {name}"), command);
         }
         for program in all.values_mut() {
-            program["env"]["SQUALL_NODES"] = nodes_variable(&self.topology).into();
+            program["env"][NODES_VARIABLE] = nodes_variable(&self.topology).into();
         }
         for (spec, command) in document.commands() {
             for node in self.nodes_of(&spec) {
@@ -266,8 +269,9 @@ impl<'a> Programs<'a> {
     }
 }
 
-/// Lists the command line, the variables and the files of each of `nodes`, for the report.
-pub(super) fn describe(nodes: &Json) -> String {
+/// Lists the command line, the variables and the files of each of `nodes`, and then the command line
+/// of each of the other `programs`, for the report.
+pub(super) fn describe(nodes: &Json, programs: &Json) -> String {
     let (mut lines, text) = (Vec::new(), |it: &Json| {
         it.as_str().unwrap_or_default().to_string()
     });
@@ -275,18 +279,25 @@ pub(super) fn describe(nodes: &Json) -> String {
         plain if !plain.is_empty() && !plain.contains(char::is_whitespace) => plain,
         _ => literal(it),
     };
-    for node in nodes.as_array().into_iter().flatten() {
-        let program = &node["program"];
+    let command_line = |program: &Json| {
         let env = program["env"].as_object().into_iter().flatten();
         let executable = text(&program["executable"]);
-        let words = (env.map(|(name, it)| format!("{name}={}", word(it))))
-            .chain(executable.rsplit('/').next().map(str::to_string))
-            .chain(program["args"].as_array().into_iter().flatten().map(word));
+        let words = (env
+            .filter(|it| it.0 != NODES_VARIABLE)
+            .map(|(name, it)| format!("{name}={}", word(it))))
+        .chain(executable.rsplit('/').next().map(str::to_string))
+        .chain(program["args"].as_array().into_iter().flatten().map(word));
+        Vec::from_iter(words).join(" ")
+    };
+    for node in nodes.as_array().into_iter().flatten() {
         lines.push(format!(
             "{}: {}",
             text(&node["name"]),
-            Vec::from_iter(words).join(" ")
+            command_line(&node["program"])
         ));
+        if !node["prepare"].is_null() {
+            lines.push(format!("  prepare: {}", command_line(&node["prepare"])));
+        }
         for (name, contents) in node["files"].as_object().into_iter().flatten() {
             lines.push(format!("  {name}:"));
             lines.extend(
@@ -296,6 +307,9 @@ pub(super) fn describe(nodes: &Json) -> String {
                     .map(|it| format!("    {it}")),
             );
         }
+    }
+    for (name, program) in programs.as_object().into_iter().flatten() {
+        lines.push(format!("{name}: {}", command_line(program)));
     }
     lines.join("\n")
 }

@@ -11,6 +11,17 @@ fn call(start: &str, nodes: &[NodeId]) -> String {
     format!("run.{start}{})", names.join(", "))
 }
 
+/// Describes those steps for the report.
+pub(super) fn story(programs: &Programs<'_>) -> Vec<String> {
+    let steps = programs.document().commands().map(|it| it.0);
+    let steps = steps.filter(|it| matches!(it.phase, CommandPhase::Setup(_)));
+    let steps = steps.map(|it| format!("run the {it}"));
+    ["start the nodes".to_string()]
+        .into_iter()
+        .chain(steps)
+        .collect()
+}
+
 pub(super) fn lines(programs: &Programs<'_>, plan: &Plan) -> Result<Vec<String>, String> {
     let (nodes, mut lines) = (&programs.topology.nodes, Vec::new());
     let all = Vec::from_iter(nodes.iter().map(|it| it.id));

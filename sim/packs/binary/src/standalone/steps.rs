@@ -36,8 +36,8 @@ pub(super) struct Steps {
     pub(super) lines: Vec<String>,
     /// A description of each step, for the report.
     pub(super) story: Vec<String>,
-    /// Its length after the last step that sends operations.
-    story_after_sending: usize,
+    /// Its length after the last step that sends operations, and their number.
+    last_sending: (usize, usize),
     pub(super) notes: Vec<String>,
     /// The events, the clients and the groups of system calls that the steps need.
     pub(super) events: BTreeSet<String>,
@@ -67,7 +67,7 @@ impl Steps {
     ) -> Result<Steps, String> {
         let mut steps = Steps {
             lines: setup::lines(programs, plan)?,
-            story: vec!["start the nodes".into()],
+            story: setup::story(programs),
             ..Steps::default()
         };
         steps.follow(programs, plan, history);
@@ -188,9 +188,17 @@ impl Steps {
         };
         self.lines
             .push(format!("run.send_until({}){comment}", seconds(at)));
-        if count > 0 && self.story.len() != self.story_after_sending {
-            self.story.push("send the next operations".into());
-            self.story_after_sending = self.story.len();
+        if count > 0 {
+            let (length, earlier) = self.last_sending;
+            let is_continued = self.story.len() == length;
+            self.story
+                .truncate(self.story.len() - usize::from(is_continued));
+            let all = count + if is_continued { earlier } else { 0 };
+            self.story.push(match all {
+                1 => "send the next request".into(),
+                _ => format!("send the next {all} requests"),
+            });
+            self.last_sending = (self.story.len(), all);
         }
         self.time = at;
     }

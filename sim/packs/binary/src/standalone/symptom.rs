@@ -24,6 +24,8 @@ pub struct Violation {
     pub ops: Vec<OpId>,
     /// Its description for the report.
     pub account: String,
+    /// The results of the experiments on it, as a report prints them, if there were any.
+    pub cause: Option<String>,
 }
 
 #[derive(Default)]

@@ -44,3 +44,28 @@ fn paths_variables_and_ordinary_words_are_not_credentials() {
     }]);
     assert_eq!(secrets(&tree).notes().next(), None);
 }
+
+#[test]
+fn a_draft_lists_the_last_requests_and_those_of_a_pair() {
+    let request = |path: &str| json!({ "method": "PUT", "path": path, "body": "a\nb" });
+    let operation = |number: usize| {
+        json!({
+            "began": 0.5, "client": "c1", "node": "n2", "succeeded": number < 21,
+            "request": request(&format!("/{number}")), "setup": [request("/bucket")],
+        })
+    };
+    let pair = json!({ "requests": [{ "send": "POST /pay", "body": "" }] });
+    let data = json!({ "operations": Vec::from_iter((0..22).map(operation)), "pair": pair });
+    let text = draft::requests(&data);
+    let lines = Vec::from_iter(text.lines().skip(3).map(str::trim));
+    assert_eq!(
+        [lines[0], lines[1], lines[21], lines[22]],
+        [
+            r#"first: PUT /bucket "a\nb""#,
+            "2 earlier operations, which are in operations.json",
+            r#"0.500s c1 to n2: PUT /21 "a\nb" (not acknowledged)"#,
+            "together: POST /pay",
+        ]
+    );
+    assert_eq!(draft::requests(&json!({ "operations": [] })), "");
+}

@@ -5,9 +5,9 @@ use squall_binary::{
     Overrides, SystemFile,
     internal::{SCRIPT, Standalone, Violation},
 };
-use squall_engine::{Error, Exit, Systems, replay::FileView, run::CheckedRun};
+use squall_engine::{Error, Exit, Systems, artifacts::SavedRun, replay::FileView, run::CheckedRun};
 use squall_input::internal::atomic;
-use squall_report::CommandLine;
+use squall_report::{CommandLine, FailureSummary, internal::Cause};
 use squall_scenario::Plan;
 use std::{fs, path::Path};
 
@@ -45,7 +45,10 @@ pub(super) fn run(
     };
     let mut checked = replay.run()?;
     replay.prefer_new_violation(&mut checked)?;
-    let (history, violations) = (&checked.run.history, violations(&checked));
+    let (history, violations) = (
+        &checked.run.history,
+        violations(&checked, tested_cause(run)),
+    );
     if violations.is_empty() {
         let verify = CommandLine::new("verify").path(run);
         return Err(refuse(format!(
@@ -81,15 +84,40 @@ pub(super) fn run(
     Ok(Exit::Ok)
 }
 
-/// Returns the violations of a run, the earliest first.
-fn violations(checked: &CheckedRun) -> Vec<Violation> {
+/// Returns the checker whose violation was tested in the saved `run`, and the results as text.
+fn tested_cause(run: &Path) -> Option<(String, String)> {
+    let dir = if run.is_dir() { run } else { run.parent()? };
+    // Another plan in that directory may have nothing to do with the run.
+    let saved = SavedRun::new(dir);
+    if !run.is_dir() && run != saved.plan_path() && run != saved.shrunk_plan_path() {
+        return None;
+    }
+    [saved, SavedRun::new(dir.join(Cause::DIR))]
+        .iter()
+        .find_map(|saved| {
+            let summary =
+                FailureSummary::from_json(&fs::read_to_string(saved.summary_path()).ok()?).ok()?;
+            let (checker, cause) = summary.tested_cause()?;
+            let text = String::from_iter(cause.lines().iter().map(ToString::to_string));
+            let lines = text.lines().map(|it| it.strip_prefix("  ").unwrap_or(it));
+            Some((checker.to_string(), Vec::from_iter(lines).join("\n")))
+        })
+}
+
+/// Returns the violations of a run: the one that was `tested`, and then the earliest first.
+fn violations(checked: &CheckedRun, tested: Option<(String, String)>) -> Vec<Violation> {
     let mut all = Vec::new();
     for finding in squall_judge::internal::findings(&checked.report.verdicts, &checked.run.history)
     {
         let witness = finding.witness;
         let summary = finding.symptom.map_or(witness.summary, |it| it.summary);
         let lines = [summary].into_iter().chain(witness.details);
-        let position = all.partition_point(|it: &Violation| it.at <= witness.at);
+        let cause = tested
+            .iter()
+            .find(|it| it.0 == finding.checker)
+            .map(|it| it.1.clone());
+        let order = (cause.is_none(), witness.at);
+        let position = all.partition_point(|it: &Violation| (it.cause.is_none(), it.at) <= order);
         let violation = Violation {
             checker: finding.checker,
             kind: finding.kind,
@@ -98,6 +126,7 @@ fn violations(checked: &CheckedRun) -> Vec<Violation> {
             at: witness.at,
             ops: witness.ops,
             account: Vec::from_iter(lines.take(20)).join("\n"),
+            cause,
         };
         all.insert(position, violation);
     }
