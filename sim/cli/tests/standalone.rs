@@ -79,3 +79,47 @@ fn a_fault_that_a_script_cannot_perform_is_refused_by_name() {
     expect_remark(&project, 2, "cannot perform the fault `wrong-time");
     assert!(!project.path().join("out").exists());
 }
+
+#[test]
+#[ignore = "needs Python; CI runs it"]
+fn only_the_first_run_with_an_outage_waits_until_the_deadline() {
+    // The clock advances only when the script sleeps.
+    let script = r#"
+import time
+from types import SimpleNamespace as Fake
+from rig import NoService
+now = [0.0]
+time.monotonic, time.sleep = lambda: now[0], lambda seconds: now.__setitem__(0, now[0] + seconds)
+def wait(hint, error="status 500", recovers_at=999, is_control=False, is_running=True):
+    def attempt(record, *_):
+        record.error, record.succeeded = error, (0 if now[0] >= recovers_at else record.succeeded)
+        return record.is_ok()
+    node = Fake(name="n1", is_running=lambda: is_running, node=Fake(restarts=False))
+    run = Fake(hint=hint, is_control=is_control, settle=list, serving=lambda: [node],
+        data={"probe": {"client": "c1"}, "timeout": 1}, clients={"c1": Fake(attempt=attempt)})
+    now[0] = 0
+    print(bool(NoService(190)(run)), round(now[0], -1))
+    return run.hint
+hint = wait(0)
+wait(hint, error="status 503")
+wait(hint, error="refused", recovers_at=60)
+wait(hint, recovers_at=60, is_control=True)
+wait(0, is_running=False)
+"#;
+    let mut python = Command::new("/usr/bin/python3");
+    let dir = concat!(
+        env!("CARGO_MANIFEST_DIR"),
+        "/../packs/binary/src/standalone"
+    );
+    let output = python
+        .args(["-Bc", script])
+        .current_dir(dir)
+        .output()
+        .unwrap();
+    let expected = "True 190.0\nTrue 10.0\nFalse 60.0\nFalse 60.0\nTrue 0\n";
+    assert_eq!(
+        String::from_utf8_lossy(&output.stdout),
+        expected,
+        "{output:?}"
+    );
+}

@@ -3,9 +3,11 @@
 from __future__ import annotations
 
 import math
+import re
 import signal
 import sys
 import time
+import zlib
 from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass, replace
 from typing import Callable
@@ -18,6 +20,9 @@ from .run import Run
 from .web import as_text
 
 Symptom = Callable[[Run], "str | None"]
+
+# The wait for service in a run that fails just as an earlier one did.
+REPEAT_SECONDS = 10.0
 
 
 @dataclass
@@ -39,27 +44,48 @@ class Exit:
 
 @dataclass
 class NoService:
-    """Without any fault, one node or every node fails a request for so many seconds."""
+    """Without any fault, one node or every node fails a request for so many seconds.
+
+    Once a run has waited that long, a later one with the same errors waits only `REPEAT_SECONDS`."""
 
     seconds: float
     on_every_node: bool = True
 
     def __call__(self, run: Run) -> str | None:
-        def error_of(node: Machine) -> str:
+        def error_of(node: Machine, seconds: float) -> str:
             record, probe = Record(run.data["probe"] or {}, 0), run.data["probe"]
-            if not probe:
-                return "" if until(node.is_ready, self.seconds, 0.1) else f"{node.name}: not ready"
-            is_served = until(lambda: run.clients[probe["client"]].attempt(record, node, max(2, run.data["timeout"])), self.seconds, 0.2)
-            return "" if is_served else record.error
+
+            def serves() -> bool:
+                return run.clients[probe["client"]].attempt(record, node, max(2, run.data["timeout"])) if probe else node.is_ready()
+
+            # Nothing starts such a node again.
+            until(lambda: serves() or not (node.is_running() or node.node.restarts), seconds, 0.2)
+            is_served = record.is_ok() if probe else node.is_ready()
+            return "" if is_served else record.error or f"{node.name}: not ready"
+
+        def outage(seconds: float) -> list[str]:
+            print(f"waiting up to {seconds:g} s for service", file=sys.stderr, flush=True)
+            with ThreadPoolExecutor(len(nodes)) as threads:
+                errors = list(filter(None, threads.map(error_of, nodes, [seconds] * len(nodes))))
+            return errors if len(errors) == len(nodes) or not self.on_every_node else []
 
         run.settle()
-        nodes = run.serving() if run.data["probe"] else list(run.nodes.values())
-        print(f"waiting up to {self.seconds:g} s for service", file=sys.stderr, flush=True)
-        with ThreadPoolExecutor(len(nodes)) as threads:
-            errors = list(filter(None, threads.map(error_of, nodes)))
-        if errors and (len(errors) == len(nodes) or not self.on_every_node):
-            return f"{len(errors)} of {len(nodes)} nodes did not serve for {self.seconds:g} s after the faults: {errors[0]!r}"
-        return None
+        nodes, began = run.serving() if run.data["probe"] else list(run.nodes.values()), time.monotonic()
+        first = min(self.seconds, REPEAT_SECONDS) if run.hint and not run.is_control else self.seconds
+        errors = outage(first)
+        is_repeat = first < self.seconds and digest(errors) == run.hint
+        if errors and first < self.seconds and not is_repeat:
+            errors = outage(self.seconds - first)
+        if not errors:
+            return None
+        run.hint = digest(errors)
+        note = ", as in an earlier run that waited until the deadline or an exit" * is_repeat
+        return f"{len(errors)} of {len(nodes)} nodes did not serve for {time.monotonic() - began:.0f} s after the faults{note}: {errors[0]!r}"
+
+
+def digest(errors: list[str]) -> int:
+    """Returns a positive number that identifies `errors`, whatever numbers they contain."""
+    return 1 + zlib.crc32(repr(sorted(re.sub(r"\d+", "", it) for it in errors)).encode())
 
 
 def read_all(run: Run, nodes: list[Machine] | None = None) -> list[Record]:
