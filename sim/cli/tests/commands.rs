@@ -32,6 +32,8 @@ mod dependencies;
 mod determinism;
 mod docs;
 mod empty_runs;
+#[cfg(all(target_os = "linux", target_arch = "x86_64"))]
+mod entries;
 mod fail_fast;
 mod faults;
 mod feedback;

@@ -1,0 +1,196 @@
+//! Tests that each bug has exactly one entry, and that its reports show one run and all that is known.
+
+use crate::{causes, empty_runs::Project, support::scenario};
+use serde_json::{Value, json};
+use std::{fs, process::Command};
+
+const SWEEP: &str = "sweep s.yaml --seed 0 --jobs 1";
+const FAILED_WRITES: &str = "{ at: 300ms, disk: { io-error: { target: n1, operations: [write], errno: ENOSPC, for: 300ms } } }";
+const POWER_LOSS: &str =
+    "{ at: 500ms, disk: { lose-unsynced: { target: n1, restart_after: 10ms } } }";
+
+/// Creates a project for the set store with these `bugs`, whose scenario has one fault.
+fn journal(bugs: &str, fault: &str) -> Project {
+    let project = Project::new();
+    project.write("journal.c", include_str!("entries/journal.c"));
+    project.write("http.h", include_str!("entries/http.h"));
+    let mut cc = Command::new("cc");
+    cc.args(["-g", "-o", "journal", "journal.c"]);
+    assert!(cc.current_dir(project.path()).status().unwrap().success());
+    let system = format!(
+        "format: 1\nname: journal\nbinary: ./journal\nargs: ['{bugs}']\nports: {{ client: 8080 }}\n\
+         setup: [{{ run: [sh, -c, 'echo hello'] }}]\nprotocol: http\n\
+         http: {{ set: {{ read: 'GET /set/{{key}}', add: 'POST /set/{{key}}' }} }}\n"
+    );
+    project.write("system.yaml", &system);
+    project.write("squall.toml", "format = 1\nsystem = 'system.yaml'\n");
+    let load = "workloads: [set: { clients: 2, keys: 1, think: 100ms }]";
+    project.scenario(1, &[load, "\ncluster: { nodes: 1 }\nfaults: [", fault, "]"]);
+    project
+}
+
+fn bugs(project: &Project, line: &str) -> Vec<Value> {
+    let sweep: Value =
+        serde_json::from_str(&project.expect(&format!("{line} --json"), 1, &[])).unwrap();
+    sweep["bugs"].as_array().unwrap().clone()
+}
+
+fn text(value: &Value) -> &str {
+    value.as_str().unwrap()
+}
+
+fn mark(project: &Project, bug: &Value) {
+    let line = format!(
+        "night mark-known {} --link T-1 --until 2999-01-01",
+        text(&bug["id"])
+    );
+    project.expect(&line, 0, &[]);
+}
+
+fn drafts(project: &Project) -> Vec<String> {
+    let files = fs::read_dir(project.path().join("issues")).unwrap();
+    files
+        .map(|it| fs::read_to_string(it.unwrap().path()).unwrap())
+        .collect()
+}
+
+#[test]
+#[ignore = "slow; CI runs it"]
+fn two_defects_in_one_run_have_two_entries_and_neither_mark_hides_the_other() {
+    let project = journal("sticky", FAILED_WRITES);
+    let parts = [
+        "FAIL  liveness/no-writes",
+        "Undone write: ",
+        "it ended with",
+        "n1 restarted between",
+    ];
+    let summary = project.expect(&format!("{SWEEP} --verbose"), 1, &parts);
+    assert!(
+        !summary.contains("waits in") && !summary.contains("libc"),
+        "{summary}"
+    );
+
+    project.expect(
+        &format!("{SWEEP} --cause-share 0%"),
+        1,
+        &["`squall sweep --resume`"],
+    );
+    let all = bugs(&project, "sweep --resume reports/latest --cause-share 25%");
+    assert_eq!(all.len(), 2, "{all:?}");
+    for bug in &all {
+        assert_eq!(bug["cause"]["place"], json!(["failed write of log"]));
+        let replay = format!("replay {}", text(&bug["smallest_run"]));
+        project.expect(&replay, 1, &[text(&bug["reason"])]);
+    }
+    project.expect(
+        "shrink reports/latest/s/0/cause-liveness --budget 20k-units",
+        0,
+        &["liveness/no-writes: "],
+    );
+    project.expect("night add --issues issues", 1, &[]);
+    assert_eq!(drafts(&project).len(), 2);
+
+    for (marked, other) in [(0, 1), (1, 0)] {
+        _ = fs::remove_file(project.path().join("known-failures.yaml"));
+        mark(&project, &all[marked]);
+        let left = bugs(&project, SWEEP);
+        assert_eq!(
+            Vec::from_iter(left.iter().map(|it| &it["id"])),
+            [&all[other]["id"]]
+        );
+    }
+    mark(&project, &all[0]);
+    project.expect(SWEEP, 0, &["T-1"]);
+}
+
+#[test]
+#[ignore = "slow; CI runs it"]
+fn a_draft_has_the_cause_the_stack_the_setup_and_the_requests() {
+    let project = journal("header", POWER_LOSS);
+    project.expect(SWEEP, 1, &[]);
+    for (dir, run) in [("a", "s/0/cause"), ("b", "s/0")] {
+        project.expect(
+            &format!("export --standalone {dir} reports/latest/{run}"),
+            0,
+            &[],
+        );
+        let draft = fs::read_to_string(project.path().join(dir).join("report.md")).unwrap();
+        for part in [
+            "the loss of the unsynced contents of `header`",
+            "file never synced",
+            "write_header (journal.c:16)",
+            "sh -c \"echo hello\"",
+            "to n1: POST /set/set1 \"",
+        ] {
+            assert!(draft.contains(part), "{draft}");
+        }
+    }
+}
+
+#[test]
+#[ignore = "slow; CI runs it"]
+fn an_entry_without_a_place_covers_only_failures_that_need_the_same_faults() {
+    let project = causes::project(&[("a", "k1", causes::POWER_LOSS)]);
+    let sweep = "sweep plans --jobs 1 --system system.yaml";
+    assert_eq!(
+        bugs(&project, sweep)[0]["cause"]["place"],
+        json!(["needs restart"])
+    );
+    let records = fs::read_to_string(project.path().join("reports/latest/records.jsonl")).unwrap();
+    assert!(
+        records.contains(r#""fault_classes":["power-loss","restart""#),
+        "{records}"
+    );
+    for (place, code) in [
+        ("needs failed-sync", 1),
+        ("needs at most an outage", 1),
+        ("needs restart", 0),
+        ("unknown", 0),
+    ] {
+        let cause = format!("{{ manifestation: missed-write, place: {place} }}");
+        let list = format!(
+            "format: 1\nknown_failures: [{{ link: T-1, until: 2999-01-01, cause: {cause} }}]\n"
+        );
+        project.write("known-failures.yaml", &list);
+        project.expect(sweep, code, &[]);
+    }
+}
+
+#[test]
+#[ignore = "shrinks two runs of the built-in cluster; CI runs it"]
+fn a_rule_and_the_panic_that_follows_it_are_one_bug_with_one_example() {
+    let project = Project::new();
+    for name in ["long-tail", "expiry"] {
+        let source = fs::read_to_string(scenario(&format!("nightly/swarm-{name}.yaml"))).unwrap();
+        project.write(&format!("{name}.yaml"), &source);
+    }
+    let sweep =
+        "sweep long-tail.yaml expiry.yaml --bug truncate-one-too-many --seed 914476069738 --jobs 1";
+    let [bug] = &bugs(&project, &format!("{sweep} --shrink"))[..] else {
+        panic!("expected one bug");
+    };
+    assert_eq!(
+        (&bug["count"], bug["merged_ids"].as_array().unwrap().len()),
+        (&json!(2), 1)
+    );
+    let (reason, command) = (text(&bug["reason"]), text(&bug["commands"][0]));
+    let replay = &command[command.find("replay ").unwrap()..];
+    project.expect(replay, 1, &[reason]);
+
+    let table = project.expect("night add --issues issues", 1, &[]);
+    assert_eq!(table.matches(" new ").count(), 1, "{table}");
+    let [draft] = &drafts(&project)[..] else {
+        panic!("expected one draft");
+    };
+    let dir = replay.rsplit(' ').next().unwrap();
+    let story = fs::read_to_string(project.path().join(dir).join("story.txt")).unwrap();
+    let example = dir.split_once("/swarm-").unwrap().1;
+    assert!(
+        [reason, example, story.trim_end()]
+            .iter()
+            .all(|it| draft.contains(it)),
+        "{draft}"
+    );
+    mark(&project, bug);
+    project.expect(sweep, 0, &["T-1"]);
+}
