@@ -1,6 +1,10 @@
 //! Tests that each bug has exactly one entry, and that its reports show one run and all that is known.
 
-use crate::{causes, empty_runs::Project, support::scenario};
+use crate::{
+    causes,
+    empty_runs::Project,
+    support::{expect_exit, scenario, squall},
+};
 use serde_json::{Value, json};
 use std::{fs, process::Command};
 
@@ -193,4 +197,65 @@ fn a_rule_and_the_panic_that_follows_it_are_one_bug_with_one_example() {
     );
     mark(&project, bug);
     project.expect(sweep, 0, &["T-1"]);
+}
+
+#[test]
+#[ignore = "slow; CI runs it"]
+fn a_sweep_finds_the_bug_behind_a_frequent_one_even_if_that_is_known() {
+    let project = journal("header,early", POWER_LOSS);
+    let sweep = "sweep s.yaml --count 4 --jobs 1";
+    let all = bugs(&project, sweep);
+    let by_place = |place: &str| {
+        let found = all.iter().find(|it| it["cause"]["place"] == json!([place]));
+        found.unwrap_or_else(|| panic!("no bug at `{place}`: {all:?}"))
+    };
+    let (frequent, hidden) = (
+        by_place("lost contents of header"),
+        by_place("lost contents of log"),
+    );
+    assert_eq!((all.len(), &frequent["count"]), (2, &json!(4)));
+    let replay = format!("replay {}", text(&hidden["smallest_run"]));
+    let output = squall(project.path(), &Vec::from_iter(replay.split(' ')));
+    assert!(expect_exit(&output, 1).contains(text(&hidden["reason"])));
+    let assumption = "assumes that no power loss undoes the contents of `header`";
+    assert!(
+        String::from_utf8_lossy(&output.stderr).contains(assumption),
+        "{output:?}"
+    );
+    let parallel = bugs(&project, "sweep s.yaml --count 4 --jobs 3");
+    assert!(
+        parallel
+            .iter()
+            .map(|it| &it["runs"])
+            .eq(all.iter().map(|it| &it["runs"]))
+    );
+
+    project.expect(
+        &format!("{sweep} --max-fail 2"),
+        1,
+        &["2/4+2", "contents of `log`"],
+    );
+
+    mark(&project, frequent);
+    let note = format!("the bug {} hid this one in seed", text(&frequent["id"]));
+    project.expect(sweep, 1, &[&note, assumption, "4/4+", "4 known failures"]);
+    mark(&project, hidden);
+    project.expect(sweep, 0, &[]);
+}
+
+#[test]
+#[ignore = "slow; CI runs it"]
+fn a_rerun_that_passes_with_a_bug_masked_is_not_a_passing_seed() {
+    let project = journal("header", POWER_LOSS);
+    project.expect(
+        "sweep s.yaml --count 3 --jobs 1",
+        1,
+        &["0 passed, 3 failed"],
+    );
+    assert_eq!(
+        fs::read_dir(project.path().join("reports/latest/s"))
+            .unwrap()
+            .count(),
+        3
+    );
 }

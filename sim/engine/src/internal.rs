@@ -5,4 +5,4 @@ pub mod experiment;
 pub mod further_runs;
 pub mod project;
 
-pub use crate::{inputs::key_problem, stamp::Stamp};
+pub use crate::{diagnose::cause::assumption, inputs::key_problem, stamp::Stamp};

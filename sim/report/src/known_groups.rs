@@ -81,9 +81,10 @@ impl Sweep {
             for group in known.chunk_by(|(a, _), (b, _)| a.0 == b.0) {
                 let ((index, fingerprint), sample) = group[0];
                 let (entry, example) = (&self.known.entries[*index], &sample.example.record);
+                let filed = group.iter().map(|(_, it)| it.filed.len()).sum::<usize>();
                 let seen = FailureRate {
-                    failed: group.iter().map(|(_, it)| it.filed.len() as u64).sum(),
-                    runs: tally.len() as u64,
+                    failed: filed.min(tally.seeds()) as u64,
+                    runs: tally.seeds() as u64,
                 };
                 // The usual rate may come from sweeps that steered away from the failure.
                 let failed = match self.context.without_feedback.contains(&example.scenario) {

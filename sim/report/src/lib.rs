@@ -55,6 +55,7 @@ mod known_groups;
 mod leads;
 mod lines;
 mod lost_operations;
+mod masked;
 mod message_path;
 mod model;
 mod moment;

@@ -34,6 +34,9 @@ pub(crate) const IDLE_PHASE: &str = "load-idle";
 /// The source of the note that explains why a run is not a known failure.
 pub(crate) const KNOWN_FAILURES: &str = "known-failures";
 
+/// The source of the note that names the bug which hid a failure.
+pub(crate) const MASKED: &str = "masked";
+
 /// The label of the finding that a known failure may hide others.
 pub(crate) const UNEXAMINED: &str = "unexamined";
 pub(crate) const UNEXAMINED_REASON: &str =
@@ -594,9 +597,9 @@ impl RunResult {
         self.faults.contains_key(name) || self.named.contains_key(name)
     }
 
-    /// Returns why the run was not saved, and why it is not a known failure.
+    /// Returns the bug that hid the run's failure, why it was not saved, and why it is not a known failure.
     pub(crate) fn notes(&self) -> impl Iterator<Item = &str> {
-        let notes = [HARNESS, KNOWN_FAILURES].map(|source| self.notes.get(source));
+        let notes = [MASKED, HARNESS, KNOWN_FAILURES].map(|source| self.notes.get(source));
         notes.into_iter().flatten().map(String::as_str)
     }
 

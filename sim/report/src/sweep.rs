@@ -137,6 +137,9 @@ pub trait SweepResults {
     /// Changes a run that fails the sweep, in a way that leaves its verdict as it is.
     fn amend(&mut self, scenario: &str, seed: &str, change: &dyn Fn(&mut RunResult));
 
+    /// Returns the number of runs, without those that repeat a seed with a bug masked.
+    fn seeds_run(&self) -> usize;
+
     /// Returns the lines that the runs have reached, if they were measured.
     fn lines(&self) -> Option<&Lines>;
 
@@ -150,6 +153,10 @@ pub trait SweepResults {
 impl SweepResults for Sweep {
     fn amend(&mut self, scenario: &str, seed: &str, change: &dyn Fn(&mut RunResult)) {
         slot(&mut self.tallies, scenario).amend(&Seed::of(seed), change);
+    }
+
+    fn seeds_run(&self) -> usize {
+        self.tallies().map(ScenarioTally::seeds).sum()
     }
 
     fn add_other_cost(&mut self, cpu_s: f64) {

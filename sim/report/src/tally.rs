@@ -443,6 +443,23 @@ impl ScenarioTally {
         self.runs.len()
     }
 
+    /// Returns the number of runs that repeat a seed with a bug masked. They are recorded only if they
+    /// fail, so they are no sample.
+    pub(crate) fn masked_runs(&self) -> usize {
+        // Seeds that are not numbers come first.
+        let named = self
+            .runs()
+            .take_while(|(seed, _)| seed.parse::<u64>().is_err());
+        named
+            .filter(|(seed, _)| crate::masked::is_masked(seed))
+            .count()
+    }
+
+    /// Returns the number of the other runs.
+    pub(crate) fn seeds(&self) -> usize {
+        self.len() - self.masked_runs()
+    }
+
     /// Returns every run with its seed, ordered by seed.
     pub(crate) fn runs(&self) -> impl Iterator<Item = (String, &RunSummary)> {
         self.runs

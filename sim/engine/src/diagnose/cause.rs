@@ -26,6 +26,8 @@ mod work;
 
 pub(crate) use allowance::{Stage, SweepBudget};
 pub(crate) use bill::Bill;
+pub use files::assumption;
+pub(crate) use files::surviving;
 pub(crate) use jobs::{ObserveJob, OutputJob, SaveCauseJob};
 pub(crate) use ledger::{CauseOptions, CauseProgress, Ledger};
 pub(crate) use place::note_fault_classes;

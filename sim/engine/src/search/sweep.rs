@@ -35,6 +35,7 @@ pub(crate) mod launcher;
 pub(crate) mod legacy;
 pub(crate) mod lines;
 pub(crate) mod manifest;
+mod masks;
 pub(crate) mod outcome;
 mod passed;
 pub(crate) mod prepared;

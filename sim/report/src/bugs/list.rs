@@ -6,6 +6,7 @@ use super::{BugKey, Cause, Extent, Place};
 use crate::{
     Record, Sweep,
     cause::without_line,
+    masked::is_masked,
     result::{RunFinding, RunResult},
     seed::Seed,
     tally::FullRun,
@@ -63,7 +64,7 @@ fn rank(filed: &FullRun) -> impl Ord {
         cause.map_or(Extent::Repeat, |it| it.extent),
         cause.is_none(),
         !cause.is_some_and(|it| it.is_saved),
-        filed.is_secondary,
+        (filed.is_secondary, is_masked(&run.seed)),
         faults().any(|it| !it.is_certain),
         faults().count(),
         run.cost(),
@@ -224,7 +225,7 @@ impl Sweep {
             }
         }
         merge::merge(self, &mut bugs);
-        bugs.dyn_sort_by_key(|bug| Reverse(bug.count()));
+        bugs.dyn_sort_by_key(|bug| (Reverse(bug.count()), bug.is_secondary));
         bugs
     }
 }

@@ -6,12 +6,13 @@ use super::{
 };
 use crate::{
     KnownFailure, Record, SelectedScenario, Sweep,
-    bugs::{Bug, BugKey},
+    bugs::{Bug, BugKey, CauseLine},
     cause::{NO_PANIC, NOT_CAUGHT},
     diagnosis::Origin,
     known::unexplained,
+    masked::is_masked,
     recovery::leaderless,
-    result::{FindingClass, RunFinding, RunResult},
+    result::{FindingClass, MASKED, RunFinding, RunResult},
     tally::{FullRun, list_systems},
 };
 use serde_json::json;
@@ -51,6 +52,12 @@ impl<'s> Groups<'s> {
                 .iter()
                 .flat_map(|it| &it.cause)
                 .flat_map(|it| it.lines());
+            let hidden = run
+                .result
+                .notes
+                .get(MASKED)
+                .map(|it| CauseLine::new("note", it));
+            let lines = lines.chain(hidden);
             let details = FailureDetails {
                 ids: bug.iter().map(BugKey::id).collect(),
                 needs: (tested.and_then(|it| it.cause.as_ref()))
@@ -232,7 +239,7 @@ impl NightlyRun {
         let ran = |s: &SelectedScenario| {
             let tally = sweep.tally(&s.scenario);
             let totals = ScenarioTotals {
-                runs: tally.len() as u64,
+                runs: tally.seeds() as u64,
                 cpu_s: tally.cpu_s(),
                 caught: s.canary.is_some().then(|| sweep.is_caught(&s.scenario)),
             };
@@ -300,7 +307,17 @@ impl NightlyHistory {
             }
             let canary = sweep.selected.iter().find(|it| it.scenario == *scenario);
             let (arguments, entry) = match group {
-                Some(group) => (sweep.rerun_command(group.example), group.entry),
+                Some(group) => {
+                    let replay = || {
+                        sweep
+                            .replay_command(group.example)
+                            .filter(|_| is_masked(seed))
+                    };
+                    (
+                        sweep.rerun_command(group.example).or_else(replay),
+                        group.entry,
+                    )
+                }
                 None => (
                     canary.and_then(|it| sweep.canary_command(it)),
                     sweep.known.covering_all(scenario, fingerprint),

@@ -24,7 +24,7 @@ use squall_history::{
 use squall_report::internal::{Cause, Ext4Test, FileSite, Trials};
 use squall_scenario::{
     Plan, Span, Trigger, When,
-    internal::{WhatIf, with_what_if},
+    internal::{WhatIf, what_if, with_what_if},
 };
 use std::{
     cmp::Reverse,
@@ -39,18 +39,44 @@ const LISTED_MAX: usize = 4;
 const EXT4_FAILURES: u32 = 6;
 const EXT4_DRAWS: u32 = 12;
 
-/// Returns `plan`, in which the changes at `sites` survive every power loss.
-pub(super) fn surviving<'s>(plan: &Plan, sites: impl IntoIterator<Item = &'s FileSite>) -> Plan {
-    let mut what_if = WhatIf::default();
+/// Returns `plan`, in which the changes at `sites` survive every power loss too.
+pub(crate) fn surviving<'s>(plan: &Plan, sites: impl IntoIterator<Item = &'s FileSite>) -> Plan {
+    let mut what_if = what_if(plan).clone();
     for site in sites {
         match site {
             FileSite::Contents(pattern) => what_if.contents.push(pattern.clone()),
             FileSite::Name(pattern) => what_if.names.push(pattern.clone()),
         }
     }
-    what_if.contents.dyn_sort();
-    what_if.names.dyn_sort();
+    for patterns in [&mut what_if.contents, &mut what_if.names] {
+        patterns.dyn_sort();
+        patterns.dedup();
+    }
     with_what_if(plan, what_if)
+}
+
+/// States the ways in which the disks of `plan` are safer than those of its system, if there are any.
+pub fn assumption(plan: &Plan) -> Option<String> {
+    let WhatIf {
+        contents,
+        names,
+        ext4,
+    } = what_if(plan);
+    let contents = contents.iter().map(|it| format!("the contents of `{it}`"));
+    let names = names.iter().map(|it| format!("the name of `{it}`"));
+    let sites = Vec::from_iter(contents.chain(names)).join(" and ");
+    let sites = (!sites.is_empty()).then(|| format!("no power loss undoes {sites}"));
+    let parts = Vec::from_iter(
+        sites
+            .into_iter()
+            .chain(ext4.then(|| "all disks follow the ext4 model".into())),
+    );
+    (!parts.is_empty()).then(|| {
+        format!(
+            "the plan assumes that {} (`what_if`)",
+            parts.join(", and that ")
+        )
+    })
 }
 
 /// Retests the faults that a rare failure left in doubt, with a power loss that follows the guilty
@@ -225,7 +251,7 @@ pub(super) fn test_ext4(
     };
     let ext4 = WhatIf {
         ext4: true,
-        ..WhatIf::default()
+        ..what_if(plan).clone()
     };
     let [own, ext4] = [plan.clone(), with_what_if(plan, ext4)].map(Experiment::from);
     let timings = Timings::After(SimTime(from.0.saturating_sub(1)));

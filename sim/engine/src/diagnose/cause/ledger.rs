@@ -232,6 +232,22 @@ impl Ledger {
         self.state().bugs.iter().all(|it| !finding.may_have(it))
     }
 
+    /// Returns false if the user has turned the experiments off.
+    pub(crate) fn tests_causes(&self) -> bool {
+        self.options.percent > 0
+    }
+
+    /// Returns the bugs found so far that the survival of some files cures.
+    pub(crate) fn curable_bugs(&self) -> Vec<BugKey> {
+        let is_curable = |bug: &&BugKey| bug.signature.iter().any(|it| !it.lost_sites().is_empty());
+        self.state()
+            .bugs
+            .iter()
+            .filter(is_curable)
+            .cloned()
+            .collect()
+    }
+
     pub(crate) fn charge(&self, purpose: Purpose, cost: Cost) {
         self.state().account.charge(purpose, cost);
     }
@@ -330,7 +346,7 @@ impl Ledger {
 
     /// Returns whether `result` has a new violation whose cause should be tested at some time.
     pub(crate) fn is_open(&self, result: &RunResult, known: &KnownFailures) -> bool {
-        self.options.percent > 0 && open_finding(result, known).is_some()
+        self.tests_causes() && open_finding(result, known).is_some()
     }
 
     /// Returns whether experiments could change anything about `result` now.

@@ -3,11 +3,12 @@
 //!
 //! The result does not depend on the number of jobs or on their speed. Seeds run in parallel, but
 //! their results are *recorded* in the order of the schedule. All that depends on other runs happens
-//! at that point, and delays the next record: saving a first failure, testing a cause, and reaching a
-//! limit. The runs that had started beyond a limit are discarded.
+//! at that point, and delays the next record: saving a first failure, testing a cause, repeating runs
+//! with a bug masked, and reaching a limit. The runs that had started beyond a limit are discarded.
 //!
 //! A budget in seconds depends on speed anyway, so such a sweep records each result as it arrives.
 
+mod reruns;
 mod step;
 
 use super::{
@@ -15,6 +16,7 @@ use super::{
     event::{OnEvent, SweepEvent},
     launcher::Launcher,
     launcher::remove_saved,
+    masks::Masks,
     passed::Passed,
     queue::{Queue, Ticket},
     records::{RecordLog, is_done},
@@ -32,9 +34,10 @@ use crate::{
     guard::regression,
     plural::plural,
 };
+use reruns::{Batch, RerunDone, RerunStep};
 use squall_report::{
     TestResult,
-    internal::{RunResult, SweepResults},
+    internal::{RunResult, SweepResults, is_masked},
 };
 use std::{collections::BTreeSet, fs, ops::Range, path::Path};
 use step::{Arrived, Step};
@@ -93,12 +96,14 @@ enum Work {
     /// A step of the run with this place in the queue, and this index in the schedule.
     Run(Ticket, usize, Step),
     Cause(Box<Pending>),
+    Rerun(Box<RerunStep>),
 }
 
 /// The result of some [`Work`].
 enum Done {
     Run(Ticket, usize, Result<Arrived, Error>),
     Cause(Box<RunResult>, Box<Pending>),
+    Rerun(Box<RerunDone>),
 }
 
 /// The state that only the sweep's own thread has.
@@ -107,6 +112,8 @@ struct State {
     backlog: Backlog,
     /// The tests of causes that have been granted, and wait for a job. The next one is last.
     granted: Vec<Pending>,
+    masks: Masks,
+    batch: Batch,
     /// The indexes of the runs that have not started.
     indexes: Range<usize>,
     /// The runs that have, with their indexes.
@@ -145,8 +152,11 @@ impl Runner<'_> {
         }
         let (total, executor) = (self.runs.len(), &self.launcher.executor);
         (self.on_event)(SweepEvent::Started { total });
+        let (backlog, masks) = self.earlier_backlog(&log);
         let mut state = State {
-            backlog: self.earlier_backlog(&log),
+            backlog,
+            masks,
+            batch: Batch::default(),
             execution: Execution {
                 log,
                 stop: None,
@@ -164,6 +174,7 @@ impl Runner<'_> {
         let execute = |work| match work {
             Work::Run(ticket, index, step) => Done::Run(ticket, index, self.take_step(index, step)),
             Work::Cause(mut pending) => Done::Cause(pending.test(self.launcher).into(), pending),
+            Work::Rerun(step) => Done::Rerun(self.take_rerun_step(*step).into()),
         };
         let done = |state: &mut State, done| match self.receive(state, done) {
             Ok(()) | Err(Error::Interrupted) => {}
@@ -198,6 +209,11 @@ impl Runner<'_> {
             if self.launcher.executor.is_cancelled() || state.execution.error.is_some() {
                 return self.record_after_abort(state).map(|()| None);
             }
+            if let Some(step) = self.next_rerun(state, false)? {
+                return Ok(Some(Work::Rerun(step.into())));
+            } else if self.is_ordered() && state.batch.is_busy() {
+                break;
+            }
             // A cause goes before the next record only if the search has earned it.
             if state.execution.stop.is_none() && !state.is_at_end {
                 state
@@ -231,7 +247,10 @@ impl Runner<'_> {
             true => has_stopped || (state.indexes.is_empty() && state.queue.is_empty()),
             false => has_stopped || state.indexes.is_empty(),
         };
-        if has_all_records {
+        if has_all_records && let Some(step) = self.next_rerun(state, true)? {
+            return Ok(Some(Work::Rerun(step.into())));
+        }
+        if has_all_records && !state.batch.is_busy() {
             state.granted = state.backlog.take(ledger, Stage::Finishing);
             state.granted.reverse();
         }
@@ -285,9 +304,11 @@ impl Runner<'_> {
         execution.stop.is_none() && !is_caught
     }
 
-    /// Returns the saved failures whose causes an earlier process has not finished.
-    fn earlier_backlog(&self, log: &RecordLog) -> Backlog {
-        let (mut backlog, launcher) = (Backlog::default(), self.launcher);
+    /// Returns the saved failures whose causes an earlier process has not finished. They may also get
+    /// a rerun.
+    fn earlier_backlog(&self, log: &RecordLog) -> (Backlog, Masks) {
+        let (mut backlog, mut masks, launcher) =
+            (Backlog::default(), Masks::default(), self.launcher);
         let failures = log.sweep.failures().into_iter();
         for mut result in
             failures.filter_map(|it| log.sweep.failed_result(&it.scenario, &it.seed).cloned())
@@ -300,13 +321,14 @@ impl Runner<'_> {
             match saved.map(|dir| SavedRun::new(dir).load_plan(launcher.executor.systems())) {
                 Some(Ok(plan)) => {
                     let request = Request::of_plan(&plan, String::new(), None);
+                    masks.add(&launcher.causes, &request, &result);
                     backlog.add(launcher, &request, (&log.sweep, result));
                 }
                 Some(Err(error)) => launcher.warn(&result, &error),
                 None => {}
             }
         }
-        backlog
+        (backlog, masks)
     }
 
     /// Starts the next run, unless the search has ended or must wait for earlier results.
@@ -320,8 +342,8 @@ impl Runner<'_> {
                 continue;
             }
             let limit = self.limit_reached(&state.execution.log, index);
-            let is_ahead =
-                self.is_ordered() && (!state.queue.is_empty() || state.backlog.is_testing());
+            let is_waiting = state.backlog.is_testing() || state.batch.is_busy();
+            let is_ahead = self.is_ordered() && (!state.queue.is_empty() || is_waiting);
             if is_ahead && (limit.is_some() || self.must_wait(state, run)) {
                 break;
             }
@@ -359,7 +381,12 @@ impl Runner<'_> {
     fn failures(&self, log: &RecordLog) -> u64 {
         match self.settings.causes.cheap_repeats {
             true => log.sweep.distinct_failures() as u64,
-            false => log.sweep.failures().len() as u64,
+            false => log
+                .sweep
+                .failures()
+                .iter()
+                .filter(|it| !is_masked(&it.seed))
+                .count() as u64,
         }
     }
 
@@ -408,7 +435,9 @@ impl Runner<'_> {
                 return Ok(());
             }
             Done::Cause(result, pending) => (result, pending),
+            Done::Rerun(done) => return self.receive_rerun(state, *done),
         };
+        state.masks.note_cause(&result);
         state
             .backlog
             .put_back(&self.launcher.causes, *pending, (*result).clone());
@@ -466,24 +495,37 @@ impl Runner<'_> {
                 return Ok(None);
             }
         };
+        state.is_at_end |= index + 1 == self.runs.len();
+        self.add_record(state, record, &request, bill)
+            .map(|()| None)
+    }
+
+    /// Stores the final record of a run, and queues the experiments on its failure.
+    fn add_record(
+        &self,
+        state: &mut State,
+        record: RunResult,
+        request: &Request,
+        bill: Bill,
+    ) -> Result<(), Error> {
         let ledger = &self.launcher.causes;
         ledger.note(&record, bill);
         self.show_costs(state);
-        state.is_at_end |= index + 1 == self.runs.len();
+        state.masks.add(ledger, request, &record);
         let (scenario, seed) = (record.scenario.clone(), record.seed.clone());
         let log = &mut state.execution.log;
         log.report(record, self.on_event)?;
         if let Some(failure) = log.sweep.failed_result(&scenario, &seed) {
             state
                 .backlog
-                .add(self.launcher, &request, (&log.sweep, failure.clone()));
+                .add(self.launcher, request, (&log.sweep, failure.clone()));
             ledger.reserve(reserved_ms(&log.sweep, self.settings));
         }
         (self.on_event)(SweepEvent::Progress {
-            done: log.sweep.runs(),
+            done: log.sweep.seeds_run(),
             total: self.runs.len(),
             failures: log.sweep.failures().len(),
         });
-        Ok(None)
+        Ok(())
     }
 }

@@ -196,6 +196,15 @@ impl SeedTask {
         }
     }
 
+    /// Returns a task that runs `plan` in place of this one's, which is a plan of `scenario`.
+    pub(super) fn with_plan(&self, plan: &Plan, scenario: String) -> SeedTask {
+        let plan = plan.to_yaml_text();
+        SeedTask::new(
+            Source::Planned { plan, scenario },
+            self.measurements.clone(),
+        )
+    }
+
     /// Returns the scenario and the plan to run.
     pub(super) fn load(&self, systems: &Systems) -> Result<(LoadedScenario, Plan), Error> {
         let (loaded, plan) = match &self.source {

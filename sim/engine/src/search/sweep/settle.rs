@@ -65,6 +65,14 @@ pub(super) struct Started {
     period_ms: (u64, u64),
 }
 
+impl Started {
+    /// Removes the files of a run that gets no record, and returns its costs.
+    pub(super) fn abandon(mut self) -> Bill {
+        remove_saved(&mut self.first.record);
+        self.progress.bill
+    }
+}
+
 impl Launcher<'_> {
     /// Executes a run, and all further runs that its record needs. Fails with
     /// [`Error::Interrupted`] if it is cancelled.

@@ -101,7 +101,7 @@ pub(super) fn requests(data: &Json) -> String {
 pub(super) fn cause(results: Option<&str>) -> String {
     match results {
         Some(results) => format!(
-            "\nSimulations with one change at a time show the following. Its times are those of the run \
+            "\nSimulations with one change at a time show the following. The times are those of the run \
              with only the needed faults.\n{}",
             quoted_block(results)
         ),

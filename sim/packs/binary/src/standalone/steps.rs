@@ -14,7 +14,7 @@ use squall_history::{
     ClientId, Effect, EffectChange, Entry, EntryKind, NodeId, Observation, Party, PowerLoss, Role,
     SimTime,
 };
-use squall_scenario::Plan;
+use squall_scenario::{Plan, internal::what_if};
 use std::{
     collections::{BTreeMap, BTreeSet},
     time::Duration,
@@ -29,6 +29,10 @@ const IMMEDIATE: Duration = Duration::from_micros(10);
 /// The note for a power loss that keeps a random part of the unsynced data.
 const PARTIAL_LOSS: &str = "a simulated power loss may have kept a part of the unsynced data, which \
     the script's rarely does. If the failure needs that, the script will not reproduce it";
+
+/// The note for a plan with `what_if`.
+const ASSUMED_SURVIVAL: &str = "the plan's `what_if` protects files from power losses, which a script \
+    cannot do. The bug that loses them may fail first";
 
 #[derive(Default)]
 pub(super) struct Steps {
@@ -78,6 +82,9 @@ impl Steps {
             |it: &Entry| matches!(&it.what, EntryKind::Effect(it) if it.change == by_chance);
         if history.iter().any(is_partial) {
             steps.notes.push(PARTIAL_LOSS.into());
+        }
+        if *what_if(plan) != Default::default() {
+            steps.notes.push(ASSUMED_SURVIVAL.into());
         }
         let document = programs.document();
         if steps.kinds.contains(&Kind::Wipe)

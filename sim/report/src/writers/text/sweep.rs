@@ -323,7 +323,10 @@ fn table(sweep: &Sweep, wide: bool) -> String {
                     (columns(sweep) - 66).max(12)
                 },
             ),
-            format!("{}/{}", tally.len(), s.seeds),
+            match tally.masked_runs() {
+                0 => format!("{}/{}", tally.len(), s.seeds),
+                masked => format!("{}/{}+{masked}", tally.seeds(), s.seeds),
+            },
             counts[0].to_string(),
             counts[1].to_string(),
             counts[2].to_string(),

@@ -1,0 +1,196 @@
+//! Chooses the failed runs that a sweep repeats with the cure of their bug, to find the bugs that it hides.
+//!
+//! The cure is the survival of the files whose loss the bug needs. The seed keeps its own record, and the
+//! rerun gets another only if it shows a further violation.
+
+use super::request::Request;
+use crate::{
+    Error, Systems,
+    diagnose::cause::{Ledger, assumption, surviving},
+};
+use squall_collections::internal::Collect;
+use squall_report::{
+    TestResult,
+    internal::{BugKey, RunFinding, RunResult, masked_seed},
+};
+use squall_scenario::Plan;
+
+/// The most runs that wait for a cure. Later ones replace the earliest.
+const WAITING_MAX: usize = 200;
+
+/// The most reruns that are made together. The first batch has one, and each further one twice as many.
+const BATCH_MAX: usize = 16;
+
+/// A failed run that has not been repeated with the cure of its own bug.
+struct Failure {
+    request: Request,
+    /// The first violation of each checker, the main one first.
+    violations: Vec<RunFinding>,
+    /// True once it has been repeated with the cure of a bug that it only resembles, and failed as before.
+    has_resisted: bool,
+}
+
+impl Failure {
+    /// Returns the bugs among `curable` that the run has, and true, or else those that it may have.
+    fn bugs(&self, curable: &[BugKey]) -> (Vec<BugKey>, bool) {
+        let tested = Vec::from_iter(self.violations.iter().map(RunFinding::bug));
+        let own = Vec::from_iter(curable.iter().filter(|it| tested.contains(it)).cloned());
+        let may_guess = own.is_empty() && !self.has_resisted && tested[0].signature.is_none();
+        match may_guess {
+            true => (
+                curable
+                    .iter()
+                    .filter(|it| self.violations[0].may_have(it))
+                    .cloned()
+                    .collect(),
+                false,
+            ),
+            false => (own, true),
+        }
+    }
+}
+
+/// A failed run, and the bugs to mask in it.
+pub(super) struct Rerun {
+    failure: Failure,
+    bugs: Vec<BugKey>,
+    /// False if the cause of the run was not tested.
+    is_certain: bool,
+    /// What its plan assumes, once that has been made.
+    assumption: String,
+}
+
+impl Rerun {
+    /// Returns the request for the rerun, or `None` if such a plan is not repeated.
+    pub(super) fn request(&mut self, systems: &Systems) -> Result<Option<Request>, Error> {
+        let origin = &self.failure.request;
+        let (loaded, plan) = origin.task.load(systems)?;
+        let is_search = plan.regression.is_none() && !plan.runs_test();
+        let Some(seed) = masked_seed(&origin.seed).filter(|_| is_search) else {
+            return Ok(None);
+        };
+        let signatures = self.bugs.iter().flat_map(|it| &it.signature);
+        let sites = signatures.flat_map(|it| it.lost_sites()).collect_set();
+        let mut scenario = surviving(&plan, &sites).into_scenario();
+        scenario.seed = Some(seed.clone());
+        let plan = Plan::try_from(scenario).expect("a plan with another name is a plan");
+        self.assumption = assumption(&plan).unwrap_or_default();
+        let task = origin.task.with_plan(&plan, loaded.source);
+        Ok(Some(Request {
+            task,
+            seed,
+            ..origin.clone()
+        }))
+    }
+
+    /// Returns whether `result`, that of the rerun, has a violation that the masked bugs had hidden.
+    pub(super) fn has_uncovered(&self, result: &RunResult) -> bool {
+        let is_cured =
+            |it: &&RunFinding| self.is_certain && self.bugs.iter().any(|bug| it.resembles(bug));
+        let others = self.failure.violations.iter().filter(|it| !is_cured(it));
+        let others = others.map(RunFinding::manifestation).collect_set();
+        let mut own = result.violations().filter(|it| !it.is_later);
+        result.test_result() == TestResult::Failed
+            && result.filed_violation().is_some()
+            && own.any(|it| !others.contains(it.manifestation()))
+    }
+
+    /// Names the masked bugs in `result`.
+    pub(super) fn describe_in(&self, result: &mut RunResult) {
+        result.note_hidden_by(&self.bugs, &self.failure.request.seed, &self.assumption);
+    }
+}
+
+/// The failed runs of a sweep that a cure may yet apply to.
+#[derive(Default)]
+pub(super) struct Masks {
+    waiting: Vec<Failure>,
+    /// The number of batches so far.
+    batches: usize,
+    /// False if nothing has changed since the last look for a batch.
+    has_changed: bool,
+}
+
+impl Masks {
+    /// Adds a run if it has failed, even if that failure is known.
+    pub(super) fn add(&mut self, ledger: &Ledger, request: &Request, result: &RunResult) {
+        let has_violation =
+            result.test_result() == TestResult::Failed && result.filed_violation().is_some();
+        if has_violation && ledger.tests_causes() && request.task.attempt.is_none() {
+            let first = result
+                .violations()
+                .enumerate()
+                .filter(|it| it.0 == 0 || !it.1.is_later);
+            self.wait(Failure {
+                request: request.clone(),
+                violations: first.map(|it| it.1.clone()).collect(),
+                has_resisted: false,
+            });
+        }
+    }
+
+    fn wait(&mut self, failure: Failure) {
+        self.waiting.push(failure);
+        self.waiting
+            .drain(..self.waiting.len().saturating_sub(WAITING_MAX));
+        self.has_changed = true;
+    }
+
+    /// Adopts the cause of the first finding of `tested`.
+    pub(super) fn note_cause(&mut self, tested: &RunResult) {
+        let is_own = |it: &&mut Failure| {
+            (&it.request.scenario, &it.request.seed) == (&tested.scenario, &tested.seed)
+        };
+        let own = self
+            .waiting
+            .iter_mut()
+            .filter(is_own)
+            .flat_map(|it| &mut it.violations);
+        for finding in own.filter(|it| it.label == tested.findings[0].label) {
+            finding.cause.clone_from(&tested.findings[0].cause);
+        }
+        self.has_changed = true;
+    }
+
+    /// Takes back a rerun that has failed just as its run did. If its bug was a guess, the run waits for
+    /// its own cause.
+    pub(super) fn put_back(&mut self, mut rerun: Rerun) {
+        if !rerun.is_certain {
+            rerun.failure.has_resisted = true;
+            self.wait(rerun.failure);
+        }
+    }
+
+    /// Takes the next reruns if they fill a batch, or if `is_last` is true because no seed is left.
+    pub(super) fn take(&mut self, ledger: &Ledger, is_last: bool) -> Vec<Rerun> {
+        if self.waiting.is_empty() || !(std::mem::take(&mut self.has_changed) || is_last) {
+            return vec![];
+        }
+        let (curable, size) = (
+            ledger.curable_bugs(),
+            BATCH_MAX.min(1 << self.batches.min(BATCH_MAX)),
+        );
+        let is_ready = |it: &Failure| !curable.is_empty() && !it.bugs(&curable).0.is_empty();
+        if !is_last && self.waiting.iter().filter(|it| is_ready(it)).count() < size {
+            return vec![];
+        }
+        let rerun = |failure: Failure| {
+            let (bugs, is_certain) = failure.bugs(&curable);
+            Rerun {
+                failure,
+                bugs,
+                is_certain,
+                assumption: String::new(),
+            }
+        };
+        let batch = Vec::from_iter(
+            self.waiting
+                .extract_if(.., |it| is_ready(it))
+                .take(size)
+                .map(rerun),
+        );
+        self.batches += usize::from(!batch.is_empty());
+        self.has_changed = !batch.is_empty();
+        batch
+    }
+}

@@ -1,0 +1,202 @@
+//! Executes and records the reruns in which a bug is [masked](crate::search::sweep::masks).
+//!
+//! Those of one batch run in parallel, and are recorded in order before the next seed is.
+
+use super::{Runner, State, StopReason, step::Arrived};
+use crate::{
+    Error,
+    clock::unix_ms,
+    search::sweep::{
+        event::SweepEvent,
+        launcher::without_leading_dash,
+        masks::Rerun,
+        queue::{Queue, Ticket},
+        records::RecordLog,
+        request::Recheck,
+        seed::Save,
+        settle::{Scope, Started},
+    },
+};
+use squall_report::{
+    TestResult,
+    internal::{RunResult, SweepResults, is_masked},
+};
+
+/// The task of one job: the first execution of a rerun, or else the rest of it.
+pub(super) struct RerunStep {
+    ticket: Ticket,
+    rerun: Rerun,
+    started: Option<Box<Started>>,
+}
+
+/// The result of a [`RerunStep`].
+pub(super) struct RerunDone(Ticket, Rerun, Result<Option<Arrived>, Error>);
+
+/// The batch of reruns that is in progress.
+#[derive(Default)]
+pub(super) struct Batch {
+    /// Those that wait for a job. The next one is last.
+    unstarted: Vec<Rerun>,
+    queue: Queue<(Rerun, Arrived)>,
+}
+
+impl Batch {
+    pub(super) fn is_busy(&self) -> bool {
+        !self.unstarted.is_empty() || !self.queue.is_empty()
+    }
+}
+
+impl Runner<'_> {
+    /// Returns whether `--max-fail` allows another failed rerun. Where it counts runs, reruns have a
+    /// count of their own, because the frequent bug would leave them none.
+    fn may_fail(&self, log: &RecordLog) -> bool {
+        let failures = match self.settings.causes.cheap_repeats {
+            true => self.failures(log),
+            false => log
+                .sweep
+                .failures()
+                .iter()
+                .filter(|it| is_masked(&it.seed))
+                .count() as u64,
+        };
+        failures < self.settings.max_fail
+    }
+
+    /// Returns whether the limits of the sweep allow further reruns.
+    fn has_room(&self, state: &State) -> bool {
+        matches!(state.execution.stop, None | Some(StopReason::MaxFailures))
+            && self.may_fail(&state.execution.log)
+            && self.launcher.causes.work_left() != Some(0)
+            && self.deadline.is_none_or(|it| unix_ms() < it)
+    }
+
+    /// Records the reruns that are due, and returns the next step of one. `is_last` is true if no seed
+    /// is left.
+    pub(super) fn next_rerun(
+        &self,
+        state: &mut State,
+        is_last: bool,
+    ) -> Result<Option<RerunStep>, Error> {
+        loop {
+            if let Some(rerun) = state.batch.unstarted.pop() {
+                let (ticket, started) = (state.batch.queue.join(), None);
+                return Ok(Some(RerunStep {
+                    ticket,
+                    rerun,
+                    started,
+                }));
+            }
+            while let Some((ticket, (rerun, arrived))) = state.batch.queue.take(false) {
+                if let Some(step) = self.record_rerun(state, ticket, rerun, arrived)? {
+                    return Ok(Some(step));
+                }
+            }
+            if state.batch.is_busy() || state.backlog.is_testing() {
+                return Ok(None);
+            }
+            let mut reruns = state.masks.take(&self.launcher.causes, is_last);
+            if reruns.is_empty() || !self.has_room(state) {
+                return Ok(None);
+            }
+            reruns.reverse();
+            state.batch.unstarted = reruns;
+        }
+    }
+
+    pub(super) fn take_rerun_step(&self, step: RerunStep) -> RerunDone {
+        let RerunStep {
+            ticket,
+            mut rerun,
+            started,
+        } = step;
+        let result = match started {
+            None => self.start_rerun(&mut rerun),
+            Some(started) => {
+                let mut request = started.request.clone();
+                request.task.concluded = None;
+                let finished = self.launcher.finish(*started, Scope::Sweep);
+                finished
+                    .map(|(run, bill)| Some(Arrived::Finished((run.record, request, bill).into())))
+            }
+        };
+        RerunDone(ticket, rerun, result)
+    }
+
+    fn start_rerun(&self, rerun: &mut Rerun) -> Result<Option<Arrived>, Error> {
+        let Some(mut request) = rerun.request(self.launcher.executor.systems())? else {
+            return Ok(None);
+        };
+        request.task.save = Save::In(without_leading_dash(self.dir).into());
+        let started = self.launcher.start(&request, Recheck::No)?;
+        Ok(Some(Arrived::Started(started.into())))
+    }
+
+    pub(super) fn receive_rerun(
+        &self,
+        state: &mut State,
+        RerunDone(ticket, rerun, result): RerunDone,
+    ) -> Result<(), Error> {
+        let (arrived, outcome) = match result {
+            Ok(arrived) => (arrived, Ok(())),
+            Err(error) => (None, Err(error)),
+        };
+        state
+            .batch
+            .queue
+            .deliver(ticket, arrived.map(|it| (rerun, it)));
+        outcome
+    }
+
+    /// Records or drops a rerun, or returns the step that it still needs.
+    fn record_rerun(
+        &self,
+        state: &mut State,
+        ticket: Ticket,
+        rerun: Rerun,
+        arrived: Arrived,
+    ) -> Result<Option<RerunStep>, Error> {
+        match arrived {
+            Arrived::Started(mut started) => {
+                let (log, record) = (&mut state.execution.log, &mut started.first.record);
+                // The files are then those of an earlier process.
+                let is_recorded = log.has_record(record, self.on_event)?;
+                record.kept.take_if(|_| is_recorded);
+                let has_uncovered = rerun.has_uncovered(record);
+                if has_uncovered && !is_recorded && self.may_fail(log) {
+                    state.batch.queue.rejoin(ticket);
+                    return Ok(Some(RerunStep {
+                        ticket,
+                        rerun,
+                        started: Some(started),
+                    }));
+                }
+                if record.filed_violation().is_none() {
+                    self.note_undecided(record);
+                } else if !has_uncovered {
+                    state.masks.put_back(rerun);
+                }
+                log.sweep.add_other_cost(record.cpu_s);
+                self.launcher.causes.pay(started.abandon());
+            }
+            Arrived::Finished(finished) => {
+                let (mut record, request, bill) = *finished;
+                rerun.describe_in(&mut record);
+                self.add_record(state, record, &request, bill)?;
+            }
+            Arrived::OutOfTime | Arrived::Failed(_) => unreachable!("a rerun has no such result"),
+        }
+        Ok(None)
+    }
+
+    /// Reports a rerun that has neither passed nor shown a violation.
+    fn note_undecided(&self, record: &RunResult) {
+        if record.test_result() == TestResult::Failed {
+            let RunResult { scenario, seed, .. } = record;
+            let text = format!(
+                "{scenario} seed {seed}: the rerun with a bug masked ended with {}",
+                record.group()
+            );
+            (self.on_event)(SweepEvent::Note(&text));
+        }
+    }
+}
