@@ -365,3 +365,16 @@ fn a_bug_without_a_place_continues_the_history_of_an_earlier_release() {
     job.night(&[(9, at(Place::Needs("restart")))]);
     assert_eq!(job.rows(), ["s ongoing 18"]);
 }
+
+#[test]
+fn a_known_consequence_has_no_row_of_its_own() {
+    let runs = [(
+        2,
+        vec![violation("a/lost", "table"), violation("b/late", "")],
+    )];
+    let mut job = Job::default();
+    job.night(&runs);
+    job.mark("a/lost");
+    assert!(job.night(&runs).passed());
+    assert_eq!(job.rows(), ["s ongoing 4"]);
+}

@@ -67,6 +67,9 @@ pub struct FailureDetails {
     /// The bug into which the sweep has merged these runs.
     #[serde(with = "as_cause", skip_serializing_if = "Option::is_none")]
     pub(super) merged_into: Option<BugKey>,
+    /// The bug of the same runs, if this failure is known only as its consequence.
+    #[serde(with = "as_cause", skip_serializing_if = "Option::is_none")]
+    pub(super) follows: Option<BugKey>,
     /// True if the runs were not tested, but lack a fault that each bug with their symptom needs.
     #[serde(rename = "distinct", skip_serializing_if = "std::ops::Not::not")]
     pub is_distinct: bool,

@@ -46,9 +46,12 @@ fn subjects<'n>(
     let merged = stored
         .filter_map(|it| it.bug.as_ref().zip(it.merged_into.as_ref()))
         .collect_map();
-    let bug_of = |details: &'n FailureDetails| match &details.bug {
-        Some(bug) => Some(merged.get(bug).copied().unwrap_or(bug)),
-        None => details.merged_into.as_ref(),
+    let bug_of = |details: &'n FailureDetails| {
+        let bug = [&details.bug, &details.merged_into, &details.follows]
+            .into_iter()
+            .flatten()
+            .next()?;
+        Some(merged.get(bug).copied().unwrap_or(bug))
     };
     let subject = |finding: &Finding<'n>| {
         let (details, last) = (details_of(history, finding), finding.last);
@@ -141,7 +144,14 @@ pub fn bug_rows<'n>(
         });
         let own = Vec::from_iter(members.iter().map(|it| &findings[*it]));
         let mut finding = own[0].clone();
-        finding.count = own.iter().fold(0, |sum, it| it.count.saturating_add(sum));
+        // The runs of a consequence are those of its bug.
+        let counted = own
+            .iter()
+            .enumerate()
+            .filter(|it| it.0 == 0 || details_of(history, it.1).follows.is_none());
+        finding.count = counted
+            .map(|it| it.1)
+            .fold(0, |sum, it| it.count.saturating_add(sum));
         finding.nights.0 = own
             .iter()
             .map(|it| it.nights.0)

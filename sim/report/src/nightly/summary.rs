@@ -147,6 +147,10 @@ impl<'s> Groups<'s> {
             );
             if group.entry.is_some() {
                 group.count += runs.count();
+                if !entry.with.is_empty() && runs.filed.is_empty() {
+                    group.details.follows =
+                        Some(run.result.bug()).filter(|it| it.signature.is_some());
+                }
             }
             let jump =
                 (jumps.iter()).find(|it| it.entry == *index && it.scenario == run.result.scenario);
