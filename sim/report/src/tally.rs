@@ -36,7 +36,7 @@ pub(crate) struct FullRun {
     pub(crate) result: RunResult,
     /// The released form of `result`, to which the API returns references.
     pub(crate) record: Record,
-    /// The same run, filed under each of its other independent violations.
+    /// Copies of the run, filed under each of its other independent violations.
     pub(crate) secondary: Vec<FullRun>,
     /// True for the elements of `secondary`.
     pub(crate) is_secondary: bool,

@@ -106,7 +106,7 @@ fn examine(
     })
 }
 
-/// Continues the sentence of an undone write with its error, and with the last restart between the
+/// Continues the summary of an undone write with its error, and with the last restart between the
 /// read that returned it and the one that `missed` it. `cited` are the operations of the proof.
 fn fate_of_write(view: &View<'_>, cited: &[u64], missed: &CompletedOp) -> String {
     let error = view.entries().filter_map(|(_, entry)| match &entry.what {

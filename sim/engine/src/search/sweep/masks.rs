@@ -56,7 +56,7 @@ pub(super) struct Rerun {
     bugs: Vec<BugKey>,
     /// False if the cause of the run was not tested.
     is_certain: bool,
-    /// What its plan assumes, once that has been made.
+    /// The assumption of its plan, once that has been made.
     assumption: String,
 }
 
