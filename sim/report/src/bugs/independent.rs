@@ -2,7 +2,7 @@
 
 use super::{Place, rules::is_outage};
 use crate::{
-    cause::{NO_PANIC, is_assertion},
+    cause::{NO_PANIC, is_named_property},
     result::{FindingClass, KNOWN_FAILURES, RunFinding, RunResult},
 };
 
@@ -42,8 +42,9 @@ impl RunResult {
     /// Returns the violations besides the main one that no other accounts for.
     pub(crate) fn independent_violations(&self) -> Vec<&RunFinding> {
         let mut listed = Vec::from_iter(self.violations().take(1));
-        // Each assertion is a separate bug. Other checkers repeat themselves once a run is wrong.
-        let is_candidate = |it: &&RunFinding| !it.is_later || is_assertion(&it.checker, &it.kind);
+        // Each assertion or invariant is a separate bug. Other later violations repeat the first.
+        let is_candidate =
+            |it: &&RunFinding| !it.is_later || is_named_property(&it.checker, &it.kind);
         let candidates = self.violations().skip(1).filter(is_candidate);
         for finding in candidates.filter(|_| self.filed_violation().is_some()) {
             if !self.violations().any(|it| explains(it, finding))
