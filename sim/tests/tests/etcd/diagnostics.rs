@@ -94,6 +94,14 @@ const CASES: &[Case] = &[
         "sometimes: [{ event: leader-changed, on: { as: a } }]",
     ),
     InSchema("expect: valid", "steps: 3\nexpect: valid"),
+    BeyondSchema(
+        "sometimes: [leader-changed]",
+        "sometimes: [steps-completed]",
+    ),
+    BeyondSchema(
+        "expect: valid",
+        "steps: [when: steps-completed]\nexpect: valid",
+    ),
     BeyondSchema("expect: valid", "steps: []\nexpect: valid"),
     BeyondSchema(
         "expect: valid",
@@ -296,7 +304,15 @@ const CASES: &[Case] = &[
     ),
     InSchema(
         "kill: { target: one, power_loss: true }",
-        "message: { duplicate: { request: Put, for: 1s } }",
+        "message: { repeat: { request: Put, for: 1s } }",
+    ),
+    BeyondSchema(
+        "kill: { target: one, power_loss: true }",
+        "message: { duplicate: { response: Put, for: 1s } }",
+    ),
+    InSchema(
+        "target: one, power",
+        "target: [leader, one-follower], power",
     ),
     InSchema("mix: { get: 1 }", "reads: 70%"),
     // Events, targets and features that are impossible in this scenario or system.
@@ -1606,6 +1622,8 @@ fn corpus_covers_every_diagnostic_message() {
     missing.retain(|m| !m.contains("while clients wrote"));
     // This is a warning of commands. sim/cli/tests/container_life.rs tests it.
     missing.retain(|m| !m.contains("does not record the roles"));
+    // This needs a very long file. sim/scenario/src/model/tests.rs tests it.
+    missing.retain(|m| !m.contains("move the later ones"));
     // The YAML parser reports an incomplete document before the tree can.
     missing.retain(|m| !m.contains("a value is missing here"));
     assert!(
