@@ -311,6 +311,10 @@ const CASES: &[Case] = &[
         "message: { duplicate: { response: Put, for: 1s } }",
     ),
     InSchema(
+        "kill: { target: one, power_loss: true }",
+        "message: { corrupt: { request: Put, for: 1s } }",
+    ),
+    InSchema(
         "target: one, power",
         "target: [leader, one-follower], power",
     ),
