@@ -223,6 +223,9 @@ fn a_violation_is_grouped_shrunk_kept_and_verified_by_its_name() {
     let reason = ["the invariant `counts` that found this bug was not tested"];
     project.expect(&verify, UNKNOWN, &reason);
     project.expect(&format!("sweep {}", kept.display()), UNKNOWN, &reason);
+    let reworded = "if test -e old; then echo count=0; else echo count 1; echo count 2; fi; : >old";
+    project.script(&format!("{leader}; {reworded}"));
+    project.expect(&verify, UNKNOWN, &reason);
     project.script(&format!("{leader}; {COUNTER}"));
     project.expect(&verify, 0, &["FIXED"]);
 }

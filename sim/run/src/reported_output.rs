@@ -15,7 +15,10 @@ impl Reporter {
     #[doc(hidden)]
     pub fn declare_invariant(&self, name: &str, reason: String) {
         let recorder = &self.context.recorder;
-        recorder.with_invariants(|all| all.declare(name, reason));
+        recorder.with_invariants(|all| {
+            all.declare(name, reason);
+            all.note_boot(name, self.node, self.incarnation);
+        });
     }
 
     /// Checks values against a declared invariant. They are ignored if the process has been killed.

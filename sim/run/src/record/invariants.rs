@@ -16,6 +16,9 @@ use squall_history::{
 };
 use std::collections::BTreeMap;
 
+const NO_CROSSING: &str = "no node reported a value both before and after a restart. Check that the \
+    pattern matches what a restarted node shows";
+
 /// The requirement of an invariant.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum InvariantRule {
@@ -71,6 +74,12 @@ struct Tracker {
     reason: String,
     /// The reason why some values could not be checked, which no other value makes up for.
     problem: Option<String>,
+    /// The latest boot of each node, unless it has lost data since.
+    boots: BTreeMap<NodeId, u32>,
+    /// True if a node has restarted with its data.
+    has_restart: bool,
+    /// True if the rule holds across restarts, and no values from two boots have been compared.
+    lacks_crossing: bool,
     has_value: bool,
     is_tested: bool,
     is_violated: bool,
@@ -89,6 +98,15 @@ impl Invariants {
         }
     }
 
+    /// Notes that this `boot` of `node` can report values for a declared invariant.
+    pub(crate) fn note_boot(&mut self, name: &str, node: NodeId, boot: u32) {
+        let tracker = self.0.get_mut(name).expect("the invariant is declared");
+        tracker.has_restart |= tracker
+            .boots
+            .insert(node, boot)
+            .is_some_and(|it| it != boot);
+    }
+
     /// Checks `values`, and returns the invariant's first violation.
     pub(crate) fn add(&mut self, source: Source, values: CapturedValues<'_>) -> Option<Incident> {
         let tracker = self.0.get_mut(values.invariant);
@@ -104,6 +122,7 @@ impl Invariants {
     /// Discards the reports of a node that has lost data, and so cannot be held to them.
     pub(crate) fn forget(&mut self, node: NodeId) {
         for tracker in self.0.values_mut() {
+            tracker.boots.remove(&node);
             tracker.reports.retain(|_, it| it.source.node != node);
         }
     }
@@ -123,6 +142,9 @@ impl Tracker {
         match &self.problem {
             _ if self.is_violated => InvariantState::Violated,
             Some(problem) => InvariantState::Untested(problem.clone()),
+            None if self.is_tested && self.has_restart && self.lacks_crossing => {
+                InvariantState::Untested(NO_CROSSING.to_string())
+            }
             None if self.is_tested => InvariantState::Held,
             None => InvariantState::Untested(self.reason.clone()),
         }
@@ -133,6 +155,7 @@ impl Tracker {
         let (rule, value, per) = (values.rule, texts(values.value), texts(values.per));
         if !std::mem::replace(&mut self.has_value, true) {
             self.reason = describe_gap(values);
+            self.lacks_crossing = rule == NeverDecreasesAcrossRestarts;
         }
         let is_ordered = matches!(rule, NeverDecreases | NeverDecreasesAcrossRestarts);
         if is_ordered && numbers(&value).is_none() {
@@ -175,6 +198,7 @@ impl Tracker {
             }
         };
         self.is_tested |= is_test;
+        self.lacks_crossing &= earlier.source.boot == source.boot;
         if is_violation {
             return Some(violation(values, earlier, &report));
         }

@@ -131,3 +131,19 @@ fn a_violation_quotes_both_lines_without_control_characters() {
     let quotes = [format!("{at} n1| a\\u001b"), format!("{at} n2| b")];
     assert_eq!(incident.output, quotes);
 }
+
+#[test]
+fn after_a_restart_only_a_comparison_across_it_is_a_test() {
+    let (mut all, rule) = (declared(), NeverDecreasesAcrossRestarts);
+    all.note_boot("rule", NodeId(1), 1);
+    all.note_boot("rule", NodeId(2), 1);
+    add(&mut all, rule, (1, 1, "", "1"));
+    add(&mut all, rule, (1, 1, "", "2"));
+    all.forget(NodeId(2));
+    all.note_boot("rule", NodeId(2), 2);
+    assert_eq!(all.states()["rule"], InvariantState::Held);
+    all.note_boot("rule", NodeId(1), 2);
+    assert!(is_untested(all.states()["rule"].clone(), "after a restart"));
+    add(&mut all, rule, (1, 2, "", "2"));
+    assert_eq!(all.states()["rule"], InvariantState::Held);
+}
