@@ -69,7 +69,9 @@ type Key = (Option<NodeId>, Vec<String>);
 /// The state of one invariant.
 #[derive(Default)]
 struct Tracker {
-    reports: BTreeMap<Key, Report>,
+    /// At least one report for each key. `agree` has the first of every node, so that the value
+    /// outlasts the loss of one node's data.
+    reports: BTreeMap<Key, Vec<Report>>,
     /// The reason why it has not been tested so far.
     reason: String,
     /// The reason why some values could not be checked, which no other value makes up for.
@@ -123,7 +125,10 @@ impl Invariants {
     pub(crate) fn forget(&mut self, node: NodeId) {
         for tracker in self.0.values_mut() {
             tracker.boots.remove(&node);
-            tracker.reports.retain(|_, it| it.source.node != node);
+            tracker.reports.retain(|_, reports| {
+                reports.retain(|it| it.source.node != node);
+                !reports.is_empty()
+            });
         }
     }
 
@@ -181,13 +186,14 @@ impl Tracker {
         };
         self.is_tested |= rule == Unique;
         let is_full = self.reports.len() >= INVARIANT_KEYS_MAX;
-        let Some(earlier) = self.reports.get_mut(&key) else {
+        let Some(stored) = self.reports.get_mut(&key) else {
             match is_full {
                 true => _ = self.problem.get_or_insert_with(describe_excess),
-                false => _ = self.reports.insert(key, report),
+                false => _ = self.reports.insert(key, vec![report]),
             }
             return None;
         };
+        let earlier = &stored[0];
         let is_other_node = earlier.source.node != source.node;
         let (is_test, is_violation) = match rule {
             Unique => (true, is_other_node),
@@ -203,7 +209,9 @@ impl Tracker {
             return Some(violation(values, earlier, &report));
         }
         if is_ordered {
-            *earlier = report;
+            stored[0] = report;
+        } else if stored.iter().all(|it| it.source.node != source.node) {
+            stored.push(report);
         }
         None
     }

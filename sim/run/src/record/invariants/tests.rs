@@ -147,3 +147,15 @@ fn after_a_restart_only_a_comparison_across_it_is_a_test() {
     add(&mut all, rule, (1, 2, "", "2"));
     assert_eq!(all.states()["rule"], InvariantState::Held);
 }
+
+#[test]
+fn an_agreed_value_lasts_until_every_node_that_reported_it_has_lost_data() {
+    for (wiped, is_violated) in [(&[1][..], true), (&[2], true), (&[1, 2], false)] {
+        let mut all = declared();
+        add(&mut all, Agree, (1, 1, "7", "good"));
+        add(&mut all, Agree, (2, 1, "7", "good"));
+        wiped.iter().for_each(|node| all.forget(NodeId(*node)));
+        let incident = add(&mut all, Agree, (wiped[0], 2, "7", "bad"));
+        assert_eq!(incident.is_some(), is_violated, "{wiped:?}");
+    }
+}
