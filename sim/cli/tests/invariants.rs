@@ -385,3 +385,16 @@ fn an_error_that_corrupted_data_explains_is_no_lead() {
     let record: Value = serde_json::from_str(&project.expect("run s.yaml --json", 0, &[])).unwrap();
     assert_eq!(record["error_lines"][0]["text"], "error on 3 in a file");
 }
+
+#[test]
+#[ignore = "slow; CI runs it"]
+fn every_value_in_a_line_counts_once_and_in_order() {
+    let rule = r"up: { matches: ['b (?<n>\d+)', '[ab] (?<n>\d+)'], never_decreases: n }";
+    for (script, code) in [
+        ("echo a 1; echo a 2; echo a 3 a 0", INVALID),
+        ("echo a 1 b 2", 0),
+        ("echo b 1", UNKNOWN),
+    ] {
+        Project::with(script, &[rule], "").expect("run s.yaml", code, &[]);
+    }
+}

@@ -11,7 +11,7 @@ use squall_run::{
     Reporter,
     internal::{CapturedValues, InvariantRule},
 };
-use std::sync::Arc;
+use std::{collections::BTreeMap, sync::Arc};
 
 /// The invariants of one boot of a node.
 pub(crate) struct InvariantReader {
@@ -55,9 +55,7 @@ impl InvariantReader {
 
     pub(crate) fn on_line(&self, line: &str) {
         for invariant in self.of(None) {
-            // A search without groups is faster, and most lines do not match.
-            let mut matching = invariant.patterns.iter().filter(|it| it.is_match(line));
-            if let Some(found) = matching.find_map(|it| it.captures(line)) {
+            for found in matches(invariant, line) {
                 self.report(invariant, &found, line);
             }
         }
@@ -66,8 +64,7 @@ impl InvariantReader {
     /// Reports each match in the response to `request`, which messages call `label`.
     pub(crate) fn on_response(&self, request: &StatusRequest, label: &str, response: Response) {
         for invariant in self.of(Some(request)) {
-            let patterns = invariant.patterns.iter();
-            for found in patterns.flat_map(|it| it.captures_iter(&response.body)) {
+            for found in matches(invariant, &response.body) {
                 self.report(invariant, &found, &format!("{label}: {}", &found[0]));
             }
             let last = shorten(&self.secrets.hide(&response.outcome));
@@ -101,6 +98,23 @@ impl InvariantReader {
             });
         }
     }
+}
+
+/// Returns the matches that have all groups, in the order of their values in `text`. A value that
+/// several patterns capture counts once, so that it is not compared with itself.
+fn matches<'t>(invariant: &NodeInvariant, text: &'t str) -> Vec<Captures<'t>> {
+    let mut by_position = BTreeMap::new();
+    // A search without groups is faster, and most lines do not match.
+    for pattern in invariant.patterns.iter().filter(|it| it.is_match(text)) {
+        for found in pattern.captures_iter(text) {
+            let names = invariant.value.iter().chain(&invariant.per);
+            let starts = names.map(|name| Some(found.name(name)?.start()));
+            if let Some(starts) = starts.collect::<Option<Vec<_>>>() {
+                by_position.entry(starts).or_insert(found);
+            }
+        }
+    }
+    by_position.into_values().collect()
 }
 
 /// The result of a status request.
