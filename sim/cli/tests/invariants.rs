@@ -398,3 +398,19 @@ fn every_value_in_a_line_counts_once_and_in_order() {
         Project::with(script, &[rule], "").expect("run s.yaml", code, &[]);
     }
 }
+
+#[test]
+#[ignore = "slow; CI runs it"]
+fn a_fault_on_one_process_does_not_turn_a_decrease_into_a_pass() {
+    let rule = r"up: { matches: 'count (?<n>\d+)', never_decreases: n }";
+    for (fault, last, code, part) in [
+        ("pause: { for: 100ms,", 0, INVALID, "lower than its n 5"),
+        ("kill: {", 0, UNKNOWN, "ended one of its processes"),
+        ("kill: {", 6, 0, "VALID"),
+    ] {
+        let script = format!("sleep 9998 & echo count 1; echo count 5; sleep 5; echo count {last}");
+        let scenario =
+            format!("faults: [{{ at: 2s, {fault} target: all, process: 'sleep 9998' }} }}]");
+        Project::with(&script, &[rule], &scenario).expect("run s.yaml", code, &[part]);
+    }
+}

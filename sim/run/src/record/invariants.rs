@@ -45,6 +45,8 @@ pub struct CapturedValues<'a> {
     pub per: &'a [(&'a str, String)],
     /// The text that a violation quotes.
     pub line: &'a str,
+    /// True if a fault has ended one of the node's processes during this boot.
+    pub has_lost_process: bool,
 }
 
 /// The origin of a value.
@@ -205,7 +207,11 @@ impl Tracker {
         };
         self.is_tested |= is_test;
         self.lacks_crossing &= earlier.source.boot == source.boot;
-        if is_violation {
+        // A process that replaces a killed one starts from scratch, although its node has not restarted.
+        if is_violation && rule == NeverDecreases && values.has_lost_process {
+            self.problem
+                .get_or_insert_with(|| describe_reset(source.node));
+        } else if is_violation {
             return Some(violation(values, earlier, &report));
         }
         if is_ordered {
@@ -245,6 +251,13 @@ fn describe_gap(values: CapturedValues<'_>) -> String {
         InvariantRule::NeverDecreasesAcrossRestarts => "no node reported two values",
     };
     format!("{subject}{scope}, so nothing was compared")
+}
+
+fn describe_reset(node: NodeId) -> String {
+    format!(
+        "{node} reported a lower value after a fault had ended one of its processes, so it may come \
+         from a new process. Capture the process's id in `per`, or aim the fault at another process"
+    )
 }
 
 fn describe_excess() -> String {

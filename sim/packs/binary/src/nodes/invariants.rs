@@ -7,10 +7,7 @@ use crate::{
 };
 use regex_lite::Captures;
 use squall_input::internal::secrets::Secrets;
-use squall_run::{
-    Reporter,
-    internal::{CapturedValues, InvariantRule},
-};
+use squall_run::{Reporter, internal::CapturedValues};
 use std::{collections::BTreeMap, sync::Arc};
 
 /// The invariants of one boot of a node.
@@ -76,11 +73,7 @@ impl InvariantReader {
 
     /// Does nothing if an optional group has not matched.
     fn report(&self, invariant: &NodeInvariant, found: &Captures<'_>, line: &str) {
-        // A process that replaces a killed one starts from scratch, although its node has not restarted.
-        if invariant.rule == InvariantRule::NeverDecreases && self.monitor.disruption().has_occurred
-        {
-            return;
-        }
+        let has_lost_process = self.monitor.disruption().has_lost_process;
         let groups = [&invariant.value, &invariant.per].map(|names| {
             let texts = names.iter().map(|name| {
                 let text = self.secrets.hide(found.name(name)?.as_str());
@@ -94,6 +87,7 @@ impl InvariantReader {
                 rule: invariant.rule,
                 value,
                 per,
+                has_lost_process,
                 line: &shorten(&self.secrets.hide(line)),
             });
         }

@@ -20,6 +20,7 @@ fn add(all: &mut Invariants, rule: InvariantRule, row: Row<'_>) -> Option<Incide
         value: &value,
         per: &[("shard", key.to_string())],
         line,
+        has_lost_process: false,
     };
     let at = SimTime(1_000_000_000);
     all.add(Source { at, node, boot }, values)
