@@ -414,3 +414,20 @@ fn a_fault_on_one_process_does_not_turn_a_decrease_into_a_pass() {
         Project::with(&script, &[rule], &scenario).expect("run s.yaml", code, &[part]);
     }
 }
+
+#[test]
+#[ignore = "slow; CI runs it"]
+fn an_unfinished_line_has_no_values() {
+    let rule = r"up: { matches: 'count (?<n>\d+)', never_decreases: n }";
+    let stop = "faults: [{ at: 3s, stop: { target: n1, restart_after: 1s } }]";
+    let killed = "sh -c 'printf \"count 1\"; kill -9 $$'; echo count 12";
+    for (rest, scenario, code) in [
+        ("printf 'count 1'", stop, 0),
+        (&format!("exec 2>/dev/null; {killed}"), "", 0),
+        ("(printf 'count 1'); echo", "", INVALID),
+        (&format!("{killed}; echo count 2"), "", INVALID),
+    ] {
+        let script = format!("echo count 10; echo count 11; {rest}");
+        Project::with(&script, &[rule], scenario).expect("run s.yaml", code, &[]);
+    }
+}

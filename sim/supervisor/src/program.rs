@@ -246,6 +246,10 @@ pub enum ProcessEvent<'a> {
         /// True if it is the program's first process.
         is_first: bool,
     },
+    /// The next line of the program's output is not a whole one: it has no newline, is a piece of a
+    /// longer one, or continues what a failed process left unfinished.
+    #[doc(hidden)]
+    PrintsFragment,
     /// A thread of the process has ended after catching a Rust panic.
     #[doc(hidden)]
     PanicCaught,

@@ -69,6 +69,8 @@ pub(crate) struct Monitor {
     pub(crate) ready: Readiness,
     /// Set while a cache starts from data that a fault may have torn.
     pub(crate) is_loading_cache: AtomicBool,
+    /// Set if the next line of output is only a fragment. Its reader resets it.
+    pub(crate) has_fragment: AtomicBool,
     /// Notified when a program sends the setup message.
     pub(crate) setup_complete: Notify,
     recorded: Mutex<Vec<Incident>>,
@@ -137,6 +139,7 @@ impl Monitor {
             expected: expected.to_vec(),
             ready: Readiness::default(),
             is_loading_cache: AtomicBool::new(false),
+            has_fragment: AtomicBool::new(false),
             setup_complete: Notify::new(),
             recorded: Mutex::default(),
             disruption: Mutex::default(),
@@ -332,6 +335,7 @@ impl Monitor {
                     monitor.on_crash(crash, &end);
                 }
             }
+            ProcessEvent::PrintsFragment => monitor.has_fragment.store(true, Ordering::Relaxed),
             ProcessEvent::Deadlocked(places) => monitor.record(stuck::deadlock(places)),
             ProcessEvent::EndlessLoop {
                 function,

@@ -8,7 +8,10 @@ use crate::{
 use regex_lite::Captures;
 use squall_input::internal::secrets::Secrets;
 use squall_run::{Reporter, internal::CapturedValues};
-use std::{collections::BTreeMap, sync::Arc};
+use std::{
+    collections::BTreeMap,
+    sync::{Arc, atomic::Ordering::Relaxed},
+};
 
 /// The invariants of one boot of a node.
 pub(crate) struct InvariantReader {
@@ -51,6 +54,10 @@ impl InvariantReader {
     }
 
     pub(crate) fn on_line(&self, line: &str) {
+        // A fragment may start or end in the middle of a number.
+        if self.invariants.is_empty() || self.monitor.has_fragment.swap(false, Relaxed) {
+            return;
+        }
         for invariant in self.of(None) {
             for found in matches(invariant, line) {
                 self.report(invariant, &found, line);

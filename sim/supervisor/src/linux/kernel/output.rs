@@ -1,6 +1,6 @@
 //! Splits a program's output into lines.
 
-use crate::program::{OutputFn, OutputStream, ProcessEnd, ProcessEvent, ProcessObserver};
+use crate::program::{Exit, OutputFn, OutputStream, ProcessEnd, ProcessEvent, ProcessObserver};
 use squall_input::internal::secrets::Secrets;
 use squall_machine::Process;
 use std::{collections::BTreeMap, sync::Arc};
@@ -18,6 +18,10 @@ pub(crate) struct Output {
     pub(crate) secrets: Secrets,
     /// The unfinished line of each stream.
     partial: [Vec<u8>; 2],
+    /// The process that wrote the end of each of those lines.
+    partial_writers: [Option<u32>; 2],
+    /// Whether the current line of each stream is known to be a fragment.
+    is_fragment: [bool; 2],
     /// The length at which a line of each stream is split.
     limits: [usize; 2],
     pub(crate) observer: Option<ProcessObserver>,
@@ -40,6 +44,8 @@ impl Output {
             writer: None,
             is_in_callback: false,
             partial: Default::default(),
+            partial_writers: [None; 2],
+            is_fragment: [false; 2],
             limits: [if has_input { RESPONSE_MAX } else { LINE_MAX }, LINE_MAX],
         }
     }
@@ -58,6 +64,8 @@ impl Output {
                 line.extend_from_slice(piece);
                 if line.ends_with(b"\n") || line.len() >= self.limits[stream as usize] {
                     self.emit(stream);
+                } else {
+                    self.partial_writers[stream as usize] = self.writer;
                 }
             }
         }
@@ -96,6 +104,12 @@ impl Output {
             self.observe_errors(pid, b"\n");
         }
         self.partial_errors.remove(&pid);
+        if end.exit != Exit::Code(0) {
+            for (index, line) in self.partial.iter().enumerate() {
+                self.is_fragment[index] |=
+                    !line.is_empty() && self.partial_writers[index] == Some(pid);
+            }
+        }
         self.observe(pid, ProcessEvent::Ended(end));
     }
 
@@ -111,6 +125,14 @@ impl Output {
     fn emit(&mut self, stream: OutputStream) {
         let bytes = std::mem::take(&mut self.partial[stream as usize]);
         let line = String::from_utf8_lossy(bytes.strip_suffix(b"\n").unwrap_or(&bytes));
+        let is_cut = !bytes.ends_with(b"\n");
+        if is_cut || self.is_fragment[stream as usize] {
+            self.is_fragment[stream as usize] = is_cut;
+            self.observe(
+                self.writer.unwrap_or_default(),
+                ProcessEvent::PrintsFragment,
+            );
+        }
         let level = match stream {
             OutputStream::Stdout => "stdout",
             OutputStream::Stderr => "stderr",
