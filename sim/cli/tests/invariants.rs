@@ -431,3 +431,49 @@ fn an_unfinished_line_has_no_values() {
         Project::with(&script, &[rule], scenario).expect("run s.yaml", code, &[]);
     }
 }
+
+/// Returns a project whose nodes run these lines of Python for each request, with the socket `peer`
+/// and the `age` of their process in seconds. A process that ends is replaced.
+fn serving(lines: &str, invariant: &str, scenario: &str) -> Project {
+    let system = format!("ports: {{ client: 9000 }}\ninvariants: {{ i: {{ {invariant} }} }}");
+    let script = "while :; do python3 ${0%/*}/server.py; done";
+    let project = Project::new(script, &system, scenario);
+    let server = format!(
+        r#"
+import socket, time
+listener, start = socket.create_server(("0.0.0.0", 9000)), time.monotonic()
+while True:
+    peer, _ = listener.accept()
+    age = time.monotonic() - start
+    if peer.recv(999):
+        {lines}
+    peer.close()
+"#
+    );
+    project.write("server.py", &server);
+    project
+}
+
+#[test]
+#[ignore = "needs python3; CI runs it"]
+fn no_part_of_a_secret_is_shown() {
+    let secret = "ab-hunter2part-Zq9xtail";
+    let part = r"matches: '-(?<n>\w+)-', unique: n";
+    let script = format!("echo error in login {secret}");
+    let lines = format!(r#"peer.sendall(b"HTTP/1.0 200 OK\r\n\r\n" + b"x " * 73 + b"{secret}")"#);
+    let other = "get: /, matches: '(?<n>none)', unique: n";
+    for (project, code) in [
+        (
+            Project::with(&script, &[&format!("i: {{ {part} }}")], ""),
+            INVALID,
+        ),
+        (serving(&lines, &format!("get: /, {part}"), ""), INVALID),
+        (serving(&lines, other, ""), UNKNOWN),
+    ] {
+        project.write(".env", &format!("DB_PASSWORD={secret}\n"));
+        for line in ["run s.yaml", "run s.yaml --json"] {
+            let shown = project.expect(line, code, &[]);
+            assert!(!shown.contains("hunter"), "{shown}");
+        }
+    }
+}

@@ -9,7 +9,7 @@ pub use crate::phases::work_limit::{has_reached_work_limit, stop_runs_when};
 pub use crate::pins::{pinned, pins_for_worker};
 pub use crate::record::call_log::redact_calls;
 pub use crate::record::call_survey::{BUG_REACHED, BUG_TRIGGERED};
-pub use crate::record::invariants::{CapturedValues, InvariantRule};
+pub use crate::record::invariants::{CapturedGroup, CapturedValues, InvariantRule};
 pub use crate::record::link_survey::Links;
 pub use crate::record::setup_recorder::{CloneRecording, SetupRecorder};
 pub use crate::record::test_observations::{

@@ -14,7 +14,7 @@ use squall_history::{
     assertions::{escape, short_message},
     internal::{InvariantState, Subject, named_incident},
 };
-use std::collections::BTreeMap;
+use std::{borrow::Cow, collections::BTreeMap};
 
 const NO_CROSSING: &str = "no node reported a value both before and after a restart. Check that the \
     pattern matches what a restarted node shows";
@@ -32,6 +32,17 @@ pub enum InvariantRule {
     Agree,
 }
 
+/// The part of a match that one named group has captured.
+#[derive(Clone, Debug)]
+pub struct CapturedGroup<'a> {
+    /// The name of the group.
+    pub name: &'a str,
+    /// The text that is compared. It may contain secrets, and so is never shown.
+    pub text: &'a str,
+    /// The text for messages.
+    pub shown: Cow<'a, str>,
+}
+
 /// The values that one match of an invariant's pattern has captured.
 #[derive(Clone, Copy, Debug)]
 pub struct CapturedValues<'a> {
@@ -39,10 +50,10 @@ pub struct CapturedValues<'a> {
     pub invariant: &'a str,
     /// Its requirement.
     pub rule: InvariantRule,
-    /// The name and the text of each group that makes up the value, the most significant first.
-    pub value: &'a [(&'a str, String)],
-    /// The name and the text of each group in `per`. Only values for which these are equal are compared.
-    pub per: &'a [(&'a str, String)],
+    /// The groups that make up the value, the most significant first.
+    pub value: &'a [CapturedGroup<'a>],
+    /// The groups in `per`. Only values for which these are equal are compared.
+    pub per: &'a [CapturedGroup<'a>],
     /// The text that a violation quotes.
     pub line: &'a str,
     /// True if a fault has ended one of the node's processes during this boot.
@@ -62,6 +73,8 @@ pub(crate) struct Source {
 struct Report {
     source: Source,
     value: Vec<String>,
+    /// The value as messages show it.
+    description: String,
     line: String,
 }
 
@@ -171,7 +184,7 @@ impl Tracker {
                     "{} reported {}, but `never_decreases` needs numbers such as 12 or 0x1f. \
                      Correct the pattern",
                     source.node,
-                    describe(values.value, &value)
+                    describe(values.value)
                 )
             });
             return None;
@@ -184,6 +197,7 @@ impl Tracker {
         let report = Report {
             source,
             value,
+            description: describe(values.value),
             line: values.line.to_string(),
         };
         self.is_tested |= rule == Unique;
@@ -223,24 +237,24 @@ impl Tracker {
     }
 }
 
-fn texts(groups: &[(&str, String)]) -> Vec<String> {
-    groups.iter().map(|(_, text)| text.clone()).collect()
+fn texts(groups: &[CapturedGroup<'_>]) -> Vec<String> {
+    groups.iter().map(|it| it.text.to_string()).collect()
 }
 
 fn numbers(texts: &[String]) -> Option<Vec<Number>> {
     texts.iter().map(|text| Number::parse(text)).collect()
 }
 
-/// Returns the names of `groups` with these `texts`, as in `epoch 2, counter 7`.
-fn describe(groups: &[(&str, String)], texts: &[String]) -> String {
-    let parts = groups.iter().zip(texts);
-    let parts = parts.map(|((name, _), text)| format!("{name} {}", escape(&short_message(text))));
-    Vec::from_iter(parts).join(", ")
+/// Returns the names and the texts of `groups`, as in `epoch 2, counter 7`.
+fn describe(groups: &[CapturedGroup<'_>]) -> String {
+    let part =
+        |it: &CapturedGroup<'_>| format!("{} {}", it.name, escape(&short_message(&it.shown)));
+    Vec::from_iter(groups.iter().map(part)).join(", ")
 }
 
 /// Returns the reason why an invariant that has values may still not be tested.
 fn describe_gap(values: CapturedValues<'_>) -> String {
-    let names = Vec::from_iter(values.per.iter().map(|it| it.0)).join("` and `");
+    let names = Vec::from_iter(values.per.iter().map(|it| it.name)).join("` and `");
     let scope = match values.per {
         [] => String::new(),
         _ => format!(" for the same `{names}`"),
@@ -268,10 +282,10 @@ fn describe_excess() -> String {
 }
 
 fn violation(values: CapturedValues<'_>, earlier: &Report, later: &Report) -> Incident {
-    let [old, new] = [earlier, later].map(|it| describe(values.value, &it.value));
+    let [old, new] = [&earlier.description, &later.description];
     let scope = match values.per {
         [] => String::new(),
-        per => format!(" for {}", describe(per, &texts(per))),
+        per => format!(" for {}", describe(per)),
     };
     let Source { at, node, boot } = earlier.source;
     let restart = match node == later.source.node && boot != later.source.boot {

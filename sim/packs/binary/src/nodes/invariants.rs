@@ -5,9 +5,12 @@ use crate::{
     nodes::{incidents::Monitor, progress::Progress},
     output::shorten,
 };
-use regex_lite::Captures;
+use regex_lite::{Captures, Match};
 use squall_input::internal::secrets::Secrets;
-use squall_run::{Reporter, internal::CapturedValues};
+use squall_run::{
+    Reporter,
+    internal::{CapturedGroup, CapturedValues},
+};
 use std::{
     collections::BTreeMap,
     sync::{Arc, atomic::Ordering::Relaxed},
@@ -17,7 +20,7 @@ use std::{
 pub(crate) struct InvariantReader {
     invariants: Vec<NodeInvariant>,
     reporter: Reporter,
-    secrets: Arc<Secrets>,
+    pub(crate) secrets: Arc<Secrets>,
     monitor: Arc<Monitor>,
 }
 
@@ -59,43 +62,53 @@ impl InvariantReader {
             return;
         }
         for invariant in self.of(None) {
-            for found in matches(invariant, line) {
-                self.report(invariant, &found, line);
-            }
+            self.report(invariant, line, None);
         }
     }
 
-    /// Reports each match in the response to `request`, which messages call `label`.
+    /// Reports each match in the response to `request`, which messages call `label`. That must
+    /// have no secrets.
     pub(crate) fn on_response(&self, request: &StatusRequest, label: &str, response: Response) {
         for invariant in self.of(Some(request)) {
-            for found in matches(invariant, &response.body) {
-                self.report(invariant, &found, &format!("{label}: {}", &found[0]));
-            }
-            let last = shorten(&self.secrets.hide(&response.outcome));
-            let label = self.secrets.hide(label);
+            self.report(invariant, &response.body, Some(label));
+            let last = shorten(&response.outcome);
             let reason = format!("no response to {label} matched its pattern (the last: {last})");
             self.reporter.declare_invariant(&invariant.name, reason);
         }
     }
 
-    /// Does nothing if an optional group has not matched.
-    fn report(&self, invariant: &NodeInvariant, found: &Captures<'_>, line: &str) {
+    /// Reports each match in `text`. A violation quotes `text`, or only the match if there is a `label`.
+    fn report(&self, invariant: &NodeInvariant, text: &str, label: Option<&str>) {
+        let all = matches(invariant, text);
+        if all.is_empty() {
+            return;
+        }
+        // A group may be a part of a secret, which only the whole text reveals. The original is
+        // searched and compared, since a secret such as `1234` can also occur in a number.
+        let masked = self.secrets.masked(text.as_bytes());
+        let show = |part: Match<'_>| String::from_utf8_lossy(&masked[part.range()]);
+        let line = shorten(&self.secrets.hide(text));
         let has_lost_process = self.monitor.disruption().has_lost_process;
-        let groups = [&invariant.value, &invariant.per].map(|names| {
-            let texts = names.iter().map(|name| {
-                let text = self.secrets.hide(found.name(name)?.as_str());
-                Some((name.as_str(), text.to_string()))
+        for found in all {
+            let [value, per] = [&invariant.value, &invariant.per].map(|names| {
+                Vec::from_iter(names.iter().map(|name| {
+                    let part = found.name(name).expect("a match has all groups");
+                    CapturedGroup {
+                        name,
+                        text: part.as_str(),
+                        shown: show(part),
+                    }
+                }))
             });
-            texts.collect::<Option<Vec<_>>>()
-        });
-        if let [Some(value), Some(per)] = &groups {
+            let excerpt = label.zip(found.get(0));
+            let excerpt = excerpt.map(|(label, part)| shorten(&format!("{label}: {}", show(part))));
             self.reporter.report_values(CapturedValues {
                 invariant: &invariant.name,
                 rule: invariant.rule,
-                value,
-                per,
+                value: &value,
+                per: &per,
                 has_lost_process,
-                line: &shorten(&self.secrets.hide(line)),
+                line: excerpt.as_ref().unwrap_or(&line),
             });
         }
     }
@@ -122,6 +135,6 @@ fn matches<'t>(invariant: &NodeInvariant, text: &'t str) -> Vec<Captures<'t>> {
 pub(crate) struct Response {
     /// The text in which to search. It is empty if the request failed.
     pub(crate) body: String,
-    /// A description for a user whose pattern never matches.
+    /// A description for a user whose pattern never matches. It has no secrets.
     pub(crate) outcome: String,
 }

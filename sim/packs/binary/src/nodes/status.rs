@@ -29,13 +29,13 @@ pub(crate) fn start_polling(reader: &Arc<InvariantReader>, node: &NodeContext, r
         let address = SocketAddr::new(node.hosts[&node.id].ip(), request.port);
         let (reader, net, ready) = (reader.clone(), node.net.clone(), ready.clone());
         let label = match &request.message {
-            StatusMessage::Get(path) => format!("GET {path}"),
-            StatusMessage::Send(text) => quote(text),
+            StatusMessage::Get(path) => format!("GET {}", reader.secrets.hide(path)),
+            StatusMessage::Send(text) => quote(&reader.secrets.hide(text)),
         };
         drop(SimEnv::spawn(async move {
             ready.wait().await;
             loop {
-                let attempt = exchange(&net, address, &request);
+                let attempt = exchange(&reader, &net, address, &request);
                 let result = timeout_at::<SimEnv, _>(SimEnv::now() + TIMEOUT, attempt).await;
                 let result = result.unwrap_or_else(|_| Err(io::ErrorKind::TimedOut.into()));
                 let response = result.unwrap_or_else(|error| Response {
@@ -50,6 +50,7 @@ pub(crate) fn start_polling(reader: &Arc<InvariantReader>, node: &NodeContext, r
 }
 
 async fn exchange(
+    reader: &InvariantReader,
     net: &SimNet,
     address: SocketAddr,
     request: &StatusRequest,
@@ -59,17 +60,20 @@ async fn exchange(
         StatusMessage::Get(path) => {
             let head =
                 format!("GET {path} HTTP/1.1\r\nHost: {address}\r\nConnection: close\r\n\r\n");
-            let response = Connection::new(stream)
+            let mut response = Connection::new(stream)
                 .exchange(head.as_bytes(), false)
                 .await?;
+            // The description cuts the body short, after which a secret could not be recognised.
+            let hidden = reader.secrets.hide(&response.body).into_owned();
+            let body = std::mem::replace(&mut response.body, hidden);
             Ok(Response {
                 outcome: response.to_string(),
-                body: response.body,
+                body,
             })
         }
         StatusMessage::Send(text) => {
             let body = exchange_text(stream, text).await?;
-            let outcome = quote(&body);
+            let outcome = quote(&reader.secrets.hide(&body));
             Ok(Response { body, outcome })
         }
     }

@@ -11,14 +11,19 @@ fn declared() -> Invariants {
     all
 }
 
+fn group<'a>(name: &'a str, text: &'a str) -> CapturedGroup<'a> {
+    let shown = text.into();
+    CapturedGroup { name, text, shown }
+}
+
 fn add(all: &mut Invariants, rule: InvariantRule, row: Row<'_>) -> Option<Incident> {
     let (node, boot, key, line) = (NodeId(row.0), row.1, row.2, row.3);
-    let value = Vec::from_iter(line.split(' ').map(|it| ("term", it.to_string())));
+    let value = Vec::from_iter(line.split(' ').map(|it| group("term", it)));
     let values = CapturedValues {
         invariant: "rule",
         rule,
         value: &value,
-        per: &[("shard", key.to_string())],
+        per: &[group("shard", key)],
         line,
         has_lost_process: false,
     };
