@@ -440,7 +440,7 @@ fn serving(lines: &str, invariant: &str, scenario: &str) -> Project {
     let project = Project::new(script, &system, scenario);
     let server = format!(
         r#"
-import socket, time
+import os, socket, time
 listener, start = socket.create_server(("0.0.0.0", 9000)), time.monotonic()
 while True:
     peer, _ = listener.accept()
@@ -475,5 +475,26 @@ fn no_part_of_a_secret_is_shown() {
             let shown = project.expect(line, code, &[]);
             assert!(!shown.contains("hunter"), "{shown}");
         }
+    }
+}
+
+#[test]
+#[ignore = "needs python3; CI runs it"]
+fn a_failed_or_cut_response_has_no_values() {
+    let unavailable =
+        r#"peer.sendall(b"HTTP/1.0 %d X\r\n\r\nn=%d" % ((503, 0) if 4 < age < 5 else (200, 7)))"#;
+    let cut = |head: &str| {
+        let die = "age > 3 and os._exit(1)";
+        format!(r#"peer.sendall(b"{head}n=12"); {die}; peer.sendall(b"34")"#)
+    };
+    let open = r#"peer.sendall(b"n=7"); time.sleep(0.2)"#;
+    for (lines, request, code, part) in [
+        (unavailable, "get: /", 0, "VALID"),
+        (&cut(r"HTTP/1.0 200 OK\r\n\r\n"), "get: /", 0, "VALID"),
+        (&cut(""), "send: x", 0, "VALID"),
+        (open, "send: x", UNKNOWN, r#"close ended it: "n=7""#),
+    ] {
+        let rule = format!(r"{request}, matches: 'n=(?<n>\d+)', never_decreases: n");
+        serving(lines, &rule, "").expect("run s.yaml", code, &[part]);
     }
 }

@@ -22,12 +22,12 @@ use squall_history::{
 };
 use squall_machine::Process;
 use squall_run::{Lifecycle, SimEnv, protocol::Readiness};
-use squall_supervisor::{Outage, ProcessEnd, ProcessEvent, ProcessObserver};
+use squall_supervisor::{Exit, Outage, ProcessEnd, ProcessEvent, ProcessObserver};
 use std::{
     collections::{BTreeMap, BTreeSet},
     sync::{
         Arc, Mutex, MutexGuard,
-        atomic::{AtomicBool, AtomicU16, Ordering},
+        atomic::{AtomicBool, AtomicU16, AtomicU32, Ordering},
     },
     time::Duration,
 };
@@ -71,6 +71,8 @@ pub(crate) struct Monitor {
     pub(crate) is_loading_cache: AtomicBool,
     /// Set if the next line of output is only a fragment. Its reader resets it.
     pub(crate) has_fragment: AtomicBool,
+    /// The number of processes that have failed or were stopped, and so may have left work unfinished.
+    pub(crate) abrupt_ends: AtomicU32,
     /// Notified when a program sends the setup message.
     pub(crate) setup_complete: Notify,
     recorded: Mutex<Vec<Incident>>,
@@ -140,6 +142,7 @@ impl Monitor {
             ready: Readiness::default(),
             is_loading_cache: AtomicBool::new(false),
             has_fragment: AtomicBool::new(false),
+            abrupt_ends: AtomicU32::new(0),
             setup_complete: Notify::new(),
             recorded: Mutex::default(),
             disruption: Mutex::default(),
@@ -318,6 +321,13 @@ impl Monitor {
             ProcessEvent::Ended(end) => {
                 monitor.has_ended().entry(pid).and_modify(|it| *it = true);
                 monitor.disruption().observe(pid, event);
+                if end.exit != Exit::Code(0)
+                    || end.ends_program
+                    || stopping.contains(&pid)
+                    || matches!(&monitor.host, Host::Node(node, _) if node.was_signalled())
+                {
+                    monitor.abrupt_ends.fetch_add(1, Ordering::Relaxed);
+                }
                 if let Some(function) = end.function.map(str::to_string) {
                     let (at, ends_program) = (SimEnv::now(), end.ends_program);
                     *monitor.last_crash() = Some(CrashSite {

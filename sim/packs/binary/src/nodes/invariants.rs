@@ -42,6 +42,11 @@ impl InvariantReader {
         })
     }
 
+    /// Returns the number of the node's processes that have failed or were stopped during this boot.
+    pub(crate) fn abrupt_ends(&self) -> u32 {
+        self.monitor.abrupt_ends.load(Relaxed)
+    }
+
     /// Returns the distinct status requests.
     pub(crate) fn requests(&self) -> Vec<StatusRequest> {
         let mut all = Vec::new();

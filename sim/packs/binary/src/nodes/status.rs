@@ -23,6 +23,10 @@ const SILENCE: Duration = Duration::from_millis(100);
 /// The size of the response to `send` at which the rest is ignored, in bytes.
 const RESPONSE_MAX: usize = 1 << 20;
 
+/// The start of the description of a response whose last line is left out.
+const UNFINISHED: &str =
+    "its last line was ignored, because no newline or orderly close ended it: ";
+
 /// Starts a task for each status request, which repeats it from the time that the node is `ready`.
 pub(crate) fn start_polling(reader: &Arc<InvariantReader>, node: &NodeContext, ready: &Readiness) {
     for request in reader.requests() {
@@ -56,7 +60,10 @@ async fn exchange(
     request: &StatusRequest,
 ) -> io::Result<Response> {
     let stream: Box<dyn ByteStream> = Box::new(Net::connect(net, address).await?);
-    match &request.message {
+    // The close after the death of a process looks like the end of its response.
+    let ends_before = reader.abrupt_ends();
+    let has_died = || reader.abrupt_ends() != ends_before;
+    let (mut response, is_whole) = match &request.message {
         StatusMessage::Get(path) => {
             let head =
                 format!("GET {path} HTTP/1.1\r\nHost: {address}\r\nConnection: close\r\n\r\n");
@@ -65,23 +72,33 @@ async fn exchange(
                 .await?;
             // The description cuts the body short, after which a secret could not be recognised.
             let hidden = reader.secrets.hide(&response.body).into_owned();
-            let body = std::mem::replace(&mut response.body, hidden);
-            Ok(Response {
-                outcome: response.to_string(),
-                body,
-            })
+            let mut body = std::mem::replace(&mut response.body, hidden);
+            if !(200..300).contains(&response.status) {
+                body.clear();
+            }
+            let outcome = response.to_string();
+            (
+                Response { body, outcome },
+                !(response.is_unframed && has_died()),
+            )
         }
         StatusMessage::Send(text) => {
-            let body = exchange_text(stream, text).await?;
+            let (body, is_closed) = exchange_text(stream, text).await?;
             let outcome = quote(&reader.secrets.hide(&body));
-            Ok(Response { body, outcome })
+            (Response { body, outcome }, is_closed && !has_died())
         }
+    };
+    // An unfinished last line may end in the middle of a number.
+    if !is_whole && !response.body.is_empty() && !response.body.ends_with('\n') {
+        let end = response.body.rfind('\n').map_or(0, |it| it + 1);
+        response.body.truncate(end);
+        response.outcome.insert_str(0, UNFINISHED);
     }
+    Ok(response)
 }
 
-/// Sends `text`, and returns the response. Unless the node closes the connection, an unfinished last
-/// line is left out, because it may end in the middle of a number.
-async fn exchange_text(mut stream: Box<dyn ByteStream>, text: &str) -> io::Result<String> {
+/// Sends `text`. Returns the response, and whether the connection was closed after it.
+async fn exchange_text(mut stream: Box<dyn ByteStream>, text: &str) -> io::Result<(String, bool)> {
     stream.write_all(text.as_bytes()).await?;
     let mut bytes = Vec::new();
     let mut is_closed = stream.read_buf(&mut bytes).await? == 0;
@@ -92,13 +109,5 @@ async fn exchange_text(mut stream: Box<dyn ByteStream>, text: &str) -> io::Resul
             Ok(Err(_)) | Err(_) => break,
         }
     }
-    if !is_closed {
-        bytes.truncate(
-            bytes
-                .iter()
-                .rposition(|it| *it == b'\n')
-                .map_or(0, |it| it + 1),
-        );
-    }
-    Ok(String::from_utf8_lossy(&bytes).into_owned())
+    Ok((String::from_utf8_lossy(&bytes).into_owned(), is_closed))
 }

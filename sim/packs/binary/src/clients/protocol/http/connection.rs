@@ -20,14 +20,14 @@ const RESPONSE_MAX: usize = 16 << 20;
 const HEADERS_MAX: usize = 128;
 
 pub(crate) struct HttpResponse {
-    pub(super) status: u16,
+    pub(crate) status: u16,
     pub(super) headers: Vec<(String, String)>,
     /// The body. Bytes that are not UTF-8 are replaced.
     pub(crate) body: String,
     /// True if the connection can carry another request.
     pub(super) keeps_alive: bool,
     /// True if only the close of the connection marked the end of the body.
-    pub(super) is_unframed: bool,
+    pub(crate) is_unframed: bool,
 }
 
 impl HttpResponse {
