@@ -498,3 +498,36 @@ fn a_failed_or_cut_response_has_no_values() {
         serving(lines, &rule, "").expect("run s.yaml", code, &[part]);
     }
 }
+
+#[test]
+#[ignore = "needs python3; CI runs it"]
+fn a_shrunk_plan_has_a_workload_that_the_client_can_perform() {
+    let client = r#"
+import json, sys
+values = []
+for line in sys.stdin:
+    op, result = json.loads(line), {"outcome": "ok"}
+    if op["op"] == "add":
+        values.append(op["value"])
+    else:
+        result["value"] = values
+    print(json.dumps(result), flush=True)
+"#;
+    let system = format!(
+        "ready: leader\nprotocol: json-lines\ninvariants: {{ {ONE_LEADER} }}\n\
+         client: {{ binary: python3, args: ['{{system_dir}}/client.py'], workloads: [set] }}"
+    );
+    // This client loses its values when it restarts, so only its responses are checked.
+    let scenario = "workloads: [set: { clients: 1, keys: 1, think: 500ms }]\ncheckers: [liveness]";
+    let project = Project::new("echo leader in term 1", &system, scenario);
+    project.write("client.py", client);
+    project.expect("sweep s.yaml --count 1", INVALID, &["one-leader"]);
+    project.expect("shrink", 0, &[]);
+    project.expect("keep --name twice", 0, &[]);
+    let kept = &project.files("twice.yaml")[0];
+    let plan = fs::read_to_string(kept).unwrap();
+    assert!(!plan.contains("ops: []"), "{plan}");
+    project.script("echo leader in term $1");
+    let verify = format!("verify {} --timings 3", kept.display());
+    project.expect(&verify, 0, &["FIXED"]);
+}

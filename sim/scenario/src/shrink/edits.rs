@@ -60,6 +60,17 @@ pub(super) fn with_script(plan: &Scenario, clients: u32, ops: Vec<ScriptOp>) -> 
     }
 }
 
+/// Returns whether the plan's script leaves its clients a liveness probe that they cannot perform.
+/// Such a plan may still fail, but can never pass, so it could not verify a fix.
+pub(super) fn lacks_probe(plan: &Scenario) -> bool {
+    let has_default_probe = |script: Script| {
+        let probe = script.ops.lines.probe;
+        probe(&Vec::from_iter(script.ops.all.iter().map(|it| &it.op))) == probe(&[])
+    };
+    matches!(&plan.profile.binary, Some(binary) if binary.lacks_default_probe)
+        && script_of(plan).is_some_and(has_default_probe)
+}
+
 /// Removes nodes that no longer exist from an edited plan's network zones. Returns the resulting
 /// plan, or `None` if the parser would reject it, since it could then be neither saved nor sent to a worker.
 pub(super) fn validated(mut candidate: Scenario) -> Option<Scenario> {

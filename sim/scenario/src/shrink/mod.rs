@@ -43,7 +43,7 @@ use crate::{
 #[doc(hidden)]
 pub use descent::is_expensive;
 pub use edits::with_faults;
-use edits::{script_of, validated, with_nodes, with_script, without_orphans};
+use edits::{lacks_probe, script_of, validated, with_nodes, with_script, without_orphans};
 use hosts::with_client_counts;
 pub use oracle::{FailingRun, Oracle, PlanSize};
 use squall_collections::internal::DynSort;
@@ -168,9 +168,9 @@ pub fn variations(plan: &Plan) -> Vec<Plan> {
     all.filter_map(to_candidate).collect()
 }
 
-/// Converts an edited scenario to a plan, if it is [valid](validated).
+/// Converts an edited scenario to a plan, if it is [valid](validated) and its clients can work.
 fn to_candidate(edited: Scenario) -> Option<Plan> {
-    Plan::try_from(validated(edited)?).ok()
+    Plan::try_from(validated(edited).filter(|it| !lacks_probe(it))?).ok()
 }
 
 struct Shrinker<'o> {

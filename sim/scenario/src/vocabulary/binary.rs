@@ -72,6 +72,9 @@ pub struct BinarySystem {
     /// The name of each of the `invariants`, and whether every scenario must test it.
     #[doc(hidden)]
     pub invariants: Vec<(String, bool)>,
+    /// True if the client cannot perform the liveness probe of a script that accesses nothing.
+    #[doc(hidden)]
+    pub lacks_default_probe: bool,
     /// The service's guarantees across restarts and disk errors.
     pub guarantees: Guarantees,
 }
@@ -107,6 +110,7 @@ impl BinarySystem {
             test_stall: None,
             starts_test_early: false,
             invariants: Vec::new(),
+            lacks_default_probe: false,
             guarantees: Guarantees::default(),
         }
     }

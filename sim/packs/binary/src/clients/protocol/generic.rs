@@ -53,6 +53,11 @@ impl GenericTransport {
     pub(crate) fn restrict(&self, limits: &mut BinarySystem) {
         limits.unsupported_workloads.extend(self.unsupported.iter());
         limits.workload_of = feature;
+        // That probe reads a key of its own with the first workload.
+        limits.lacks_default_probe = WorkloadSpec::all().next().is_some_and(|first| {
+            let mut unsupported = self.unsupported.iter();
+            unsupported.any(|it| it.0 == first.name || it.0 == first.objects)
+        });
         let all = WorkloadSpec::all().filter_map(|it| self.full_workload(it));
         limits.all_workloads.splice(..0, all);
         for workload in WorkloadSpec::all() {
