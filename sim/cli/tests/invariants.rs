@@ -317,6 +317,11 @@ fn errors_in_invariants_are_located() {
             "admin",
             "no port `admin`",
         ),
+        (
+            "BASE, unique: term, get: '/{name}'",
+            "'/",
+            "cannot have placeholders",
+        ),
         ("BASE, unique: term, on: db", "db", "no role `db`"),
         (
             "from: leader, unique: term",

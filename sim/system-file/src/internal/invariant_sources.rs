@@ -4,6 +4,8 @@ use super::{
     document::Document,
     invariants::{Invariant, Word},
     nodes::NodeKind,
+    template::{Template, Values},
+    values::Text,
 };
 use regex_lite::Regex;
 use squall_input::excerpt;
@@ -75,8 +77,12 @@ fn is_on(invariant: &Invariant, kind: &NodeKind) -> bool {
 }
 
 fn message(invariant: &Invariant) -> Option<StatusMessage> {
-    let get = (invariant.get.as_ref()).map(|it| StatusMessage::Get(it.0.clone()));
-    get.or_else(|| Some(StatusMessage::Send(invariant.send.as_ref()?.0.clone())))
+    let unescape = |text: &Option<Text>| {
+        let template = Template::parse_file(&text.as_ref()?.0);
+        template.try_expand(&Values::new()).ok()
+    };
+    let get = unescape(&invariant.get).map(StatusMessage::Get);
+    get.or_else(|| unescape(&invariant.send).map(StatusMessage::Send))
 }
 
 fn port(invariant: &Invariant, kind: &NodeKind) -> Option<u16> {

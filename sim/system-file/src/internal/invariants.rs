@@ -1,6 +1,9 @@
 //! The entries of `invariants`, and the checks that need only one entry.
 
-use super::values::{IDENTIFIER_HELP, KeyRule, Pattern, Text, is_identifier};
+use super::{
+    template::Template,
+    values::{IDENTIFIER_HELP, KeyRule, Pattern, Text, is_identifier},
+};
 use regex_lite::Regex;
 use serde_json::{Value as Json, json};
 use serde_yaml::Value as Yaml;
@@ -122,6 +125,14 @@ fn check_source(invariant: &Invariant, check: &mut Check<'_>) {
         let (min, max, found) = (EVERY.start(), EVERY.end(), invariant.every);
         let message = format!("`every` must be from {min:?} to {max:?}, found {found:?}");
         error(check, "every", &message, "write a time such as `500ms`");
+    }
+    for (key, text) in [("get", &invariant.get), ("send", &invariant.send)] {
+        let template = Template::parse_file(text.as_ref().map_or("", |it| &it.0));
+        if let Some(name) = template.placeholders().next() {
+            let message = format!("`{key}` cannot have placeholders, found `{{{name}}}`");
+            let help = format!("write its value, or `{{{{{name}}}}}` to send the braces");
+            error(check, key, &message, &help);
+        }
     }
     let is_path = |it: &str| it.starts_with('/') && it.bytes().all(|byte| byte.is_ascii_graphic());
     if invariant.get.as_ref().is_some_and(|it| !is_path(&it.0)) {
