@@ -245,10 +245,20 @@ fn numbers(texts: &[String]) -> Option<Vec<Number>> {
     texts.iter().map(|text| Number::parse(text)).collect()
 }
 
+/// Returns `text` on one line, with the usual short escapes for line ends and tabs.
+fn printable(text: &str) -> String {
+    escape(
+        &text
+            .replace('\r', "\\r")
+            .replace('\n', "\\n")
+            .replace('\t', "\\t"),
+    )
+}
+
 /// Returns the names and the texts of `groups`, as in `epoch 2, counter 7`.
 fn describe(groups: &[CapturedGroup<'_>]) -> String {
     let part =
-        |it: &CapturedGroup<'_>| format!("{} {}", it.name, escape(&short_message(&it.shown)));
+        |it: &CapturedGroup<'_>| format!("{} {}", it.name, printable(&short_message(&it.shown)));
     Vec::from_iter(groups.iter().map(part)).join(", ")
 }
 
@@ -301,7 +311,14 @@ fn violation(values: CapturedValues<'_>, earlier: &Report, later: &Report) -> In
     };
     let name = values.invariant;
     let message = format!("`{name}`: it reported {new}{scope}, {contradiction} at {at}{restart}");
-    let quote = |it: &Report| format!("{} {}| {}", it.source.at, it.source.node, escape(&it.line));
+    let quote = |it: &Report| {
+        format!(
+            "{} {}| {}",
+            it.source.at,
+            it.source.node,
+            printable(&it.line)
+        )
+    };
     let (subject, quotes) = (Subject::Invariant(name.into()), [earlier, later].map(quote));
     named_incident(IncidentKind::Invariant, subject, message, quotes.into())
 }

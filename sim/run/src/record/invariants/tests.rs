@@ -130,11 +130,11 @@ fn a_node_that_has_lost_data_is_not_held_to_its_reports() {
 fn a_violation_quotes_both_lines_without_control_characters() {
     let mut all = declared();
     add(&mut all, Agree, (1, 1, "7", "a\u{1b}"));
-    let incident = add(&mut all, Agree, (2, 1, "7", "b")).unwrap();
+    let incident = add(&mut all, Agree, (2, 1, "7", "b\r\nc")).unwrap();
     let at = SimTime(1_000_000_000);
-    let message = "`rule`: it reported term b for shard 7, but n1 reported term a\\u001b";
+    let message = "`rule`: it reported term b\\r\\nc for shard 7, but n1 reported term a\\u001b";
     assert_eq!(incident.message, format!("{message} at {at}"));
-    let quotes = [format!("{at} n1| a\\u001b"), format!("{at} n2| b")];
+    let quotes = [format!("{at} n1| a\\u001b"), format!("{at} n2| b\\r\\nc")];
     assert_eq!(incident.output, quotes);
 }
 
