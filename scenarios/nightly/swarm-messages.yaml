@@ -1,7 +1,7 @@
 # Raft must tolerate any message that is lost, late or overtaken by those of other calls.
 format: 1
 name: swarm-messages
-about: Single kinds of message are lost, delayed or held, around crashes, partitions and snapshots.
+about: Single kinds of message are lost, delayed, held or duplicated, around crashes, partitions and snapshots.
 cluster: { nodes: [3, 3, 5], snapshot_every: 30 }
 workloads:
   - shard: { clients: 2, tags: 2, keys: 2, think: 50ms..200ms, requests: all }
@@ -17,7 +17,7 @@ workloads:
 duration: 8s
 swarm:
   pick: 2..5
-  kinds: [message-drop, message-delay, message-hold, kill, pause, partition, transfer-leader]
+  kinds: [message-drop, message-delay, message-hold, message-duplicate, kill, pause, partition, transfer-leader]
   aimed: { every: 700ms..2s }
   vary: [elections, snapshots, workloads]
   conditions: [quorum-fault]
