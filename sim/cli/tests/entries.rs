@@ -259,3 +259,15 @@ fn a_rerun_that_passes_with_a_bug_masked_is_not_a_passing_seed() {
         3
     );
 }
+
+#[test]
+#[ignore = "slow; CI runs it"]
+fn a_consequence_of_a_masked_bug_does_not_hide_another_bug_with_that_symptom() {
+    let project = journal("header,hang", POWER_LOSS);
+    let sweep = "sweep s.yaml --count 2 --jobs 1";
+    let all = bugs(&project, sweep);
+    assert_eq!(all.len(), 2, "{all:?}");
+    let is_header = |it: &&Value| it["cause"]["place"] == json!(["lost contents of header"]);
+    mark(&project, all.iter().find(is_header).unwrap());
+    project.expect(sweep, 1, &["liveness/not-served", "2/2+2"]);
+}

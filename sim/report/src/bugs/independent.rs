@@ -38,14 +38,31 @@ fn are_alike(a: &RunFinding, b: &RunFinding) -> bool {
         || (!sites(a).is_empty() && sites(a) == sites(b))
 }
 
+impl RunFinding {
+    /// Returns whether this violation may disappear together with `origin`, another one of its run.
+    pub fn may_result_from(&self, origin: &RunFinding) -> bool {
+        let is_unexplained = self.bug().signature.is_none() || self.is_rule();
+        explains(origin, self)
+            || follows(self, origin)
+            || are_alike(origin, self)
+            || (is_unexplained && self.at_s >= origin.at_s)
+    }
+}
+
 impl RunResult {
+    /// Returns the main violation, the first of each checker, and each failed assertion or invariant.
+    /// Other later violations repeat the first.
+    pub fn distinct_violations(&self) -> impl Iterator<Item = &RunFinding> {
+        let is_distinct =
+            |it: &&RunFinding| !it.is_later || is_named_property(&it.checker, &it.kind);
+        let others = self.violations().skip(1).filter(is_distinct);
+        self.violations().take(1).chain(others)
+    }
+
     /// Returns the violations besides the main one that no other accounts for.
     pub(crate) fn independent_violations(&self) -> Vec<&RunFinding> {
         let mut listed = Vec::from_iter(self.violations().take(1));
-        // Each assertion or invariant is a separate bug. Other later violations repeat the first.
-        let is_candidate =
-            |it: &&RunFinding| !it.is_later || is_named_property(&it.checker, &it.kind);
-        let candidates = self.violations().skip(1).filter(is_candidate);
+        let candidates = self.distinct_violations().skip(1);
         for finding in candidates.filter(|_| self.filed_violation().is_some()) {
             if !self.violations().any(|it| explains(it, finding))
                 && !listed.iter().any(|it| are_alike(it, finding))

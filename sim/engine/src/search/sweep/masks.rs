@@ -24,7 +24,7 @@ const BATCH_MAX: usize = 16;
 /// A failed run that has not been repeated with the cure of its own bug.
 struct Failure {
     request: Request,
-    /// The first violation of each checker, the main one first.
+    /// The distinct violations, the main one first.
     violations: Vec<RunFinding>,
     /// True once it has been repeated with the cure of a bug that it only resembles, and failed as before.
     has_resisted: bool,
@@ -85,14 +85,27 @@ impl Rerun {
 
     /// Returns whether `result`, that of the rerun, has a violation that the masked bugs had hidden.
     pub(super) fn has_uncovered(&self, result: &RunResult) -> bool {
-        let is_cured =
-            |it: &&RunFinding| self.is_certain && self.bugs.iter().any(|bug| it.resembles(bug));
-        let others = self.failure.violations.iter().filter(|it| !is_cured(it));
+        let own = result
+            .distinct_violations()
+            .map(RunFinding::manifestation)
+            .collect_set();
+        // Only the rerun shows whether a guess was right.
+        let is_cured = |it: &&RunFinding| match self.is_certain {
+            true => self.bugs.iter().any(|bug| it.resembles(bug)),
+            false => {
+                !own.contains(it.manifestation()) && self.bugs.iter().any(|bug| it.may_have(bug))
+            }
+        };
+        let earlier = &self.failure.violations;
+        let cured = Vec::from_iter(earlier.iter().filter(is_cured));
+        // A consequence that outlasts the cure of its bug has another cause.
+        let others = earlier
+            .iter()
+            .filter(|it| !cured.iter().any(|origin| it.may_result_from(origin)));
         let others = others.map(RunFinding::manifestation).collect_set();
-        let mut own = result.violations().filter(|it| !it.is_later);
         result.test_result() == TestResult::Failed
             && result.filed_violation().is_some()
-            && own.any(|it| !others.contains(it.manifestation()))
+            && !own.is_subset(&others)
     }
 
     /// Names the masked bugs in `result`.
@@ -117,13 +130,9 @@ impl Masks {
         let has_violation =
             result.test_result() == TestResult::Failed && result.filed_violation().is_some();
         if has_violation && ledger.tests_causes() && request.task.attempt.is_none() {
-            let first = result
-                .violations()
-                .enumerate()
-                .filter(|it| it.0 == 0 || !it.1.is_later);
             self.wait(Failure {
                 request: request.clone(),
-                violations: first.map(|it| it.1.clone()).collect(),
+                violations: result.distinct_violations().cloned().collect(),
                 has_resisted: false,
             });
         }
