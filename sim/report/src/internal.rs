@@ -14,7 +14,7 @@ pub use crate::{
     difference::history_difference,
     known::FailureRate,
     lines::{Lines, SourceFile},
-    masked::{is_masked, masked_seed},
+    masked::masked_seed,
     new_lines::LogTemplates,
     nightly::{BugRow, FailureDetails, Marking, bug_rows, details_of, mark_line, system_of},
     plain::escape_for_log,

@@ -16,18 +16,20 @@ fn split(seed: &str) -> Option<(&str, u32)> {
     Some((origin, depth.parse().ok()?))
 }
 
-/// Returns whether `seed` is that of such a rerun.
-pub fn is_masked(seed: &str) -> bool {
-    split(seed).is_some()
-}
-
-/// Returns the seed of the rerun of `seed`, such as `7-masked1`, unless it has had enough.
-pub fn masked_seed(seed: &str) -> Option<String> {
-    let (origin, depth) = split(seed).unwrap_or((seed, 0));
+/// Returns the seed of the rerun of `seed`, such as `7-masked1`, unless it has had enough. `is_masked` is
+/// true if that run is a rerun itself.
+pub fn masked_seed(seed: &str, is_masked: bool) -> Option<String> {
+    let (origin, depth) = split(seed).filter(|_| is_masked).unwrap_or((seed, 0));
     (depth < DEPTH_MAX).then(|| format!("{origin}{INFIX}{}", depth + 1))
 }
 
 impl RunResult {
+    /// Returns whether a sweep made this run to look behind a bug. The seed does not show that, because
+    /// a saved plan keeps it.
+    pub fn is_masked(&self) -> bool {
+        self.notes.contains_key(MASKED)
+    }
+
     /// Records that `bugs` hid this failure in the run with the seed `origin`. `assumption` states how the
     /// plan differs from that one.
     pub fn note_hidden_by(&mut self, bugs: &[BugKey], origin: &str, assumption: &str) {
@@ -43,11 +45,14 @@ mod tests {
 
     #[test]
     fn a_seed_has_a_limited_chain_of_reruns() {
-        let chain = std::iter::successors(Some("7".to_string()), |it| masked_seed(it));
+        let chain = std::iter::successors(Some("7".to_string()), |it| masked_seed(it, it != "7"));
         assert_eq!(
             Vec::from_iter(chain),
             ["7", "7-masked1", "7-masked2", "7-masked3"]
         );
-        assert!(is_masked("7-masked1") && !is_masked("7") && !is_masked("probe-masked"));
+        assert_eq!(
+            masked_seed("7-masked3", false).unwrap(),
+            "7-masked3-masked1"
+        );
     }
 }

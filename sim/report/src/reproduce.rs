@@ -1,6 +1,6 @@
 //! Chooses the commands that reproduce a failure of a sweep.
 
-use crate::{CommandLine, Record, RunStatus, SelectedScenario, Sweep, masked::is_masked};
+use crate::{CommandLine, Record, RunStatus, SelectedScenario, Sweep};
 
 impl Sweep {
     /// Returns the command that replays the saved run of `record`. Returns `None` if the run was
@@ -27,7 +27,7 @@ impl Sweep {
             .plan_files
             .get(&(record.scenario.clone(), record.seed.clone()))
             .unwrap_or(file);
-        if file.is_empty() || is_masked(&record.seed) {
+        if file.is_empty() || self.tally(&record.scenario).is_masked(&record.seed) {
             return None;
         }
         let seed = if *is_plan {

@@ -140,6 +140,9 @@ pub trait SweepResults {
     /// Returns the number of runs, without those that repeat a seed with a bug masked.
     fn seeds_run(&self) -> usize;
 
+    /// Returns the number of failures among the runs that do, or that do not, have a bug masked.
+    fn count_failures(&self, is_masked: bool) -> u64;
+
     /// Returns the lines that the runs have reached, if they were measured.
     fn lines(&self) -> Option<&Lines>;
 
@@ -157,6 +160,12 @@ impl SweepResults for Sweep {
 
     fn seeds_run(&self) -> usize {
         self.tallies().map(ScenarioTally::seeds).sum()
+    }
+
+    fn count_failures(&self, is_masked: bool) -> u64 {
+        self.failed_runs()
+            .filter(|it| it.result.is_masked() == is_masked)
+            .count() as u64
     }
 
     fn add_other_cost(&mut self, cpu_s: f64) {

@@ -156,6 +156,8 @@ pub(crate) struct ScenarioTally {
     full_records: BTreeMap<Seed, FullRun>,
     /// The runs that failed only in known ways, by the index of the entry and the fingerprint.
     pub(crate) known: BTreeMap<(usize, String), KnownRuns>,
+    /// The runs that repeat a seed with a bug masked.
+    pub(crate) masked: BTreeSet<Seed>,
     /// The number of runs that are not canary runs.
     pub(crate) non_canary_runs: u64,
     /// The empty run with the lowest seed.
@@ -406,6 +408,7 @@ impl ScenarioTally {
             count(&mut self.named_faults, &record.named, is_decided);
         }
         self.runs.insert(seed.clone(), summary);
+        self.masked.extend(record.is_masked().then(|| seed.clone()));
         let coverage = record.coverage.iter();
         for it in coverage.filter(|it| it.goal == GoalKind::FaultEffect) {
             let example = (seed.clone(), it.detail.clone());
@@ -446,13 +449,12 @@ impl ScenarioTally {
     /// Returns the number of runs that repeat a seed with a bug masked. They are recorded only if they
     /// fail, so they are no sample.
     pub(crate) fn masked_runs(&self) -> usize {
-        // Seeds that are not numbers come first.
-        let named = self
-            .runs()
-            .take_while(|(seed, _)| seed.parse::<u64>().is_err());
-        named
-            .filter(|(seed, _)| crate::masked::is_masked(seed))
-            .count()
+        self.masked.len()
+    }
+
+    /// Returns whether the run of `seed` is one of those.
+    pub(crate) fn is_masked(&self, seed: &str) -> bool {
+        self.masked.contains(&Seed::of(seed))
     }
 
     /// Returns the number of the other runs.

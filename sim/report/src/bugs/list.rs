@@ -6,7 +6,6 @@ use super::{BugKey, Cause, Extent, Place};
 use crate::{
     Record, Sweep,
     cause::without_line,
-    masked::is_masked,
     result::{RunFinding, RunResult},
     seed::Seed,
     tally::FullRun,
@@ -64,7 +63,7 @@ fn rank(filed: &FullRun) -> impl Ord {
         cause.map_or(Extent::Repeat, |it| it.extent),
         cause.is_none(),
         !cause.is_some_and(|it| it.is_saved),
-        (filed.is_secondary, is_masked(&run.seed)),
+        (filed.is_secondary, run.is_masked()),
         faults().any(|it| !it.is_certain),
         faults().count(),
         run.cost(),

@@ -378,3 +378,16 @@ fn a_known_consequence_has_no_row_of_its_own() {
     assert!(job.night(&runs).passed());
     assert_eq!(job.rows(), ["s ongoing 4"]);
 }
+
+#[test]
+fn a_plan_that_was_saved_from_a_masked_run_is_an_ordinary_run() {
+    let mut job = Job::default();
+    let mut sweep = Sweep::of(Job::default().night(&[]).selected, []);
+    let mut result = run(0, &lost("log"));
+    result.seed = "3-masked1".into();
+    sweep.add_result(result);
+    let night = NightlyRun::of(&sweep, str::to_string);
+    assert_eq!(night.scenarios["s"].runs, 1);
+    job.read(&NightlyHistory::line(&night, &sweep));
+    assert_eq!(job.rows(), ["s new 1"]);
+}

@@ -10,7 +10,6 @@ use crate::{
     cause::{NO_PANIC, NOT_CAUGHT},
     diagnosis::Origin,
     known::unexplained,
-    masked::is_masked,
     recovery::leaderless,
     result::{FindingClass, MASKED, RunFinding, RunResult},
     tally::{FullRun, list_systems},
@@ -315,7 +314,7 @@ impl NightlyHistory {
                     let replay = || {
                         sweep
                             .replay_command(group.example)
-                            .filter(|_| is_masked(seed))
+                            .filter(|_| sweep.tally(scenario).is_masked(seed))
                     };
                     (
                         sweep.rerun_command(group.example).or_else(replay),

@@ -24,6 +24,8 @@ const BATCH_MAX: usize = 16;
 /// A failed run that has not been repeated with the cure of its own bug.
 struct Failure {
     request: Request,
+    /// The seed of its rerun, unless it has had enough.
+    rerun_seed: Option<String>,
     /// The distinct violations, the main one first.
     violations: Vec<RunFinding>,
     /// True once it has been repeated with the cure of a bug that it only resembles, and failed as before.
@@ -66,7 +68,7 @@ impl Rerun {
         let origin = &self.failure.request;
         let (loaded, plan) = origin.task.load(systems)?;
         let is_search = plan.regression.is_none() && !plan.runs_test();
-        let Some(seed) = masked_seed(&origin.seed).filter(|_| is_search) else {
+        let Some(seed) = self.failure.rerun_seed.clone().filter(|_| is_search) else {
             return Ok(None);
         };
         let signatures = self.bugs.iter().flat_map(|it| &it.signature);
@@ -132,6 +134,7 @@ impl Masks {
         if has_violation && ledger.tests_causes() && request.task.attempt.is_none() {
             self.wait(Failure {
                 request: request.clone(),
+                rerun_seed: masked_seed(&request.seed, result.is_masked()),
                 violations: result.distinct_violations().cloned().collect(),
                 has_resisted: false,
             });

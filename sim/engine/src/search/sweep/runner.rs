@@ -37,7 +37,7 @@ use crate::{
 use reruns::{Batch, RerunDone, RerunStep};
 use squall_report::{
     TestResult,
-    internal::{RunResult, SweepResults, is_masked},
+    internal::{RunResult, SweepResults},
 };
 use std::{collections::BTreeSet, fs, ops::Range, path::Path};
 use step::{Arrived, Step};
@@ -381,12 +381,7 @@ impl Runner<'_> {
     fn failures(&self, log: &RecordLog) -> u64 {
         match self.settings.causes.cheap_repeats {
             true => log.sweep.distinct_failures() as u64,
-            false => log
-                .sweep
-                .failures()
-                .iter()
-                .filter(|it| !is_masked(&it.seed))
-                .count() as u64,
+            false => log.sweep.count_failures(false),
         }
     }
 

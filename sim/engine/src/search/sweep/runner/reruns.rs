@@ -19,7 +19,7 @@ use crate::{
 };
 use squall_report::{
     TestResult,
-    internal::{RunResult, SweepResults, is_masked},
+    internal::{RunResult, SweepResults},
 };
 
 /// The task of one job: the first execution of a rerun, or else the rest of it.
@@ -52,12 +52,7 @@ impl Runner<'_> {
     fn may_fail(&self, log: &RecordLog) -> bool {
         let failures = match self.settings.causes.cheap_repeats {
             true => self.failures(log),
-            false => log
-                .sweep
-                .failures()
-                .iter()
-                .filter(|it| is_masked(&it.seed))
-                .count() as u64,
+            false => log.sweep.count_failures(true),
         };
         failures < self.settings.max_fail
     }
