@@ -271,3 +271,32 @@ fn a_consequence_of_a_masked_bug_does_not_hide_another_bug_with_that_symptom() {
     mark(&project, all.iter().find(is_header).unwrap());
     project.expect(sweep, 1, &["liveness/not-served", "2/2+2"]);
 }
+
+/// Creates a project in which a known bug hides another in every run.
+fn journal_with_a_known_header() -> Project {
+    let project = journal("header,early", POWER_LOSS);
+    let all = bugs(&project, SWEEP);
+    let is_header = |it: &&Value| it["cause"]["place"] == json!(["lost contents of header"]);
+    mark(&project, all.iter().find(is_header).unwrap());
+    project
+}
+
+fn records(project: &Project) -> Vec<Value> {
+    let all = fs::read_to_string(project.path().join("reports/latest/records.jsonl")).unwrap();
+    all.lines()
+        .map(|it| serde_json::from_str(it).unwrap())
+        .collect()
+}
+
+#[test]
+#[ignore = "slow; CI runs it"]
+fn a_limit_ends_the_reruns_at_any_number_of_jobs_and_the_rest_is_reported() {
+    let project = journal_with_a_known_header();
+    let unmade = "1 failed run not repeated to find hidden bugs";
+    project.expect(&format!("{SWEEP} --budget 1-units"), 0, &[unmade]);
+    // The second batch has two reruns, and the limit allows one of them. The two that failed are left too.
+    for jobs in [1, 3] {
+        let line = format!("sweep s.yaml --count 3 --max-fail 2 --jobs {jobs}");
+        project.expect(&line, 1, &["3/3+2", "3 failed runs not repeated"]);
+    }
+}

@@ -33,6 +33,10 @@ struct Failure {
 }
 
 impl Failure {
+    fn is_ready(&self, curable: &[BugKey]) -> bool {
+        self.rerun_seed.is_some() && !curable.is_empty() && !self.bugs(curable).0.is_empty()
+    }
+
     /// Returns the bugs among `curable` that the run has, and true, or else those that it may have.
     fn bugs(&self, curable: &[BugKey]) -> (Vec<BugKey>, bool) {
         let tested = Vec::from_iter(self.violations.iter().map(RunFinding::bug));
@@ -173,6 +177,15 @@ impl Masks {
         }
     }
 
+    /// Returns the number of runs that wait although a cure for them is known.
+    pub(super) fn ready(&self, ledger: &Ledger) -> usize {
+        let curable = ledger.curable_bugs();
+        self.waiting
+            .iter()
+            .filter(|it| it.is_ready(&curable))
+            .count()
+    }
+
     /// Takes the next reruns if they fill a batch, or if `is_last` is true because no seed is left.
     pub(super) fn take(&mut self, ledger: &Ledger, is_last: bool) -> Vec<Rerun> {
         if self.waiting.is_empty() || !(std::mem::take(&mut self.has_changed) || is_last) {
@@ -182,8 +195,16 @@ impl Masks {
             ledger.curable_bugs(),
             BATCH_MAX.min(1 << self.batches.min(BATCH_MAX)),
         );
-        let is_ready = |it: &Failure| !curable.is_empty() && !it.bugs(&curable).0.is_empty();
-        if !is_last && self.waiting.iter().filter(|it| is_ready(it)).count() < size {
+        let is_ready = |it: &Failure| it.is_ready(&curable);
+        if !is_last
+            && self
+                .waiting
+                .iter()
+                .filter(|it| is_ready(it))
+                .take(size)
+                .count()
+                < size
+        {
             return vec![];
         }
         let rerun = |failure: Failure| {

@@ -340,7 +340,12 @@ impl PreparedSweep {
     /// Records why the runs have ended, and shrinks the failures if that was requested.
     fn finish(
         mut self,
-        Execution { log, stop, error }: Execution,
+        Execution {
+            log,
+            stop,
+            error,
+            unmade_reruns,
+        }: Execution,
         dir: PathBuf,
         deadline: Option<u64>,
         systems: &Systems,
@@ -350,6 +355,10 @@ impl PreparedSweep {
         let mut sweep = log.sweep;
         let error = error.or(lines::report(&mut sweep, &dir).err());
         sweep.cut_short = stop.map(|reason| reason.describe(&log.usage));
+        if let Some(reason) = sweep.cut_short.as_mut().filter(|_| unmade_reruns > 0) {
+            let runs = crate::plural::plural(unmade_reruns, "failed run");
+            *reason += &format!(" ({runs} not repeated to find hidden bugs)");
+        }
         sweep.context = self.manifest.context();
         sweep.context.strict = self.settings.strict;
         match stop {

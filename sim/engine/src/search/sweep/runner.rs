@@ -81,6 +81,8 @@ pub(super) struct Execution {
     pub(super) stop: Option<StopReason>,
     /// The error that stopped the sweep, if the reason is [`StopReason::Error`].
     pub(super) error: Option<Error>,
+    /// The number of reruns with a bug masked that were due, but were not made.
+    pub(super) unmade_reruns: usize,
 }
 
 impl Execution {
@@ -161,6 +163,7 @@ impl Runner<'_> {
                 log,
                 stop: None,
                 error: None,
+                unmade_reruns: 0,
             },
             granted: vec![],
             indexes: 0..total,
@@ -181,6 +184,7 @@ impl Runner<'_> {
             Err(error) => state.execution.fail(error),
         };
         executor.pool().drive(&mut state, next, execute, done);
+        self.note_unmade_reruns(&mut state);
         let mut execution = state.execution;
         execution.log.restore_crashed();
         execution

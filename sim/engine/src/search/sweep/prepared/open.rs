@@ -152,6 +152,7 @@ impl OpenSweep<'_> {
             log: self.log,
             stop,
             error,
+            unmade_reruns: 0,
         };
         (self.prepared).finish(
             execution,

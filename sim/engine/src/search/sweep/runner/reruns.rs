@@ -38,6 +38,8 @@ pub(super) struct Batch {
     /// Those that wait for a job. The next one is last.
     unstarted: Vec<Rerun>,
     queue: Queue<(Rerun, Arrived)>,
+    /// The number of reruns, of all batches, that a limit has prevented.
+    dropped: usize,
 }
 
 impl Batch {
@@ -65,6 +67,22 @@ impl Runner<'_> {
             && self.deadline.is_none_or(|it| unix_ms() < it)
     }
 
+    /// Notes the reruns that a finished sweep has not made, and the limit that prevented them.
+    pub(super) fn note_unmade_reruns(&self, state: &mut State) {
+        let (batch, ledger) = (&state.batch, &self.launcher.causes);
+        let count =
+            batch.dropped + batch.unstarted.len() + batch.queue.len() + state.masks.ready(ledger);
+        let limit = if ledger.work_left() == Some(0) {
+            StopReason::WorkBudget
+        } else if self.deadline.is_some_and(|it| unix_ms() >= it) {
+            StopReason::TimeBudget
+        } else {
+            StopReason::MaxFailures
+        };
+        state.execution.unmade_reruns = count;
+        state.execution.stop = state.execution.stop.or((count > 0).then_some(limit));
+    }
+
     /// Records the reruns that are due, and returns the next step of one. `is_last` is true if no seed
     /// is left.
     pub(super) fn next_rerun(
@@ -73,6 +91,14 @@ impl Runner<'_> {
         is_last: bool,
     ) -> Result<Option<RerunStep>, Error> {
         loop {
+            while let Some((ticket, (rerun, arrived))) = state.batch.queue.take(false) {
+                if let Some(step) = self.record_rerun(state, ticket, rerun, arrived)? {
+                    return Ok(Some(step));
+                }
+            }
+            if !state.batch.unstarted.is_empty() && !self.has_room(state) {
+                state.batch.dropped += state.batch.unstarted.drain(..).count();
+            }
             if let Some(rerun) = state.batch.unstarted.pop() {
                 let (ticket, started) = (state.batch.queue.join(), None);
                 return Ok(Some(RerunStep {
@@ -81,16 +107,11 @@ impl Runner<'_> {
                     started,
                 }));
             }
-            while let Some((ticket, (rerun, arrived))) = state.batch.queue.take(false) {
-                if let Some(step) = self.record_rerun(state, ticket, rerun, arrived)? {
-                    return Ok(Some(step));
-                }
-            }
             if state.batch.is_busy() || state.backlog.is_testing() {
                 return Ok(None);
             }
             let mut reruns = state.masks.take(&self.launcher.causes, is_last);
-            if reruns.is_empty() || !self.has_room(state) {
+            if reruns.is_empty() {
                 return Ok(None);
             }
             reruns.reverse();
@@ -152,12 +173,23 @@ impl Runner<'_> {
     ) -> Result<Option<RerunStep>, Error> {
         match arrived {
             Arrived::Started(mut started) => {
+                // With one job, a rerun beyond a limit would not have started.
+                let is_admitted = match self.is_ordered() {
+                    true => self.has_room(state),
+                    false => self.may_fail(&state.execution.log),
+                };
                 let (log, record) = (&mut state.execution.log, &mut started.first.record);
                 // The files are then those of an earlier process.
                 let is_recorded = log.has_record(record, self.on_event)?;
                 record.kept.take_if(|_| is_recorded);
+                if !is_admitted {
+                    state.batch.dropped += 1;
+                    log.sweep.add_other_cost(record.cpu_s);
+                    started.abandon();
+                    return Ok(None);
+                }
                 let has_uncovered = rerun.has_uncovered(record);
-                if has_uncovered && !is_recorded && self.may_fail(log) {
+                if has_uncovered && !is_recorded {
                     state.batch.queue.rejoin(ticket);
                     return Ok(Some(RerunStep {
                         ticket,
