@@ -300,3 +300,23 @@ fn a_limit_ends_the_reruns_at_any_number_of_jobs_and_the_rest_is_reported() {
         project.expect(&line, 1, &["3/3+2", "3 failed runs not repeated"]);
     }
 }
+
+#[test]
+#[ignore = "slow; CI runs it"]
+fn every_failed_rerun_can_be_replayed() {
+    let project = journal("header,early", POWER_LOSS);
+    let sweep = "sweep s.yaml --count 6 --jobs 1";
+    let replay_all = || {
+        let mut reruns = records(&project);
+        reruns.retain(|it| it["notes"]["masked"].is_string());
+        assert!(reruns.len() > 3, "{reruns:?}");
+        for rerun in reruns {
+            project.expect(&format!("replay {}", text(&rerun["kept"])), 1, &[]);
+        }
+    };
+    let all = bugs(&project, sweep);
+    replay_all();
+    all.iter().for_each(|it| mark(&project, it));
+    project.expect(sweep, 0, &[]);
+    replay_all();
+}

@@ -97,7 +97,7 @@ pub(super) fn open_secondary(
         .secondary_results(&run.scenario, &run.seed)
         .into_iter()
         .map(alone);
-    all.filter(|it| it.kept.is_some() && launcher.causes.is_open(it, &launcher.known))
+    all.filter(|it| run.kept.is_some() && launcher.causes.is_open(it, &launcher.known))
         .collect()
 }
 

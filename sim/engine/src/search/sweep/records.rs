@@ -222,7 +222,7 @@ impl RecordLog {
         on_event: OnEvent<'_>,
     ) -> Result<bool, Error> {
         // A frequent known failure would otherwise fill the disk.
-        if record.kept.is_some() && self.sweep.repeats_known(&record) {
+        if record.kept.is_some() && !record.is_masked() && self.sweep.repeats_known(&record) {
             remove_saved(&mut record);
         }
         let failure = self.append(record)?;

@@ -503,7 +503,7 @@ impl Runner<'_> {
     fn add_record(
         &self,
         state: &mut State,
-        record: RunResult,
+        mut record: RunResult,
         request: &Request,
         bill: Bill,
     ) -> Result<(), Error> {
@@ -513,11 +513,14 @@ impl Runner<'_> {
         state.masks.add(ledger, request, &record);
         let (scenario, seed) = (record.scenario.clone(), record.seed.clone());
         let log = &mut state.execution.log;
+        let has_only_plan = record.is_masked() && self.store_plan(log, request, &mut record);
         log.report(record, self.on_event)?;
-        if let Some(failure) = log.sweep.failed_result(&scenario, &seed) {
+        if let Some(mut failure) = log.sweep.failed_result(&scenario, &seed).cloned() {
+            // The run is saved in full if it proves to have a new bug.
+            failure.kept.take_if(|_| has_only_plan);
             state
                 .backlog
-                .add(self.launcher, request, (&log.sweep, failure.clone()));
+                .add(self.launcher, request, (&log.sweep, failure));
             ledger.reserve(reserved_ms(&log.sweep, self.settings));
         }
         (self.on_event)(SweepEvent::Progress {

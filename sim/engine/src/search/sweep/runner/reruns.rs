@@ -5,14 +5,15 @@
 use super::{Runner, State, StopReason, step::Arrived};
 use crate::{
     Error,
+    artifacts::{run_dir, save_plan},
     clock::unix_ms,
     search::sweep::{
         event::SweepEvent,
-        launcher::without_leading_dash,
+        launcher::{remove_saved, without_leading_dash},
         masks::Rerun,
         queue::{Queue, Ticket},
         records::RecordLog,
-        request::Recheck,
+        request::{Recheck, Request},
         seed::Save,
         settle::{Scope, Started},
     },
@@ -213,6 +214,31 @@ impl Runner<'_> {
             Arrived::OutOfTime | Arrived::Failed(_) => unreachable!("a rerun has no such result"),
         }
         Ok(None)
+    }
+
+    /// Saves the plan of a rerun that is not worth saving in full, because no seed reproduces it.
+    /// Returns true for such a rerun.
+    pub(super) fn store_plan(
+        &self,
+        log: &RecordLog,
+        request: &Request,
+        record: &mut RunResult,
+    ) -> bool {
+        if log.sweep.repeats_known(record) {
+            remove_saved(record);
+        }
+        if record.kept.is_some() {
+            return false;
+        }
+        let (dir, loaded) = (
+            without_leading_dash(self.dir),
+            request.task.load(self.launcher.executor.systems()),
+        );
+        match loaded.and_then(|(_, plan)| save_plan(&plan, &run_dir(&dir, &plan))) {
+            Ok(saved) => record.kept = Some(saved.dir().display().to_string()),
+            Err(error) => record.note_unsaved(error),
+        }
+        true
     }
 
     /// Reports a rerun that has neither passed nor shown a violation.
