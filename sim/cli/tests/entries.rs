@@ -252,6 +252,9 @@ fn a_rerun_that_passes_with_a_bug_masked_is_not_a_passing_seed() {
         1,
         &["0 passed, 3 failed"],
     );
+    project.expect("sweep --resume reports/latest", 1, &[]);
+    let reruns = fs::read_to_string(project.path().join("reports/latest/reruns.jsonl")).unwrap();
+    assert_eq!(reruns.lines().count(), 3, "{reruns}");
     assert_eq!(
         fs::read_dir(project.path().join("reports/latest/s"))
             .unwrap()
@@ -319,4 +322,22 @@ fn every_failed_rerun_can_be_replayed() {
     all.iter().for_each(|it| mark(&project, it));
     project.expect(sweep, 0, &[]);
     replay_all();
+}
+
+#[test]
+#[ignore = "slow; CI runs it"]
+fn a_resumed_sweep_makes_the_reruns_of_its_known_failures() {
+    let project = journal_with_a_known_header();
+    project.expect(SWEEP, 1, &["1/1+1"]);
+    // This leaves the sweep as an interruption before the rerun does.
+    let seed = format!("{}\n", records(&project)[0]);
+    project.write("reports/latest/records.jsonl", &seed);
+    fs::remove_dir_all(project.path().join("reports/latest/s/0-masked1")).unwrap();
+    for _ in 0..2 {
+        project.expect(
+            "sweep --resume reports/latest",
+            1,
+            &["1/1+1", "contents of `log`"],
+        );
+    }
 }

@@ -368,6 +368,11 @@ const MAY_WRITE_DIRECTLY: &[(&str, usize, &str)] = &[
         "readers skip a torn line",
     ),
     (
+        "engine/src/search/sweep/runner/resume.rs",
+        1,
+        "readers skip a torn line",
+    ),
+    (
         "engine/src/search/sweep/records.rs",
         1,
         "readers skip a torn line",

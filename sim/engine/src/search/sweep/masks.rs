@@ -15,7 +15,7 @@ use squall_report::{
 };
 use squall_scenario::Plan;
 
-/// The most runs that wait for a cure. Later ones replace the earliest.
+/// The most runs that wait for a cure. Later ones replace the earliest, unless its cure is known.
 const WAITING_MAX: usize = 200;
 
 /// The most reruns that are made together. The first batch has one, and each further one twice as many.
@@ -136,19 +136,25 @@ impl Masks {
         let has_violation =
             result.test_result() == TestResult::Failed && result.filed_violation().is_some();
         if has_violation && ledger.tests_causes() && request.task.attempt.is_none() {
-            self.wait(Failure {
-                request: request.clone(),
-                rerun_seed: masked_seed(&request.seed, result.is_masked()),
-                violations: result.distinct_violations().cloned().collect(),
-                has_resisted: false,
-            });
+            self.wait(
+                ledger,
+                Failure {
+                    request: request.clone(),
+                    rerun_seed: masked_seed(&request.seed, result.is_masked()),
+                    violations: result.distinct_violations().cloned().collect(),
+                    has_resisted: false,
+                },
+            );
         }
     }
 
-    fn wait(&mut self, failure: Failure) {
+    fn wait(&mut self, ledger: &Ledger, failure: Failure) {
         self.waiting.push(failure);
-        self.waiting
-            .drain(..self.waiting.len().saturating_sub(WAITING_MAX));
+        if let Some(index) = self.waiting.len().checked_sub(WAITING_MAX + 1)
+            && !self.waiting[index].is_ready(&ledger.curable_bugs())
+        {
+            self.waiting.remove(index);
+        }
         self.has_changed = true;
     }
 
@@ -169,12 +175,13 @@ impl Masks {
     }
 
     /// Takes back a rerun that has failed just as its run did. If its bug was a guess, the run waits for
-    /// its own cause.
-    pub(super) fn put_back(&mut self, mut rerun: Rerun) {
+    /// its own cause, and this returns true.
+    pub(super) fn put_back(&mut self, ledger: &Ledger, mut rerun: Rerun) -> bool {
         if !rerun.is_certain {
             rerun.failure.has_resisted = true;
-            self.wait(rerun.failure);
+            self.wait(ledger, rerun.failure);
         }
+        !rerun.is_certain
     }
 
     /// Returns the number of runs that wait although a cure for them is known.

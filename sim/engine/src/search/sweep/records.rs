@@ -109,6 +109,8 @@ pub(crate) struct RecordLog {
     is_opening: bool,
     /// Those runs. Each one counts again at the end, unless it has a result by then.
     crashed: Vec<RunResult>,
+    /// The runs of earlier processes that have a violation, even a known one.
+    pub(super) earlier_failures: Vec<RunResult>,
 }
 
 impl RecordLog {
@@ -143,6 +145,7 @@ impl RecordLog {
             file_number,
             is_opening: true,
             crashed: Vec::new(),
+            earlier_failures: Vec::new(),
         };
         log.refresh(on_event)?;
         log.is_opening = false;
@@ -187,6 +190,12 @@ impl RecordLog {
                         if record.verdict == RunStatus::Crashed && self.is_opening {
                             self.crashed.push(record);
                             continue;
+                        }
+                        if self.is_opening
+                            && record.filed_violation().is_some()
+                            && !self.sweep.has(&record.scenario, &record.seed)
+                        {
+                            self.earlier_failures.push(record.clone());
                         }
                         self.note_usage(&record);
                         count(&mut self.sweep, record)

@@ -9,6 +9,7 @@
 //! A budget in seconds depends on speed anyway, so such a sweep records each result as it arrives.
 
 mod reruns;
+mod resume;
 mod step;
 
 use super::{
@@ -140,7 +141,7 @@ pub(super) struct Runner<'a> {
 
 impl Runner<'_> {
     /// Executes the runs that `log` has no record of.
-    pub(super) fn execute(&self, log: RecordLog) -> Execution {
+    pub(super) fn execute(&self, mut log: RecordLog) -> Execution {
         for run in self.runs {
             let Some((plan, _)) = self.regression(run) else {
                 continue;
@@ -154,7 +155,8 @@ impl Runner<'_> {
         }
         let (total, executor) = (self.runs.len(), &self.launcher.executor);
         (self.on_event)(SweepEvent::Started { total });
-        let (backlog, masks) = self.earlier_backlog(&log);
+        let backlog = self.earlier_backlog(&log);
+        let masks = self.earlier_masks(&mut log);
         let mut state = State {
             backlog,
             masks,
@@ -308,11 +310,9 @@ impl Runner<'_> {
         execution.stop.is_none() && !is_caught
     }
 
-    /// Returns the saved failures whose causes an earlier process has not finished. They may also get
-    /// a rerun.
-    fn earlier_backlog(&self, log: &RecordLog) -> (Backlog, Masks) {
-        let (mut backlog, mut masks, launcher) =
-            (Backlog::default(), Masks::default(), self.launcher);
+    /// Returns the saved failures whose causes an earlier process has not finished.
+    fn earlier_backlog(&self, log: &RecordLog) -> Backlog {
+        let (mut backlog, launcher) = (Backlog::default(), self.launcher);
         let failures = log.sweep.failures().into_iter();
         for mut result in
             failures.filter_map(|it| log.sweep.failed_result(&it.scenario, &it.seed).cloned())
@@ -325,14 +325,13 @@ impl Runner<'_> {
             match saved.map(|dir| SavedRun::new(dir).load_plan(launcher.executor.systems())) {
                 Some(Ok(plan)) => {
                     let request = Request::of_plan(&plan, String::new(), None);
-                    masks.add(&launcher.causes, &request, &result);
                     backlog.add(launcher, &request, (&log.sweep, result));
                 }
                 Some(Err(error)) => launcher.warn(&result, &error),
                 None => {}
             }
         }
-        (backlog, masks)
+        backlog
     }
 
     /// Starts the next run, unless the search has ended or must wait for earlier results.

@@ -200,8 +200,11 @@ impl Runner<'_> {
                 }
                 if record.filed_violation().is_none() {
                     self.note_undecided(record);
-                } else if !has_uncovered {
-                    state.masks.put_back(rerun);
+                    if record.test_result() != TestResult::Failed {
+                        self.note_unrecorded(record);
+                    }
+                } else if !has_uncovered && !state.masks.put_back(&self.launcher.causes, rerun) {
+                    self.note_unrecorded(record);
                 }
                 log.sweep.add_other_cost(record.cpu_s);
                 self.launcher.causes.pay(started.abandon());

@@ -65,10 +65,7 @@ impl Runner<'_> {
             Step::Start(seed) => seed,
             Step::Finish(started) => return self.finish(run, *started),
         };
-        let mut request = match run.probe {
-            Some(probe) => Request::of_probe(run.entry, probe),
-            None => Request::of(run.entry, seed, self.bugs, None),
-        };
+        let mut request = self.request_for(run, seed);
         request.task.save = Save::In(without_leading_dash(self.dir).into());
         let recheck = request.recheck(self.is_first(index), self.settings.recheck_percent);
         if let Some((plan, settings)) = self.regression(run) {
@@ -78,6 +75,13 @@ impl Runner<'_> {
         match self.is_ordered() && self.launcher.depends_on_order(&started) {
             true => Ok(Arrived::Started(started.into())),
             false => self.finish(run, started),
+        }
+    }
+
+    pub(super) fn request_for(&self, run: &ScheduledRun<'_>, seed: u64) -> Request {
+        match run.probe {
+            Some(probe) => Request::of_probe(run.entry, probe),
+            None => Request::of(run.entry, seed, self.bugs, None),
         }
     }
 
