@@ -81,7 +81,11 @@ impl Sweep {
             for group in known.chunk_by(|(a, _), (b, _)| a.0 == b.0) {
                 let ((index, fingerprint), sample) = group[0];
                 let (entry, example) = (&self.known.entries[*index], &sample.example.record);
-                let filed = group.iter().map(|(_, it)| it.filed.len()).sum::<usize>();
+                // Reruns with a bug masked are recorded only if they fail.
+                let filed = group
+                    .iter()
+                    .flat_map(|(_, it)| it.filed.difference(&tally.masked))
+                    .count();
                 let seen = FailureRate {
                     failed: filed.min(tally.seeds()) as u64,
                     runs: tally.seeds() as u64,

@@ -58,7 +58,7 @@ impl FullRun {
 /// The runs of one scenario that have the same known failure.
 #[derive(Clone, Debug)]
 pub(crate) struct KnownRuns {
-    seeds: BTreeSet<Seed>,
+    pub(crate) seeds: BTreeSet<Seed>,
     /// The runs whose main finding is this failure.
     pub(crate) filed: BTreeSet<Seed>,
     /// The runs that the violation's checker did not examine to their end.

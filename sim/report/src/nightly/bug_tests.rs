@@ -68,9 +68,14 @@ impl Job {
             });
             let mut failures =
                 (failures.iter()).flat_map(|(count, it)| std::iter::repeat_n(it, *count));
-            for seed in 0..40 {
+            // The failures beyond the seeds are those of reruns with a bug masked.
+            for seed in 0..failures.clone().count().max(40) {
                 let mut run = run(seed, failures.next().map_or(&[], |it| it));
                 run.scenario = name.to_string();
+                if seed >= 40 {
+                    run.seed = format!("{}-masked1", seed - 40);
+                    run.note_hidden_by(&[], "", "");
+                }
                 sweep.add_result(run);
             }
         }
@@ -390,4 +395,17 @@ fn a_plan_that_was_saved_from_a_masked_run_is_an_ordinary_run() {
     assert_eq!(night.scenarios["s"].runs, 1);
     job.read(&NightlyHistory::line(&night, &sweep));
     assert_eq!(job.rows(), ["s new 1"]);
+}
+
+#[test]
+fn masked_runs_count_in_no_rate() {
+    let mut job = Job::default();
+    let seeds = [(36, lost("header")), (4, lost("log"))];
+    let with_reruns = [&seeds[..], &[(36, lost("log"))]].concat();
+    job.night(&seeds);
+    job.mark("a/lost");
+    assert!(job.night(&with_reruns).passed());
+    let marking = job.mark(&lost("log")[0].bug().id());
+    assert_eq!(marking.entries[0].rates["s"].failed, 4);
+    assert!(!job.night(&[(40, lost("log"))]).passed());
 }

@@ -44,6 +44,10 @@ pub(super) mod as_cause {
     }
 }
 
+fn is_zero(count: &u64) -> bool {
+    *count == 0
+}
+
 /// Further keys of an element of `found`. Earlier releases stored none of them.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 #[serde(default)]
@@ -73,6 +77,9 @@ pub struct FailureDetails {
     /// True if the runs were not tested, but lack a fault that each bug with their symptom needs.
     #[serde(rename = "distinct", skip_serializing_if = "std::ops::Not::not")]
     pub is_distinct: bool,
+    /// The number of the failed runs that repeat a seed with a bug masked.
+    #[serde(skip_serializing_if = "is_zero")]
+    pub(super) masked: u64,
     /// True if the sweep's report has this run as the example of its bug.
     #[serde(rename = "example", skip_serializing_if = "std::ops::Not::not")]
     pub(super) is_example: bool,

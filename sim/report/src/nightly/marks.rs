@@ -123,7 +123,7 @@ fn rates_in<'n>(
         let own = all[start..end]
             .iter()
             .filter(|it| it.found.scenario == *name);
-        let failed = own.fold(0, |sum, it| it.found.count.saturating_add(sum));
+        let failed = own.fold(0, |sum, it| it.failed_seeds().saturating_add(sum));
         let (failed, runs) = (failed.min(totals.runs), totals.runs);
         (name.as_str(), FailureRate { failed, runs })
     });

@@ -123,6 +123,7 @@ impl<'s> Groups<'s> {
                 group.details.merged_into = Some(whole.key.clone());
             }
             group.count += 1;
+            group.details.masked += u64::from(result.is_masked());
             group.details.ids.insert(id);
             let former = result.findings.first().and_then(RunFinding::former_bug);
             group.details.ids.extend(former.as_ref().map(BugKey::id));
@@ -146,6 +147,8 @@ impl<'s> Groups<'s> {
             );
             if group.entry.is_some() {
                 group.count += runs.count();
+                let masked = &sweep.tally(&run.result.scenario).masked;
+                group.details.masked += runs.seeds.intersection(masked).count() as u64;
                 if !entry.with.is_empty() && runs.filed.is_empty() {
                     group.details.follows =
                         Some(run.result.bug()).filter(|it| it.signature.is_some());
@@ -179,6 +182,7 @@ impl<'s> Groups<'s> {
                     Some(entry),
                 );
                 group.count += u64::from(group.entry.is_some());
+                group.details.masked += u64::from(group.entry.is_some() && run.result.is_masked());
             }
         }
     }

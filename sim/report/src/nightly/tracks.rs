@@ -30,6 +30,11 @@ pub(super) struct Occurrence<'n> {
 }
 
 impl Occurrence<'_> {
+    /// Returns the number of failed runs, without the reruns in which a bug was masked.
+    pub(super) fn failed_seeds(&self) -> u64 {
+        self.found.count.saturating_sub(self.details.masked)
+    }
+
     pub(super) fn is_tested(&self) -> bool {
         self.details.bug.is_some()
     }
