@@ -409,3 +409,25 @@ fn masked_runs_count_in_no_rate() {
     assert_eq!(marking.entries[0].rates["s"].failed, 4);
     assert!(!job.night(&[(40, lost("log"))]).passed());
 }
+
+#[test]
+fn runs_that_end_in_a_bug_do_not_resolve_the_one_behind_it() {
+    let crash = |file| vec![violation("b/crash", file)];
+    let masked = [(40, crash("header")), (40, lost("log"))];
+    for (first, file) in [
+        (&masked[..], "header"),
+        (&masked[..], ""),
+        (&masked[1..], "header"),
+    ] {
+        let mut job = Job::default();
+        job.night(first);
+        job.night(&[(40, crash(file))]);
+        assert!(
+            job.table().contains(&"log quiet 40".into()),
+            "{:?}",
+            job.table()
+        );
+        job.night(&[]);
+        assert!(job.table().contains(&"log resolved 40".into()));
+    }
+}

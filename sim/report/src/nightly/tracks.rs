@@ -68,6 +68,8 @@ pub(crate) struct Track<'n> {
     own: Vec<Occurrence<'n>>,
     /// The nightly runs with a failure that may be this one, because only one of the two was tested.
     ambiguous: BTreeSet<usize>,
+    /// The number of runs, by nightly run, that ended in a failure which may have hidden this one.
+    hidden: BTreeMap<usize, u64>,
 }
 
 impl<'n> Track<'n> {
@@ -76,9 +78,22 @@ impl<'n> Track<'n> {
         let is_tested = own.iter().any(Occurrence::is_tested);
         let alike = (all.iter())
             .filter(|it| it.is_tested() != is_tested && it.found.fingerprint == fingerprint);
+        // The history does not show whether the runs of a bug with a cure were repeated.
+        let was_hidden = own.iter().any(|it| it.details.masked > 0);
+        let may_hide = |it: &&Occurrence<'n>| {
+            let mut signatures = it.details.bug.iter().flat_map(|it| &it.signature);
+            it.details.follows.is_none()
+                && (was_hidden || signatures.any(|it| !it.lost_sites().is_empty()))
+        };
+        let mut hidden = BTreeMap::<usize, u64>::new();
+        for it in all.iter().filter(may_hide) {
+            let runs = hidden.entry(it.night).or_default();
+            *runs = runs.saturating_add(it.failed_seeds());
+        }
         Track {
             fingerprint,
             own,
+            hidden,
             ambiguous: alike.map(|it| it.night).collect(),
         }
     }
@@ -191,7 +206,9 @@ impl<'n> Track<'n> {
                 // The runs that an interrupted sweep lacks may be those that fail.
                 (before, None) if history.missing(night).is_some() => before,
                 (Some(before), None) => {
-                    (runs, since) = (runs + ran.runs, since + ran.runs);
+                    let hidden = self.hidden.get(&index).copied().unwrap_or(0);
+                    let tested = ran.runs.saturating_sub(hidden);
+                    (runs, since) = (runs + tested, since + tested);
                     // Estimate the failure rate from the runs between the first and the last
                     // occurrence.
                     let rate = before.count as f64 / (runs - since).max(1) as f64;
