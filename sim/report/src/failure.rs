@@ -27,7 +27,7 @@ use squall_history::{
 };
 use squall_judge::{
     current_kind, former_kind,
-    internal::{Symptom, finding_of},
+    internal::{Finding, Symptom, finding_of},
 };
 
 /// The version of the JSON format in which a summary is stored.
@@ -300,6 +300,16 @@ impl FailureSummary {
     pub fn tested_cause(&self) -> Option<(&str, &Cause)> {
         let mut all = self.violations.iter();
         all.find_map(|it| Some((it.checker.as_str(), &it.tested_cause.as_ref()?.0)))
+    }
+
+    /// Returns whether the violation that was tested has the fingerprint of `finding`.
+    #[doc(hidden)]
+    pub fn has_tested(&self, finding: &Finding) -> bool {
+        self.tested_violation().is_some_and(|it| {
+            it.checker == finding.checker
+                && it.kind == finding.kind
+                && (it.cause.is_none() || it.cause == cause_of(finding))
+        })
     }
 
     /// Returns the sections of a run's text report with the cause of the main violation, or else with

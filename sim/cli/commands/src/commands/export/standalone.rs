@@ -84,8 +84,8 @@ pub(super) fn run(
     Ok(Exit::Ok)
 }
 
-/// Returns the checker whose violation was tested in the saved `run`, and the results as text.
-fn tested_cause(run: &Path) -> Option<(String, String)> {
+/// Returns the summary with the violation that was tested in the saved `run`, and the results as text.
+fn tested_cause(run: &Path) -> Option<(FailureSummary, String)> {
     let dir = if run.is_dir() { run } else { run.parent()? };
     // Another plan in that directory may have nothing to do with the run.
     let saved = SavedRun::new(dir);
@@ -97,25 +97,25 @@ fn tested_cause(run: &Path) -> Option<(String, String)> {
         .find_map(|saved| {
             let summary =
                 FailureSummary::from_json(&fs::read_to_string(saved.summary_path()).ok()?).ok()?;
-            let (checker, cause) = summary.tested_cause()?;
+            let (_, cause) = summary.tested_cause()?;
             let text = String::from_iter(cause.lines().iter().map(ToString::to_string));
             let lines = text.lines().map(|it| it.strip_prefix("  ").unwrap_or(it));
-            Some((checker.to_string(), Vec::from_iter(lines).join("\n")))
+            Some((summary, Vec::from_iter(lines).join("\n")))
         })
 }
 
 /// Returns the violations of a run: the one that was `tested`, and then the earliest first.
-fn violations(checked: &CheckedRun, tested: Option<(String, String)>) -> Vec<Violation> {
+fn violations(checked: &CheckedRun, tested: Option<(FailureSummary, String)>) -> Vec<Violation> {
     let mut all = Vec::new();
     for finding in squall_judge::internal::findings(&checked.report.verdicts, &checked.run.history)
     {
+        let cause = tested
+            .iter()
+            .find(|it| it.0.has_tested(&finding))
+            .map(|it| it.1.clone());
         let witness = finding.witness;
         let summary = finding.symptom.map_or(witness.summary, |it| it.summary);
         let lines = [summary].into_iter().chain(witness.details);
-        let cause = tested
-            .iter()
-            .find(|it| it.0 == finding.checker)
-            .map(|it| it.1.clone());
         let order = (cause.is_none(), witness.at);
         let position = all.partition_point(|it: &Violation| (it.cause.is_none(), it.at) <= order);
         let violation = Violation {
