@@ -431,3 +431,16 @@ fn runs_that_end_in_a_bug_do_not_resolve_the_one_behind_it() {
         assert!(job.table().contains(&"log resolved 40".into()));
     }
 }
+
+#[test]
+fn a_merged_bug_that_later_fails_on_its_own_has_its_own_row() {
+    let mut job = Job::default();
+    let sweep = Job::default().night(&[(9, lost("log")), (9, lost("table"))]);
+    let line = NightlyHistory::line(&NightlyRun::of(&sweep, str::to_string), &sweep);
+    let mut line: serde_json::Value = serde_json::from_str(&line).unwrap();
+    line["night"]["found"][0]["merged_into"] = line["night"]["found"][1]["cause"].clone();
+    job.read(&line.to_string());
+    assert_eq!(job.rows(), ["s new 18"]);
+    job.night(&[(9, lost("log"))]);
+    assert_eq!(job.rows().len(), 2, "{:?}", job.rows());
+}

@@ -5,7 +5,7 @@ use crate::{
     bugs::BugKey,
     cause::{FAILED_CHECK, NOT_CAUGHT},
 };
-use squall_collections::internal::{Collect, DynSort};
+use squall_collections::internal::DynSort;
 use std::{cmp::Reverse, collections::BTreeMap};
 
 /// The history of one bug, or of the untested failures with one fingerprint.
@@ -34,18 +34,35 @@ impl BugRow<'_> {
 /// The bug of a row or else its fingerprint, and the scenario to which it is limited.
 type Subject<'n> = (Result<&'n BugKey, &'n str>, Option<&'n str>);
 
+/// Returns the bugs that were merged when they last occurred, each with the one that it is a part of.
+fn merged_bugs<'n>(
+    history: &'n NightlyHistory,
+    nights: &[NightlyRun],
+) -> BTreeMap<&'n BugKey, &'n BugKey> {
+    let mut merged = BTreeMap::<&BugKey, &BugKey>::new();
+    for night in nights {
+        let all = Vec::from_iter(night.found.iter().map(|it| history.details(night, it)));
+        let occurs = |bug: &BugKey| all.iter().any(|it| it.bug.as_ref() == Some(bug));
+        // A sweep does not merge known failures, so those stay together while both occur.
+        merged.retain(|part, whole| {
+            let mut own = all.iter().filter(|it| it.bug.as_ref() == Some(*part));
+            own.all(|it| it.was_known && occurs(whole))
+        });
+        merged.extend(
+            all.into_iter()
+                .filter_map(|it| it.bug.as_ref().zip(it.merged_into.as_ref())),
+        );
+    }
+    merged
+}
+
 /// Returns the subject of each of `findings`.
 fn subjects<'n>(
     history: &'n NightlyHistory,
     nights: &[NightlyRun],
     findings: &[Finding<'n>],
 ) -> Vec<Subject<'n>> {
-    let stored = nights
-        .iter()
-        .flat_map(|night| night.found.iter().map(move |it| history.details(night, it)));
-    let merged = stored
-        .filter_map(|it| it.bug.as_ref().zip(it.merged_into.as_ref()))
-        .collect_map();
+    let merged = merged_bugs(history, nights);
     let bug_of = |details: &'n FailureDetails| {
         let bug = [&details.bug, &details.merged_into, &details.follows]
             .into_iter()
