@@ -14,12 +14,18 @@ use squall_report::{
     internal::{BugKey, RunFinding, RunResult, masked_seed},
 };
 use squall_scenario::Plan;
+use std::collections::BTreeMap;
 
 /// The most runs that wait for a cure. Later ones replace the earliest, unless its cure is known.
 const WAITING_MAX: usize = 200;
 
 /// The most reruns that are made together. The first batch has one, and each further one twice as many.
 const BATCH_MAX: usize = 16;
+
+/// Returns false for the plans that are never repeated.
+fn is_search(plan: &Plan) -> bool {
+    plan.regression.is_none() && !plan.runs_test()
+}
 
 /// A failed run that has not been repeated with the cure of its own bug.
 struct Failure {
@@ -71,8 +77,7 @@ impl Rerun {
     pub(super) fn request(&mut self, systems: &Systems) -> Result<Option<Request>, Error> {
         let origin = &self.failure.request;
         let (loaded, plan) = origin.task.load(systems)?;
-        let is_search = plan.regression.is_none() && !plan.runs_test();
-        let Some(seed) = self.failure.rerun_seed.clone().filter(|_| is_search) else {
+        let Some(seed) = self.failure.rerun_seed.clone().filter(|_| is_search(&plan)) else {
             return Ok(None);
         };
         let signatures = self.bugs.iter().flat_map(|it| &it.signature);
@@ -124,6 +129,8 @@ impl Rerun {
 #[derive(Default)]
 pub(super) struct Masks {
     waiting: Vec<Failure>,
+    /// For each scenario, one of the runs whose rerun a limit has prevented, and their number.
+    unmade: BTreeMap<String, (Request, usize)>,
     /// The number of batches so far.
     batches: usize,
     /// False if nothing has changed since the last look for a batch.
@@ -184,13 +191,35 @@ impl Masks {
         !rerun.is_certain
     }
 
-    /// Returns the number of runs that wait although a cure for them is known.
-    pub(super) fn ready(&self, ledger: &Ledger) -> usize {
-        let curable = ledger.curable_bugs();
-        self.waiting
-            .iter()
-            .filter(|it| it.is_ready(&curable))
-            .count()
+    /// Takes back reruns that a limit has prevented.
+    pub(super) fn give_up(&mut self, reruns: impl IntoIterator<Item = Rerun>) {
+        for Rerun { failure, .. } in reruns {
+            let scenario = self.unmade.entry(failure.request.scenario.clone());
+            scenario.or_insert((failure.request, 0)).1 += 1;
+        }
+    }
+
+    /// Returns the number of runs that have not been repeated although their cure is known.
+    pub(super) fn unmade(&mut self, ledger: &Ledger, systems: &Systems) -> usize {
+        loop {
+            let batch = self.take(ledger, true);
+            if batch.is_empty() {
+                break;
+            }
+            self.give_up(batch);
+        }
+        let is_due = |request: &Request| {
+            request
+                .task
+                .load(systems)
+                .ok()
+                .is_none_or(|it| is_search(&it.1))
+        };
+        self.unmade
+            .values()
+            .filter(|it| is_due(&it.0))
+            .map(|it| it.1)
+            .sum()
     }
 
     /// Takes the next reruns if they fill a batch, or if `is_last` is true because no seed is left.

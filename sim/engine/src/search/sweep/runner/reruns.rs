@@ -39,8 +39,6 @@ pub(super) struct Batch {
     /// Those that wait for a job. The next one is last.
     unstarted: Vec<Rerun>,
     queue: Queue<(Rerun, Arrived)>,
-    /// The number of reruns, of all batches, that a limit has prevented.
-    dropped: usize,
 }
 
 impl Batch {
@@ -70,9 +68,9 @@ impl Runner<'_> {
 
     /// Notes the reruns that a finished sweep has not made, and the limit that prevented them.
     pub(super) fn note_unmade_reruns(&self, state: &mut State) {
-        let (batch, ledger) = (&state.batch, &self.launcher.causes);
-        let count =
-            batch.dropped + batch.unstarted.len() + batch.queue.len() + state.masks.ready(ledger);
+        let (ledger, systems) = (&self.launcher.causes, self.launcher.executor.systems());
+        state.masks.give_up(state.batch.unstarted.drain(..));
+        let count = state.batch.queue.len() + state.masks.unmade(ledger, systems);
         let limit = if ledger.work_left() == Some(0) {
             StopReason::WorkBudget
         } else if self.deadline.is_some_and(|it| unix_ms() >= it) {
@@ -98,7 +96,7 @@ impl Runner<'_> {
                 }
             }
             if !state.batch.unstarted.is_empty() && !self.has_room(state) {
-                state.batch.dropped += state.batch.unstarted.drain(..).count();
+                state.masks.give_up(state.batch.unstarted.drain(..));
             }
             if let Some(rerun) = state.batch.unstarted.pop() {
                 let (ticket, started) = (state.batch.queue.join(), None);
@@ -184,7 +182,7 @@ impl Runner<'_> {
                 let is_recorded = log.has_record(record, self.on_event)?;
                 record.kept.take_if(|_| is_recorded);
                 if !is_admitted {
-                    state.batch.dropped += 1;
+                    state.masks.give_up([rerun]);
                     log.sweep.add_other_cost(record.cpu_s);
                     started.abandon();
                     return Ok(None);
