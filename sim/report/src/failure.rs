@@ -536,6 +536,26 @@ mod tests {
         })
     }
 
+    #[test]
+    fn a_tested_cause_belongs_to_one_fingerprint() {
+        let mut summary = summarize(traffic(), 5, "wrong", &[]);
+        summary.set_cause("log", &Cause::new(Default::default(), Extent::Complete));
+        let finding = |kind| {
+            let witness = Witness {
+                kind,
+                summary: "wrong".into(),
+                details: vec![],
+                at: SimTime(0),
+                ops: vec![],
+                surviving: vec![],
+            };
+            finding_of("log", &witness, &[])
+        };
+        assert!(summary.has_tested(&finding("kind")) && !summary.has_tested(&finding("other")));
+        summary.violations[0].cause = Some("another-crash".into());
+        assert!(!summary.has_tested(&finding("kind")));
+    }
+
     fn traffic() -> Vec<Entry> {
         (0..500)
             .flat_map(|i| operation(i * 10, i, "put", "ok"))
