@@ -158,7 +158,7 @@ impl Sessions {
     ///
     /// An entry without content marks the last response that a client has acknowledged. The new
     /// owner would otherwise take a late duplicate of an acknowledged request for a new request.
-    /// Every open session has such an entry. The last entry has no answer, and holds the highest id.
+    /// Every open session has such an entry. The last entry holds only the highest session id.
     pub(super) fn export_slot(&self, slot: Slot) -> Vec<MovedAnswer> {
         let of_session = |(id, session): (&u64, &Session)| {
             let of_slot = session

@@ -14,7 +14,7 @@ const ERRORS: [&str; 7] = [
     "unexpected",
 ];
 
-/// Like [`ERRORS`], for those that count even beside an [injected](INJECTED) error.
+/// Like [`ERRORS`], for those that count even with an [injected](INJECTED) error.
 const BUGS: [&str; 3] = ["assert", "corrupt", "panic"];
 
 /// The errors that faults cause directly. A line with one only repeats what was injected.
