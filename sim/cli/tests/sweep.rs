@@ -1709,13 +1709,13 @@ fn full_the_bug_of_the_readme_is_shrunk_to_two_clients_within_the_budget() {
                 "run",
                 &scenario("tutorial/06-a-bug.yaml"),
                 "--seed",
-                "4",
+                "17",
                 "--save",
             ],
         ),
         0,
     );
-    let failing = "reports/latest/06-a-bug/4";
+    let failing = "reports/latest/06-a-bug/17";
     let shown = expect_exit(&squall(dir.path(), &["shrink", failing]), 0);
     assert!(!shown.contains("the budget is spent"), "{shown}");
     let shrunk = fs::read_to_string(dir.path().join(failing).join("plan.min.yaml")).unwrap();
