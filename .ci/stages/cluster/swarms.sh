@@ -26,6 +26,6 @@ sample=(forget-vote stale-read truncate-one-too-many no-dir-sync heartbeat-aband
   count-stops-at-limit abandoned-waiter-stays watch-skips-snapshot stale-contact truncate-eagerly)
 "$squall" score --strict --bases 1 --budget 3M-units --reports "$work/reports" "${sample[@]/#/--bug=}"
 
-# The debug build has overflow checks in every crate.
+# The debug build has overflow checks in every crate. With one seed, some swarm would test no fault.
 build_debug
-target/debug/squall sweep scenarios/nightly --seeds 6..7 --recheck 0% --no-regressions --reports "$work/reports"
+target/debug/squall sweep scenarios/nightly --seeds 6..8 --recheck 0% --no-regressions --reports "$work/reports"
