@@ -20,6 +20,11 @@ args:
   - --pre-vote={pre_vote}
   # Squall's clients ping a silent node every second, and etcd's default limit is every 5 s.
   - --grpc-keepalive-min-time=100ms
+  - --backend-batch-limit={param.backend_batch_limit}
+  - --experimental-compaction-batch-limit={param.compaction_batch_limit}
+params:
+  backend_batch_limit: { vary: [10000, 1, 10] }
+  compaction_batch_limit: { vary: [1000, 10] }
 min_election_heartbeats: 5
 # A new member waits 1 s for each peer that listens but is still starting.
 stagger: 150ms

@@ -17,6 +17,8 @@ args:
 params:
   # A server serves reads from its own copy, which is certain to be current only after the session's own write.
   reads: [after-write, local]
+  snap_count: { vary: [100000, 50] }
+  max_batch_size: { vary: [1000, 2] }
 ports: { client: 2181 }
 peers: { each: "server.{id}={name}:2888:3888", separator: "\n" }
 files:
@@ -31,6 +33,8 @@ files:
     cnxTimeout=1000
     fastleader.maxNotificationInterval=1000
     preAllocSize=64
+    snapCount={param.snap_count}
+    maxBatchSize={param.max_batch_size}
     admin.enableServer=false
     metricsProvider.className=org.apache.zookeeper.metrics.impl.NullMetricsProvider
 ready: "Peer state changed: (leading|following) - broadcast"

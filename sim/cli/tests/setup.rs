@@ -1,7 +1,7 @@
 //! Tests of the commands and the parameters of system files.
 
 use crate::support::{expect_exit, files_below, squall, text};
-use std::{fs, process::Command};
+use std::{collections::BTreeSet, fs, process::Command};
 use tempfile::TempDir;
 
 const INVALID: i32 = 1;
@@ -258,6 +258,51 @@ fn plans_record_parameters() {
     project.expect("run s.yaml", MALFORMED, &["s.yaml:5:", "cannot be"]);
 }
 
+/// Only a batch of 1 fails the check. The other parameter has no effect on it.
+const VARIED: &str = "params: { batch: { vary: [9, 1] }, cache: { vary: [8, 2] }, mode: [a, b] }\n\
+    files: { conf: '{param.batch}', other: '{param.cache} {param.mode}' }\n\
+    checks: { large: { run: [grep, '9', conf] } }";
+
+#[test]
+fn chains_draw_the_varied_parameters_that_nothing_fixes() {
+    let project = Project::new(VARIED, "");
+    let drawn = |keys: &str, options: &str| {
+        project.scenario(keys);
+        let params = |seed| {
+            let plan = project.expect(&format!("plan s.yaml --seed {seed}{options}"), 0, &[]);
+            let line = plan.lines().find(|it| it.starts_with("params:"));
+            line.unwrap().replace(['"', '\''], "")
+        };
+        BTreeSet::from_iter((0..12).map(params))
+    };
+    let chains = "swarm: { chains: [soak] }";
+    let all = drawn(chains, "");
+    assert!(
+        all.len() == 4 && all.iter().all(|it| it.contains("mode: a")),
+        "{all:?}"
+    );
+    let fixed = drawn(
+        &format!("{chains}\nparams: {{ batch: 9 }}"),
+        " --set cache=8",
+    );
+    assert_eq!(
+        Vec::from_iter(fixed),
+        ["params: { batch: 9, cache: 8, mode: a }"]
+    );
+}
+
+#[test]
+#[ignore = "slow; CI runs it"]
+fn a_report_lists_varied_parameters_and_shrinking_restores_the_harmless_ones() {
+    let project = Project::new(VARIED, "params: { batch: 1, cache: 2, mode: b }");
+    let line = "varied      batch=1 (default 9), cache=2 (default 8)\n";
+    project.expect("run s.yaml --save", INVALID, &[line]);
+    project.write("plan.yaml", &project.saved("plan.yaml"));
+    project.expect("shrink plan.yaml --out small.yaml", 0, &[]);
+    let line = "varied      batch=1 (default 9)\n";
+    project.expect("replay small.yaml", INVALID, &[line]);
+}
+
 #[test]
 fn a_client_program_gets_the_parameters_of_the_plan() {
     let project = Project::new("", "params: { level: weak }");
@@ -305,6 +350,8 @@ fn errors_have_their_location() {
             "no placeholder",
         ),
         ("params: { x: [] }", "at least one value"),
+        ("params: { x: { vary: [1] } }", "at least two values"),
+        ("params: { x: { vray: [1, 2] } }", "`vary`"),
         ("params: { x: 1 }", "has no effect"),
     ] {
         project.system(keys);

@@ -9,6 +9,7 @@ mod chains;
 mod conditions;
 pub(crate) mod crash_points;
 pub(crate) mod pace;
+mod params;
 mod picked;
 pub(crate) mod requests;
 mod rotation;
@@ -40,6 +41,7 @@ pub(crate) const REGISTRY: &[&dyn Strategy] = &[
     &warm_up::WarmSetups,
     &requests::Requests,
     &steps::Steps,
+    &params::VariedParams,
 ];
 
 /// One way to search for bugs. All steps are optional.

@@ -20,7 +20,7 @@ use squall_history::{NodeId, Party, SimTime, stacks::StackDump};
 use squall_input::internal::atomic;
 use squall_report::{
     BinaryDetails, FailureSummary, Format, RunReport, StackLimits, format_stacks,
-    internal::run::{FailingOperations, add_new_lines, set_brief, story_text},
+    internal::run::{FailingOperations, add_new_lines, set_brief, set_params, story_text},
     node_log_files, saved_run_files_detailed,
 };
 use squall_run::{Destination, RunOptions, TraceEvent, internal::Traffic};
@@ -75,6 +75,7 @@ fn details(
     summary: &FailureSummary,
 ) -> BinaryDetails {
     let mut details = checked.system_details();
+    set_params(&mut details, &plan.varied_params());
     details.environment = checked.pack.environment();
     details.output = recording.output();
     details.stacks = recording.stacks(&checked.report, &checked.run.history);

@@ -13,6 +13,10 @@ args: @ARGS@
 ports: { client: @PORT@ }
 # peers: { each: "{name}:{client_port}", separator: "," }
 
+# Settings that the search draws, with the default first. Small batches and thresholds make rare
+# code run often. Pass each to the service as {param.NAME}, in `args`, `env` or `files`.
+# params: { batch_size: { vary: [1000, 1, 8] }, segment_bytes: { vary: [67108864, 4096] } }
+
 # A scenario starts once these steps are done and all nodes are ready (see docs/reference/system-file.md#commands-on-nodes).
 # A step is a command such as `{ on: n1, run: [./create-tables.sh] }`.
 setup: []

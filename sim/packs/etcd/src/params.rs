@@ -17,7 +17,8 @@ pub(crate) fn allowed() -> AllowedParams {
         let values = limit.values.iter().map(usize::to_string);
         (limit.name.to_string(), values.collect())
     });
-    switches.into_iter().chain(limits).collect()
+    let all: AllowedParams = switches.into_iter().chain(limits).collect();
+    all.varying(Limit::ALL.iter().map(|limit| limit.name.to_string()))
 }
 
 /// Returns whether the Boolean parameter `name` is true.

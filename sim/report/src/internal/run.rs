@@ -14,6 +14,13 @@ pub fn set_system(details: &mut BinaryDetails, system: &str, system_file: Option
     details.system = Some((system.to_string(), system_file.map(str::to_string)));
 }
 
+/// Makes the text report that uses `details` list each parameter's name, value and default.
+pub fn set_params(details: &mut BinaryDetails, params: &[[&str; 3]]) {
+    let describe =
+        |[name, value, default]: &[&str; 3]| format!("{name}={value} (default {default})");
+    details.params = params.iter().map(describe).collect();
+}
+
 /// Makes the text report that uses `details` omit what most readers do not need.
 pub fn set_brief(details: &mut BinaryDetails) {
     details.is_brief = true;

@@ -115,7 +115,7 @@ impl Stated {
         if !stated.has_chains && tree.get("calibration").is_none() {
             return stated;
         }
-        for section in ["cluster", "clients", "workloads"] {
+        for section in ["cluster", "clients", "workloads", "params"] {
             tree.get(section)
                 .into_iter()
                 .for_each(|node| stated.collect(section, node));

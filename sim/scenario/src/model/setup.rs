@@ -153,6 +153,24 @@ impl Scenario {
         &self.params
     }
 
+    /// Returns the name, the value and the default of each parameter that a search may draw, unless
+    /// it has its default.
+    #[doc(hidden)]
+    pub fn varied_params(&self) -> Vec<[&str; 3]> {
+        let all = self.profile.allowed_params().varied();
+        all.filter_map(|(name, default, _)| {
+            let value = self.params.get(name).filter(|it| *it != default)?;
+            Some([name, value, default].map(String::as_str))
+        })
+        .collect()
+    }
+
+    /// Gives a parameter its default. Only the plans of a system file record such a value.
+    pub(crate) fn reset_param(&mut self, name: &str) {
+        self.params.remove(name);
+        self.params = ChosenParams(std::mem::take(&mut self.params)).completed(&self.profile);
+    }
+
     /// Chooses the value of one of the system file's parameters.
     ///
     /// # Errors

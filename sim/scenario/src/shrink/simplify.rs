@@ -24,6 +24,7 @@ impl Shrinker<'_> {
             self.offer(candidate);
         }
         self.reset_cluster_settings();
+        self.reset_params();
         for edit in [with_default_client_options, shorter_values] {
             edit(&self.best).map(|candidate| self.offer(candidate));
         }
@@ -120,6 +121,19 @@ impl Shrinker<'_> {
                 if candidate.faults == self.best.faults || !self.offer(candidate) {
                     break;
                 }
+            }
+        }
+    }
+
+    /// Tries the default of each parameter that a search may have drawn.
+    fn reset_params(&mut self) {
+        let varied = self.best.varied_params();
+        for name in Vec::from_iter(varied.iter().map(|[name, ..]| name.to_string())) {
+            let mut candidate: Scenario = (*self.best).clone();
+            candidate.reset_param(&name);
+            // `--set` restores its value.
+            if candidate.params != self.best.params {
+                self.offer(candidate);
             }
         }
     }

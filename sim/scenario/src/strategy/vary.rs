@@ -1,4 +1,4 @@
-//! The strategy that gives each seed its own size and settings: `swarm.short_runs`, `swarm.params`,
+//! The strategy that gives each seed its own size and settings: `swarm.short_runs`,
 //! `swarm.vary`, and the conditions of slow hardware.
 
 use super::{Strategy, settings};
@@ -20,7 +20,6 @@ impl Strategy for VariedSettings {
 
     fn draw_settings(&self, draft: &mut Draft<'_>) {
         shorten(draft);
-        draw_params(draft);
         let mut words = Vec::from_iter(draft.plan.swarm.iter().flat_map(|it| it.vary.0.clone()));
         // The client timeout depends on the latency and the sync time.
         words.dyn_sort_by_key(|word| (*word >= Vary::ClientTimeout).then_some(*word));
@@ -72,20 +71,6 @@ fn shorten(draft: &mut Draft<'_>) {
         plan.quorum_writes = None;
     }
     plan.swarm_shape.conditions.0.clear();
-}
-
-/// Draws the parameters in `swarm.params`, except those that `--set` fixes.
-fn draw_params(draft: &mut Draft<'_>) {
-    let (profile, names) = (&draft.scenario.profile, &draft.scenario.swarm_shape.params);
-    for name in names.0.iter().map(|name| &name.0) {
-        let mut binary = profile.binary.iter();
-        if !binary.any(|it| it.param_overrides.contains_key(name))
-            && let values @ [_, ..] = profile.allowed_params().values(name)
-        {
-            let value = draft.stream(&format!("swarm param {name}")).pick(values);
-            draft.plan.params.insert(name.clone(), value.clone());
-        }
-    }
 }
 
 /// Returns whether the workloads provide the clients and events that the scenario's faults name.

@@ -2,38 +2,60 @@
 
 use crate::yaml::suggest;
 use squall_input::excerpt;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 /// The value of each parameter, by name.
 pub type Params = BTreeMap<String, String>;
 
 /// The values that each parameter may have. The first is its default.
 #[derive(Clone, Debug, Default)]
-pub struct AllowedParams(BTreeMap<String, Vec<String>>);
+pub struct AllowedParams {
+    values: BTreeMap<String, Vec<String>>,
+    /// The parameters that a search draws.
+    varied: BTreeSet<String>,
+}
 
 impl FromIterator<(String, Vec<String>)> for AllowedParams {
     fn from_iter<I: IntoIterator<Item = (String, Vec<String>)>>(all: I) -> Self {
-        AllowedParams(all.into_iter().collect())
+        AllowedParams {
+            values: all.into_iter().collect(),
+            varied: BTreeSet::new(),
+        }
     }
 }
 
 impl AllowedParams {
+    /// Makes a search draw these parameters. The system must be correct with each of their values.
+    #[doc(hidden)]
+    pub fn varying(self, names: impl IntoIterator<Item = String>) -> AllowedParams {
+        let varied = names.into_iter().collect();
+        AllowedParams { varied, ..self }
+    }
+
+    /// Returns each parameter that a search draws, with its default and its other values.
+    pub(crate) fn varied(&self) -> impl Iterator<Item = (&String, &String, &[String])> {
+        self.varied.iter().filter_map(|name| {
+            let (default, others) = self.values(name).split_first()?;
+            Some((name, default, others))
+        })
+    }
+
     /// Returns the default of each parameter.
     pub fn defaults(&self) -> Params {
-        let all = self.0.iter();
+        let all = self.values.iter();
         all.filter_map(|(name, values)| Some((name.clone(), values.first()?.clone())))
             .collect()
     }
 
     /// Returns the values of a parameter, starting with its default. An unknown one has none.
     pub fn values(&self, name: &str) -> &[String] {
-        self.0.get(name).map_or(&[], Vec::as_slice)
+        self.values.get(name).map_or(&[], Vec::as_slice)
     }
 
     /// Returns the values that a parameter may have, or a message and the fix if it is unknown.
     pub(crate) fn require(&self, name: &str) -> Result<&[String], (String, String)> {
-        let Some(allowed) = self.0.get(name) else {
-            let help = match &Vec::from_iter(self.0.keys().map(String::as_str))[..] {
+        let Some(allowed) = self.values.get(name) else {
+            let help = match &Vec::from_iter(self.values.keys().map(String::as_str))[..] {
                 [] => "declare it under `params` in the system file given by `--system`".into(),
                 names => suggest(name, names),
             };

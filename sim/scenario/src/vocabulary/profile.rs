@@ -93,6 +93,12 @@ impl Profile {
         self.guarantees.graceful_restarts.covers(name)
     }
 
+    /// Returns whether `--set` fixes the parameter `name`.
+    pub(crate) fn overrides_param(&self, name: &str) -> bool {
+        let mut binary = self.binary.iter();
+        binary.any(|it| it.param_overrides.contains_key(name))
+    }
+
     /// Returns the parameters of the system file if there is one, and otherwise the system's own.
     pub(crate) fn allowed_params(&self) -> &AllowedParams {
         self.binary.as_ref().map_or(&self.params, |it| &it.params)

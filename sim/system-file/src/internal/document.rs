@@ -61,7 +61,8 @@ arguments! {
         files: Map<DataPath, DataFile>,
         /// makes the program a test, which runs once on one node and must exit with 0
         test: Option<TestProgram>,
-        /// the allowed values of each `{param.NAME}`, with the default first
+        /// the allowed values of each `{param.NAME}`, with the default first. A search draws
+        /// those that are written as `{ vary: LIST }`
         params: Map<ParamName, Choices>,
         /// the command that each node runs before it starts with a new or wiped disk
         prepare: Option<Command>,
@@ -367,8 +368,9 @@ impl Document {
 
     pub fn allowed_params(&self) -> AllowedParams {
         let all = self.params.0.iter();
-        all.map(|(name, it)| (name.clone(), it.values.clone()))
-            .collect()
+        let varied = all.clone().filter(|(_, it)| it.is_varied);
+        AllowedParams::from_iter(all.map(|(name, it)| (name.clone(), it.values.clone())))
+            .varying(varied.map(|(name, _)| name.clone()))
     }
 
     /// Returns each setup step, action and check, or the error in its `on`.

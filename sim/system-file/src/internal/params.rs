@@ -6,7 +6,7 @@ use serde_json::{Value as Json, json};
 use serde_yaml::Value as Yaml;
 use squall_scenario::{
     Decoder, Params, Vocabulary,
-    language::{Value, as_written},
+    language::{Value, arguments, as_written},
     yaml::{Diagnostic, Kind, Node, SourceLocation},
 };
 
@@ -23,10 +23,20 @@ impl KeyRule for ParamName {
     }
 }
 
+arguments! {
+    /// A parameter whose value a search draws.
+    struct Varied, "a parameter" {
+        /// the values, with the default first. The service must be correct with each
+        vary: List<Text>,
+    }
+}
+
 /// The values that one parameter may have. The first is its default.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Choices {
     pub(super) values: Vec<String>,
+    /// True if a search draws the value.
+    pub(super) is_varied: bool,
     pub(super) place: SourceLocation,
 }
 
@@ -34,31 +44,43 @@ impl Value for Choices {
     as_written!();
 
     fn read(decoder: &mut Decoder, node: &Node) -> Option<Self> {
+        let is_varied = matches!(node.kind, Kind::Map(_));
         let values = match node.kind {
+            Kind::Map(_) => Varied::read(decoder, node)?.vary.0,
             Kind::List(_) => List::<Text>::read(decoder, node)?.0,
             _ => vec![Text::read(decoder, node)?],
         };
+        if is_varied && values.len() < 2 {
+            let error = Diagnostic::new(node.place, "`vary` needs at least two values");
+            return decoder.error(error.help("list the default, and then the values to try"));
+        }
         if values.is_empty() {
             let error = Diagnostic::new(node.place, "a parameter needs at least one value");
             return decoder.error(error.help("list the allowed values, with the default first"));
         }
         Some(Choices {
             values: values.into_iter().map(|it| it.0).collect(),
+            is_varied,
             place: node.place,
         })
     }
 
     fn write(&self) -> Yaml {
-        self.values.clone().into()
+        let values = Yaml::from(self.values.clone());
+        match self.is_varied {
+            true => Yaml::Mapping([("vary".into(), values)].into_iter().collect()),
+            false => values,
+        }
     }
 
     fn form() -> String {
-        "a value, or a list of values".to_string()
+        "a value, a list of values, or `{ vary: LIST }`".to_string()
     }
 
-    fn schema(_vocabulary: &Vocabulary) -> Json {
+    fn schema(vocabulary: &Vocabulary) -> Json {
         let value = json!({ "type": ["string", "number", "boolean"] });
-        json!({ "anyOf": [value, { "type": "array", "minItems": 1, "items": value }] })
+        let list = json!({ "type": "array", "minItems": 1, "items": value });
+        json!({ "anyOf": [value, list, Varied::schema(vocabulary)] })
     }
 }
 

@@ -100,6 +100,16 @@ fn every_value_of_every_limit_is_drawn() {
 }
 
 #[test]
+fn chains_draw_the_limits_but_not_the_switches() {
+    let swarm = SWARMS.iter().find(|it| it.name == "swarm-chains").unwrap();
+    let plans = Vec::from_iter((0..20).map(|seed| plan(swarm, seed)));
+    let values = |name| BTreeSet::from_iter(plans.iter().map(|it| it.params().get(name).cloned()));
+    let drawn = [None, Some("10".into()), Some("2".into())];
+    assert_eq!(values("append_entries"), drawn.into());
+    assert_eq!(values("require_leader"), [None].into());
+}
+
+#[test]
 fn slow_links_and_disks_are_drawn_together_and_carry_the_load() {
     let swarm = SWARMS.iter().find(|it| it.name == "swarm-slow").unwrap();
     let mut seen = BTreeSet::new();

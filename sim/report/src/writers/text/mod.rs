@@ -324,6 +324,9 @@ pub(super) fn run_detailed(
     if let Some(roles) = details.role_list() {
         writeln!(out, "roles       {roles}").expect(infallible);
     }
+    if !details.params.is_empty() {
+        writeln!(out, "varied      {}", flat(&details.params.join(", "))).expect(infallible);
+    }
     out += &inferred_leaders(history);
     if !details.is_brief {
         out += &executable_lines(&details.environment);

@@ -1,0 +1,41 @@
+//! Draws the parameters in `swarm.params` and, with chains, those that the system marks as varied.
+
+use super::Strategy;
+use crate::{
+    model::{Chain, Scenario},
+    plan::Draft,
+};
+use squall_history::stream;
+
+pub(super) struct VariedParams;
+
+impl Strategy for VariedParams {
+    fn applies(&self, scenario: &Scenario) -> bool {
+        scenario.swarm.is_some()
+    }
+
+    fn draw_settings(&self, draft: &mut Draft<'_>) {
+        let (scenario, plan) = (draft.scenario, &mut draft.plan);
+        let (profile, shape) = (&scenario.profile, &scenario.swarm_shape);
+        // Other values would need another setup phase, so the seeds that share one draw the same.
+        let warm_up = plan.warm_up.as_ref().map(|it| it.writes.0);
+        let messages = draft.chain == Some(Chain::OneMessage);
+        let setup = format!("{:?}", (draft.nodes, plan.cpus, warm_up, messages));
+        let (seed, kind) = plan.setup_seed.map_or((draft.seed, ""), |it| (it, &setup));
+        for (name, _, others) in profile.allowed_params().varied() {
+            let mut rng = stream(seed, &format!("varied param {name} {kind}"));
+            let is_open = shape.chains.is_some() && !scenario.stated.has(&format!("params.{name}"));
+            if is_open && !profile.overrides_param(name) && rng.ratio(1, 2) {
+                plan.params.insert(name.clone(), rng.pick(others).clone());
+            }
+        }
+        for name in shape.params.0.iter().map(|name| &name.0) {
+            if !profile.overrides_param(name)
+                && let values @ [_, ..] = profile.allowed_params().values(name)
+            {
+                let value = stream(draft.seed, &format!("swarm param {name}")).pick(values);
+                plan.params.insert(name.clone(), value.clone());
+            }
+        }
+    }
+}
