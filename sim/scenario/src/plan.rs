@@ -311,6 +311,7 @@ fn finish(draft: Draft<'_>, workloads: Vec<Box<dyn PlannedWorkload>>) -> Plan {
     plan.faults = faults.iter().map(ScheduledFault::from).collect();
     if draft.may_lack_causes {
         remove_orphans(&mut plan, &mut faults);
+        plan.tidy_steps();
     }
     prune_zones(&mut plan);
     Plan {

@@ -18,6 +18,7 @@ pub(crate) use super::{
     preempt::Preempt,
     reset::ResetConnections,
     restart::{Responses, Restart},
+    send::SendOps,
     stop::Stop,
 };
 
@@ -191,6 +192,16 @@ pub(crate) fn rush(times: u32, failed_writes: u64, length: Duration) -> Built {
         timeout: None,
         max_failed_writes: Some(Number(failed_writes)),
         duration: Span::fixed(length),
+    })
+}
+
+/// Makes clients send this many writes or reads through each of the targets.
+pub(crate) fn send(is_write: bool, through: &Target, count: u32) -> Built {
+    use super::send::Operation::{Read, Write};
+    Box::new(SendOps {
+        op: if is_write { Write } else { Read },
+        through: NodeTarget(through.clone()),
+        count: Number(count.into()),
     })
 }
 

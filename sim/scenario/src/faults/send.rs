@@ -23,7 +23,7 @@ words! {
 
 arguments! {
     /// Makes clients send their next write or read at once, each to one node and without a retry. Idle
-    /// clients go first, and a busy one abandons its operation. A swarm draws this only if `kinds` names it.
+    /// clients go first, and a busy one abandons its operation. Except in chains, a swarm draws this only if `kinds` names it.
     pub(crate) struct SendOps => PlannedSend, "a `send` fault" {
         /// the kind of operation
         op: Operation = Operation::Write,

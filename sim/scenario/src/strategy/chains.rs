@@ -8,6 +8,8 @@
 //!   start │ load │ chain │ load │ chain │ load │ restart all │ new leader │ heal
 //! ```
 //!
+//! The chains that replace leaders play [`rounds`] instead.
+//!
 //! Consecutive seeds take turns among the chains. All times derive from the calibration, and the
 //! result consists of ordinary faults.
 
@@ -22,8 +24,8 @@ mod depth;
 mod disk_errors;
 mod lagging;
 mod messages;
-mod one_message;
-mod replication;
+mod rounds;
+mod sequence;
 mod sites;
 mod stack;
 mod steps;
@@ -37,7 +39,7 @@ pub(super) use stack::{StackCases, stack_slots, stack_turn};
 use super::{Strategy, settings, warm_up};
 use crate::{
     Decoder,
-    model::{Chain, Scenario},
+    model::{Chain, Item, Scenario},
     plan::Draft,
     yaml::SourceLocation,
 };
@@ -83,7 +85,7 @@ fn main_chain(scenario: &Scenario, nodes: u32, seed: u64) -> Option<Chain> {
 /// Returns the chains of one round of seeds.
 pub(super) fn order(mut turns: Vec<(Chain, u32)>, round: u64) -> Vec<Chain> {
     stream(round, "swarm order of chains").shuffle(&mut turns);
-    // Each chain has a turn before any has its second.
+    // Each chain has a turn before any has its second, and the others are spread evenly.
     turns.dyn_sort_by_key(|(_, turn)| *turn);
     turns.into_iter().map(|(chain, _)| chain).collect()
 }
@@ -102,37 +104,48 @@ fn draw(draft: &mut Draft<'_>, main: Chain) {
     if main != Chain::TornWrite && rng.ratio(1, 6) {
         timeline.keep_power();
     }
-    timeline.work();
+    let budget = match is_full {
+        true => u64::MAX,
+        false => timeline.pace.budget(nodes) * *rng.pick(&[1, 1, 2, 2]) / 2,
+    };
     match main {
+        _ if main.has_rounds() => rounds::play(&mut timeline, main, budget),
         // Any other fault would excuse a dropped request.
-        Chain::Deploy => main.draw(&mut timeline),
-        _ => draw_several(&mut timeline, main, is_full, &mut rng),
+        Chain::Deploy => {
+            timeline.work();
+            main.draw(&mut timeline);
+        }
+        _ => draw_several(&mut timeline, main, budget, &mut rng),
     }
     let end = match is_full {
         true => plan.duration,
-        false => timeline.now.min(plan.duration),
+        false => (timeline.now + timeline.slack).min(plan.duration),
     };
     let size = f64::from(nodes) / f64::from(plan.cluster.smallest());
     draft.cost = timeline.relative_cost() * size;
-    (draft.pending, draft.aims) = timeline.finish(end);
+    let steps;
+    (draft.pending, draft.aims, steps) = timeline.finish(end);
+    if !steps.is_empty() {
+        draft.plan.steps = steps.into_iter().map(Item::Single).collect();
+        draft.plan.ends_with_steps = !is_full;
+    }
     draft.plan.duration = end;
 }
 
-/// Repeats `main`, mixed with other chains, until the run has cost enough or `is_full` fills its time.
-fn draw_several(timeline: &mut Timeline<'_>, main: Chain, is_full: bool, rng: &mut SeededStream) {
+/// Repeats `main`, mixed with other chains, until the run has cost `budget` or its time is up.
+fn draw_several(timeline: &mut Timeline<'_>, main: Chain, budget: u64, rng: &mut SeededStream) {
     use Chain::*;
     let (plan, nodes) = (timeline.plan, timeline.nodes);
     let mut others = turns(plan, nodes);
     let has_actions = others.iter().any(|(chain, _)| *chain == Action);
-    others.retain(|(chain, _)| !matches!(chain, Random | Soak | StaleLeader | Deploy | LongTail));
-    // Faults on messages need a setup phase of their own.
-    others.retain(|(chain, _)| *chain != OneMessage);
+    others.retain(|(chain, _)| !matches!(chain, Random | Soak | Deploy | LongTail));
+    others.retain(|(chain, _)| !chain.has_rounds());
     others.retain(|(chain, _)| *chain != TornWrite || timeline.cuts_power());
     if plan.client_options.sticky.is_some() {
         // Most pinned clients may be rejected, which would waste long bursts.
         others.retain(|(chain, _)| !chain.tests_storage() && *chain != Race);
     }
-    let budget = timeline.pace.budget(nodes) * *rng.pick(&[1, 1, 2, 2]) / 2;
+    timeline.work();
     let (start, mut chain) = (timeline.now, main);
     timeline.lag_across_rotation(main);
     for _ in 0..CHAINS_MAX {
@@ -143,7 +156,7 @@ fn draw_several(timeline: &mut Timeline<'_>, main: Chain, is_full: bool, rng: &m
         }
         timeline.work();
         timeline.reach_rotation();
-        if timeline.now >= plan.duration || (timeline.cost > budget && !is_full) {
+        if timeline.now >= plan.duration || timeline.cost > budget {
             break;
         }
         if nodes > 1 && main != Random && rng.ratio(1, 2) {
@@ -157,8 +170,7 @@ fn draw_several(timeline: &mut Timeline<'_>, main: Chain, is_full: bool, rng: &m
     if main != Random {
         timeline.add_background(start);
         // A restart would cure a node that is stuck.
-        let may_be_stuck = matches!(chain, Clock | StaleLeader);
-        if rng.ratio(if may_be_stuck { 1 } else { 3 }, 4) || chain.tests_storage() {
+        if rng.ratio(if chain == Clock { 1 } else { 3 }, 4) || chain.tests_storage() {
             timeline.expose_storage();
         } else if chain == Clock {
             timeline.step_back_after_restart();

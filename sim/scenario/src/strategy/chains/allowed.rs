@@ -1,7 +1,10 @@
 //! The faults that a scenario leaves to its chains.
 
 use crate::{
-    faults::{self, FaultKind},
+    faults::{
+        self, FaultKind,
+        build::{Kind, SendOps, Spike},
+    },
     model::{Scenario, Swarm},
 };
 
@@ -30,10 +33,10 @@ fn selected_kinds(scenario: &Scenario) -> Vec<&'static FaultKind> {
 /// Returns the kinds of fault that chains may use.
 pub(super) fn allowed_kinds(scenario: &Scenario) -> Vec<&'static str> {
     let kinds = selected_kinds(scenario).into_iter();
-    kinds
-        .filter(|it| is_usable(scenario, it))
-        .map(|it| it.name)
-        .collect()
+    let mut all = Vec::from_iter(kinds.filter(|it| is_usable(scenario, it)).map(|it| it.name));
+    // A single operation is the smallest burst.
+    all.extend(all.contains(&Spike::NAME).then_some(SendOps::NAME));
+    all
 }
 
 /// Returns whether chains may use faults of this kind.

@@ -33,10 +33,10 @@ impl Chain {
             Chain::TornWrite => entry(2, Some(TornWrite::NAME), Timeline::torn_write),
             Chain::DiskError => entry(3, Some(IoError::NAME), Timeline::disk_error),
             Chain::Soak => entry(1, kill, Timeline::soak),
-            Chain::Failover => entry(3, partition, Timeline::failover),
-            Chain::StaleLeader => entry(4, partition, Timeline::stale_leader),
-            Chain::NextLeader => entry(3, partition, Timeline::next_leader),
-            Chain::Election => entry(4, partition, Timeline::election),
+            // These have rounds, which fill a whole run.
+            Chain::Failover | Chain::StaleLeader | Chain::Election => entry(9, partition, |_| {}),
+            Chain::NextLeader => entry(12, partition, |_| {}),
+            Chain::OneMessage => entry(6, Some(HoldMessages::NAME), |_| {}),
             Chain::LaggingNode => entry(3, partition, Timeline::lagging_node),
             Chain::LateMessages => entry(2, Some(Delay::NAME), Timeline::late_messages),
             Chain::LostReply => entry(3, Some(ResetConnections::NAME), Timeline::lost_reply),
@@ -50,7 +50,6 @@ impl Chain {
             Chain::LongTail => entry(3, partition, Timeline::long_tail),
             Chain::Stall => entry(2, None, Timeline::stall),
             Chain::AbsentClient => entry(3, Some(Pause::NAME), Timeline::absent_client),
-            Chain::OneMessage => entry(4, Some(HoldMessages::NAME), Timeline::one_message),
             Chain::Action => entry(5, None, Timeline::action),
             // The swarm's picked kinds fill this time.
             Chain::Random => entry(1, None, |it| it.wait(it.pace.failover * 8)),
@@ -60,6 +59,15 @@ impl Chain {
     pub(super) fn draw(self, timeline: &mut Timeline<'_>) {
         timeline.chain = self.name();
         (self.entry().draw)(timeline);
+    }
+
+    /// Returns whether the chain replaces leader after leader.
+    pub(crate) fn has_rounds(self) -> bool {
+        use Chain::*;
+        matches!(
+            self,
+            Failover | StaleLeader | NextLeader | Election | OneMessage
+        )
     }
 
     /// Returns whether the chain needs many writes more than it needs reads.
@@ -81,6 +89,9 @@ impl Chain {
         }
         if scenario.workloads.is_empty() && self != Chain::Random {
             return Some("it needs a workload".to_string());
+        }
+        if self.has_rounds() && !scenario.steps.is_empty() {
+            return Some("it consists of steps, and the scenario has its own".to_string());
         }
         if self == Chain::Deploy && deploy::guaranteed_nodes(scenario, nodes).is_empty() {
             return Some("it needs `guarantees.graceful_restarts` in the system file".to_string());
@@ -118,13 +129,21 @@ impl Chain {
     }
 }
 
-/// Returns each applicable chain once for each of its turns, with the turn's number.
+/// Returns each applicable chain once for each of its turns, with the turn's place among them.
 pub(in crate::strategy) fn turns(scenario: &Scenario, nodes: u32) -> Vec<(Chain, u32)> {
+    use Chain::*;
     let chains = scenario.swarm_shape.chains.iter().flat_map(Chains::list);
-    chains
-        .filter(|chain| chain.why_unfit(scenario, nodes).is_none())
-        .flat_map(|chain| (0..chain.entry().turns).map(move |turn| (chain, turn)))
-        .collect()
+    let chains = Vec::from_iter(chains.filter(|it| it.why_unfit(scenario, nodes).is_none()));
+    let has_rounds = chains.iter().any(|it| it.has_rounds());
+    let turns = |chain: Chain| {
+        let count = match chain {
+            // Rounds have most of their faults.
+            CrashAfterReply | LateMessages | LostReply | Clock | LongTail if has_rounds => 1,
+            _ => chain.entry().turns,
+        };
+        (0..count).map(move |turn| (chain, turn * 1000 / count))
+    };
+    chains.iter().copied().flat_map(turns).collect()
 }
 
 /// Reports the named chains, and the other keys of the swarm at `place`, that would have no effect.

@@ -157,7 +157,7 @@ impl Strategy for StackCases {
             true => plan.duration,
             false => timeline.now.min(plan.duration),
         };
-        (draft.pending, draft.aims) = timeline.finish(end);
+        (draft.pending, draft.aims, _) = timeline.finish(end);
         draft.plan.duration = end;
         (draft.plan.swarm_shape.chains, draft.is_focused) = (None, true);
         draft.plan.about.clone_from(&case.name);

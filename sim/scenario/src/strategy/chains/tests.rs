@@ -298,7 +298,7 @@ fn only_runs_of_their_own_chain_have_faults_on_messages() {
         let all = plan.faults.iter().map(|it| it.fault.kind());
         let own = Vec::from_iter(all.filter(|it| it.starts_with("message-")));
         let is_main = main_chain(&scenario, plan.nodes(), seed) == Some(Chain::OneMessage);
-        assert_eq!(!own.is_empty(), is_main, "{}", plan.to_yaml_text());
+        assert!(own.is_empty() || is_main, "{}", plan.to_yaml_text());
         kinds.extend(own);
     }
     assert_eq!(kinds, ["message-drop", "message-hold"].into());
@@ -309,7 +309,7 @@ fn a_cluster_writes_past_its_rotation_often_while_a_follower_is_away() {
     let plans = plans(
         &[
             "cluster: { nodes: 3 }",
-            "swarm: { chains: [failover], kinds: [kill, partition, load-spike] }",
+            "swarm: { chains: [crash-after-reply], kinds: [kill, partition, load-spike] }",
             "calibration: { startup: 1s, latency: 20ms, restart: 1s, failover: 1s, sites: [\
              { call: rename, path: snapshot, cause: load, writes: 100 }] }",
         ],
@@ -325,4 +325,53 @@ fn a_cluster_writes_past_its_rotation_often_while_a_follower_is_away() {
         }
     }
     assert!(away >= 5 && long > away, "{away} of {long}");
+}
+
+const ROUNDS: &str = "swarm: { chains: [failover, stale-leader, next-leader, election] }";
+
+#[test]
+fn rounds_wait_for_events_and_end_each_removal() {
+    for plan in plans(&[ROUNDS, CALIBRATION, "cluster: { nodes: 3 }"], 20) {
+        assert!(plan.ends_with_steps());
+        assert!(plan.faults.iter().all(|it| it.when.is_step()));
+        let (steps, text) = (plan.steps(), plan.to_yaml_text());
+        assert!(text.contains("when: leader-elected"), "{text}");
+        let ended = BTreeSet::from_iter(steps.iter().flat_map(|it| &it.ends));
+        let faults = plan.planned_faults().iter();
+        for fault in faults.filter(|it| it.fault.max_duration() >= Duration::from_secs(12)) {
+            assert!(ended.contains(&fault.id), "{} in {text}", fault.id);
+        }
+    }
+}
+
+#[test]
+fn rounds_aim_at_a_candidate_because_an_inferred_leader_is_known_late() {
+    let plans = plans(&[ROUNDS, CALIBRATION], 10);
+    let text: String = plans.iter().map(|it| it.to_yaml_text()).collect();
+    assert!(text.contains("event: after-send, to: { as: candidate }"));
+    assert!(text.contains("isolate: { as: candidate }"));
+}
+
+#[test]
+fn rounds_send_single_operations_only_if_clients_can_choose_a_node() {
+    let sends = |clients| {
+        let plans = plans(&[ROUNDS, clients], 5);
+        let mut faults = plans.iter().flat_map(|it| &it.faults);
+        faults.any(|it| it.fault.kind() == "send")
+    };
+    assert!(sends("clients: { timeout: 1s }"));
+    assert!(!sends("clients: { sticky: each }"));
+}
+
+#[test]
+fn a_scenario_keeps_its_own_steps() {
+    let steps = "steps: [{ id: own, after: 1s, pause: { target: n1, for: 1s } }]";
+    for plan in plans(&[steps, "duration: 20s"], 40) {
+        assert_eq!(
+            Vec::from_iter(plan.steps().iter().map(|it| &*it.id)),
+            ["own-1"]
+        );
+        let due = plan.faults.iter().filter(|it| it.when.is_step());
+        assert_eq!(due.count(), 1);
+    }
 }

@@ -4,9 +4,9 @@ use super::allowed::allowed_kinds;
 use crate::{
     faults::{
         self, Fault,
-        build::{self, Idle, Kind, LoseUnsynced, Spike, TornWrite},
+        build::{self, Idle, Kind, LoseUnsynced, SendOps, Spike, TornWrite},
     },
-    model::{Aim, DURATION_MAX, RunBounds, Scenario, ScheduledFault, When},
+    model::{Aim, DURATION_MAX, RunBounds, STEP_DUE, Scenario, ScheduledFault, Step, When},
     strategy::pace::Pace,
     target::Target,
     values::Span,
@@ -16,10 +16,7 @@ use squall_history::{
     Event, NodeId, SeededStream,
     calls::{CallFilter, CallPoint, Callers},
 };
-use std::{
-    fmt::{Debug, Display},
-    time::Duration,
-};
+use std::{fmt::Display, time::Duration};
 
 /// The factor by which a burst shortens the clients' pauses.
 const BURST: u32 = 100;
@@ -122,7 +119,11 @@ pub(super) struct Timeline<'p> {
     pub(super) rotation: Option<u64>,
     /// The name of the current chain, which becomes part of the names of its targets.
     pub(super) chain: &'static str,
-    faults: Vec<ScheduledFault>,
+    pub(super) faults: Vec<ScheduledFault>,
+    /// The steps, once faults follow each other instead of having times. The last has no fault yet.
+    pub(super) steps: Vec<Step>,
+    /// The time by which the steps may take longer than `now`.
+    pub(super) slack: Duration,
     /// The kinds of fault that the run may have.
     allowed: Vec<&'static str>,
     cuts_power: bool,
@@ -145,6 +146,8 @@ impl<'p> Timeline<'p> {
             rotation: None,
             chain: "start",
             faults: Vec::new(),
+            steps: Vec::new(),
+            slack: Duration::ZERO,
             allowed: allowed_kinds(plan),
             cuts_power: plan.swarm_cuts_power(),
             aims: Vec::new(),
@@ -186,15 +189,6 @@ impl<'p> Timeline<'p> {
         self.aim(&[&format!("{}: {variant}", self.chain), &detail.to_string()]);
     }
 
-    /// Draws a variant of the current chain, if possible one that the run does not have yet.
-    pub(super) fn aim_at_new_variant<T: Copy + Debug>(&mut self, all: &[T]) -> T {
-        let is_new = |it: &T| !self.has_aimed_at(&format!("{}: {it:?}", self.chain));
-        let new = Vec::from_iter(all.iter().copied().filter(is_new));
-        let variant = self.pick(if new.is_empty() { all } else { &new });
-        self.aim_at_variant(&format!("{variant:?}"), "");
-        variant
-    }
-
     /// Returns whether an aim of this run starts with `place`.
     pub(super) fn has_aimed_at(&self, place: &str) -> bool {
         self.aims.iter().any(|it| it.parts[0] == place)
@@ -211,12 +205,18 @@ impl<'p> Timeline<'p> {
             if !self.cuts_power {
                 fault = build::without_power_loss(fault);
             }
-            let is_load = [Spike::NAME, Idle::NAME].contains(&fault.kind());
+            let is_load = [Spike::NAME, Idle::NAME, SendOps::NAME].contains(&fault.kind());
             if let Some(aim) = self.aims.last_mut().filter(|_| self.is_aiming && !is_load) {
                 aim.parts.push(format!("{} {}", fault.kind(), fault.need()));
                 (aim.trigger, self.is_aiming) = (when.call_filter(), false);
             }
-            self.faults.push(ScheduledFault::new(None, when, fault));
+            let id = self.close_step(fault.kind());
+            let when = match id {
+                Some(_) => When::once(STEP_DUE, 1, Duration::ZERO, None),
+                None => when,
+            };
+            self.faults
+                .push(ScheduledFault::new(id.as_deref(), when, fault));
         }
     }
 
@@ -276,6 +276,11 @@ impl<'p> Timeline<'p> {
 
     /// Lets time pass under the normal load.
     pub(super) fn wait(&mut self, time: Duration) {
+        self.delay_step(time);
+        self.pass(time);
+    }
+
+    pub(super) fn pass(&mut self, time: Duration) {
         self.charge(time, self.pace.think);
         self.cost += (time.as_secs_f64() * self.pace.second_cost as f64) as u64;
         self.now = rounded(self.now + time);
@@ -318,6 +323,21 @@ impl<'p> Timeline<'p> {
         };
         self.add(start, spike);
         self.charge(length, self.burst_think());
+    }
+
+    /// Makes clients write or read through these nodes, or through any if they cannot choose.
+    pub(super) fn send(&mut self, is_write: bool, through: &Target, count: u32) {
+        let clients = self.plan.senders(is_write).len() as u32;
+        if clients == 0 || self.plan.client_options.sticky.is_some() {
+            return self.burst(self.here(), self.pace.operation * count.min(3));
+        }
+        let nodes = if *through == Target::All {
+            self.nodes
+        } else {
+            1
+        };
+        self.cost += self.pace.operation_cost * u64::from((count * nodes).min(clients));
+        self.add_now(build::send(is_write, through, count.min(clients)));
     }
 
     /// Returns the length of a burst with this many writes.
@@ -364,8 +384,8 @@ impl<'p> Timeline<'p> {
         (1.0 + 2.0 * self.cost as f64 / self.pace.budget(self.nodes) as f64) / 3.0
     }
 
-    /// Returns the faults that fit into a run that ends at `end`, and their aims.
-    pub(super) fn finish(mut self, end: Duration) -> (Vec<ScheduledFault>, Vec<Aim>) {
+    /// Returns the faults that fit into a run that ends at `end`, their aims and their steps.
+    pub(super) fn finish(mut self, end: Duration) -> (Vec<ScheduledFault>, Vec<Aim>, Vec<Step>) {
         let bounds = RunBounds {
             clients: Some(self.plan.clients()),
             end: Some(end),
@@ -378,6 +398,6 @@ impl<'p> Timeline<'p> {
             }
             entry.bounds_error(bounds).is_none() && entry.fault.least_nodes() <= self.nodes
         });
-        (self.faults, self.aims)
+        (self.faults, self.aims, self.steps)
     }
 }

@@ -149,15 +149,14 @@ impl Load {
         let (plan, pace, rng) = (&*focus.plan, &focus.pace, &mut *focus.rng);
         let (chain, nodes) = (focus.chain, focus.nodes);
         let tests_storage = chain.tests_storage();
-        let has_readers = matches!(
-            chain,
-            Failover | StaleLeader | LateMessages | Stall | OneMessage
-        ) && plan.client_options.sticky.is_some();
+        let has_readers =
+            matches!(chain, LateMessages | Stall) && plan.client_options.sticky.is_some();
         let clients = match chain {
             Race => *rng.pick(&[3, 4, 6, 8]),
             Stall if nodes == 1 => 6,
             AbsentClient => 4,
             LongTail => nodes * 2,
+            _ if chain.has_rounds() => nodes * 3,
             _ if has_readers => nodes,
             _ if plan.client_options.sticky.is_some() => nodes * *rng.pick(&[1, 2, 2, 3]),
             _ => *rng.pick(&[2, 3, 4, 6]),
@@ -180,6 +179,8 @@ impl Load {
         // Between bursts, the clients together make this many operations in the time of a failover.
         let operations = match has_readers {
             true => 40,
+            // Rounds send most of their operations themselves.
+            false if chain.has_rounds() => *rng.pick(&[1, 1, 2, 6]),
             false => *rng.pick(&[12, 12, 24, 48]),
         };
         // One command makes many requests, and is expensive to start.
@@ -214,7 +215,7 @@ impl Load {
             // Deletions would keep the store from growing.
             has_plain_writes: chain == LongTail || (chain == CrashAtCall && value_size > 0),
             keys: match chain {
-                _ if has_readers => 1,
+                _ if has_readers || chain.has_rounds() => 1,
                 Race => *rng.pick(&[1, 1, 2, 4]),
                 LongTail => 40,
                 Stall if nodes == 1 => 16,
@@ -232,19 +233,20 @@ impl Load {
                     // Many writes with unknown outcomes on one key are costly to check.
                     LongTail => true,
                     Stall if nodes == 1 => false,
+                    _ if chain.has_rounds() => rng.ratio(3, 4),
                     _ => rng.ratio(2, 3),
                 },
             mix: match chain {
                 Race => *rng.pick(&[(2, 1), (1, 2), (1, 3)]),
                 Stall if nodes == 1 => (1, 1),
                 _ if tests_storage => *rng.pick(&[(8, 1), (8, 1), (3, 1)]),
-                Failover | CrashAfterReply if !has_readers => *rng.pick(&[(3, 1), (1, 1), (1, 3)]),
+                CrashAfterReply => *rng.pick(&[(3, 1), (1, 1), (1, 3)]),
                 _ => *rng.pick(&[(3, 1), (3, 1), (1, 1)]),
             },
             // A read returns a whole set, and a dequeue with an unknown outcome can hide a later loss.
             rotate_after: match value_size {
                 _ if has_readers => 0,
-                0 if matches!(chain, Race | Stall) => *rng.pick(&[30, 100]),
+                0 if matches!(chain, Race | Stall) || chain.has_rounds() => *rng.pick(&[30, 100]),
                 0 => *rng.pick(&[OPERATIONS_PER_KEY_MAX, OPERATIONS_PER_KEY_MAX, 30, 200]),
                 _ => *rng.pick(&[10, 30]),
             },

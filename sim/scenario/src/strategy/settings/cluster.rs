@@ -190,10 +190,8 @@ pub(super) fn chain_client_timeout(focus: &mut Focus<'_>) {
     let (medium, long) = (short.max(failover), short.max(failover * 5));
     let timeout = match focus.chain {
         Chain::Race | Chain::LateMessages | Chain::LostReply | Chain::Deploy => long,
-        Chain::StaleLeader | Chain::LongTail => short,
-        Chain::Failover | Chain::NextLeader | Chain::OneMessage => {
-            *focus.rng.pick(&[short, short, long])
-        }
+        Chain::LongTail => short,
+        chain if chain.has_rounds() => *focus.rng.pick(&[medium, long, long]),
         Chain::Stall => *focus.rng.pick(&[short, long]),
         _ => *focus.rng.pick(&[short, short, medium]),
     };
@@ -211,11 +209,8 @@ pub(super) fn chain_sticky(focus: &mut Focus<'_>) {
         return;
     }
     let is_sticky = match focus.chain {
-        Chain::StaleLeader => true,
         Chain::Stall => focus.rng.ratio(3, 4),
-        Chain::Failover | Chain::NextLeader => focus.rng.ratio(1, 2),
-        Chain::OneMessage => focus.rng.ratio(1, 3),
-        Chain::Election | Chain::LateMessages | Chain::Random => focus.rng.ratio(1, 4),
+        Chain::LateMessages | Chain::Random => focus.rng.ratio(1, 4),
         _ => false,
     };
     plan.client_options.sticky = is_sticky.then_some(Sticky::Each);

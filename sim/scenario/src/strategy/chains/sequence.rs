@@ -1,0 +1,74 @@
+//! Lets the faults of a timeline follow each other as steps, so that they can wait for events.
+
+use super::timeline::{Timeline, readable};
+use crate::{model::Step, values::Span};
+use squall_history::Event;
+use std::time::Duration;
+
+impl Timeline<'_> {
+    /// Makes each further fault a step. The time of the timeline is only an estimate from then on.
+    pub(super) fn begin_steps(&mut self) {
+        self.open_step().after = Span::fixed(readable(self.now));
+    }
+
+    fn open_step(&mut self) -> &mut Step {
+        self.steps.push(Step {
+            id: format!("step-{}", self.steps.len() + 1),
+            wait: None,
+            timeout: None,
+            after: Span::fixed(Duration::ZERO),
+            ends: vec![],
+            bind: None,
+        });
+        self.steps.last_mut().expect("a step was added")
+    }
+
+    /// Completes the last step with a fault of this kind, and returns their id.
+    pub(super) fn close_step(&mut self, kind: &str) -> Option<String> {
+        let id = format!("{kind}-{}", self.steps.len());
+        self.steps.last_mut()?.id.clone_from(&id);
+        self.open_step();
+        Some(id)
+    }
+
+    /// Delays whatever comes next, if that is a step.
+    pub(super) fn delay_step(&mut self, time: Duration) {
+        if self.steps.last().is_some_and(|it| !it.ends.is_empty()) {
+            self.open_step();
+        }
+        if let Some(step) = self.steps.last_mut() {
+            step.after = Span::fixed(readable(step.after.min + time));
+        }
+    }
+
+    /// Ends these faults.
+    pub(super) fn end(&mut self, ids: impl IntoIterator<Item = String>) {
+        self.steps
+            .last_mut()
+            .expect("steps have begun")
+            .ends
+            .extend(ids);
+    }
+
+    /// Waits for the `count`-th `event`, which should come after `usual`, for at most `timeout`.
+    pub(super) fn wait_for(&mut self, event: Event, count: u32, [usual, timeout]: [Duration; 2]) {
+        let step = self.open_step();
+        (step.wait, step.timeout) = (Some((event, count)), Some(readable(timeout)));
+        self.close_step("wait");
+        self.pass(usual);
+        self.slack += timeout;
+    }
+
+    /// Names the subject of the event that was awaited last.
+    pub(super) fn name_subject(&mut self, name: &str) {
+        let wait = self.steps.iter_mut().rfind(|it| it.wait.is_some());
+        wait.expect("a step waits").bind = Some(name.to_string());
+    }
+
+    /// Returns the ids of the faults that `draw` adds.
+    pub(super) fn ids_of(&mut self, draw: impl FnOnce(&mut Self)) -> Vec<String> {
+        let first = self.faults.len();
+        draw(self);
+        Vec::from_iter(self.faults[first..].iter().flat_map(|it| it.id.clone()))
+    }
+}
