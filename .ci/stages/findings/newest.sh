@@ -13,7 +13,7 @@ PATH=$(dirname "$squall"):$PATH
 for system in redis-aof/8.8.0 etcd/3.5.30 zookeeper/3.9.6 raft-engine/0.4.2 goleveldb/20200815 buntdb/1.1.7 pysyncobj/0.3.17; do
   "systems/real-bugs/${system%/*}/install" "${system#*/}" "$work/installed/${system/\//-}"
 done
-for version in 2.6.0 2.6.0-sync; do systems/real-bugs/sealed/a/install "$version" "$work/installed/tarantool-$version"; done
+for version in 2.6.0 2.6.0-sync; do systems/real-bugs/tarantool/install "$version" "$work/installed/tarantool-$version"; done
 cd "$work/installed"
 reproduce replicas-equal/ etcd-snapshot-rename/plan.yaml --system etcd-3.5.30/system.yaml
 reproduce no-panic/refusal zookeeper-unsynced-log/lost-header.yaml --system zookeeper-3.9.6/system.yaml

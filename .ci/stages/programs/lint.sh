@@ -5,7 +5,7 @@ source "$(dirname "$0")/../../lib.sh"
 
 install_debian golang-go
 [ -z "$(gofmt -l systems/real-bugs systems/benchmark)" ] || fail "run gofmt -w systems/real-bugs systems/benchmark"
-rustfmt --edition 2021 --style-edition 2024 --check systems/real-bugs/{redb,raft-engine,sealed/e}/main.rs systems/real-bugs/openraft/src/main.rs
+rustfmt --edition 2021 --style-edition 2024 --check systems/real-bugs/{redb,raft-engine,surrealkv}/main.rs systems/real-bugs/{openraft,sealed/f,sealed/g}/src/main.rs
 
 cd systems/benchmark
 rustfmt --edition 2024 --check raft/src/main.rs

@@ -4,7 +4,7 @@ name: bootstrap-gap
 seed: 0
 world_seed: 0
 setup_seed: 8242755693
-system_file: sealed-a
+system_file: tarantool
 cluster: { nodes: 5 }
 workloads:
   - set: { clients: 1, consistency: eventual, seed: 0 }

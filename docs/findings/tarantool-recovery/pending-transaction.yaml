@@ -3,7 +3,7 @@ format: 1
 name: pending-transaction
 seed: 0
 world_seed: 0
-system_file: sealed-a
+system_file: tarantool
 cluster: { nodes: 3 }
 workloads:
   - set: { clients: 3, keys: 1, think: 50ms, mix: { add: 1 }, consistency: eventual, seed: 0 }

@@ -3,7 +3,7 @@ format: 1
 name: unsynced-log
 seed: 0
 world_seed: 0
-system_file: sealed-a
+system_file: tarantool
 cluster: { nodes: 1 }
 workloads:
   - set: { clients: 1, keys: 1, think: 50ms, mix: { add: 1 }, consistency: eventual, seed: 0 }

@@ -1,5 +1,5 @@
 format: 1
-name: sealed-d
+name: async-raft
 about: Registers and sets on async-raft, with a synced journal and snapshots.
 binary: ./server
 args: ["{id}", "{peers}"]

@@ -1,5 +1,5 @@
 format: 1
-name: sealed-a
+name: tarantool
 about: Grow-only sets on a full mesh of Tarantool instances.
 binary: ./bin/tarantool
 args: ["{system_dir}/server.lua", "{id}", "{ip}", "{client_port}", "{peer_port}", "{peers}", async]

@@ -1,5 +1,5 @@
 format: 1
-name: sealed-c
+name: libraft
 about: Registers and sets on libraft, with its synced log and snapshots.
 binary: ./server
 args: ["{id}", "{peers}"]

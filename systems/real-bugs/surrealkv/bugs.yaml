@@ -1,4 +1,4 @@
-# Model-written and model-labelled. ../../README.md describes the keys.
+# Model-written and model-labelled. ../README.md describes the keys.
 nodes: 1
 bugs:
   - name: compaction-not-synced

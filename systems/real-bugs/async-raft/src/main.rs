@@ -42,7 +42,7 @@ async fn run() -> Result<()> {
     let ips: Vec<String> = argument(2)?.split(',').map(Into::into).collect();
     let ip = ips[id as usize - 1].clone();
     let members = (1..=ips.len() as u64).collect();
-    let config = Config::build("sealed-d".into())
+    let config = Config::build("async-raft".into())
         .heartbeat_interval(100)
         .election_timeout_min(ELECTION_TIMEOUT_MS)
         .election_timeout_max(2 * ELECTION_TIMEOUT_MS)

@@ -1,6 +1,6 @@
 //! A store on SurrealKV that syncs every commit. The library's log goes to standard error.
 
-#[path = "../../shared/http.rs"]
+#[path = "../shared/http.rs"]
 mod http;
 
 use http::Result;

@@ -1,5 +1,5 @@
 format: 1
-name: sealed-b
+name: rocksdb
 about: Registers, sets and counters in RocksDB.
 binary: ./bin/server
 args: ["{client_port}"]

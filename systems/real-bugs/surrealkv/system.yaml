@@ -1,5 +1,5 @@
 format: 1
-name: sealed-e
+name: surrealkv
 about: Registers and sets in SurrealKV.
 env: { RUST_LOG: debug }
 fatal: ["cannot open the database: (.*)"]
