@@ -11,6 +11,7 @@ import yaml
 
 ROOT = Path(__file__).resolve().parent
 CLASSES = ("consensus", "storage", "other")
+ORIGINS = ("reported", "unreported", "mutant")
 
 
 @dataclass(frozen=True)
@@ -36,12 +37,18 @@ class Signature:
 class Bug:
     name: str
     kind: str
+    origin: str
     version: str
     fixed: str | None
     proof: Path
     seed: int
     seeds: int
     signature: Signature
+
+    @property
+    def group(self) -> str:
+        """The class under which the bug is totalled, which sets mutants apart from real bugs."""
+        return f"{self.kind}-mutant" if self.origin == "mutant" else self.kind
 
 
 @dataclass(frozen=True)
@@ -82,7 +89,12 @@ def check_keys(entry: dict[str, Any], required: str, optional: str) -> None:
 
 
 def read_bug(source: Path, entry: dict[str, Any]) -> Bug:
-    check_keys(entry, "name class about report version proof signature", "fixed seed seeds")
+    check_keys(entry, "name class about version proof signature", "origin report fixed seed seeds")
+    origin = entry.get("origin", "reported")
+    if origin not in ORIGINS:
+        raise ValueError(f"the origin of {entry['name']} must be one of {ORIGINS}")
+    if (origin == "reported") != ("report" in entry):
+        raise ValueError(f"{entry['name']} needs either a report, or the origin unreported or mutant")
     if entry["class"] not in CLASSES:
         raise ValueError(f"the class of {entry['name']} must be one of {CLASSES}")
     keys = entry["signature"]
@@ -93,6 +105,7 @@ def read_bug(source: Path, entry: dict[str, Any]) -> Bug:
     return Bug(
         name=entry["name"],
         kind=entry["class"],
+        origin=origin,
         version=entry["version"],
         fixed=entry.get("fixed"),
         proof=source / entry["proof"],

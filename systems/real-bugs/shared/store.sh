@@ -5,9 +5,9 @@ set -euo pipefail
 version=${1:?usage: install VERSION DIR}
 dir=$(realpath -m "${2:?usage: install VERSION DIR}")
 system=$(realpath "$(dirname "$0")")
-shared=$system/../shared
+shared=$(realpath "$(dirname "${BASH_SOURCE[0]}")")
 # shellcheck source=systems/real-bugs/debian.sh
-source "$system/../debian.sh"
+source "$shared/../debian.sh"
 build=$(mktemp -d)
 trap 'rm -rf "$build"' EXIT
 mkdir -p "$dir"
@@ -24,9 +24,10 @@ install_rust() {
   cat "$system/system.yaml" "$shared/store.yaml" >"$dir/system.yaml"
 }
 
-# install_go DEBIAN_VERSION PACKAGE [DEPENDENCY...]: takes the libraries from Debian 12.
+# install_go DEBIAN_VERSION PACKAGE [DEPENDENCY...]: takes the libraries from Debian 12, and applies fixes/VERSION.patch if it exists.
 install_go() {
   unpack_debian bookworm "$build" "$@"
+  [ ! -e "$system/fixes/$version.patch" ] || patch --quiet --strip 1 --directory "$build/usr/share/gocode/src" <"$system/fixes/$version.patch"
   mkdir "$build/server"
   cp "$system/store.go" "$shared/http.go" "$build/server"
   (
