@@ -43,7 +43,7 @@ bugs:
     version: 0.2.4-f1-m1
     fixed: 0.2.4-f1
     proof: proofs/promise-forgotten.yaml
-    seed: 4
+    seed: 1
     signature: &any { fingerprint: ., passes_on: 0.2.4-f1 }
   - name: longest-log-adopted
     class: consensus
