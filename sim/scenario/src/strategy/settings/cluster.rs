@@ -92,6 +92,11 @@ pub(super) fn chain_latency(focus: &mut Focus<'_>) {
     *latency = match focus.chain {
         // Many requests must arrive before the leader gives up.
         Chain::LongTail => up_to(FAST),
+        // Timers then expire in the middle of an election or a catch-up.
+        chain if chain.has_rounds() && focus.rng.ratio(1, 2) => {
+            let slow = (focus.pace.failover.as_millis() as u64 / 48).clamp(2, 24);
+            up_to(Duration::from_millis(slow))
+        }
         _ => *focus.rng.pick(&[up_to(FAST), up_to(FAST * 5), *latency]),
     };
 }
