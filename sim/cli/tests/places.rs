@@ -196,3 +196,26 @@ fn one_final_read_of_a_cluster_proves_no_loss() {
         records.contains("no later read shows") && !records.contains("this was the final read")
     );
 }
+
+#[test]
+#[ignore = "slow; CI runs it"]
+fn a_loss_that_squalls_own_restart_exposes_needs_only_a_kill() {
+    // This server accepts no write after a failed sync, and skips its first record when it starts.
+    let sync = "return write(log, record, sizeof *record) == sizeof *record && !fsync(log);";
+    let hangs = "static int is_broken;\n    is_broken = is_broken || \
+        write(log, record, sizeof *record) != sizeof *record || fsync(log);\n    return !is_broken;";
+    let skips = "read(log, &next, sizeof next);\n    while (read(";
+    let source = LOG.replace(sync, hangs).replace("while (read(", skips);
+    let error = "{ at: 200ms, disk: { io-error: { target: n1, operations: [sync], for: 100ms } } }";
+    let project = project(&source, &[(100, "k1", 1), (250, "k2", 2)], error);
+    project.system("disk: { journaled_names: false }");
+    let report = project.expect(SWEEP, 1, &["A restart of n1, which had disk errors"]);
+    let entry = |title: &str| report.split("\n\n").find(|it| it.contains(title)).unwrap();
+    let (loss, hang) = (entry("missed-write-"), entry("no-writes-"));
+    assert!(loss.contains("cause:  needs a kill"), "{report}");
+    assert!(
+        loss.contains("in place of Squall's own restart"),
+        "{report}"
+    );
+    assert!(hang.contains("cause:  needs a failed sync"), "{report}");
+}

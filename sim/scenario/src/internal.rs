@@ -12,7 +12,10 @@ use crate::{
 };
 use std::{fmt, str::FromStr};
 
-pub use crate::faults::{build::with_total_loss, fault::Unseen};
+pub use crate::faults::{
+    build::{instant_restart, with_total_loss},
+    fault::Unseen,
+};
 /// The names that [`Fault::need`](crate::faults::Fault::need) shares between kinds.
 pub mod need {
     pub use crate::faults::need::{

@@ -15,6 +15,7 @@ mod jobs;
 mod lateness;
 mod ledger;
 mod messages;
+mod own_restarts;
 mod place;
 mod repeat;
 mod requests;

@@ -381,3 +381,9 @@ pub(crate) fn clock_skew(target: &Target, limit: Duration, length: Duration) -> 
         duration: Span::fixed(length),
     })
 }
+
+/// Returns a kill of `node` that loses no data, after which it starts again at once.
+pub fn instant_restart(node: squall_history::NodeId) -> Box<dyn Fault> {
+    let target = Target::node(node.0);
+    super::kill::plain(&target, Some(Span::fixed(Duration::from_millis(1))))
+}

@@ -7,7 +7,7 @@
 //! The plan first ends just after its violation, and is tried without faults. From the strongest
 //! class down, each class is then weakened or else removed, and a change that still fails is kept.
 //! A disk error, damage to a file, a failpoint or a graceful stop is tried as a kill, in case it
-//! only ended the process. Faults are then removed in chunks, and for a new bug one by one. A list
+//! only ended the process, or made Squall restart it (`own_restarts`). Faults are then removed in chunks, and for a new bug one by one. A list
 //! of holds is shortened and simplified, and other stalls are limited to one function at a time.
 //!
 //! If a failure is too rare for the allowed timings to show that a fault is needed, the timing is
@@ -16,6 +16,7 @@
 use super::{
     bench::{Bench, under},
     jobs::Observed,
+    own_restarts,
     signature::{class_of, is_on_ladder, rank, replaced, weakened, without},
     work,
 };
@@ -183,13 +184,18 @@ impl Reduction {
             let evidence = match weakened(&self.plan, class) {
                 // Such a kill is a new fault, so it is tried only if the class is needed at all.
                 weaker if !is_on_ladder(class) => {
-                    let evidence = self.insist(bench, self.without(|it| class_of(it) == class))?;
-                    match evidence {
-                        Some(_) if weaker.is_some() => self
-                            .search(bench, weaker, SUBSTITUTE_TIMINGS)?
-                            .and(evidence),
-                        _ => evidence,
+                    let mut evidence =
+                        self.insist(bench, self.without(|it| class_of(it) == class))?;
+                    let restarts = own_restarts::in_place_of(&self.plan, &self.run, |it| {
+                        class_of(it) == class
+                    });
+                    for substitute in [restarts, weaker].into_iter().flatten() {
+                        if evidence.is_some() {
+                            let rest = self.search(bench, Some(substitute), SUBSTITUTE_TIMINGS)?;
+                            evidence = rest.and(evidence);
+                        }
                     }
+                    evidence
                 }
                 Some(weaker) => match self.insist(bench, Some(weaker))? {
                     Some(_) if self.offer(bench, self.without(|it| class_of(it) == class))? => None,
@@ -505,6 +511,9 @@ impl Reduction {
             {
                 let need = if *need == STOP { "graceful stop" } else { need };
                 text += &format!(", in place of the planned {}", need.replace('-', " "));
+            }
+            if own_restarts::is_stand_in(&fired.id) {
+                text += ", in place of Squall's own restart";
             }
             cause.faults.push(NeededFault {
                 id: fired.id.clone(),

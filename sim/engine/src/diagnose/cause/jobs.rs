@@ -1,6 +1,6 @@
 //! The runs that the experiments on a cause consist of.
 
-use super::requests::request_names;
+use super::{own_restarts, requests::request_names};
 use crate::{
     Error, Systems,
     artifacts::save_recorded_to,
@@ -17,7 +17,7 @@ use crate::{
 use serde::{Deserialize, Serialize};
 use squall_collections::internal::Collect;
 use squall_history::{
-    Entry, EntryKind, LostOperation, Party, SimTime, View,
+    Entry, EntryKind, LostOperation, NodeId, Party, SimTime, View,
     calls::site_pattern,
     internal::{Comparison, FileCallRecord, resent},
     stacks::DumpReason,
@@ -36,6 +36,8 @@ pub(crate) struct Observed {
     /// The time of the violation, if the run has it.
     pub(super) violated_at: Option<SimTime>,
     pub(super) fired: Vec<FiredFault>,
+    /// The nodes that Squall itself restarted before the violation, with the times.
+    pub(super) own_restarts: Vec<(NodeId, SimTime)>,
     /// The functions in which threads were stalled shortly before the violation.
     pub(super) stalled: Vec<String>,
     /// The read that missed a write, unless that write is known to be lost.
@@ -133,6 +135,7 @@ impl ObserveJob {
         if let Some((failure, history)) = found.filter(is_same) {
             observed.violated_at = Some(failure.at);
             observed.fired = fired_faults(&history);
+            observed.own_restarts = own_restarts::find(&history, failure.at);
             observed.comparison = resent(&history).and_then(|it| it.1);
             observed.stalled = stalled_functions(&history, failure.at, failure.ops.clone());
             if Place::may_be_local(&failure.exact.violation.checker, failure.exact.family())

@@ -8,6 +8,7 @@ use super::{
     faults::{Reduction, id_of},
     files::surviving,
     jobs::{Observed, Question},
+    own_restarts,
     signature::{RESTART, class, class_of, replaced, weakened, without},
 };
 use crate::{lab::series::Halt, violation::Target};
@@ -329,9 +330,17 @@ fn has_vague_place(bench: &mut Bench<'_>, plan: &Plan, is_local: bool) -> Result
 
 /// Returns whether the failure of `plan` has this part of a place.
 pub(super) fn has_part(bench: &mut Bench<'_>, plan: &Plan, part: &Place) -> Result<bool, Halt> {
-    let is_needed = |bench: &mut Bench<'_>| match without(plan, |it| leads_to(class_of(it), part)) {
-        Some(rest) if rest.faults != plan.faults => Ok(!bench.fails(rest)?),
-        _ => Ok(false),
+    let is_own = |it: &ScheduledFault| leads_to(class_of(it), part);
+    let is_needed = |bench: &mut Bench<'_>| {
+        let rest = without(plan, is_own).filter(|it| it.faults != plan.faults);
+        if rest.map_or(Ok(true), |it| bench.fails(it))? {
+            return Ok(false);
+        } else if !matches!(part, Place::Failed(..)) {
+            return Ok(true);
+        }
+        let run = bench.observe(plan.clone())?;
+        let restarted = own_restarts::in_place_of(plan, &run, is_own);
+        restarted.map_or(Ok(true), |it| Ok(!bench.fails(it)?))
     };
     Ok(match part {
         Place::Failed(access, Some(_)) if is_needed(bench)? => {
