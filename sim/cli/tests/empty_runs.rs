@@ -72,6 +72,18 @@ impl Project {
 }
 
 #[test]
+fn the_replay_of_a_run_with_a_gap_is_unknown_too() {
+    let project = Project::new();
+    project.system("");
+    let fault = "cluster: { nodes: 1 }\nfaults:
+  - { when: { event: after-rename, path: snap }, pause: { target: subject, for: 10ms } }";
+    project.scenario(1, &[LOAD, fault]);
+    let gap = ["`faults` was not tested"];
+    project.expect(RUN, 4, &gap);
+    project.expect("replay reports/latest/s/0 --system system.yaml", 4, &gap);
+}
+
+#[test]
 fn a_sweep_lists_the_triggers_that_never_fired() {
     let project = Project::new();
     project.system("");

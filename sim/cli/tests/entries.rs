@@ -293,10 +293,26 @@ fn records(project: &Project) -> Vec<Value> {
 
 #[test]
 #[ignore = "slow; CI runs it"]
+fn a_sweep_in_which_no_run_gets_past_a_known_bug_does_not_pass() {
+    let project = journal_with_a_known_header();
+    let parts = [
+        "UNKNOWN  nothing behind the known failures of s was tested",
+        "1 failed run not repeated to find hidden bugs",
+    ];
+    project.expect(&format!("{SWEEP} --budget 1-units"), 4, &parts);
+    project.expect("merge reports/latest --reports merged", 4, &parts[..1]);
+    let resumed = project.expect(
+        "sweep --resume reports/latest --budget 1M-units",
+        1,
+        &["1/1+1"],
+    );
+    assert!(!resumed.contains("nothing behind"), "{resumed}");
+}
+
+#[test]
+#[ignore = "slow; CI runs it"]
 fn a_limit_ends_the_reruns_at_any_number_of_jobs_and_the_rest_is_reported() {
     let project = journal_with_a_known_header();
-    let unmade = "1 failed run not repeated to find hidden bugs";
-    project.expect(&format!("{SWEEP} --budget 1-units"), 0, &[unmade]);
     // The second batch has two reruns, and the limit allows one of them. The two that failed are left too.
     for jobs in [1, 3] {
         let line = format!("sweep s.yaml --count 3 --max-fail 2 --jobs {jobs}");

@@ -192,6 +192,22 @@ impl<'a> Replay<'a> {
         })
     }
 
+    /// Makes the run unknown if a single run of the scenario that was saved with it would be, because
+    /// it has not tested a required claim. Fails if that scenario cannot be read.
+    #[doc(hidden)]
+    pub fn mark_gap(&self, checked: &mut CheckedRun) -> Result<(), Error> {
+        let plan = plan_path(&self.input.path);
+        let source = plan.with_file_name("scenario.yaml");
+        let is_original = plan
+            .parent()
+            .is_some_and(|dir| SavedRun::new(dir).plan_path() == plan);
+        if is_original && source.is_file() {
+            let loaded = scenario::load_unmeasured(&source, &[], self.systems)?;
+            crate::search::sweep::seed::mark_gap(&loaded.scenario, checked);
+        }
+        Ok(())
+    }
+
     /// Returns true if the plan belongs to a saved run that has a digest.
     pub fn has_saved_digest(&self) -> bool {
         SavedRun::new(&self.input.path).digest().is_some()

@@ -143,6 +143,9 @@ pub trait SweepResults {
     /// Returns the number of failures among the runs that do, or that do not, have a bug masked.
     fn count_failures(&self, is_masked: bool) -> u64;
 
+    /// Returns whether a run of `scenario` has passed, and has tested something.
+    fn has_passing_run(&self, scenario: &str) -> bool;
+
     /// Returns the lines that the runs have reached, if they were measured.
     fn lines(&self) -> Option<&Lines>;
 
@@ -166,6 +169,11 @@ impl SweepResults for Sweep {
         self.failed_runs()
             .filter(|it| it.result.is_masked() == is_masked)
             .count() as u64
+    }
+
+    fn has_passing_run(&self, scenario: &str) -> bool {
+        let mut runs = self.tally(scenario).runs();
+        runs.any(|(_, it)| it.test_result == TestResult::Met && !it.is_empty)
     }
 
     fn add_other_cost(&mut self, cpu_s: f64) {

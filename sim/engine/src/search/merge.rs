@@ -110,6 +110,7 @@ pub fn merge_with_known_failures(
         manifest.retain_common_environment(&input.manifest.environment);
     }
     manifest.untested = inputs.iter().find_map(|it| it.manifest.untested.clone());
+    manifest.hidden = inputs.iter().find_map(|it| it.manifest.hidden.clone());
     manifest.save(&dir)?;
     InputLog::write(&dir, observed)?;
 

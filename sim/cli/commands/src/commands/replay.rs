@@ -286,6 +286,9 @@ fn print_report(replay: &Replay<'_>, args: &Args, systems: &Systems) -> Result<E
                     .verdicts
                     .retain(|(name, _)| *name != EARLY_FAULTS);
             }
+            if let Err(error) = replay.mark_gap(checked) {
+                eprintln!("warning: cannot check what the saved scenario requires: {error}");
+            }
             let run = &checked.run;
             mismatch = replay.digest_mismatch(run)?;
             let calls = replay

@@ -17,7 +17,8 @@ struct MissingRuns {
 
 /// Describes what keeps a sweep from passing even without a failure, if anything does.
 pub(crate) fn describe_missing(manifest: &Manifest, sweep: &Sweep) -> Option<String> {
-    let untested = || Some(squall_input::escape(manifest.untested.as_ref()?).to_string());
+    let reason = manifest.untested.as_ref().or(manifest.hidden.as_ref());
+    let untested = || Some(squall_input::escape(reason?).to_string());
     describe_missing_runs(manifest, sweep).or_else(untested)
 }
 

@@ -69,6 +69,9 @@ pub(crate) struct Manifest {
     /// The reason why `squall test` cannot pass, even if all recorded runs do.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) untested: Option<String>,
+    /// The reason why the sweep cannot pass, if known failures have hidden all of a scenario.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) hidden: Option<String>,
     /// The sweep's settings, or `None` if the manifest was written by release 6ceb66f or earlier.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(super) options: Option<Settings>,
@@ -123,6 +126,7 @@ impl Manifest {
             budget_spent: false,
             ended_after: None,
             untested: None,
+            hidden: None,
             options: None,
             reports: ReportOptions::default(),
             merged: vec![],

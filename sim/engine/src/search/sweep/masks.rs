@@ -14,7 +14,7 @@ use squall_report::{
     internal::{BugKey, RunFinding, RunResult, masked_seed},
 };
 use squall_scenario::Plan;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 /// The most runs that wait for a cure. Later ones replace the earliest, unless its cure is known.
 const WAITING_MAX: usize = 200;
@@ -131,6 +131,8 @@ pub(super) struct Masks {
     waiting: Vec<Failure>,
     /// For each scenario, one of the runs whose rerun a limit has prevented, and their number.
     unmade: BTreeMap<String, (Request, usize)>,
+    /// The scenarios that have had a rerun.
+    repeated: BTreeSet<String>,
     /// The number of batches so far.
     batches: usize,
     /// False if nothing has changed since the last look for a batch.
@@ -199,8 +201,18 @@ impl Masks {
         }
     }
 
-    /// Returns the number of runs that have not been repeated although their cure is known.
-    pub(super) fn unmade(&mut self, ledger: &Ledger, systems: &Systems) -> usize {
+    /// Notes that `scenario` has had a rerun.
+    pub(super) fn note_rerun(&mut self, scenario: &str) {
+        self.repeated.insert(scenario.to_string());
+    }
+
+    pub(super) fn has_rerun(&self, scenario: &str) -> bool {
+        self.repeated.contains(scenario)
+    }
+
+    /// Returns the scenarios with runs that have not been repeated although their cure is known, and
+    /// the number of those runs.
+    pub(super) fn unmade(&mut self, ledger: &Ledger, systems: &Systems) -> Vec<(String, usize)> {
         loop {
             let batch = self.take(ledger, true);
             if batch.is_empty() {
@@ -215,11 +227,8 @@ impl Masks {
                 .ok()
                 .is_none_or(|it| is_search(&it.1))
         };
-        self.unmade
-            .values()
-            .filter(|it| is_due(&it.0))
-            .map(|it| it.1)
-            .sum()
+        let due = self.unmade.iter().filter(|(_, it)| is_due(&it.0));
+        due.map(|(scenario, it)| (scenario.clone(), it.1)).collect()
     }
 
     /// Takes the next reruns if they fill a batch, or if `is_last` is true because no seed is left.

@@ -345,6 +345,7 @@ impl PreparedSweep {
             stop,
             error,
             unmade_reruns,
+            hidden_scenario,
         }: Execution,
         dir: PathBuf,
         deadline: Option<u64>,
@@ -361,6 +362,19 @@ impl PreparedSweep {
         }
         sweep.context = self.manifest.context();
         sweep.context.strict = self.settings.strict;
+        // A sweep with a new failure has a better reason not to pass.
+        let hidden = hidden_scenario.filter(|_| sweep.failures().is_empty());
+        let hidden = hidden.map(|scenario| {
+            format!(
+                "nothing behind the known failures of {scenario} was tested: no run passed, and the \
+                 sweep ended before it repeated one with their bug masked. Raise `--budget`"
+            )
+        });
+        if self.manifest.hidden != hidden {
+            self.manifest.hidden.clone_from(&hidden);
+            self.manifest.save(&dir)?;
+        }
+        sweep.context.incomplete = hidden;
         match stop {
             Some(
                 reason @ (StopReason::MaxFailures

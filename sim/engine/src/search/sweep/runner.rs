@@ -84,6 +84,8 @@ pub(super) struct Execution {
     pub(super) error: Option<Error>,
     /// The number of reruns with a bug masked that were due, but were not made.
     pub(super) unmade_reruns: usize,
+    /// A scenario with such a rerun, of which no run has got past the bug.
+    pub(super) hidden_scenario: Option<String>,
 }
 
 impl Execution {
@@ -166,6 +168,7 @@ impl Runner<'_> {
                 stop: None,
                 error: None,
                 unmade_reruns: 0,
+                hidden_scenario: None,
             },
             granted: vec![],
             indexes: 0..total,

@@ -153,6 +153,7 @@ impl OpenSweep<'_> {
             stop,
             error,
             unmade_reruns: 0,
+            hidden_scenario: None,
         };
         (self.prepared).finish(
             execution,

@@ -70,7 +70,11 @@ impl Runner<'_> {
     pub(super) fn note_unmade_reruns(&self, state: &mut State) {
         let (ledger, systems) = (&self.launcher.causes, self.launcher.executor.systems());
         state.masks.give_up(state.batch.unstarted.drain(..));
-        let count = state.batch.queue.len() + state.masks.unmade(ledger, systems);
+        let unmade = state.masks.unmade(ledger, systems);
+        let count = state.batch.queue.len() + unmade.iter().map(|it| it.1).sum::<usize>();
+        let sweep = &state.execution.log.sweep;
+        let is_hidden = |it: &String| !state.masks.has_rerun(it) && !sweep.has_passing_run(it);
+        state.execution.hidden_scenario = unmade.into_iter().map(|it| it.0).find(is_hidden);
         let limit = if ledger.work_left() == Some(0) {
             StopReason::WorkBudget
         } else if self.deadline.is_some_and(|it| unix_ms() >= it) {
@@ -186,6 +190,10 @@ impl Runner<'_> {
                     log.sweep.add_other_cost(record.cpu_s);
                     started.abandon();
                     return Ok(None);
+                }
+                if record.test_result() != TestResult::Failed || record.filed_violation().is_some()
+                {
+                    state.masks.note_rerun(&record.scenario);
                 }
                 let has_uncovered = rerun.has_uncovered(record);
                 if has_uncovered && !is_recorded {

@@ -73,6 +73,7 @@ impl Runner<'_> {
                     || listed.contains(line_of(&result.scenario, &seed).as_str())
             };
             if masked_seed(&result.seed, result.is_masked()).is_none_or(is_made) {
+                masks.note_rerun(&result.scenario);
                 continue;
             }
             match self.earlier_request(&origins, result) {
