@@ -105,6 +105,35 @@ fn a_livelock_is_reported_without_the_whole_overtime() {
 }
 
 #[test]
+#[ignore = "slow; CI runs it"]
+fn a_livelock_takes_only_its_share_of_a_budget_and_is_no_pass() {
+    let project = project();
+    // With this failover, busy nodes get three minutes, at 4,000 calls a second.
+    configure(
+        &project,
+        "churns",
+        3,
+        "failover: 180s",
+        &[LOAD, PARTITION].concat(),
+    );
+    let sweep = "sweep s.yaml --system system.yaml --count 1 --jobs 1 --budget 1M-units";
+    project.expect(
+        sweep,
+        4,
+        &["its share of the sweep's budget", "only its plan is saved"],
+    );
+    let record = std::fs::read_to_string(project.path().join("reports/latest/records.jsonl"));
+    let record: serde_json::Value = serde_json::from_str(&record.unwrap()).unwrap();
+    let spent = record["budget_spent"].as_u64().unwrap();
+    assert!((500_000..650_000).contains(&spent), "{record}");
+    project.expect(
+        "replay reports/latest/s/0 --system system.yaml",
+        1,
+        &["as in a livelock"],
+    );
+}
+
+#[test]
 fn the_built_in_cluster_needs_each_follower_once() {
     let project = project();
     let load = "cluster: { nodes: 3 }\nworkloads: [kv: { clients: 1, think: 100ms }, membership: { clients: 1 }]\n";

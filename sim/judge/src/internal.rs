@@ -5,6 +5,7 @@ pub use crate::{
     compat::hosts::named_hosts,
     early_faults::{EarlyFaults, find_early_faults},
     finding::Finding,
+    leadership::LEADERSHIP_UNDECIDED,
     livelock::BUSY_WITHOUT_PROGRESS,
     liveness::{
         DELIVERED_LATE, FINAL_READ_FAILED, OVERLOADED, RECOVERED_LATE, is_rejection,

@@ -6,9 +6,15 @@ pub(crate) mod unreadable;
 
 use crate::livelock::{BUSY_WITHOUT_PROGRESS, LIVELOCK};
 use crate::{
-    Checker, Verdict, Witness, disk_errors::DiskErrors, lasting_errors::check_errors,
-    leaderless::no_leader_hint, leadership::check_leadership, no_workload,
-    readiness::check_readiness, sink::Sink, thresholds::REJECTED_WITHIN,
+    Checker, Verdict, Witness,
+    disk_errors::DiskErrors,
+    lasting_errors::check_errors,
+    leaderless::no_leader_hint,
+    leadership::{check_leadership, check_undecided_leadership},
+    no_workload,
+    readiness::check_readiness,
+    sink::Sink,
+    thresholds::REJECTED_WITHIN,
     tolerance::check_tolerance,
 };
 use squall_collections::{Lookup, LookupSet, internal::Collect};
@@ -192,6 +198,7 @@ fn check_recovery(view: &View<'_>) -> Verdict {
     let replicas = check_replicas(view, nodes, within, deadline);
     // Of equally bad verdicts, this selects the last.
     let all = [
+        check_undecided_leadership(view),
         check_tolerance(view),
         unreadable::check_final_reads(view),
         writes,

@@ -275,6 +275,9 @@ pub struct RunResult {
     /// The counted work of its first execution, or 0 if that is not known.
     #[serde(default)]
     pub work: u64,
+    /// In a sweep with a budget of work, the part of it that was spent when this was recorded.
+    #[serde(default)]
+    pub budget_spent: Option<u64>,
     pub rss_mb: f64,
     pub ops: OpCounts,
     pub kinds: BTreeMap<String, OpCounts>,
@@ -325,6 +328,7 @@ impl RunResult {
             sim_s: 0.0,
             cpu_s: 0.0,
             work: 0,
+            budget_spent: None,
             rss_mb: 0.0,
             ops: OpCounts::default(),
             kinds: BTreeMap::new(),

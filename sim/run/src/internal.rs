@@ -5,7 +5,9 @@ pub use crate::clients::command_host::evidence::{ExecutionEvidence, Request, Tes
 pub use crate::entry_points::{run_recorded_template, run_with_pauses, run_with_traffic};
 pub use crate::host_inputs::{HostInputs, build::BuildInputs};
 pub use crate::phases::pauses::{PauseFn, Resumption};
-pub use crate::phases::work_limit::{has_reached_work_limit, stop_runs_when};
+pub use crate::phases::work_limit::{
+    SHARE_SPENT, has_reached_work_limit, run_share, set_run_share, stop_runs_when,
+};
 pub use crate::pins::{pinned, pins_for_worker};
 pub use crate::record::call_log::redact_calls;
 pub use crate::record::call_survey::{BUG_REACHED, BUG_TRIGGERED};

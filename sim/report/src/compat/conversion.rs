@@ -124,6 +124,8 @@ impl RunResult {
             endpoints: &'r Endpoints,
             #[serde(skip_serializing_if = "Option::is_none")]
             work: Option<u64>,
+            #[serde(skip_serializing_if = "Option::is_none")]
+            budget_spent: Option<u64>,
         }
         Line {
             released: record.with_standard_names(),
@@ -141,6 +143,7 @@ impl RunResult {
             error_lines: &self.error_lines,
             endpoints: &self.endpoints,
             work: Some(self.work).filter(|it| *it > 0),
+            budget_spent: self.budget_spent,
         }
     }
 }
@@ -175,6 +178,7 @@ impl From<&Record> for RunResult {
             error_lines: vec![],
             endpoints: Endpoints::default(),
             work: 0,
+            budget_spent: None,
             checkers: checkers.map(|(name, word)| (name.clone(), status(word))).collect(),
             coverage: coverage.chain(writes).collect(),
             unexamined: unexamined.into_iter().flatten().map(String::from).collect(),

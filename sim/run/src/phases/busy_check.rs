@@ -7,7 +7,13 @@ use crate::{
 };
 use squall_history::{EntryKind, SimTime};
 use squall_judge::internal::BUSY_WITHOUT_PROGRESS;
+use squall_scenario::Plan;
 use std::sync::Arc;
+
+/// Returns whether busy nodes can lose a part of `liveness.within`.
+pub(super) fn may_end_early(plan: &Plan) -> bool {
+    !plan.overtime().is_zero() && plan.has_default_deadline()
+}
 
 /// Looks for a livelock while the run waits for its service. A run has at most one at a time.
 pub(crate) struct BusyCheck(Arc<WorkLimit>);
@@ -18,7 +24,7 @@ impl BusyCheck {
     pub(crate) fn start(context: &RunContext, due: SimTime) -> BusyCheck {
         let (plan, left) = (&context.plan, due.since(context.now()));
         let mut livelock = context.work.livelock();
-        let least = match plan.overtime().is_zero() || !plan.has_default_deadline() {
+        let least = match !may_end_early(plan) {
             true => left,
             false if livelock.was_shown() => left.min(BUSY_WAIT_AGAIN),
             // The default of `within` is three failovers.

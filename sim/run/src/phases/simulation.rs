@@ -17,7 +17,7 @@ use crate::{
         pauses::PauseSchedule,
         setup::set_up,
         warm_up::end_unused_clients,
-        work_limit::{EXHAUSTED, WORK_LIMIT_REASON},
+        work_limit::EXHAUSTED,
     },
     record::{
         audit,
@@ -368,7 +368,7 @@ impl Simulation {
             recorder.monitor(should_continue, schedule, plan.command_host().is_some());
         }
         let work = &self.context.work;
-        work.start(machine, recorder.clone(), config.nodes, plan.duration);
+        work.start(machine, recorder.clone(), config.nodes, plan);
         let mut whole = std::pin::pin!(recorder.unless_stopped(with_background(
             director.direct(branch.overrides.clients_leave),
             perform_trial(&self.context, &self.membership),
@@ -395,7 +395,7 @@ impl Simulation {
         });
         self.context
             .recorder
-            .finish_aborted(WORK_LIMIT_REASON.to_string());
+            .finish_aborted(self.context.work.reason().to_string());
         self.end(None)
     }
 

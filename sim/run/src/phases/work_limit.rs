@@ -3,14 +3,16 @@
 mod livelock;
 mod meter;
 
+use super::busy_check::may_end_early;
 use crate::record::recorder::Recorder;
 use livelock::Livelock;
 use meter::{Meter, State};
 use squall_history::{Entry, EntryKind, Event, EventKind};
 use squall_machine::{Machine, internal::Work};
-use std::{
-    sync::{Arc, Mutex, MutexGuard, OnceLock},
-    time::Duration,
+use squall_scenario::Plan;
+use std::sync::{
+    Arc, Mutex, MutexGuard, OnceLock,
+    atomic::{AtomicU64, Ordering::Relaxed},
 };
 use tokio::sync::Notify;
 
@@ -22,8 +24,25 @@ pub(crate) const EXHAUSTED: Event = Event::custom(&EventKind {
 });
 
 /// The reason for the verdict on such a run.
-pub(crate) const WORK_LIMIT_REASON: &str = "the run reached its limit on work. \
+const WORK_LIMIT_REASON: &str = "the run reached its limit on work. \
     If the service really needs more, raise SQUALL_WATCHDOG (default: 5)";
+
+/// The reason for the verdict on a run that has used its [share](set_run_share).
+pub const SHARE_SPENT: &str = "the nodes stayed busy without progress, as in a livelock, until the run had \
+    used its share of the sweep's budget. Replay it for a verdict";
+
+/// The [`run_share`], or 0 if there is none.
+static RUN_SHARE: AtomicU64 = AtomicU64::new(0);
+
+/// Limits the work that each run of this process, and of its later clones, may do in a livelock.
+pub fn set_run_share(units: Option<u64>) {
+    RUN_SHARE.store(units.unwrap_or(0), Relaxed);
+}
+
+/// Returns the limit that [`set_run_share`] has set.
+pub fn run_share() -> Option<u64> {
+    Some(RUN_SHARE.load(Relaxed)).filter(|it| *it > 0)
+}
 
 static MUST_STOP: OnceLock<fn() -> bool> = OnceLock::new();
 
@@ -45,6 +64,8 @@ pub fn has_reached_work_limit(history: &[Entry]) -> bool {
 pub(crate) struct WorkLimit {
     meter: Mutex<Meter>,
     livelock: Mutex<Livelock>,
+    /// The work that the run may do in a livelock, if that is limited.
+    share: OnceLock<u64>,
     pub(super) busy: Notify,
     pub(crate) exhausted: Notify,
     pub(crate) stop_requested: Notify,
@@ -56,9 +77,14 @@ impl WorkLimit {
         machine: &Machine,
         recorder: Arc<Recorder>,
         nodes: u32,
-        duration: Duration,
+        plan: &Plan,
     ) {
-        *self.meter() = Meter::new(nodes, duration, machine.limit_factor());
+        *self.meter() = Meter::new(nodes, plan.duration, machine.limit_factor());
+        // A stated deadline is for nodes that are busy by design.
+        let is_limited = plan.regression.is_none() && may_end_early(plan);
+        if let Some(units) = run_share().filter(|_| is_limited) {
+            _ = self.share.set(units);
+        }
         *self.livelock() = Livelock::new(nodes);
         let limit = self.clone();
         machine.observe_work(Box::new(move |work| limit.observe(work, &recorder)));
@@ -75,13 +101,26 @@ impl WorkLimit {
     fn observe(&self, work: Work, recorder: &Recorder) {
         let (has_served, is_calm) = (recorder.take_success(), !recorder.has_effect());
         self.livelock().advance(work, has_served, is_calm);
-        if self.meter().advance(work, has_served) == State::Exhausted {
+        if self.meter().advance(work, has_served) == State::Exhausted || self.has_spent_share() {
             self.exhausted.notify_one();
         } else if self.livelock().is_shown() {
             self.busy.notify_waiters();
         }
         if MUST_STOP.get().is_some_and(|it| it()) {
             self.stop_requested.notify_one();
+        }
+    }
+
+    fn has_spent_share(&self) -> bool {
+        let share = self.share.get();
+        share.is_some_and(|it| self.livelock().overrun() > *it)
+    }
+
+    /// Returns the reason why the run is `exhausted`.
+    pub(crate) fn reason(&self) -> &'static str {
+        match self.has_spent_share() {
+            true => SHARE_SPENT,
+            false => WORK_LIMIT_REASON,
         }
     }
 

@@ -511,6 +511,7 @@ impl Runner<'_> {
     ) -> Result<(), Error> {
         let ledger = &self.launcher.causes;
         ledger.note(&record, bill);
+        record.budget_spent = ledger.work_left().map(|_| ledger.account().total().work);
         self.show_costs(state);
         state.masks.add(ledger, request, &record);
         let (scenario, seed) = (record.scenario.clone(), record.seed.clone());

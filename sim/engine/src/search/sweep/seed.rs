@@ -7,7 +7,8 @@ use super::{
 use crate::{
     Aborted, Error, Exit, Systems,
     artifacts::{
-        create_report_dir, replay_hint, run_dir, save_aborted, save_recorded_to, trace_window,
+        create_report_dir, replay_hint, run_dir, save_aborted, save_plan, save_recorded_to,
+        trace_window,
     },
     decide::requests::Concluded,
     diagnose::cause::{Ledger, note_fault_classes},
@@ -28,13 +29,16 @@ use crate::{
     scenario::{self, LoadedScenario},
 };
 use serde::{Deserialize, Serialize};
-use squall_history::SimTime;
+use squall_history::{SimTime, internal::incidents};
 use squall_judge::{Verdict, VerdictKind};
 use squall_report::{
     RunStatus, Sweep, TestResult,
     internal::{RunFinding, RunResult, SweepResults},
 };
-use squall_run::Pack;
+use squall_run::{
+    Pack,
+    internal::{SHARE_SPENT, run_share},
+};
 use squall_scenario::{Plan, Scenario, probe::Measurements};
 use std::{
     ffi::OsString,
@@ -137,6 +141,8 @@ pub(crate) struct SeedRun {
     pub(crate) aborted: Option<Aborted>,
     /// True if the run was ended at the cutoff of its request.
     pub(crate) is_cut_off: bool,
+    /// True if it has failed, and has taken too much of its sweep's budget to be repeated.
+    pub(super) is_costly: bool,
     pub(crate) test: TestFacts,
     /// The [`SeedTask::trace`] with which to repeat a failure that has not been saved.
     pub(super) trace: Option<(SimTime, SimTime)>,
@@ -163,6 +169,7 @@ impl From<RunResult> for SeedRun {
             notice: None,
             aborted: None,
             is_cut_off: false,
+            is_costly: false,
             test: TestFacts::default(),
             trace: None,
             concluded: None,
@@ -283,6 +290,22 @@ impl SeedTask {
         }
         record.cpu_s = round_cpu_s(job_cpu_s(0.0));
         record
+    }
+
+    /// Saves the plan of a failure that is too costly to repeat, as saving the whole run would.
+    fn save_only_plan(&self, record: &mut RunResult, plan: &Plan) {
+        let note = format!(
+            "the run took {} units of work, so it was not repeated, and only its plan is saved",
+            record.work
+        );
+        match self.dir(plan).map(|dir| save_plan(plan, &dir?)) {
+            Some(Ok(saved)) => {
+                record.kept = Some(saved.dir().display().to_string());
+                record.notes.insert("harness".to_string(), note);
+            }
+            Some(Err(error)) => record.note_unsaved(error),
+            None => {}
+        }
     }
 
     /// Runs and checks `plan`, in a clone if possible. Returns `None` if the clone was cut off.
@@ -483,8 +506,20 @@ impl Task for SeedTask {
             // Another execution would stop elsewhere.
             record.digest.clear();
         }
-        // This saves failures, and also the run that catches a canary.
-        if !is_unrecorded
+        // Only the summary of the assertions and the end can follow an abort.
+        let mut last = incidents(checked.run.history.iter().rev().take(3));
+        let is_abandoned = last.any(|it| it.2.message.contains(SHARE_SPENT));
+        let is_over_share = is_unrecorded && run_share().is_some_and(|it| 2 * spent.own > it);
+        let is_costly = record.test_result() == TestResult::Failed
+            && self.attempt.is_none()
+            && (is_abandoned || is_over_share);
+        if is_abandoned {
+            // A replay has no such limit.
+            record.digest.clear();
+        }
+        if is_costly {
+            self.save_only_plan(&mut record, &plan);
+        } else if !is_unrecorded
             && record.test_result() != TestResult::Met
             && !self.is_probable_repeat(&record)
             && let Some(dir) = self.dir(&plan)
@@ -518,6 +553,7 @@ impl Task for SeedTask {
             .then(|| TestFacts::of(&checked.run.history, output));
         Ok(SeedRun {
             is_unrecorded,
+            is_costly,
             setup_work,
             test: test.unwrap_or_default(),
             notice,

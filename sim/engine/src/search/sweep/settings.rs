@@ -137,6 +137,15 @@ impl Settings {
         })
     }
 
+    /// Returns the work that one run may take from the budget, if there is a budget.
+    pub(super) fn run_share(&self) -> Option<u64> {
+        const PARTS: u64 = 6;
+        const UNITS_MIN: u64 = 500_000;
+        let per_ms = squall_report::internal::WORK_PER_SECOND * self.jobs() as u64 / 1_000;
+        let of_time = self.time_budget_ms.map(|ms| ms.saturating_mul(per_ms));
+        Some((self.work_budget.or(of_time)? / PARTS).max(UNITS_MIN))
+    }
+
     /// Returns the time and memory limits for one run.
     pub(crate) fn limits(&self) -> Limits {
         Limits {

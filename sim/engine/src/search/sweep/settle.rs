@@ -165,6 +165,7 @@ impl Launcher<'_> {
     ) -> Result<(SeedRun, Bill), Error> {
         let (resumed, (at, first_ms), twice) = (unix_ms(), started.period_ms, started.recheck);
         let (request, work) = (started.request.clone(), started.first.record.work);
+        let twice = twice && !started.first.is_costly;
         if started.progress.stage.is_none() && scope == Scope::Sweep {
             started.progress.ignores_bugs = false;
             let (progress, record) = (&mut started.progress, &mut started.first.record);
@@ -205,7 +206,7 @@ impl Launcher<'_> {
             ..
         } = started;
         let mut is_unsaved = false;
-        if may_stay_unsaved {
+        if may_stay_unsaved && !first.is_costly {
             request.task.saved_enough = self.causes.saved_enough();
             is_unsaved = request.task.is_probable_repeat(&first.record)
                 || (first.is_unrecorded && self.causes.is_claimed(&first.record));
@@ -221,6 +222,7 @@ impl Launcher<'_> {
             false => Purpose::Confirmations,
         };
         let mut run = match (is_unsaved, first.is_unrecorded) {
+            _ if first.is_costly => first,
             (true, _) if unexplained.is_none() => first,
             (true, _) => self.confirm((&request, &tested), files, (purpose, bill))?,
             (_, true) if recheck || self.needs_confirmation(&tested, scope) => {

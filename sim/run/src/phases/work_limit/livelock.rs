@@ -51,6 +51,8 @@ pub(in crate::phases) struct Livelock {
     wait: Option<Wait>,
     /// True if the nodes have stayed busy ever since they ended an earlier wait.
     was_shown: bool,
+    /// All work of the run while the allowance was spent.
+    overrun: u64,
 }
 
 impl Livelock {
@@ -95,6 +97,10 @@ impl Livelock {
         self.was_shown
     }
 
+    pub(in crate::phases) fn overrun(&self) -> u64 {
+        self.overrun
+    }
+
     /// Restores the whole allowance.
     pub(in crate::phases) fn forgive(&mut self) {
         (self.excess, self.was_shown) = Default::default();
@@ -107,6 +113,9 @@ impl Livelock {
         if before.total == 0 {
             (self.start, self.served) = (work, work);
         } else if self.wait.is_some() || self.was_shown {
+            if self.is_spent() {
+                self.overrun += work.total - before.total;
+            }
             self.add_excess(before, work);
             self.was_shown &= self.is_spent();
         }
@@ -252,6 +261,19 @@ mod tests {
         (0..8).for_each(|_| run.second(CHATTER, true, false));
         run.0.begin_wait(SimTime(20 * SECOND), SimTime(70 * SECOND));
         assert!(run.wait(|_| CHATTER).is_some());
+    }
+
+    #[test]
+    fn only_the_work_beyond_the_allowance_is_an_overrun() {
+        let heavy = [100_000, 0, 20_000, 0];
+        let mut restless = Run::new(heavy, heavy);
+        assert_eq!((restless.wait(|_| heavy), restless.0.overrun()), (None, 0));
+        // The allowance lasts for 7 of the 10 s that the nodes get in any case.
+        let mut busy = Run::new(LIGHT, LIGHT);
+        assert_eq!(
+            (busy.wait(|_| CHATTER), busy.0.overrun()),
+            (Some(10), 3 * CHATTER[0])
+        );
     }
 
     #[test]
