@@ -316,7 +316,11 @@ fn a_limit_ends_the_reruns_at_any_number_of_jobs_and_the_rest_is_reported() {
     // The second batch has two reruns, and the limit allows one of them. The two that failed are left too.
     for jobs in [1, 3] {
         let line = format!("sweep s.yaml --count 3 --max-fail 2 --jobs {jobs}");
-        project.expect(&line, 1, &["3/3+2", "3 failed runs not repeated"]);
+        project.expect(
+            &line,
+            1,
+            &["3/3+2", "+ counts 2 reruns", "3 failed runs not repeated"],
+        );
     }
 }
 

@@ -4,6 +4,7 @@
 use crate::{
     CommandLine, Sweep,
     bugs::{Bug, CauseLine, CodePlace, Extent, SHRUNK_DIR},
+    cause::NO_PANIC,
     failure::Violation,
     hints::Hints,
     plain::count,
@@ -78,6 +79,14 @@ fn where_lines(bug: &Bug<'_>, stacks: &[StackDump], hints: &Hints) -> Vec<CauseL
     lines
 }
 
+/// Returns a warning if the id of `bug` names only a symptom. A program's own error names more.
+fn vague_id_line(bug: &Bug<'_>) -> Option<CauseLine> {
+    let is_symptom = bug.example.filed_violation().is_some()
+        && bug.finding().is_some_and(|it| it.checker != NO_PANIC);
+    let text = "without a cause, this id stands for any bug with this symptom";
+    (is_symptom && !bug.is_tested()).then(|| CauseLine::new("note", text))
+}
+
 /// Returns the line on the groups that have proved to be `bug`, if there are any.
 fn merged_line(bug: &Bug<'_>) -> Option<CauseLine> {
     let describe = |it: &Bug<'_>| format!("{} ({})", it.key.id(), count(it.count(), "run"));
@@ -109,7 +118,7 @@ fn brief_cause(bug: &Bug<'_>, violation: Option<&Violation>, origin: Origin) -> 
     };
     if bug.cause().is_none_or(|it| it.faults.is_empty()) {
         let faults = violation.fault_line(origin == Origin::Shrunk);
-        lines.push(CauseLine::new(faults.label, faults.joined()));
+        lines.push(crate::bugs::screen::inlined(faults));
     }
     if let Some(lost) = violation
         .lost_file_operations
@@ -241,6 +250,7 @@ impl Sweep {
         brief.extend(bug.other_violations().map(|it| CauseLine::new("also", it)));
         let other_plan = plan_path.filter(|_| origin != Origin::Shrunk);
         brief.extend(other_plan.map(|it| CauseLine::new("shrunk", it)));
+        brief.extend(vague_id_line(bug));
         let own_run = match bug.is_secondary {
             true => bug.cause_dir(),
             false => record.kept.clone(),

@@ -161,10 +161,19 @@ fn is_runtime(frame: &Frame) -> bool {
     };
     frame.is_runtime
         || frame.function.as_deref().is_some_and(is_known)
-        || frame
-            .file
-            .as_ref()
-            .is_some_and(|it| it.starts_with("/rustc/"))
+        || (frame.file.as_deref())
+            .is_some_and(|it| it.starts_with("/rustc/") || is_runtime_crate(it))
+}
+
+/// Returns whether `file` belongs to a published crate that only schedules or parks threads. Debug
+/// information may lack the namespace by which the names of its functions would show that.
+fn is_runtime_crate(file: &str) -> bool {
+    const CRATES: [&str; 4] = ["mio", "parking_lot", "parking_lot_core", "tokio"];
+    let dir = file
+        .split_once("/registry/src/")
+        .and_then(|it| it.1.split('/').nth(1));
+    let name = dir.and_then(|it| it.rsplit_once('-'));
+    name.is_some_and(|it| CRATES.contains(&it.0))
 }
 
 /// Describes idle threads in one line.
@@ -302,6 +311,25 @@ The saved run's stacks.txt has 2 more stacks.
         let text = format_stacks(&dumps, StackLimits::RUN);
         assert_eq!(text.split_once(":\n  ").unwrap().1, expected);
         assert!(!format_stacks(&dumps, StackLimits::NONE).contains("idle"));
+    }
+
+    #[test]
+    fn a_parked_worker_of_tokio_is_no_place() {
+        let places = |files: &[&str]| {
+            let mut stack = Stack::default();
+            for file in files {
+                let mut frame = Frame::default();
+                frame.file = Some(format!("/u/.cargo/registry/src/index/{file}/src/lib.rs"));
+                (frame.function, frame.line) = (Some("f".into()), Some(1));
+                stack.frames.push(frame);
+            }
+            let mut dump = StackDump::default();
+            dump.stacks = vec![stack];
+            let places = crate::bugs::CodePlace::of_stacks(&[dump], None);
+            Vec::from_iter(places.iter().map(|it| it.frames.len()))
+        };
+        assert_eq!(places(&["parking_lot-0.12.3", "tokio-1.55.1"]), [0; 0]);
+        assert_eq!(places(&["tokio-1.55.1", "tokio-postgres-0.7.1"]), [1]);
     }
 
     #[test]

@@ -102,7 +102,7 @@ pub(super) fn investigate(
     adjust: impl FnOnce(&mut Cause),
 ) -> Result<Option<Investigation>, Error> {
     on_bench(lab, target, budget, |bench| {
-        let mut found = inquire(bench, plan, |_| true)?;
+        let mut found = inquire(bench, plan, None, |_| true)?;
         adjust(&mut found.cause);
         if !budget.is_cancelled() {
             // An archive or a shared directory may be read-only.
@@ -150,10 +150,11 @@ pub(crate) fn shares_place(
     })
 }
 
-/// Finds the signature, and then, if `is_new` accepts it, the details.
+/// Finds the signature, and then, if `is_new` accepts it, the details. Those may take the work of `ration`.
 fn inquire(
     bench: &mut Bench<'_>,
     plan: &Plan,
+    ration: Option<u64>,
     is_new: impl Fn(&Signature) -> bool,
 ) -> Option<Investigation> {
     let mut reduction = Reduction::start(bench, plan).ok()??;
@@ -185,12 +186,14 @@ fn inquire(
     }
     cause.signature.needs = signature::classes(reduction.classes());
     if cause.extent == Extent::Complete && is_new(&cause.signature) {
+        bench.ration = ration;
         cause.disk_model = files::test_ext4(bench, &reduction.plan, &cause.lost)
             .ok()
             .flatten();
         let mut refined = reduction.clone();
         // What was shown before the budget ran out still holds.
         _ = refined.refine(bench);
+        bench.ration = None;
         if signature::classes(refined.classes()) == cause.signature.needs
             && let Ok(Some(lost)) = files::guilty_in(bench, &refined.plan, &cause.signature.files)
         {
@@ -202,10 +205,12 @@ fn inquire(
                 (reduction, cause) = (refined, details);
             }
         }
+        bench.ration = ration;
         cause.message = messages::needed(bench, &reduction).ok().flatten();
         let lateness = lateness::shortest(bench, &reduction).ok().flatten();
         cause.late_ns = lateness.map(|it| it.as_nanos() as u64);
         cause.earlier_kill = window::latest_harmless(bench, &reduction).ok().flatten();
+        bench.ration = None;
     }
     reduction.describe_in(&mut cause);
     if let Some(comparison) = &reduction.run.comparison {

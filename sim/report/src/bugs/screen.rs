@@ -28,6 +28,17 @@ fn packed(frames: &[String]) -> Vec<String> {
     rows
 }
 
+/// Returns `line` with its items joined to its text. The first items give way if it would not fit.
+pub(crate) fn inlined(mut line: CauseLine) -> CauseLine {
+    let text = line.text.clone();
+    while line.items.len() > 1 && line.joined().chars().count() > TEXT_MAX {
+        line.items.remove(0);
+        let heading = text.split(", including").next().unwrap_or_default();
+        line.text = format!("{heading}, including these {}", line.items.len());
+    }
+    CauseLine::new(line.label, line.joined())
+}
+
 /// Returns `lines` as at most `limit` lines of text.
 pub fn fitted(lines: Vec<CauseLine>, limit: usize) -> String {
     fit(lines, limit).iter().map(ToString::to_string).collect()
@@ -70,6 +81,22 @@ impl Cause {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_long_list_loses_its_first_items_whole() {
+        let items = (0..8).map(|it| format!("{it}{}", "f".repeat(TEXT_MAX / 3)));
+        let line = inlined(CauseLine::list(
+            "faults",
+            "9 fired, including these 8",
+            items,
+        ));
+        let text = fitted(vec![line], 1);
+        assert!(
+            text.contains("9 fired, including these 2: 6f") && text.contains("f; 7f"),
+            "{text}"
+        );
+        assert!(text.ends_with("f\n"), "{text}");
+    }
 
     #[test]
     fn outer_callers_are_dropped_before_any_statement() {

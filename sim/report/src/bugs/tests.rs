@@ -280,6 +280,38 @@ fn entries_are_merged_only_if_a_reduced_run_shows_one_as_a_consequence() {
 }
 
 #[test]
+fn rejections_of_the_same_lost_data_are_one_entry() {
+    let entries = |names: [&str; 2], cause: &dyn Fn() -> Cause| {
+        let run = |(seed, name): (u32, &str)| {
+            let mut run = with_violations(seed, &[name]);
+            run.findings[0].fingerprint += &format!("/message-{seed}");
+            run.findings[0].cause = Some(cause().into());
+            run
+        };
+        seeds(&sweep_of((0..).zip(names).map(run)))
+    };
+    let (refusal, loss) = ("no-panic/refusal", || unsynced_table(Extent::Complete));
+    assert_eq!(entries([refusal, refusal], &loss), ["0 1"]);
+    assert_eq!(entries([refusal, "no-panic/panic"], &loss).len(), 2);
+    let error = || Cause::new(Signature::at([Place::Error]), Extent::Complete);
+    assert_eq!(entries([refusal, refusal], &error).len(), 2);
+}
+
+#[test]
+fn a_summary_explains_a_run_that_counts_twice_and_an_id_without_a_cause() {
+    let run = with_violations(0, &["linearizable/no-order", "no-panic/panic"]);
+    let mut sweep = sweep_of([run]);
+    sweep.is_brief = true;
+    let text = Format::TEXT.sweep(&sweep).unwrap();
+    assert!(text.contains("1 run has several violations"), "{text}");
+    assert_eq!(
+        text.matches("any bug with this symptom").count(),
+        1,
+        "{text}"
+    );
+}
+
+#[test]
 fn the_order_of_the_records_does_not_matter() {
     let whole = sweep_of(runs());
     for first in 0..runs().len() {

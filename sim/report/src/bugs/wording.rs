@@ -262,6 +262,11 @@ impl Cause {
             faults.insert(0, format!("{earlier} earlier faults"));
         }
         lines.extend(faults.into_iter().map(|it| CauseLine::new("needs", it)));
+        if self.extent == Extent::Complete && !self.untested.is_empty() {
+            let faults = count(self.untested.len() as u64, "further fault");
+            let text = format!("{faults} may be needed too, which `squall explain` tests");
+            lines.push(CauseLine::new("unsure", text));
+        }
         lines.extend(self.window_line());
         let strict = self.disk_model.filter(|it| it.ext4.failed == 0);
         lines.extend(strict.and_then(|test| self.disk_line(test)));

@@ -11,7 +11,7 @@ use crate::{
         executor::Executor,
         experiment::{Experiment, Timings},
         series::{Halt, Series},
-        work::Cost,
+        work::{Cost, metered},
     },
     violation::Target,
 };
@@ -28,6 +28,8 @@ pub(super) struct Notes {
     /// The plan with the least work and its run, once those experiments have ended.
     pub(super) cheapest: Option<(Plan, Arc<Observed>)>,
     pub(super) runs: u32,
+    /// The work that has counted towards a [ration](Bench::ration).
+    rationed: u64,
 }
 
 pub(super) struct Bench<'a> {
@@ -43,6 +45,8 @@ pub(super) struct Bench<'a> {
     skips_overtime: bool,
     /// If true, a failing run comes with its history.
     pub(super) wants_history: bool,
+    /// The work after which no further run starts, while the experiments are on optional details.
+    pub(super) ration: Option<u64>,
     pub(super) notes: &'a mut Notes,
     /// The cost that `notes` had at the start.
     earlier: Cost,
@@ -71,6 +75,7 @@ impl<'a> Bench<'a> {
             is_broad: false,
             skips_overtime: false,
             wants_history: false,
+            ration: None,
             earlier: notes.series.cost,
             notes,
             is_paused: false,
@@ -129,16 +134,25 @@ impl<'a> Bench<'a> {
             alike: self.alike.clone(),
         };
         let (used, notes) = (self.used(), &mut *self.notes);
+        let is_rationed_out = self.ration.is_some_and(|it| notes.rationed >= it);
         let may_start = || {
+            if is_rationed_out {
+                return false;
+            }
             self.is_paused |= !(self.may_run)(used);
             !self.is_paused
         };
         notes.series.run(key, may_start, || {
-            let observed = self.executor.run(job, &it.plan)?;
+            let (observed, spent) = metered(|| self.executor.run(job, &it.plan));
+            let observed = Observed {
+                work: spent.own,
+                ..observed?
+            };
             if !observed.fails() && is_check && it.change.is_empty() {
                 notes.passing.push(it.plan);
             }
             notes.runs += 1;
+            notes.rationed += self.ration.map_or(0, |_| observed.work);
             let cpu_s = observed.cpu_s;
             Ok((observed, cpu_s))
         })

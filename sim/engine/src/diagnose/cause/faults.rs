@@ -12,6 +12,7 @@
 //!
 //! If a failure is too rare for the allowed timings to show that a fault is needed, the timing is
 //! varied only from the changed fault on. A fault that is still in doubt is reported as `unsure`.
+//! Costly runs are not spent on timings that could hardly fail, and so could decide nothing.
 
 use super::{
     bench::{Bench, under},
@@ -40,6 +41,9 @@ const MARGIN: Duration = Duration::from_millis(50);
 /// The failure rate is measured until this many other timings have failed, or have been tried.
 const CONTROL_FAILURES: usize = 3;
 const CONTROL_TIMINGS: u64 = 8;
+
+/// With costly runs, it also ends once the timings that passed outnumber the others by this.
+const CONTROL_LEAD: usize = 3;
 
 /// The probability with which the timings should expose a fault that is not needed.
 const CONFIDENCE: f64 = 0.9;
@@ -80,6 +84,11 @@ pub(super) struct Reduction {
     /// The function whose stalls are enough.
     pub(super) function: Option<String>,
     pub(super) has_shortest_schedule: bool,
+    /// True if the latest candidate that passed was costly.
+    is_costly: bool,
+    /// True once a plan with costly runs has failed under no other timing.
+    is_rare: bool,
+    has_removed_harmless: bool,
 }
 
 pub(super) fn id_of(fault: &ScheduledFault) -> &str {
@@ -90,10 +99,11 @@ pub(super) fn id_of(fault: &ScheduledFault) -> &str {
 pub(super) fn control(bench: &mut Bench<'_>, plan: &Plan) -> Result<(Tally, Vec<u64>), Halt> {
     let (mut tally, mut failing) = (Tally::default(), Vec::new());
     for number in 1..=CONTROL_TIMINGS {
-        let fails = bench.fails(under(plan, number))?;
-        tally.add(fails);
-        failing.extend(fails.then_some(number));
-        if tally.failed == CONTROL_FAILURES {
+        let run = bench.observe(under(plan, number))?;
+        tally.add(run.fails());
+        failing.extend(run.fails().then_some(number));
+        let is_rare = run.is_costly() && tally.total >= 2 * tally.failed + CONTROL_LEAD;
+        if tally.failed == CONTROL_FAILURES || is_rare {
             break;
         }
     }
@@ -139,6 +149,9 @@ impl Reduction {
             by_id: BTreeMap::new(),
             function: None,
             has_shortest_schedule: false,
+            is_costly: false,
+            is_rare: false,
+            has_removed_harmless: false,
         }))
     }
 
@@ -161,8 +174,8 @@ impl Reduction {
         self.offer(bench, self.without(|_| true)).map(drop)
     }
 
-    /// Finds the classes of faults that are needed, and removes the faults that one run shows to be
-    /// harmless.
+    /// Finds the classes of faults that are needed. Unless runs are costly, it also removes the faults
+    /// that one run shows to be harmless.
     pub(super) fn find_classes(&mut self, bench: &mut Bench<'_>) -> Result<(), Halt> {
         // The strongest class goes first, so that a bug is filed under the weakest that exposes it.
         let mut has_tried_rest = false;
@@ -205,13 +218,26 @@ impl Reduction {
             };
             self.by_class.extend(evidence.map(|it| (class, it)));
         }
+        // Of all places, only that of a failed call depends on which faults of a class remain.
+        if self.is_costly && self.classes().filter(|it| !is_on_ladder(it)).count() < 2 {
+            return Ok(());
+        }
+        self.remove_harmless(bench)
+    }
+
+    /// Removes the faults that one run shows to be harmless.
+    fn remove_harmless(&mut self, bench: &mut Bench<'_>) -> Result<(), Halt> {
         self.offer(bench, self.without(|it| class_of(it) == LOAD))?;
         self.remove_in_chunks(bench)?;
+        self.has_removed_harmless = true;
         self.offer(bench, self.without(|_| false)).map(drop)
     }
 
     /// Tests each remaining fault, and looks for the function in which a stall matters.
     pub(super) fn refine(&mut self, bench: &mut Bench<'_>) -> Result<(), Halt> {
+        if !self.has_removed_harmless {
+            self.remove_harmless(bench)?;
+        }
         self.shorten_schedules(bench)?;
         self.find_function(bench)?;
         let is_stop = |it: &ScheduledFault| it.fault.need() == STOP;
@@ -367,6 +393,8 @@ impl Reduction {
         let fails = run.fails();
         if fails {
             (self.plan, self.run) = (plan, run);
+        } else {
+            self.is_costly = run.is_costly();
         }
         Ok(fails)
     }
@@ -390,9 +418,18 @@ impl Reduction {
                 return Ok(None);
             }
         }
+        if self.is_rare {
+            let (runs, is_certain) = (1, false);
+            return Ok(Some(Evidence { runs, is_certain }));
+        }
         let (rate, failing) = control(bench, &self.plan)?;
+        self.is_rare = self.is_costly && rate.failed == 0;
         let enough = enough_timings(rate, limit);
-        let count = enough.unwrap_or(if rate.failed == 0 { limit / 2 } else { limit });
+        let count = enough.unwrap_or(match rate.failed {
+            failed if self.is_costly => failed as u64,
+            0 => limit / 2,
+            _ => limit,
+        });
         // The timings that fail with the fault are the likeliest to fail without it.
         let numbers = failing.into_iter().chain(CONTROL_TIMINGS + 1..);
         for number in numbers.take(count as usize) {
@@ -477,6 +514,7 @@ impl Reduction {
         }
         self.by_class
             .retain(|class, it| it.is_certain || *class == POWER_LOSS);
+        self.is_rare = false;
         self.try_shortcuts(bench)?;
         self.find_classes(bench).map(|()| true)
     }

@@ -30,6 +30,9 @@ use squall_report::internal::{
 use squall_scenario::{Plan, internal::need::STALL};
 use std::{collections::BTreeSet, ffi::OsString, path::Path};
 
+/// The units of work above which a run is [costly](Observed::is_costly).
+const COSTLY_RUN: u64 = 5_000;
+
 /// The result of one run of an experiment.
 #[derive(Default, Serialize, Deserialize)]
 pub(crate) struct Observed {
@@ -54,11 +57,19 @@ pub(crate) struct Observed {
     /// The answer to [`Question::Requests`].
     pub(super) requests: Vec<String>,
     pub(super) cpu_s: f64,
+    /// The units of work of the run, which its bench counts.
+    #[serde(skip)]
+    pub(super) work: u64,
 }
 
 impl Observed {
     pub(super) fn fails(&self) -> bool {
         self.violated_at.is_some()
+    }
+
+    /// Returns whether runs like this cost too much to spend many on a small chance.
+    pub(super) fn is_costly(&self) -> bool {
+        self.work > COSTLY_RUN
     }
 
     pub(super) fn fault(&self, id: &str) -> Option<&FiredFault> {

@@ -23,7 +23,10 @@ use squall_collections::internal::{Collect, DynSort};
 use squall_history::{SimTime, internal::Subject};
 use squall_report::{
     KnownFailures, TestResult,
-    internal::{BugKey, Cause, Extent, FindingClass, Place, RunFinding, RunResult, Signature},
+    internal::{
+        BugKey, Cause, Extent, FindingClass, Place, RunFinding, RunResult, Signature,
+        WORK_PER_SECOND,
+    },
 };
 use squall_scenario::Plan;
 use std::{
@@ -37,6 +40,10 @@ const SAVED_MIN: usize = 3;
 
 /// The work of such runs after which no more of them are saved. Each starts from scratch.
 const SAVED_WORK_MAX: u64 = 50_000;
+
+/// The details of a cause get one of this many parts of the budget for causes, or else this work.
+const DETAILS_PARTS: u64 = 50;
+const DETAILS_MIN: u64 = 40_000;
 
 /// The options for the experiments on a sweep's failures.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -65,6 +72,13 @@ pub(crate) struct CauseProgress {
     pub(crate) bill: Bill,
     repeats: Notes,
     reduction: Notes,
+}
+
+impl CauseProgress {
+    /// Returns the number of runs that have looked for the cause.
+    pub(crate) fn runs(&self) -> u32 {
+        self.reduction.runs
+    }
 }
 
 /// The cost of the experiments on one manifestation.
@@ -269,6 +283,18 @@ impl Ledger {
         Some(all.saturating_sub(self.account().total().work))
     }
 
+    /// Returns the work that the details of one cause may take, if the sweep has a budget. The next
+    /// bug's cause matters more, and `squall explain` continues with them.
+    fn ration(&self) -> Option<u64> {
+        let all = match self.budget? {
+            SweepBudget::Work(units) => units,
+            SweepBudget::Time {
+                length_ms, jobs, ..
+            } => length_ms.saturating_mul(jobs as u64 * WORK_PER_SECOND / 1_000),
+        };
+        Some((all / 100 * self.options.percent / DETAILS_PARTS).max(DETAILS_MIN))
+    }
+
     /// Keeps the experiments out of the last milliseconds of the time budget.
     pub(crate) fn reserve(&self, ms: u64) {
         self.state().reserved_ms = ms;
@@ -462,7 +488,7 @@ impl Ledger {
                 .found(finding, ignores_bugs)
                 .contains(&Signature::at(it.place.clone()))
         };
-        let found = inquire(&mut bench, plan, is_new);
+        let found = inquire(&mut bench, plan, self.ration(), is_new);
         progress.is_paused = bench.is_paused;
         let is_lost = found.is_none() && !progress.is_paused;
         if let Some(mut found) = found {

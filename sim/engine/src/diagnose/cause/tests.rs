@@ -1,6 +1,8 @@
 //! Tests of whether a failure has the cause of a known one, with made-up experiments.
 
 use super::{
+    bench::{Bench, Notes},
+    inquire,
     jobs::{ObserveJob, Observed},
     ledger::Ledger,
 };
@@ -8,11 +10,15 @@ use crate::{
     Error,
     clock::unix_ms,
     guard::known,
-    lab::executor::Executor,
+    lab::{executor::Executor, work},
     tests::{Load, invalid, known_text, plan_text, systems, timed_out},
+    violation::Target,
 };
 use squall_history::SimTime;
-use squall_report::{KnownFailures, internal::FiredFault};
+use squall_report::{
+    KnownFailures,
+    internal::{Extent, FiredFault},
+};
 use squall_scenario::{Plan, internal::what_if};
 use std::{
     any::Any,
@@ -186,4 +192,43 @@ fn a_known_cause_does_not_cover_another_violation_of_its_run() {
             "{violations:?}"
         );
     }
+}
+
+/// Returns the runs that the cause of a failure takes, if only its own plan has it and a run costs `units`.
+fn runs_for_a_rare_failure(units: u64, ration: Option<u64>) -> u32 {
+    let kills = (1..7).map(|it| {
+        format!("{{ id: k{it}, at: {it}00ms, kill: {{ target: n1, restart_after: 9ms }} }}")
+    });
+    let faults = Vec::from_iter(kills).join(", ");
+    let text = plan_text(
+        Load::Clients,
+        &format!("allow_data_loss: true\nfaults: [{faults}, {WIPE}]"),
+    );
+    let own = std::sync::OnceLock::new();
+    let systems = systems(Load::Clients, move |job, plan| {
+        work::charge_run(0, units);
+        observed(job, plan, || {
+            Ok(*own.get_or_init(|| plan.to_yaml_text()) == plan.to_yaml_text())
+        })
+    });
+    let (plan, cancel) = (systems.parse_plan(&text).unwrap(), AtomicBool::new(false));
+    let executor = Executor::new(&systems, 1, &cancel);
+    let target = Target::of_finding(&invalid(&["durable/lost"]).findings[0]);
+    let mut notes = Notes::default();
+    let mut bench = Bench::new(&executor, &target, &|_| true, &mut notes);
+    let cause = inquire(&mut bench, &plan, ration, |_| true).unwrap().cause;
+    assert!(cause.extent == Extent::Complete && !bench.is_paused);
+    assert_eq!(cause.faults.len() + cause.untested.len(), 7);
+    cause.runs
+}
+
+#[test]
+fn costly_runs_are_not_spent_on_timings_that_decide_nothing() {
+    let cheap = runs_for_a_rare_failure(1_000, None);
+    let costly = runs_for_a_rare_failure(20_000, None);
+    let rationed = runs_for_a_rare_failure(20_000, Some(40_000));
+    assert!(
+        costly < cheap && rationed < costly,
+        "{cheap} {costly} {rationed}"
+    );
 }

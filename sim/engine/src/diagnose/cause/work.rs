@@ -17,6 +17,8 @@ const TIMINGS: usize = 16;
 const FIRST_SEED: u64 = 1_000;
 /// The most candidates that run.
 const CANDIDATES_MAX: usize = 30;
+/// The work of the candidates that may pass in a row. A rare failure seldom survives any change.
+const FRUITLESS_WORK_MAX: u64 = 40_000;
 
 /// Returns false if the violation is that of a limit which the author chose for the plan's own faults
 /// and times. A correct service may exceed it under others.
@@ -33,6 +35,8 @@ struct Candidates<'b, 'a> {
     /// The latest plan that failed, with its timing seed, and its run.
     accepted: (Plan, Arc<Observed>),
     runs: usize,
+    /// The work of the candidates since the latest that failed.
+    fruitless: u64,
     halt: Option<Halt>,
 }
 
@@ -46,7 +50,14 @@ impl Candidates<'_, '_> {
         });
         self.runs += 1;
         match self.bench.observe(plan.clone()) {
-            Ok(run) => run.fails().then_some((plan, run)),
+            Ok(run) if run.fails() => {
+                self.fruitless = 0;
+                Some((plan, run))
+            }
+            Ok(run) => {
+                self.fruitless += run.work;
+                None
+            }
             // The bench reports the error. Another candidate may still do.
             Err(Halt::Aborted) => None,
             Err(halt) => self.halt.replace(halt).and(None),
@@ -79,7 +90,7 @@ impl Oracle for Candidates<'_, '_> {
     }
 
     fn is_spent(&self) -> bool {
-        self.halt.is_some() || self.runs >= CANDIDATES_MAX
+        self.halt.is_some() || self.runs >= CANDIDATES_MAX || self.fruitless > FRUITLESS_WORK_MAX
     }
 
     fn trials(&self) -> usize {
@@ -122,6 +133,7 @@ pub(super) fn reduce(bench: &mut Bench<'_>, best: &mut (Plan, Arc<Observed>)) ->
         bench,
         accepted: best.clone(),
         runs: 0,
+        fruitless: 0,
         halt: None,
     };
     if let Some(run) = candidates.failing_run(&best.0) {

@@ -11,7 +11,10 @@ use squall_report::{
     Sweep,
     internal::{Extent, RunFinding, RunResult, SweepResults},
 };
-use std::collections::{BTreeMap, BTreeSet};
+use std::{
+    cmp::Reverse,
+    collections::{BTreeMap, BTreeSet},
+};
 
 /// The most failures with one appearance that wait. The others stay untested.
 const WAITING_MAX: usize = 200;
@@ -31,10 +34,11 @@ impl Pending {
         &self.result.findings[0]
     }
 
-    /// Started experiments come first, and then saved runs and cheap ones.
+    /// Started experiments come first, the furthest of them before all, and then saved runs and cheap ones.
     fn order(&self) -> impl Ord + use<> {
         (
             !self.progress.is_paused,
+            Reverse(self.progress.runs()),
             self.result.kept.is_none(),
             self.result.cost(),
         )
@@ -203,6 +207,13 @@ impl Backlog {
     }
 
     fn take_one(&mut self, ledger: &Ledger, stage: Stage) -> Option<Pending> {
+        // Half of two causes is worth less than one, so a cheaper failure does not overtake a started one.
+        let is_started = |it: &Pending| it.progress.is_paused && ledger.is_first(it.finding());
+        let mut all = self
+            .groups
+            .values()
+            .filter_map(|it| it.waiting.get(it.next(ledger)?));
+        let must_continue = stage == Stage::Searching && all.any(is_started);
         let candidates = self.groups.values_mut().filter_map(|group| {
             let index = group.next(ledger)?;
             let (next, tested) = (&group.waiting[index], group.tested);
@@ -216,7 +227,8 @@ impl Backlog {
                 Stage::Finishing => Cost::default(),
             };
             let terms = (Some(stage), next.progress.is_new);
-            let is_due = !self.busy.contains(finding.manifestation())
+            let is_due = (!must_continue || is_started(next))
+                && !self.busy.contains(finding.manifestation())
                 && ledger.allows(finding, terms, (&next.progress.bill, needed));
             is_due.then_some((
                 (!is_first, next.progress.is_secondary, tested, next.order()),

@@ -48,12 +48,13 @@ impl LocalPorts {
     }
 }
 
-/// Lists the calls that failed because Squall lacks them, if there were any.
+/// Lists the calls that failed because Squall lacks them, if any could explain a crash.
 pub(crate) fn unavailable_note(calls: &UnavailableCalls) -> Option<String> {
-    Some(format!(
-        "calls that Squall does not provide: {}",
-        calls.summary()?
-    ))
+    // The C library, libuv and Rust's standard library try this once, and then use `stat`.
+    let is_probe = |call: &&str| *call == "statx() = ENOSYS (1x)";
+    let summary = calls.summary()?;
+    let rest = Vec::from_iter(summary.split(", ").filter(|it| !is_probe(it))).join(", ");
+    (!rest.is_empty()).then(|| format!("calls that Squall does not provide: {rest}"))
 }
 
 /// Returns a hint if the `output` of a program that has failed suggests that it needs a newer CPU.

@@ -18,7 +18,7 @@ const ERRORS: [&str; 7] = [
 const BUGS: [&str; 3] = ["assert", "corrupt", "panic"];
 
 /// The errors that faults cause directly. A line with one only repeats what was injected.
-const INJECTED: [&str; 16] = [
+const INJECTED: [&str; 17] = [
     "broken pipe",
     "connection refused",
     "connection reset",
@@ -27,6 +27,7 @@ const INJECTED: [&str; 16] = [
     "deadline exceeded",
     "input/output error",
     "no route to host",
+    "i/o error",
     "no space left",
     "read-only file system",
     "socket closed",
@@ -134,6 +135,7 @@ mod tests {
             ("[main] INFO Config - assertions are off", false),
             ("\tat org.example.ErrorHandler.run(Unknown)", false),
             ("ERROR cannot reach n2: Connection refused", false),
+            ("request failed: I/O error", false),
             ("fatal: sync: No space left on device", false),
         ] {
             assert_eq!(reads_like_error(line), expected, "{line}");

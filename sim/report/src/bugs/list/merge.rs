@@ -1,7 +1,12 @@
 //! Merges the entries whose reduced runs show that they are one bug.
 
 use super::Bug;
-use crate::{Sweep, bugs::independent::explains, result::RunFinding};
+use crate::{
+    Sweep,
+    bugs::{Place, Signature, independent::explains},
+    cause::NO_PANIC,
+    result::RunFinding,
+};
 
 /// Returns the violations of each reduced run of `bug`.
 fn reduced_runs(sweep: &Sweep, bug: &Bug<'_>) -> Vec<Vec<RunFinding>> {
@@ -26,8 +31,28 @@ fn is_consequence(sweep: &Sweep, bug: &Bug<'_>, origin: &Bug<'_>) -> bool {
     is_shown_by(bug) && (origin.finding().is_some_and(RunFinding::is_rule) || is_shown_by(origin))
 }
 
-/// Moves each of `bugs` into the one of which it is a consequence, if there is exactly one.
+/// Returns whether a program rejects the same lost data in both bugs. Its message often depends on
+/// whether that was torn or is missing.
+fn reject_same_loss(a: &Bug<'_>, b: &Bug<'_>) -> bool {
+    let is_loss = |it: &Signature| it.place.iter().all(|it| matches!(it, Place::Lost(_)));
+    let is_rejection = |bug: &Bug<'_>| {
+        (bug.finding()).is_some_and(|it| it.checker == NO_PANIC && it.kind == "refusal")
+    };
+    a.key.signature == b.key.signature
+        && (a.key.signature.as_ref()).is_some_and(|it| !it.place.is_empty() && is_loss(it))
+        && is_rejection(a)
+        && is_rejection(b)
+}
+
+/// Moves each of `bugs` into an earlier one that rejects the same loss, or into the one of which it is a
+/// consequence, if there is exactly one.
 pub(super) fn merge(sweep: &Sweep, bugs: &mut Vec<Bug<'_>>) {
+    for index in (1..bugs.len()).rev() {
+        if let Some(first) = (0..index).find(|it| reject_same_loss(&bugs[*it], &bugs[index])) {
+            let bug = bugs.remove(index);
+            bugs[first].absorb(bug);
+        }
+    }
     let mut index = 0;
     while index < bugs.len() && !sweep.failure_summaries.is_empty() {
         let is_origin =

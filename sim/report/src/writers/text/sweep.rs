@@ -27,7 +27,7 @@ fn columns(sweep: &Sweep) -> usize {
 
 /// Formats a sweep as text, with empty lines between the sections.
 pub(in super::super) fn sweep(sweep: &Sweep, wide: bool) -> String {
-    let mut sections = vec![table(sweep, wide) + "\n"];
+    let mut sections = vec![table(sweep, wide) + "\n" + &masked_legend(sweep)];
     if sweep.show_coverage {
         sections.push(recovery(sweep));
         for (what, all) in sweep
@@ -49,7 +49,9 @@ pub(in super::super) fn sweep(sweep: &Sweep, wide: bool) -> String {
         true => vec![canaries(sweep), known_failures(sweep), brief::limits(sweep)],
         false => details(sweep),
     });
-    sections.extend(sweep.bugs().iter().map(|bug| failure(sweep, bug)));
+    let bugs = sweep.bugs();
+    sections.extend(bugs.iter().map(|bug| failure(sweep, bug)));
+    sections.push(overlap(&bugs));
     let mut problems = String::new();
     for problem in sweep.problems() {
         let word = problem.word();
@@ -66,6 +68,37 @@ pub(in super::super) fn sweep(sweep: &Sweep, wide: bool) -> String {
     sections.extend([problems, no_pass(sweep), flat(&sweep.headline()) + "\n"]);
     sections.retain(|section| !section.is_empty());
     sections.join("\n")
+}
+
+/// Explains the `+` in the table, if it has one.
+fn masked_legend(sweep: &Sweep) -> String {
+    match sweep
+        .tallies()
+        .map(ScenarioTally::masked_runs)
+        .sum::<usize>()
+    {
+        0 => String::new(),
+        runs => format!(
+            " + counts {} of failed seeds that showed a further violation with their bug masked\n",
+            count(runs as u64, "rerun")
+        ),
+    }
+}
+
+/// Explains why the entries of `bugs` list more runs than have failed, if they do.
+fn overlap(bugs: &[Bug<'_>]) -> String {
+    let mut entries = BTreeMap::<_, u64>::new();
+    let groups = bugs
+        .iter()
+        .flat_map(|it| [Some(it), it.untested.as_deref()]);
+    for run in groups.flatten().flat_map(|it| &it.runs) {
+        *entries.entry((&run.scenario, &run.seed)).or_default() += 1;
+    }
+    match entries.values().filter(|it| **it > 1).count() {
+        0 => String::new(),
+        1 => "1 run has several violations, and counts for each.\n".to_string(),
+        runs => format!("{runs} runs have several violations, and count for each.\n"),
+    }
 }
 
 /// Returns all sections between the table and the bugs.
