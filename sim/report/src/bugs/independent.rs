@@ -32,9 +32,18 @@ fn are_alike(a: &RunFinding, b: &RunFinding) -> bool {
     let sites = |it: &RunFinding| it.bug().signature.unwrap_or_default().lost_sites();
     let is_wrong_result = |it: &RunFinding| it.checker != NO_PANIC && !is_outage(&it.checker);
     let has_no_symptom = a.family().is_none() || b.family().is_none();
+    // A broken step is reported when it happens, so it cannot have caused an earlier result.
+    let precedes_step = |result: &RunFinding, step: &RunFinding| {
+        Place::is_step(&step.checker)
+            && result.checker != step.checker
+            && result.is_rule()
+            && result.at_s.is_some()
+            && result.at_s < step.at_s
+    };
+    let are_apart = precedes_step(a, b) || precedes_step(b, a);
     a.manifestation() == b.manifestation()
         || (is_outage(&a.checker) && is_outage(&b.checker))
-        || (is_wrong_result(a) && is_wrong_result(b) && has_no_symptom)
+        || (is_wrong_result(a) && is_wrong_result(b) && has_no_symptom && !are_apart)
         || (!sites(a).is_empty() && sites(a) == sites(b))
 }
 

@@ -201,6 +201,8 @@ fn each_independent_violation_has_an_entry_and_a_consequence_has_none() {
             2,
         ),
         (&["linearizable/no-order", "watch/gap"], 1),
+        (&["raft/vote", "watch/gap"], 1),
+        (&["watch/gap", "raft/vote"], 2),
         (&["no-panic/panic", "liveness/not-served"], 1),
         (
             &[
