@@ -531,7 +531,12 @@ impl Reduction {
             .filter_map(|it| Some((it, self.run.fault(id_of(it))?)))
         {
             let evidence = match redundant.contains(&fired.id) {
-                true => self.by_id.get(&fired.id),
+                // The latest fault of a class carries the doubt about all of them.
+                true => self.by_id.get(&fired.id).or_else(|| {
+                    let latest = self.fired().rfind(|it| class_of(it) == class_of(fault));
+                    let of_class = self.by_class.get(class_of(fault));
+                    of_class.filter(|it| !it.is_certain && latest == Some(fault))
+                }),
                 false => self.by_class.get(class_of(fault)),
             };
             let Some(&Evidence { runs, is_certain }) = evidence else {

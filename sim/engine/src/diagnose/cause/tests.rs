@@ -219,6 +219,8 @@ fn runs_for_a_rare_failure(units: u64, ration: Option<u64>) -> u32 {
     let cause = inquire(&mut bench, &plan, ration, |_| true).unwrap().cause;
     assert!(cause.extent == Extent::Complete && !bench.is_paused);
     assert_eq!(cause.faults.len() + cause.untested.len(), 7);
+    // No experiment has shown that a kill is needed, whether or not each was tested.
+    assert!((cause.faults.iter()).any(|it| it.need == "kill" && !it.is_certain));
     cause.runs
 }
 
