@@ -389,6 +389,8 @@ impl Simulation {
     /// Ends the run at its limit on work. Unless its history has a violation, its verdict is unknown.
     fn end_exhausted(&self) -> Ending {
         StackLog::capture(DumpReason::Aborted, &|_| true);
+        // A trial of the loss of a node may be in progress.
+        self.context.recorder.set_muted(false);
         self.context.record(EntryKind::Event {
             event: EXHAUSTED,
             node: None,

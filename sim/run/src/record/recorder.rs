@@ -471,6 +471,7 @@ impl Recorder {
     /// Ends the history of an aborted run, and returns the time of its last entry.
     pub(crate) fn finish_aborted(&self, reason: String) -> SimTime {
         self.drop_monitor();
+        self.set_muted(false);
         let at = self.inspect(|history| history.last().map_or(SimTime(0), |it| it.t));
         let incident = Incident::new(IncidentKind::Aborted, reason, vec![]);
         let host = Party::Node(NodeId(1));
