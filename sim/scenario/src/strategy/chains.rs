@@ -33,6 +33,7 @@ mod steps;
 mod tests;
 mod timeline;
 
+pub(crate) use allowed::allows;
 pub(super) use catalog::turns;
 pub(super) use stack::{StackCases, stack_slots, stack_turn};
 

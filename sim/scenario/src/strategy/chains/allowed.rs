@@ -40,7 +40,7 @@ pub(super) fn allowed_kinds(scenario: &Scenario) -> Vec<&'static str> {
 }
 
 /// Returns whether chains may use faults of this kind.
-pub(super) fn allows(scenario: &Scenario, name: &str) -> bool {
+pub(crate) fn allows(scenario: &Scenario, name: &str) -> bool {
     let kinds = selected_kinds(scenario);
     kinds
         .iter()

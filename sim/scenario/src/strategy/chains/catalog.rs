@@ -31,7 +31,7 @@ impl Chain {
             Chain::CrashInRecovery => entry(3, kill, Timeline::crash_in_recovery),
             Chain::CrashAfterReply => entry(3, kill, Timeline::crash_after_reply),
             Chain::TornWrite => entry(2, Some(TornWrite::NAME), Timeline::torn_write),
-            Chain::DiskError => entry(3, Some(IoError::NAME), Timeline::disk_error),
+            Chain::DiskError => entry(4, Some(IoError::NAME), Timeline::disk_error),
             Chain::Soak => entry(1, kill, Timeline::soak),
             // These have rounds, which fill a whole run.
             Chain::Failover | Chain::StaleLeader | Chain::Election => entry(9, partition, |_| {}),

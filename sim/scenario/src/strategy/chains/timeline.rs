@@ -316,7 +316,7 @@ impl<'p> Timeline<'p> {
         // A program's errors return much sooner than its writes, and would multiply the cost.
         let is_costly = self.plan.system_file().is_some()
             && self.plan.command_clients().is_empty()
-            && length >= self.pace.operation * FAILED_WRITES_MAX;
+            && (length >= self.pace.operation * FAILED_WRITES_MAX || self.chain == "disk-error");
         let spike = match is_costly {
             true => build::rush(BURST, FAILED_WRITES_MAX.into(), length),
             false => faults::load(BURST, length),

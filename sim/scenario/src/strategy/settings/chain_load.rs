@@ -176,6 +176,7 @@ impl Load {
             _ if has_readers || !rng.ratio(1, 10) => 0,
             _ => *rng.pick(&[1500, largest]),
         };
+        let value_size = value_size.max(pace.value_size);
         // Between bursts, the clients together make this many operations in the time of a failover.
         let operations = match has_readers {
             true => 40,
