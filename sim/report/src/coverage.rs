@@ -51,6 +51,10 @@ pub enum GoalKind {
     Assertion,
     /// A run tests a claim that the scenario requires, or a recorded write.
     Claim,
+    /// A site gets one of its faults, in one role. A run lists only those that it has tried.
+    Combination,
+    /// The scenario has combinations. The count is their number.
+    Combinations,
 }
 
 /// A fact about an assertion, besides whether it is required and was reached.
@@ -93,12 +97,15 @@ pub struct Coverage {
 
 impl Coverage {
     pub(crate) fn new(goal: GoalKind, name: &str, count: u64) -> Coverage {
-        use GoalKind::{Site, Situation, Trigger};
+        use GoalKind::{Combination, Combinations, Site, Situation, Trigger};
         Coverage {
             goal,
             name: name.to_string(),
             count,
-            strict: !matches!(goal, Trigger | Site | Situation),
+            strict: !matches!(
+                goal,
+                Trigger | Site | Situation | Combination | Combinations
+            ),
             detail: String::new(),
             facts: vec![],
         }

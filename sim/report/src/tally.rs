@@ -119,6 +119,9 @@ pub(crate) struct Reach {
     /// The number of runs with each number of acknowledged writes, and of effective faults.
     pub(crate) writes: BTreeMap<u64, usize>,
     pub(crate) faults: BTreeMap<u64, usize>,
+    /// The number of combinations of a site and a fault, and the names of those that were tried.
+    pub(crate) combinations: u64,
+    pub(crate) tried: BTreeSet<String>,
 }
 
 /// The runs in which a fault matched no message.
@@ -136,6 +139,10 @@ impl Reach {
             if matches!(it.goal, Command | Site | Situation | Trigger) {
                 let sum = self.goals.entry((it.goal, it.name.clone())).or_default();
                 *sum = sum.saturating_add(it.count);
+            } else if it.goal == GoalKind::Combination {
+                self.tried.insert(it.name.clone());
+            } else if it.goal == GoalKind::Combinations {
+                self.combinations = self.combinations.max(it.count);
             }
         }
         let writes = record.events.get(Event::WriteAcknowledged.name());

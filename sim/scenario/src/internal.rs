@@ -24,6 +24,7 @@ pub mod need {
     };
 }
 
+pub use crate::combinations::tried_combinations;
 pub use crate::faults::fault::Sends;
 pub use crate::faults::message::{on_messages, selects_messages};
 pub use crate::faults::message_rule::{MessageAction, MessageRule};

@@ -12,6 +12,7 @@
 //! The crate is pure and synchronous. It reads no clock, and all its randomness comes from
 //! labelled streams.
 
+mod combinations;
 mod compat;
 mod effect;
 pub mod faults;

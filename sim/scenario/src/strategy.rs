@@ -5,7 +5,7 @@
 //! own, so it does not change what the others draw.
 
 mod aimed;
-mod chains;
+pub(crate) mod chains;
 mod conditions;
 pub(crate) mod crash_points;
 pub(crate) mod pace;

@@ -43,6 +43,9 @@ pub(crate) struct Unreached<'s> {
     pub(crate) scenario: &'s str,
     median_writes: u64,
     median_faults: u64,
+    /// The combinations of a site and a fault that were tried, and all of them.
+    tried: usize,
+    combinations: u64,
     /// The sorted names, for each row of [`REACH`].
     names: [Vec<&'s str>; REACH.len()],
 }
@@ -53,6 +56,10 @@ impl Unreached<'_> {
         let writes = count(self.median_writes, "acknowledged write");
         let faults = count(self.median_faults, "fault");
         let mut lines = vec![format!("the median run has {writes} and {faults}")];
+        if self.combinations > 0 {
+            let (tried, all) = (self.tried, count(self.combinations, "combination"));
+            lines.push(format!("tried {tried} of {all} of a site and a fault"));
+        }
         for ((.., label), names) in REACH.iter().zip(&self.names) {
             let listed = flat(&names[..names.len().min(NAMES_MAX)].join(", "));
             match names.len() {
@@ -68,6 +75,9 @@ impl Unreached<'_> {
         let mut all = json!({ "scenario": self.scenario });
         all["median_writes"] = self.median_writes.into();
         all["median_faults"] = self.median_faults.into();
+        if self.combinations > 0 {
+            all["combinations"] = json!({ "tried": self.tried, "total": self.combinations });
+        }
         for ((goal, key, _), names) in REACH.iter().zip(&self.names) {
             if *goal != GoalKind::Command || !names.is_empty() {
                 all[key] = json!(names);
@@ -162,6 +172,8 @@ impl Sweep {
                 scenario,
                 median_writes: median(&reach.writes)?,
                 median_faults: median(&reach.faults)?,
+                tried: reach.tried.len(),
+                combinations: reach.combinations,
                 names,
             })
         })

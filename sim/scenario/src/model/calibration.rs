@@ -87,6 +87,8 @@ pub struct Site {
     /// The size of the values with which `writes` was measured. It is 0 unless the site appeared
     /// only with large values.
     pub value_size: u64,
+    /// The most bytes of values between two occurrences, if larger values make it more frequent.
+    pub(crate) bytes: Option<u64>,
 }
 
 /// The situation in which a [`Site`] occurs.
@@ -183,10 +185,14 @@ arguments! {
         writes: Number<1, 1_000_000_000> = Number(1),
         /// the size of values, in bytes, that `writes` applies to
         value_size: ValueSize = Number(0),
+        /// the most bytes of values between two occurrences, if larger values make it more frequent
+        bytes: Option<Number<1, 1_000_000_000>>,
     }
     check |args, check| {
-        if args.cause != SiteCause::Load && check.is_given("writes") {
-            check.error("writes", "`writes` needs `cause: load`").help = Some("remove it".into());
+        for key in ["writes", "bytes"] {
+            if args.cause != SiteCause::Load && check.is_given(key) {
+                check.error(key, format!("`{key}` needs `cause: load`")).help = Some("remove it".into());
+            }
         }
     }
 }
@@ -260,6 +266,7 @@ impl From<CalibrationSection> for Calibration {
             cause: site.cause,
             writes: site.writes.0 * u64::from(site.cause == SiteCause::Load),
             value_size: site.value_size.0,
+            bytes: site.bytes.map(|it| it.0),
         };
         Calibration {
             startup: section.startup,
@@ -289,6 +296,7 @@ impl From<&Calibration> for CalibrationSection {
             cause: site.cause,
             writes: Number(site.writes.max(1)),
             value_size: Number(site.value_size),
+            bytes: site.bytes.map(Number),
         };
         CalibrationSection {
             startup: values.startup,

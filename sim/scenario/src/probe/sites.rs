@@ -14,6 +14,9 @@ const WARM_UP_WRITES: usize = 10;
 /// The number of writes for each occurrence above which a site is not part of every write.
 const RARE_WRITES: u64 = 15;
 
+/// The factor by which large values must make a site more frequent, if it depends on their bytes.
+const SPEED_UP: u64 = 4;
+
 /// Adds a site, unless an earlier cause explains it. Triggers separate recovery from service, so a call
 /// can be a site of both.
 fn insert(sites: &mut Vec<Site>, new: Site) {
@@ -49,6 +52,7 @@ pub(super) fn add(
                 cause,
                 writes: 0,
                 value_size: 0,
+                bytes: None,
             },
         );
     }
@@ -78,16 +82,23 @@ pub(super) fn add_load(sites: &mut Vec<Site>, run: &Observed, end: Duration, val
     for (site, by_node) in times {
         let (call, path) = site.clone();
         let writes = by_node.values().map(period).min().unwrap_or(1).max(1);
-        insert(
-            sites,
-            Site {
-                call,
-                path,
-                cause: SiteCause::Load,
-                writes,
-                value_size,
-            },
-        );
+        let is_same =
+            |old: &&mut Site| (old.call, &old.path, old.cause) == (call, &path, SiteCause::Load);
+        let bytes = (value_size > 0).then_some(writes * value_size);
+        match sites.iter_mut().find(is_same) {
+            Some(old) => old.bytes = bytes.filter(|_| writes * SPEED_UP <= old.writes),
+            None => insert(
+                sites,
+                Site {
+                    call,
+                    path,
+                    cause: SiteCause::Load,
+                    writes,
+                    value_size,
+                    bytes: None,
+                },
+            ),
+        }
     }
 }
 

@@ -1,7 +1,12 @@
 //! Estimates how fast a service works in one run, and what simulating it costs.
 
-use crate::{Cluster, SiteCause, model::Scenario, values::Span};
-use squall_history::calls::{CallFilter, CallPoint, FileCall, Period, Side};
+use crate::{
+    Cluster, SiteCause,
+    combinations::{Site, SiteFault, sites_of},
+    model::Scenario,
+    values::Span,
+};
+use squall_history::calls::FileCall;
 use std::time::Duration;
 
 /// The cost of a typical run of a small service, in system calls.
@@ -12,46 +17,6 @@ const SUITE_COST: u64 = RUN_COST / 10;
 
 /// The number of writes between rare file operations, if none was measured.
 const DEFAULT_CYCLE: u64 = 200;
-
-/// A kind of file operation that faults can aim at.
-#[derive(Clone)]
-pub(super) struct Site {
-    pub(super) call: FileCall,
-    /// The pattern for the file's path, or `None` for any file.
-    pub(super) path: Option<String>,
-    pub(super) cause: SiteCause,
-    /// The number of client writes that make a node reach it.
-    pub(super) writes: u64,
-    pub(super) value_size: u64,
-}
-
-impl Site {
-    /// Returns the pattern for the file's path.
-    pub(super) fn pattern(&self) -> &str {
-        self.path.as_deref().unwrap_or("**")
-    }
-
-    /// Returns a name that distinguishes it from the other sites.
-    pub(super) fn name(&self) -> String {
-        let period = if self.cause == SiteCause::Recovery {
-            " in recovery"
-        } else {
-            ""
-        };
-        format!("{} {}{period}", self.call.name(), self.pattern())
-    }
-
-    /// Returns the filter that selects this side of the call.
-    pub(super) fn calls(&self, side: Side) -> CallFilter {
-        let mut filter = CallFilter::new(CallPoint::File(side, self.call));
-        filter.path.clone_from(&self.path);
-        filter.during = Some(match self.cause {
-            SiteCause::Recovery => Period::Recovery,
-            _ => Period::Service,
-        });
-        filter
-    }
-}
 
 /// The times and costs that chains are sized from. Costs count system calls.
 pub(super) struct Pace {
@@ -69,6 +34,9 @@ pub(super) struct Pace {
     /// The size of the largest values, or 0 if they are not padded.
     pub(super) value_size: u64,
     pub(super) sites: Vec<Site>,
+    /// The site whose turn it is, until the run has aimed at it, and the fault for it.
+    pub(super) due: Option<Site>,
+    pub(super) fault: Option<SiteFault>,
     /// The number of writes between snapshots, if the scenario sets it.
     snapshot_every: Option<u64>,
     pub(super) operation_cost: u64,
@@ -91,6 +59,8 @@ impl Pace {
             writers: 1.0,
             value_size: 0,
             sites: unknown_sites(plan),
+            due: None,
+            fault: None,
             snapshot_every: plan
                 .sets_snapshots()
                 .then_some(plan.cluster.snapshot_every.0),
@@ -102,17 +72,6 @@ impl Pace {
         let Some(measured) = plan.calibration() else {
             return assumed;
         };
-        let sites = measured
-            .sites
-            .iter()
-            .filter(|site| reports(plan, site.call))
-            .map(|site| Site {
-                call: site.call,
-                path: Some(site.path.clone()),
-                cause: site.cause,
-                writes: site.writes,
-                value_size: site.value_size,
-            });
         let operation = measured.latency.max(Duration::from_micros(100));
         let stated = plan.profile.failover.filter(|_| nodes > 1);
         let failover = measured.failover.or(stated).unwrap_or(measured.restart);
@@ -121,7 +80,7 @@ impl Pace {
             operation,
             restart: measured.restart,
             failover: failover.max(operation * 10),
-            sites: sites.collect(),
+            sites: sites_of(plan),
             ..assumed
         };
         // An in-process service makes no system calls.
@@ -188,6 +147,8 @@ pub(super) fn unknown_sites(plan: &Scenario) -> Vec<Site> {
             _ => DEFAULT_CYCLE,
         },
         value_size: 0,
+        bytes: None,
+        on: None,
     };
     FileCall::ALL
         .iter()
@@ -197,6 +158,6 @@ pub(super) fn unknown_sites(plan: &Scenario) -> Vec<Site> {
 }
 
 /// Returns whether faults can wait for this call. An in-process system reports only its syncs.
-pub(super) fn reports(plan: &Scenario, call: FileCall) -> bool {
+pub(crate) fn reports(plan: &Scenario, call: FileCall) -> bool {
     call == FileCall::Sync || plan.system_file().is_some()
 }

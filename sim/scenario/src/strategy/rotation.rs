@@ -1,7 +1,12 @@
-//! Computes which chain has its turn at a seed, without planning the seed.
+//! Computes which chain and which site have their turn at a seed, without planning the seed.
 
 use super::{Strategy, chains, unseen};
-use crate::model::{Chain, Scenario};
+use crate::{
+    combinations::{Site, SiteFault, combinations},
+    model::{Chain, Scenario},
+    plan::Draft,
+};
+use squall_history::stream;
 use std::{collections::BTreeMap, ops::Range};
 
 /// The order in which a scenario's seeds take turns. Unseen restarts take their seeds first, then the
@@ -56,4 +61,27 @@ impl Rotation {
         };
         seeds.map(move |seed| (seed, chain_of(seed)))
     }
+}
+
+/// Returns the site and the fault whose turn it is. The seeds of `chain` take all that it has in turn.
+pub(super) fn due_site(draft: &Draft<'_>, chain: Chain) -> Option<(Site, SiteFault)> {
+    let mut all = combinations(draft.scenario);
+    all.retain(|(_, fault)| fault.chain() == chain);
+    stream(0, "order of sites").shuffle(&mut all);
+    let turns = chains::turns(&draft.plan, draft.nodes);
+    let (round, place) = (
+        draft.turn / turns.len() as u64,
+        draft.turn as usize % turns.len(),
+    );
+    let order = chains::order(turns, round);
+    let count = |of: &[Chain]| of.iter().filter(|it| **it == chain).count() as u64;
+    // Most seeds of `stall` hold up threads that change no file.
+    let period = if chain == Chain::Stall {
+        1 + u64::from(draft.nodes)
+    } else {
+        1
+    };
+    let turn = round * count(&order) + count(&order[..place]);
+    let turn = turn.is_multiple_of(period).then_some(turn / period)?;
+    Some(all.swap_remove(turn.checked_rem(all.len() as u64)? as usize))
 }

@@ -8,7 +8,7 @@ mod chain_load;
 mod cluster;
 mod load;
 
-use super::pace::Pace;
+use super::{pace::Pace, rotation::due_site};
 use crate::{
     Cluster,
     model::{Chain, Condition, Scenario, Vary},
@@ -133,8 +133,16 @@ pub(super) fn draw_size(draft: &mut Draft<'_>, chain: Option<Chain>) {
 
 /// Draws the open settings for a run that concentrates on `chain`, and returns the run's pace.
 pub(super) fn draw_open(draft: &mut Draft<'_>, chain: Chain, rng: &mut SeededStream) -> Pace {
+    let mut pace = Pace::of(&draft.plan, draft.nodes);
+    (pace.due, pace.fault) = due_site(draft, chain).unzip();
+    if let Some(site) = &pace.due {
+        // Values of this size reach every site that depends on bytes within a few dozen writes.
+        let bytes = pace.sites.iter().filter_map(|it| it.bytes).max();
+        let padding = bytes.filter(|_| rng.ratio(3, 4)).unwrap_or(0) / 32;
+        pace.value_size = site.value_size.max(padding);
+    }
     let mut focus = Focus {
-        pace: Pace::of(&draft.plan, draft.nodes),
+        pace,
         measured: draft.plan.cluster.clone(),
         nodes: draft.nodes,
         plan: &mut draft.plan,

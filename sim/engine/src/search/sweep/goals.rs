@@ -7,7 +7,7 @@ use squall_history::{
     calls::{CallFilter, FileCall, NodeCall, Side, matches_pattern, parse_trigger},
 };
 use squall_report::internal::{GoalKind, RunResult};
-use squall_scenario::{Plan, Scenario, Site, SiteCause};
+use squall_scenario::{Plan, Scenario, Site, SiteCause, internal::tried_combinations};
 use std::collections::BTreeMap;
 
 /// Adds the coverage of a run to its result: its writes, assertions and commands and, if the
@@ -34,6 +34,7 @@ pub(crate) fn note_coverage(
     let triggers = triggers(plan, history);
     if let Some(calibration) = scenario.calibration() {
         note_sites(result, &calibration.sites, history);
+        note_combinations(result, scenario, plan, history);
         if let Some(keys) = calibration.max_keys {
             let name = format!("many keys (only {keys} worked during calibration)");
             result.note_goal(GoalKind::Situation, &name, 0);
@@ -113,6 +114,20 @@ fn note_sites(result: &mut RunResult, sites: &[Site], history: &[Entry]) {
     };
     let name = "a rotation or snapshot during calibration";
     result.note_goal(GoalKind::Situation, name, sites.iter().any(rotates).into());
+}
+
+fn note_combinations(result: &mut RunResult, scenario: &Scenario, plan: &Plan, history: &[Entry]) {
+    let effective = history.iter().filter_map(|entry| match &entry.what {
+        EntryKind::Effect(effect) if effect.took_effect() => Some(effect.fault.id.as_str()),
+        _ => None,
+    });
+    let (total, tried) = tried_combinations(scenario, plan, &effective.collect_set());
+    if total > 0 {
+        result.note_goal(GoalKind::Combinations, "", total as u64);
+    }
+    for name in tried {
+        result.note_goal(GoalKind::Combination, &name, 1);
+    }
 }
 
 /// Returns whether the call with this `description` is of the given kind, on a matching path.

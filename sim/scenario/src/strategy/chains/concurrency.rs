@@ -12,6 +12,7 @@ use crate::{
     },
 };
 use squall_effect::StallPoint::{self, Atomics, Calls, Coverage, Loads, Locks, Stores};
+use squall_history::calls::Side;
 use std::time::Duration;
 
 const HOUR: Duration = Duration::from_secs(3600);
@@ -46,7 +47,7 @@ impl Timeline<'_> {
     /// one until the node has lost its leadership or its leader, or each until files have rotated.
     pub(super) fn stall(&mut self) {
         let stalls_threads = self.allows(Preempt::NAME);
-        if stalls_threads && (self.nodes == 1 || self.one_in(6)) {
+        if stalls_threads && (self.nodes == 1 || self.pace.due.is_some() || self.one_in(12)) {
             return self.stall_across_rotations();
         }
         if self.one_in(3) {
@@ -78,11 +79,22 @@ impl Timeline<'_> {
             _ => self.pick(&[30, 60, 120]),
         };
         let max = self.time_for(writes.min(affordable / 2));
+        let stall = Span { min: max / 2, max };
+        if let Some(site) = self.due_site() {
+            // The next calls of the step take turns, and a later step may overtake it.
+            let start = self.provoke(&site, Side::Before);
+            self.aim_at_site(&site, "stall");
+            self.add(
+                start,
+                build::preempt(&Target::SUBJECT, &[Calls], stall, max),
+            );
+            self.rush(max);
+            return self.restart(&Target::All);
+        }
         // Such data is looked up under a lock, or in memory that processes share.
         let (places, length) = (self.pick(&PLACES[1..5]), self.time_for(affordable));
         let length = length.min(max * 20);
         self.aim_at_variant("across rotations", format!("{places:?}"));
-        let stall = Span { min: max / 2, max };
         self.add_now(build::preempt(&Target::All, places, stall, length));
         self.rush(length);
     }

@@ -3,8 +3,9 @@
 use super::timeline::{Start, Timeline, call, call_of};
 use crate::{
     SiteCause, Span, Target,
+    combinations::Site,
     faults::build::{self, CrashState, Kind, Slow, TornWrite},
-    strategy::pace::{Site, reports},
+    strategy::pace::reports,
 };
 use squall_history::calls::{
     CallFilter, CallPoint, FileCall, Period,
@@ -28,8 +29,7 @@ enum Point {
 
 impl Timeline<'_> {
     fn crash_point(&mut self, site: &Site) -> Point {
-        let is_frequent = site.cause == SiteCause::Load && site.writes <= 4;
-        let sees_steps = !is_frequent && reports(self.plan, FileCall::Write);
+        let sees_steps = !site.is_frequent() && reports(self.plan, FileCall::Write);
         if site.call == FileCall::Create && self.one_in(3) {
             // Few programs expect to find an empty file.
             return Point::At(After);
@@ -97,33 +97,38 @@ impl Timeline<'_> {
 
     /// Crashes a node at a file operation, within the step that it belongs to, or soon after it.
     pub(super) fn crash_at_call(&mut self) {
-        let site = self.any_site(|site| site.cause != SiteCause::Recovery);
+        let due = self.due_site();
+        let site =
+            (due.clone()).unwrap_or_else(|| self.any_site(|it| it.cause != SiteCause::Recovery));
+        if site.cause == SiteCause::Recovery {
+            return self.crash_twice(Some(site));
+        }
         let (point, reached) = (self.crash_point(&site), self.provoke(&site, After));
         let is_shared =
             self.nodes > 1 && matches!(site.cause, SiteCause::Load | SiteCause::Failover);
-        if is_shared && self.one_in(4) {
+        if is_shared && due.is_none() && self.one_in(3) {
             // If every node crashes at the same point, none can repair the others.
-            let (longer, down) = (self.pace.failover * 2, self.moment());
-            let side = self.pick(&[Before, After, After]);
-            self.aim_at_site(&site, &format!("{side:?} on every node"));
+            let reached = reached.longer(self.pace.failover * 2);
             for node in 1..=self.nodes {
-                let call = reached.with_event(call_of(node, site.calls(side)), longer);
-                self.add(call, build::kill(&Target::SUBJECT, down));
+                self.crash_at((&site, point), reached, Some(node), &Target::SUBJECT);
             }
-            self.wait(longer);
-        } else if is_shared && !self.one_in(3) {
-            self.crash_at_several(&site, reached);
+            self.wait(self.pace.failover * 2);
         } else {
-            let target = self.subject_or_all();
+            let is_alone = !is_shared || self.one_in(3);
+            let target = if is_alone {
+                self.subject_or_all()
+            } else {
+                Target::SUBJECT
+            };
             self.crash_at((&site, point), reached, None, &target);
-            if matches!(point, Point::Following(CallPoint::File(..), _)) && self.cuts_power() {
-                self.repeat_crash((&site, point), &target);
+            if !is_alone {
+                self.crash_at_several(&site, reached);
             }
         }
         self.recover();
         // What the interrupted step left behind can break its next execution.
-        if site.writes > 4 && self.pace.value_size <= site.value_size && self.one_in(3) {
-            self.rush(self.time_for(site.writes));
+        if site.writes > 4 && self.one_in(3) {
+            self.rush(self.time_for(self.writes_until(&site)));
         }
     }
 
@@ -143,19 +148,6 @@ impl Timeline<'_> {
             self.crash_at((&other, point), reached, Some(node), &Target::SUBJECT);
         }
         self.wait(more);
-    }
-
-    /// Repeats a crash while that is cheap, because a different part of the data survives each time.
-    fn repeat_crash(&mut self, (site, point): (&Site, Point), target: &Target) {
-        let limit = self.cost + self.pace.budget(self.nodes) / 2;
-        for _ in 0..4 {
-            if self.cost + self.pace.restart_cost * u64::from(self.nodes) * 4 > limit {
-                break;
-            }
-            self.recover();
-            let reached = self.provoke(site, After);
-            self.crash_at((site, point), reached, None, target);
-        }
     }
 
     /// Cuts the power while writes are on their way to the disks.
@@ -209,14 +201,19 @@ impl Timeline<'_> {
 
     /// Crashes a node under load, and again while it recovers.
     pub(super) fn crash_in_recovery(&mut self) {
+        let known = self.site(|site| site.cause == SiteCause::Recovery);
+        let known = known.filter(|_| !self.one_in(3));
+        self.crash_twice(known);
+    }
+
+    /// Aims the later crashes at the `known` site, or else at any of the recovery's first changes.
+    fn crash_twice(&mut self, known: Option<Site>) {
         let (call, when) = match reports(self.plan, FileCall::Write) {
             true => self.pick(&[(FileCall::Write, After), (FileCall::Sync, Before)]),
             false => (FileCall::Sync, Before),
         };
         let site = self.common_site(call);
         let (side, down) = (self.pick(&[Before, After]), self.moment());
-        let known = self.site(|site| site.cause == SiteCause::Recovery);
-        let known = known.filter(|_| !self.one_in(3));
         // Repairs after a torn write may not have occurred in the probes.
         let calls = known.as_ref().map_or_else(
             || {

@@ -1,95 +1,97 @@
 //! The chain that tests how a node copes with a disk that fails for a moment.
 
-use super::timeline::{Start, Timeline};
-use crate::{DiskAccess, Errno, SiteCause, Target, faults::build, values::Probability};
+use super::timeline::Timeline;
+use crate::{
+    DiskAccess, Errno, Target,
+    combinations::{Site, SiteFault},
+    faults::build::{self, CrashState, IoError},
+    values::Probability,
+};
 use squall_history::calls::{FileCall, Side::Before};
 use std::time::Duration;
 
-/// The way in which the nodes' processes end after an error, if they do.
-#[derive(Clone, Copy, Debug)]
-enum Ending {
-    KeepRunning,
-    Stop,
-    Kill,
-    PowerLoss,
-}
-
 impl Timeline<'_> {
-    /// Fails a call, lets the service continue, and then usually ends its process in some way.
+    /// Fails a call, lets the service work with the consequences, and then usually ends its process.
+    /// A run fails either reads or changes, so that a bug in one cannot hide those in the other.
     pub(super) fn disk_error(&mut self) {
-        use Ending::*;
-        if self.cuts_power() && self.one_in(6) {
-            return self.fail_sync_before_power_loss();
+        let reads = self.pace.fault.map(|it| it == SiteFault::ReadError);
+        let reads = reads.unwrap_or_else(|| self.one_in(5));
+        let fault = [SiteFault::Error, SiteFault::ReadError][usize::from(reads)];
+        match self.due_site() {
+            Some(site) => self.fail_at(&site, fault),
+            None if reads && self.one_in(2) => self.fail_first_reads(),
+            None => {
+                let is_frequent = !self.one_in(3);
+                let site = self.any_site(|it| fault.fits(it) && (it.is_frequent() || !is_frequent));
+                self.fail_at(&site, fault);
+            }
         }
-        let ending = self.pick(&[
-            KeepRunning,
-            KeepRunning,
-            Stop,
-            Stop,
-            Kill,
-            PowerLoss,
-            PowerLoss,
-            PowerLoss,
-        ]);
-        if self.one_in(5) {
-            self.fail_read(ending);
-        } else if !self.fail_change(ending) {
-            return;
-        }
-        if self.one_in(3) {
-            self.recover();
-            self.work();
-        }
-        match ending {
+        let down = self.moment();
+        match self.rng.below(8) {
+            0 | 1 => return,
             // A clean shutdown may mark the damaged files as sound.
-            Stop => self.stop(&Target::All),
-            Kill => {
-                let down = self.moment();
-                self.add_now(build::kill(&Target::All, down));
-                self.wait(down);
-                self.recover();
-            }
-            PowerLoss => {
-                self.cut_all_power();
-                self.recover();
-            }
-            KeepRunning => {}
+            2 | 3 => return self.stop(&Target::All),
+            4 => self.crash_in(CrashState::Killed, self.here(), &Target::All, down),
+            _ => self.cut_all_power(),
         }
+        self.wait(down);
+        self.recover();
     }
 
-    /// Fails a write, a sync or a change of length. Returns whether the process survives that.
-    fn fail_change(&mut self, ending: Ending) -> bool {
-        let is_frequent = !self.one_in(2);
-        let site = self.any_site(|site| {
-            matches!(
-                site.call,
-                FileCall::Write | FileCall::Sync | FileCall::Truncate
-            ) && (!is_frequent || (site.cause == SiteCause::Load && site.writes < 10))
-        });
-        let start = self.provoke(&site, Before);
-        let (target, length) = (self.subject_or_all(), self.operations(2, 8));
+    fn fail_at(&mut self, site: &Site, fault: SiteFault) {
+        let start = self.provoke(site, Before);
         let access = match site.call {
-            FileCall::Sync => DiskAccess::Sync,
-            _ => DiskAccess::Write,
+            _ if fault == SiteFault::ReadError => DiskAccess::Read,
+            FileCall::Write | FileCall::Truncate | FileCall::Create => DiskAccess::Write,
+            FileCall::Sync | FileCall::Rename | FileCall::Remove => DiskAccess::Sync,
         };
-        if self.one_in(5) {
-            self.aim_at_site(&site, "errors until a crash");
-            self.fail_until_power_loss(start, access, length);
-            return false;
+        let (mut target, mut length) = (self.subject_or_all(), self.operations(2, 8));
+        let odds = if access == DiskAccess::Sync { 2 } else { 5 };
+        let is_fatal = fault == SiteFault::Error && self.one_in(odds);
+        if is_fatal {
+            target = Target::All;
+        } else if access == DiskAccess::Read {
+            length *= 4;
         }
-        if is_frequent && site.call == FileCall::Sync && self.one_in(3) {
+        let mut failure = self.failure(&target, access, length);
+        self.aim_at_site(site, &format!("{fault:?}, crash {is_fatal}"));
+        if is_fatal {
+            // No later call may store the same page. The next sync can be a retry, so it may succeed.
+            failure.once = access == DiskAccess::Sync && site.is_frequent() && !self.one_in(3);
+            let later = start.count() + self.pick(&[1, 2, 2]) * self.nodes;
+            let crash = if failure.once {
+                start.longer(length).nth(later)
+            } else {
+                start.after(length)
+            };
+            let down = self.moment();
+            self.add(start, Box::new(failure));
+            self.cut_power(crash, &Target::All, down);
+            self.wait(length + down);
+            return self.recover();
+        }
+        // What the failed step has left behind may do no harm until its next execution.
+        let life = self.time_for(self.writes_until(site));
+        if site.is_frequent() && self.one_in(3) {
             // A later write to the same page repairs most single failures.
-            let length = self.time_for(60);
-            let mut failure = build::io_error(&Target::All, access, length);
+            failure = build::io_error(&Target::All, access, life * 2);
             failure.rate = Probability::percent(25);
-            self.aim_at_site(&site, &format!("several errors, then {ending:?}"));
-            self.add_now(Box::new(failure));
-            self.rush(length);
-            return true;
+        } else if access == DiskAccess::Write && self.one_in(6) {
+            self.add(start, build::full_disk(&target, length * 4));
         }
-        let mut failure = build::io_error(&target, access, length);
+        self.add(start, Box::new(failure));
+        self.rush(life);
+    }
+
+    /// Draws the way in which an access fails.
+    fn failure(&mut self, target: &Target, access: DiskAccess, length: Duration) -> IoError {
+        let mut failure = build::io_error(target, access, length);
         failure.once = true;
-        if site.call == FileCall::Write && self.plan.profile.binary.is_some() {
+        if access == DiskAccess::Read {
+            // The first read is rarely the one that matters.
+            failure.rate = Probability::percent(self.pick(&[100, 50, 20, 5]));
+            failure.once = self.one_in(2);
+        } else if access == DiskAccess::Write && self.plan.profile.binary.is_some() {
             (failure.errno, failure.partial, failure.once) = self.pick(&[
                 (Errno::Eio, false, true),
                 (Errno::Enospc, false, false),
@@ -97,63 +99,21 @@ impl Timeline<'_> {
                 (Errno::Enospc, true, true),
             ]);
         }
-        self.aim_at_site(&site, &format!("error, then {ending:?}"));
-        if site.call != FileCall::Sync && self.one_in(6) {
-            self.add(start, build::full_disk(&target, length * 4));
-        }
-        self.add(start, Box::new(failure));
-        self.wait(length);
-        true
+        failure
     }
 
-    /// Fails one sync on each node, and cuts the power before a later sync can store the same page.
-    /// The crash precedes the next sync, or the one after it, since the next may be a retry.
-    fn fail_sync_before_power_loss(&mut self) {
-        let site = self.common_site(FileCall::Sync);
-        let start = self.provoke(&site, Before);
-        let (later, down) = (self.pick(&[1, 2, 2]), self.moment());
-        let length = self.pace.operation * 6;
-        let mut failure = build::io_error(&Target::All, DiskAccess::Sync, length);
-        failure.once = true;
-        self.aim_at_site(&site, &format!("error, then a crash {later} syncs later"));
-        self.add(start, Box::new(failure));
-        let crash = start.longer(length).nth(start.count() + later * self.nodes);
-        self.cut_power(crash, &Target::All, down);
-        self.wait(length + down);
-        self.recover();
-    }
-
-    /// Leaves no successful call that could repair the damage of an ignored error.
-    fn fail_until_power_loss(&mut self, start: Start, access: DiskAccess, length: Duration) {
-        let down = self.moment();
-        let failure = build::io_error(&Target::All, access, length);
-        self.add(start, Box::new(failure));
-        self.cut_power(start.after(length), &Target::All, down);
-        self.wait(length + down);
-        self.recover();
-    }
-
-    /// Fails one read on each node. Most reads follow a restart, which empties a service's caches.
-    fn fail_read(&mut self, ending: Ending) {
+    /// Fails reads in a recovery or just after it, while the service's caches are empty.
+    fn fail_first_reads(&mut self) {
         let (down, in_recovery) = (self.moment(), self.one_in(2));
-        self.add_now(build::kill(&Target::All, down));
-        self.cost += self.pace.restart_cost * u64::from(self.nodes);
+        self.crash_in(CrashState::Killed, self.here(), &Target::All, down);
         let mut length = down + self.pace.restart;
         if !in_recovery {
             self.wait(length);
             length = self.time_for(self.pace.cycle().min(100));
             self.burst(self.here(), length);
         }
-        let mut failure = build::io_error(&Target::All, DiskAccess::Read, length);
-        // The first read is rarely the one that matters.
-        failure.rate = Probability::percent(self.pick(&[100, 50, 20, 5]));
-        failure.once = true;
-        let period = if in_recovery {
-            "in recovery"
-        } else {
-            "in service"
-        };
-        self.aim(&["read", period, &format!("{ending:?}")]);
+        let failure = self.failure(&Target::All, DiskAccess::Read, length);
+        self.aim(&["read", &format!("in recovery {in_recovery}")]);
         self.add_now(Box::new(failure));
         self.wait(length);
         self.recover();

@@ -3,8 +3,9 @@
 use super::timeline::{Start, Timeline};
 use crate::{
     SiteCause, Target,
+    combinations::Site,
     faults::build,
-    strategy::pace::{Site, reports, unknown_sites},
+    strategy::pace::{reports, unknown_sites},
 };
 use squall_history::calls::{CallPoint, FileCall, Side};
 
@@ -18,6 +19,11 @@ impl Timeline<'_> {
             sites.retain(is_new);
         }
         (!sites.is_empty()).then(|| (*self.rng.pick(&sites)).clone())
+    }
+
+    /// Returns the site whose turn it is, once, if the run's values reach it.
+    pub(super) fn due_site(&mut self) -> Option<Site> {
+        (self.pace.due.take()).filter(|it| it.value_size <= self.pace.value_size)
     }
 
     /// Like [`site`](Self::site), but falls back to any file, since the probes can miss sites.
@@ -62,6 +68,7 @@ impl Timeline<'_> {
                 // A step can repeat a call, and each node takes it.
                 let count = match site.writes {
                     0..=4 => self.rng.in_range(1..=6),
+                    _ if site.on.is_some() => 1,
                     _ => self.rng.in_range(1..=self.nodes.into()),
                 };
                 let start = self.on(event, length).nth(count as u32);
@@ -83,9 +90,12 @@ impl Timeline<'_> {
     }
 
     /// Returns the number of writes within which the load should reach `site`.
-    fn writes_until(&self, site: &Site) -> u64 {
-        let measured = site.writes * 5 / 4 + 12;
-        // Larger values are costly, and reach a site that depends on bytes much sooner.
+    pub(super) fn writes_until(&self, site: &Site) -> u64 {
+        let by_bytes = site
+            .bytes
+            .and_then(|it| it.checked_div(self.pace.value_size));
+        let measured = by_bytes.unwrap_or(u64::MAX).min(site.writes) * 5 / 4 + 12;
+        // Larger values are costly.
         let affordable = self.pace.budget(self.nodes) / self.pace.operation_cost / 2;
         match self.pace.value_size > site.value_size {
             true => measured.min(affordable.max(12)),

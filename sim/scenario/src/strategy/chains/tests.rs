@@ -88,17 +88,6 @@ fn the_first_seeds_try_every_chain() {
 }
 
 #[test]
-fn a_rare_site_is_aimed_at_about_as_often_as_a_common_one() {
-    let plans = plans(&[CALIBRATION, "swarm: { chains: [crash-at-call] }"], 80);
-    let text: String = plans.iter().map(|plan| plan.to_yaml_text()).collect();
-    let [rare, common] = ["-rename, path", "-write, path"].map(|event| text.matches(event).count());
-    assert!(
-        rare * 2 > common && common * 2 > rare,
-        "{rare} and {common}"
-    );
-}
-
-#[test]
 fn chains_use_only_the_swarms_kinds() {
     let plans = plans(&["swarm: { chains: all, kinds: [partition, pause] }"], 30);
     let kinds: BTreeSet<_> = plans
