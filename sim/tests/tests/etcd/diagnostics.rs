@@ -514,7 +514,7 @@ const CASES: &[Case] = &[
     InSchema("name: good", "name: good\ncalibration: automatic"),
     BeyondSchema(
         "name: good",
-        "name: good\ncalibration: { startup: 0s, latency: 1ms, restart: 1s, sites: [{ call: sync, path: a, cause: recovery, writes: 2 }] }",
+        "name: good\ncalibration: { startup: 0s, latency: 1ms, restart: 1s, sites: [{ call: sync, path: a, cause: recovery, writes: 2, bytes: 9 }] }",
     ),
     InSchema(
         "name: good",
