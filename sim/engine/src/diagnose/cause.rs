@@ -44,7 +44,7 @@ use bench::{Bench, Notes};
 use faults::Reduction;
 use sha2::{Digest, Sha256};
 use squall_report::internal::{Cause, Extent, Place, Signature};
-use squall_scenario::{Plan, internal::need::POWER_LOSS};
+use squall_scenario::{Plan, internal::need::POWER_LOSS, shrink::in_order};
 use std::{cell::Cell, path::Path};
 
 /// The result of the experiments on one violation.
@@ -223,6 +223,6 @@ fn inquire(
     }
     bench.charge(&mut cause);
     assert!(reduction.run.fails(), "a reduced plan still fails");
-    let plan = reduction.plan;
+    let plan = in_order(reduction.plan);
     Some(Investigation { cause, plan })
 }

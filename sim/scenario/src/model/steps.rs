@@ -133,13 +133,17 @@ impl Scenario {
     /// Removes the steps and the ids in `end` that edits have left without any effect.
     pub(crate) fn tidy_steps(&mut self) {
         let ids = BTreeSet::from_iter(self.faults.iter().flat_map(|it| &it.id));
+        // Without any step, the run would no longer end with the last.
+        let mut left = self.steps.len();
         self.steps.retain_mut(|item| {
             let Item::Single(step) = item else {
                 return true;
             };
             step.ends.retain(|id| ids.contains(id));
             let waits = step.wait.is_some() || !step.after.max.is_zero();
-            waits || !step.ends.is_empty() || ids.contains(&step.id)
+            let is_kept = waits || !step.ends.is_empty() || ids.contains(&step.id) || left == 1;
+            left -= usize::from(!is_kept);
+            is_kept
         });
     }
 

@@ -7,6 +7,7 @@
 //! probabilities of all that it lacked (as in ProbDD, Wang et al. 2021), so the next one is less bold.
 
 mod outline;
+mod rounds;
 
 use super::{Shrinker, oracle::FailingRun};
 use crate::plan::Plan;
@@ -95,6 +96,12 @@ impl Shrinker<'_> {
     /// Reduces the best plan, of which `run` is a failing run, until no candidate is worth a run.
     /// Returns a failing run of the result if it is a different plan.
     pub(super) fn descend(&mut self, run: &FailingRun) -> Option<FailingRun> {
+        if self.has_rounds() {
+            return self.drop_rounds(run).then(|| {
+                let run = self.oracle.failing_run(&self.best);
+                run.unwrap_or_else(|| FailingRun::unknown(&self.best))
+            });
+        }
         let original = self.best.clone();
         let (mut beliefs, mut latest) = (Beliefs::default(), None);
         loop {

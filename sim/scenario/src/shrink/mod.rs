@@ -149,11 +149,7 @@ pub fn cheapen(plan: &Plan, run: &FailingRun, oracle: &mut dyn Oracle) -> Plan {
 /// This does not change the run.
 pub fn in_order(plan: Plan) -> Plan {
     let mut sorted = plan.clone().into_scenario();
-    // Without any step, the run would no longer end with the last.
     sorted.tidy_steps();
-    if sorted.steps.is_empty() {
-        sorted.steps.clone_from(&plan.steps);
-    }
     sorted.faults.dyn_sort_by_key(|fault| match fault.when {
         When::At(at) => Some(at),
         _ => None,

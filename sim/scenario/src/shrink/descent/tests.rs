@@ -34,7 +34,7 @@ fn time_of(plan: &Plan, id: &str) -> Option<Duration> {
 
 /// Returns a run whose violation closely follows the second kill.
 fn run_of(plan: &Plan) -> FailingRun {
-    let at = time_of(plan, "second").unwrap() + Duration::from_millis(50);
+    let at = time_of(plan, "second").unwrap_or(plan.duration) + Duration::from_millis(50);
     FailingRun::new(vec![], SimTime(0) + at)
 }
 
@@ -52,10 +52,8 @@ impl<F: Fn(&Plan, usize) -> bool> Oracle for Counting<F> {
     fn first_once(&mut self, candidates: &[(Plan, usize)]) -> Option<usize> {
         candidates.iter().position(|(plan, timing)| {
             self.1.push(cost(plan));
-            time_of(plan, "first")
-                .and(time_of(plan, "second"))
-                .is_some()
-                && (self.0)(plan, *timing)
+            let has_kills = time_of(plan, "first").and(time_of(plan, "second"));
+            (has_kills.is_some() || plan.ends_with_steps()) && (self.0)(plan, *timing)
         })
     }
     fn failing_run(&mut self, accepted: &Plan) -> Option<FailingRun> {
@@ -137,4 +135,60 @@ fn search_ends_if_a_stored_run_no_longer_fails() {
     run.is_stored = true;
     assert_eq!(shrink_run(&plan, &run, &mut oracle).faults, plan.faults);
     assert_eq!(oracle.1, [cost(&plan)]);
+}
+
+const ROUNDS: &str = "
+format: 1
+name: rounds
+cluster: { nodes: 3 }
+workloads: [ notes: { clients: 2 } ]
+steps:
+  - { id: start, after: 1s }
+  - repeat: 20
+    steps:
+      - { id: wait, when: write-acknowledged }
+      - { id: cut, end: cut, partition: { isolate: one } }
+  - { end: cut }
+";
+
+/// Returns the ids of the steps that remain of a failure which needs these faults.
+fn remaining_steps(needed: &[&str], least_timing: usize) -> Vec<String> {
+    let original = plan(&parse("rounds", ROUNDS).unwrap(), 1);
+    let fails = |plan: &Plan, timing| {
+        let has = |id: &&str| plan.faults.iter().any(|it| it.id.as_deref() == Some(id));
+        needed.iter().all(has) && (has(&"cut-1") || timing >= least_timing)
+    };
+    let mut oracle = Counting(fails, vec![]);
+    let mut shrinker = Shrinker::new(&original, &run_of(&original), &mut oracle);
+    shrinker.descend(&run_of(&original));
+    let steps = shrinker.best.steps();
+    let ended = Vec::from_iter(steps.iter().flat_map(|it| &it.ends));
+    for fault in &shrinker.best.faults {
+        assert!(
+            ended.contains(&fault.id.as_ref().unwrap()),
+            "{:?}",
+            fault.id
+        );
+    }
+    steps.iter().map(|it| it.id.clone()).collect()
+}
+
+#[test]
+fn only_the_rounds_that_a_failure_needs_remain() {
+    let expected = [
+        "start-1",
+        "wait-7",
+        "cut-7",
+        "wait-8",
+        "cut-8",
+        "wait-9-omitted",
+    ];
+    assert_eq!(remaining_steps(&["cut-7", "cut-8"], 0), expected);
+    assert_eq!(remaining_steps(&["cut-7", "cut-8"], 2), expected);
+}
+
+#[test]
+fn failure_that_needs_its_exact_timing_loses_only_later_rounds() {
+    let steps = remaining_steps(&["cut-7", "cut-8"], usize::MAX);
+    assert_eq!((steps.len(), &*steps[1]), (18, "wait-1"), "{steps:?}");
 }

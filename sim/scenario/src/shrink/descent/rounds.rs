@@ -1,0 +1,156 @@
+//! The descent for a plan whose steps come in rounds.
+//!
+//! Steps keep their waits when their faults are removed, so only the removal of steps makes such a
+//! run shorter. A *round* begins at each step that waits for the first event that recurs. The plan
+//! first ends with the round that did the damage, which leaves the run as it is until then. It then
+//! begins as few rounds earlier as possible.
+
+use crate::{
+    model::{Item, Scenario, Step, after_warm_up},
+    plan::Plan,
+    shrink::{
+        Shrinker,
+        edits::{with_nodes, without_orphans},
+        oracle::FailingRun,
+        to_candidate,
+    },
+    values::Span,
+};
+use squall_history::EntryKind;
+use std::{ops::Range, time::Duration};
+
+/// The numbers of last rounds to try, each with the number of its timing. The short ones are cheap.
+const ENDINGS: [(usize, usize); 12] = [
+    (1, 0),
+    (2, 0),
+    (2, 1),
+    (3, 0),
+    (2, 2),
+    (3, 1),
+    (4, 0),
+    (3, 2),
+    (4, 1),
+    (6, 0),
+    (8, 0),
+    (16, 0),
+];
+
+/// The size to which a larger cluster is reduced.
+const NODES: u32 = 3;
+
+struct Rounds<'p> {
+    plan: &'p Plan,
+    steps: Vec<&'p Step>,
+    /// The index of the first step of each round.
+    starts: Vec<usize>,
+}
+
+impl<'p> Rounds<'p> {
+    /// Returns `None` if the plan has no rounds, or a length that does not depend on them.
+    fn of(plan: &'p Plan) -> Option<Rounds<'p>> {
+        let steps = plan.steps();
+        let waits_for = |wait| {
+            let all = steps.iter().enumerate();
+            Vec::from_iter(all.filter(|it| it.1.wait == Some(wait)).map(|it| it.0))
+        };
+        let waits = steps.iter().filter_map(|it| it.wait);
+        let starts = waits.map(waits_for).find(|it| it.len() > 1)?;
+        plan.ends_with_steps().then_some(Rounds {
+            plan,
+            steps,
+            starts,
+        })
+    }
+
+    /// Returns the plan with only these rounds, and with the steps that precede all rounds.
+    fn only(&self, rounds: Range<usize>) -> Option<Plan> {
+        let end = self
+            .starts
+            .get(rounds.end)
+            .map_or(self.steps.len(), |it| *it);
+        let kept = [
+            &self.steps[..self.starts[0]],
+            &self.steps[self.starts[rounds.start]..end],
+        ];
+        let mut steps = Vec::from_iter(kept.concat().into_iter().cloned());
+        // The run would otherwise wait for the faults that later rounds end.
+        steps.extend(self.steps.get(end).map(|next| Step {
+            id: next.id.clone() + "-omitted",
+            wait: None,
+            timeout: None,
+            after: Span::fixed(Duration::ZERO),
+            ends: Vec::from_iter(self.steps[end..].iter().flat_map(|it| it.ends.clone())),
+            bind: None,
+        }));
+        let steps = steps.into_iter().map(Item::Single).collect();
+        let mut shorter = without_orphans(Scenario::clone(self.plan).with_steps(steps));
+        shorter.tidy_steps();
+        to_candidate(shorter)
+    }
+
+    /// Returns the number of rounds up to the last one in which the violation or an operation of its
+    /// witness occurs. The final reads do not count.
+    fn involved(&self, run: &FailingRun) -> usize {
+        let (mut begun, mut involved) = (1, 1);
+        for entry in after_warm_up(&run.history) {
+            match &entry.what {
+                _ if entry.t >= run.at => return begun,
+                EntryKind::Healed { .. } => break,
+                EntryKind::Invoke { op, .. } if run.ops.contains(op) => involved = begun,
+                EntryKind::Effect(effect) => {
+                    let step = self.steps.iter().position(|it| *it.id == *effect.fault.id);
+                    begun = begun.max(self.starts.partition_point(|it| Some(*it) <= step));
+                }
+                _ => {}
+            }
+        }
+        involved
+    }
+}
+
+impl Shrinker<'_> {
+    /// Returns whether [`drop_rounds`](Self::drop_rounds) applies to the best plan.
+    pub(super) fn has_rounds(&self) -> bool {
+        Rounds::of(&self.best).is_some()
+    }
+
+    /// Removes rounds from the best plan, of which `run` is a failing run. Returns whether it changed.
+    pub(super) fn drop_rounds(&mut self, run: &FailingRun) -> bool {
+        let mut is_changed = self.offer_rounds(|rounds| {
+            let (least, count) = (rounds.involved(run), rounds.starts.len());
+            let ends = [0, 1, 3, 7, 15].map(|more| least + more);
+            let shorter = ends.into_iter().filter(|end| *end < count);
+            shorter.map(|end| (0..end, 0)).collect()
+        });
+        while self.offer_rounds(|rounds| {
+            let count = rounds.starts.len();
+            let shorter = ENDINGS.into_iter().filter(|it| it.0 < count);
+            (shorter.map(|(kept, timing)| (count - kept..count, timing))).collect()
+        }) {
+            is_changed = true;
+        }
+        let smaller = (self.best.nodes() > NODES && self.best.roles(NODES).is_empty())
+            .then(|| to_candidate(without_orphans(with_nodes(&self.best, NODES))));
+        self.offer_once(Vec::from_iter(smaller.flatten().map(|it| (it, 0)))) || is_changed
+    }
+
+    /// Offers the best plan with each of these ranges of its rounds, under the timing next to it.
+    fn offer_rounds(&mut self, choose: impl Fn(&Rounds<'_>) -> Vec<(Range<usize>, usize)>) -> bool {
+        let Some(rounds) = Rounds::of(&self.best) else {
+            return false;
+        };
+        let trials = self.oracle.trials();
+        let candidates = (choose(&rounds).into_iter())
+            .filter(|(_, timing)| *timing < trials)
+            .filter_map(|(kept, timing)| Some((rounds.only(kept)?, timing)));
+        self.offer_once(candidates.collect())
+    }
+
+    fn offer_once(&mut self, mut candidates: Vec<(Plan, usize)>) -> bool {
+        let found = self.oracle.first_once(&candidates);
+        found.is_some_and(|index| {
+            (self.best, _) = candidates.swap_remove(index);
+            true
+        })
+    }
+}
