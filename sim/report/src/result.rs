@@ -16,7 +16,7 @@ use claims::Claims;
 use serde::{Deserialize, Serialize};
 use squall_collections::internal::{Collect, DynSort};
 use squall_history::{
-    Entry, Latency, NodeId, OpCounts, Recovery,
+    Entry, IncidentKind, Latency, NodeId, OpCounts, Recovery,
     internal::{ErrorLine, Subject, log_summary},
 };
 use squall_judge::{
@@ -357,9 +357,16 @@ impl RunResult {
 
     pub(crate) fn with_canary(report: &RunReport, history: &[Entry], canary: Option<&str>) -> Self {
         let (facts, verdicts) = (&report.facts, report.verdicts.iter());
+        let abort = (verdicts.clone()).find(|it| it.0 == IncidentKind::Aborted.name());
         let findings = verdicts.clone().filter_map(|(name, it)| match it {
             Verdict::Valid => None,
-            Verdict::Unknown(reason) => Some(RunFinding::undecided(name, reason.clone())),
+            Verdict::Unknown(reason) => {
+                let reason = match abort {
+                    Some((_, Verdict::Unknown(why))) if why != reason => format!("{reason}; {why}"),
+                    _ => reason.clone(),
+                };
+                Some(RunFinding::undecided(name, reason))
+            }
             Verdict::Invalid(witness) => {
                 let mut finding = RunFinding::of(name, &finding_of(name, witness, history));
                 if let Some(cause) = Cause::of_requests(finding.subject.as_ref(), history) {

@@ -6,7 +6,8 @@ pub use crate::entry_points::{run_recorded_template, run_with_pauses, run_with_t
 pub use crate::host_inputs::{HostInputs, build::BuildInputs};
 pub use crate::phases::pauses::{PauseFn, Resumption};
 pub use crate::phases::work_limit::{
-    SHARE_SPENT, has_reached_work_limit, run_share, set_run_share, stop_runs_when,
+    has_reached_work_limit, has_spent_livelock_share, livelock_share, set_livelock_share,
+    stop_runs_when,
 };
 pub use crate::pins::{pinned, pins_for_worker};
 pub use crate::record::call_log::redact_calls;

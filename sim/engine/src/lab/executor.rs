@@ -105,7 +105,7 @@ pub(crate) struct Executor<'a> {
     options: WorkerOptions<'a>,
     records_setups: bool,
     /// The work that a run in a worker may do in a livelock, if that is limited.
-    run_share: Option<u64>,
+    livelock_share: Option<u64>,
     /// The forking workers that have no task. The most recently used is last.
     idle: Mutex<Vec<Worker>>,
     /// False once a forking worker has failed to start. Each task then gets a new program.
@@ -136,7 +136,7 @@ impl<'a> Executor<'a> {
             },
             records_setups: false,
             // The reruns that a worker starts have its own limit.
-            run_share: squall_run::internal::run_share(),
+            livelock_share: squall_run::internal::livelock_share(),
             idle: Mutex::default(),
             can_fork: AtomicBool::new(true),
             observed: Mutex::default(),
@@ -157,8 +157,8 @@ impl<'a> Executor<'a> {
     }
 
     /// Limits the work that a run in a worker may do in a livelock to these `units`, if there are any.
-    pub(crate) fn with_run_share(mut self, units: Option<u64>) -> Executor<'a> {
-        self.run_share = units;
+    pub(crate) fn with_livelock_share(mut self, units: Option<u64>) -> Executor<'a> {
+        self.livelock_share = units;
         self
     }
 
@@ -274,7 +274,7 @@ impl<'a> Executor<'a> {
                 records_setups: self.records_setups,
                 is_contained: options.is_contained,
                 time_limit,
-                run_share: self.run_share,
+                livelock_share: self.livelock_share,
             };
             let result = worker.run(&task, terms, (clones, &self.observed), options);
             self.idle().extend(worker.is_alive().then_some(worker));
@@ -296,7 +296,7 @@ impl<'a> Executor<'a> {
             records_setups: false,
             is_contained: options.is_contained,
             time_limit,
-            run_share: self.run_share,
+            livelock_share: self.livelock_share,
         };
         let mut worker = Worker::start(false, options)?;
         let result = worker.run(&task, terms, (clones, &self.observed), options);

@@ -1,19 +1,13 @@
 //! Ends a wait for the service early if its nodes stay busy without recovering.
 
-use super::work_limit::WorkLimit;
+use super::work_limit::{WorkLimit, may_end_early};
 use crate::{
     context::RunContext,
     thresholds::{BUSY_WAIT_AGAIN, BUSY_WAIT_MIN},
 };
 use squall_history::{EntryKind, SimTime};
 use squall_judge::internal::BUSY_WITHOUT_PROGRESS;
-use squall_scenario::Plan;
 use std::sync::Arc;
-
-/// Returns whether busy nodes can lose a part of `liveness.within`.
-pub(super) fn may_end_early(plan: &Plan) -> bool {
-    !plan.overtime().is_zero() && plan.has_default_deadline()
-}
 
 /// Looks for a livelock while the run waits for its service. A run has at most one at a time.
 pub(crate) struct BusyCheck(Arc<WorkLimit>);

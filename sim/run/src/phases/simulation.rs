@@ -17,7 +17,6 @@ use crate::{
         pauses::PauseSchedule,
         setup::set_up,
         warm_up::end_unused_clients,
-        work_limit::EXHAUSTED,
     },
     record::{
         audit,
@@ -391,13 +390,9 @@ impl Simulation {
         StackLog::capture(DumpReason::Aborted, &|_| true);
         // A trial of the loss of a node may be in progress.
         self.context.recorder.set_muted(false);
-        self.context.record(EntryKind::Event {
-            event: EXHAUSTED,
-            node: None,
-        });
-        self.context
-            .recorder
-            .finish_aborted(self.context.work.reason().to_string());
+        let (event, reason) = self.context.work.ending();
+        self.context.record(EntryKind::Event { event, node: None });
+        self.context.recorder.finish_aborted(reason.to_string());
         self.end(None)
     }
 

@@ -3,7 +3,6 @@
 mod livelock;
 mod meter;
 
-use super::busy_check::may_end_early;
 use crate::record::recorder::Recorder;
 use livelock::Livelock;
 use meter::{Meter, State};
@@ -17,31 +16,36 @@ use std::sync::{
 use tokio::sync::Notify;
 
 /// The event with which a run reaches its limit.
-pub(crate) const EXHAUSTED: Event = Event::custom(&EventKind {
+const EXHAUSTED: Event = Event::custom(&EventKind {
     name: "work-limit-reached",
     subject: None,
     about: "the run reached its limit on work",
 });
 
-/// The reason for the verdict on such a run.
+/// The event with which a livelock has used its [share](set_livelock_share).
+const SHARE_SPENT: Event = Event::custom(&EventKind {
+    name: "livelock-share-spent",
+    subject: None,
+    about: "a livelock used its share of a sweep's budget",
+});
+
+/// The reasons for the verdicts on such runs.
 const WORK_LIMIT_REASON: &str = "the run reached its limit on work. \
     If the service really needs more, raise SQUALL_WATCHDOG (default: 5)";
-
-/// The reason for the verdict on a run that has used its [share](set_run_share).
-pub const SHARE_SPENT: &str = "the nodes stayed busy without progress, as in a livelock, until the run had \
+const SHARE_SPENT_REASON: &str = "the nodes stayed busy without progress, as in a livelock, until the run had \
     used its share of the sweep's budget. Replay it for a verdict";
 
-/// The [`run_share`], or 0 if there is none.
-static RUN_SHARE: AtomicU64 = AtomicU64::new(0);
+/// The [`livelock_share`], or 0 if there is none.
+static LIVELOCK_SHARE: AtomicU64 = AtomicU64::new(0);
 
 /// Limits the work that each run of this process, and of its later clones, may do in a livelock.
-pub fn set_run_share(units: Option<u64>) {
-    RUN_SHARE.store(units.unwrap_or(0), Relaxed);
+pub fn set_livelock_share(units: Option<u64>) {
+    LIVELOCK_SHARE.store(units.unwrap_or(0), Relaxed);
 }
 
-/// Returns the limit that [`set_run_share`] has set.
-pub fn run_share() -> Option<u64> {
-    Some(RUN_SHARE.load(Relaxed)).filter(|it| *it > 0)
+/// Returns the limit that [`set_livelock_share`] has set.
+pub fn livelock_share() -> Option<u64> {
+    Some(LIVELOCK_SHARE.load(Relaxed)).filter(|it| *it > 0)
 }
 
 static MUST_STOP: OnceLock<fn() -> bool> = OnceLock::new();
@@ -54,9 +58,23 @@ pub fn stop_runs_when(must_stop: fn() -> bool) {
 
 /// Returns whether the limit on work has ended this history.
 pub fn has_reached_work_limit(history: &[Entry]) -> bool {
-    // The summary of the assertions and the abort follow the event.
-    let mut last = history.iter().rev().take(3);
-    last.any(|it| matches!(it.what, EntryKind::Event { event, .. } if event == EXHAUSTED))
+    ends_with(history, EXHAUSTED) || has_spent_livelock_share(history)
+}
+
+/// Returns whether the [`livelock_share`] has ended this history. A replay has no such limit.
+pub fn has_spent_livelock_share(history: &[Entry]) -> bool {
+    ends_with(history, SHARE_SPENT)
+}
+
+fn ends_with(history: &[Entry], limit: Event) -> bool {
+    // The summaries of the output and of the assertions, and the abort, follow the event.
+    let mut last = history.iter().rev().take(4);
+    last.any(|it| matches!(it.what, EntryKind::Event { event, .. } if event == limit))
+}
+
+/// Returns whether busy nodes can lose a part of `liveness.within`.
+pub(super) fn may_end_early(plan: &Plan) -> bool {
+    !plan.overtime().is_zero() && plan.has_default_deadline()
 }
 
 /// The limits of one run.
@@ -82,7 +100,7 @@ impl WorkLimit {
         *self.meter() = Meter::new(nodes, plan.duration, machine.limit_factor());
         // A stated deadline is for nodes that are busy by design.
         let is_limited = plan.regression.is_none() && may_end_early(plan);
-        if let Some(units) = run_share().filter(|_| is_limited) {
+        if let Some(units) = livelock_share().filter(|_| is_limited) {
             _ = self.share.set(units);
         }
         *self.livelock() = Livelock::new(nodes);
@@ -116,11 +134,11 @@ impl WorkLimit {
         share.is_some_and(|it| self.livelock().overrun() > *it)
     }
 
-    /// Returns the reason why the run is `exhausted`.
-    pub(crate) fn reason(&self) -> &'static str {
+    /// Returns the event with which the run is `exhausted`, and the reason for its verdict.
+    pub(crate) fn ending(&self) -> (Event, &'static str) {
         match self.has_spent_share() {
-            true => SHARE_SPENT,
-            false => WORK_LIMIT_REASON,
+            true => (SHARE_SPENT, SHARE_SPENT_REASON),
+            false => (EXHAUSTED, WORK_LIMIT_REASON),
         }
     }
 

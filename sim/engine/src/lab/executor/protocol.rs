@@ -51,8 +51,8 @@ pub(super) struct Terms {
     pub(super) is_contained: bool,
     /// The wall-clock time after which the worker is killed.
     pub(super) time_limit: Option<Duration>,
-    /// See [`squall_run::internal::set_run_share`].
-    pub(super) run_share: Option<u64>,
+    /// See [`squall_run::internal::set_livelock_share`].
+    pub(super) livelock_share: Option<u64>,
 }
 
 /// A line from a worker.

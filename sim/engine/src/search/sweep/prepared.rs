@@ -474,7 +474,7 @@ impl PreparedSweep {
         let lines_dir = lines::lines_dir(dir);
         let executor = executor
             .measuring_lines(lines_dir.as_deref())
-            .with_run_share(self.settings.run_share())
+            .with_livelock_share(self.settings.livelock_share())
             .recording_setups();
         let mut launcher = Launcher::new(executor, log.sweep.known_failures().clone(), dir);
         let budget = self.work_left(&log, on_event).map(SweepBudget::Work);

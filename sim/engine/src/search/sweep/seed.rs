@@ -29,7 +29,7 @@ use crate::{
     scenario::{self, LoadedScenario},
 };
 use serde::{Deserialize, Serialize};
-use squall_history::{SimTime, internal::incidents};
+use squall_history::SimTime;
 use squall_judge::{Verdict, VerdictKind};
 use squall_report::{
     RunStatus, Sweep, TestResult,
@@ -37,7 +37,7 @@ use squall_report::{
 };
 use squall_run::{
     Pack,
-    internal::{SHARE_SPENT, run_share},
+    internal::{has_spent_livelock_share, livelock_share},
 };
 use squall_scenario::{Plan, Scenario, probe::Measurements};
 use std::{
@@ -506,10 +506,8 @@ impl Task for SeedTask {
             // Another execution would stop elsewhere.
             record.digest.clear();
         }
-        // Only the summary of the assertions and the end can follow an abort.
-        let mut last = incidents(checked.run.history.iter().rev().take(3));
-        let is_abandoned = last.any(|it| it.2.message.contains(SHARE_SPENT));
-        let is_over_share = is_unrecorded && run_share().is_some_and(|it| 2 * spent.own > it);
+        let is_abandoned = has_spent_livelock_share(&checked.run.history);
+        let is_over_share = is_unrecorded && livelock_share().is_some_and(|it| 2 * spent.own > it);
         let is_costly = record.test_result() == TestResult::Failed
             && self.attempt.is_none()
             && (is_abandoned || is_over_share);

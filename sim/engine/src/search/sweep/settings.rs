@@ -138,7 +138,7 @@ impl Settings {
     }
 
     /// Returns the work that one run may take from the budget, if there is a budget.
-    pub(super) fn run_share(&self) -> Option<u64> {
+    pub(super) fn livelock_share(&self) -> Option<u64> {
         const PARTS: u64 = 6;
         const UNITS_MIN: u64 = 500_000;
         let per_ms = squall_report::internal::WORK_PER_SECOND * self.jobs() as u64 / 1_000;

@@ -268,11 +268,11 @@ mod tests {
         let heavy = [100_000, 0, 20_000, 0];
         let mut restless = Run::new(heavy, heavy);
         assert_eq!((restless.wait(|_| heavy), restless.0.overrun()), (None, 0));
-        // The allowance lasts for 7 of the 10 s that the nodes get in any case.
+        // The allowance ends in the 8th of the 10 s that the nodes get in any case.
         let mut busy = Run::new(LIGHT, LIGHT);
         assert_eq!(
             (busy.wait(|_| CHATTER), busy.0.overrun()),
-            (Some(10), 3 * CHATTER[0])
+            (Some(10), 2 * CHATTER[0])
         );
     }
 
