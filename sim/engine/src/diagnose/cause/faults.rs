@@ -7,8 +7,9 @@
 //! The plan first ends just after its violation, and is tried without faults. From the strongest
 //! class down, each class is then weakened or else removed, and a change that still fails is kept.
 //! A disk error, damage to a file, a failpoint or a graceful stop is tried as a kill, in case it
-//! only ended the process, or made Squall restart it (`own_restarts`). Faults are then removed in chunks, and for a new bug one by one. A list
-//! of holds is shortened and simplified, and other stalls are limited to one function at a time.
+//! only ended the process, or made Squall restart it (`own_restarts`). Faults are then removed in
+//! chunks, and for a new bug one by one. A list of holds is shortened and simplified, and other stalls
+//! are limited to one function at a time.
 //!
 //! If a failure is too rare for the allowed timings to show that a fault is needed, the timing is
 //! varied only from the changed fault on. A fault that is still in doubt is reported as `unsure`.
@@ -199,9 +200,10 @@ impl Reduction {
                 weaker if !is_on_ladder(class) => {
                     let mut evidence =
                         self.insist(bench, self.without(|it| class_of(it) == class))?;
-                    let restarts = own_restarts::in_place_of(&self.plan, &self.run, |it| {
-                        class_of(it) == class
-                    });
+                    let restarts =
+                        own_restarts::in_place_of(&self.plan, &self.run.own_restarts, |it| {
+                            class_of(it) == class
+                        });
                     for substitute in [restarts, weaker].into_iter().flatten() {
                         if evidence.is_some() {
                             let rest = self.search(bench, Some(substitute), SUBSTITUTE_TIMINGS)?;

@@ -4,7 +4,7 @@
 //! Without the disk error there is no such restart, so a bug that any restart exposes would seem to
 //! need the error. An experiment therefore plans those restarts, and leaves the error out.
 
-use super::{jobs::Observed, signature::without};
+use super::signature::without;
 use squall_history::{EffectChange, Entry, EntryKind, NodeId, Party, SimTime};
 use squall_scenario::{Plan, ScheduledFault, When, internal::instant_restart};
 use std::time::Duration;
@@ -36,18 +36,18 @@ pub(super) fn is_stand_in(id: &str) -> bool {
 }
 
 /// Returns `plan` without the faults that `is_removed` selects, and with a kill for each of Squall's own
-/// restarts in its `run`. Returns `None` if that has none.
+/// `restarts` in its run. Returns `None` if there are none.
 pub(super) fn in_place_of(
     plan: &Plan,
-    run: &Observed,
+    restarts: &[(NodeId, SimTime)],
     is_removed: impl Fn(&ScheduledFault) -> bool,
 ) -> Option<Plan> {
-    if run.own_restarts.is_empty() {
+    if restarts.is_empty() {
         return None;
     }
     let mut scenario = without(plan, is_removed)?.into_scenario();
     let last = plan.duration.saturating_sub(LEAD);
-    for (node, at) in &run.own_restarts {
+    for (node, at) in restarts {
         let at = Duration::from_micros(at.0 / 1_000).min(last);
         let id = Some(format!("{ID}{node}-{}", at.as_millis()));
         if scenario.faults.iter().all(|it| it.id != id) {

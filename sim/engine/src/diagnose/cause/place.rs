@@ -339,7 +339,7 @@ pub(super) fn has_part(bench: &mut Bench<'_>, plan: &Plan, part: &Place) -> Resu
             return Ok(true);
         }
         let run = bench.observe(plan.clone())?;
-        let restarted = own_restarts::in_place_of(plan, &run, is_own);
+        let restarted = own_restarts::in_place_of(plan, &run.own_restarts, is_own);
         restarted.map_or(Ok(true), |it| Ok(!bench.fails(it)?))
     };
     Ok(match part {
