@@ -1,65 +1,15 @@
-//! The *combinations* of a site, a role and a fault that a search takes in turn, and those that a run
-//! has tried.
+//! Finds the *combinations* of a site, a role and a fault that a run has tried.
 
 use crate::{
-    Plan, Scenario, ScheduledFault, SiteCause,
-    faults::{
-        build::{Kind, Preempt},
-        need,
-    },
-    model::Chain,
-    strategy::{Rotation, chains::allows, pace::reports},
+    Plan, Scenario, ScheduledFault,
+    faults::need,
+    site_faults::{Site, SiteFault},
+    strategy::combinations,
 };
-use squall_history::calls::{CallFilter, CallPoint, Callers, FileCall, Period, Side};
+use squall_history::calls::{CallFilter, CallPoint, Side};
 use std::collections::BTreeSet;
 
-/// A kind of file operation that faults can aim at.
-#[derive(Clone)]
-pub(crate) struct Site {
-    pub(crate) call: FileCall,
-    /// The pattern for the file's path, or `None` for any file.
-    pub(crate) path: Option<String>,
-    pub(crate) cause: SiteCause,
-    /// The number of client writes that make a node reach it.
-    pub(crate) writes: u64,
-    pub(crate) value_size: u64,
-    /// The bytes of values that do so too, if it depends on them.
-    pub(crate) bytes: Option<u64>,
-    /// The role of the calling node, or `None` for any.
-    pub(crate) on: Option<Callers>,
-}
-
 impl Site {
-    /// Returns the pattern for the file's path.
-    pub(crate) fn pattern(&self) -> &str {
-        self.path.as_deref().unwrap_or("**")
-    }
-
-    /// Returns a name that distinguishes it from the other sites, whatever the role.
-    pub(crate) fn name(&self) -> String {
-        let period = match self.cause {
-            SiteCause::Recovery => " in recovery",
-            _ => "",
-        };
-        format!("{} {}{period}", self.call.name(), self.pattern())
-    }
-
-    /// Returns whether nearly every write reaches it.
-    pub(crate) fn is_frequent(&self) -> bool {
-        self.cause == SiteCause::Load && self.writes <= 4
-    }
-
-    /// Returns the filter that selects this side of the call.
-    pub(crate) fn calls(&self, side: Side) -> CallFilter {
-        let mut filter = CallFilter::new(CallPoint::File(side, self.call));
-        (filter.path, filter.on) = (self.path.clone(), self.on);
-        filter.during = Some(match self.cause {
-            SiteCause::Recovery => Period::Recovery,
-            _ => Period::Service,
-        });
-        filter
-    }
-
     /// Returns whether `filter` selects this call in this role, or a call that follows it.
     fn is_aim_of(&self, filter: &CallFilter) -> bool {
         let aim = match (&filter.follows, filter.point, &filter.path) {
@@ -73,58 +23,7 @@ impl Site {
     }
 }
 
-/// Returns the calibrated sites that faults can wait for.
-pub(crate) fn sites_of(scenario: &Scenario) -> Vec<Site> {
-    let all = scenario.calibration().into_iter().flat_map(|it| &it.sites);
-    let site = |it: &crate::Site| Site {
-        call: it.call,
-        path: Some(it.path.clone()),
-        cause: it.cause,
-        writes: it.writes,
-        value_size: it.value_size,
-        bytes: it.bytes,
-        on: None,
-    };
-    all.filter(|it| reports(scenario, it.call))
-        .map(site)
-        .collect()
-}
-
-/// What happens at a site.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum SiteFault {
-    Crash,
-    /// The call fails or, if it only changes a name, the next write or sync does.
-    Error,
-    /// The reads that follow are cut short, or fail.
-    ReadError,
-    Stall,
-}
-
 impl SiteFault {
-    const ALL: [SiteFault; 4] = [Self::Crash, Self::Error, Self::ReadError, Self::Stall];
-
-    /// Returns the chain whose seeds take turns with this fault.
-    pub(crate) fn chain(self) -> Chain {
-        match self {
-            SiteFault::Crash => Chain::CrashAtCall,
-            SiteFault::Error | SiteFault::ReadError => Chain::DiskError,
-            SiteFault::Stall => Chain::Stall,
-        }
-    }
-
-    /// Returns whether the fault can show something at `site` that it would not show at another.
-    pub(crate) fn fits(self, site: &Site) -> bool {
-        let begins_step = !matches!(site.call, FileCall::Write | FileCall::Sync);
-        match (self, site.cause) {
-            (SiteFault::Crash | SiteFault::Error, _) => true,
-            (_, SiteCause::Recovery | SiteCause::Shutdown) => false,
-            (SiteFault::ReadError, _) if site.is_frequent() => site.call == FileCall::Sync,
-            (SiteFault::ReadError, _) => begins_step,
-            (SiteFault::Stall, cause) => cause == SiteCause::Load && !site.is_frequent(),
-        }
-    }
-
     fn of(fault: &ScheduledFault) -> Option<SiteFault> {
         match fault.fault.need() {
             need::KILL | need::POWER_LOSS => Some(SiteFault::Crash),
@@ -134,35 +33,6 @@ impl SiteFault {
             _ => None,
         }
     }
-}
-
-/// Returns the combinations that the scenario's chains take in turn.
-pub(crate) fn combinations(scenario: &Scenario) -> Vec<(Site, SiteFault)> {
-    if scenario.calibration().is_none() {
-        return Vec::new();
-    }
-    let chains = Rotation::of(scenario).shares();
-    let mut faults = Vec::from(SiteFault::ALL);
-    faults.retain(|it| chains.contains_key(&Some(it.chain())));
-    faults.retain(|it| *it != SiteFault::Stall || allows(scenario, Preempt::NAME));
-    let has_leader = scenario.cluster.smallest() > 1
-        && scenario.can_target_leader()
-        && scenario
-            .calibration()
-            .is_some_and(|it| it.leader.is_some() && it.dependencies.is_empty());
-    let mut all = Vec::new();
-    for site in sites_of(scenario) {
-        // The other sites occur while roles change, or in only one role.
-        let roles = match has_leader && site.cause == SiteCause::Load {
-            true => &[Some(Callers::Leader), Some(Callers::Followers)][..],
-            false => &[None],
-        };
-        for on in roles.iter().copied() {
-            let fitting = faults.iter().filter(|it| it.fits(&site));
-            all.extend(fitting.map(|fault| (Site { on, ..site.clone() }, *fault)));
-        }
-    }
-    all
 }
 
 /// Returns the number of the scenario's combinations, and the names of those that a run of `plan` has

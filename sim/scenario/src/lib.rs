@@ -26,6 +26,7 @@ pub mod probe;
 mod reachability;
 mod requests;
 pub mod shrink;
+mod site_faults;
 mod strategy;
 mod target;
 #[doc(hidden)]

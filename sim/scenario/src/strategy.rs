@@ -22,7 +22,7 @@ mod unseen;
 mod vary;
 mod warm_up;
 
-pub(crate) use rotation::Rotation;
+pub(crate) use rotation::{Rotation, combinations};
 
 use crate::{Decoder, model::Scenario, plan::Draft, yaml::SourceLocation};
 

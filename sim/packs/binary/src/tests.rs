@@ -283,14 +283,12 @@ fn the_hash_covers_the_command_line_but_not_host_paths() {
 #[test]
 fn the_hash_of_a_released_system_file_is_stable() {
     let hash = |system: &str| pack(system).environment()["system file"].clone();
+    // The file has gained parameters, events and invariants since its release.
+    let etcd = shipped("etcd");
+    let (start, rest) = etcd.split_once("  - --backend-batch-limit").unwrap();
+    let rest = &rest[rest.find("min_election_heartbeats").unwrap()..];
     assert_eq!(
-        // The file has gained events and invariants since its release.
-        hash(
-            shipped("etcd")
-                .split("  conf-change-ignored")
-                .next()
-                .unwrap()
-        ),
+        hash(&(start.to_string() + rest.split("  conf-change-ignored").next().unwrap())),
         "97be9d912368ae4b516aa9e167b10f496781e86683a831ae69879e090ccdfe17"
     );
     assert_eq!(

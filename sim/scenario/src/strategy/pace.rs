@@ -2,8 +2,8 @@
 
 use crate::{
     Cluster, SiteCause,
-    combinations::{Site, SiteFault, sites_of},
     model::Scenario,
+    site_faults::{Site, SiteFault, reports, sites_of},
     values::Span,
 };
 use squall_history::calls::FileCall;
@@ -155,9 +155,4 @@ pub(super) fn unknown_sites(plan: &Scenario) -> Vec<Site> {
         .filter(|call| reports(plan, **call))
         .map(site)
         .collect()
-}
-
-/// Returns whether faults can wait for this call. An in-process system reports only its syncs.
-pub(crate) fn reports(plan: &Scenario, call: FileCall) -> bool {
-    call == FileCall::Sync || plan.system_file().is_some()
 }

@@ -1,6 +1,6 @@
 //! Draws the parameters in `swarm.params` and, with chains, those that the system marks as varied.
 
-use super::Strategy;
+use super::{Strategy, warm_up::is_fresh};
 use crate::{
     model::{Chain, Scenario},
     plan::Draft,
@@ -15,6 +15,7 @@ impl Strategy for VariedParams {
     }
 
     fn draw_settings(&self, draft: &mut Draft<'_>) {
+        let is_fresh = is_fresh(draft);
         let (scenario, plan) = (draft.scenario, &mut draft.plan);
         let (profile, shape) = (&scenario.profile, &scenario.swarm_shape);
         // Other values would need another setup phase, so the seeds that share one draw the same.
@@ -23,9 +24,11 @@ impl Strategy for VariedParams {
         let setup = format!("{:?}", (draft.nodes, plan.cpus, warm_up, messages));
         let (seed, kind) = plan.setup_seed.map_or((draft.seed, ""), |it| (it, &setup));
         for (name, _, others) in profile.allowed_params().varied() {
+            // The two usual setups differ, so that any few seeds have the default and another value.
+            let is_varied = stream(seed, &format!("varied param {name}")).ratio(1, 2) != is_fresh;
             let mut rng = stream(seed, &format!("varied param {name} {kind}"));
             let is_open = shape.chains.is_some() && !scenario.stated.has(&format!("params.{name}"));
-            if is_open && !profile.overrides_param(name) && rng.ratio(1, 2) {
+            if is_open && !profile.overrides_param(name) && is_varied {
                 plan.params.insert(name.clone(), rng.pick(others).clone());
             }
         }

@@ -2,11 +2,13 @@
 
 use super::{Strategy, chains, unseen};
 use crate::{
-    combinations::{Site, SiteFault, combinations},
+    SiteCause,
+    faults::build::{Kind, Preempt},
     model::{Chain, Scenario},
     plan::Draft,
+    site_faults::{Site, SiteFault, sites_of},
 };
-use squall_history::stream;
+use squall_history::{calls::Callers, stream};
 use std::{collections::BTreeMap, ops::Range};
 
 /// The order in which a scenario's seeds take turns. Unseen restarts take their seeds first, then the
@@ -61,6 +63,35 @@ impl Rotation {
         };
         seeds.map(move |seed| (seed, chain_of(seed)))
     }
+}
+
+/// Returns the combinations that the scenario's chains take in turn.
+pub(crate) fn combinations(scenario: &Scenario) -> Vec<(Site, SiteFault)> {
+    if scenario.calibration().is_none() {
+        return Vec::new();
+    }
+    let chains = Rotation::of(scenario).shares();
+    let mut faults = Vec::from(SiteFault::ALL);
+    faults.retain(|it| chains.contains_key(&Some(it.chain())));
+    faults.retain(|it| *it != SiteFault::Stall || chains::allows(scenario, Preempt::NAME));
+    let has_leader = scenario.cluster.smallest() > 1
+        && scenario.can_target_leader()
+        && scenario
+            .calibration()
+            .is_some_and(|it| it.leader.is_some() && it.dependencies.is_empty());
+    let mut all = Vec::new();
+    for site in sites_of(scenario) {
+        // The other sites occur while roles change, or in only one role.
+        let roles = match has_leader && site.cause == SiteCause::Load {
+            true => &[Some(Callers::Leader), Some(Callers::Followers)][..],
+            false => &[None],
+        };
+        for on in roles.iter().copied() {
+            let fitting = faults.iter().filter(|it| it.fits(&site));
+            all.extend(fitting.map(|fault| (Site { on, ..site.clone() }, *fault)));
+        }
+    }
+    all
 }
 
 /// Returns the site and the fault whose turn it is. The seeds of `chain` take all that it has in turn.

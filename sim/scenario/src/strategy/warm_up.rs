@@ -78,7 +78,7 @@ fn is_usual(draft: &Draft<'_>) -> bool {
 }
 
 /// Returns whether the run starts with young files.
-fn is_fresh(draft: &Draft<'_>) -> bool {
+pub(super) fn is_fresh(draft: &Draft<'_>) -> bool {
     let odds = if draft.nodes > 1 { 3 } else { 2 };
     is_usual(draft) && draft.stream("warm-up").ratio(1, odds)
 }

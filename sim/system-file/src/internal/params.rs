@@ -77,10 +77,16 @@ impl Value for Choices {
         "a value, a list of values, or `{ vary: LIST }`".to_string()
     }
 
-    fn schema(vocabulary: &Vocabulary) -> Json {
+    fn schema(_vocabulary: &Vocabulary) -> Json {
         let value = json!({ "type": ["string", "number", "boolean"] });
         let list = json!({ "type": "array", "minItems": 1, "items": value });
-        json!({ "anyOf": [value, list, Varied::schema(vocabulary)] })
+        let varied = json!({
+            "type": "object",
+            "properties": { "vary": { "type": "array", "minItems": 2, "items": value } },
+            "required": ["vary"],
+            "additionalProperties": false,
+        });
+        json!({ "anyOf": [value, list, varied] })
     }
 }
 

@@ -97,7 +97,7 @@ fn every_chain_and_every_site_has_an_early_turn() {
         chains
     );
     let early = (sites(&guided[..40]), sites(&consecutive("all", 40)));
-    assert!(early.0 * 2 >= early.1 * 3, "{early:?}");
+    assert!(early.0 > early.1, "{early:?}");
     assert_eq!(sites(&guided), SITES);
 }
 

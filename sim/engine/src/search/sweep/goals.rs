@@ -26,7 +26,10 @@ pub(crate) fn note_coverage(
     if plan.resend().is_some() {
         return;
     }
-    note_waits(result, plan, history);
+    match scenario.steps().is_empty() {
+        true => forget_waits(result, plan),
+        false => note_waits(result, plan, history),
+    }
     for command in plan.possible_commands() {
         let passed = result.kinds.get(&command.to_string()).map_or(0, |it| it.ok);
         result.note_goal(GoalKind::Command, &command.name, passed);
@@ -56,6 +59,15 @@ pub(crate) fn note_coverage(
     }
     let overlap = clients_overlap(history).into();
     result.note_goal(GoalKind::Situation, "overlapping clients", overlap);
+}
+
+/// Keeps the generated steps that only wait from counting as faults without an effect.
+fn forget_waits(result: &mut RunResult, plan: &Plan) {
+    let has_fault = |id: &str| plan.planned_faults().iter().any(|it| it.id == id);
+    for step in plan.steps().into_iter().filter(|it| !has_fault(&it.id)) {
+        let wait = FaultRef::from_planned_id(&step.id);
+        result.missed.retain(|name| name != wait.name());
+    }
 }
 
 /// Counts the steps that only wait and whose event has come, like faults that have had an effect.

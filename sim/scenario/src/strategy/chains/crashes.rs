@@ -3,9 +3,8 @@
 use super::timeline::{Start, Timeline, call, call_of};
 use crate::{
     SiteCause, Span, Target,
-    combinations::Site,
     faults::build::{self, CrashState, Kind, Slow, TornWrite},
-    strategy::pace::reports,
+    site_faults::{Site, reports},
 };
 use squall_history::calls::{
     CallFilter, CallPoint, FileCall, Period,

@@ -3,8 +3,9 @@
 use super::timeline::Timeline;
 use crate::{
     DiskAccess, Errno, Target,
-    combinations::{Site, SiteFault},
     faults::build::{self, CrashState, IoError},
+    model::Chain,
+    site_faults::{Site, SiteFault},
     values::Probability,
 };
 use squall_history::calls::{FileCall, Side::Before};
@@ -12,10 +13,10 @@ use std::time::Duration;
 
 impl Timeline<'_> {
     /// Fails a call, lets the service work with the consequences, and then usually ends its process.
-    /// A run fails either reads or changes, so that a bug in one cannot hide those in the other.
+    /// A seed with a turn fails either reads or changes, so that a bug in one cannot hide the others.
     pub(super) fn disk_error(&mut self) {
-        let reads = self.pace.fault.map(|it| it == SiteFault::ReadError);
-        let reads = reads.unwrap_or_else(|| self.one_in(5));
+        let turn = self.pace.fault.filter(|it| it.chain() == Chain::DiskError);
+        let reads = turn.map_or_else(|| self.one_in(5), |it| it == SiteFault::ReadError);
         let fault = [SiteFault::Error, SiteFault::ReadError][usize::from(reads)];
         match self.due_site() {
             Some(site) => self.fail_at(&site, fault),

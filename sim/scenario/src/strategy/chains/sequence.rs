@@ -11,9 +11,15 @@ impl Timeline<'_> {
         self.open_step().after = Span::fixed(readable(self.now));
     }
 
+    /// Returns an id that none of the scenario's own faults is likely to have.
+    fn step_id(&self, kind: &str, number: usize) -> String {
+        let prefix = ["", "round-"][usize::from(!self.plan.faults.is_empty())];
+        format!("{prefix}{kind}-{number}")
+    }
+
     fn open_step(&mut self) -> &mut Step {
         self.steps.push(Step {
-            id: format!("step-{}", self.steps.len() + 1),
+            id: self.step_id("step", self.steps.len() + 1),
             wait: None,
             timeout: None,
             after: Span::fixed(Duration::ZERO),
@@ -25,7 +31,7 @@ impl Timeline<'_> {
 
     /// Completes the last step with a fault of this kind, and returns their id.
     pub(super) fn close_step(&mut self, kind: &str) -> Option<String> {
-        let id = format!("{kind}-{}", self.steps.len());
+        let id = self.step_id(kind, self.steps.len());
         self.steps.last_mut()?.id.clone_from(&id);
         self.open_step();
         Some(id)

@@ -3,9 +3,9 @@
 use super::timeline::{Start, Timeline};
 use crate::{
     SiteCause, Target,
-    combinations::Site,
     faults::build,
-    strategy::pace::{reports, unknown_sites},
+    site_faults::{Site, reports},
+    strategy::pace::unknown_sites,
 };
 use squall_history::calls::{CallPoint, FileCall, Side};
 

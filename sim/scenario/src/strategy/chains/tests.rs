@@ -335,8 +335,11 @@ fn rounds_wait_for_events_and_end_each_removal() {
 
 #[test]
 fn rounds_aim_at_a_candidate_because_an_inferred_leader_is_known_late() {
-    let plans = plans(&[ROUNDS, CALIBRATION], 10);
-    let text: String = plans.iter().map(|it| it.to_yaml_text()).collect();
+    let mut scenario = scenario(&[ROUNDS, CALIBRATION]);
+    std::sync::Arc::make_mut(&mut scenario.profile)
+        .capabilities
+        .leaders = false;
+    let text = String::from_iter((0..10).map(|seed| plan(&scenario, seed).to_yaml_text()));
     assert!(text.contains("event: after-send, to: { as: candidate }"));
     assert!(text.contains("isolate: { as: candidate }"));
 }
@@ -362,5 +365,27 @@ fn a_scenario_keeps_its_own_steps() {
         );
         let due = plan.faults.iter().filter(|it| it.when.is_step());
         assert_eq!(due.count(), 1);
+    }
+}
+
+#[test]
+fn rounds_that_cannot_send_get_a_steady_load() {
+    let swarm = "swarm: { chains: [stale-leader], kinds: [kill, partition] }";
+    for plan in plans(&[swarm, CALIBRATION], 20) {
+        let first = plan.steps().into_iter().take_while(|it| it.wait.is_none());
+        let idle: Duration = first.map(|it| it.after.max).sum();
+        assert!(idle < Duration::from_secs(6), "{}", plan.to_yaml_text());
+    }
+}
+
+#[test]
+fn rounds_leave_the_ids_of_a_scenario_alone() {
+    let own = "faults: [{ id: partition, every: 1s, partition: { isolate: one, for: 10ms } }]";
+    for plan in plans(&[ROUNDS, own, "duration: 30s"], 5) {
+        let text = plan.to_yaml_text();
+        assert!(
+            !text.contains("-again") && text.contains("round-"),
+            "{text}"
+        );
     }
 }

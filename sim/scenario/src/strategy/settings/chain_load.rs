@@ -3,9 +3,10 @@
 
 use super::{Focus, is_open_in};
 use crate::{
+    faults::build::{Kind, Spike},
     language::Part,
     model::{Chain, Scenario},
-    strategy::pace::mean,
+    strategy::{chains::allows, pace::mean},
     values::Span,
     workloads::{
         Commands, SharedArgument, Workload, may_hold, may_write, value_size, weights, with_weights,
@@ -177,11 +178,12 @@ impl Load {
             _ => *rng.pick(&[1500, largest]),
         };
         let value_size = value_size.max(pace.value_size);
+        let sends = allows(plan, Spike::NAME) && plan.command_clients().is_empty();
         // Between bursts, the clients together make this many operations in the time of a failover.
         let operations = match has_readers {
             true => 40,
             // Rounds send most of their operations themselves.
-            false if chain.has_rounds() => *rng.pick(&[1, 1, 2, 6]),
+            false if chain.has_rounds() && sends => *rng.pick(&[1, 1, 2, 6]),
             false => *rng.pick(&[12, 12, 24, 48]),
         };
         // One command makes many requests, and is expensive to start.
