@@ -90,7 +90,11 @@ impl Oracle for Candidates<'_, '_> {
     }
 
     fn is_spent(&self) -> bool {
-        self.halt.is_some() || self.runs >= CANDIDATES_MAX || self.fruitless > FRUITLESS_WORK_MAX
+        let (plan, run) = &self.accepted;
+        // The bisection of steps has long runs that pass, and then saves many more.
+        let bisection = u64::from(plan.ends_with_steps()) * run.work * 2;
+        let is_fruitless = self.fruitless > FRUITLESS_WORK_MAX + bisection;
+        self.halt.is_some() || self.runs >= CANDIDATES_MAX || is_fruitless
     }
 
     fn trials(&self) -> usize {

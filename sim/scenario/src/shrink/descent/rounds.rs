@@ -116,12 +116,7 @@ impl Shrinker<'_> {
 
     /// Removes rounds from the best plan, of which `run` is a failing run. Returns whether it changed.
     pub(super) fn drop_rounds(&mut self, run: &FailingRun) -> bool {
-        let mut is_changed = self.offer_rounds(|rounds| {
-            let (least, count) = (rounds.involved(run), rounds.starts.len());
-            let ends = [0, 1, 3, 7, 15].map(|more| least + more);
-            let shorter = ends.into_iter().filter(|end| *end < count);
-            shorter.map(|end| (0..end, 0)).collect()
-        });
+        let mut is_changed = self.drop_late_rounds(run);
         while self.offer_rounds(|rounds| {
             let count = rounds.starts.len();
             let shorter = ENDINGS.into_iter().filter(|it| it.0 < count);
@@ -132,6 +127,28 @@ impl Shrinker<'_> {
         let smaller = (self.best.nodes() > NODES && self.best.roles(NODES).is_empty())
             .then(|| to_candidate(without_orphans(with_nodes(&self.best, NODES))));
         self.offer_once(Vec::from_iter(smaller.flatten().map(|it| (it, 0)))) || is_changed
+    }
+
+    /// Finds the round that did the damage by bisection, and ends the plan with it.
+    fn drop_late_rounds(&mut self, run: &FailingRun) -> bool {
+        let Some(rounds) = Rounds::of(&self.best) else {
+            return false;
+        };
+        let (first, count) = (rounds.involved(run), rounds.starts.len());
+        let (mut low, mut high) = (first, count);
+        while low < high {
+            // The damage usually follows the witness closely.
+            let end = if low <= first + 1 {
+                low
+            } else {
+                (low + high) / 2
+            };
+            match self.offer_rounds(|_| vec![(0..end, 0)]) {
+                true => high = end,
+                false => low = end + 1,
+            }
+        }
+        high < count
     }
 
     /// Offers the best plan with each of these ranges of its rounds, under the timing next to it.
