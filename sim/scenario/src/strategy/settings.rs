@@ -35,6 +35,7 @@ const TABLE: &[(&str, Preset)] = {
         ("cluster.nodes", Varied(Vary::Size, cluster::size)),
         ("cluster.shards", Varied(Vary::Shards, cluster::shards)),
         ("cluster.eager_elections", Varied(Vary::Elections, cluster::elections)),
+        ("cluster.pre_vote", Chains(cluster::chain_pre_vote)),
         ("cluster.snapshot_every", Varied(Vary::Snapshots, cluster::snapshots)),
         ("cluster.network.latency", Varied(Vary::Latency, cluster::latency)),
         ("cluster.network.latency", Under(Condition::Wan, 3, cluster::wide_area)),

@@ -19,6 +19,12 @@ use std::{
 /// The most failures with one appearance that wait. The others stay untested.
 const WAITING_MAX: usize = 200;
 
+/// The runs that a cause usually takes.
+const USUAL_RUNS: u32 = 20;
+
+/// The number of failures from which a group counts as frequent.
+const FREQUENT: usize = 3;
+
 /// A recorded failure, whose first finding is the one to test.
 pub(super) struct Pending {
     request: Request,
@@ -122,6 +128,17 @@ impl Group {
             .position(|it| ledger.is_first(it.finding()));
         new.or((!self.waiting.is_empty()).then_some(0))
     }
+
+    /// Returns the key by which groups take turns. The one whose cause should be done soonest is least.
+    fn urgency(&self, ledger: &Ledger) -> Option<impl Ord + use<>> {
+        let next = &self.waiting[self.next(ledger)?];
+        let (is_repeat, runs) = (!ledger.is_first(next.finding()), next.progress.runs());
+        // A rare failure needs many timings for each answer, and one that has taken long is rare.
+        let left = USUAL_RUNS.saturating_sub(runs).max(runs / 2);
+        let work = next.result.cost() * u64::from(left) / self.waiting.len().min(FREQUENT) as u64;
+        let is_secondary = next.progress.is_secondary;
+        Some((is_repeat, is_secondary, self.tested, work, next.order()))
+    }
 }
 
 #[derive(Default)]
@@ -207,16 +224,17 @@ impl Backlog {
     }
 
     fn take_one(&mut self, ledger: &Ledger, stage: Stage) -> Option<Pending> {
-        // Half of two causes is worth less than one, so a cheaper failure does not overtake a started one.
+        // Half of two causes is worth less than one, so the others do not take what the first waits for.
         let is_started = |it: &Pending| it.progress.is_paused && ledger.is_first(it.finding());
         let mut all = self
             .groups
             .values()
             .filter_map(|it| it.waiting.get(it.next(ledger)?));
-        let must_continue = stage == Stage::Searching && all.any(is_started);
+        let must_wait = stage == Stage::Searching && all.any(is_started);
+        let first = (self.groups.values().filter_map(|it| it.urgency(ledger))).min();
         let candidates = self.groups.values_mut().filter_map(|group| {
             let index = group.next(ledger)?;
-            let (next, tested) = (&group.waiting[index], group.tested);
+            let (next, urgency) = (&group.waiting[index], group.urgency(ledger));
             let finding = next.finding();
             let is_first = ledger.is_first(finding);
             // The search must have earned a run, or two for a manifestation that has a cause.
@@ -227,14 +245,10 @@ impl Backlog {
                 Stage::Finishing => Cost::default(),
             };
             let terms = (Some(stage), next.progress.is_new);
-            let is_due = (!must_continue || is_started(next))
+            let is_due = (!must_wait || urgency == first)
                 && !self.busy.contains(finding.manifestation())
                 && ledger.allows(finding, terms, (&next.progress.bill, needed));
-            is_due.then_some((
-                (!is_first, next.progress.is_secondary, tested, next.order()),
-                &mut group.waiting,
-                index,
-            ))
+            is_due.then_some((urgency, &mut group.waiting, index))
         });
         let (_, waiting, index) = candidates.min_by(|a, b| a.0.cmp(&b.0))?;
         // Parallel tests do not see each other's costs, so each needs an allowance of its own.

@@ -65,6 +65,16 @@ pub(super) fn elections(draft: &mut Draft<'_>, rng: &mut SeededStream) {
     }
 }
 
+/// A pre-vote protects only availability. A system file can vary its own with a parameter.
+pub(super) fn chain_pre_vote(focus: &mut Focus<'_>) {
+    let plan = &mut *focus.plan;
+    let is_tunable = plan.profile.capabilities.tuning && plan.profile.binary.is_none();
+    let is_free = plan.available.is_none() && plan.quorum_writes.is_none() && plan.never.is_empty();
+    if focus.chain.has_rounds() && is_tunable && is_free {
+        plan.cluster.pre_vote = !focus.rng.ratio(1, 4);
+    }
+}
+
 pub(super) fn snapshots(draft: &mut Draft<'_>, rng: &mut SeededStream) {
     let every = &mut draft.plan.cluster.snapshot_every.0;
     *every = *rng.pick(&[20, 20, 20, 40, 100, *every]);
