@@ -150,27 +150,16 @@ pub(crate) fn shares_place(
     })
 }
 
-/// Finds the signature, and then, if `is_new` accepts it, the details. Those may take the work of `ration`.
-fn inquire(
-    bench: &mut Bench<'_>,
-    plan: &Plan,
-    ration: Option<u64>,
-    is_new: impl Fn(&Signature) -> bool,
-) -> Option<Investigation> {
-    let mut reduction = Reduction::start(bench, plan).ok()??;
+/// Finds the files and the place of a failure, if its classes of faults are known.
+fn find_signature(bench: &mut Bench<'_>, reduction: &mut Reduction, is_reduced: bool) -> Cause {
     let mut cause = Cause::new(Signature::default(), Extent::Complete);
-    cause.plan_sha256 = Some(plan_hash(plan));
-    let found = reduction.reduce(bench);
-    if found
-        .and_then(|()| files::find_cure(bench, &reduction, &mut cause))
-        .is_err()
-    {
+    if !is_reduced || files::find_cure(bench, reduction, &mut cause).is_err() {
         cause.extent = Extent::Partial;
     }
     if cause.extent == Extent::Complete {
-        _ = files::resolve_doubts(bench, &mut reduction, &mut cause);
+        _ = files::resolve_doubts(bench, reduction, &mut cause);
         // Experiments that were cut short must not give a bug the wrong place.
-        if bench.is_paused || place::find(bench, &mut reduction, &mut cause).is_err() {
+        if bench.is_paused || place::find(bench, reduction, &mut cause).is_err() {
             cause.extent = Extent::Partial;
         }
     }
@@ -179,13 +168,24 @@ fn inquire(
         "a complete cause has a place"
     );
     if cause.extent == Extent::Partial {
-        cause
-            .signature
-            .place
-            .extend(place::evident(bench.target, &reduction));
+        let evident = place::evident(bench.target, reduction);
+        cause.signature.place.extend(evident);
     }
     cause.signature.needs = signature::classes(reduction.classes());
-    if cause.extent == Extent::Complete && is_new(&cause.signature) {
+    cause
+}
+
+/// Finds the signature, and then, if `is_new` accepts it, the details. Those may take the work of `ration`.
+fn inquire(
+    bench: &mut Bench<'_>,
+    plan: &Plan,
+    ration: Option<u64>,
+    is_new: impl Fn(&Signature) -> bool,
+) -> Option<Investigation> {
+    let mut reduction = Reduction::start(bench, plan).ok()??;
+    let is_reduced = reduction.reduce(bench).is_ok();
+    let mut cause = find_signature(bench, &mut reduction, is_reduced);
+    while cause.extent == Extent::Complete && is_new(&cause.signature) {
         bench.ration = ration;
         cause.disk_model = files::test_ext4(bench, &reduction.plan, &cause.lost)
             .ok()
@@ -194,7 +194,15 @@ fn inquire(
         // What was shown before the budget ran out still holds.
         _ = refined.refine(bench);
         bench.ration = None;
-        if signature::classes(refined.classes()) == cause.signature.needs
+        let needs = signature::classes(refined.classes());
+        let is_smaller = refined.plan.faults.len() < reduction.plan.faults.len();
+        if needs != cause.signature.needs && is_smaller {
+            // A class that had seemed needed is not.
+            reduction = refined;
+            cause = find_signature(bench, &mut reduction, true);
+            continue;
+        }
+        if needs == cause.signature.needs
             && let Ok(Some(lost)) = files::guilty_in(bench, &refined.plan, &cause.signature.files)
         {
             let mut details = Cause {
@@ -211,7 +219,9 @@ fn inquire(
         cause.late_ns = lateness.map(|it| it.as_nanos() as u64);
         cause.earlier_kill = window::latest_harmless(bench, &reduction).ok().flatten();
         bench.ration = None;
+        break;
     }
+    cause.plan_sha256 = Some(plan_hash(plan));
     reduction.describe_in(&mut cause);
     if let Some(comparison) = &reduction.run.comparison {
         cause.add_requests(comparison);

@@ -208,7 +208,8 @@ fn runs_for_a_rare_failure(units: u64, ration: Option<u64>) -> u32 {
     let systems = systems(Load::Clients, move |job, plan| {
         work::charge_run(0, units);
         observed(job, plan, || {
-            Ok(*own.get_or_init(|| plan.to_yaml_text()) == plan.to_yaml_text())
+            let is_unchanged = job.downcast_ref::<ObserveJob>().unwrap().change.is_empty();
+            Ok(is_unchanged && *own.get_or_init(|| plan.to_yaml_text()) == plan.to_yaml_text())
         })
     });
     let (plan, cancel) = (systems.parse_plan(&text).unwrap(), AtomicBool::new(false));
@@ -222,6 +223,31 @@ fn runs_for_a_rare_failure(units: u64, ration: Option<u64>) -> u32 {
     // No experiment has shown that a kill is needed, whether or not each was tested.
     assert!((cause.faults.iter()).any(|it| it.need == "kill" && !it.is_certain));
     cause.runs
+}
+
+#[test]
+fn a_class_that_the_details_remove_is_not_needed() {
+    let load = "{ id: load, at: 0s, load: { spike: { times: 2, for: 1s } } }";
+    let pause = "{ id: pause, at: 50ms, pause: { target: n1, for: 10ms } }";
+    let text = plan_text(Load::Clients, &format!("faults: [{load}, {pause}, {KILL}]"));
+    // Without the load, the failure comes before the kill.
+    let systems = systems(Load::Clients, |job, plan| {
+        work::charge_run(0, 20_000);
+        let has_load = has(plan, "load-spike");
+        let fails = has(plan, "pause") && (has(plan, "kill") || !has_load);
+        let mut output = observed(job, plan, || Ok(fails))?;
+        let run = output.downcast_mut::<Observed>().unwrap();
+        run.fired.retain(|it| has_load || it.id != "kill");
+        Ok(output)
+    });
+    let (plan, cancel) = (systems.parse_plan(&text).unwrap(), AtomicBool::new(false));
+    let executor = Executor::new(&systems, 1, &cancel);
+    let target = Target::of_finding(&invalid(&["durable/lost"]).findings[0]);
+    let mut notes = Notes::default();
+    let mut bench = Bench::new(&executor, &target, &|_| true, &mut notes);
+    let cause = inquire(&mut bench, &plan, None, |_| true).unwrap().cause;
+    assert_eq!(Vec::from_iter(cause.signature.needs), ["outage"]);
+    assert_eq!(cause.harmless, ["load", "kill"]);
 }
 
 #[test]
