@@ -134,9 +134,12 @@ pub(in crate::strategy) fn turns(scenario: &Scenario, nodes: u32) -> Vec<(Chain,
     use Chain::*;
     let chains = scenario.swarm_shape.chains.iter().flat_map(Chains::list);
     let chains = Vec::from_iter(chains.filter(|it| it.why_unfit(scenario, nodes).is_none()));
-    let has_rounds = chains.iter().any(|it| it.has_rounds());
+    let is_named = scenario.swarm_shape.chains != Some(Chains::All);
+    let has_rounds = !is_named && chains.iter().any(|it| it.has_rounds());
     let turns = |chain: Chain| {
         let count = match chain {
+            // Each chain that a scenario names matters to it.
+            _ if is_named && chain.has_rounds() => 3,
             // Rounds have most of their faults.
             CrashAfterReply | LateMessages | LostReply | Clock | LongTail if has_rounds => 1,
             _ => chain.entry().turns,
