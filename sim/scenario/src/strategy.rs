@@ -22,7 +22,8 @@ mod unseen;
 mod vary;
 mod warm_up;
 
-pub(crate) use rotation::{Rotation, combinations};
+pub(crate) use chains::combinations;
+pub(crate) use rotation::Rotation;
 
 use crate::{Decoder, model::Scenario, plan::Draft, yaml::SourceLocation};
 

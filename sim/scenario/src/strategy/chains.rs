@@ -26,6 +26,7 @@ mod lagging;
 mod messages;
 mod rounds;
 mod sequence;
+mod site_turns;
 mod sites;
 mod stack;
 mod steps;
@@ -34,7 +35,8 @@ mod tests;
 mod timeline;
 
 pub(crate) use allowed::allows;
-pub(super) use catalog::turns;
+pub(super) use catalog::{order, turns};
+pub(crate) use site_turns::combinations;
 pub(super) use stack::{StackCases, stack_slots, stack_turn};
 
 use super::{Strategy, settings, warm_up};
@@ -44,8 +46,7 @@ use crate::{
     plan::Draft,
     yaml::SourceLocation,
 };
-use squall_collections::internal::DynSort;
-use squall_history::{SeededStream, stream};
+use squall_history::SeededStream;
 use timeline::Timeline;
 
 /// The largest number of chains in a run.
@@ -83,19 +84,12 @@ fn main_chain(scenario: &Scenario, nodes: u32, seed: u64) -> Option<Chain> {
     Some(order(turns, round)[(seed % count) as usize])
 }
 
-/// Returns the chains of one round of seeds.
-pub(super) fn order(mut turns: Vec<(Chain, u32)>, round: u64) -> Vec<Chain> {
-    stream(round, "swarm order of chains").shuffle(&mut turns);
-    // Each chain has a turn before any has its second, and the others are spread evenly.
-    turns.dyn_sort_by_key(|(_, turn)| *turn);
-    turns.into_iter().map(|(chain, _)| chain).collect()
-}
-
 /// Draws the settings, the duration and the faults of a run that concentrates on `main`.
 fn draw(draft: &mut Draft<'_>, main: Chain) {
     let mut rng = draft.stream("swarm chain settings");
     settings::draw_size(draft, Some(main));
-    let pace = settings::draw_open(draft, main, &mut rng);
+    let due = site_turns::due_site(draft, main);
+    let pace = settings::draw_open(draft, main, due, &mut rng);
     draft.chain = Some(main);
     let (plan, nodes) = (&draft.plan, draft.nodes);
     let is_full = plan.needs_whole_run() || plan.available.is_some();

@@ -1,14 +1,7 @@
-//! Computes which chain and which site have their turn at a seed, without planning the seed.
+//! Computes which chain has its turn at a seed, without planning the seed.
 
 use super::{Strategy, chains, unseen};
-use crate::{
-    SiteCause,
-    faults::build::{Kind, Preempt},
-    model::{Chain, Scenario},
-    plan::Draft,
-    site_faults::{Site, SiteFault, sites_of},
-};
-use squall_history::{calls::Callers, stream};
+use crate::model::{Chain, Scenario};
 use std::{collections::BTreeMap, ops::Range};
 
 /// The order in which a scenario's seeds take turns. Unseen restarts take their seeds first, then the
@@ -63,56 +56,4 @@ impl Rotation {
         };
         seeds.map(move |seed| (seed, chain_of(seed)))
     }
-}
-
-/// Returns the combinations that the scenario's chains take in turn.
-pub(crate) fn combinations(scenario: &Scenario) -> Vec<(Site, SiteFault)> {
-    if scenario.calibration().is_none() {
-        return Vec::new();
-    }
-    let chains = Rotation::of(scenario).shares();
-    let mut faults = Vec::from(SiteFault::ALL);
-    faults.retain(|it| chains.contains_key(&Some(it.chain())));
-    faults.retain(|it| *it != SiteFault::Stall || chains::allows(scenario, Preempt::NAME));
-    let has_leader = scenario.cluster.smallest() > 1
-        && scenario.can_target_leader()
-        && scenario
-            .calibration()
-            .is_some_and(|it| it.leader.is_some() && it.dependencies.is_empty());
-    let mut all = Vec::new();
-    for site in sites_of(scenario) {
-        // The other sites occur while roles change, or in only one role.
-        let roles = match has_leader && site.cause == SiteCause::Load {
-            true => &[Some(Callers::Leader), Some(Callers::Followers)][..],
-            false => &[None],
-        };
-        for on in roles.iter().copied() {
-            let fitting = faults.iter().filter(|it| it.fits(&site));
-            all.extend(fitting.map(|fault| (Site { on, ..site.clone() }, *fault)));
-        }
-    }
-    all
-}
-
-/// Returns the site and the fault whose turn it is. The seeds of `chain` take all that it has in turn.
-pub(super) fn due_site(draft: &Draft<'_>, chain: Chain) -> Option<(Site, SiteFault)> {
-    let mut all = combinations(draft.scenario);
-    all.retain(|(_, fault)| fault.chain() == chain);
-    stream(0, "order of sites").shuffle(&mut all);
-    let turns = chains::turns(&draft.plan, draft.nodes);
-    let (round, place) = (
-        draft.turn / turns.len() as u64,
-        draft.turn as usize % turns.len(),
-    );
-    let order = chains::order(turns, round);
-    let count = |of: &[Chain]| of.iter().filter(|it| **it == chain).count() as u64;
-    // Most seeds of `stall` hold up threads that change no file.
-    let period = if chain == Chain::Stall {
-        1 + u64::from(draft.nodes)
-    } else {
-        1
-    };
-    let turn = round * count(&order) + count(&order[..place]);
-    let turn = turn.is_multiple_of(period).then_some(turn / period)?;
-    Some(all.swap_remove(turn.checked_rem(all.len() as u64)? as usize))
 }

@@ -8,11 +8,12 @@ mod chain_load;
 mod cluster;
 mod load;
 
-use super::{pace::Pace, rotation::due_site};
+use super::pace::Pace;
 use crate::{
     Cluster,
     model::{Chain, Condition, Scenario, Vary},
     plan::Draft,
+    site_faults::{Site, SiteFault},
 };
 use squall_history::{SeededStream, stream};
 
@@ -133,9 +134,14 @@ pub(super) fn draw_size(draft: &mut Draft<'_>, chain: Option<Chain>) {
 }
 
 /// Draws the open settings for a run that concentrates on `chain`, and returns the run's pace.
-pub(super) fn draw_open(draft: &mut Draft<'_>, chain: Chain, rng: &mut SeededStream) -> Pace {
+pub(super) fn draw_open(
+    draft: &mut Draft<'_>,
+    chain: Chain,
+    due: Option<(Site, SiteFault)>,
+    rng: &mut SeededStream,
+) -> Pace {
     let mut pace = Pace::of(&draft.plan, draft.nodes);
-    (pace.due, pace.fault) = due_site(draft, chain).unzip();
+    (pace.due, pace.fault) = due.unzip();
     if let Some(site) = &pace.due {
         // Values of this size reach every site that depends on bytes within a few dozen writes.
         let bytes = pace.sites.iter().filter_map(|it| it.bytes).max();

@@ -60,7 +60,7 @@ impl Strategy for UnseenRestarts {
             return;
         }
         let mut rng = draft.stream("swarm unseen restarts");
-        let pace = settings::draw_open(draft, Chain::CrashAfterReply, &mut rng);
+        let pace = settings::draw_open(draft, Chain::CrashAfterReply, None, &mut rng);
         (draft.plan.swarm_shape.chains, draft.is_focused) = (None, true);
         (draft.pending, draft.plan.duration) = draw(&draft.plan, &pace, draft.nodes, &mut rng);
     }

@@ -12,6 +12,8 @@ use crate::{
     workloads::may_hold,
     yaml::{Diagnostic, SourceLocation},
 };
+use squall_collections::internal::DynSort;
+use squall_history::stream;
 
 /// The way in which a chain takes part in a search.
 struct Entry<'p> {
@@ -147,6 +149,14 @@ pub(in crate::strategy) fn turns(scenario: &Scenario, nodes: u32) -> Vec<(Chain,
         (0..count).map(move |turn| (chain, turn * 1000 / count))
     };
     chains.iter().copied().flat_map(turns).collect()
+}
+
+/// Returns the chains of one round of seeds.
+pub(in crate::strategy) fn order(mut turns: Vec<(Chain, u32)>, round: u64) -> Vec<Chain> {
+    stream(round, "swarm order of chains").shuffle(&mut turns);
+    // Each chain has a turn before any has its second, and the others are spread evenly.
+    turns.dyn_sort_by_key(|(_, turn)| *turn);
+    turns.into_iter().map(|(chain, _)| chain).collect()
 }
 
 /// Reports the named chains, and the other keys of the swarm at `place`, that would have no effect.

@@ -239,7 +239,7 @@ fn draw_load(draft: &mut Draft<'_>, chain: Chain, case: &StackCase) -> Pace {
             }
         }
     }
-    settings::draw_open(draft, chain, &mut rng)
+    settings::draw_open(draft, chain, None, &mut rng)
 }
 
 fn target_of(nodes: &[NodeId]) -> Target {

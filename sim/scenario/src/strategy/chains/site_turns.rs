@@ -1,0 +1,66 @@
+//! Computes which site and which fault have their turn at a seed.
+
+use super::{
+    allowed::allows,
+    catalog::{order, turns},
+};
+use crate::{
+    SiteCause,
+    faults::build::{Kind, Preempt},
+    model::{Chain, Scenario},
+    plan::Draft,
+    site_faults::{Site, SiteFault, sites_of},
+};
+use squall_history::{calls::Callers, stream};
+
+/// Returns the combinations that the scenario's chains take in turn.
+pub(crate) fn combinations(scenario: &Scenario) -> Vec<(Site, SiteFault)> {
+    if scenario.calibration().is_none() {
+        return Vec::new();
+    }
+    let chains = turns(scenario, scenario.cluster.smallest());
+    let mut faults = Vec::from(SiteFault::ALL);
+    faults.retain(|it| chains.iter().any(|(chain, _)| *chain == it.chain()));
+    faults.retain(|it| *it != SiteFault::Stall || allows(scenario, Preempt::NAME));
+    let has_leader = scenario.cluster.smallest() > 1
+        && scenario.can_target_leader()
+        && scenario
+            .calibration()
+            .is_some_and(|it| it.leader.is_some() && it.dependencies.is_empty());
+    let mut all = Vec::new();
+    for site in sites_of(scenario) {
+        // The other sites occur while roles change, or in only one role.
+        let roles = match has_leader && site.cause == SiteCause::Load {
+            true => &[Some(Callers::Leader), Some(Callers::Followers)][..],
+            false => &[None],
+        };
+        for on in roles.iter().copied() {
+            let fitting = faults.iter().filter(|it| it.fits(&site));
+            all.extend(fitting.map(|fault| (Site { on, ..site.clone() }, *fault)));
+        }
+    }
+    all
+}
+
+/// Returns the site and the fault whose turn it is. The seeds of `chain` take all that it has in turn.
+pub(super) fn due_site(draft: &Draft<'_>, chain: Chain) -> Option<(Site, SiteFault)> {
+    let mut all = combinations(draft.scenario);
+    all.retain(|(_, fault)| fault.chain() == chain);
+    stream(0, "order of sites").shuffle(&mut all);
+    let turns = turns(&draft.plan, draft.nodes);
+    let (round, place) = (
+        draft.turn / turns.len() as u64,
+        draft.turn as usize % turns.len(),
+    );
+    let order = order(turns, round);
+    let count = |of: &[Chain]| of.iter().filter(|it| **it == chain).count() as u64;
+    // Most seeds of `stall` hold up threads that change no file.
+    let period = if chain == Chain::Stall {
+        1 + u64::from(draft.nodes)
+    } else {
+        1
+    };
+    let turn = round * count(&order) + count(&order[..place]);
+    let turn = turn.is_multiple_of(period).then_some(turn / period)?;
+    Some(all.swap_remove(turn.checked_rem(all.len() as u64)? as usize))
+}
