@@ -110,6 +110,20 @@ fn chains_draw_the_limits_but_not_the_switches() {
 }
 
 #[test]
+fn rounds_draw_the_pre_vote_unless_a_fault_may_wait_for_it() {
+    let values = |faults: &str| {
+        let head =
+            "format: 1\nname: votes\nworkloads: [register: {}]\nswarm: { chains: [election] }";
+        let swarm = parse(&format!("{head}\n{faults}")).unwrap();
+        BTreeSet::from_iter((0..20).map(|seed| plan(&swarm, seed).cluster.pre_vote))
+    };
+    assert_eq!(values(""), [false, true].into());
+    let own =
+        "faults: [{ when: { event: sent, request: PreVote }, pause: { target: n1, for: 10ms } }]";
+    assert_eq!(values(own), [true].into());
+}
+
+#[test]
 fn slow_links_and_disks_are_drawn_together_and_carry_the_load() {
     let swarm = SWARMS.iter().find(|it| it.name == "swarm-slow").unwrap();
     let mut seen = BTreeSet::new();

@@ -70,7 +70,8 @@ pub(super) fn chain_pre_vote(focus: &mut Focus<'_>) {
     let plan = &mut *focus.plan;
     let is_tunable = plan.profile.capabilities.tuning && plan.profile.binary.is_none();
     let is_free = plan.available.is_none() && plan.quorum_writes.is_none() && plan.never.is_empty();
-    if focus.chain.has_rounds() && is_tunable && is_free {
+    // The scenario's own faults may wait for a pre-vote.
+    if focus.chain.has_rounds() && is_tunable && is_free && plan.faults.is_empty() {
         plan.cluster.pre_vote = !focus.rng.ratio(1, 4);
     }
 }
