@@ -304,6 +304,20 @@ fn a_report_lists_varied_parameters_and_shrinking_restores_the_harmless_ones() {
 }
 
 #[test]
+fn a_sweep_names_varied_parameters_and_a_replay_may_change_them() {
+    let project = Project::new(VARIED, "params: { batch: 1 }");
+    let line = "  varied: batch=1 (default 9)\n";
+    project.expect("sweep s.yaml --seeds 0..1", INVALID, &[line]);
+    let files = files_below(&project.0.path().join("reports"));
+    let plan = files.iter().find(|it| it.ends_with("s/0/plan.yaml"));
+    let replay = format!("replay {}", plan.unwrap().parent().unwrap().display());
+    let same = project.expect(&format!("{replay} --set batch=1"), INVALID, &[]);
+    assert!(!same.contains("DIFFERENT RUN"), "{same}");
+    let change = r#"--set `batch`: "1" -> "9""#;
+    project.expect(&format!("{replay} --set batch=9"), 0, &[change]);
+}
+
+#[test]
 fn a_client_program_gets_the_parameters_of_the_plan() {
     let project = Project::new("", "params: { level: weak }");
     project.write(

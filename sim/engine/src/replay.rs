@@ -237,8 +237,20 @@ impl<'a> Replay<'a> {
     #[doc(hidden)]
     pub fn changed_inputs(&self) -> Option<String> {
         let exact = SavedRun::new(&self.input.path).mismatch(&*self.pack, Scope::Exact);
-        let mismatch = exact.as_ref().or(self.environment_mismatch.as_ref())?;
-        Some(mismatch.changes.to_string())
+        let mismatch = exact.as_ref().or(self.environment_mismatch.as_ref());
+        let lines = mismatch.map(|it| it.changes.to_string()).into_iter();
+        lines.chain(self.changed_params()).reduce(|a, b| a + &b)
+    }
+
+    /// Returns a line for each parameter of the saved run that `--set` changes.
+    fn changed_params(&self) -> Vec<String> {
+        let path = SavedRun::new(&self.input.path).plan_path();
+        let source = scenario::read_source(&path).unwrap_or_default();
+        let line = |(name, value): (&String, &String)| {
+            let saved = squall_scenario::internal::recorded_param(&source, name)?;
+            (saved != *value).then(|| format!("\n  --set `{name}`: {saved:?} -> {value:?}"))
+        };
+        self.plan.params().iter().filter_map(line).collect()
     }
 
     /// Checks that a [digest mismatch](Replay::digest_mismatch) can be explained by a change of

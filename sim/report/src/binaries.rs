@@ -30,8 +30,6 @@ pub struct BinaryDetails {
     pub stacks: Vec<StackDump>,
     /// The name of the system, and that of its system file.
     pub(crate) system: Option<(String, Option<String>)>,
-    /// The varied parameters that do not have their defaults, each with its value.
-    pub(crate) params: Vec<String>,
     /// The additions to the story, except for the names, which follow from `roles`.
     pub(crate) hints: Hints,
     /// If true, the text report omits hashes, counts of events, idle threads and idle checkers.

@@ -236,6 +236,11 @@ impl Sweep {
         let retries = Vec::from_iter(retries.map(|it| CauseLine::new("retry", it)));
         lines.extend(retries.clone());
         brief.extend(retries);
+        if !hints.varied.is_empty() {
+            let varied = CauseLine::new("varied", hints.varied.join(", "));
+            lines.push(varied.clone());
+            brief.push(varied);
+        }
         if let Some(logs) = &hints.new_lines {
             lines.push(CauseLine::list(
                 "log",

@@ -28,6 +28,9 @@ pub(crate) struct Hints {
     pub(crate) retry: Vec<StoryLine>,
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) new_lines: Option<NewLines>,
+    /// The varied parameters that do not have their defaults, each with its value.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub(crate) varied: Vec<String>,
 }
 
 impl Hints {

@@ -61,6 +61,12 @@ pub fn is_null(node: &crate::yaml::Node) -> bool {
     node.is_null()
 }
 
+/// Returns the value that the plan in `source` records for a parameter, whatever `--set` says.
+pub fn recorded_param(source: &str, name: &str) -> Option<String> {
+    let tree = document_tree("", source).ok()?;
+    Some(tree.get("params")?.get(name)?.as_text()?.to_string())
+}
+
 /// Gives the workloads of `kind` in scenarios other defaults, as a YAML mapping. Plans are unaffected.
 pub fn set_workload_defaults(
     system: &mut crate::BinarySystem,

@@ -26,6 +26,10 @@ setup: []
 # needs a restart after a disk error by design, and `durable: false` for a cache that `commands` test.
 # guarantees: { durable: true, recovers_from_disk_errors: true, graceful_restarts: false }
 
+# The line that a node prints when it wins an election. Without it, Squall infers the leader from the
+# traffic, which is slower (see docs/reference/system-file.md#the-inferred-leader).
+# leadership: { leader: 'leader in term (?<term>\d+)' }
+
 # Rules for the values that nodes print, or return to a status request (see docs/reference/invariants.md).
 # invariants:
 #   one-leader: { matches: 'leader in term (?<term>\d+)', unique: term }

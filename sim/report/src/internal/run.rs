@@ -18,7 +18,7 @@ pub fn set_system(details: &mut BinaryDetails, system: &str, system_file: Option
 pub fn set_params(details: &mut BinaryDetails, params: &[[&str; 3]]) {
     let describe =
         |[name, value, default]: &[&str; 3]| format!("{name}={value} (default {default})");
-    details.params = params.iter().map(describe).collect();
+    details.hints.varied = params.iter().map(describe).collect();
 }
 
 /// Makes the text report that uses `details` omit what most readers do not need.

@@ -324,8 +324,13 @@ pub(super) fn run_detailed(
     if let Some(roles) = details.role_list() {
         writeln!(out, "roles       {roles}").expect(infallible);
     }
-    if !details.params.is_empty() {
-        writeln!(out, "varied      {}", flat(&details.params.join(", "))).expect(infallible);
+    if !details.hints.varied.is_empty() {
+        writeln!(
+            out,
+            "varied      {}",
+            flat(&details.hints.varied.join(", "))
+        )
+        .expect(infallible);
     }
     out += &inferred_leaders(history);
     if !details.is_brief {
