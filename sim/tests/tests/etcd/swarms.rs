@@ -112,8 +112,7 @@ fn chains_draw_the_limits_but_not_the_switches() {
 #[test]
 fn rounds_draw_the_pre_vote_unless_a_fault_may_wait_for_it() {
     let values = |faults: &str| {
-        let head =
-            "format: 1\nname: votes\nworkloads: [register: {}]\nswarm: { chains: [election] }";
+        let head = "format: 1\nname: votes\nduration: 20s\nworkloads: [register: {}]\nswarm: { chains: [election] }";
         let swarm = parse(&format!("{head}\n{faults}")).unwrap();
         BTreeSet::from_iter((0..20).map(|seed| plan(&swarm, seed).cluster.pre_vote))
     };
