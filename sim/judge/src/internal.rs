@@ -12,6 +12,7 @@ pub use crate::{
         unreadable::FAULT_FREE,
     },
     no_panic::{NO_PANIC, finding_of, findings, program_findings, row_of, rows, rule_of},
+    scans::{acknowledged_writes, error_level},
     sink::Sink,
     stall::{
         FAULTS_ABANDONED, FAULTS_HELD, RESTART_DID_NOT_HELP, RESTART_HELPED, nodes_with_disk_errors,

@@ -65,6 +65,7 @@ mod readiness;
 mod renamed;
 mod replicas_equal;
 mod results;
+mod scans;
 mod sink;
 mod slack;
 mod stall;

@@ -9,6 +9,7 @@ use squall_history::{
     Entry,
     internal::{ErrorLevel, Notice},
 };
+use squall_judge::internal::error_level;
 use squall_run::Run;
 use squall_scenario::Plan;
 use std::time::Duration;
@@ -26,23 +27,14 @@ impl Job for ErrorControlJob {
         let control = plan.clone().into_scenario().into_control(self.0);
         let plan = Plan::try_from(control).expect("a plan without its faults is a plan");
         let run = simulate::unchecked(&plan, &Change::default(), systems)?;
-        Ok((level_of(&run.history).map(|(_, level)| level), run.cpu))
+        Ok((error_level(&run.history).map(|(_, level)| level), run.cpu))
     }
-}
-
-/// Returns the level that a run has recorded, and the index of its entry.
-fn level_of(history: &[Entry]) -> Option<(usize, ErrorLevel)> {
-    let mut entries = history.iter().enumerate();
-    entries.find_map(|(index, entry)| match Notice::of(&entry.what)? {
-        Notice::Errors(level) => Some((index, level)),
-        _ => None,
-    })
 }
 
 /// Adds the level without faults to the history of `run`, if it needs one. If the rerun cannot finish,
 /// the checker has only the start of `run` to compare with.
 pub(crate) fn decide(plan: &Plan, run: &mut Run, systems: &Systems) -> Result<(), Error> {
-    let Some((index, level)) = level_of(&run.history) else {
+    let Some((index, level)) = error_level(&run.history) else {
         return Ok(());
     };
     let (control, cpu) = further_runs::launch(ErrorControlJob(level), plan, systems)?;

@@ -19,11 +19,11 @@ use crate::{
     process::peak_rss_mb,
 };
 use squall_history::{
-    Entry, EntryKind, Event, IncidentKind, SimTime,
+    Event, IncidentKind, SimTime,
     assertions::{ASSERTION_EVALUATED, Facts},
     internal::assertions,
 };
-use squall_judge::{Verdict, check_history};
+use squall_judge::{Verdict, check_history, internal::acknowledged_writes};
 use squall_report::{
     BinaryDetails, FailureSummary, Format, PlanInfo, RunReport, RunStatus, TestResult,
     internal::run::set_system,
@@ -34,7 +34,6 @@ use squall_run::{
 };
 use squall_scenario::Plan;
 use std::{
-    collections::BTreeSet,
     panic::{AssertUnwindSafe, catch_unwind},
     sync::Arc,
     time::Duration,
@@ -349,19 +348,4 @@ fn check(
     report.cpu_s = (run.cpu + checking).as_secs_f64();
     report.rss_mb = peak_rss_mb() + memory as f64 / f64::from(1 << 20);
     CheckedRun { run, report, pack }
-}
-
-/// Counts the writes that succeeded.
-fn acknowledged_writes(history: &[Entry]) -> u64 {
-    let (mut pending, mut count) = (BTreeSet::new(), 0);
-    for entry in history {
-        if let EntryKind::Invoke { op, ask, .. } = &entry.what
-            && ask.may_write()
-        {
-            pending.insert(*op);
-        } else if let EntryKind::Ok { op, .. } = &entry.what {
-            count += u64::from(pending.remove(op));
-        }
-    }
-    count
 }
