@@ -61,7 +61,7 @@ pub fn is_null(node: &crate::yaml::Node) -> bool {
     node.is_null()
 }
 
-/// Returns the value that the plan in `source` records for a parameter, whatever `--set` says.
+/// Returns the value that the plan in `source` records for a parameter, ignoring `--set`.
 pub fn recorded_param(source: &str, name: &str) -> Option<String> {
     let tree = document_tree("", source).ok()?;
     Some(tree.get("params")?.get(name)?.as_text()?.to_string())
