@@ -35,6 +35,6 @@ pub use crate::{
         EXIT_PLACE, Hold, PlaceProfile, REPLY_PLACE, ReachedPlace, Sharing, TIMER_PLACE,
         USUAL_STALL_MAX, is_event_place,
     },
-    resend::{Agreement, Answer, Comparison, ResendRecord, Status, StoreCount},
+    resend::{Agreement, Answer, Comparison, OWN_SERVER, ResendRecord, Status, StoreCount},
     view::{attach, attachment, exit_details_in, inherit},
 };

@@ -3,7 +3,10 @@
 use crate::NodeId;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
-use std::fmt;
+use std::{fmt, time::Duration};
+
+/// Stands for the commands' host where a node is expected, because the tests run their own server.
+pub const OWN_SERVER: NodeId = NodeId(0);
 
 /// The status of a response. A gRPC error is its code plus [`Status::GRPC`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -101,6 +104,9 @@ pub struct ResendRecord {
     pub sets_cookie: bool,
     /// If the run has tested nothing, the reason.
     pub unreached: Option<String>,
+    /// If that is because the tests stopped waiting for their request, the time for which they waited.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub tests_waited: Option<Duration>,
 }
 
 /// The result of comparing a [`ResendRecord`] with those of undisturbed runs.

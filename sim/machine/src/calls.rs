@@ -4,8 +4,9 @@ use crate::{
     call_state::CallObserver, ids::HostId, machine::Machine, net::is_broadcast, process::Process,
 };
 use squall_history::{
-    ClientId, Party,
+    ClientId, NodeId, Party,
     calls::{NodeCall, Side},
+    internal::OWN_SERVER,
 };
 use std::{
     future::poll_fn,
@@ -67,6 +68,19 @@ impl Process {
         machine.call_observer.get().is_some() && machine.node_of(HostId(self.host)).is_some()
     }
 
+    /// Returns whether this host's commands are treated as a service.
+    #[doc(hidden)]
+    #[inline]
+    pub fn may_run_own_server(&self) -> bool {
+        self.machine().serving_host.get() == Some(&HostId(self.host))
+    }
+
+    /// Returns the node under which this host's calls are reported.
+    fn caller(&self) -> Option<NodeId> {
+        let node = self.machine().node_of(HostId(self.host));
+        node.or_else(|| self.may_run_own_server().then_some(OWN_SERVER))
+    }
+
     /// Like [`Process::reports_calls`], but false if a supervisor does the reporting.
     #[inline]
     pub(crate) fn handles_report_calls(&self) -> bool {
@@ -117,8 +131,8 @@ impl Process {
 
     /// Reports one side of a call. The process may then be [held](Self::is_held).
     pub fn report_call(&self, side: Side, call: &NodeCall) {
-        let (machine, host) = (self.machine(), HostId(self.host));
-        if let Some((observer, node)) = machine.call_observer.get().zip(machine.node_of(host))
+        if let Some(observer) = self.machine().call_observer.get()
+            && let Some(node) = self.caller()
             && self.is_alive()
             && observer.observe(node, side, call)
         {
@@ -129,9 +143,8 @@ impl Process {
     /// Returns the time for which the calling thread must wait before it reports `call`.
     #[doc(hidden)]
     pub fn delay_before(&self, call: &NodeCall) -> Option<std::time::Duration> {
-        let machine = self.machine();
-        let node = machine.node_of(HostId(self.host))?;
-        machine.call_observer.get()?.delay(node, call)
+        let observer = self.machine().call_observer.get()?;
+        observer.delay(self.caller()?, call)
     }
 
     /// Reports that a program has reached an assertion. The process may then be [held](Self::is_held).

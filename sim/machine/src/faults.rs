@@ -63,6 +63,14 @@ impl Machine {
         self.lock().1.net.relays.interceptor = Some(interceptor);
     }
 
+    /// Treats the commands on a client's host as a service: its connections to itself are relayed,
+    /// and its calls are reported as those of `OWN_SERVER`.
+    #[doc(hidden)]
+    pub fn follow_own_server(&self, host: HostId) {
+        _ = self.serving_host.set(host);
+        self.lock().1.net.relays.serving_host = Some(host.0);
+    }
+
     /// Ends the fault that the selector gave this number.
     #[doc(hidden)]
     pub fn end_message_fault(&self, fault: usize) {

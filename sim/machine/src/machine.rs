@@ -109,6 +109,8 @@ pub struct Machine {
     pub(crate) madsim: madsim::runtime::Handle,
     pub(crate) progress: Arc<Progress>,
     pub(crate) call_observer: OnceLock<Arc<dyn CallObserver>>,
+    /// The client host whose commands are treated as a service, if there is one.
+    pub(crate) serving_host: OnceLock<HostId>,
     /// The machine's mutable state. This is a spin lock, because locking std's mutex costs three
     /// times as much. A spin lock has no poisoning, so the `poisoned` field implements that.
     state: Mutex<State>,
@@ -203,6 +205,7 @@ impl Machine {
             config,
             progress,
             call_observer: OnceLock::new(),
+            serving_host: OnceLock::new(),
             state: Mutex::new(state),
             poisoned: OnceLock::new(),
             limits: OnceLock::new(),

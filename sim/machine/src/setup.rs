@@ -83,6 +83,12 @@ impl Machine {
         self.progress.work.end_prefix();
     }
 
+    /// Reverts [`freeze`](Self::freeze) in the original process, which then continues.
+    #[doc(hidden)]
+    pub fn unfreeze(&self) {
+        self.progress.is_frozen.store(false, Relaxed);
+    }
+
     /// Ends the run in a copy of the OS process, which has no caller to return to. Returns the CPU
     /// time and the bytes of memory that programs have used, or `None` if the run was aborted.
     pub async fn shut_down(&self) -> Option<(Duration, u64)> {

@@ -119,6 +119,12 @@ impl RunContext {
         SimTime(time.0.saturating_sub(self.suspended().as_nanos() as u64))
     }
 
+    /// Returns the observer of calls. The plan must have a `resend` section.
+    pub(crate) fn tap(&self) -> &Arc<CallTap> {
+        let tap = self.call_tap.as_ref();
+        tap.expect("a plan with `resend` has a tap")
+    }
+
     pub(crate) fn trial(&self) -> &Trial {
         self.trial.get().unwrap_or(&NO_TRIAL)
     }

@@ -8,7 +8,7 @@ use crate::{
     phases::{
         branch::Branch,
         pauses::{PauseFn, PauseSchedule},
-        simulation::{ForkFn, Observer, RunError, simulate},
+        simulation::{Continuation, ForkFn, Observer, RunError, ServeFn, simulate},
     },
     record::{
         binary_recorder::{BinaryRecorder, BinaryTap},
@@ -231,7 +231,12 @@ pub fn run_to_with_stacks(
 /// # Errors
 /// Fails in the same cases as [`run`].
 pub fn run_template(plan: &Plan, pack: Arc<dyn Pack>, fork: ForkFn) -> Result<(), RunError> {
-    run_recorded_template(plan, pack, None, fork)
+    let mut fork = Some(fork);
+    let serve: ServeFn = Box::new(move |_| match fork.take().and_then(|it| it()) {
+        Some((branch, end)) => Continuation::Copy(branch.into(), end),
+        None => Continuation::End,
+    });
+    run_recorded_template(plan, pack, None, serve)
 }
 
 /// Like [`run_template`]. If there is a `recorder`, each copy must first stop or resume it.
@@ -242,10 +247,10 @@ pub fn run_recorded_template(
     plan: &Plan,
     pack: Arc<dyn Pack>,
     recorder: Option<Arc<SetupRecorder>>,
-    fork: ForkFn,
+    serve: ServeFn,
 ) -> Result<(), RunError> {
     let observer = Observer {
-        fork: Some(fork),
+        fork: Some(serve),
         stacks: recorder.as_ref().map(|it| it.binaries.stacks().clone()),
         disks: recorder.as_ref().map(|it| it.disks.clone()),
         tap: recorder.map(|it| it as Arc<dyn Tap>),

@@ -5,6 +5,7 @@ pub use crate::clients::command_host::evidence::{ExecutionEvidence, Request, Tes
 pub use crate::entry_points::{run_recorded_template, run_with_pauses, run_with_traffic};
 pub use crate::host_inputs::{HostInputs, build::BuildInputs};
 pub use crate::phases::pauses::{PauseFn, Resumption};
+pub use crate::phases::simulation::{Continuation, ServeFn};
 pub use crate::phases::work_limit::{
     has_reached_work_limit, has_spent_livelock_share, livelock_share, set_livelock_share,
     stop_runs_when,

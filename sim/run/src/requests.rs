@@ -4,12 +4,15 @@ mod changes;
 mod control;
 mod crowd;
 mod encodings;
+mod gate;
 mod recorder;
 mod script;
 mod sender;
 mod story;
+mod takeover;
 mod tap;
 
 pub use control::{Control, Order};
 pub(crate) use script::perform;
+pub(crate) use takeover::run_tests_until;
 pub(crate) use tap::CallTap;

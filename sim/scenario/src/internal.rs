@@ -40,8 +40,9 @@ pub use crate::yaml::tree::{Resolver, parse_documents, split_tag};
 /// The pairs and the cuts of a suite's requests.
 pub mod requests {
     pub use crate::requests::{
-        Address, Call, CallKind, Header, Interruption, Keep, Leaf, LeftOut, Recorded, Recording,
-        Resend, Step, field_of, header_leaves, is_at_or_below, leaves, pattern_of,
+        Address, Awaited, Call, CallKind, Header, Interruption, Keep, Leaf, LeftOut, Recorded,
+        Recording, Resend, Step, field_of, header_leaves, is_at_or_below, leaves, pattern_of,
+        sent_leaves,
     };
 
     /// Gives the facts about a probe run the requests that it has recorded.

@@ -111,17 +111,19 @@ impl Plan {
         self
     }
 
-    /// Returns the plan of the setup phase, if there is one. It has no faults and no workloads, and
-    /// the default network and disks.
+    /// Returns the plan of the setup phase, if there is one. It has no faults. Unless the tests run
+    /// in it, it also has no workloads, and the default network and disks.
     pub fn setup_plan(&self) -> Option<Plan> {
         let seed = self
             .has_setup_phase()
             .then(|| self.setup_seed.unwrap_or(0))?;
         let (mut plan, default) = (self.with_world_seed(seed), crate::Cluster::default());
-        (plan.faults, plan.workloads) = (vec![], vec![]);
         let written = &mut plan.written;
-        (written.faults, written.steps, written.workloads) = (vec![], vec![], vec![]);
-        (written.cluster.network, written.cluster.disk) = (default.network, default.disk);
+        (plan.faults, written.faults, written.steps) = (vec![], vec![], vec![]);
+        if self.resend().is_none_or(|it| it.takeover().is_none()) {
+            (plan.workloads, written.workloads) = (vec![], vec![]);
+            (written.cluster.network, written.cluster.disk) = (default.network, default.disk);
+        }
         (written.bandwidth, written.quorum_writes) = (None, None);
         written.what_if = Default::default();
         Some(plan)

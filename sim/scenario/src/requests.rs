@@ -8,23 +8,28 @@
 //! Nothing here decides a verdict. The engine compares each run with undisturbed ones.
 
 mod account;
+mod awaited;
 mod cases;
 mod fit;
+mod identity;
 mod leaves;
 mod operations;
 mod recording;
 mod resend;
 mod scripts;
+mod serials;
 mod step;
 mod suite;
+mod takeover;
 #[cfg(test)]
 mod tests;
 mod variables;
 mod varying;
 
+pub use awaited::Awaited;
 pub(crate) use cases::Cases;
 pub(crate) use fit::why_unfit;
-pub use leaves::{Leaf, field_of, header_leaves, is_at_or_below, leaves, pattern_of};
+pub use leaves::{Leaf, field_of, header_leaves, is_at_or_below, leaves, pattern_of, sent_leaves};
 pub use recording::{Call, CallKind, LeftOut, Recorded, Recording};
 pub(crate) use resend::RequestsSection;
 pub use resend::{Interruption, Resend};

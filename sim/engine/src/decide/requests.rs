@@ -32,7 +32,10 @@ use squall_run::{
     internal::{Control, Order},
 };
 use squall_scenario::{Plan, internal::requests::Resend};
-use std::sync::Arc;
+use std::{sync::Arc, time::Duration};
+
+/// The ratio of the time for which the tests wait to one long wait. A cut has two of those.
+const PATIENCE_DIVISOR: u32 = 4;
 
 /// Runs the plan again with a control.
 type Rerun<'r> = dyn FnMut(Control) -> Result<Arc<ResendRecord>, Error> + 'r;
@@ -84,24 +87,37 @@ fn conclude(
         && references
             .iter()
             .any(|it| matches!(it.difference, Some(Difference::Later { .. })));
-    let patient = Control {
-        is_patient: true,
-        ..Control::default()
-    };
-    let rerun = may_converge.then(|| run_again(patient)).transpose()?;
-    if let Some(rerun) = &rerun {
+    let rerun = may_converge.then(|| run_patiently(run_again)).transpose()?;
+    if let Some((rerun, patience)) = &rerun {
         if let Some(reason) = &rerun.unreached {
             return Ok(account::doubtful(
                 resend,
                 &format!("a later response differed, but in a second run, {reason}"),
             ));
         }
+        let run_again = &mut |control: Control| {
+            let patience = patience.filter(|_| control.is_patient);
+            run_again(Control {
+                patience,
+                ..control
+            })
+        };
         (references, shown) = (examine(run_again, resend, rerun, true)?, rerun);
     }
     let matches = references.iter().filter(|it| it.difference.is_none());
     let matching = matches.min_by_key(|it| it.doubt.is_some());
     if let Some(reason) = matching.and_then(|it| it.doubt.as_ref()) {
         return Ok(account::doubtful(resend, reason));
+    }
+    // A reference that the tests have ended differs from every run.
+    let mut abandoned = references
+        .iter()
+        .filter(|it| it.record.tests_waited.is_some());
+    if let Some(reason) =
+        abandoned.find_map(|it| it.record.unreached.as_ref().filter(|_| matching.is_none()))
+    {
+        let reason = format!("in an undisturbed run, {reason}");
+        return Ok(account::doubtful(resend, &reason));
     }
     if let Some(reason) = compare::why_blind(resend, &references) {
         return Ok(account::untested(resend, &reason));
@@ -114,7 +130,28 @@ fn conclude(
         false if resend.with.is_some() => Agreement::Race,
         false => Agreement::HalfDone,
     };
-    Ok(account::comparison(agreement, resend, shown, &references))
+    let mut comparison = account::comparison(agreement, resend, shown, &references);
+    if let Some(patience) = rerun.as_ref().and_then(|it| it.1) {
+        account::note_patience(&mut comparison, patience);
+    }
+    Ok(comparison)
+}
+
+/// Repeats the run with a long wait. If tests that run the server do not wait for that long, also
+/// returns the shorter time that it has used.
+fn run_patiently(
+    run_again: &mut Rerun<'_>,
+) -> Result<(Arc<ResendRecord>, Option<Duration>), Error> {
+    let patient = |patience| Control {
+        is_patient: true,
+        patience,
+        ..Control::default()
+    };
+    let whole = run_again(patient(None))?;
+    match whole.tests_waited.map(|it| it / PATIENCE_DIVISOR) {
+        None => Ok((whole, None)),
+        patience => Ok((run_again(patient(patience))?, patience)),
+    }
 }
 
 /// Returns whether one of a pair has had a server error, although the first serial order has none.
@@ -141,6 +178,7 @@ fn examine(
                 order: Some(order),
                 is_patient,
                 is_shifted,
+                patience: None,
             };
             let mut reference = run_again(control(false, false))?;
             let differs = compare::difference(resend, record, &reference, &noise);

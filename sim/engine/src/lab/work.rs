@@ -84,11 +84,13 @@ pub(crate) fn from_start<T>(simulate: impl FnOnce() -> T) -> T {
     result
 }
 
-/// Charges a run in a clone for all that follows its setup phase. `has_booted` is true if the
-/// template was made for it.
-pub(crate) fn charge_clone(work: RunWork, has_booted: bool) {
-    let shared = if has_booted { work.setup } else { 0 };
+/// Charges the work of a template.
+pub(crate) fn charge_shared(shared: u64) {
     charge(Spent { own: 0, shared });
+}
+
+/// Charges a run in a clone for all that follows its setup phase.
+pub(crate) fn charge_clone(work: RunWork) {
     charge_run(work.setup, work.prefix + work.rest);
 }
 
@@ -169,7 +171,8 @@ mod tests {
             prefix: 0,
             rest: 900,
         };
-        let [first, later] = [true, false].map(|it| metered(|| charge_clone(work, it)).1);
+        let charge = |shared| (charge_shared(shared), charge_clone(work));
+        let [first, later] = [work.setup, 0].map(|it| metered(|| charge(it)).1);
         assert_eq!((first.own, first.shared), (1_000, 9_000));
         assert_eq!((later.own, later.shared), (1_000, 0));
         assert_eq!(runs_per_boot(), 9);

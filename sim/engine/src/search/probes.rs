@@ -16,7 +16,7 @@ use crate::{
 use serde::{Deserialize, Serialize};
 use squall_history::{Entry, SimTime};
 use squall_judge::{Verdict, check_all, violations_so_far, without_minimization};
-use squall_run::{CallSurvey, RunOptions};
+use squall_run::{CallSurvey, RunOptions, internal::Trial};
 use squall_scenario::probe::{Observed, Stop};
 use std::{
     sync::{Arc, atomic::AtomicBool},
@@ -214,6 +214,9 @@ fn run_probe(request: &str, systems: &Systems) -> Result<Observed, Error> {
     let (mut so_far, calls) = (Observed::default(), survey.clone());
     let mut options = RunOptions::default();
     options.calls = Some(survey.clone());
+    let mut trial = Trial::default();
+    trial.control.is_shifted = stop.is_shifted();
+    options.set_trial(trial);
     options.until = (!is_checked && plan.resend().is_none()).then(|| SimTime(0) + plan.duration);
     options.should_continue = Some(Box::new(move |entries: &[Entry]| {
         so_far.add(entries, &calls.system_calls());

@@ -221,7 +221,9 @@ impl Traffic<'_> {
                 End::new(c.host, c.incarnation, c.local, EndState::Open),
                 End::new(to, listening.incarnation, c.remote, EndState::Open),
             ];
-            let relay = (self.net.relays.is_enabled && c.host != to).then(Box::default);
+            let relays = &self.net.relays;
+            let relay = (relays.is_enabled && (c.host != to || relays.serving_host == Some(to)))
+                .then(Box::default);
             let mut conn = Conn {
                 ends,
                 opened: now,

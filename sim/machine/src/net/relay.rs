@@ -7,7 +7,7 @@ use squall_wire::{
     ConnectionEnd,
     internal::{Fate, Proxy},
 };
-use std::{collections::BTreeSet, sync::Arc};
+use std::{collections::BTreeSet, net::SocketAddr, sync::Arc};
 
 pub(super) const ENDS: [ConnectionEnd; 2] = [ConnectionEnd::Client, ConnectionEnd::Server];
 
@@ -30,14 +30,16 @@ pub type MessageSelector = Box<dyn Fn(&SentMessage<'_>) -> Option<Fate> + Send>;
 
 /// A write on a connection that has a proxy.
 pub struct RelayedWrite<'w> {
-    /// The current time.
+    /// The current time, including the setup phase.
     pub at: SimTime,
     /// The id of the connection.
     pub connection: u64,
     /// The sender and the receiver.
     pub link: (HostId, HostId),
-    /// The port that accepted the connection.
-    pub port: u16,
+    /// The port that opened the connection.
+    pub client_port: u16,
+    /// The address that accepted it.
+    pub server: SocketAddr,
     /// The end that writes.
     pub by: ConnectionEnd,
     /// The data.
@@ -59,6 +61,8 @@ pub trait Interceptor: Send + Sync {
 pub(crate) struct Relays {
     /// True if new connections get a proxy.
     pub(crate) is_enabled: bool,
+    /// The host whose connections to itself get one too.
+    pub(crate) serving_host: Option<usize>,
     pub(crate) selector: Option<MessageSelector>,
     pub(crate) interceptor: Option<Arc<dyn Interceptor>>,
     pub(super) ended_faults: BTreeSet<usize>,

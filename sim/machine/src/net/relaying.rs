@@ -32,10 +32,11 @@ impl Network {
         let link = (HostId(conn.ends[end].host), HostId(conn.ends[1 - end].host));
         let (port, is_response) = (conn.ends[1].addr.port(), end == 1);
         let write = RelayedWrite {
-            at,
+            at: now,
             connection: id.0,
             link,
-            port,
+            client_port: conn.ends[0].addr.port(),
+            server: conn.ends[1].addr,
             by: ENDS[end],
             bytes,
         };

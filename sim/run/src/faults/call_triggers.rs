@@ -17,6 +17,7 @@ use squall_history::{
         CallFilter, CallPoint, CallRecord, NodeCall, Period, Side, describe_client_call,
         matches_pattern, trigger_observation,
     },
+    internal::OWN_SERVER,
 };
 use squall_machine::CallObserver;
 use squall_scenario::{PlannedFault, PlannedStart, PlannedTrigger};
@@ -342,9 +343,11 @@ impl CallObserver for CallTriggers {
         };
         let at = context.now();
         if let (Some(tap), Side::Before) = (&context.call_tap, side)
-            && tap.before_call(at, node, call)
+            && tap.before_call(context.machine.elapsed(), node, call)
         {
             return true;
+        } else if node == OWN_SERVER {
+            return false;
         }
         let is_late = context.scheduled_time(at) >= SimTime(0) + context.plan.duration;
         if is_late && self.lock().listeners.is_empty() {

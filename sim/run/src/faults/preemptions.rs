@@ -14,6 +14,8 @@ use std::sync::{
 pub(crate) struct PreemptedNode {
     fault: FaultRef,
     node: NodeId,
+    /// The name of what is stalled.
+    name: String,
     policy: Preemption,
     stalls: AtomicU64,
 }
@@ -31,9 +33,17 @@ impl PreemptedNode {
         let (Party::Node(node), false) = (target, is_spared) else {
             return None;
         };
+        // A server that the tests have started takes the place of the first node.
+        let has_own_server = context.plan.resend().is_some_and(|it| it.has_own_server());
+        let (host, name) = match context.command_host().filter(|_| has_own_server) {
+            Some(host) if node == NodeId(1) => (host, "the tests' own server".to_string()),
+            Some(_) => return None,
+            None => (context.host(target), node.to_string()),
+        };
         let started = Arc::new(PreemptedNode {
             fault: fault.clone(),
             node,
+            name,
             policy: policy.clone(),
             stalls: AtomicU64::new(0),
         });
@@ -52,15 +62,14 @@ impl PreemptedNode {
                 context.record(Notice::Profile { node, profile }.into_entry());
             }
         };
-        let (machine, host) = (&context.machine, context.host(target));
-        machine.preempt_and_profile(host, policy.clone(), until, on_stall, on_profile);
+        (context.machine).preempt_and_profile(host, policy.clone(), until, on_stall, on_profile);
         Some(started)
     }
 
     fn record_stall(&self, context: &RunContext, stall: Stall) {
         let node = self.node;
         if self.stalls.fetch_add(1, Relaxed) == 0 {
-            let text = format!("stall threads of {node} {}", self.policy);
+            let text = format!("stall threads of {} {}", self.name, self.policy);
             self.record(context, text, EffectResult::Started);
         }
         context.record(Notice::Stall { node, stall }.into_entry());
@@ -68,17 +77,17 @@ impl PreemptedNode {
 
     /// Records the end of the fault.
     pub(crate) fn finish(&self, context: &RunContext) {
-        let PreemptedNode { node, policy, .. } = self;
+        let PreemptedNode { name, policy, .. } = self;
         let (text, result) = match self.stalls.load(Relaxed) {
             0 if policy.holds() == Some(&[]) => return,
             0 => (
                 format!(
-                    "no thread of {node} was stalled: it has only one, or none arrived {policy}"
+                    "no thread of {name} was stalled: it has only one, or none arrived {policy}"
                 ),
                 EffectResult::NoTarget,
             ),
             stalls => (
-                format!("preemption of {node} ends (stalls: {stalls})"),
+                format!("preemption of {name} ends (stalls: {stalls})"),
                 EffectResult::Stopped,
             ),
         };

@@ -1,6 +1,7 @@
 //! The setup phase, which precedes time 0 and is the same for many plans.
 
 use crate::{
+    clients::command_clients::CommandClients,
     context::{RunContext, changes_members},
     faults::message_faults::needs_messages,
     membership::{Membership, node_hosts},
@@ -9,7 +10,7 @@ use crate::{
     recovery::heal::with_background,
 };
 use squall_history::NodeId;
-use squall_scenario::Plan;
+use squall_scenario::{Plan, internal::requests::Awaited};
 use std::{sync::Arc, time::Duration};
 
 /// The interval at which the end of the phase is tried again, and the limit on those attempts.
@@ -28,16 +29,25 @@ pub fn setup_key(plan: &Plan) -> Option<String> {
     );
     let settings = (&setup.cluster, setup.cpus(), setup.params(), &setup.bugs);
     let start = (&setup.system, setup.world_seed(), members, settings);
-    Some(format!("{start:?} {}", setup.warm_up_key()))
+    // The request at which a plan takes over from the tests is left out, because a template can go on.
+    let tests = takeover(plan).map(|_| (setup.client_hosts(), setup.chosen_commands()));
+    Some(format!("{start:?} {tests:?} {}", setup.warm_up_key()))
+}
+
+/// Returns the request up to which the tests run in the setup phase of `plan`, if they do.
+pub(crate) fn takeover(plan: &Plan) -> Option<&Awaited> {
+    plan.resend()?.takeover().filter(|_| plan.has_setup_phase())
 }
 
 /// Boots the nodes, runs the setup commands, syncs the disks and runs the warm-up. The data of the
-/// warm-up is only as durable as the service has made it.
+/// warm-up is only as durable as the service has made it. Returns the commands if the plan has a
+/// [`takeover`].
 pub(crate) async fn set_up(
     context: &Arc<RunContext>,
     membership: &Membership,
     pack: &Arc<dyn Pack>,
-) {
+) -> Option<CommandClients> {
+    let mut commands = None;
     let (machine, nodes) = (&context.machine, membership.founders());
     machine.begin_setup();
     nodes.iter().for_each(|id| membership.boot(*id));
@@ -51,8 +61,16 @@ pub(crate) async fn set_up(
             warm_up(context, membership, pack).await;
             settle(context, &**pack, Vec::new()).await;
         }
+        if takeover(&context.plan).is_some() {
+            machine.add_clients(context.plan.client_hosts());
+            commands = CommandClients::boot(context, &**pack);
+        }
+        if let Some(commands) = &commands {
+            commands.prepare().await;
+        }
     };
     with_background(phase, membership.restart_on_request()).await;
+    commands
 }
 
 /// Syncs the disks of the `unsynced` nodes, and waits until the nodes can be cloned.

@@ -15,7 +15,7 @@ use crate::{
         branch::Branch,
         director::Director,
         pauses::PauseSchedule,
-        setup::set_up,
+        setup::{set_up, takeover},
         warm_up::end_unused_clients,
     },
     record::{
@@ -27,7 +27,7 @@ use crate::{
         tee::tee,
     },
     recovery::heal::with_background,
-    requests::CallTap,
+    requests::{CallTap, run_tests_until},
     trial::Trial,
 };
 use squall_collections::internal::Collect;
@@ -38,8 +38,9 @@ use squall_machine::{
 };
 use squall_scenario::{Framing, Plan, faults::Family, yaml::suggest};
 use std::{
+    cmp::Ordering,
     collections::BTreeMap,
-    sync::{Arc, Mutex, OnceLock},
+    sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError},
     time::Duration,
 };
 
@@ -79,6 +80,20 @@ impl std::error::Error for RunError {}
 /// Copies the OS process. It returns the run to continue with in a copy, and `None` in the original.
 pub type ForkFn = Box<dyn FnOnce() -> Option<(Branch, BranchEnd)> + Send>;
 
+/// The way in which a template continues.
+pub enum Continuation {
+    /// This is a copy of the OS process, which runs the branch.
+    Copy(Box<Branch>, BranchEnd),
+    /// Its tests go on to the request at which this plan takes over from them.
+    Advance(Box<Plan>),
+    /// It ends.
+    End,
+}
+
+/// Runs while a template is frozen. Its argument compares the progress of the template with the end of
+/// a plan's setup phase.
+pub type ServeFn = Box<dyn FnMut(&dyn Fn(&Plan) -> Ordering) -> Continuation + Send>;
+
 /// Options for observing a run. They may stop it early, but do not otherwise change it.
 #[derive(Default)]
 pub(crate) struct Observer {
@@ -87,7 +102,7 @@ pub(crate) struct Observer {
     pub(crate) until: Option<SimTime>,
     pub(crate) disks: Option<Arc<DiskSurvey>>,
     pub(crate) stacks: Option<Arc<StackLog>>,
-    pub(crate) fork: Option<ForkFn>,
+    pub(crate) fork: Option<ServeFn>,
     pub(crate) pauses: Option<Arc<Mutex<PauseSchedule>>>,
     pub(crate) survey: Option<Arc<CallSurvey>>,
 }
@@ -164,7 +179,7 @@ pub(crate) fn simulate(
     let tap = observer
         .tap
         .map(|tap| NewEvents::before(tap, waits.clone()));
-    let fork = observer.fork.map(|fork| Arc::new(Mutex::new(Some(fork))));
+    let fork = observer.fork.map(|fork| Arc::new(Mutex::new(fork)));
     loop {
         let branch = Branch {
             plan: branch.plan.clone(),
@@ -179,9 +194,11 @@ pub(crate) fn simulate(
             pauses: observer.pauses.clone(),
             disks: observer.disks.clone(),
             survey: observer.survey.clone().inspect(|it| it.clear()),
-            fork: fork
-                .clone()
-                .map(|it| Box::new(move || it.lock().ok()?.take()?()) as ForkFn),
+            fork: fork.clone().map(|it| -> ServeFn {
+                Box::new(move |progress| {
+                    it.lock().unwrap_or_else(PoisonError::into_inner)(progress)
+                })
+            }),
         };
         let result = attempt(waits.clone(), branch, pack.clone(), observer);
         if !waits.is_abandoned() {
@@ -261,9 +278,9 @@ fn attempt(
             work: Arc::default(),
         });
         let membership = Arc::new(Membership::new(context.clone(), pack.clone()));
+        let mut commands = None;
         if context.plan.setup.is_some() {
-            set_up(&context, &membership, &pack).await;
-            context.machine.end_work_of_setup();
+            commands = set_up(&context, &membership, &pack).await;
         }
         let simulation = Simulation {
             context,
@@ -271,9 +288,16 @@ fn attempt(
             pack,
             disks,
             survey,
+            commands: Mutex::new(commands),
         };
-        match (fork, pauses) {
-            (Some(fork), _) => simulation.fork(fork).await,
+        let is_template = fork.is_some();
+        match (simulation.end_setup(fork).await, pauses) {
+            (Some((branch, end)), _) => {
+                let ending = simulation.play(branch, None).await;
+                simulation.end_copy(ending, end).await;
+                simulation.end(None)
+            }
+            _ if is_template => simulation.end(None),
             (_, Some(pauses)) => simulation.play_with_pauses(branch, pauses).await,
             _ => simulation.play(branch, until).await,
         }
@@ -314,16 +338,54 @@ fn configure_streams(machine: &Machine, framing: Framing, pack: &dyn Pack) {
     }
 }
 
-/// A run at time 0.
+/// A run whose nodes are set up.
 struct Simulation {
     context: Arc<RunContext>,
     membership: Arc<Membership>,
     pack: Arc<dyn Pack>,
     disks: Option<Arc<DiskSurvey>>,
     survey: Option<Arc<CallSurvey>>,
+    /// The commands, if they have started in the setup phase.
+    commands: Mutex<Option<CommandClients>>,
 }
 
 impl Simulation {
+    fn commands(&self) -> MutexGuard<'_, Option<CommandClients>> {
+        self.commands.lock().expect("this mutex is never poisoned")
+    }
+
+    /// Runs the tests as far as the setup phase needs, and then lets `serve` copy the OS process.
+    /// Returns the run of a copy.
+    async fn end_setup(&self, mut serve: Option<ServeFn>) -> Option<(Branch, BranchEnd)> {
+        let (context, commands) = (&*self.context, self.commands().take());
+        let (mut awaited, mut copy) = (takeover(&context.plan).cloned(), None);
+        let progress = |plan: &Plan| {
+            let progress = plan.resend().and_then(|it| context.tap().progress(it));
+            progress.unwrap_or(Ordering::Equal)
+        };
+        let phase = async {
+            loop {
+                if let Some((commands, awaited)) = commands.as_ref().zip(awaited.as_ref()) {
+                    run_tests_until(context, commands, awaited).await;
+                }
+                if context.plan.setup.is_some() {
+                    context.machine.end_work_of_setup();
+                }
+                let Some(serve) = &mut serve else { return };
+                context.machine.freeze();
+                match serve(&progress) {
+                    Continuation::Copy(branch, end) => return copy = Some((*branch, end)),
+                    Continuation::Advance(plan) => awaited = takeover(&plan).cloned(),
+                    Continuation::End => return,
+                }
+                context.machine.unfreeze();
+            }
+        };
+        with_background(phase, self.membership.restart_on_request()).await;
+        *self.commands() = commands;
+        copy
+    }
+
     /// Runs the scenario to its end, or to the time `until`.
     async fn play(&self, branch: Branch, until: Option<SimTime>) -> Ending {
         let RunContext {
@@ -350,7 +412,10 @@ impl Simulation {
         if branch.trial != Trial::default() {
             _ = self.context.trial.set(branch.trial);
         }
-        let commands = CommandClients::start(&self.context, &*self.pack).await;
+        let mut commands = self.commands().take();
+        if commands.is_none() {
+            commands = CommandClients::start(&self.context, &*self.pack).await;
+        }
         let director = Director::new(
             self.context.clone(),
             self.membership.clone(),
@@ -401,15 +466,6 @@ impl Simulation {
         StackLog::capture(DumpReason::Aborted, &|_| true);
         self.context.recorder.drop_monitor();
         self.context.stop_run();
-        self.end(None)
-    }
-
-    /// Runs a scenario in each copy of the OS process that `fork` makes, and none in the original.
-    async fn fork(&self, fork: ForkFn) -> Ending {
-        self.context.machine.freeze();
-        if let Some((branch, end)) = fork() {
-            self.end_copy(self.play(branch, None).await, end).await;
-        }
         self.end(None)
     }
 

@@ -2,6 +2,7 @@
 
 use serde::{Deserialize, Serialize};
 use squall_history::NodeId;
+use std::time::Duration;
 
 /// The changes to one rerun. The default has none.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -12,6 +13,8 @@ pub struct Control {
     pub is_patient: bool,
     /// If true, every request comes a little later, which shows the values that depend on the time.
     pub is_shifted: bool,
+    /// The limit on the further time of a patient run, if the tests do not wait for all of it.
+    pub patience: Option<Duration>,
 }
 
 /// A way to send a request and its partner, or its retry, one after the other.

@@ -1,13 +1,15 @@
-//! Collects the tests' requests in a probe, with the calls that each causes.
+//! Collects the tests' requests, with the calls that each causes.
 
 use super::encodings::{body_text, decoded_credentials};
-use squall_collections::internal::DynSort;
-use squall_history::{NodeId, SimTime};
+use squall_history::{
+    NodeId, SimTime,
+    internal::{OWN_SERVER, Status},
+};
 use squall_input::internal::secrets::Secrets;
 use squall_machine::internal::RelayedWrite;
 use squall_scenario::internal::requests::{Call, CallKind, LeftOut, Recorded, Recording};
 use squall_wire::internal::{Exchange, Exchanges};
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, VecDeque};
 
 /// The headers that concern one connection or encoding. The sender writes its own.
 const DROPPED: [&str; 7] = [
@@ -26,10 +28,32 @@ const TLS_HANDSHAKE: [u8; 2] = [0x16, 3];
 /// The most calls of one request that are kept.
 const CALLS_MAX: usize = 1_000;
 
+struct Connection {
+    to: (NodeId, u16),
+    exchanges: Exchanges,
+    /// The times and the indexes of the tests' requests on it. Other requests are calls of their server.
+    turns: VecDeque<(SimTime, usize)>,
+}
+
+/// The requests of the tests by their turns, each with its server.
+#[derive(Default)]
+pub(super) struct SentRequests(BTreeMap<usize, ((NodeId, u16), Exchange)>);
+
+impl SentRequests {
+    /// Takes a request, even if it has no response.
+    pub(super) fn recorded(&mut self, turn: usize, secrets: &Secrets) -> Option<Recorded> {
+        let (to, exchange) = self.0.remove(&turn)?;
+        Some(recorded(turn, to, exchange, secrets))
+    }
+}
+
 #[derive(Default)]
 pub(super) struct RequestRecorder {
-    /// The clients' connections, each with its server.
-    connections: BTreeMap<u64, ((NodeId, u16), Exchanges)>,
+    /// The clients' connections.
+    connections: BTreeMap<u64, Connection>,
+    /// The method and the path of each request of the tests.
+    sent: Vec<String>,
+    has_other_protocol: bool,
     calls: Vec<(SimTime, Call)>,
     /// The times of the lasting changes that no request waited for.
     background: Vec<SimTime>,
@@ -51,6 +75,38 @@ fn without_secrets(mut request: Recorded, secrets: &Secrets) -> Recorded {
     request
 }
 
+/// Returns an exchange without its calls.
+fn recorded(turn: usize, to: (NodeId, u16), exchange: Exchange, secrets: &Secrets) -> Recorded {
+    let Exchange {
+        request, response, ..
+    } = exchange;
+    let headers = request.headers.into_iter();
+    let headers = headers.filter(|it| !DROPPED.contains(&&*it.0));
+    let (body, is_binary) = match String::from_utf8(request.body) {
+        Ok(text) => (text, false),
+        Err(error) => (
+            error.as_bytes().iter().copied().map(char::from).collect(),
+            true,
+        ),
+    };
+    let request = Recorded {
+        to,
+        turn,
+        line: request.line,
+        headers: headers.map(decoded_credentials).collect(),
+        body,
+        is_binary,
+        background: 0,
+        status: exchange.status.unwrap_or(Status::UNANSWERED),
+        response: body_text(&response),
+        response_headers: response.headers,
+        start: exchange.start.since(SimTime(0)),
+        end: exchange.end.since(SimTime(0)),
+        calls: vec![],
+    };
+    without_secrets(request, secrets)
+}
+
 impl RequestRecorder {
     pub(super) fn begin_execution(&mut self, at: SimTime) {
         self.starts.push(at);
@@ -61,10 +117,47 @@ impl RequestRecorder {
         if !self.starts.is_empty() {
             self.has_tls |= !self.connections.contains_key(&write.connection)
                 && write.bytes.starts_with(&TLS_HANDSHAKE);
-            let new = || ((node, write.port), Exchanges::default());
-            let (_, exchanges) = self.connections.entry(write.connection).or_insert_with(new);
-            exchanges.sent(write.at, write.by, write.bytes);
+            let new = || Connection {
+                to: (node, write.server.port()),
+                exchanges: Exchanges::default(),
+                turns: VecDeque::new(),
+            };
+            let connection = self.connections.entry(write.connection).or_insert_with(new);
+            connection.exchanges.sent(write.at, write.by, write.bytes);
         }
+    }
+
+    /// Follows the start of a request of the tests.
+    pub(super) fn add_request(&mut self, write: &RelayedWrite<'_>, name: &str) {
+        if let Some(connection) = self.connections.get_mut(&write.connection) {
+            connection.turns.push_back((write.at, self.sent.len()));
+        }
+        self.sent.push(name.to_string());
+    }
+
+    /// Follows a message from the tests to `node` that is neither HTTP nor gRPC.
+    pub(super) fn add_other_message(&mut self, node: NodeId) {
+        self.has_other_protocol |= node != OWN_SERVER;
+    }
+
+    pub(super) fn has_own_server(&self) -> bool {
+        let mut all = self.connections.values();
+        all.any(|it| it.to.0 == OWN_SERVER && !it.turns.is_empty())
+    }
+
+    pub(super) fn take_requests(&mut self) -> SentRequests {
+        let mut all = SentRequests::default();
+        for mut connection in std::mem::take(&mut self.connections).into_values() {
+            for exchange in connection.exchanges.close_all() {
+                let turns = &mut connection.turns;
+                turns.drain(..turns.partition_point(|it| it.0 < exchange.start));
+                let is_own = |it: &mut (SimTime, usize)| it.0 <= exchange.end.max(exchange.start);
+                if let Some((_, turn)) = turns.pop_front_if(is_own) {
+                    all.0.insert(turn, (connection.to, exchange));
+                }
+            }
+        }
+        all
     }
 
     pub(super) fn add_call(&mut self, at: SimTime, call: Call) {
@@ -77,26 +170,24 @@ impl RequestRecorder {
 
     pub(super) fn finish(mut self, secrets: &Secrets) -> Recording {
         let mut recording = Recording {
-            has_traffic: !self.connections.is_empty(),
+            sent: std::mem::take(&mut self.sent),
+            has_other_protocol: self.has_other_protocol,
             has_tls: self.has_tls,
             ..Recording::default()
         };
         let mut all = Vec::new();
-        for (to, exchanges) in std::mem::take(&mut self.connections).into_values() {
-            for exchange in exchanges.close_all() {
-                match exchange.obstacle {
-                    Some(reason) => recording.left_out.push(LeftOut {
-                        line: secrets.to_variables(&exchange.request.line),
-                        reason: reason.to_string(),
-                        has_changes: self
-                            .calls_between(exchange.start, exchange.end)
-                            .any(|it| it.kind != CallKind::Read),
-                    }),
-                    None => all.push((to, exchange)),
-                }
+        for (turn, (to, exchange)) in self.take_requests().0 {
+            match exchange.obstacle {
+                Some(reason) => recording.left_out.push(LeftOut {
+                    line: secrets.to_variables(&exchange.request.line),
+                    reason: reason.to_string(),
+                    has_changes: self
+                        .calls_between(exchange.start, exchange.end)
+                        .any(|it| it.kind != CallKind::Read),
+                }),
+                None => all.push(((turn, to), exchange)),
             }
         }
-        all.dyn_sort_by_key(|it| it.1.start);
         let is_write = |it: &&Exchange| !it.request.line.starts_with("GET ");
         let writes = Vec::from_iter(
             all.iter()
@@ -104,14 +195,17 @@ impl RequestRecorder {
                 .filter(is_write)
                 .map(|it| it.start),
         );
-        for (to, exchange) in all {
+        for ((turn, to), exchange) in all {
             let next = writes.get(writes.partition_point(|it| *it <= exchange.start));
             let [from, to_next] = [exchange.start, next.copied().unwrap_or(SimTime::MAX)]
                 .map(|time| self.background.partition_point(|it| *it < time));
             let is_second = self.starts.get(1).is_some_and(|it| exchange.start >= *it);
-            let recorded = self.recorded(to, exchange, to_next - from);
-            recording.executions[usize::from(is_second)]
-                .extend(recorded.map(|it| without_secrets(it, secrets)));
+            let calls = self.calls_between(exchange.start, exchange.end);
+            recording.executions[usize::from(is_second)].push(Recorded {
+                background: to_next - from,
+                calls: calls.take(CALLS_MAX).cloned().collect(),
+                ..recorded(turn, to, exchange, secrets)
+            });
         }
         recording
     }
@@ -122,47 +216,5 @@ impl RequestRecorder {
             .iter()
             .take_while(move |it| it.0 <= end)
             .map(|it| &it.1)
-    }
-
-    fn recorded(
-        &self,
-        to: (NodeId, u16),
-        exchange: Exchange,
-        background: usize,
-    ) -> Option<Recorded> {
-        let Exchange {
-            request,
-            response,
-            status,
-            start,
-            end,
-            ..
-        } = exchange;
-        let calls = self.calls_between(start, end).take(CALLS_MAX);
-        let headers = request
-            .headers
-            .into_iter()
-            .filter(|it| !DROPPED.contains(&&*it.0));
-        let (body, is_binary) = match String::from_utf8(request.body) {
-            Ok(text) => (text, false),
-            Err(error) => (
-                error.as_bytes().iter().copied().map(char::from).collect(),
-                true,
-            ),
-        };
-        Some(Recorded {
-            to,
-            line: request.line,
-            headers: headers.map(decoded_credentials).collect(),
-            body,
-            is_binary,
-            background,
-            status: status?,
-            response: body_text(&response),
-            response_headers: response.headers,
-            start: start.since(SimTime(0)),
-            end: end.since(SimTime(0)),
-            calls: calls.cloned().collect(),
-        })
     }
 }

@@ -9,6 +9,7 @@ use super::{
     control::{Control, Order},
     crowd::{Crowd, TOO_MANY_REQUESTS},
     sender::{RETRY_INTERVAL, Reply, Sender, TIMEOUT},
+    takeover::{abandoned, take_over},
     tap::{CallTap, FAULT, Hit},
 };
 use crate::{
@@ -17,11 +18,12 @@ use crate::{
     record::call_survey::CallSurvey,
 };
 use futures_util::future::{join, maybe_done};
-use squall_effect::Effect;
+use squall_effect::{ClockChange, Effect};
 use squall_history::{
     EntryKind, Event, EventKind, FaultRef, NodeId,
     internal::{Answer, Notice, ResendRecord},
 };
+use squall_scenario::format_duration;
 use squall_scenario::internal::requests::{Interruption, Recording, Resend, Step};
 use std::{collections::BTreeMap, time::Duration};
 use tokio::sync::Notify;
@@ -35,6 +37,9 @@ const RACES_UNTESTED: Event = Event::custom(&EventKind {
 
 /// The least time that the service gets to settle.
 const SETTLING: Duration = Duration::from_secs(1);
+
+/// Likewise for a server that the tests have started, which lives only while they wait.
+const OWN_SETTLING: Duration = Duration::from_millis(100);
 
 /// The later start of a run with the long wait, so that a clock's next minute does not begin at the same step.
 const PATIENT_START: Duration = Duration::from_secs(7);
@@ -63,48 +68,66 @@ pub(crate) async fn perform(
     survey: Option<&CallSurvey>,
     has_begun: &Notify,
 ) {
-    let context = &*interpreter.context;
-    let tap = context
-        .call_tap
-        .as_deref()
-        .expect("a plan with `resend` has a tap");
+    let (context, tap) = (&*interpreter.context, &**interpreter.context.tap());
     if resend.request.is_none() {
-        let mut has_failed = [false; 2];
-        for has_failed in &mut has_failed[..if survey.is_some() { 2 } else { 1 }] {
-            tap.record_execution(context.now());
-            *has_failed = !commands.run_each_once().await;
-        }
-        survey.inspect(|it| {
-            it.set_requests(Recording {
-                has_failed,
-                ..tap.take_recording()
-            })
-        });
-        let event = RACES_UNTESTED;
-        return context.record(EntryKind::Event { event, node: None });
+        return run_tests(context, commands, survey).await;
     }
-    let sender = Sender {
-        context,
-        process: commands.process(),
-        resend,
-        secrets: &tap.secrets,
+    let (control, mut variables) = (context.trial().control, resend.variables());
+    let mut record = match take_over(context, commands, resend, &mut variables).await {
+        Ok(own_server) => {
+            let sender = Sender {
+                context,
+                process: commands.process(),
+                resend,
+                secrets: &tap.secrets,
+                own_server,
+            };
+            let script = Script {
+                interpreter,
+                context,
+                tap,
+                sender: &sender,
+                resend,
+                control,
+                variables,
+                record: ResendRecord::default(),
+            };
+            script.into_record(has_begun).await
+        }
+        Err(reason) => ResendRecord {
+            unreached: Some(reason),
+            ..ResendRecord::default()
+        },
     };
-    let mut script = Script {
-        interpreter,
-        context,
-        tap,
-        sender: &sender,
-        resend,
-        control: context.trial().control,
-        variables: resend.variables(),
-        record: ResendRecord::default(),
-    };
-    script.record.unreached = script.run(has_begun).await.err();
-    tap.write_to(&mut script.record);
-    if script.record.unreached.is_none() && script.control == Control::default() {
+    tap.write_to(&mut record);
+    if record.unreached.is_none() && control == Control::default() {
         run_checks(&interpreter.context, &interpreter.membership, true).await;
     }
-    context.record(Notice::Resent(script.record.into()).into_entry());
+    context.record(Notice::Resent(record.into()).into_entry());
+}
+
+/// Runs the tests. With a `survey`, records them, and runs them again if they can meet their own data.
+async fn run_tests(context: &RunContext, commands: &CommandClients, survey: Option<&CallSurvey>) {
+    let (tap, is_shifted) = (context.tap(), context.trial().control.is_shifted);
+    if is_shifted {
+        context.sleep(PATIENT_START + SHIFT).await;
+    }
+    let mut has_failed = [false; 2];
+    for has_failed in &mut has_failed {
+        tap.follow_tests(context);
+        *has_failed = !commands.run_each_once().await;
+        if survey.is_none() || is_shifted || tap.has_own_server() {
+            break;
+        }
+    }
+    survey.inspect(|it| {
+        it.set_requests(Recording {
+            has_failed,
+            ..tap.take_recording()
+        })
+    });
+    let event = RACES_UNTESTED;
+    context.record(EntryKind::Event { event, node: None });
 }
 
 fn lacks_value(step: &Step) -> String {
@@ -123,16 +146,60 @@ struct Script<'r> {
 }
 
 impl Script<'_> {
+    async fn into_record(mut self, has_begun: &Notify) -> ResendRecord {
+        let (context, tap, start) = (self.context, self.tap, self.context.now());
+        let has_own_server = self.sender.own_server.is_some();
+        let run = async {
+            let result = self.run(has_begun).await;
+            // Tests that have just given up would first reset their data, and only then go on.
+            context.sleep(LOSS * has_own_server.into()).await;
+            result
+        };
+        let result = tokio::select! {
+            biased;
+            () = abandoned(tap) => None,
+            result = run => Some(result),
+        };
+        self.record.unreached = match result {
+            Some(result) => result.err(),
+            None => {
+                let waited = Duration::from_millis(context.now().since(start).as_millis() as u64);
+                self.record.tests_waited = Some(waited);
+                Some(format!(
+                    "the tests, which run the server, went on after {}. Raise their timeout, and \
+                     run one at a time",
+                    format_duration(waited)
+                ))
+            }
+        };
+        self.record
+    }
+
+    /// Makes the next request come `time` later. The timeout of waiting tests must not notice that.
+    async fn delay(&self, time: Duration) {
+        let (context, nodes) = (self.context, self.interpreter.membership.members());
+        if self.sender.own_server.is_none() {
+            return context.sleep(time).await;
+        }
+        let nodes = nodes.into_iter().map(|it| context.machine.node(it));
+        for host in nodes
+            .chain(context.command_host())
+            .filter(|_| !time.is_zero())
+        {
+            let change = ClockChange::Wall(time.as_nanos() as i64);
+            context.machine.change_clock(host, change);
+        }
+    }
+
     /// Fails with the reason if the run cannot test anything.
     async fn run(&mut self, has_begun: &Notify) -> Result<(), String> {
-        let (resend, context) = (self.resend, self.context);
+        let resend = self.resend;
         if let Some(name) = self.sender.missing_secret() {
             return Err(format!(
                 "the requests need the secret `{name}`. Put it in the `.env` file beside the system file"
             ));
         }
-        context
-            .sleep(PATIENT_START * self.control.is_patient.into() + self.shift())
+        self.delay(PATIENT_START * self.control.is_patient.into() + self.shift())
             .await;
         for step in &resend.before.0 {
             match self.send(step, 1).await {
@@ -156,7 +223,7 @@ impl Script<'_> {
             0 => None,
             _ => Some(Crowd::prepare(self.sender, self.tap, &self.variables).await?),
         };
-        context.sleep(self.shift()).await;
+        self.delay(self.shift()).await;
         has_begun.notify_one();
         self.tap.follow_changes(true);
         let pair = [&first, &second];
@@ -248,15 +315,23 @@ impl Script<'_> {
     /// Returns the time for which the suite has waited after the pair, or else the usual one.
     fn settling(&self) -> Duration {
         let pair = self.resend.pair().into_iter().flatten();
-        pair.map(|it| it.wait).fold(SETTLING, Duration::max)
+        let least = self
+            .sender
+            .own_server
+            .as_ref()
+            .map_or(SETTLING, |_| OWN_SETTLING);
+        pair.map(|it| it.wait).fold(least, Duration::max)
     }
 
     /// Lets the service settle. With `is_patient`, a long wait takes the plan's `within` more.
     async fn settle(&self, is_long: bool) {
-        let further = self.resend.within * (is_long && self.control.is_patient).into();
-        self.context
-            .sleep(self.settling() + further + self.shift())
-            .await;
+        let within =
+            (self.control.patience).map_or(self.resend.within, |it| it.min(self.resend.within));
+        let further = within * (is_long && self.control.is_patient).into();
+        self.context.sleep(self.settling() + further).await;
+        if self.control.is_shifted {
+            self.delay(SHIFT).await;
+        }
     }
 
     fn bind(&mut self, step: &Step, reply: &Reply) {
@@ -318,7 +393,8 @@ impl Script<'_> {
         match is_cut {
             true => self.settle(order.loses_response || !order.sends[0]).await,
             false if self.control.is_shifted => {
-                self.context.sleep(SHIFT.max(pair[first].wait)).await
+                self.context.sleep(pair[first].wait).await;
+                self.delay(SHIFT.saturating_sub(pair[first].wait)).await;
             }
             false => {}
         }

@@ -1,6 +1,10 @@
 //! Sends one request of a plan on a new connection, from the host of the commands.
 
-use super::encodings::{body_text, encoded_credentials};
+use super::{
+    encodings::{body_text, encoded_credentials},
+    takeover::OwnServer,
+    tap::CallTap,
+};
 use crate::context::RunContext;
 use squall_env::Net;
 use squall_history::{
@@ -44,6 +48,7 @@ pub(super) struct Sender<'r> {
     pub(super) process: Arc<Process>,
     pub(super) resend: &'r Resend,
     pub(super) secrets: &'r Secrets,
+    pub(super) own_server: Option<OwnServer>,
 }
 
 impl Sender<'_> {
@@ -63,10 +68,11 @@ impl Sender<'_> {
     /// Sends `step`, whose variables are filled in.
     pub(super) async fn send(&self, step: &Step) -> Reply {
         let (machine, deadline) = (&self.context.machine, self.context.now() + TIMEOUT);
-        let to = step
-            .to
-            .or(self.resend.to)
-            .expect("a plan with requests has their address");
+        let (address, host) = match (step.to.or(self.resend.to), &self.own_server) {
+            (Some(to), _) => (machine.addr(machine.node(to.0), to.1), None),
+            (None, Some(own)) => (own.address, own.host.clone()),
+            (None, None) => unreachable!("a plan with requests has their address"),
+        };
         let headers = self.resend.headers.0.iter().chain(&step.headers.0);
         let revealed = |text: &String| {
             self.secrets
@@ -75,8 +81,8 @@ impl Sender<'_> {
         };
         let request = HttpMessage {
             line: revealed(&step.send.0),
-            headers: headers
-                .map(|it| encoded_credentials(&it.0, &revealed(&it.1)))
+            headers: (host.into_iter())
+                .chain(headers.map(|it| encoded_credentials(&it.0, &revealed(&it.1))))
                 .collect(),
             body: match step.binary {
                 true => revealed(&step.body.0).chars().map(|it| it as u8).collect(),
@@ -85,7 +91,7 @@ impl Sender<'_> {
         };
         let (status, mut response) = tokio::select! {
             biased;
-            exchange = self.deliver(machine.addr(machine.node(to.0), to.1), &request) => match exchange {
+            exchange = self.deliver(address, &request) => match exchange {
                 Some(Exchange { status: Some(status), response, .. }) => (status, response),
                 _ => (Status::BROKEN, HttpMessage::default()),
             },
@@ -118,11 +124,12 @@ impl Sender<'_> {
         let bytes: Arc<[u8]> = request.encode()?.into();
         loop {
             let ((mut sender, result), bytes) = (oneshot::channel(), bytes.clone());
+            let tap = self.context.tap().clone();
             drop(self.process.spawn(async move {
                 tokio::select! {
                     biased;
                     () = sender.closed() => {}
-                    result = exchange(address, &bytes) => drop(sender.send(result)),
+                    result = exchange(address, &bytes, &tap) => drop(sender.send(result)),
                 }
             }));
             match result.await.ok()? {
@@ -134,12 +141,15 @@ impl Sender<'_> {
 }
 
 /// Returns `None` if the connection is refused.
-async fn exchange(address: SocketAddr, request: &[u8]) -> Option<Exchanges> {
+async fn exchange(address: SocketAddr, request: &[u8], tap: &CallTap) -> Option<Exchanges> {
     let mut stream = SimNet::current().connect(address).await.ok()?;
     let (mut exchanges, mut buffer) = (Exchanges::default(), vec![0; 1 << 16]);
     exchanges.sent(SimTime(0), Client, request);
     // A server may respond before it has read the whole request.
+    let port = stream.addrs().map_or(0, |(local, _)| local.port());
+    tap.set_own_port(port, true);
     _ = stream.write_all(request).await;
+    tap.set_own_port(port, false);
     while !exchanges.is_over() {
         match stream.read(&mut buffer).await {
             Ok(0) => break,

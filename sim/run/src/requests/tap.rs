@@ -2,16 +2,21 @@
 //!
 //! The calls of a request are those that the nodes which serve it make before its response. All
 //! others are background work, such as that of a worker, of which only lasting changes count.
+//!
+//! A server that the tests start shares their host. While it serves a request, the messages from that
+//! host to any other port are its calls.
 
 use super::{
     changes::Changes,
-    recorder::RequestRecorder,
+    gate::{Gate, Stage},
+    recorder::{RequestRecorder, SentRequests},
     story::{Story, shortened},
 };
+use crate::context::RunContext;
 use squall_history::{
     NodeId, SimTime,
     calls::{FileCall, NodeCall},
-    internal::ResendRecord,
+    internal::{OWN_SERVER, ResendRecord},
 };
 use squall_input::internal::secrets::Secrets;
 use squall_machine::internal::{Interceptor, RelayedWrite};
@@ -76,6 +81,13 @@ struct State {
     story: Story,
     changes: Changes,
     recorder: Option<RequestRecorder>,
+    gate: Gate,
+    /// The port that has received the clients' latest request.
+    port: u16,
+    /// The local ports of the requests that the plan itself is sending.
+    own_ports: BTreeSet<u16>,
+    /// The connections from the clients' host whose last message was a call.
+    calling: BTreeSet<u64>,
 }
 
 pub(crate) struct CallTap {
@@ -83,6 +95,8 @@ pub(crate) struct CallTap {
     pub(super) secrets: Secrets,
     state: Mutex<State>,
     pub(super) has_hit: Notify,
+    /// This is notified when the tests of a takeover send a request, or end.
+    pub(super) has_tests_moved: Notify,
 }
 
 impl State {
@@ -95,6 +109,18 @@ impl State {
         self.has_called = false;
         self.servers.insert(node);
         self.callers.insert(node);
+    }
+
+    fn is_waited_for(&self) -> bool {
+        self.is_pending || self.story.is_running.contains(&true)
+    }
+
+    /// Returns whether a message from the clients' host to `callee` is a call, as opposed to a request.
+    fn is_call(&self, write: &RelayedWrite<'_>, name: &str, callee: NodeId) -> bool {
+        let is_serving = self.is_waited_for() && self.servers.contains(&OWN_SERVER);
+        let is_elsewhere = callee != OWN_SERVER || write.server.port() != self.port;
+        !self.own_ports.contains(&write.client_port)
+            && (name.is_empty() || (is_serving && is_elsewhere))
     }
 
     /// Counts a call, and returns the interruption if it is the wanted one.
@@ -132,6 +158,7 @@ impl CallTap {
             secrets,
             state: Mutex::default(),
             has_hit: Notify::new(),
+            has_tests_moved: Notify::new(),
         }
     }
 
@@ -140,11 +167,55 @@ impl CallTap {
     }
 
     /// Records the requests of an execution of the tests that starts now.
-    pub(super) fn record_execution(&self, now: SimTime) {
-        self.lock()
+    pub(super) fn follow_tests(&self, context: &RunContext) {
+        let machine = &context.machine;
+        (context.command_host()).inspect(|host| machine.follow_own_server(*host));
+        let mut state = self.lock();
+        let recorder = state.recorder.get_or_insert_default();
+        recorder.begin_execution(machine.elapsed());
+    }
+
+    /// Returns whether the tests have sent a request to their own host.
+    pub(super) fn has_own_server(&self) -> bool {
+        let state = self.lock();
+        state
             .recorder
-            .get_or_insert_default()
-            .begin_execution(now);
+            .as_ref()
+            .is_some_and(RequestRecorder::has_own_server)
+    }
+
+    /// Ends the recording, and returns its requests.
+    pub(super) fn take_requests(&self) -> SentRequests {
+        let mut state = self.lock();
+        state.is_pending = false;
+        let recorder = state.recorder.take();
+        recorder
+            .map(|mut it| it.take_requests())
+            .unwrap_or_default()
+    }
+
+    pub(super) fn with_gate<T>(&self, access: impl FnOnce(&mut Gate) -> T) -> T {
+        access(&mut self.lock().gate)
+    }
+
+    /// Compares the progress of the tests with the request at which `resend` takes over from them.
+    pub(crate) fn progress(&self, resend: &Resend) -> Option<std::cmp::Ordering> {
+        Some(self.lock().gate.progress(resend.takeover()?))
+    }
+
+    pub(super) fn end_tests(&self) {
+        self.with_gate(|it| it.stage = Stage::Ended);
+        self.has_tests_moved.notify_one();
+    }
+
+    /// Sets whether a local port belongs to a request of the plan.
+    pub(super) fn set_own_port(&self, port: u16, is_own: bool) {
+        let ports = &mut self.lock().own_ports;
+        _ = if is_own {
+            ports.insert(port)
+        } else {
+            ports.remove(&port)
+        };
     }
 
     pub(super) fn take_recording(&self) -> Recording {
@@ -244,7 +315,7 @@ impl CallTap {
         };
         state.changes.add(None, &footprint, state.story.is_running);
         state.changes.add_file_call(*call, paths);
-        if !(state.is_pending || state.story.is_running.contains(&true)) {
+        if !state.is_waited_for() {
             return false;
         }
         let text = file_text(*call, paths);
@@ -295,8 +366,7 @@ impl CallTap {
             CallEffect::Staged => CallKind::Staged,
             CallEffect::Lasting => CallKind::Lasting,
         };
-        let is_waited_for = state.is_pending || state.story.is_running.contains(&true);
-        let how = if is_waited_for && state.callers.contains(&caller) {
+        let how = if state.is_waited_for() && state.callers.contains(&caller) {
             state.callers.extend((!name.is_empty()).then_some(callee));
             // A proxy only passes the request on, unless it has first made calls of its own.
             if name == state.request && state.servers.insert(callee) && !state.has_called {
@@ -310,7 +380,8 @@ impl CallTap {
             }
             how
         } else {
-            (kind == CallKind::Lasting && !is_poll).then_some(())?;
+            // Between two requests, the changes from the tests' host are those of their fixtures.
+            (kind == CallKind::Lasting && !is_poll && caller != OWN_SERVER).then_some(())?;
             state
                 .recorder
                 .iter_mut()
@@ -354,6 +425,39 @@ impl CallTap {
         Some(how)
     }
 
+    /// Follows a request from the clients' host, and returns the fault that must hold it.
+    fn request(&self, write: &RelayedWrite<'_>, name: &str, node: NodeId) -> Option<usize> {
+        let state = &mut *self.lock();
+        state.calling.remove(&write.connection);
+        state.begin_request(node, name);
+        state.port = write.server.port();
+        if state.own_ports.contains(&write.client_port) {
+            return None;
+        }
+        // The name of a gRPC call has no method.
+        let name = format!("{}{name}", if name.starts_with('/') { "POST " } else { "" });
+        (state.recorder.iter_mut()).for_each(|it| it.add_request(write, &name));
+        let fault = state.gate.admit(name, write.server)?;
+        self.has_tests_moved.notify_one();
+        Some(fault)
+    }
+
+    /// Follows a message from the clients' host that is no request.
+    fn call_of_tests(
+        &self,
+        write: &RelayedWrite<'_>,
+        name: &str,
+        callee: NodeId,
+    ) -> Option<Interruption> {
+        let mut state = self.lock();
+        state.calling.insert(write.connection);
+        let recorder = state.recorder.iter_mut().filter(|_| name.is_empty());
+        recorder.for_each(|it| it.add_other_message(callee));
+        drop(state);
+        let message = (write.at, write.connection, write.bytes);
+        self.call(message, name, [OWN_SERVER, callee])
+    }
+
     fn nodes_of(&self, write: &RelayedWrite<'_>) -> [Option<NodeId>; 2] {
         [write.link.0, write.link.1].map(|it| it.node(self.nodes).ok())
     }
@@ -361,11 +465,10 @@ impl CallTap {
 
 impl Interceptor for CallTap {
     fn wrote(&self, write: &RelayedWrite<'_>) {
-        if let (Client, [None, Some(node)]) | (Server, [Some(node), None]) =
-            (write.by, self.nodes_of(write))
+        if let (Client, [None, node]) | (Server, [node, None]) = (write.by, self.nodes_of(write))
             && let Some(recorder) = &mut self.lock().recorder
         {
-            recorder.wrote(node, write);
+            recorder.wrote(node.unwrap_or(OWN_SERVER), write);
         }
     }
 
@@ -377,11 +480,18 @@ impl Interceptor for CallTap {
                 [caller, callee],
             )?,
             (Server, [Some(_), Some(_)]) => self.reply(write, name)?,
-            (Client, [None, Some(node)]) => {
-                self.lock().begin_request(node, name);
-                return None;
+            (Client, [None, node]) => {
+                let node = node.unwrap_or(OWN_SERVER);
+                if !self.lock().is_call(write, name, node) {
+                    let (fault, treatment) = (self.request(write, name, node)?, Treatment::Hold);
+                    return Some(Fate { fault, treatment });
+                }
+                self.call_of_tests(write, name, node)?
             }
-            (Server, [Some(_), None]) => {
+            (Server, [_, None]) if self.lock().calling.contains(&write.connection) => {
+                self.reply(write, name)?
+            }
+            (Server, [_, None]) => {
                 self.lock().is_pending = false;
                 return None;
             }

@@ -141,6 +141,7 @@ impl Probes<'_, '_> {
     fn stop(&self, delay: Duration) -> Stop {
         let silence = Some(self.wait + self.values.startup + delay);
         Stop {
+            is_shifted: false,
             silence,
             delay,
             is_checked: false,

@@ -45,6 +45,9 @@ pub struct Stop {
     /// The time after the fault [`LAST`] from which writes show that the service works again.
     pub(super) delay: Duration,
     pub(super) is_checked: bool,
+    /// True if the tests run only once, and a little later than usual.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub(super) is_shifted: bool,
 }
 
 impl Stop {
@@ -59,6 +62,12 @@ impl Stop {
     /// Returns whether the run must continue after the plan's `duration`, and be checked.
     pub fn is_checked(&self) -> bool {
         self.is_checked
+    }
+
+    /// Returns whether the tests must run only once, and a little later than usual.
+    #[doc(hidden)]
+    pub fn is_shifted(&self) -> bool {
+        self.is_shifted
     }
 
     /// Returns whether the probe has its result, or has exceeded a limit.

@@ -5,9 +5,27 @@ use crate::{
     Scenario,
     faults::build::{Kind, Preempt},
     plan,
-    requests::{Cases, RequestsSection},
+    requests::{Cases, Recording, RequestsSection},
     strategy::requests::recording_run,
 };
+
+/// Runs the tests twice against the same data. If they cannot do that, runs them again from the start.
+fn record(scenario: &Scenario, run: &mut Runner<'_>) -> Result<Recording, String> {
+    let first = plan(&recording_run(scenario), 0);
+    let recording = run(&first, &Stop::default())?.requests;
+    if !recording.needs_fresh_start() {
+        return Ok(recording);
+    }
+    // A service may seed its generator of tokens when it starts.
+    let mut other = recording_run(scenario);
+    other.world_seed = Some(first.world_seed() ^ 1);
+    other.setup_seed = first.setup_seed.map(|it| it ^ 1);
+    let stop = Stop {
+        is_shifted: true,
+        ..Stop::default()
+    };
+    Ok(recording.with_fresh_start(run(&plan(&other, 0), &stop)?.requests))
+}
 
 /// Returns the cases of a scenario, a line that describes them, and notes on what they leave out.
 pub(super) fn list(
@@ -15,13 +33,13 @@ pub(super) fn list(
     section: &RequestsSection,
     run: &mut Runner<'_>,
 ) -> (Cases, String, Vec<String>) {
-    match run(&plan(&recording_run(scenario), 0), &Stop::default()) {
-        Ok(observed) => {
+    match record(scenario, run) {
+        Ok(recording) => {
             let faults = [
                 scenario.may_kill_in_request(),
                 scenario.can_inject(Preempt::NAME),
             ];
-            Cases::of(&observed.requests, section, faults)
+            Cases::of(&recording, section, faults)
         }
         Err(reason) => {
             let reason = format!("the run that records the requests was aborted: {reason}");
@@ -42,6 +60,7 @@ impl Scenario {
     /// Returns whether the service must keep its data through a kill.
     #[doc(hidden)]
     pub fn may_kill_in_request(&self) -> bool {
-        self.profile.guarantees.durable && self.can_inject("kill")
+        let has_own_server = self.resend().is_some_and(|it| it.has_own_server());
+        self.profile.guarantees.durable && self.can_inject("kill") && !has_own_server
     }
 }

@@ -13,6 +13,10 @@ use std::collections::{BTreeMap, BTreeSet};
 
 const EXEMPT: &str = "`except` covers it";
 
+const NO_SOCKET: &str = "the tests sent no HTTP or gRPC request through a socket. A test client, \
+    such as that of Django or Flask, calls the application directly. Switch them to a live server \
+    (see docs/guides/your-tests.md#a-test-client-without-sockets)";
+
 /// Returns whether a `pattern` of `except` matches a request that cannot be sent again.
 pub(super) fn covers(pattern: &str, request: &LeftOut) -> bool {
     let path = request.line.split('?').next().unwrap_or_default();
@@ -94,15 +98,11 @@ pub(super) fn why_none(recording: &Recording, suite: &Suite) -> String {
         .iter()
         .filter(|it| it.may_write() && it.is_accepted);
     let reason = match recording.has_failed {
-        _ if !recording.has_traffic => {
-            "the tests sent nothing to a node. They may call the application directly, or start their \
-             own server. Make them use the node's address"
-        }
         [true, _] => "the tests fail without any fault. `squall run` shows their output",
-        [false, true] => {
-            "the tests fail when they run again against the same data. Put $SQUALL_EXECUTION in their \
-             names, or let them clean up"
+        [false, true] if recording.is_fresh => {
+            "the tests fail without any fault if they run a little later, with other random numbers"
         }
+        _ if recording.sent.is_empty() && !recording.has_tls => NO_SOCKET,
         _ if recording.executions[0].is_empty() => match recording.left_out.first() {
             Some(first) => {
                 return format!("no request can be sent again, because {}", first.reason);

@@ -8,27 +8,23 @@
 
 use super::{
     account::{self, Uses},
-    leaves::has_digit,
+    identity::identity,
     recording::{CallKind, Recording},
     resend::{
         Interruption::{self, HoldCall, HoldReply, Kill, LoseCall, LoseReply},
         RequestsSection, Resend,
     },
     scripts::{Builder, Item, Script},
-    step::replace,
-    suite::{Key, Request, Suite},
+    suite::{DISTANCE_MAX, Key, Request, Suite},
 };
 use crate::{language::Value, parse_value, values::Number, yaml::flow};
 use serde::{Deserialize, Serialize};
 use squall_collections::internal::DynSort;
-use squall_history::internal::{claims::RequestAccount, matches_method};
+use squall_history::internal::{OWN_SERVER, claims::RequestAccount, matches_method};
 use std::{
     collections::{BTreeMap, BTreeSet},
     time::Duration,
 };
-
-/// The distance up to which requests of one test are paired.
-const DISTANCE_MAX: usize = 8;
 
 /// The most partners of a request within its test, and from other tests.
 const PARTNERS_MAX: usize = 3;
@@ -125,33 +121,6 @@ fn is_local(request: &Request) -> bool {
     request.calls.iter().all(|it| !it.kind.is_on_dependency())
 }
 
-/// Returns what distinguishes requests that probably run different code.
-fn identity(request: &Request) -> String {
-    let calls = request.calls.iter().filter(|it| it.kind.is_on_dependency());
-    let words = calls.flat_map(|it| it.text.split([' ', '/', '(', ':']).take(3));
-    let words = words.filter(|it| !it.contains(|c: char| c.is_ascii_digit()));
-    let headers = Vec::from_iter(request.step.headers.0.iter().map(|it| &it.0));
-    let (endpoint, words) = (&request.endpoint, Vec::from_iter(words));
-    let body = serde_json::from_str::<serde_json::Map<_, _>>(&replace(
-        &request.step.body.0,
-        &mut |_, _| Some("0".into()),
-    ));
-    let keys = Vec::from_iter(
-        body.iter()
-            .flat_map(|it| it.keys())
-            .filter(|it| !has_digit(it)),
-    );
-    let (is_accepted, has_background) = (request.is_accepted, request.background > 0);
-    // Reads differ in their filters, and only a write's words are worth a pair of their own.
-    let selectors = request.is_write.then_some(&request.operation.words);
-    let files = Vec::from_iter(request.file_calls.iter().filter(|it| !has_digit(it)));
-    let effects = format!(
-        "{} {has_background} {words:?} {files:?}",
-        request.has_changes
-    );
-    format!("{endpoint} {is_accepted} {headers:?} {keys:?} {selectors:?} {effects}")
-}
-
 /// Returns up to [`CUTS_MAX`] of `numbers`, evenly spread.
 fn spread(numbers: Vec<usize>) -> impl Iterator<Item = u64> {
     let count = numbers.len().min(CUTS_MAX);
@@ -234,9 +203,10 @@ struct Lister<'s> {
     may_stall: bool,
     within: Duration,
     scripts: BTreeMap<usize, String>,
-    cases: Vec<(Round, RequestCase)>,
-    /// The identities of the pairs so far, with whether they are copies, and both from the suite.
-    pairs: BTreeSet<([String; 2], [bool; 2])>,
+    /// The cases, each with its round and the index of its first request.
+    cases: Vec<(Round, usize, RequestCase)>,
+    /// The identities of the pairs so far, with whether they are copies, both from the suite, and by one user.
+    pairs: BTreeSet<([String; 2], [bool; 3])>,
     uses: Uses,
     has_cuts: bool,
 }
@@ -246,7 +216,7 @@ impl Lister<'_> {
         let Some(script) = script.filter(|_| !points.is_empty()) else {
             return;
         };
-        let (key, within) = (self.scripts.len(), self.within);
+        let (key, within, first) = (self.scripts.len(), self.within, script.first);
         let names = script
             .resend
             .pair()
@@ -273,6 +243,7 @@ impl Lister<'_> {
                 let point = point.map(Point::stored);
                 (
                     round,
+                    first,
                     RequestCase {
                         script: key,
                         is_swapped,
@@ -288,7 +259,9 @@ impl Lister<'_> {
         let both = [&self.builder.suite.requests[first], &partner.1];
         let mut identities = both.map(identity);
         identities.dyn_sort();
-        let identities = (identities, [round == Round::Copies, partner.0.is_some()]);
+        let is_same_user = partner.0.is_some() || both[0].step.has_user_of(&both[1].step);
+        let traits = [round == Round::Copies, partner.0.is_some(), is_same_user];
+        let identities = (identities, traits);
         if self.pairs.contains(&identities) {
             return;
         }
@@ -379,22 +352,39 @@ impl Lister<'_> {
         }
     }
 
-    /// Pairs the write `first` with writes that other tests make to the same kind of resource.
-    fn other_tests(&mut self, first: usize) {
+    /// Pairs the write `first` with writes that other tests make to the same kind of resource. `kinds`
+    /// has one write of each kind, including `first`.
+    fn other_tests(&mut self, first: usize, kinds: &[usize]) {
         let (builder, all) = (&self.builder, &self.builder.suite.requests);
         let (own, slice) = (&all[first], builder.slice(first, None).unwrap_or_default());
-        let writes = builder
+        let is_on_same_record = |other: &Request| {
+            let mut shared = other.needs.intersection(&own.needs).map(|it| it.name());
+            shared.any(|name| [other, own].iter().any(|it| it.step.send.0.contains(&name)))
+        };
+        let adapted = |example: &usize| {
+            let adapted = builder.adapted(*example, &slice, 0);
+            (adapted.filter(is_on_same_record)).or_else(|| builder.write_at_path_of(*example, own))
+        };
+        let is_alike = |it: &&usize| all[**it].endpoint == own.endpoint;
+        let others = builder
             .examples
             .iter()
-            .filter(|it| all[**it].is_write && all[**it].endpoint != own.endpoint);
-        let adapted = writes
-            .filter_map(|it| builder.adapted(*it, &slice, 0))
-            .filter(|other| {
-                let mut shared = other.needs.intersection(&own.needs).map(|it| it.name());
-                shared.any(|name| [other, own].iter().any(|it| it.step.send.0.contains(&name)))
-            });
-        for partner in Vec::from_iter(adapted.take(PARTNERS_MAX)) {
-            self.pair(Round::OtherTests, first, (None, partner));
+            .filter(|it| all[**it].is_write && !is_alike(it));
+        let others = others.filter_map(adapted).take(PARTNERS_MAX);
+        // The next kinds are taken, so that each of many fields gets its turn.
+        let (earlier, later) = kinds.split_at(kinds.partition_point(|it| *it < first));
+        let alike = later[1..].iter().chain(earlier).filter(is_alike);
+        let alike = alike.filter(|it| all[**it].step.body != own.step.body);
+        let alike = alike.filter_map(adapted).take(PARTNERS_MAX);
+        let mut partners = Vec::new();
+        for partner in alike {
+            let by_other = builder.by_other_user(&partner, &slice);
+            partners.push((Round::Neighbours, partner));
+            partners.extend(by_other.map(|it| (Round::OtherTests, it)));
+        }
+        partners.extend(others.map(|it| (Round::OtherTests, it)));
+        for (round, partner) in partners {
+            self.pair(round, first, (None, partner));
         }
     }
 }
@@ -426,6 +416,8 @@ impl Cases {
             lister.pair(Round::Copies, index, lister.builder.item(index));
             // A change that every read makes is not worth a restart.
             let may_kill = may_kill && (all[index].is_write || !suite.has_noisy_reads);
+            // The tests' own server would take them with it.
+            let may_kill = may_kill && all[index].step.to.is_some_and(|it| it.0 != OWN_SERVER);
             let points = cuts(&all[index], may_kill).into_iter();
             let points = points.map(|(round, point)| (round, false, Some(point)));
             // Only later requests can show what a cut has done.
@@ -436,8 +428,8 @@ impl Cases {
             lister.add(script, points.collect());
         }
         tested.iter().for_each(|it| lister.neighbours(*it));
-        let meant = writes.iter().filter(|it| all[**it].is_write);
-        meant.for_each(|it| lister.other_tests(*it));
+        let meant = Vec::from_iter(writes.iter().copied().filter(|it| all[*it].is_write));
+        meant.iter().for_each(|it| lister.other_tests(*it, &meant));
         // Any instance of a write may be the first that has two users or two items.
         for find_partner in [Builder::mirrored, Builder::by_stranger] {
             for &index in tested.iter().filter(|it| all[**it].is_write) {
@@ -447,7 +439,13 @@ impl Cases {
                 }
             }
         }
-        lister.cases.dyn_sort_by_key(|it| it.0);
+        // A worker's tests can only go on, so each pass through a live suite costs one execution.
+        lister
+            .cases
+            .dyn_sort_by_key(|(round, first, _)| match suite.is_live {
+                true => (*round > Round::Stalls, *first, *round),
+                false => (false, 0, *round),
+            });
         let cases = Cases {
             account: account::of(recording, &suite, &lister.uses, &section.except.0),
             why_none: lister
@@ -456,7 +454,7 @@ impl Cases {
                 .then(|| account::why_none(recording, &suite)),
             total: lister.cases.len() as u64,
             has_cuts: lister.has_cuts,
-            cases: (0..).zip(lister.cases.into_iter().map(|it| it.1)).collect(),
+            cases: (0..).zip(lister.cases.into_iter().map(|it| it.2)).collect(),
             scripts: lister.scripts,
         };
         let (requests, writes, total) = (all.len(), writes.len(), cases.total);

@@ -1,9 +1,12 @@
-//! Divides a response into single values, each with a path.
+//! Divides a response or a request into single values, each with a path.
 
 use serde_json::Value;
 
 /// The last part of the path of a list's length.
 const LENGTH: &str = "#";
+
+/// The start of the paths of a request's values.
+const SENT: &str = "sent/";
 
 /// The length from which a word of a text is a value, even without a digit.
 const WORD_MAX: usize = 16;
@@ -92,6 +95,37 @@ pub fn header_leaves(headers: &[(String, String)]) -> Vec<Leaf> {
             }
             ("content-length" | "date", _) => {}
             _ => push(&mut all, format!("header/{name}"), value.clone()),
+        }
+    }
+    all
+}
+
+/// Returns the values in a request. A body that is neither JSON nor a form is one value.
+pub fn sent_leaves(line: &str, headers: &[(String, String)], body: &str) -> Vec<Leaf> {
+    let mut all = Vec::new();
+    let mut add = |path: String, value: &str| {
+        let (path, value) = (format!("{SENT}{path}"), value.to_string());
+        all.push(Leaf { path, value });
+    };
+    let (path, query) = line.split_once('?').unwrap_or((line, ""));
+    for (index, part) in path.split('/').enumerate().skip(1) {
+        add(format!("path/{index}"), part);
+    }
+    let mut lists = vec![("query", query, '&')];
+    let mut is_form = false;
+    for (name, value) in headers {
+        add(format!("header/{name}"), value);
+        is_form |= name == "content-type" && value.contains("urlencoded");
+        lists.extend((name == "cookie").then_some(("cookie", &**value, ';')));
+    }
+    match serde_json::from_str::<Value>(body) {
+        Ok(_) => (leaves(body).iter()).for_each(|it| add(format!("body{}", it.path), &it.value)),
+        Err(_) if is_form => lists.push(("form", body, '&')),
+        Err(_) => add("body".to_string(), body),
+    }
+    for (place, text, separator) in lists {
+        for (name, value) in text.split(separator).filter_map(|it| it.split_once('=')) {
+            add(format!("{place}/{}", name.trim()), value);
         }
     }
     all

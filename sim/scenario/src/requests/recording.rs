@@ -1,7 +1,10 @@
 //! The requests that a probe has seen the user's tests send.
 
 use serde::{Deserialize, Serialize};
-use squall_history::{NodeId, internal::Status};
+use squall_history::{
+    NodeId,
+    internal::{OWN_SERVER, Status},
+};
 use std::time::Duration;
 
 /// The effect of a call that a request has caused.
@@ -31,8 +34,10 @@ pub struct Call {
 /// One request, with its response and its calls.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct Recorded {
-    /// The node and the port.
+    /// The node, which may be `OWN_SERVER`, and the port.
     pub to: (NodeId, u16),
+    /// Its index in [`Recording::sent`].
+    pub turn: usize,
     /// The method and the target.
     pub line: String,
     /// The headers that are not specific to a connection or an encoding.
@@ -69,19 +74,47 @@ pub struct LeftOut {
     pub has_changes: bool,
 }
 
-/// Two executions of the tests, against the same data.
+/// Two executions of the tests.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub struct Recording {
     /// The requests of each execution, ordered by their start.
     pub executions: [Vec<Recorded>; 2],
-    /// True if the tests have sent anything to a node, in any protocol.
-    pub has_traffic: bool,
-    /// True if some of that was TLS.
+    /// True if both have started from the same state. Otherwise the second has met the data of the first.
+    pub is_fresh: bool,
+    /// The method and the path of every request that the tests have begun, in order.
+    pub sent: Vec<String>,
+    /// True if the tests have used a node in another protocol, as a fixture uses a database.
+    pub has_other_protocol: bool,
+    /// True if the tests have used TLS.
     pub has_tls: bool,
     /// Whether a command failed in each execution.
     pub has_failed: [bool; 2],
     /// The requests that cannot be sent again.
     pub left_out: Vec<LeftOut>,
+}
+
+impl Recording {
+    /// Returns whether the tests send requests to a server that they have started.
+    pub fn has_own_server(&self) -> bool {
+        self.executions[0].iter().any(|it| it.to.0 == OWN_SERVER)
+    }
+
+    /// Returns whether the second execution must be repeated from the state in which the first began.
+    pub(crate) fn needs_fresh_start(&self) -> bool {
+        let [first, second] = self
+            .executions
+            .each_ref()
+            .map(|all| all.iter().map(|it| it.status));
+        let is_hindered = self.has_failed[1] && !(self.has_failed[0] && first.eq(second));
+        !self.executions[0].is_empty() && (self.has_own_server() || is_hindered)
+    }
+
+    /// Replaces the second execution by the first of `other`.
+    pub(crate) fn with_fresh_start(mut self, other: Recording) -> Recording {
+        [self.executions[1], _] = other.executions;
+        (self.has_failed[1], self.is_fresh) = (other.has_failed[0], true);
+        self
+    }
 }
 
 impl CallKind {

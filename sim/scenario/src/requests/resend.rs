@@ -1,6 +1,9 @@
 //! The `requests` section of a scenario, and the `resend` section of its plans.
 
-use super::step::{Address, Header, Step};
+use super::{
+    awaited::Awaited,
+    step::{Address, Header, Step},
+};
 use crate::{
     format_duration,
     language::{Check, arguments, words},
@@ -73,7 +76,9 @@ arguments! {
         linger: Duration = Duration::ZERO,
         /// the number of clients that meanwhile repeat those requests of `after` that change nothing
         crowd: Number<0, 1_000> = Number(0),
-        /// the node and the port that receive the requests
+        /// some requests of the tests, which then prepare the data. They run up to the last, which is not delivered
+        tests: List<Awaited>,
+        /// the node and the port that receive the requests. With `tests`, the default is the server that they have started
         to: Option<Address>,
         /// the headers of all requests
         headers: List<Header>,
@@ -118,7 +123,7 @@ fn check_resend(args: &Resend, check: &mut Check<'_>) {
             "background",
             "a cut as its `interrupt`, if it has `background`",
         ),
-        _ if args.to.is_none() => ("", "`to`"),
+        _ if args.to.is_none() && args.tests.0.is_empty() => ("", "`to`"),
         _ => return,
     };
     check.error(key, format!("`resend` needs {needed}"));
@@ -135,6 +140,7 @@ impl Resend {
             hold: Duration::from_millis(200),
             linger: Duration::ZERO,
             crowd: Number(0),
+            tests: List(vec![]),
             to: None,
             headers: List(vec![]),
             varying: List(vec![]),
@@ -165,9 +171,29 @@ impl Resend {
         self.before.0.iter().chain(pair).chain(&self.after.0)
     }
 
+    pub(super) fn steps_mut(&mut self) -> impl Iterator<Item = &mut Step> {
+        let pair = self.request.iter_mut().chain(&mut self.with);
+        self.before
+            .0
+            .iter_mut()
+            .chain(pair)
+            .chain(&mut self.after.0)
+    }
+
+    /// Returns the request at which the plan takes over from the tests, if they prepare its data.
+    pub fn takeover(&self) -> Option<&Awaited> {
+        self.tests.0.last()
+    }
+
+    /// Returns whether the requests go to a server that the tests have started.
+    pub fn has_own_server(&self) -> bool {
+        self.takeover().is_some() && self.to.is_none()
+    }
+
     /// Returns all variables, without values.
     pub fn variables(&self) -> BTreeMap<String, Option<String>> {
-        let kept = self.steps().flat_map(|it| &it.keep.0);
+        let of_tests = self.tests.0.iter().flat_map(|it| &it.keep.0);
+        let kept = of_tests.chain(self.steps().flat_map(|it| &it.keep.0));
         BTreeMap::from_iter(kept.map(|it| (it.0.clone(), None)))
     }
 

@@ -5,6 +5,7 @@ use super::{
     resend::{Resend, Slot},
     step::{Header, Keep, Line, Step, replace},
     suite::{Key, Request, Suite, TEST_LENGTH, segments},
+    takeover,
     variables::Variable,
 };
 use crate::{faults::build::whole_micros, model::Prose, values::List};
@@ -29,6 +30,8 @@ pub(super) type Item = (Option<usize>, Request);
 /// The requests around a pair or a cut.
 pub(super) struct Script {
     pub(super) resend: Resend,
+    /// The index of the request for which it was made.
+    pub(super) first: usize,
     /// The endpoints of the requests that show the result.
     pub(super) observers: Vec<String>,
 }
@@ -173,6 +176,23 @@ impl<'s> Builder<'s> {
         })
     }
 
+    /// Returns `write` with the credentials of another user who has a part in `slice`.
+    pub(super) fn by_other_user(
+        &self,
+        write: &Request,
+        slice: &BTreeSet<usize>,
+    ) -> Option<Request> {
+        let credentials = || write.step.headers.0.iter().filter(|it| it.is_credential());
+        let other = |need: &Variable| match credentials().any(|it| it.1.contains(&need.name())) {
+            true => self
+                .alike(need.producer, slice)
+                .find(|it| *it != need.producer),
+            false => Some(need.producer),
+        };
+        let changed = self.with_producers(write.clone(), &other);
+        changed.filter(|it| it.step != write.step)
+    }
+
     /// Returns those of `available` that have the endpoint of the request `index`, the latest first.
     fn alike(&self, index: usize, available: &BTreeSet<usize>) -> impl Iterator<Item = usize> {
         let all = &self.suite.requests;
@@ -234,6 +254,36 @@ impl<'s> Builder<'s> {
         })
     }
 
+    /// Returns the write `example` of another test for the record that `write` has in its path, and
+    /// from the same user. Its body must need nothing from its own test.
+    pub(super) fn write_at_path_of(&self, example: usize, write: &Request) -> Option<Request> {
+        let other = &self.suite.requests[example];
+        let [wanted, pattern] = [other, write].map(|it| segments(&it.endpoint));
+        let is_record = wanted.contains(&"*")
+            || (other.step.method() != "POST" && write.step.method() != "POST");
+        let is_independent = other
+            .needs
+            .iter()
+            .all(|it| !other.step.body.0.contains(&it.name()));
+        (wanted[1..] == pattern[1..] && is_record && is_independent).then_some(())?;
+        let is_own = |header: &&Header| header.0.starts_with("content-");
+        let is_shared = |header: &&Header| !OF_WRITES.iter().any(|it| header.0.contains(it));
+        let headers = write.step.headers.0.iter().filter(is_shared);
+        let headers = headers.chain(other.step.headers.0.iter().filter(is_own));
+        let target = write.step.send.0.split_once(' ')?.1;
+        let step = Step {
+            send: Line(format!("{} {target}", other.step.method())),
+            headers: List(headers.cloned().collect()),
+            to: write.step.to,
+            ..other.step.clone()
+        };
+        Some(Request {
+            step,
+            needs: write.needs.clone(),
+            ..other.clone()
+        })
+    }
+
     /// Returns the reads that may show the result of `pair`, the most promising first. `known` has
     /// the requests that precede them.
     fn reads(&self, first: usize, pair: &[&Item], known: &BTreeSet<usize>) -> Vec<Item> {
@@ -257,7 +307,9 @@ impl<'s> Builder<'s> {
             };
             is_related
                 && !all[*it].keys.iter().any(is_missing)
-                && all[*it].needs.iter().all(|it| known.contains(&it.producer))
+                && all[*it].needs.iter().all(|it| {
+                    known.contains(&it.producer) || (suite.is_live && it.producer < first)
+                })
         });
         let examples = || self.examples.iter().copied().filter(is_read);
         let at_paths = pair
@@ -285,6 +337,7 @@ impl<'s> Builder<'s> {
         });
         let mut seen = BTreeSet::new();
         let all = (own.map(|it| self.item(it))).chain(at_paths.chain(adapted).map(|it| (None, it)));
+        let all = all.filter(|(_, it)| takeover::can_send(suite, first, it));
         let distinct = all.filter(|(_, it)| {
             let login = it
                 .step
@@ -316,9 +369,10 @@ impl<'s> Builder<'s> {
                         && producers.clone().any(|it| later.contains(&it))
                 }
             };
-            let can_send = producers
-                .clone()
-                .all(|it| known.contains(&it) || later.contains(&it));
+            let can_send = producers.clone().all(|it| {
+                known.contains(&it) || later.contains(&it) || (suite.is_live && it < first)
+            });
+            let can_send = can_send && takeover::can_send(suite, first, request);
             if is_wanted && can_send && !request.is_exempt {
                 later.extend(request.is_write.then_some(index));
                 rest.push(self.item(index));
@@ -354,7 +408,11 @@ impl<'s> Builder<'s> {
         let warming = warming
             .take(WARMING_READS_MAX)
             .map(|it| (None, it.1.clone()));
-        let before = Vec::from_iter(slice.iter().map(|it| self.item(*it)).chain(warming));
+        let unprepared = slice.range(if self.suite.is_live { first } else { 0 }..);
+        let before = Vec::from_iter(unprepared.map(|it| self.item(*it)).chain(warming));
+        let mut sent = before.iter().chain(pair.iter().copied());
+        sent.all(|it| takeover::can_send(self.suite, first, &it.1))
+            .then_some(())?;
         // A read that is repeated must not replace the variables that it has set before.
         let reads = reads.into_iter().map(|(_, read)| (None, read));
         let after = Vec::from_iter(reads.chain(self.rest_of_test(first, &known)));
@@ -395,7 +453,7 @@ impl<'s> Builder<'s> {
             .unwrap_or_default();
         // A read that is paired with its copy, or cut, is tested as a write.
         let is_own = partner.as_ref().is_none_or(|it| it.0 == Some(first));
-        let resend = with_shared_parts(Resend {
+        let resend = Resend {
             hold: whole_micros(longest * 3).clamp(Resend::empty().hold, Duration::from_secs(5)),
             varying: List(
                 self.suite
@@ -425,9 +483,17 @@ impl<'s> Builder<'s> {
                     .collect(),
             ),
             ..Resend::empty()
+        };
+        let resend = with_shared_parts(match self.suite.is_live {
+            true => takeover::adapt(resend, self.suite, (first, &slice), &needs),
+            false => resend,
         });
         let observers = after.into_iter().map(|it| it.1.endpoint).collect();
-        Some(Script { resend, observers })
+        Some(Script {
+            resend,
+            first,
+            observers,
+        })
     }
 }
 
@@ -438,14 +504,7 @@ fn with_shared_parts(mut script: Resend) -> Resend {
         !header.1.contains("${") && script.steps().all(|it| it.headers.0.contains(header))
     };
     let shared = Vec::from_iter(first.headers.0.into_iter().filter(is_shared));
-    let pair = script.request.iter_mut().chain(&mut script.with);
-    for step in script
-        .before
-        .0
-        .iter_mut()
-        .chain(pair)
-        .chain(&mut script.after.0)
-    {
+    for step in script.steps_mut() {
         step.headers.0.retain(|it| !shared.contains(it));
         step.to.take_if(|it| Some(*it) == first.to);
     }

@@ -9,7 +9,13 @@ use crate::{
 };
 use squall_history::NodeId;
 use squall_input::internal::secrets::url_encoded;
-use std::{collections::BTreeMap, time::Duration};
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    time::Duration,
+};
+
+/// The parts of the names of headers that identify a user.
+const CREDENTIALS: [&str; 6] = ["api-key", "apikey", "auth", "cookie", "token", "x-user"];
 
 /// Implements [`Value`] for a type that is written as one string.
 macro_rules! as_line {
@@ -83,6 +89,12 @@ as_line!(
     |it| format!("{}: {}", it.0, it.1)
 );
 
+impl Header {
+    pub(super) fn is_credential(&self) -> bool {
+        CREDENTIALS.iter().any(|it| self.0.contains(it))
+    }
+}
+
 /// The name of a variable, and the path of its value in a response.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Keep(pub String, pub String);
@@ -152,6 +164,14 @@ impl Step {
     /// Returns the name of the endpoint.
     pub fn name(&self) -> &str {
         self.endpoint.as_ref().map_or(&self.send.0, |it| &it.0)
+    }
+
+    /// Returns false if both requests have credentials in their headers, and those differ.
+    pub fn has_user_of(&self, other: &Step) -> bool {
+        let [own, other] =
+            [self, other].map(|it| it.headers.0.iter().filter(|it| it.is_credential()));
+        let [own, other] = [own, other].map(|all| BTreeSet::from_iter(all.map(|it| &it.1)));
+        own == other || own.is_empty() || other.is_empty()
     }
 
     /// Returns the line, the values of the headers, and the body.

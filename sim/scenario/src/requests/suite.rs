@@ -1,15 +1,16 @@
 //! The requests of a suite as templates, and the data that they share.
 
 use super::{
-    leaves::has_digit,
+    leaves::{Leaf, has_digit, sent_leaves},
     operations::{self, Operation},
     recording::{Call, CallKind, LeftOut, Recorded, Recording},
+    serials::Serials,
     step::{Address, Header, Line, Step},
     variables::{Values, Variable},
     varying::{Exchange, Varying},
 };
 use crate::{faults::build::whole_micros, model::Prose, values::List};
-use squall_history::internal::matches_method;
+use squall_history::internal::{OWN_SERVER, matches_method};
 use std::{
     collections::{BTreeMap, BTreeSet, VecDeque},
     time::Duration,
@@ -17,6 +18,9 @@ use std::{
 
 /// The number of requests within which one test is assumed to use its data.
 pub(super) const TEST_LENGTH: usize = 30;
+
+/// The distance up to which requests of one test are paired.
+pub(super) const DISTANCE_MAX: usize = 8;
 
 /// The most requests that can use a key without making it a fixture of several tests.
 const USERS_MAX: usize = 12;
@@ -55,6 +59,10 @@ pub(super) struct Request {
     pub(super) calls: Vec<Call>,
     pub(super) background: usize,
     pub(super) duration: Duration,
+    /// Its index in [`Suite::sent`].
+    pub(super) turn: usize,
+    /// In a live suite, the parts of it that differ between the executions.
+    pub(super) generated: Vec<Leaf>,
     pub(super) needs: BTreeSet<Variable>,
     /// The keys that it sends, and the variables that other requests take from its response.
     pub(super) keys: BTreeSet<Key>,
@@ -69,6 +77,12 @@ pub(super) struct Suite {
     pub(super) unmatched: Vec<LeftOut>,
     /// True if every kind of read makes a change, which is then a log or a session and prepares no data.
     pub(super) has_noisy_reads: bool,
+    /// True if only the tests themselves can prepare their data, so that scripts take over from them.
+    pub(super) is_live: bool,
+    /// The values of all parts that the tests have [generated](Request::generated).
+    pub(super) generated: BTreeSet<String>,
+    /// As in the recording.
+    pub(super) sent: Vec<String>,
 }
 
 /// Returns what is the same in each execution of a request.
@@ -149,6 +163,17 @@ fn step_of(request: &Recorded) -> Step {
     }
 }
 
+/// Returns the parts of a request that differ between the executions. `step` has its variables.
+fn generated(both: [&Recorded; 2], step: &Step) -> Vec<Leaf> {
+    let [mut own, twin] = both.map(|it| sent_leaves(&it.line, &it.headers, &it.body));
+    let twin = BTreeMap::from_iter(twin.into_iter().map(|it| (it.path, it.value)));
+    own.retain(|it| twin.get(&it.path) != Some(&it.value) && !it.path.ends_with("/host"));
+    for body in own.iter_mut().filter(|it| it.value == both[0].body) {
+        body.value.clone_from(&step.body.0);
+    }
+    own
+}
+
 /// Returns the parts of a request's line up to its query. The first is the method and a space.
 pub(super) fn segments(line: &str) -> Vec<&str> {
     Vec::from_iter(line.split(['?', '#']).next().unwrap_or_default().split('/'))
@@ -203,8 +228,18 @@ impl Request {
 
 impl Suite {
     pub(super) fn of(recording: &Recording, except: &[Prose]) -> Suite {
+        let suite = Suite::with_mode(recording, except, recording.is_fresh);
+        // Such tests reset their database, or insert their records without a request.
+        let is_prepared_directly = recording.has_other_protocol && suite.users.is_empty();
+        match is_prepared_directly && !suite.is_live {
+            true => Suite::with_mode(recording, except, true),
+            false => suite,
+        }
+    }
+
+    fn with_mode(recording: &Recording, except: &[Prose], is_live: bool) -> Suite {
         let ((twins, unmatched), mut values) = (twins(recording), Values::default());
-        let mut requests = Vec::new();
+        let (mut requests, mut serials) = (Vec::new(), Serials::default());
         let urls = Vec::from_iter(twins.iter().copied().map(endpoint_of));
         let operations = operations::learn(&Vec::from_iter(
             urls.iter().map(String::as_str).zip(twins.iter().copied()),
@@ -220,11 +255,27 @@ impl Suite {
                 let calls = it.calls.iter().filter(|it| it.kind == CallKind::File);
                 BTreeSet::from_iter(calls.map(|it| it.text.clone()))
             });
-            let mentions = values.bind(&mut step, &mut twin);
+            // The port of a server that the tests start is no part of their data.
+            for step in [&mut step, &mut twin]
+                .into_iter()
+                .filter(|_| both[0].to.0 == OWN_SERVER)
+            {
+                step.headers.0.retain(|it| it.0 != "host");
+            }
+            let mut mentions = values.bind(&mut step, &mut twin);
+            serials.bind(index, &mut step, &mut mentions.variables);
             let is_write = !is_read(&step, &endpoint, &operation, &both[0].calls);
             values.add(index, &endpoint, both, is_write, &mentions.variables);
+            if is_live && is_write && both[0].status.is_success() {
+                serials.add(index, &endpoint, both[0]);
+            }
             let variables = mentions.variables.iter().cloned().map(Key::Variable);
             requests.push(Request {
+                turn: both[0].turn,
+                generated: match is_live {
+                    true => generated(both, &step),
+                    false => vec![],
+                },
                 step,
                 operation,
                 is_write,
@@ -253,15 +304,24 @@ impl Suite {
             both: *both,
         });
         let sent = requests.iter().flat_map(|it| &it.needs);
-        let varying = Varying::learn(&Vec::from_iter(exchanges), sent, &values);
+        let varying = Varying::learn(
+            &Vec::from_iter(exchanges),
+            sent,
+            (&values, &serials),
+            recording.is_fresh,
+        );
         let reads = || requests.iter().filter(|it| !it.is_write && it.is_accepted);
         let has_noisy_reads = reads().all(|it| it.has_changes);
+        let generated = requests.iter().flat_map(|it| &it.generated);
         let mut suite = Suite {
+            generated: generated.map(|it| it.value.clone()).collect(),
             requests,
             users: BTreeMap::new(),
             varying,
             unmatched,
             has_noisy_reads,
+            is_live,
+            sent: recording.sent.clone(),
         };
         suite.note_pauses(&twins);
         suite.index_keys();
@@ -310,20 +370,29 @@ impl Suite {
         keys.filter(|it| self.users[*it].len() > 1 && self.is_local(it))
     }
 
-    /// Returns whether two requests have a local key in common.
+    /// Returns whether one request has the other's path as the start of its own.
+    fn are_nested(&self, a: usize, b: usize) -> bool {
+        let [own, other] = [a, b].map(|it| segments(&self.requests[it].step.send.0));
+        let parts = own[1..].iter().zip(&other[1..]);
+        parts
+            .filter(|it| !it.0.is_empty() && !it.1.is_empty())
+            .all(|(a, b)| a == b)
+    }
+
+    /// Returns whether two requests have a local key in common. The data of a live suite often has
+    /// fixed names, so nearby requests with nested paths count too.
     pub(super) fn share_data(&self, a: usize, b: usize) -> bool {
-        self.local_keys(a)
-            .any(|it| self.requests[b].keys.contains(it))
+        let mut keys = self.local_keys(a);
+        keys.any(|it| self.requests[b].keys.contains(it))
+            || (self.is_live && a.abs_diff(b) <= DISTANCE_MAX && self.are_nested(a, b))
     }
 
     /// Returns whether two requests share data that few others use, or if one has the other's path as
     /// the start of its own.
     pub(super) fn are_close(&self, a: usize, b: usize) -> bool {
         let is_rare = |key: &&Key| self.users[*key].len() <= USERS_MAX;
-        let [own, other] = [a, b].map(|it| segments(&self.requests[it].step.send.0));
-        let is_nested = own[1..].iter().zip(&other[1..]).all(|(a, b)| a == b);
         (self.local_keys(a).filter(is_rare)).any(|it| self.requests[b].keys.contains(it))
-            || (is_nested && self.share_data(a, b))
+            || (self.are_nested(a, b) && self.share_data(a, b))
     }
 
     /// Returns whether the request has no local key, so that its data is unknown.

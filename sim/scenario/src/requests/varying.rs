@@ -3,16 +3,19 @@
 //! Those have new values in the second execution of a suite. So has an amount that both executions add
 //! to, which must still be compared. A number in the response to the same request is therefore an amount,
 //! unless the tests send it back, or a write counts it up. If it is a time, a later rerun shows that.
+//!
+//! If both executions start from the same state, no amount differs, but neither do the [`Serials`].
 
 use super::{
     leaves::{field_of, leaves, pattern_of},
     recording::Recorded,
+    serials::Serials,
     variables::{Values, Variable},
 };
 use std::collections::{BTreeMap, BTreeSet};
 
 /// The status of a response that describes a new object.
-const CREATED: u16 = 201;
+pub(super) const CREATED: u16 = 201;
 
 /// One request in both executions.
 pub(super) struct Exchange<'r> {
@@ -47,10 +50,14 @@ impl Varying {
     pub(super) fn learn<'v>(
         requests: &[Exchange<'_>],
         sent: impl Iterator<Item = &'v Variable>,
-        values: &Values,
+        (values, serials): (&Values, &Serials),
+        is_fresh: bool,
     ) -> Varying {
         let field_name = |it: &Variable| Some(field_of(&pattern_of(&it.path))?.to_string());
-        let mut identifiers = BTreeSet::from_iter(sent.filter_map(field_name));
+        let sent = Vec::from_iter(sent);
+        let mut identifiers = BTreeSet::from_iter(sent.iter().copied().filter_map(field_name));
+        let numbered = sent.into_iter().filter(|it| serials.has(it));
+        let numbered = BTreeSet::from_iter(numbered.filter_map(field_name));
         let (mut known, mut shown) = (BTreeSet::new(), BTreeSet::new());
         // Several endpoints may draw from one sequence.
         let writes = requests.iter().filter(|it| it.is_write).count();
@@ -76,6 +83,7 @@ impl Varying {
             let [own, twin] = request.both.map(|it| fields(it, values));
             let is_aligned = own.iter().map(|it| &it.0).eq(twin.iter().map(|it| &it.0));
             let is_same_request = is_aligned
+                && !is_fresh
                 && first.line == second.line
                 && (request.is_write || first.body == second.body);
             let is_amount = |index: usize| {
@@ -94,6 +102,9 @@ impl Varying {
                 .entry(request.endpoint.to_string())
                 .or_default();
             fields.extend(new.map(|it| twin[it].0.clone()));
+            fields.extend(serials.fields(first));
+            let own = own.into_iter().map(|it| it.0);
+            fields.extend(own.filter(|it| numbered.contains(it)));
         }
         varying.everywhere = varying.by_endpoint.values().flatten().cloned().collect();
         // The numbered fields of gRPC mean something else in each method.

@@ -32,6 +32,10 @@ impl Strategy for Requests {
         };
         // The seeds of one round share their timing, and therefore their undisturbed runs.
         run.world_seed = run.world_seed.map(|it| it.wrapping_add(seed / cases.total));
+        if resend.takeover().is_some() && run.has_setup_phase() {
+            // The tests run in the setup phase, so another one would have to repeat them.
+            run.setup_seed = scenario.setup_seed.or(Some(seed / cases.total));
+        }
         let [request, with] = resend.pair()?.map(|it| it.name());
         run.about = match resend.with {
             Some(_) => format!("{request} is sent together with {with}"),

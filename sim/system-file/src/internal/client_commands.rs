@@ -21,10 +21,18 @@ arguments! {
         strict: bool = false,
         /// the image in which the command runs, which must be the same for all commands
         image: Option<HostPath>,
+        /// the directory, relative to this file, in a private copy of which the command starts
+        workdir: Option<HostPath>,
         /// the command's surroundings
         @flat options: CommandOptions,
     }
-    check |it, check| check_outages(it.strict, check)
+    check |it, check| {
+        check_outages(it.strict, check);
+        if it.workdir.is_some() && it.image.is_some() {
+            check.error("workdir", "a command with an `image` cannot have a `workdir`").help =
+                Some("remove it, and change the directory in `run`".to_string());
+        }
+    }
 }
 
 arguments! {

@@ -89,6 +89,7 @@ impl Templates {
                 name,
                 ClientCommand {
                     image: None,
+                    workdir: None,
                     phase: *phase,
                     command,
                     strict: settings.strict,

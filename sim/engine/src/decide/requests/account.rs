@@ -2,9 +2,13 @@
 
 use super::{Reference, compare::Difference};
 use crate::line::single_line;
-use squall_history::internal::{Agreement, Answer, Comparison, ResendRecord};
+use squall_history::internal::{Agreement, Answer, Comparison, ResendRecord, Status};
+use squall_scenario::format_duration;
 use squall_scenario::internal::requests::{Interruption, Resend, field_of};
-use std::collections::BTreeSet;
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    time::Duration,
+};
 
 /// The most characters of a value, and the most values of a field, that a summary shows.
 const VALUE_MAX: usize = 40;
@@ -38,6 +42,28 @@ pub(super) fn doubtful(resend: &Resend, reason: &str) -> Comparison {
         agreement: Agreement::Doubtful,
         ..untested(resend, reason)
     }
+}
+
+/// Adds to a violation that the service has had less time to settle than the plan allows.
+pub(super) fn note_patience(comparison: &mut Comparison, patience: Duration) {
+    let note = format!(
+        "the reads came only {} later, because of the tests' timeout",
+        format_duration(Duration::from_millis(patience.as_millis() as u64))
+    );
+    for lines in [&mut comparison.details, &mut comparison.brief] {
+        lines.extend((!lines.is_empty()).then(|| note.clone()));
+    }
+}
+
+/// Returns the name of a pair's second request, if its line and its body are those of the first.
+fn name_of_twin(resend: &Resend) -> Option<&'static str> {
+    let [own, other] = resend.pair()?;
+    ((&own.send, &own.body) == (&other.send, &other.body)).then_some(())?;
+    Some(match own.has_user_of(other) {
+        false => "the same request from another user",
+        true if own.headers == other.headers => "its copy",
+        true => "the same request with other headers",
+    })
 }
 
 fn statuses(record: &ResendRecord, separator: &str) -> String {
@@ -109,13 +135,17 @@ fn contrast(record: &ResendRecord, reference: &Reference) -> Option<[String; 2]>
     })
 }
 
+/// Adds to the description of a pair's second request whether it is another user's.
+fn with_user(resend: &Resend, request: &str) -> String {
+    match resend.pair() {
+        Some([own, other]) if !own.has_user_of(other) => format!("{request} from another user"),
+        _ => request.to_string(),
+    }
+}
+
 fn pair_summary(resend: &Resend, record: &ResendRecord, references: &[Reference]) -> String {
     let names = endpoints(resend, 0);
-    let partner = if resend.request == resend.with {
-        "its copy"
-    } else {
-        &names[1]
-    };
+    let partner = name_of_twin(resend).map_or_else(|| with_user(resend, &names[1]), String::from);
     let serial = references.iter().filter(|it| it.order.sends == [true; 2]);
     let closest = serial
         .clone()
@@ -139,36 +169,50 @@ fn pair_summary(resend: &Resend, record: &ResendRecord, references: &[Reference]
     )
 }
 
-fn cut_summary(resend: &Resend, record: &ResendRecord, references: &[Reference]) -> String {
-    let name = |it: &Reference| match it.order.sends {
-        [true, true] => "done and retried",
-        [false, false] => "not done",
-        _ => "done",
-    };
-    let mut sides = Vec::<(&str, [String; 2])>::new();
+/// Returns a line for each state that the data may be in after a cut, with a difference from the run.
+fn cut_states(record: &ResendRecord, references: &[Reference]) -> Vec<String> {
+    let mut lines = BTreeMap::new();
     for reference in references {
-        let is_new = sides.iter().all(|it| it.0 != name(reference));
-        sides.extend(
-            contrast(record, reference)
-                .filter(|_| is_new)
-                .map(|it| (name(reference), it)),
-        );
-    }
-    let first = sides.first().map(|it| &it.1[0]);
-    let own = first.map_or(String::new(), |it| format!(", {it}"));
-    let others = String::from_iter(sides.iter().map(|(name, both)| {
-        let [own, other] = both.each_ref().map(|it| it.trim_start_matches("then "));
-        // Each reference may differ from the run in another response.
-        match first == Some(&both[0]) {
-            true => format!("; {name}: {other}"),
-            false => format!("; also {own}; {name}: {other}"),
+        let (rank, name) = match reference.order.sends {
+            [false, false] => (0, "not as before the write"),
+            [true, true] => (2, "not as after the write and its retry"),
+            _ => (1, "not as after the write"),
+        };
+        if let Some([own, other]) = contrast(record, reference) {
+            let own = own.trim_start_matches("then ");
+            let other = other.trim_start_matches("then it ");
+            let line = format!("{name}: {own}, but there it {other}");
+            lines.entry(rank).or_insert(line);
         }
-    }));
-    let (name, statuses) = (
+    }
+    Vec::from_iter(lines.into_values())
+}
+
+fn cut_summary(resend: &Resend, record: &ResendRecord, references: &[Reference]) -> String {
+    let [first, retry] = record
+        .answers
+        .each_ref()
+        .map(|it| it.as_ref().map(|it| it.status));
+    let (name, first) = (
         &endpoints(resend, 0)[0],
-        statuses(record, ", and its retry "),
+        first.unwrap_or(Status::UNANSWERED),
     );
-    format!("{name} with a cut: it gets {statuses}{own}{others}")
+    let outcome = match retry {
+        None => format!("it succeeds with {first}, but the data is not as after the write"),
+        Some(retry) if retry.is_success() => format!(
+            "it fails with {first} and its retry succeeds, but the data is not as after the write"
+        ),
+        Some(retry) => format!(
+            "it fails with {first} and its retry with {retry}, and the data is neither as before \
+             the write nor as after it"
+        ),
+    };
+    let sign = references.iter().find_map(|it| contrast(record, it));
+    let sign = sign.map(|[own, _]| format!(": {}", own.trim_start_matches("then ")));
+    format!(
+        "{name} is interrupted: {outcome}{}",
+        sign.unwrap_or_default()
+    )
 }
 
 fn cause(resend: &Resend, record: &ResendRecord) -> String {
@@ -239,15 +283,19 @@ pub(super) fn comparison(
         let [first, second] = record.answers.each_ref().map(|it| it.as_ref().map(sent));
         let second = second.map(|it| match resend.with {
             None => "its retry".to_string(),
-            Some(_) if Some(&it) == first.as_ref() => "its copy".to_string(),
-            Some(_) => it,
+            Some(_) => name_of_twin(resend).map_or_else(|| with_user(resend, &it), String::from),
         });
         let second = second.map_or(String::new(), |it| format!(", and B is {it}"));
         let requests = format!("A is {}{second}", first.unwrap_or_default());
+        let states = match resend.with {
+            Some(_) => vec![],
+            None => cut_states(record, references),
+        };
         let lines = |calls| {
             [&requests]
                 .into_iter()
                 .chain(calls)
+                .chain(&states)
                 .map(|it| single_line(it))
                 .collect()
         };

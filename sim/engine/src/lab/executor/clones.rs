@@ -132,10 +132,12 @@ impl Clones {
             false => SPARE_TEMPLATES,
         };
         let idle = self.acquire(&key, spare);
-        let boots = idle.is_none();
-        let mut template = match idle {
-            Some(template) => Ok(template),
-            None => self.boot(&branch, pack),
+        let mut template = match idle.map(|it| it.reach(&branch.plan)) {
+            Some(Some(template)) => Ok(template),
+            unfit => {
+                self.pool().booting += usize::from(unfit.is_some());
+                self.boot(&branch, pack)
+            }
         };
         let (result, took) = timed(|| match &mut template {
             Ok(template) => template.run(branch, record),
@@ -162,7 +164,7 @@ impl Clones {
         note_idle_programs();
         self.returned.notify_all();
         let cloned = result.ok()?;
-        work::charge_clone(cloned.work, boots);
+        work::charge_clone(cloned.work);
         Some(cloned)
     }
 

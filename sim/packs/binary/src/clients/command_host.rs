@@ -74,14 +74,14 @@ impl CommandPrograms {
                 file,
                 &it.command.program(),
                 it.command.args(),
-                &it.options.mounts.0,
+                (&it.options.mounts.0, it.workdir.as_ref()),
             )?;
             all.push((name, it, launch));
         }
         if all.is_empty() {
             return Ok(None);
         }
-        let mut shell = client_command_program(file, "/bin/sh", &[], &[])?;
+        let mut shell = client_command_program(file, "/bin/sh", &[], (&[], None))?;
         if shell.has_image() {
             // The image's user may be unable to write to `/run`.
             container_mut(&mut shell.program).user.id = 0;

@@ -12,7 +12,7 @@ use crate::{
 use sha2::{Digest, Sha256};
 use squall_history::{Dependency, DependencyKind};
 use squall_machine::{DiskGuarantees, Process};
-use squall_scenario::Params;
+use squall_scenario::{Params, language::default_arguments};
 use squall_supervisor::{
     CpuModel, Program, Project, host,
     internal::{add_secret_texts, container, container_mut},
@@ -43,7 +43,32 @@ impl Launch {
     /// Finds `binary`, which is relative to `base`. An error describes the problem.
     pub(crate) fn new(file: &SystemFile, binary: &Path, base: &Path) -> Result<Launch, String> {
         // These servers ignore their own name, so runs must not depend on that of a link.
-        Launch::find(file, binary, base, file.document.protocol.is_native())
+        let (test, resolves_link) = (
+            file.document.test.as_ref(),
+            file.document.protocol.is_native(),
+        );
+        Launch::find(file, test, (binary, base), resolves_link)
+    }
+
+    /// Finds the program of a command that starts in a private copy of the host's directory `workdir`.
+    /// The copy is of the system file's whole directory, if that contains it.
+    pub(crate) fn in_copy(
+        file: &SystemFile,
+        binary: &Path,
+        workdir: &HostPath,
+    ) -> Result<Launch, String> {
+        let path = file.dir.join(&workdir.0).join(".");
+        let real = host::canonicalize(&path)
+            .map_err(|error| format!("it cannot start in {}: {error}", path.display()))?;
+        let dir = host::canonicalize(&file.dir.join(".")).unwrap_or_default();
+        let mut test: TestProgram = default_arguments();
+        match real.strip_prefix(dir).ok().and_then(Path::to_str) {
+            Some(below) => test.workdir = (!below.is_empty()).then(|| HostPath(below.into())),
+            None => test.project = workdir.clone(),
+        }
+        let mut launch = Launch::find(file, Some(&test), (binary, &file.dir), false)?;
+        launch.program.project = Some(project(file, &test)?);
+        Ok(launch)
     }
 
     /// Makes a Go test print the result of each test. A skipped one otherwise looks like a pass.
@@ -56,13 +81,14 @@ impl Launch {
         }
     }
 
+    /// Like [`Launch::new`], for a program that gets the environment of `test`.
     pub(crate) fn find(
         file: &SystemFile,
-        binary: &Path,
-        base: &Path,
+        test: Option<&TestProgram>,
+        (binary, base): (&Path, &Path),
         resolves_link: bool,
     ) -> Result<Launch, String> {
-        let environment = test_environment(file)?;
+        let environment = test.map(|it| TestEnvironment::of(file, it)).transpose()?;
         let mut search_path = host::variable("PATH").unwrap_or_default();
         if let Some(environment) = &environment {
             search_path = environment.activate(search_path);

@@ -122,6 +122,16 @@ fn command_program(
     program: &str,
     args: &[Template],
 ) -> Result<Launch, String> {
+    command_program_in(file, node, (program, args), None)
+}
+
+/// Like [`command_program`], for a command that may have a `workdir`.
+fn command_program_in(
+    file: &SystemFile,
+    node: &Surroundings,
+    (program, args): (&str, &[Template]),
+    workdir: Option<&HostPath>,
+) -> Result<Launch, String> {
     let name = &file.document.name.0;
     // An interpreter's failure to open its script would look like a failed check.
     let mut paths = args
@@ -134,9 +144,11 @@ fn command_program(
             file.dir.join(path).display()
         ));
     }
-    let launch = match node.image() {
-        Some(_) => tool_in_image(file, node, program),
-        None => Launch::find(file, program.as_ref(), &file.dir, false),
+    let test = file.document.test.as_ref();
+    let launch = match (node.image(), workdir) {
+        (Some(_), _) => tool_in_image(file, node, program),
+        (None, Some(workdir)) => Launch::in_copy(file, program.as_ref(), workdir),
+        (None, None) => Launch::find(file, test, (program.as_ref(), &file.dir), false),
     };
     let mut launch = launch.map_err(|problem| {
         format!("the system file `{name}` needs a program for a command, but {problem}")
@@ -151,7 +163,7 @@ pub(crate) fn client_command_program(
     file: &SystemFile,
     program: &str,
     args: &[Template],
-    mounts: &[(String, HostPath)],
+    (mounts, workdir): (&[(String, HostPath)], Option<&HostPath>),
 ) -> Result<Launch, String> {
     let image = file
         .document
@@ -159,7 +171,8 @@ pub(crate) fn client_command_program(
         .0
         .first()
         .and_then(|it| it.1.image.as_ref());
-    let mut launch = command_program(file, &client_surroundings(file, image)?, program, args)?;
+    let host = client_surroundings(file, image)?;
+    let mut launch = command_program_in(file, &host, (program, args), workdir)?;
     launch.mount(file, mounts)?;
     launch.report_each_test();
     launch.use_cpu(file.document.cpu_model);

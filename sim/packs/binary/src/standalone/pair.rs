@@ -5,8 +5,9 @@ use squall_history::{Entry, internal::resent};
 use squall_scenario::internal::requests::{Resend, Step};
 use std::collections::BTreeMap;
 
-/// Returns `None` if the runtime cannot send the requests, or if no response shows the race.
+/// Returns `None` if the runtime cannot prepare or send the requests, or if no response shows the race.
 pub(super) fn describe(resend: &Resend, history: &[Entry]) -> Option<Json> {
+    resend.takeover().is_none().then_some(())?;
     let describe = |step: &Step| {
         let (to, headers) = (
             step.to.or(resend.to)?,

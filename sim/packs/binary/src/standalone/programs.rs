@@ -233,7 +233,8 @@ impl<'a> Programs<'a> {
         for (name, it) in document.client_commands() {
             let (command, options) = (&it.command, &it.options);
             let (program, mounts) = (command.program(), &options.mounts.0);
-            let launch = client_command_program(self.file, &program, command.args(), mounts)?;
+            let launch =
+                client_command_program(self.file, &program, command.args(), (mounts, None))?;
             let command = self.command((command, &launch), &options.env.0, &values)?;
             all.insert(format!("command {name}"), command);
         }

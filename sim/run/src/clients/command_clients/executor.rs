@@ -332,6 +332,38 @@ impl Executor {
         (result.is_ok(), self.host.take_evidence(op).requests)
     }
 
+    /// Runs `commands` in turn without recording them, and then calls `on_end`. Dropping the result
+    /// kills them instead.
+    pub(super) fn start_unrecorded(
+        &self,
+        commands: &[&CommandOp],
+        on_end: impl FnOnce() + Send + 'static,
+    ) -> oneshot::Receiver<()> {
+        let client = ClientId(self.context.plan.command_clients().start);
+        let all = Vec::from_iter(commands.iter().map(|it| {
+            let (command, op) = (it.name.clone(), self.next_op());
+            self.host.run(Execution {
+                command,
+                client,
+                op,
+            })
+        }));
+        let (mut sender, guard) = oneshot::channel();
+        let each = async move {
+            for running in all {
+                _ = running.await;
+            }
+        };
+        drop(self.process.spawn(async move {
+            tokio::select! {
+                biased;
+                () = sender.closed() => {}
+                () = each => on_end(),
+            }
+        }));
+        guard
+    }
+
     /// Runs a command on its host. Dropping the future kills it.
     async fn execute(&self, execution: Execution) -> Result<(), CommandFailure> {
         let (running, (mut sender, result)) = (self.host.run(execution), oneshot::channel());

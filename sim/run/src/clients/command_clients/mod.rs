@@ -32,7 +32,7 @@ use std::{
     sync::{Arc, Mutex, MutexGuard},
     time::Duration,
 };
-use tokio::sync::{Notify, RwLock};
+use tokio::sync::{Notify, RwLock, oneshot};
 use traffic::Errors;
 
 pub(crate) use executor::STOP_FAULTS;
@@ -66,6 +66,8 @@ struct State {
     down: BTreeSet<ClientId>,
     /// The clients that are running a command, each with the signal that kills it.
     running: BTreeMap<ClientId, Arc<Notify>>,
+    /// The guard of the commands that [`CommandClients::start_each`] runs.
+    started: Option<oneshot::Receiver<()>>,
 }
 
 /// The clients that run commands.
@@ -99,7 +101,14 @@ impl CommandClients {
         context: &Arc<RunContext>,
         pack: &dyn Pack,
     ) -> Option<CommandClients> {
-        let clients = CommandClients {
+        let clients = CommandClients::boot(context, pack)?;
+        context.machine.extend_setup(clients.prepare()).await;
+        Some(clients)
+    }
+
+    /// Boots the commands' host. Returns `None` if the system has no commands.
+    pub(crate) fn boot(context: &Arc<RunContext>, pack: &dyn Pack) -> Option<CommandClients> {
+        Some(CommandClients {
             executor: Executor::boot(context, pack)?,
             context: context.clone(),
             chosen: context
@@ -111,12 +120,11 @@ impl CommandClients {
             drivers: RwLock::default(),
             state: Mutex::default(),
             changed: Notify::new(),
-        };
-        context.machine.extend_setup(clients.prepare()).await;
-        Some(clients)
+        })
     }
 
-    async fn prepare(&self) {
+    /// Runs the commands that precede the load.
+    pub(crate) async fn prepare(&self) {
         for command in self.commands(Schedule::is_initial) {
             if self
                 .executor
@@ -349,6 +357,19 @@ impl CommandClients {
             has_passed &= self.take_turn(client, command).await == Some(Ending::Passed);
         }
         has_passed
+    }
+
+    /// Like [`CommandClients::run_each_once`], but in the background and without a record.
+    pub(crate) fn start_each(&self, on_end: impl FnOnce() + Send + 'static) {
+        let mut all = self.commands(Schedule::is_load);
+        all.retain(|_| !self.state().is_unprepared);
+        let guard = self.executor.start_unrecorded(&all, on_end);
+        self.state().started = Some(guard);
+    }
+
+    /// Kills the commands of [`CommandClients::start_each`].
+    pub(crate) fn kill_started(&self) {
+        self.state().started = None;
     }
 
     /// Runs each command of the load until it is served. The pauses add up to the time for a recovery.

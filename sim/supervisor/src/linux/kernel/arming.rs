@@ -55,7 +55,12 @@ impl Kernel {
         let threads = self.threads.iter().filter(|it| !self.is_runner(it.id));
         let mut peers = threads
             .filter(|it| it.pid == self.pid || !is_tool && is_peer(&self.processes[&it.pid]));
-        own.command.is_none() && !self.commands.is_program_a_command && peers.nth(1).is_some()
+        self.is_service(own) && peers.nth(1).is_some()
+    }
+
+    fn is_service(&self, process: &UserProcess) -> bool {
+        (process.command.is_none() && !self.commands.is_program_a_command)
+            || self.process.may_run_own_server()
     }
 
     /// Returns the interpreter that the current process runs, if it is part of a test.
@@ -87,9 +92,9 @@ impl Kernel {
     /// Disassembles the files of a frozen server's processes that have several threads. It ignores
     /// errors, which a clone then reports.
     pub(crate) fn prepare_stalls(&self) {
-        let is_server = !self.commands.is_program_a_test && !self.commands.is_program_a_command;
+        let is_server = !self.commands.is_program_a_test;
         for (pid, it) in self.processes.iter().filter(|_| is_server) {
-            if it.command.is_none() && self.threads_in(*pid).nth(1).is_some() {
+            if self.is_service(it) && self.threads_in(*pid).nth(1).is_some() {
                 let prepare = || Breakpoints::prepare(&it.tracee, &it.executable, |_| false);
                 _ = self.process.unwatched(prepare);
             }

@@ -23,9 +23,10 @@ impl Kernel {
         &mut self,
         describe: impl FnOnce(&mut Kernel) -> Option<NodeCall>,
     ) -> Reply<()> {
-        let counts = self.process.reports_calls()
+        let counts = (self.process.reports_calls()
             && !self.commands.is_program_a_command
-            && self.own_process().command.is_none();
+            && self.own_process().command.is_none())
+            || self.process.may_run_own_server();
         let log = FileCallLog::current();
         let Some(call) = (counts || log.is_some()).then(|| describe(self)).flatten() else {
             return Ok(());

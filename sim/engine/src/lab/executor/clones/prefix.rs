@@ -77,7 +77,7 @@ impl SharedPrefix {
         let run = match cloned {
             // Which runs share a prefix depends on the number of jobs, so each is charged for it.
             Some(cloned) => {
-                work::charge_clone(cloned.work, false);
+                work::charge_clone(cloned.work);
                 cloned.run
             }
             None => whole()?,

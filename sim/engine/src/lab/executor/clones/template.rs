@@ -1,15 +1,19 @@
 //! A simulation that is frozen at the end of its setup phase, and forks a clone for each run.
+//!
+//! If that phase runs the tests up to a request, the template can go on to a later one.
 
 use super::{
     Record, child,
     parent::{Cloned, Failure, follow, impossible, socket_pair},
 };
+use crate::lab::work;
 use squall_run::{
-    Branch, BranchEnd, Pack,
-    internal::{SetupRecorder, run_recorded_template},
+    Branch, Pack,
+    internal::{Continuation, ServeFn, SetupRecorder, run_recorded_template},
 };
 use squall_scenario::Plan;
 use std::{
+    cmp::Ordering,
     io,
     os::unix::net::UnixStream,
     sync::{
@@ -26,11 +30,20 @@ struct Request {
     socket: UnixStream,
 }
 
+enum Message {
+    Run(Box<Request>),
+    /// The template must go on to the end of this plan's setup phase.
+    Reach(Box<Plan>),
+    End,
+}
+
 enum Status {
     /// The template is waiting for a request, and has no clone.
     Idle,
     /// A clone with this process id is running.
     Forked(u32),
+    /// Likewise, but the template has passed the state that it must reach.
+    TooLate,
     Failed(io::Error),
     /// The simulation has ended with an error.
     Aborted,
@@ -38,10 +51,11 @@ enum Status {
 
 /// The handle to a template. Dropping it ends the simulation and waits for its programs to exit.
 pub(super) struct Template {
-    /// `None` ends the template.
-    requests: Sender<Option<Request>>,
+    requests: Sender<Message>,
     statuses: Receiver<Status>,
     thread: Option<JoinHandle<()>>,
+    /// The work of its setup phase that has been charged.
+    charged: u64,
     pack: Arc<dyn Pack>,
 }
 
@@ -53,21 +67,19 @@ impl Template {
         is_recorded: bool,
     ) -> Result<Template, Failure> {
         let recorder = is_recorded.then(|| Arc::new(SetupRecorder::new(&plan, &*pack)));
-        let clone_recorder = recorder.clone();
         let ((requests, inbox), (outbox, statuses)) = (mpsc::channel(), mpsc::channel());
-        let (own_pack, clone_pack, last_status) = (pack.clone(), pack.clone(), outbox.clone());
-        let fork = move || {
-            let result = serve(&inbox, &outbox, clone_pack, clone_recorder);
-            let branch = result
-                .map_err(|error| outbox.send(Status::Failed(error)))
-                .ok()??;
-            // This is a clone, in which the channels' locks may be held.
-            std::mem::forget((inbox, outbox));
-            Some(branch)
+        let (own_pack, last_status) = (pack.clone(), outbox.clone());
+        let server = Server {
+            requests: inbox,
+            statuses: outbox,
+            pack: pack.clone(),
+            recorder: recorder.clone(),
+            can_advance: plan.resend().is_some_and(|it| it.takeover().is_some()),
+            goal: None,
         };
         let thread = thread::spawn(move || {
             // A simulation that is stuck never drops its sender.
-            if run_recorded_template(&plan, own_pack, recorder, Box::new(fork)).is_err() {
+            if run_recorded_template(&plan, own_pack, recorder, server.into_fn()).is_err() {
                 _ = last_status.send(Status::Aborted);
             }
         });
@@ -75,6 +87,7 @@ impl Template {
             requests,
             statuses,
             thread: Some(thread),
+            charged: 0,
             pack,
         };
         match template.statuses.recv() {
@@ -84,21 +97,35 @@ impl Template {
         }
     }
 
+    /// Goes on to the request at which `plan` takes over from the tests, if it has one. Returns `None`
+    /// if they have passed it, or fail on the way.
+    pub(super) fn reach(self, plan: &Plan) -> Option<Template> {
+        if plan.resend().is_none_or(|it| it.takeover().is_none()) {
+            return Some(self);
+        }
+        _ = self.requests.send(Message::Reach(plan.clone().into()));
+        matches!(self.statuses.recv(), Ok(Status::Idle)).then_some(self)
+    }
+
     /// Runs `branch` in a new clone.
     pub(super) fn run(&mut self, mut branch: Branch, record: Record) -> Result<Cloned, Failure> {
         let (own_end, socket) = socket_pair()?;
         let should_continue = branch.should_continue.take();
-        _ = self.requests.send(Some(Request {
+        _ = self.requests.send(Message::Run(Box::new(Request {
             branch,
             is_monitored: should_continue.is_some(),
             record,
             socket,
-        }));
+        })));
         let Status::Forked(pid) = self.next_status()? else {
             return Err(impossible("the frozen simulation has ended"));
         };
         let result = follow(&*self.pack, pid, own_end, should_continue);
         self.next_status()?;
+        if let Ok(cloned) = &result {
+            work::charge_shared(cloned.work.setup.saturating_sub(self.charged));
+            self.charged = cloned.work.setup;
+        }
         result
     }
 
@@ -112,49 +139,92 @@ impl Template {
 
 impl Drop for Template {
     fn drop(&mut self) {
-        _ = self.requests.send(None);
+        _ = self.requests.send(Message::End);
         _ = self.thread.take().map(JoinHandle::join);
     }
 }
 
-/// Forks a clone for each request. Returns the request's run in a clone, and `None` in the template.
-fn serve(
-    requests: &Receiver<Option<Request>>,
-    statuses: &Sender<Status>,
+/// The template's side of its channels.
+struct Server {
+    requests: Receiver<Message>,
+    statuses: Sender<Status>,
     pack: Arc<dyn Pack>,
     recorder: Option<Arc<SetupRecorder>>,
-) -> io::Result<Option<(Branch, BranchEnd)>> {
-    let mut fork = pack.snapshot()?;
-    loop {
-        _ = statuses.send(Status::Idle);
-        let Ok(Some(Request {
-            branch,
-            is_monitored,
-            record,
-            socket,
-        })) = requests.recv()
-        else {
-            return Ok(None);
+    /// True if the setup phase runs the tests, and so can go on.
+    can_advance: bool,
+    /// The plan for which it has last done so.
+    goal: Option<Box<Plan>>,
+}
+
+impl Server {
+    /// Forks a clone for each run, until the tests must go on.
+    fn serve(&mut self, progress: &dyn Fn(&Plan) -> Ordering) -> io::Result<Continuation> {
+        // The simulation may have started again on its way, because of a busy wait.
+        if let Some(plan) = self.goal.clone().filter(|it| progress(it).is_lt()) {
+            return Ok(Continuation::Advance(plan));
+        }
+        let mut fork = match self.can_advance {
+            true => self.pack.checkpoint()?,
+            false => self.pack.snapshot()?,
         };
-        let mut faults = branch.plan.planned_faults().iter();
-        if faults.any(|it| it.fault.preemption().is_some()) {
-            pack.prepare_stalls();
-        }
-        let is_clone = fork(&|pid| _ = statuses.send(Status::Forked(pid)));
-        if let Ok(true) = is_clone {
-            match (&recorder, record) {
-                (Some(recorder), Record::Nothing) => recorder.stop(),
-                (Some(recorder), Record::All { window }) => recorder.resume(&branch.plan, window),
-                (None, _) => {}
+        let mut status = Status::Idle;
+        loop {
+            _ = (self.statuses).send(std::mem::replace(&mut status, Status::Idle));
+            let request = match self.requests.recv().unwrap_or(Message::End) {
+                Message::Run(request) => request,
+                Message::Reach(plan) if progress(&plan).is_lt() => {
+                    self.goal = Some(plan.clone());
+                    return Ok(Continuation::Advance(plan));
+                }
+                Message::Reach(plan) if progress(&plan).is_gt() => {
+                    status = Status::TooLate;
+                    continue;
+                }
+                Message::Reach(_) => continue,
+                Message::End => return Ok(Continuation::End),
+            };
+            let mut faults = request.branch.plan.planned_faults().iter();
+            if faults.any(|it| it.fault.preemption().is_some()) {
+                self.pack.prepare_stalls();
             }
-            return Ok(Some(child::connect(
-                branch,
-                is_monitored,
-                socket,
-                (pack, recorder),
-            )));
+            let is_clone = fork(&|pid| _ = self.statuses.send(Status::Forked(pid)));
+            if let Ok(true) = is_clone {
+                return Ok(self.begin_clone(*request));
+            }
+            _ = request.socket.shutdown(std::net::Shutdown::Write);
+            is_clone?;
         }
-        _ = socket.shutdown(std::net::Shutdown::Write);
-        is_clone?;
+    }
+
+    fn begin_clone(&self, request: Request) -> Continuation {
+        let Request { branch, socket, .. } = request;
+        match (&self.recorder, request.record) {
+            (Some(recorder), Record::Nothing) => recorder.stop(),
+            (Some(recorder), Record::All { window }) => recorder.resume(&branch.plan, window),
+            (None, _) => {}
+        }
+        let shared = (self.pack.clone(), self.recorder.clone());
+        let (branch, end) = child::connect(branch, request.is_monitored, socket, shared);
+        Continuation::Copy(branch.into(), end)
+    }
+
+    fn into_fn(self) -> ServeFn {
+        let mut slot = Some(self);
+        Box::new(move |progress| {
+            let Some(mut server) = slot.take() else {
+                return Continuation::End;
+            };
+            let continuation = server.serve(progress).unwrap_or_else(|error| {
+                _ = server.statuses.send(Status::Failed(error));
+                Continuation::End
+            });
+            match continuation {
+                // In a clone, the channels' locks may be held.
+                Continuation::Copy(..) => std::mem::forget(server),
+                Continuation::Advance(_) => slot = Some(server),
+                Continuation::End => {}
+            }
+            continuation
+        })
     }
 }
