@@ -56,6 +56,15 @@ pub enum Error {
     /// The value of `--test` is not a usable command.
     #[error("--test: {0}. Expected a command such as 'URL=http://localhost:8080 pytest tests'")]
     InvalidTest(String),
+    /// The value of `--prepare` is not a usable command.
+    #[error("--prepare: {0}. Expected a command such as 'python3 manage.py migrate'")]
+    InvalidPreparation(String),
+    /// The database of `--database` is not installed.
+    #[error(
+        "--database: no PostgreSQL server is installed. Install the package `postgresql`, or \
+        put its `initdb` in PATH"
+    )]
+    NoDatabase,
     /// A path that a system file must contain is not valid UTF-8.
     #[error("{} is not valid UTF-8, so a system file cannot name it. Rename it", .0.display())]
     NotUnicode(PathBuf),

@@ -1,5 +1,6 @@
 //! Records the requests of the user's tests, and sends them again as a plan's `resend` section specifies.
 
+mod abridge;
 mod changes;
 mod control;
 mod crowd;

@@ -1,5 +1,6 @@
 //! Translates a command line that works on the host into one that works in a simulated node.
 
+use super::existing_test::Line;
 use crate::{Error, resolve};
 use std::{
     os::unix::fs::PermissionsExt,
@@ -47,13 +48,43 @@ impl Command {
         binary: &Path,
         args: &[String],
     ) -> Result<Command, Error> {
+        Command::with_mounts(root, working_dir, (binary, args), Vec::new())
+    }
+
+    /// Finds the program of `line`, and leaves out its arguments. An error describes the problem.
+    pub(super) fn of_line(root: &Path, working_dir: &Path, line: &Line) -> Result<Command, String> {
+        Command::new(root, working_dir, line.program.as_ref(), &[]).map_err(|_| {
+            format!(
+                "{:?} is neither an executable file nor in PATH",
+                line.program
+            )
+        })
+    }
+
+    /// Translates `line`, which shares the mounts and the `python_path` of this command.
+    pub(super) fn beside(&mut self, root: &Path, line: &Line) -> Result<Command, String> {
+        Command::of_line(root, &self.working_dir, line)?;
+        let (words, mounts) = ((line.program.as_ref(), &line.args[..]), self.mounts.clone());
+        let other = Command::with_mounts(root, &self.working_dir, words, mounts);
+        let other = other.map_err(|error| error.to_string())?;
+        self.mounts.clone_from(&other.mounts);
+        self.python_path = self.python_path.take().or(other.python_path.clone());
+        Ok(other)
+    }
+
+    fn with_mounts(
+        root: &Path,
+        working_dir: &Path,
+        (binary, args): (&Path, &[String]),
+        mounts: Vec<String>,
+    ) -> Result<Command, Error> {
         let mut command = Command {
             root: root.to_path_buf(),
             working_dir: resolve(working_dir)?,
             program: binary.to_path_buf(),
             binary: find(root, working_dir, binary)?,
             args: Vec::new(),
-            mounts: Vec::new(),
+            mounts,
             python_path: None,
             notes: Vec::new(),
         };
@@ -169,26 +200,30 @@ impl Command {
         (!all.is_empty()).then(|| format!("mounts: {{ {} }}\n", all.join(", ")))
     }
 
-    /// Returns a name for the system, which consists of lowercase letters, digits and hyphens.
+    /// Returns a name for the system.
     pub(super) fn name(&self) -> String {
-        let stem = self
-            .program
-            .file_stem()
-            .unwrap_or_default()
-            .to_string_lossy()
-            .to_lowercase();
-        let words = stem.split(|c: char| !c.is_ascii_alphanumeric());
-        let name = words
-            .filter(|word| !word.is_empty())
-            .take(4)
-            .collect::<Vec<_>>()
-            .join("-");
-        let is_usable = name.starts_with(|c: char| c.is_ascii_lowercase()) && name.len() <= 40;
-        if is_usable {
-            name
-        } else {
-            "service".to_string()
-        }
+        name_of(&self.program)
+    }
+}
+
+/// Returns a name for the system at `path`, which consists of lowercase letters, digits and hyphens.
+pub(super) fn name_of(path: &Path) -> String {
+    let stem = path
+        .file_stem()
+        .unwrap_or_default()
+        .to_string_lossy()
+        .to_lowercase();
+    let words = stem.split(|c: char| !c.is_ascii_alphanumeric());
+    let name = words
+        .filter(|word| !word.is_empty())
+        .take(4)
+        .collect::<Vec<_>>()
+        .join("-");
+    let is_usable = name.starts_with(|c: char| c.is_ascii_lowercase()) && name.len() <= 40;
+    if is_usable {
+        name
+    } else {
+        "service".to_string()
     }
 }
 

@@ -100,6 +100,7 @@ impl ComposeDraft {
                     Path::new("."),
                     line,
                     Address::Published(system.address.as_ref()),
+                    &Default::default(),
                 )?,
                 "The test reaches the published ports on localhost, and every service by its name"
                     .to_string(),
@@ -137,15 +138,10 @@ impl ComposeDraft {
             "NAME" => Some(quote(&system.name)),
             "SOURCES" => Some(sources.clone()),
             "ROLES" => Some(overrides(system)),
-            // The services determine the number of nodes, and more may be added.
-            "CLUSTER" => scenarios::value("CLUSTER", None, system.test.is_some()),
             "DATE" => Some(quote(&system.date)),
             "CLIENTS" => Some(clients.trim_end().to_string()),
-            other => scenarios::value(
-                other,
-                (system.nodes == 1).then_some(1),
-                system.test.is_some(),
-            ),
+            // The services determine the number of nodes, and more may be added.
+            other => scenarios::value(other, None, system.nodes > 1, system.test.is_some()),
         };
         let mut files = Vec::from_iter(templates.iter().map(|(name, template)| File {
             path: root.join(name),

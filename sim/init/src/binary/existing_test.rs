@@ -1,6 +1,6 @@
 //! Translates the command line of an existing test into the `commands` of a system file.
 
-use super::{command::Command, quote};
+use super::{command::Command, flow_map, quote, roles::Backing};
 use crate::Error;
 use std::path::Path;
 
@@ -15,29 +15,44 @@ pub(super) enum Address<'a> {
     Published(Option<&'a (String, u16)>),
 }
 
+/// A command line, as a shell reads it.
+pub(super) struct Line {
+    pub(super) env: Vec<(String, String)>,
+    pub(super) program: String,
+    pub(super) args: Vec<String>,
+}
+
+impl Line {
+    /// An error describes the problem.
+    pub(super) fn parse(line: &str) -> Result<Line, String> {
+        let words = split(line)?;
+        let env = words.iter().map_while(|it| assignment(it));
+        let env = Vec::from_iter(env.map(|(name, value)| (name.to_string(), value.to_string())));
+        let (program, args) = words[env.len()..]
+            .split_first()
+            .ok_or("it names no program")?;
+        let (program, args) = (program.clone(), args.to_vec());
+        Ok(Line { env, program, args })
+    }
+}
+
 /// Returns the section that runs `line`, which works in `working_dir`, for a system file in `root`.
 pub(super) fn section(
     root: &Path,
     working_dir: &Path,
     line: &str,
     address: Address<'_>,
+    backing: &Backing,
 ) -> Result<String, Error> {
-    let words = split(line).map_err(|problem| Error::InvalidTest(problem.to_string()))?;
+    let line = Line::parse(&backing.relocate(line)).map_err(Error::InvalidTest)?;
     let remote = |word: &str| match address {
         Address::Published(_) => word.to_string(),
         Address::FirstNode => word
             .replace("localhost", "{first.ip}")
             .replace("127.0.0.1", "{first.ip}"),
     };
-    let env = Vec::from_iter(words.iter().map_while(|it| assignment(it)));
-    let Some((program, args)) = words[env.len()..].split_first() else {
-        return Err(Error::InvalidTest("it names no program".to_string()));
-    };
-    let mut command = Command::new(root, working_dir, program.as_ref(), &[]).map_err(|_| {
-        Error::InvalidTest(format!(
-            "{program:?} is neither an executable file nor in PATH"
-        ))
-    })?;
+    let mut command = Command::of_line(root, working_dir, &line).map_err(Error::InvalidTest)?;
+    let Line { env, program, args } = &line;
     let mut run = vec![quote(&command.binary)];
     let is_pytest = |word: &str| word.ends_with("pytest");
     let (mut in_pytest, mut has_path) = (is_pytest(program), false);
@@ -66,21 +81,17 @@ pub(super) fn section(
         ),
         Address::Published(it) => (it.map(|(host, port)| [host.clone(), port.to_string()]), ""),
     };
-    let service = service.iter().flatten().map(String::as_str);
-    let address = Vec::from_iter(["SERVICE_HOST", "SERVICE_PORT"].into_iter().zip(service));
-    let env = if env.is_empty() { &address[..] } else { &env };
-    let env = Vec::from_iter(
-        env.iter()
-            .map(|(name, value)| format!("{name}: {}", quote(&remote(value)))),
-    );
+    let names = ["SERVICE_HOST", "SERVICE_PORT"].map(String::from);
+    let address = Vec::from_iter(names.into_iter().zip(service.into_iter().flatten()));
+    let env = if env.is_empty() { &address } else { env };
+    let env = env
+        .iter()
+        .map(|(name, value)| (name.clone(), remote(value)));
+    let env = flow_map(backing.variables().into_iter().chain(env).collect());
     let mounts = command
         .mounts_line()
         .map_or(String::new(), |it| format!("    {it}"));
-    let keys = format!(
-        "    run: [{}]\n    env: {{ {} }}\n{mounts}",
-        run.join(", "),
-        env.join(", ")
-    );
+    let keys = format!("    run: [{}]\n    env: {env}\n{mounts}", run.join(", "));
     Ok(TEMPLATE
         .replace("@LOCALHOST@", localhost)
         .replace("@KEYS@", &keys))

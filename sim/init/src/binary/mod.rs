@@ -3,7 +3,10 @@
 
 mod command;
 pub(crate) mod compose;
+pub(crate) mod database;
 mod existing_test;
+pub(crate) mod own_server;
+pub(crate) mod roles;
 mod scenarios;
 #[cfg(test)]
 mod tests;
@@ -14,6 +17,7 @@ use crate::{
 };
 use command::Command;
 use existing_test::Address;
+use roles::{Backing, Roles};
 use std::path::{Path, PathBuf};
 
 const FILES: [(&str, &str); 3] = [
@@ -74,18 +78,36 @@ impl Service {
 /// Fails if the program does not exist, if a file would be overwritten, or on an I/O error. All
 /// checks run before the first write.
 pub fn create_for_binary(dir: &Path, service: &Service) -> Result<String, Error> {
+    create_with_backing(dir, service, &Backing::default())
+}
+
+/// Like [`create_for_binary`], for a service that needs a database or prepared data.
+///
+/// # Errors
+/// Also fails if the database is not installed.
+pub fn create_with_backing(
+    dir: &Path,
+    service: &Service,
+    backing: &Backing,
+) -> Result<String, Error> {
     let root = resolve(dir)?;
-    let command = Command::new(&root, &service.working_dir, &service.binary, &service.args)?;
+    let args = Vec::from_iter(service.args.iter().map(|it| backing.relocate(it)));
+    let mut command = Command::new(&root, &service.working_dir, &service.binary, &args)?;
+    let roles = Roles::of(&root, service, &mut command, backing)?;
     let clients = match &service.test {
-        Some(line) => {
-            existing_test::section(&root, &service.working_dir, line, Address::FirstNode)?
-        }
+        Some(line) => existing_test::section(
+            &root,
+            &service.working_dir,
+            line,
+            Address::FirstNode,
+            backing,
+        )?,
         None if service.has_python_client => {
             include_str!("../../template/binary/client.yaml").to_string()
         }
         None => include_str!("../../template/binary/http.yaml").to_string(),
     };
-    let files = render(&root, service, &command, &clients);
+    let files = render(&root, service, (&command, &roles), &clients);
     reject_existing(&files)?;
     write_files(files.iter())?;
     let advice = if service.test.is_some() {
@@ -104,6 +126,12 @@ pub fn create_for_binary(dir: &Path, service: &Service) -> Result<String, Error>
              service, or use the faster request templates at the end of system.yaml",
             service.port
         )
+    };
+    let advice = match backing.database {
+        Some(_) => {
+            format!("All programs find the database in $DATABASE_URL and $PGHOST.\n{advice}")
+        }
+        None => advice,
     };
     let names = Vec::from_iter(templates(service).map(|it| it.0)).join(", ");
     let notes: String = command
@@ -126,7 +154,19 @@ fn templates(service: &Service) -> impl Iterator<Item = &(&str, &str)> {
         .filter(move |(name, _)| has_client || *name != "client.py")
 }
 
-fn render(root: &Path, service: &Service, command: &Command, clients: &str) -> Vec<File> {
+fn render(
+    root: &Path,
+    service: &Service,
+    (command, roles): (&Command, &Roles),
+    clients: &str,
+) -> Vec<File> {
+    let python_path = command
+        .python_path
+        .iter()
+        .map(|it| ("PYTHONPATH".to_string(), it.clone()));
+    let env = Vec::from_iter(python_path.chain(roles.env.clone()));
+    let nodes = roles.section.is_empty().then_some(service.nodes);
+    let is_cluster = service.nodes > 1 || roles.has_database;
     let args: Vec<String> = command.args.iter().map(|arg| quote(arg)).collect();
     let value = |placeholder: &str| {
         Some(match placeholder {
@@ -135,16 +175,16 @@ fn render(root: &Path, service: &Service, command: &Command, clients: &str) -> V
             "ARGS" => format!("[{}]", args.join(", ")),
             "MOUNTS" => command.mounts_line().unwrap_or_default(),
             "CLIENTS" => clients.trim_end().to_string(),
-            "ENV" => match &command.python_path {
-                Some(dir) => format!("env: {{ PYTHONPATH: {} }}", quote(dir)),
-                None => "# env: { PORT: \"{client_port}\" }".to_string(),
-            },
+            "ENV" if env.is_empty() => "# env: { PORT: \"{client_port}\" }".to_string(),
+            "ENV" => format!("env: {}", flow_map(env.clone())),
+            "NODES" if nodes.is_some() => String::new(),
+            "NODES" => format!("\n{}", roles.section),
             "TRANSACTIONS" if service.has_python_client && service.test.is_none() => {
                 scenarios::TRANSACTIONS.to_string()
             }
             "PORT" => service.port.to_string(),
             "DATE" => quote(&service.date),
-            other => return scenarios::value(other, Some(service.nodes), service.test.is_some()),
+            other => return scenarios::value(other, nodes, is_cluster, service.test.is_some()),
         })
     };
     let file = |(name, template): &(&str, &str)| File {
@@ -164,6 +204,21 @@ fn fill(template: &str, value: &dyn Fn(&str) -> Option<String>) -> String {
     pieces
         .map(|piece| value(piece).unwrap_or_else(|| piece.to_string()))
         .collect()
+}
+
+/// Returns variables as one line of YAML. The last value of each counts.
+fn flow_map(mut all: Vec<(String, String)>) -> String {
+    let mut entries = Vec::new();
+    while !all.is_empty() {
+        let (name, value) = all.remove(0);
+        if all.iter().all(|it| it.0 != name) {
+            entries.push(format!("{name}: {}", quote(&value)));
+        }
+    }
+    match entries.is_empty() {
+        true => "{}".to_string(),
+        false => format!("{{ {} }}", entries.join(", ")),
+    }
 }
 
 /// Returns `text` as a double-quoted YAML string.

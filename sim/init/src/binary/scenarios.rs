@@ -13,11 +13,13 @@ const FILES: [(&str, &str); 4] = [
         "scenarios/swarm.yaml",
         include_str!("../../template/binary/scenarios/swarm.yaml"),
     ),
-    (
-        "scenarios/requests.yaml",
-        include_str!("../../template/binary/scenarios/requests.yaml"),
-    ),
+    REQUESTS,
 ];
+
+pub(super) const REQUESTS: (&str, &str) = (
+    "scenarios/requests.yaml",
+    include_str!("../../template/binary/scenarios/requests.yaml"),
+);
 
 /// Returns the names and templates of a project's scenarios. `squall run` takes the first, which is a
 /// short one if the load is a whole test suite.
@@ -48,9 +50,13 @@ const MORE_NODES: &str = "  \
     # Some runs have five nodes, if the system file uses {peers} or {other_peers}.\n  \
     conditions: [more-nodes]\n";
 
-/// Returns the text for a placeholder. `nodes` is `None` if roles determine several nodes.
-pub(super) fn value(placeholder: &str, nodes: Option<u32>, has_test: bool) -> Option<String> {
-    let is_cluster = nodes != Some(1);
+/// Returns the text for a placeholder. `nodes` is `None` if roles determine their number.
+pub(super) fn value(
+    placeholder: &str,
+    nodes: Option<u32>,
+    is_cluster: bool,
+    has_test: bool,
+) -> Option<String> {
     let mut cluster = Vec::from_iter(nodes.map(|it| format!("nodes: {it}")));
     cluster.extend(has_test.then(|| FAST_NETWORK.to_string()));
     Some(match placeholder {

@@ -12,7 +12,7 @@ args: @ARGS@
 # files: { config.toml: "listen = '0.0.0.0:{client_port}'" }
 ports: { client: @PORT@ }
 # peers: { each: "{name}:{client_port}", separator: "," }
-
+@NODES@
 # Settings that the search draws, with the default first. Small batches and thresholds make rare
 # code run often. Pass each to the service as {param.NAME}, in `args`, `env` or `files`.
 # params: { batch_size: { vary: [1000, 1, 8] }, segment_bytes: { vary: [67108864, 4096] } }

@@ -34,6 +34,14 @@ impl BugKey {
         })
     }
 
+    /// Returns whether this is the bug of a pair or a cut. It has only one fingerprint, so text for
+    /// people shows the id alone.
+    #[doc(hidden)]
+    pub fn is_of_request(&self) -> bool {
+        let mut places = self.signature.iter().flat_map(|it| &it.place);
+        places.any(|it| matches!(it, Place::Request(_)))
+    }
+
     /// Returns a name that is the same in every sweep, such as `lost-write-3fa9c1`.
     pub fn id(&self) -> String {
         let name = self.manifestation.split('/').take(2).last();

@@ -181,6 +181,14 @@ impl<'s> Bug<'s> {
         counts
     }
 
+    /// Returns the name under which people see the bug.
+    pub(crate) fn name(&self) -> String {
+        match self.key.is_of_request() {
+            true => self.key.id(),
+            false => self.title(),
+        }
+    }
+
     /// Returns the most frequent fingerprints as text.
     pub(crate) fn title(&self) -> String {
         const SHOWN: usize = 3;

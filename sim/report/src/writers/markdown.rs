@@ -53,7 +53,7 @@ fn sweep(sweep: &Sweep) -> String {
             format!("{all} ({it})")
         });
         let cells = [
-            &bug.title(),
+            &bug.name(),
             &bug.count().to_string(),
             &r.scenario,
             &r.seed,

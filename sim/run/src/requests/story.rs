@@ -1,6 +1,8 @@
 //! Lists the calls of a pair or a cut in the order in which they took effect, for reports.
 
+use super::abridge::{abridged, shortened};
 use squall_collections::internal::DynSort;
+use squall_history::calls::FileCall;
 use squall_scenario::internal::requests::CallKind;
 use std::collections::BTreeMap;
 
@@ -14,23 +16,17 @@ const LINES_MAX: [usize; 2] = [200, 9];
 const CALL_MAX: usize = 160;
 const RESULT_MAX: usize = 60;
 
-/// The length from which a word with a digit is abbreviated, and the length of the abbreviation.
-const ID_LENGTHS: [usize; 2] = [24, 8];
+/// The endings of the files in which an embedded database keeps its journal.
+const JOURNALS: [&str; 3] = ["-journal", "-wal", "-shm"];
 
-/// Returns `text` with its long ids abbreviated, and cut after `limit` characters.
-pub(super) fn shortened(text: &str, limit: usize) -> String {
-    let is_in_word = |c: char| c.is_ascii_alphanumeric() || c == '-';
-    let abbreviate = |part: &str| {
-        let word = part.trim_end_matches(|c| !is_in_word(c));
-        match word.len() >= ID_LENGTHS[0] && word.contains(|c: char| c.is_ascii_digit()) {
-            true => format!("{}...{}", &word[..ID_LENGTHS[1]], &part[word.len()..]),
-            false => part.to_string(),
-        }
-    };
-    let text = String::from_iter(text.split_inclusive(|c| !is_in_word(c)).map(abbreviate));
-    match text.char_indices().nth(limit) {
-        Some((end, _)) => format!("{} ...", &text[..end]),
-        None => text,
+/// Describes a change to a file. That to a journal stands for one to its database.
+pub(super) fn file_text(call: FileCall, paths: &[String]) -> String {
+    let mut databases = JOURNALS
+        .iter()
+        .filter_map(|it| paths.first()?.strip_suffix(it));
+    match databases.next() {
+        Some(database) => format!("{} {database}", FileCall::Write.name()),
+        None => format!("{} {}", call.name(), paths.join(" to ")),
     }
 }
 
@@ -55,7 +51,7 @@ pub(super) struct Story {
 
 impl Story {
     fn push(&mut self, owner: Option<usize>, kind: Option<CallKind>, text: &str) -> Option<usize> {
-        let text = shortened(text, CALL_MAX);
+        let text = abridged(text, CALL_MAX);
         let is_repeat = self
             .lines
             .last()
@@ -77,6 +73,10 @@ impl Story {
             [false, true] => Some(1),
             _ => connection.and_then(|it| self.connections.get(&it)?.0),
         };
+        // A sync changes nothing that a request can see, and no power is lost.
+        if kind == CallKind::Sync {
+            return;
+        }
         let line = self.push(owner, Some(kind), text);
         self.connections
             .extend(connection.map(|it| (it, (owner, line))));
@@ -114,6 +114,12 @@ impl Story {
         }
     }
 
+    /// Returns whether a line says something, which a file call of an unknown request does not.
+    fn is_telling(&self, index: usize) -> bool {
+        let line = &self.lines[index];
+        line.owner.is_some() || line.kind != Some(CallKind::File)
+    }
+
     /// Returns all lines, and the few that matter most.
     pub(super) fn to_lines(&self) -> [Vec<String>; 2] {
         let is_read = |it: &Line| it.kind == Some(CallKind::Read);
@@ -135,10 +141,9 @@ impl Story {
             });
         }
         main.dyn_sort();
-        let (all, mut main) = (
-            Vec::from_iter(0..self.lines.len()),
-            Vec::from_iter(main.into_iter().map(|it| it.1)),
-        );
+        let is_telling = |index: &usize| self.is_telling(*index);
+        let all = Vec::from_iter((0..self.lines.len()).filter(is_telling));
+        let mut main = Vec::from_iter(main.into_iter().map(|it| it.1).filter(is_telling));
         main.truncate(LINES_MAX[1]);
         main.dyn_sort();
         let text = |index: usize| {

@@ -7,10 +7,11 @@
 //! host to any other port are its calls.
 
 use super::{
+    abridge::{abridged, shortened},
     changes::Changes,
     gate::{Gate, Stage},
     recorder::{RequestRecorder, SentRequests},
-    story::{Story, shortened},
+    story::{Story, file_text},
 };
 use crate::context::RunContext;
 use squall_history::{
@@ -145,10 +146,6 @@ impl State {
             self.story.call(connection, kind, text);
         }
     }
-}
-
-fn file_text(call: FileCall, paths: &[String]) -> String {
-    format!("{} {}", call.name(), paths.join(" to "))
 }
 
 impl CallTap {
@@ -391,7 +388,7 @@ impl CallTap {
                 .background(connection, &format!("in the background, {caller}: {text}"));
             state.count(kind, true)
         };
-        let (how, short) = (how?, shortened(&text, TEXT_MAX));
+        let (how, short) = (how?, abridged(&text, TEXT_MAX));
         let hit = Hit {
             caller,
             text: short,

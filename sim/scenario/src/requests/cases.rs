@@ -315,7 +315,10 @@ impl Lister<'_> {
         if other.endpoint != own.endpoint && own.is_write && other.keys.iter().any(is_created) {
             return false;
         }
-        let has_write = other.is_write || (own.is_write && other.is_accepted);
+        let has_write = match other.is_accepted {
+            true => own.is_write || other.is_write,
+            false => own.is_write && other.is_write,
+        };
         has_write && self.builder.slice(first, Some(second)).is_some()
     }
 

@@ -3,7 +3,10 @@
 mod compose;
 
 use squall_engine::{Error, Exit};
-use squall_init::{Service, Source};
+use squall_init::{
+    Service, Source,
+    internal::{Backing, OwnServer, create_with_backing},
+};
 use std::{
     path::{Path, PathBuf},
     time::{Duration, SystemTime},
@@ -18,12 +21,19 @@ enum Client {
     Python,
 }
 
+#[derive(Clone, Copy, clap::ValueEnum)]
+enum Database {
+    #[value(alias = "postgres")]
+    Postgresql,
+}
+
 #[derive(clap::Args)]
+#[command(group = clap::ArgGroup::new("system").args(["binary", "compose", "test"]).multiple(true))]
 #[command(group = clap::ArgGroup::new("programs").args(["binary", "compose"]))]
 pub(crate) struct Args {
     /// The directory to write to. For a Rust harness, it must be new, empty or a Cargo project
-    /// [default with --binary or --compose: .]
-    #[arg(required_unless_present = "programs")]
+    /// [default with --binary, --test or --compose: .]
+    #[arg(required_unless_present = "system")]
     dir: Option<PathBuf>,
     /// Write a system file and scenarios for this executable or script
     #[arg(long, value_name = "PATH", help_heading = BINARY, conflicts_with_all = ["git", "rev", "path"])]
@@ -32,9 +42,16 @@ pub(crate) struct Args {
     /// several times slower [default: http]
     #[arg(long, value_name = "KIND", help_heading = BINARY, requires = "programs", conflicts_with = "test")]
     client: Option<Client>,
-    /// Run this existing test as the workload, instead of a client
-    #[arg(long, value_name = "COMMAND", help_heading = BINARY, requires = "programs")]
+    /// Run this existing test as the workload, instead of a client. Without --binary or --compose,
+    /// it must start its own server
+    #[arg(long, value_name = "COMMAND", help_heading = BINARY, conflicts_with_all = ["git", "rev", "path"])]
     test: Option<String>,
+    /// Add this database, which programs find in $DATABASE_URL
+    #[arg(long, value_name = "KIND", help_heading = BINARY, requires = "system", conflicts_with = "compose")]
+    database: Option<Database>,
+    /// Run this command, such as a migration, before the service starts
+    #[arg(long, value_name = "COMMAND", help_heading = BINARY, requires = "system", conflicts_with = "compose")]
+    prepare: Option<String>,
     /// The port on which the program serves clients [default: 8080, or a published one]
     #[arg(long, help_heading = BINARY, requires = "programs", value_parser = clap::value_parser!(u16).range(1..))]
     port: Option<u16>,
@@ -59,15 +76,27 @@ pub(crate) struct Args {
 
 pub(crate) fn run(args: &Args) -> Result<Exit, Error> {
     let dir = args.dir.as_deref().unwrap_or(Path::new("."));
-    let summary = match (&args.binary, &args.path) {
+    let backing = Backing {
+        database: (args.database)
+            .map(|Database::Postgresql| squall_init::internal::Database::Postgresql),
+        prepare: args.prepare.clone(),
+    };
+    let summary = match (&args.binary, &args.test, &args.path) {
         _ if !args.stack.compose.is_empty() => {
             Ok(compose::create(dir, args).map_err(Error::Usage)?)
         }
-        (Some(binary), _) => squall_init::create_for_binary(dir, &service(binary, args)),
-        (None, Some(checkout)) => {
+        (Some(binary), ..) => create_with_backing(dir, &service(binary, args), &backing),
+        (None, Some(test), _) => OwnServer {
+            test,
+            working_dir: Path::new("."),
+            date: start_date(),
+            backing,
+        }
+        .create(dir),
+        (None, None, Some(checkout)) => {
             Source::path(checkout).and_then(|source| squall_init::create(dir, &source))
         }
-        (None, None) => {
+        (None, None, None) => {
             let stamp = squall_engine::internal::Stamp::current();
             let given = (args.git.as_deref(), args.rev.as_deref());
             Source::git_or(given, (stamp.known_url(), stamp.known_commit()))

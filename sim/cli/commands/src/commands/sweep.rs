@@ -237,14 +237,13 @@ impl<'a> EventPrinter<'a> {
             SweepEvent::CauseFound(record, cause) => self.bar.suspend(|| {
                 eprintln!("{} seed {}: {}", record.scenario, record.seed, cause.trim())
             }),
-            SweepEvent::RunFailed(record) => self.bar.suspend(|| {
+            SweepEvent::FailureNamed(record, name) => self.bar.suspend(|| {
                 let (scenario, seed) = (&record.scenario, &record.seed);
-                let fingerprint = record.fingerprint.as_deref().unwrap_or("-");
                 let verdict = record.verdict.as_str();
                 let saved = record.kept.as_ref().map_or(String::new(), |dir| {
                     format!(", saved in {}", dir.escape_debug())
                 });
-                eprintln!("{scenario} seed {seed}: {verdict} ({fingerprint}){saved}")
+                eprintln!("{scenario} seed {seed}: {verdict} ({name}){saved}")
             }),
             SweepEvent::Note(line) => self.bar.suspend(|| eprintln!("{line}")),
             SweepEvent::Costs(costs) => self.bar.set_prefix(format!("({costs})")),

@@ -76,7 +76,10 @@ fn statuses(record: &ResendRecord, separator: &str) -> String {
 }
 
 fn shown(values: &[String]) -> String {
-    let short = |it: &String| String::from_iter(it.chars().take(VALUE_MAX));
+    let short = |it: &String| match it.is_empty() {
+        true => "\"\"".to_string(),
+        false => String::from_iter(it.chars().take(VALUE_MAX)),
+    };
     let mut all = Vec::from_iter(values.iter().take(VALUES_MAX).map(short));
     all.extend((values.len() > VALUES_MAX).then(|| "...".to_string()));
     match &all[..] {

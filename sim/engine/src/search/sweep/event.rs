@@ -63,6 +63,9 @@ pub enum SweepEvent<'a> {
     CauseFailed(&'a Record, &'a Error),
     /// A run has failed, and not only in known ways.
     RunFailed(&'a Record),
+    /// Follows [`SweepEvent::RunFailed`], with the name under which people see the failure.
+    #[doc(hidden)]
+    FailureNamed(&'a Record, &'a str),
     /// The CPU time so far and its division, as text.
     #[doc(hidden)]
     Costs(&'a str),

@@ -234,10 +234,15 @@ impl RecordLog {
         if record.kept.is_some() && !record.is_masked() && self.sweep.repeats_known(&record) {
             remove_saved(&mut record);
         }
-        let failure = self.append(record)?;
-        Ok(failure
-            .inspect(|it| on_event(SweepEvent::RunFailed(&it.to_record())))
-            .is_some())
+        let Some(failure) = self.append(record)? else {
+            return Ok(false);
+        };
+        let (record, bug) = (failure.to_record(), failure.bug());
+        let id = bug.is_of_request().then(|| bug.id());
+        let name = id.as_ref().or(record.fingerprint.as_ref());
+        on_event(SweepEvent::RunFailed(&record));
+        on_event(SweepEvent::FailureNamed(&record, name.map_or("-", |it| it)));
+        Ok(true)
     }
 
     /// Appends a record to this process's file. Returns it if it fails the sweep.

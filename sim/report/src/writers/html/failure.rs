@@ -123,7 +123,7 @@ pub(super) fn failure(sweep: &Sweep, position: usize, bug: &Bug<'_>) -> Markup {
     html! {
         section class="failure" id=(format!("failure-{}", position + 1)) {
             h2 {
-                code { (flat(&bug.title())) } " "
+                code { (flat(&bug.name())) } " "
                 small {
                     (count(bug.count(), "run")) ", such as "
                     @if let Some(page) = &page { a href=(page) { (example) } } @else { (example) }

@@ -119,7 +119,7 @@ fn index(sweep: &Sweep, bugs: &[Bug<'_>]) -> Markup {
                         td class="when" { (count(bug.count(), "run")) }
                         td class="when" {
                             a href=(format!("#failure-{}", position + 1)) {
-                                code { (one_line(&bug.title(), 60)) }
+                                code { (one_line(&bug.name(), 60)) }
                             }
                         }
                         td { (description(bug)) }

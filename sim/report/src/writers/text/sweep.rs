@@ -215,12 +215,12 @@ fn failure(sweep: &Sweep, bug: &Bug<'_>) -> String {
     let (record, diagnosis) = (bug.record, sweep.diagnosis(bug));
     let mut out = format!(
         "FAIL  {}: {}, such as {} seed {}\n",
-        flat(&bug.title()),
+        flat(&bug.name()),
         count(bug.count(), "run"),
         flat(&record.scenario),
         flat(&record.seed)
     );
-    out += &field("bug", &bug.key.id());
+    out.extend((!bug.key.is_of_request()).then(|| field("bug", &bug.key.id())));
     if sweep.is_brief {
         let rule = diagnosis.violation.and_then(|it| it.rule.as_ref());
         let rule = rule.filter(|_| {
