@@ -13,6 +13,7 @@ mod story;
 mod takeover;
 mod tap;
 
+pub(crate) use control::Pause;
 pub use control::{Control, Order};
 pub(crate) use script::perform;
 pub(crate) use takeover::run_tests_until;

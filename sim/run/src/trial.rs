@@ -64,7 +64,7 @@ pub(crate) static NO_TRIAL: Trial = Trial {
         order: None,
         is_patient: false,
         is_shifted: false,
-        patience: None,
+        time_limit: None,
     },
 };
 

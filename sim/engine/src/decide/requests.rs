@@ -32,10 +32,7 @@ use squall_run::{
     internal::{Control, Order},
 };
 use squall_scenario::{Plan, internal::requests::Resend};
-use std::{sync::Arc, time::Duration};
-
-/// The ratio of the time for which the tests wait to one long wait. A cut has two of those.
-const PATIENCE_DIVISOR: u32 = 4;
+use std::sync::Arc;
 
 /// Runs the plan again with a control.
 type Rerun<'r> = dyn FnMut(Control) -> Result<Arc<ResendRecord>, Error> + 'r;
@@ -72,7 +69,37 @@ pub(crate) fn decide(
     Ok(())
 }
 
+/// If tests that run the server give up in any run, all runs are repeated with shorter pauses.
 fn conclude(
+    run_again: &mut Rerun<'_>,
+    resend: &Resend,
+    record: &ResendRecord,
+) -> Result<Comparison, Error> {
+    let mut time_limit = record.tests_waited;
+    let noting = &mut |control| {
+        let rerun = run_again(control)?;
+        time_limit = time_limit.or(rerun.tests_waited);
+        Ok(rerun)
+    };
+    let comparison = compare_with_references(noting, resend, record)?;
+    // A longer hold would test nothing if it were shortened.
+    let may_hurry = !comparison.agreement.is_decided() && resend.linger.is_zero();
+    let Some(limit) = time_limit.filter(|_| may_hurry) else {
+        return Ok(comparison);
+    };
+    let hurried = &mut |control| {
+        run_again(Control {
+            time_limit,
+            ..control
+        })
+    };
+    let record = hurried(Control::default())?;
+    let mut comparison = compare_with_references(hurried, resend, &record)?;
+    account::note_time_limit(&mut comparison, limit);
+    Ok(comparison)
+}
+
+fn compare_with_references(
     run_again: &mut Rerun<'_>,
     resend: &Resend,
     record: &ResendRecord,
@@ -87,21 +114,18 @@ fn conclude(
         && references
             .iter()
             .any(|it| matches!(it.difference, Some(Difference::Later { .. })));
-    let rerun = may_converge.then(|| run_patiently(run_again)).transpose()?;
-    if let Some((rerun, patience)) = &rerun {
+    let patient = Control {
+        is_patient: true,
+        ..Control::default()
+    };
+    let rerun = may_converge.then(|| run_again(patient)).transpose()?;
+    if let Some(rerun) = &rerun {
         if let Some(reason) = &rerun.unreached {
             return Ok(account::doubtful(
                 resend,
                 &format!("a later response differed, but in a second run, {reason}"),
             ));
         }
-        let run_again = &mut |control: Control| {
-            let patience = patience.filter(|_| control.is_patient);
-            run_again(Control {
-                patience,
-                ..control
-            })
-        };
         (references, shown) = (examine(run_again, resend, rerun, true)?, rerun);
     }
     let matches = references.iter().filter(|it| it.difference.is_none());
@@ -110,13 +134,20 @@ fn conclude(
         return Ok(account::doubtful(resend, reason));
     }
     // A reference that the tests have ended differs from every run.
-    let mut abandoned = references
+    let abandoned = references
         .iter()
-        .filter(|it| it.record.tests_waited.is_some());
-    if let Some(reason) =
-        abandoned.find_map(|it| it.record.unreached.as_ref().filter(|_| matching.is_none()))
-    {
+        .find(|it| it.record.tests_waited.is_some());
+    if let (None, Some(reason)) = (
+        matching,
+        abandoned.and_then(|it| it.record.unreached.as_ref()),
+    ) {
         let reason = format!("in an undisturbed run, {reason}");
+        return Ok(account::doubtful(resend, &reason));
+    }
+    let mut renumbered = references
+        .iter()
+        .filter_map(|it| compare::renumbering(resend, shown, it));
+    if let (None, Some(reason)) = (matching, renumbered.next()) {
         return Ok(account::doubtful(resend, &reason));
     }
     if let Some(reason) = compare::why_blind(resend, &references) {
@@ -130,28 +161,7 @@ fn conclude(
         false if resend.with.is_some() => Agreement::Race,
         false => Agreement::HalfDone,
     };
-    let mut comparison = account::comparison(agreement, resend, shown, &references);
-    if let Some(patience) = rerun.as_ref().and_then(|it| it.1) {
-        account::note_patience(&mut comparison, patience);
-    }
-    Ok(comparison)
-}
-
-/// Repeats the run with a long wait. If tests that run the server do not wait for that long, also
-/// returns the shorter time that it has used.
-fn run_patiently(
-    run_again: &mut Rerun<'_>,
-) -> Result<(Arc<ResendRecord>, Option<Duration>), Error> {
-    let patient = |patience| Control {
-        is_patient: true,
-        patience,
-        ..Control::default()
-    };
-    let whole = run_again(patient(None))?;
-    match whole.tests_waited.map(|it| it / PATIENCE_DIVISOR) {
-        None => Ok((whole, None)),
-        patience => Ok((run_again(patient(patience))?, patience)),
-    }
+    Ok(account::comparison(agreement, resend, shown, &references))
 }
 
 /// Returns whether one of a pair has had a server error, although the first serial order has none.
@@ -178,7 +188,7 @@ fn examine(
                 order: Some(order),
                 is_patient,
                 is_shifted,
-                patience: None,
+                time_limit: None,
             };
             let mut reference = run_again(control(false, false))?;
             let differs = compare::difference(resend, record, &reference, &noise);

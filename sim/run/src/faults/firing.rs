@@ -49,6 +49,7 @@ use crate::{
     phases::test_program::TEST_ENDED,
     record::recorder::AwaitedEvent,
     recovery::disk_error_restarts::{awaits_remount, restart, restart_read_only_nodes},
+    requests::Pause,
 };
 use endings::{Ending, Running};
 use squall_effect::{DiskChange, Effect, Exemption, FailpointAction, Party, Preemption};
@@ -462,6 +463,7 @@ impl<'r> Faults<'r> {
         duration: Duration,
     ) {
         let context = &self.interpreter.context;
+        let duration = context.trial().control.fit(Pause::Hold, duration);
         let until = (context.now() + duration).min(context.faults_end());
         self.interpreter.quorum.disturb(None, context.now()..until);
         for target in targets {

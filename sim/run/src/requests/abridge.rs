@@ -9,7 +9,10 @@ const ID_LENGTHS: [usize; 2] = [24, 8];
 const COLUMNS_KEPT: usize = 2;
 
 /// The first words of the statements that are shortened clause by clause.
-const VERBS: [&str; 4] = ["select ", "insert ", "update ", "delete "];
+const VERBS: [&str; 5] = ["select ", "insert ", "update ", "delete ", "commit "];
+
+/// The length from which a string is abbreviated, and the length of the abbreviation.
+const STRING_LENGTHS: [usize; 2] = [30, 19];
 
 fn cut(text: &str, limit: usize) -> String {
     match text.char_indices().nth(limit) {
@@ -49,13 +52,23 @@ fn top_level<'t>(sql: &'t str, pattern: &'t str) -> impl Iterator<Item = usize> 
     })
 }
 
-/// Removes the quotes around names, and the table before each column if there is only one.
+/// Removes the quotes around names, the casts of strings, and the table before each column if there is
+/// only one. Abbreviates long strings.
 fn unquoted(sql: &str) -> String {
-    let plain = |part: &str| part.replace(['"', '`'], "");
+    let plain = |part: &str| {
+        let cast = part
+            .strip_prefix("::")
+            .map(|it| it.trim_start_matches(char::is_alphanumeric));
+        cast.unwrap_or(part).replace(['"', '`'], "")
+    };
+    let string = |text: &str| match shortened(text, usize::MAX) {
+        text if text.len() < STRING_LENGTHS[0] => text,
+        text => String::from_iter(text.chars().take(STRING_LENGTHS[1])) + "...",
+    };
     // The odd parts are strings.
     let parts = sql.split('\'').enumerate();
     let mut parts =
-        Vec::from_iter(parts.map(|(n, it)| if n % 2 == 0 { plain(it) } else { it.into() }));
+        Vec::from_iter(parts.map(|(n, it)| if n % 2 == 0 { plain(it) } else { string(it) }));
     let words = parts
         .iter()
         .step_by(2)
@@ -125,6 +138,10 @@ mod tests {
             (
                 "insert into t (a, b, c, d) values (1) returning a, b, c, d",
                 "insert into t (a, b, c, d) values (1) returning a, ...",
+            ),
+            (
+                r#"UPDATE "t" SET "at" = '2027-01-06 00:00:03.375959+00:00'::timestamptz"#,
+                "UPDATE t SET at = '2027-01-06 00:00:03...'",
             ),
             (r#"SET key "a.b""#, r#"SET key "a.b""#),
         ] {

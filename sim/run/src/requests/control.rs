@@ -13,8 +13,24 @@ pub struct Control {
     pub is_patient: bool,
     /// If true, every request comes a little later, which shows the values that depend on the time.
     pub is_shifted: bool,
-    /// The limit on the further time of a patient run, if the tests do not wait for all of it.
-    pub patience: Option<Duration>,
+    /// The time for which tests that run the server wait, if all pauses must fit into it.
+    pub time_limit: Option<Duration>,
+}
+
+/// A kind of pause, with the number of such pauses that would use up a [`Control::time_limit`].
+#[derive(Clone, Copy)]
+pub(crate) enum Pause {
+    Hold = 4,
+    LongWait = 5,
+    Settling = 10,
+    Gap = 25,
+}
+
+impl Control {
+    /// Returns the length of a pause that usually takes `time`.
+    pub(crate) fn fit(&self, pause: Pause, time: Duration) -> Duration {
+        (self.time_limit).map_or(time, |limit| time.min(limit / pause as u32))
+    }
 }
 
 /// A way to send a request and its partner, or its retry, one after the other.

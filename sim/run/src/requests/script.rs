@@ -6,7 +6,7 @@
 //! ```
 
 use super::{
-    control::{Control, Order},
+    control::{Control, Order, Pause},
     crowd::{Crowd, TOO_MANY_REQUESTS},
     sender::{RETRY_INTERVAL, Reply, Sender, TIMEOUT},
     takeover::{abandoned, take_over},
@@ -152,7 +152,7 @@ impl Script<'_> {
         let run = async {
             let result = self.run(has_begun).await;
             // Tests that have just given up would first reset their data, and only then go on.
-            context.sleep(LOSS * has_own_server.into()).await;
+            self.pause(Pause::Gap, LOSS * has_own_server.into()).await;
             result
         };
         let result = tokio::select! {
@@ -173,6 +173,14 @@ impl Script<'_> {
             }
         };
         self.record
+    }
+
+    async fn pause(&self, pause: Pause, time: Duration) {
+        self.context.sleep(self.control.fit(pause, time)).await;
+    }
+
+    fn hold(&self) -> Duration {
+        self.control.fit(Pause::Hold, self.resend.hold)
     }
 
     /// Makes the next request come `time` later. The timeout of waiting tests must not notice that.
@@ -320,13 +328,13 @@ impl Script<'_> {
             .own_server
             .as_ref()
             .map_or(SETTLING, |_| OWN_SETTLING);
-        pair.map(|it| it.wait).fold(least, Duration::max)
+        let time = pair.map(|it| it.wait).fold(least, Duration::max);
+        self.control.fit(Pause::Settling, time)
     }
 
     /// Lets the service settle. With `is_patient`, a long wait takes the plan's `within` more.
     async fn settle(&self, is_long: bool) {
-        let within =
-            (self.control.patience).map_or(self.resend.within, |it| it.min(self.resend.within));
+        let within = self.control.fit(Pause::LongWait, self.resend.within);
         let further = within * (is_long && self.control.is_patient).into();
         self.context.sleep(self.settling() + further).await;
         if self.control.is_shifted {
@@ -352,7 +360,7 @@ impl Script<'_> {
     async fn send(&mut self, step: &Step, attempts: usize) -> Option<Answer> {
         let reply = self.persist(&step.filled(&self.variables)?, attempts).await;
         self.bind(step, &reply);
-        self.context.sleep(step.wait).await;
+        self.pause(Pause::Gap, step.wait).await;
         Some(reply.answer)
     }
 
@@ -386,14 +394,14 @@ impl Script<'_> {
         if order.sends[first] {
             replies[first] = Some(self.tell(first, pair[first], 1).await);
         }
-        self.context.sleep(GAP + self.resend.linger).await;
+        self.pause(Pause::Gap, GAP + self.resend.linger).await;
         if let Some(node) = order.killed {
             self.restart(node).await;
         }
         match is_cut {
             true => self.settle(order.loses_response || !order.sends[0]).await,
             false if self.control.is_shifted => {
-                self.context.sleep(pair[first].wait).await;
+                self.pause(Pause::Settling, pair[first].wait).await;
                 self.delay(SHIFT.saturating_sub(pair[first].wait)).await;
             }
             false => {}
@@ -416,7 +424,7 @@ impl Script<'_> {
         let (mut own, mut other) = (Box::pin(timed(0, first)), Box::pin(timed(1, second)));
         let (mut hit, mut early) = (None, None);
         if this.resend.interrupt.is_some() {
-            this.tap.aim(this.resend);
+            this.tap.aim(this.resend, this.hold());
             tokio::select! {
                 biased;
                 () = this.tap.has_hit.notified() => hit = this.tap.disarm(),
@@ -440,12 +448,13 @@ impl Script<'_> {
             tokio::select! {
                 biased;
                 reply = &mut other => early = Some(reply),
-                () = context.sleep(this.resend.hold) => {}
+                () = context.sleep(this.hold()) => {}
             }
             // A thread that is held before a change to a file continues by itself.
             let held = hit.as_ref().and_then(|it| it.call.as_ref());
             let further = GAP + this.resend.linger;
-            context.sleep(further * held.is_some().into()).await;
+            this.pause(Pause::Gap, further * held.is_some().into())
+                .await;
             this.tap.with_story(|it| {
                 let is_waiting = std::mem::replace(&mut it.is_running, [true, false])[1];
                 if let Some((connection, kind, text)) = held.filter(|_| holds_call) {
@@ -471,7 +480,7 @@ impl Script<'_> {
     async fn cut(&mut self, step: &Step) -> Result<[Option<Reply>; 2], String> {
         let this = &*self;
         let mut sent = Box::pin(maybe_done(this.tell(0, step, 1)));
-        this.tap.aim(this.resend);
+        this.tap.aim(this.resend, this.hold());
         let is_hit = tokio::select! {
             biased;
             () = this.tap.has_hit.notified() => true,
@@ -499,7 +508,7 @@ impl Script<'_> {
         let end = async {
             match killed {
                 Some(node) => this.restart(node).await,
-                None => this.context.sleep(LOSS).await,
+                None => this.pause(Pause::Gap, LOSS).await,
             }
             this.context.machine.end_message_fault(FAULT);
         };

@@ -12,8 +12,11 @@ const LABELS: [&str; 2] = ["A", "B"];
 /// The most lines of a story, and of its short form.
 const LINES_MAX: [usize; 2] = [200, 9];
 
-/// The most characters of a call and of its result.
-const CALL_MAX: usize = 160;
+/// The number of those lines that a cut leaves for the states of its data.
+const STATE_LINES: usize = 2;
+
+/// The most characters of a call or a clause of a statement, and of a result.
+const CALL_MAX: usize = 320;
 const RESULT_MAX: usize = 60;
 
 /// The endings of the files in which an embedded database keeps its journal.
@@ -41,6 +44,7 @@ struct Line {
 pub(super) struct Story {
     lines: Vec<Line>,
     pub(super) has_background: bool,
+    pub(super) is_cut: bool,
     /// The index of the call at which the request was interrupted.
     stressed: Option<usize>,
     /// Whether each request has been sent, has no response, and is not held.
@@ -144,7 +148,7 @@ impl Story {
         let is_telling = |index: &usize| self.is_telling(*index);
         let all = Vec::from_iter((0..self.lines.len()).filter(is_telling));
         let mut main = Vec::from_iter(main.into_iter().map(|it| it.1).filter(is_telling));
-        main.truncate(LINES_MAX[1]);
+        main.truncate(LINES_MAX[1] - STATE_LINES * usize::from(self.is_cut));
         main.dyn_sort();
         let text = |index: usize| {
             let Line { owner, text, .. } = &self.lines[index];

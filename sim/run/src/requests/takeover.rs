@@ -11,7 +11,7 @@ use squall_scenario::internal::requests::{
 use std::{cmp::Ordering, collections::BTreeMap, net::SocketAddr, sync::Arc, time::Duration};
 
 /// The time within which the tests write the rest of a request.
-const WRITING: Duration = Duration::from_millis(10);
+const WRITING: Duration = Duration::from_millis(5);
 
 /// The server that the tests have started.
 pub(super) struct OwnServer {

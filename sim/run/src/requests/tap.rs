@@ -222,15 +222,16 @@ impl CallTap {
             .unwrap_or_default()
     }
 
-    /// Makes the interruption of `resend` wait for its call.
-    pub(super) fn aim(&self, resend: &Resend) {
+    /// Makes the interruption of `resend` wait for its call. A thread is held for `hold`.
+    pub(super) fn aim(&self, resend: &Resend, hold: Duration) {
         self.lock().story.has_background = resend.background;
+        self.lock().story.is_cut = resend.with.is_none();
         self.lock().aim = resend.interrupt.map(|how| Aim {
             how,
             remaining: resend.call.0,
             counts_reads: resend.count_reads,
             is_background: resend.background,
-            hold: resend.hold + resend.linger,
+            hold: hold + resend.linger,
             awaited: None,
         });
     }
@@ -521,7 +522,7 @@ mod tests {
                 let write = (SimTime(0), u64::from(callee), message.as_bytes());
                 tap.call(write, name, [NodeId(1), NodeId(callee)])
             };
-            tap.aim(&parse_value("script", script).unwrap());
+            tap.aim(&parse_value("script", script).unwrap(), Duration::ZERO);
             tap.with_story(|it| it.is_running = [true; 2]);
             tap.lock().begin_request(NodeId(1), "POST /a");
             assert_eq!(earlier.and_then(|it| call(it, 2)), None);

@@ -123,10 +123,20 @@ impl Serials {
         self.variables.contains(variable)
     }
 
-    /// Returns the fields in which a response has such a number as an id.
+    /// Returns the fields in which a response has such a number as an id, or under the name of its kind.
     pub(super) fn fields(&self, request: &Recorded) -> Vec<String> {
         let all = leaves(&request.response).into_iter();
-        let ids = all.filter(|it| is_id(it) && self.by_text.contains_key(&it.value));
-        Vec::from_iter(ids.filter_map(|it| Some(field_of(&pattern_of(&it.path))?.to_string())))
+        let numbered = |leaf: Leaf| {
+            let field = field_of(&pattern_of(&leaf.path))?.to_string();
+            let mut serials = self.by_text.get(&leaf.value)?.iter();
+            let is_kind = |it: &Serial| {
+                it.is_id
+                    && it
+                        .meaning
+                        .starts_with(&format!("{}s ", field.to_lowercase()))
+            };
+            (is_id(&leaf) || serials.any(is_kind)).then_some(field)
+        };
+        Vec::from_iter(all.filter_map(numbered))
     }
 }

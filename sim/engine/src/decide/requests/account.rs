@@ -45,13 +45,10 @@ pub(super) fn doubtful(resend: &Resend, reason: &str) -> Comparison {
 }
 
 /// Adds to a violation that the service has had less time to settle than the plan allows.
-pub(super) fn note_patience(comparison: &mut Comparison, patience: Duration) {
-    let note = format!(
-        "the reads came only {} later, because of the tests' timeout",
-        format_duration(Duration::from_millis(patience.as_millis() as u64))
-    );
-    for lines in [&mut comparison.details, &mut comparison.brief] {
-        lines.extend((!lines.is_empty()).then(|| note.clone()));
+pub(super) fn note_time_limit(comparison: &mut Comparison, limit: Duration) {
+    if !comparison.cause.is_empty() {
+        let limit = format_duration(limit);
+        comparison.cause += &format!(" (the tests' timeout left under {limit} to settle)");
     }
 }
 

@@ -254,6 +254,45 @@ fn repeated_number(
     })
 }
 
+/// Returns the reason why a difference from `reference` may be harmless: the values that differ are
+/// the ids that the writes have returned. A recording from one state cannot show all fields with those.
+pub(super) fn renumbering(
+    resend: &Resend,
+    run: &ResendRecord,
+    reference: &Reference,
+) -> Option<String> {
+    let (step, Some(Difference::Later { values, .. })) =
+        (resend.request.as_ref()?, &reference.difference)
+    else {
+        return None;
+    };
+    let (pattern, [own, other]) = values.as_ref().filter(|_| resend.takeover().is_some())?;
+    let field = field_of(pattern)?;
+    let ids = |record: &ResendRecord| {
+        let all = record
+            .answers
+            .iter()
+            .flatten()
+            .flat_map(|it| leaves(&it.body));
+        let all = all.filter(|it| is_generated(resend, step, &pattern_of(&it.path)));
+        BTreeSet::from_iter(
+            all.map(|it| it.value)
+                .filter(|it| it.parse::<u64>().is_ok()),
+        )
+    };
+    let [own_ids, other_ids] = [run, &reference.record].map(ids);
+    let rest = |values: &[String], ids: &BTreeSet<String>| {
+        Vec::from_iter(values.iter().filter(|it| !ids.contains(*it)).cloned())
+    };
+    let [new, old] = [&own_ids - &other_ids, &other_ids - &own_ids];
+    (own.len() == other.len() && rest(own, &new) == rest(other, &old)).then(|| {
+        format!(
+            "`{field}` differs just as the id from {} does, so it may refer to that record",
+            step.name()
+        )
+    })
+}
+
 /// Returns the reason why the references cannot show a bug, if the first is enough to see that.
 pub(super) fn why_blind(resend: &Resend, references: &[Reference]) -> Option<String> {
     let (record, steps) = (&references.first()?.record, resend.pair()?);

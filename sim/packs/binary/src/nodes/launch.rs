@@ -5,7 +5,11 @@ use crate::{
         CpuModelName, Document, HostPath, NodeKind, SYSTEM_DIR, SystemFile, TestProgram, Topology,
         with_params,
     },
-    nodes::{container::Surroundings, executable, interpreter},
+    nodes::{
+        container::Surroundings,
+        executable, interpreter,
+        python_installation::{is_virtual, prefix_of},
+    },
     suite::test_environment::TestEnvironment,
     template::{Template, Values},
 };
@@ -14,7 +18,7 @@ use squall_history::{Dependency, DependencyKind};
 use squall_machine::{DiskGuarantees, Process};
 use squall_scenario::{Params, language::default_arguments};
 use squall_supervisor::{
-    CpuModel, Program, Project, host,
+    CpuModel, DATA_DIR, Program, Project, host,
     internal::{add_secret_texts, container, container_mut},
 };
 use std::{
@@ -66,8 +70,27 @@ impl Launch {
             Some(below) => test.workdir = (!below.is_empty()).then(|| HostPath(below.into())),
             None => test.project = workdir.clone(),
         }
+        let search_path = host::variable("PATH").unwrap_or_default();
+        let found = executable::find(binary, &file.dir, &search_path)?;
+        // Tests may start other programs of their virtual environment.
+        let venv = prefix_of(&found.path).filter(|it| is_virtual(it));
+        let python = venv.and_then(|it| host::canonicalize(it).ok());
+        test.python = python.map(|it| HostPath(format!("{}/bin/python", it.display())));
         let mut launch = Launch::find(file, Some(&test), (binary, &file.dir), false)?;
-        launch.program.project = Some(project(file, &test)?);
+        let (project, program) = (project(file, &test)?, &mut launch.program);
+        // A script of the project loads its libraries from the directories around it.
+        if let Ok(script) = found.real.strip_prefix(&project.root)
+            && found.interpreter.is_some()
+            && program.executable == found.path
+        {
+            program.executable = "/usr/bin/env".into();
+            program.args = vec![format!("{DATA_DIR}/{}", script.display())];
+        }
+        program.project = Some(project);
+        // The cache of a lazy import would count as a change by the request that causes it.
+        program
+            .env
+            .push(("PYTHONDONTWRITEBYTECODE".into(), "1".into()));
         Ok(launch)
     }
 
