@@ -301,9 +301,12 @@ impl Lister<'_> {
         let (own, other) = (&suite.requests[first], &suite.requests[second]);
         // A limit that the second exceeds may belong to data that neither names.
         let is_over_limit = other.endpoint == own.endpoint && !other.is_accepted;
+        // In a live suite, a path with a number names its record even without a key.
+        let has_number = |it: usize| suite.is_live && suite.requests[it].endpoint.contains('*');
+        let is_unplaced = |it: usize| suite.is_unplaced(it) && !has_number(it);
         let is_related = suite.are_close(first, second)
             || is_over_limit
-            || (second == first + 1 && suite.is_unplaced(first) && suite.is_unplaced(second));
+            || (second == first + 1 && [first, second].into_iter().all(is_unplaced));
         if !is_related || other.is_exempt {
             return false;
         }
@@ -446,7 +449,7 @@ impl Cases {
         lister
             .cases
             .dyn_sort_by_key(|(round, first, _)| match suite.is_live {
-                true => (*round > Round::Stalls, *first, *round),
+                true => (*round > Round::Neighbours, *first, *round),
                 false => (false, 0, *round),
             });
         let cases = Cases {
