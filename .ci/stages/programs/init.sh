@@ -64,3 +64,15 @@ expect_exit 0 squall run scenarios/faults.yaml --system system.yaml --recheck
 sed -i "s/^date:.*/date: $(date -d '+30 days' +%F)/" system.yaml
 expect_exit 4 squall run scenarios/faults.yaml --system system.yaml
 expect_output 'certificate has expired'
+
+echo "A database is prepared for a service, and for tests that start their own"
+install_debian postgresql python3-psycopg2
+mkdir "$work/database" && cd "$work/database"
+cp "$root/sim/init/tests/counter.py" .
+database=(--database postgresql --prepare '/usr/bin/python3 counter.py migrate')
+squall init own "${database[@]}" --test '/usr/bin/python3 counter.py test'
+squall init separate "${database[@]}" --test '/usr/bin/python3 counter.py test localhost' --binary /usr/bin/python3 -- counter.py serve
+for project in own separate; do
+  expect_exit 1 squall sweep "$project/scenarios/requests.yaml" --system "$project/system.yaml" --max-fail 1
+  expect_output 'B: update counters set value = 1 where id = 1'
+done

@@ -1,10 +1,11 @@
 //! Tests the pairs and the cuts that `requests` makes of a sequential suite.
 
 mod recorded;
+mod takeover;
 
 use crate::empty_runs::Project;
 
-const RACE: &str = "FAIL  no-panic/request-race/post-accounts-deposits-";
+const RACE: &str = "FAIL  request-race-";
 
 pub fn bank(except: &str) -> Project {
     let project = Project::with_program("int main(void) {}");
@@ -52,7 +53,7 @@ fn full_a_lost_update_is_explained_kept_and_not_fixed_by_moving_it() {
         "- A: its next call is held",
     ];
     let out = project.expect("sweep s.yaml --set bug=lost-update --max-fail 1", 1, &story);
-    assert_eq!(out.matches("FAIL  no-panic").count(), 1, "{out}");
+    assert_eq!(out.matches(RACE).count(), 1, "{out}");
     project.expect(
         "replay",
         1,
@@ -78,8 +79,10 @@ fn full_a_lost_update_is_explained_kept_and_not_fixed_by_moving_it() {
 fn a_missing_transaction_is_half_done_unless_its_endpoint_is_exempt() {
     let sweep = "sweep s.yaml --set bug=half-done --max-fail 1";
     let story = [
-        "no-panic/half-done/post-transfers-",
-        "POST /transfers with a cut: it gets 500, and its retry 200",
+        "FAIL  half-done-",
+        "POST /transfers is interrupted: it fails with 500 and its retry succeeds, but the data is \
+         not as after the write",
+        "- not as after the write: GET /",
     ];
     bank("").expect(sweep, 1, &story);
     let out = bank("POST /transfers").expect(&format!("{sweep} --verbose"), 0, &["paired: "]);

@@ -74,7 +74,7 @@ ROWS = {
         ),
     ),
     "leveldb": Row(
-        init="init --binary ./server --port 8080",
+        init="init --binary ./server --port 8080 --nodes 1",
         bug=Bug(signature("^(linearizable|durable)/", r"IO error: db/\d+\.log: "), upgrade("server")),
     ),
     "etcd": Row(
@@ -84,8 +84,8 @@ ROWS = {
     "postgresql": Row(init="init --compose compose.yaml --test 'bash test.sh'", bug=None),
     "shop": Row(
         init="init --binary /usr/bin/node --port 3000 --test 'URL=http://localhost:3000 /usr/bin/pytest -x tests' -- server.js",
-        # The roles of the system file determine the number of nodes.
-        after_init=substitute("scenarios/*.yaml", "nodes: 1, ", ""),
+        # Released builds write the number of nodes, which the roles of the system file determine.
+        after_init=substitute("scenarios/*.yaml", r"^(cluster: \{ )(nodes: 1, )?", r"\1"),
         sweep="",
         bug=Bug(
             signature("^no-panic/(failed-command|half-done)", r"test_order_is_charged_once[\s\S]*assert [23] == 1\b|has charges 2\b"),

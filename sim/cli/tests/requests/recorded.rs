@@ -38,7 +38,7 @@ commands:
 fn operations_at_one_url_are_paired_and_have_their_own_bugs() {
     let project = wallet();
     for (kind, bug) in [("rpc", "post-rpc-withdraw-"), ("rpc-tip", "post-rpc-tip-")] {
-        project.expect(&format!("{SWEEP} --set kind={kind}"), 1, &[bug]);
+        project.expect(&format!("{SWEEP} --set kind={kind} --json"), 1, &[bug]);
     }
 }
 
@@ -112,8 +112,6 @@ fn a_pass_accounts_for_every_request_and_ignored_field() {
 #[ignore = "starts Python; CI runs it"]
 fn tests_that_only_reach_their_own_server_test_nothing() {
     let project = wallet();
-    let reason = ["UNKNOWN", "the tests sent nothing to a node"];
-    project.expect(&format!("{SWEEP} --set kind=own-server"), 4, &reason);
     project.scenario(2, &[TESTS, POWER_LOSS]);
     project.expect("run s.yaml --set kind=own-server", 4, &["UNKNOWN"]);
 }

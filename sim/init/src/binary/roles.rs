@@ -11,6 +11,8 @@ pub struct Backing {
     pub database: Option<Database>,
     /// The command line that prepares the data, such as a migration.
     pub prepare: Option<String>,
+    /// True if the service is a role even without those. The scenarios then fit further roles.
+    pub needs_role: bool,
 }
 
 /// The parts of a system file that depend on its [`Backing`].
@@ -53,7 +55,7 @@ impl Roles {
             prepare = Some((quote(&other.binary), args));
             env.extend(line.env);
         }
-        if service.nodes > 1 && backing.database.is_none() && prepare.is_none() {
+        if !backing.needs_role && backing.database.is_none() && prepare.is_none() {
             return Ok(Roles::default());
         }
         let mut app = format!("count: {}", service.nodes);

@@ -142,3 +142,43 @@ fn pytest_gets_the_working_directory_only_without_a_path() {
         assert!(section.contains(expected), "{section}");
     }
 }
+
+#[test]
+fn a_role_takes_the_number_of_nodes_out_of_the_scenarios() {
+    let (dir, service) = service();
+    for needs_role in [true, false] {
+        let (project, mut backing) = (dir.path().join(needs_role.to_string()), Backing::default());
+        backing.needs_role = needs_role;
+        create_with_backing(&project, &service, &backing).unwrap();
+        let [system, scenario] = ["system.yaml", "scenarios/faults.yaml"]
+            .map(|it| fs::read_to_string(project.join(it)).unwrap());
+        assert_eq!(
+            system.contains("\nnodes:\n  app: { count: 1 }\n"),
+            needs_role,
+            "{system}"
+        );
+        assert_eq!(scenario.contains("nodes: 1"), !needs_role, "{scenario}");
+    }
+}
+
+#[test]
+fn a_preparation_without_a_database_runs_on_the_disk_of_the_service() {
+    let (_dir, service) = service();
+    let backing = |line: &str| Backing {
+        prepare: Some(line.to_string()),
+        ..Backing::default()
+    };
+    let dir = &service.working_dir;
+    let error = create_with_backing(dir, &service, &backing("a | b")).unwrap_err();
+    assert!(
+        error.to_string().starts_with("--prepare: it needs a shell"),
+        "{error}"
+    );
+    create_with_backing(dir, &service, &backing("A=1 bin/My_Server app.conf")).unwrap();
+    let file = fs::read_to_string(dir.join("system.yaml")).unwrap();
+    let prepare = r#"prepare: { run: ["./bin/My_Server", "{system_dir}/app.conf"] }"#;
+    assert!(
+        file.contains(prepare) && file.contains(r#"env: { A: "1" }"#),
+        "{file}"
+    );
+}

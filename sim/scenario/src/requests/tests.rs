@@ -21,6 +21,7 @@ fn request(line: String, header: String, body: String, response: String) -> Reco
     let kinds = [CallKind::Read, CallKind::Staged, CallKind::Lasting];
     Recorded {
         to: (NodeId(1), 80),
+        turn: 0,
         calls: kinds
             .into_iter()
             .take(if is_read { 1 } else { 3 })
@@ -75,7 +76,6 @@ fn execution(number: usize, tests: usize) -> Vec<Recorded> {
 fn cases(tests: usize) -> Vec<Resend> {
     let recording = Recording {
         executions: [0, 1].map(|it| execution(it, tests)),
-        has_traffic: true,
         ..Recording::default()
     };
     let cases = cases_of(&recording);
@@ -124,7 +124,6 @@ fn recording(requests: &[(&str, &str, [&str; 2])]) -> Recording {
     };
     Recording {
         executions: [0, 1].map(execution),
-        has_traffic: true,
         ..Recording::default()
     }
 }
@@ -309,4 +308,95 @@ fn generated_keys_and_the_positions_in_lists_are_no_part_of_a_pattern() {
     );
     let page = patterns(r#"<input name="csrf" value="x9/y">"#);
     assert_eq!(page.last().unwrap(), "text/csrf value= x9/y");
+}
+
+/// Returns the plans for two executions from the same state, in which nothing differs.
+fn fresh_cases(requests: &[(&str, &str, u16, &str)]) -> Vec<String> {
+    let recorded =
+        |(turn, (line, body, status, response)): (usize, &(&str, &str, u16, &str))| Recorded {
+            turn,
+            status: Status(*status),
+            ..request(
+                line.to_string(),
+                "ann".into(),
+                body.to_string(),
+                response.to_string(),
+            )
+        };
+    let all = Vec::from_iter(requests.iter().enumerate().map(recorded));
+    let cases = cases_of(&Recording {
+        sent: all.iter().map(|it| it.line.clone()).collect(),
+        executions: [all.clone(), all],
+        is_fresh: true,
+        ..Recording::default()
+    });
+    Vec::from_iter((0..cases.total).map(|seed| flow(&cases.resend(seed).unwrap().write())))
+}
+
+#[test]
+fn ids_that_do_not_differ_become_variables_but_equal_amounts_do_not() {
+    let all = fresh_cases(&[
+        (
+            "POST /cards",
+            r#"{"size": 1}"#,
+            201,
+            r#"{"id": 1, "size": 1, "stock": 1}"#,
+        ),
+        (
+            "POST /cards/1/notes",
+            r#"{"card_id": 1, "size": 1}"#,
+            201,
+            r#"{"id": 1}"#,
+        ),
+        (
+            "GET /cards/1/notes/1?page=1",
+            "",
+            200,
+            r#"{"id": 1, "card": 1, "likes": 1}"#,
+        ),
+    ]);
+    let is_wanted = |it: &&String| it.contains(r#"request: { send: "POST /cards/${id_1}/notes""#);
+    let text = all
+        .iter()
+        .find(is_wanted)
+        .unwrap_or_else(|| panic!("{all:#?}"));
+    for part in [
+        r#"tests: [{ request: POST /cards, keep: ["id_1 = /id"] }, { request: "POST /cards/*/notes" }]"#,
+        r#"{\"card_id\": ${id_1}, \"size\": 1}"#,
+        "GET /cards/${id_1}/notes/${id_2}?page=1",
+        "varying: [card, id]",
+    ] {
+        assert!(text.contains(part), "{part} is not in {text}");
+    }
+}
+
+#[test]
+fn the_cases_of_a_live_suite_grow_linearly_and_take_two_passes_through_it() {
+    let cases = |tests: usize| {
+        let bodies =
+            Vec::from_iter((0..tests).map(|it| format!(r#"{{"{}": 5}}"#, "a".repeat(it + 1))));
+        let test = |body| {
+            [
+                ("PATCH /cards/7", body, 200, "{}"),
+                ("GET /cards/7", "", 200, "{}"),
+            ]
+        };
+        fresh_cases(&Vec::from_iter(
+            bodies.iter().map(String::as_str).flat_map(test),
+        ))
+    };
+    let (few, many) = (cases(20), cases(200));
+    assert!(
+        many.len() <= 11 * few.len(),
+        "{} and {}",
+        few.len(),
+        many.len()
+    );
+    let place = |text: &String| {
+        let resend: Resend = crate::parse_value("test", text).unwrap();
+        let last = resend.takeover().unwrap().clone();
+        (last.number.0, last.request.0.starts_with("GET"))
+    };
+    let places = Vec::from_iter(many.iter().map(place));
+    assert_eq!(places.windows(2).filter(|it| it[0] > it[1]).count(), 1);
 }

@@ -80,6 +80,7 @@ pub(crate) fn run(args: &Args) -> Result<Exit, Error> {
         database: (args.database)
             .map(|Database::Postgresql| squall_init::internal::Database::Postgresql),
         prepare: args.prepare.clone(),
+        needs_role: args.nodes.is_none(),
     };
     let summary = match (&args.binary, &args.test, &args.path) {
         _ if !args.stack.compose.is_empty() => {
