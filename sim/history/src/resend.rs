@@ -107,6 +107,9 @@ pub struct ResendRecord {
     /// If that is because the tests stopped waiting for their request, the time for which they waited.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub tests_waited: Option<Duration>,
+    /// In a rerun with shorter pauses, the reason why its other checks have not passed.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub other_failure: Option<String>,
 }
 
 /// The result of comparing a [`ResendRecord`] with those of undisturbed runs.

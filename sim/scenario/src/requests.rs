@@ -19,6 +19,7 @@ mod resend;
 mod scripts;
 mod serials;
 mod step;
+mod stubs;
 mod suite;
 mod takeover;
 #[cfg(test)]

@@ -2,7 +2,7 @@
 
 use crate::{
     empty_runs::Project,
-    support::{squall, text},
+    support::{files_below, squall, text},
 };
 use std::fs;
 
@@ -81,6 +81,36 @@ fn a_short_timeout_of_the_tests_hides_no_race() {
         1,
         &["the tests' timeout left under"],
     );
+}
+
+#[test]
+#[ignore = "slow; CI runs it"]
+fn a_short_timeout_of_the_tests_skips_no_check() {
+    let project = board("TIMEOUT=0.15", "claim", &[]);
+    project.write("fixed", "");
+    let system = fs::read_to_string(project.path().join("system.yaml")).unwrap();
+    project.write(
+        "system.yaml",
+        &(system + "checks: { never: { run: [/bin/false] } }\n"),
+    );
+    let report = squall(project.path(), &["run", "--seed", "0"]);
+    let shown = text(&report.stdout);
+    assert!(
+        !report.status.success() && shown.contains("never"),
+        "{shown}"
+    );
+}
+
+#[test]
+#[ignore = "slow; CI runs it"]
+fn a_secret_in_a_path_is_neither_stored_nor_an_obstacle() {
+    let project = board("", "hook", &[]);
+    project.write(".env", "API_TOKEN=xyzzyxyzzy1\n");
+    project.expect(&format!("{SWEEP} --max-fail 1"), 1, &["request-race"]);
+    for path in files_below(&project.path().join("reports")) {
+        let content = String::from_utf8_lossy(&fs::read(&path).unwrap()).into_owned();
+        assert!(!content.contains("xyzzy"), "{}", path.display());
+    }
 }
 
 #[test]

@@ -39,6 +39,14 @@ def claim():
     call("POST", "/cards/7/claim", status=409, user="bob")
 
 
+def hook():
+    with open(".env") as file:
+        token = file.read().split("=")[1].strip()
+    board.sql("insert into cards values (7, 'seventh', '', '', null)")
+    call("POST", f"/cards/7/{token}")
+    call("POST", f"/cards/7/{token}", status=409, user="bob")
+
+
 def direct():
     assert board.serve("POST", ["cards"], {"name": "first"}, "ann")[0] == 201
 
@@ -54,7 +62,7 @@ def poll():
     create()
 
 
-TESTS = {"color": lambda: edit("color"), "note": lambda: edit("note")} | {it.__name__: it for it in [create, claim, direct, poll]}
+TESTS = {"color": lambda: edit("color"), "note": lambda: edit("note")} | {it.__name__: it for it in [create, claim, hook, direct, poll]}
 failures = 0
 for name in sys.argv[1:]:
     if "HOST" not in os.environ:

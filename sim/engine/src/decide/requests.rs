@@ -96,6 +96,14 @@ fn conclude(
     let record = hurried(Control::default())?;
     let mut comparison = compare_with_references(hurried, resend, &record)?;
     account::note_time_limit(&mut comparison, limit);
+    if let (Some(failure), Agreement::Same | Agreement::SameButError) =
+        (&record.other_failure, comparison.agreement)
+    {
+        let reason = format!(
+            "a rerun with shorter pauses did not pass: {failure}. Raise the tests' timeout to get a verdict"
+        );
+        return Ok(account::doubtful(resend, &reason));
+    }
     Ok(comparison)
 }
 

@@ -137,6 +137,7 @@ fn pytest_gets_the_working_directory_only_without_a_path() {
             app,
             &format!("./pytest {args}"),
             existing_test::Address::FirstNode,
+            &Backing::default(),
         )
         .unwrap();
         assert!(section.contains(expected), "{section}");

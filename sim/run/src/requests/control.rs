@@ -27,6 +27,11 @@ pub(crate) enum Pause {
 }
 
 impl Control {
+    /// Returns whether the run is the plan's own, if perhaps with shorter pauses.
+    pub fn is_as_planned(&self) -> bool {
+        self.order.is_none() && !self.is_patient && !self.is_shifted
+    }
+
     /// Returns the length of a pause that usually takes `time`.
     pub(crate) fn fit(&self, pause: Pause, time: Duration) -> Duration {
         (self.time_limit).map_or(time, |limit| time.min(limit / pause as u32))

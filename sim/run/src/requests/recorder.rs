@@ -140,9 +140,9 @@ impl RequestRecorder {
         self.has_other_protocol |= node != OWN_SERVER;
     }
 
-    pub(super) fn has_own_server(&self) -> bool {
-        let mut all = self.connections.values();
-        all.any(|it| it.to.0 == OWN_SERVER && !it.turns.is_empty())
+    pub(super) fn has_only_own_server(&self) -> bool {
+        let mut used = self.connections.values().filter(|it| !it.turns.is_empty());
+        used.all(|it| it.to.0 == OWN_SERVER)
     }
 
     pub(super) fn take_requests(&mut self) -> SentRequests {

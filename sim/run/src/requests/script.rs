@@ -73,7 +73,7 @@ pub(crate) async fn perform(
         return run_tests(context, commands, survey).await;
     }
     let (control, mut variables) = (context.trial().control, resend.variables());
-    let mut record = match take_over(context, commands, resend, &mut variables).await {
+    let record = match take_over(context, commands, resend, &mut variables).await {
         Ok(own_server) => {
             let sender = Sender {
                 context,
@@ -99,10 +99,6 @@ pub(crate) async fn perform(
             ..ResendRecord::default()
         },
     };
-    tap.write_to(&mut record);
-    if record.unreached.is_none() && control == Control::default() {
-        run_checks(&interpreter.context, &interpreter.membership, true).await;
-    }
     context.record(Notice::Resent(record.into()).into_entry());
 }
 
@@ -116,7 +112,7 @@ async fn run_tests(context: &RunContext, commands: &CommandClients, survey: Opti
     for has_failed in &mut has_failed {
         tap.follow_tests(context);
         *has_failed = !commands.run_each_once().await;
-        if survey.is_none() || is_shifted || tap.has_own_server() {
+        if survey.is_none() || is_shifted || tap.has_only_own_server() {
             break;
         }
     }
@@ -151,6 +147,11 @@ impl Script<'_> {
         let has_own_server = self.sender.own_server.is_some();
         let run = async {
             let result = self.run(has_begun).await;
+            tap.write_to(&mut self.record);
+            if result.is_ok() && self.control.is_as_planned() {
+                let interpreter = self.interpreter;
+                run_checks(&interpreter.context, &interpreter.membership, true).await;
+            }
             // Tests that have just given up would first reset their data, and only then go on.
             self.pause(Pause::Gap, LOSS * has_own_server.into()).await;
             result

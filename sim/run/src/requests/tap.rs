@@ -172,13 +172,13 @@ impl CallTap {
         recorder.begin_execution(machine.elapsed());
     }
 
-    /// Returns whether the tests have sent a request to their own host.
-    pub(super) fn has_own_server(&self) -> bool {
+    /// Returns whether the tests have sent no request to a node.
+    pub(super) fn has_only_own_server(&self) -> bool {
         let state = self.lock();
         state
             .recorder
             .as_ref()
-            .is_some_and(RequestRecorder::has_own_server)
+            .is_some_and(RequestRecorder::has_only_own_server)
     }
 
     /// Ends the recording, and returns its requests.
@@ -434,6 +434,7 @@ impl CallTap {
         }
         // The name of a gRPC call has no method.
         let name = format!("{}{name}", if name.starts_with('/') { "POST " } else { "" });
+        let name = self.secrets.to_variables(&name);
         (state.recorder.iter_mut()).for_each(|it| it.add_request(write, &name));
         let fault = state.gate.admit(name, write.server)?;
         self.has_tests_moved.notify_one();

@@ -4,15 +4,22 @@ use super::observed::{Runner, Stop};
 use crate::{
     Scenario,
     faults::build::{Kind, Preempt},
+    model::Prose,
     plan,
     requests::{Cases, Recording, RequestsSection},
     strategy::requests::recording_run,
 };
 
 /// Runs the tests twice against the same data. If they cannot do that, runs them again from the start.
-fn record(scenario: &Scenario, run: &mut Runner<'_>) -> Result<Recording, String> {
+fn record(
+    scenario: &Scenario,
+    except: &[Prose],
+    run: &mut Runner<'_>,
+) -> Result<Recording, String> {
     let first = plan(&recording_run(scenario), 0);
-    let recording = run(&first, &Stop::default())?.requests;
+    let recording = run(&first, &Stop::default())?
+        .requests
+        .without_stubs(except);
     if !recording.needs_fresh_start() {
         return Ok(recording);
     }
@@ -24,7 +31,8 @@ fn record(scenario: &Scenario, run: &mut Runner<'_>) -> Result<Recording, String
         is_shifted: true,
         ..Stop::default()
     };
-    Ok(recording.with_fresh_start(run(&plan(&other, 0), &stop)?.requests))
+    let fresh = run(&plan(&other, 0), &stop)?.requests;
+    Ok(recording.with_fresh_start(fresh.without_stubs(except)))
 }
 
 /// Returns the cases of a scenario, a line that describes them, and notes on what they leave out.
@@ -33,7 +41,7 @@ pub(super) fn list(
     section: &RequestsSection,
     run: &mut Runner<'_>,
 ) -> (Cases, String, Vec<String>) {
-    match record(scenario, run) {
+    match record(scenario, &section.except.0, run) {
         Ok(recording) => {
             let faults = [
                 scenario.may_kill_in_request(),

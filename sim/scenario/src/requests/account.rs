@@ -87,7 +87,9 @@ pub(super) fn of(
     }
     RequestAccount {
         endpoints,
-        ignored_fields: suite.varying.all().cloned().collect(),
+        ignored_fields: (suite.varying.all().chain(suite.numbered.values().flatten()))
+            .cloned()
+            .collect(),
     }
 }
 

@@ -95,7 +95,7 @@ pub struct Recording {
 
 impl Recording {
     /// Returns whether the tests send requests to a server that they have started.
-    pub fn has_own_server(&self) -> bool {
+    fn has_own_server(&self) -> bool {
         self.executions[0].iter().any(|it| it.to.0 == OWN_SERVER)
     }
 

@@ -451,19 +451,15 @@ impl<'s> Builder<'s> {
             .map(|it| it.1.duration)
             .max()
             .unwrap_or_default();
+        // The ids that the tests have prepared are the same in all runs.
+        let sent = before.iter().chain(pair.iter().copied()).chain(&after);
+        let numbered = sent.filter_map(|it| self.suite.numbered.get(&it.1.endpoint));
+        let varying = BTreeSet::from_iter(numbered.flatten().chain(&self.suite.varying.everywhere));
         // A read that is paired with its copy, or cut, is tested as a write.
         let is_own = partner.as_ref().is_none_or(|it| it.0 == Some(first));
         let resend = Resend {
             hold: whole_micros(longest * 3).clamp(Resend::empty().hold, Duration::from_secs(5)),
-            varying: List(
-                self.suite
-                    .varying
-                    .everywhere
-                    .iter()
-                    .cloned()
-                    .map(Prose)
-                    .collect(),
-            ),
+            varying: List(varying.into_iter().cloned().map(Prose).collect()),
             before: List(before.iter().map(preparing).collect()),
             request: Some(compared(&request)),
             with: partner.as_ref().map(compared),

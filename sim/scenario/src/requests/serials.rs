@@ -1,15 +1,15 @@
-//! Finds the numbers that a service hands out in sequence, such as the keys of a table.
+//! Finds the ids that a service hands out in sequence, such as the keys of a table.
 //!
-//! They are the same in two executions from the same state, so no difference reveals them. A write's
-//! response has such a number if it calls it an id, if a URL ends with it, or if it describes a new
-//! object and the tests use the number in a path.
+//! They are the same in two executions from the same state, so no difference reveals them. The response
+//! to a creation has such a *serial* if it calls it an id, if a URL ends with it, or if its status is
+//! 201 and the tests use the number in a path.
 
 use super::{
     leaves::{Leaf, field_of, header_leaves, leaves, pattern_of},
     recording::Recorded,
     step::Step,
     suite::{TEST_LENGTH, segments},
-    variables::{Variable, words},
+    variables::Variable,
     varying::CREATED,
 };
 use std::collections::{BTreeMap, BTreeSet};
@@ -19,55 +19,107 @@ const STEM: usize = 4;
 
 struct Serial {
     variable: Variable,
-    /// The last word of the endpoint, and the path of the value.
-    meaning: String,
+    /// The endpoint that has handed it out, and its last word.
+    endpoint: String,
+    kind: String,
+    /// True if its field or its place shows that it is an id.
     is_id: bool,
 }
 
-/// The numbers in all responses to writes so far.
+/// The serials in all responses so far.
 #[derive(Default)]
 pub(super) struct Serials {
     by_text: BTreeMap<String, Vec<Serial>>,
-    variables: BTreeSet<Variable>,
+    /// For each endpoint that creates something, the fields of any response that show its serials.
+    pub(super) fields: BTreeMap<String, BTreeSet<String>>,
 }
 
-fn is_id_word(word: &str) -> bool {
-    ["id", "ids", "pk"].contains(&word) || ["_id", "Id", "ID"].iter().any(|it| word.ends_with(it))
+/// Returns `word` without its ending if it names an id, such as `card` for `cardId`.
+fn before_id(word: &str) -> Option<&str> {
+    let mut stems = ["_id", "_ids", "Id", "ID"]
+        .iter()
+        .filter_map(|it| word.strip_suffix(it));
+    stems
+        .next()
+        .or(["id", "ids", "pk"].contains(&word).then_some(""))
 }
 
-fn is_id(leaf: &Leaf) -> bool {
-    leaf.path.ends_with("/~last") || field_of(&pattern_of(&leaf.path)).is_some_and(is_id_word)
+fn field(leaf: &Leaf) -> Option<String> {
+    field_of(&pattern_of(&leaf.path)).map(String::from)
+}
+
+/// Returns the words of `text` with their offsets. They include dashes and underscores.
+fn tokens(text: &str) -> Vec<(usize, &str)> {
+    let all = text.split(|c: char| !c.is_ascii_alphanumeric() && !"-_".contains(c));
+    let all = all.filter(|it| !it.is_empty());
+    Vec::from_iter(all.map(|it| (it.as_ptr() as usize - text.as_ptr() as usize, it)))
+}
+
+impl Serial {
+    /// Returns whether `word`, such as `cards` or `card_id`, names its kind.
+    fn is_named_by(&self, word: &str) -> bool {
+        let word = before_id(word).unwrap_or(word).to_lowercase();
+        let names = [self.kind.to_lowercase(), self.variable.path.to_lowercase()];
+        word.get(..STEM)
+            .is_some_and(|stem| names.iter().any(|it| it.contains(stem)))
+    }
+
+    /// Returns whether `leaf`, which has its text, is likely to be it.
+    fn is_shown_in(&self, leaf: &Leaf, name: &str) -> bool {
+        let own = field_of(&self.variable.path).unwrap_or_default();
+        let stem = before_id(name).unwrap_or(name).to_lowercase();
+        let is_kind = !stem.is_empty() && self.kind.trim_end_matches('s') == stem;
+        self.is_id && (own == name || is_kind || leaf.path.ends_with("/~last"))
+    }
 }
 
 impl Serials {
-    /// Adds the response to the write with this index.
+    /// Adds the response to the accepted write with this index.
     pub(super) fn add(&mut self, producer: usize, endpoint: &str, request: &Recorded) {
-        let parts = segments(endpoint);
-        let noun = parts.iter().rfind(|it| **it != "*").unwrap_or(&"");
-        let sent = leaves(&request.body);
-        let is_echo = |leaf: &Leaf| sent.iter().any(|it| it.path == leaf.path);
+        let (is_created, parts) = (request.status.0 == CREATED, segments(&request.line));
         let mut all = [
             header_leaves(&request.response_headers),
             leaves(&request.response),
         ]
         .concat();
-        // The object's own id must come last, because the latest candidate is preferred.
-        all.sort_by_key(|it| (is_id(it), it.path.ends_with("/id"), !it.path.len()));
+        let is_key = |it: &Leaf| field(it).is_some_and(|it| before_id(&it) == Some(""));
+        // A response with the key in the request's path describes a record that was there before.
+        if !is_created
+            && all
+                .iter()
+                .any(|it| is_key(it) && parts.contains(&&*it.value))
+        {
+            return;
+        }
+        let has_key = all.iter().any(is_key);
+        // Beside a record's own key, other ids refer to other records.
+        let is_id = |it: &Leaf| match field(it) {
+            _ if it.path.ends_with("/~last") || is_key(it) => true,
+            name => !has_key && name.is_some_and(|it| before_id(&it).is_some()),
+        };
+        // The record's own key must come last, because the latest candidate is preferred.
+        all.sort_by_key(|it| (is_id(it), is_key(it), !it.path.len()));
+        let (sent, words) = (leaves(&request.body), segments(endpoint));
+        let kind = words.iter().rfind(|it| !["", "*"].contains(it));
         for leaf in all {
-            let is_new = request.status.0 == CREATED
-                || segments(&request.line).iter().all(|it| *it != leaf.value);
-            let is_candidate = is_id(&leaf)
-                || (request.status.0 == CREATED
-                    && leaf.path.starts_with('/')
-                    && !leaf.path.ends_with('#'));
-            if leaf.value.parse::<u64>().is_ok() && is_candidate && is_new && !is_echo(&leaf) {
+            let is_number = leaf.value.parse::<u64>().is_ok();
+            let is_echo = match is_number {
+                true => sent.iter().any(|it| it.path == leaf.path),
+                false => [&request.line, &request.body]
+                    .iter()
+                    .any(|it| it.contains(&leaf.value)),
+            };
+            let is_candidate = is_created && is_number && leaf.path.starts_with('/');
+            if (is_id(&leaf) || is_candidate)
+                && field(&leaf).is_some()
+                && !is_echo
+                && leaf.value != "null"
+            {
                 let (is_id, Leaf { path, value }) = (is_id(&leaf), leaf);
-                let meaning = format!("{noun} {path}").to_lowercase();
-                let variable = Variable { producer, path };
-                self.variables.insert(variable.clone());
                 self.by_text.entry(value).or_default().push(Serial {
-                    variable,
-                    meaning,
+                    variable: Variable { producer, path },
+                    endpoint: endpoint.to_string(),
+                    kind: kind.unwrap_or(&"").to_string(),
                     is_id,
                 });
             }
@@ -75,68 +127,48 @@ impl Serials {
     }
 
     /// Puts variables into the request with this index, and adds them to `needs`.
-    pub(super) fn bind(&self, index: usize, step: &mut Step, needs: &mut BTreeSet<Variable>) {
+    pub(super) fn bind(&mut self, index: usize, step: &mut Step, needs: &mut BTreeSet<Variable>) {
         for (text, is_line) in [(&mut step.send.0, true), (&mut step.body.0, false)] {
             let own = text.clone();
-            let all = Vec::from_iter(words(&own));
+            let all = tokens(&own);
             for (place, (at, word)) in all.iter().enumerate().rev() {
-                let before = &all[place.saturating_sub(2)..place];
+                let before = place.checked_sub(1).map_or("", |it| all[it].1);
                 let (start, rest) = (&own[..*at], &own[at + word.len()..]);
-                let is_in_variable = start.rfind("${") > start.rfind('}');
                 let is_segment = is_line
                     && start.ends_with('/')
                     && (rest.is_empty() || rest.starts_with(['/', '?']));
-                let is_id = is_segment || before.last().is_some_and(|it| is_id_word(it.1));
-                let hints = before
-                    .iter()
-                    .rev()
-                    .filter(|it| !["id", "ids"].contains(&it.1));
-                let hint = hints.map(|it| it.1.to_lowercase()).next();
-                if let Some(serial) = self
-                    .find(
-                        word,
-                        hint.as_deref().and_then(|it| it.get(..STEM)),
-                        is_id.then_some(index),
-                    )
-                    .filter(|it| !is_in_variable && (it.is_id || is_segment))
-                {
-                    let name = format!("${{{}}}", serial.variable.name());
-                    text.replace_range(*at..at + word.len(), &name);
-                    needs.insert(serial.variable.clone());
-                }
+                let serials = self.by_text.get(*word).into_iter().flatten();
+                let mut serials = serials.filter(|it| it.is_id || is_segment);
+                let is_recent = |it: &&Serial| it.variable.producer + TEST_LENGTH >= index;
+                let named = serials.clone().rfind(|it| it.is_named_by(before));
+                let is_any_id = is_segment || before_id(before) == Some("");
+                let Some(serial) = named.or_else(|| serials.rfind(is_recent).filter(|_| is_any_id))
+                else {
+                    continue;
+                };
+                text.replace_range(
+                    *at..at + word.len(),
+                    &format!("${{{}}}", serial.variable.name()),
+                );
+                needs.insert(serial.variable.clone());
+                let name = field_of(&serial.variable.path).filter(|_| !serial.is_id);
+                let fields = self.fields.entry(serial.endpoint.clone()).or_default();
+                fields.extend(name.map(String::from));
             }
         }
     }
 
-    /// Returns the latest serial with this text whose meaning has `hint`. A request that has the text
-    /// as an id gives its `index`, and then any recent one will do.
-    fn find(&self, text: &str, hint: Option<&str>, index: Option<usize>) -> Option<&Serial> {
-        let mut all = self.by_text.get(text)?.iter();
-        let is_meant = |it: &&Serial| hint.is_some_and(|hint| it.meaning.contains(hint));
-        let is_recent =
-            |it: &&Serial| index.is_some_and(|index| it.variable.producer + TEST_LENGTH >= index);
-        all.clone().rfind(is_meant).or_else(|| all.rfind(is_recent))
-    }
-
-    /// Returns whether `variable` is such a number.
-    pub(super) fn has(&self, variable: &Variable) -> bool {
-        self.variables.contains(variable)
-    }
-
-    /// Returns the fields in which a response has such a number as an id, or under the name of its kind.
-    pub(super) fn fields(&self, request: &Recorded) -> Vec<String> {
-        let all = leaves(&request.response).into_iter();
-        let numbered = |leaf: Leaf| {
-            let field = field_of(&pattern_of(&leaf.path))?.to_string();
-            let mut serials = self.by_text.get(&leaf.value)?.iter();
-            let is_kind = |it: &Serial| {
-                it.is_id
-                    && it
-                        .meaning
-                        .starts_with(&format!("{}s ", field.to_lowercase()))
+    /// Notes the fields in which a response shows the serials so far.
+    pub(super) fn find_in(&mut self, request: &Recorded) {
+        for leaf in leaves(&request.response) {
+            let Some((name, serials)) = field(&leaf).zip(self.by_text.get(&leaf.value)) else {
+                continue;
             };
-            (is_id(&leaf) || serials.any(is_kind)).then_some(field)
-        };
-        Vec::from_iter(all.filter_map(numbered))
+            let recent = serials.iter().rev().take(TEST_LENGTH);
+            for serial in recent.filter(|it| it.is_shown_in(&leaf, &name)) {
+                let fields = self.fields.entry(serial.endpoint.clone()).or_default();
+                fields.insert(name.clone());
+            }
+        }
     }
 }

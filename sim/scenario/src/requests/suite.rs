@@ -73,6 +73,8 @@ pub(super) struct Suite {
     /// The indexes of the requests that have each key, in order.
     pub(super) users: BTreeMap<Key, Vec<usize>>,
     pub(super) varying: Varying,
+    /// For each endpoint, the fields that vary in a script that sends it, as in [`Serials::fields`].
+    pub(super) numbered: BTreeMap<String, BTreeSet<String>>,
     /// The requests that the second execution did not repeat.
     pub(super) unmatched: Vec<LeftOut>,
     /// True if every kind of read makes a change, which is then a log or a session and prepares no data.
@@ -269,6 +271,9 @@ impl Suite {
             if is_live && is_write && both[0].status.is_success() {
                 serials.add(index, &endpoint, both[0]);
             }
+            if is_live {
+                serials.find_in(both[0]);
+            }
             let variables = mentions.variables.iter().cloned().map(Key::Variable);
             requests.push(Request {
                 turn: both[0].turn,
@@ -307,7 +312,7 @@ impl Suite {
         let varying = Varying::learn(
             &Vec::from_iter(exchanges),
             sent,
-            (&values, &serials),
+            &values,
             recording.is_fresh,
         );
         let reads = || requests.iter().filter(|it| !it.is_write && it.is_accepted);
@@ -318,6 +323,7 @@ impl Suite {
             requests,
             users: BTreeMap::new(),
             varying,
+            numbered: serials.fields,
             unmatched,
             has_noisy_reads,
             is_live,

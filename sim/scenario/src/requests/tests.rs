@@ -400,3 +400,50 @@ fn the_cases_of_a_live_suite_grow_linearly_and_take_two_passes_through_it() {
     let places = Vec::from_iter(many.iter().map(place));
     assert_eq!(places.windows(2).filter(|it| it[0] > it[1]).count(), 1);
 }
+
+#[test]
+fn only_the_ids_that_a_script_creates_are_ignored() {
+    let card = r#"{"id": "c_1", "owner_id": 1, "list_id": 1}"#;
+    let all = fresh_cases(&[
+        ("POST /lists", "{}", 201, r#"{"id": 1}"#),
+        ("POST /cards", "{}", 201, card),
+        ("PATCH /cards/c_1", r#"{"list_id": 1}"#, 200, card),
+        ("GET /cards/c_1", "", 200, card),
+    ]);
+    let varying = |request: &str| {
+        let resend = all
+            .iter()
+            .map(|it| crate::parse_value::<Resend>("test", it).unwrap());
+        let mut copies = resend.filter(|it| it.request == it.with);
+        let copy = copies.find(|it| it.pair().unwrap()[0].send.0 == request);
+        flow(&copy.unwrap_or_else(|| panic!("{all:#?}")).varying.write())
+    };
+    assert_eq!(varying("POST /lists"), "[id, list_id]");
+    assert_eq!(varying("POST /cards"), "[id]");
+    assert_eq!(varying("PATCH /cards/${id_2}"), "[]");
+}
+
+#[test]
+fn a_server_of_tests_that_write_to_a_node_is_a_stub_unless_those_writes_are_exempt() {
+    let post = |line: &str, node| Recorded {
+        to: (NodeId(node), 80),
+        ..request(line.into(), String::new(), String::new(), String::new())
+    };
+    let in_memory = Recorded {
+        calls: vec![],
+        ..post("POST /stubs", 0)
+    };
+    let all = vec![in_memory, post("POST /files", 0), post("POST /orders", 1)];
+    let recording = Recording {
+        executions: [all.clone(), all],
+        ..Recording::default()
+    };
+    let real = recording.clone().without_stubs(&[]);
+    let left_out = Vec::from_iter(real.left_out.iter().map(|it| &*it.line));
+    assert_eq!(
+        (real.needs_fresh_start(), left_out),
+        (false, vec!["POST /files"])
+    );
+    let own = recording.without_stubs(&[crate::model::Prose("POST /orders".into())]);
+    assert!(own.needs_fresh_start());
+}

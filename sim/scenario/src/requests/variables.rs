@@ -42,7 +42,7 @@ impl Variable {
 }
 
 /// Returns the runs of letters and digits in `text`, with their offsets.
-pub(super) fn words(text: &str) -> impl Iterator<Item = (usize, &str)> {
+fn words(text: &str) -> impl Iterator<Item = (usize, &str)> {
     let all = text.split(|c: char| !c.is_ascii_alphanumeric());
     let with_offset = all.map(|word| (word.as_ptr() as usize - text.as_ptr() as usize, word));
     with_offset.filter(|it| !it.1.is_empty())

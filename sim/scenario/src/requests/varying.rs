@@ -3,13 +3,10 @@
 //! Those have new values in the second execution of a suite. So has an amount that both executions add
 //! to, which must still be compared. A number in the response to the same request is therefore an amount,
 //! unless the tests send it back, or a write counts it up. If it is a time, a later rerun shows that.
-//!
-//! If both executions start from the same state, no amount differs, but neither do the [`Serials`].
 
 use super::{
     leaves::{field_of, leaves, pattern_of},
     recording::Recorded,
-    serials::Serials,
     variables::{Values, Variable},
 };
 use std::collections::{BTreeMap, BTreeSet};
@@ -46,18 +43,16 @@ fn is_sequence(first: &str, second: &str, writes: usize) -> bool {
 }
 
 impl Varying {
-    /// Compares the two executions of each request. The tests have `sent` some values back.
+    /// Compares the two executions of each request. The tests have `sent` some values back. If the
+    /// second execution `is_fresh`, it has added to no amount.
     pub(super) fn learn<'v>(
         requests: &[Exchange<'_>],
         sent: impl Iterator<Item = &'v Variable>,
-        (values, serials): (&Values, &Serials),
+        values: &Values,
         is_fresh: bool,
     ) -> Varying {
         let field_name = |it: &Variable| Some(field_of(&pattern_of(&it.path))?.to_string());
-        let sent = Vec::from_iter(sent);
-        let mut identifiers = BTreeSet::from_iter(sent.iter().copied().filter_map(field_name));
-        let numbered = sent.into_iter().filter(|it| serials.has(it));
-        let numbered = BTreeSet::from_iter(numbered.filter_map(field_name));
+        let mut identifiers = BTreeSet::from_iter(sent.filter_map(field_name));
         let (mut known, mut shown) = (BTreeSet::new(), BTreeSet::new());
         // Several endpoints may draw from one sequence.
         let writes = requests.iter().filter(|it| it.is_write).count();
@@ -102,9 +97,6 @@ impl Varying {
                 .entry(request.endpoint.to_string())
                 .or_default();
             fields.extend(new.map(|it| twin[it].0.clone()));
-            fields.extend(serials.fields(first));
-            let own = own.into_iter().map(|it| it.0);
-            fields.extend(own.filter(|it| numbered.contains(it)));
         }
         varying.everywhere = varying.by_endpoint.values().flatten().cloned().collect();
         // The numbered fields of gRPC mean something else in each method.

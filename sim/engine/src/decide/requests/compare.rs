@@ -275,10 +275,7 @@ pub(super) fn renumbering(
             .flatten()
             .flat_map(|it| leaves(&it.body));
         let all = all.filter(|it| is_generated(resend, step, &pattern_of(&it.path)));
-        BTreeSet::from_iter(
-            all.map(|it| it.value)
-                .filter(|it| it.parse::<u64>().is_ok()),
-        )
+        BTreeSet::from_iter(all.map(|it| it.value))
     };
     let [own_ids, other_ids] = [run, &reference.record].map(ids);
     let rest = |values: &[String], ids: &BTreeSet<String>| {

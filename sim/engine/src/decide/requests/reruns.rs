@@ -6,7 +6,11 @@ use crate::{
 };
 use serde::{Deserialize, Serialize};
 use sha2::{Digest, Sha256};
-use squall_history::internal::{ResendRecord, resent};
+use squall_history::{
+    View,
+    internal::{ResendRecord, resent},
+};
+use squall_judge::{Verdict, check_all};
 use squall_run::internal::{Control, Trial};
 use squall_scenario::Plan;
 use std::{sync::Arc, time::Duration};
@@ -21,8 +25,18 @@ impl Job for ResendJob {
 
     fn execute(self, plan: &Plan, systems: &Systems) -> Result<Self::Output, Error> {
         let run = simulate::unchecked(plan, &self.0, systems)?;
-        let (record, _) =
+        let (mut record, _) =
             resent(&run.history).ok_or_else(|| Error::harness("it sent no requests"))?;
+        // This run takes the place of the plan's own, which has ended before its checks.
+        if self.0.trial.control.is_as_planned() && record.unreached.is_none() {
+            let (view, pack) = (View::new(&run.history), systems.get(&plan.system)?);
+            let verdicts = check_all(&view, &plan.checkers, pack.checkers());
+            record.other_failure = verdicts.into_iter().find_map(|(_, verdict)| match verdict {
+                Verdict::Invalid(witness) => Some(witness.summary),
+                Verdict::Unknown(reason) => Some(reason),
+                Verdict::Valid => None,
+            });
+        }
         Ok((record, run.cpu))
     }
 }

@@ -231,6 +231,11 @@ impl<'a> Programs<'a> {
             all.insert("client".into(), self.to_json(program));
         }
         for (name, it) in document.client_commands() {
+            if it.workdir.is_some() {
+                return Err(format!(
+                    "the command `{name}` has a `workdir`, which a script cannot copy"
+                ));
+            }
             let (command, options) = (&it.command, &it.options);
             let (program, mounts) = (command.program(), &options.mounts.0);
             let launch =
