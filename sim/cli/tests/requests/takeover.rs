@@ -86,7 +86,7 @@ fn a_short_timeout_of_the_tests_hides_no_race() {
 #[test]
 #[ignore = "slow; CI runs it"]
 fn a_short_timeout_of_the_tests_skips_no_check() {
-    let project = board("TIMEOUT=0.15", "claim", &[]);
+    let project = board("TIMEOUT=0.15", "color", &[]);
     project.write("fixed", "");
     let system = fs::read_to_string(project.path().join("system.yaml")).unwrap();
     project.write(

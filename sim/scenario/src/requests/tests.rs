@@ -364,7 +364,7 @@ fn ids_that_do_not_differ_become_variables_but_equal_amounts_do_not() {
         r#"tests: [{ request: POST /cards, keep: ["id_1 = /id"] }, { request: "POST /cards/*/notes" }]"#,
         r#"{\"card_id\": ${id_1}, \"size\": 1}"#,
         "GET /cards/${id_1}/notes/${id_2}?page=1",
-        "varying: [card, id]",
+        "varying: [id]",
     ] {
         assert!(text.contains(part), "{part} is not in {text}");
     }
