@@ -47,9 +47,6 @@ class Handler(BaseHTTPRequestHandler):
         self.end_headers()
         self.wfile.write(data)
 
-    def log_message(self, *_):
-        pass
-
     do_GET = do_POST = do_PATCH = answer
 
 

@@ -124,6 +124,7 @@ fn recording(requests: &[(&str, &str, [&str; 2])]) -> Recording {
     };
     Recording {
         executions: [0, 1].map(execution),
+        sent: requests.iter().map(|it| it.0.to_string()).collect(),
         ..Recording::default()
     }
 }

@@ -272,9 +272,11 @@ impl Kernel {
         self.processes.insert(pid, first);
         self.family.insert(pid, Member::new(parent, pid, pid));
         self.threads.push(Thread::new(pid, pid, main, settings));
+        let mut output = Output::new(self.process.clone(), request.on_output, false);
+        output.secrets = crate::secrets::secrets_of(program);
         let command = Command {
             outside: fs.outside,
-            output: Output::new(self.process.clone(), request.on_output, false),
+            output,
             exit: None,
             traffic: request.traffic,
             unavailable: request.unavailable,
