@@ -88,6 +88,7 @@ fn a_short_timeout_of_the_tests_hides_no_race() {
 fn a_short_timeout_of_the_tests_skips_no_check() {
     let project = board("TIMEOUT=0.15", "color", &[]);
     project.write("fixed", "");
+    project.expect("run --seed 0", 0, &["VALID"]);
     let system = fs::read_to_string(project.path().join("system.yaml")).unwrap();
     project.write(
         "system.yaml",

@@ -1,5 +1,6 @@
 //! Makes the reruns of a `resend` section.
 
+use super::account;
 use crate::{
     Error, Systems,
     lab::{change::Change, executor::Job, further_runs, simulate, work},
@@ -8,7 +9,7 @@ use serde::{Deserialize, Serialize};
 use sha2::{Digest, Sha256};
 use squall_history::{
     View,
-    internal::{ResendRecord, resent},
+    internal::{Agreement, Comparison, Notice, ResendRecord, resent},
 };
 use squall_judge::{Verdict, check_all};
 use squall_run::internal::{Control, Trial};
@@ -24,11 +25,18 @@ impl Job for ResendJob {
     type Output = (Box<ResendRecord>, Duration);
 
     fn execute(self, plan: &Plan, systems: &Systems) -> Result<Self::Output, Error> {
-        let run = simulate::unchecked(plan, &self.0, systems)?;
+        let mut run = simulate::unchecked(plan, &self.0, systems)?;
         let (mut record, _) =
             resent(&run.history).ok_or_else(|| Error::harness("it sent no requests"))?;
         // This run takes the place of the plan's own, which has ended before its checks.
         if self.0.trial.control.is_as_planned() && record.unreached.is_none() {
+            // Its requests are compared later, so they must not keep the checkers from a verdict.
+            let resend = plan.resend().expect("the plan has requests");
+            let comparison = Comparison {
+                agreement: Agreement::Same,
+                ..account::untested(resend, "")
+            };
+            further_runs::append(&mut run, vec![Notice::Compared(comparison.into())]);
             let (view, pack) = (View::new(&run.history), systems.get(&plan.system)?);
             let verdicts = check_all(&view, &plan.checkers, pack.checkers());
             record.other_failure = verdicts.into_iter().find_map(|(_, verdict)| match verdict {
