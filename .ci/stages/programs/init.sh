@@ -65,14 +65,20 @@ sed -i "s/^date:.*/date: $(date -d '+30 days' +%F)/" system.yaml
 expect_exit 4 squall run scenarios/faults.yaml --system system.yaml
 expect_output 'certificate has expired'
 
+echo "Tests that start their own server give pairs"
+mkdir "$work/board" && cd "$work/board"
+cp "$root"/sim/cli/tests/requests/{board,test_board}.py .
+squall init --test 'python3 test_board.py color note'
+expect_exit 1 squall sweep
+expect_output 'FAIL  request-race-'
+
 echo "A database is prepared for a service, and for tests that start their own"
 install_debian postgresql python3-psycopg2
 mkdir "$work/database" && cd "$work/database"
 cp "$root/sim/init/tests/counter.py" .
-database=(--database postgresql --prepare '/usr/bin/python3 counter.py migrate')
-squall init own "${database[@]}" --test '/usr/bin/python3 counter.py test'
-squall init separate "${database[@]}" --test '/usr/bin/python3 counter.py test localhost' --binary /usr/bin/python3 -- counter.py serve
-for project in own separate; do
+squall init own --database postgresql --prepare 'python3 counter.py migrate' --test 'python3 counter.py test'
+squall init --binary python3 --database postgresql --prepare 'python3 counter.py migrate' --test 'python3 counter.py test localhost' -- counter.py serve
+for project in own .; do
   expect_exit 1 squall sweep "$project/scenarios/requests.yaml" --system "$project/system.yaml" --max-fail 1
   expect_output 'B: update counters set value = 1 where id = 1'
 done

@@ -24,7 +24,7 @@ use squall_history::{
     internal::{Answer, Notice, ResendRecord},
 };
 use squall_scenario::format_duration;
-use squall_scenario::internal::requests::{Interruption, Recording, Resend, Step};
+use squall_scenario::internal::requests::{CallKind, Interruption, Recording, Resend, Step};
 use std::{collections::BTreeMap, time::Duration};
 use tokio::sync::Notify;
 
@@ -49,6 +49,9 @@ const SHIFT: Duration = Duration::from_millis(1_130);
 
 /// The pause between two requests that are sent in turn, and before a held one continues.
 const GAP: Duration = Duration::from_millis(5);
+
+/// The time by which a held thread outlasts its hold, so that its next call counts as its own.
+const THREAD_LAG: Duration = Duration::from_micros(10);
 
 /// The time after which a lost message resets its connection.
 const LOSS: Duration = Duration::from_millis(50);
@@ -425,7 +428,7 @@ impl Script<'_> {
         let (mut own, mut other) = (Box::pin(timed(0, first)), Box::pin(timed(1, second)));
         let (mut hit, mut early) = (None, None);
         if this.resend.interrupt.is_some() {
-            this.tap.aim(this.resend, this.hold());
+            this.tap.aim(this.resend, this.hold() + THREAD_LAG);
             tokio::select! {
                 biased;
                 () = this.tap.has_hit.notified() => hit = this.tap.disarm(),
@@ -461,6 +464,9 @@ impl Script<'_> {
                 if let Some((connection, kind, text)) = held.filter(|_| holds_call) {
                     it.call(Some(*connection), *kind, text);
                     it.stress_last();
+                } else if let Some(hit) = hit.as_ref().filter(|_| held.is_none() && is_waiting) {
+                    // While both run, a change to a file does not show whose it is.
+                    it.call(None, CallKind::File, &hit.text);
                 }
                 it.is_running[1] = is_waiting;
             });

@@ -119,20 +119,29 @@ fn contrast(record: &ResendRecord, reference: &Reference) -> Option<[String; 2]>
                 field(pattern, values),
             ]
         }
-        Difference::Later { index, values } => {
-            let answers = [record, &reference.record].map(|it| it.after[*index].as_ref());
-            let request = &answers[0].or(answers[1])?.request;
-            let [own, other] = match values {
-                Some((pattern, values)) => values
-                    .each_ref()
-                    .map(|it| format!("has {}", field(pattern, it))),
-                None => answers.map(|it| {
-                    it.map_or("cannot be sent".into(), |it| format!("gets {}", it.status))
-                }),
-            };
-            [format!("then {request} {own}"), format!("then it {other}")]
+        Difference::Later { .. } => {
+            let [own, other] = later_contrast(record, reference)?;
+            [format!("then {own}"), format!("then it {other}")]
         }
     })
+}
+
+/// Like [`contrast`], for a later response. Only the run's part names the request.
+fn later_contrast(record: &ResendRecord, reference: &Reference) -> Option<[String; 2]> {
+    let Difference::Later { index, values } = reference.difference.as_ref()? else {
+        return None;
+    };
+    let answers = [record, &reference.record].map(|it| it.after[*index].as_ref());
+    let request = &answers[0].or(answers[1])?.request;
+    let [own, other] = match values {
+        Some((pattern, values)) => values
+            .each_ref()
+            .map(|it| format!("has {}", field(pattern, it))),
+        None => {
+            answers.map(|it| it.map_or("cannot be sent".into(), |it| format!("gets {}", it.status)))
+        }
+    };
+    Some([format!("{request} {own}"), other])
 }
 
 /// Adds to the description of a pair's second request whether it is another user's.
@@ -178,10 +187,8 @@ fn cut_states(record: &ResendRecord, references: &[Reference]) -> Vec<String> {
             [true, true] => (2, "not as after the write and its retry"),
             _ => (1, "not as after the write"),
         };
-        if let Some([own, other]) = contrast(record, reference) {
-            let own = own.trim_start_matches("then ");
-            let other = other.trim_start_matches("then it ");
-            let line = format!("{name}: {own}, but there it {other}");
+        if let Some([own, other]) = later_contrast(record, reference) {
+            let line = format!("{name}: {own}, whereas then it {other}");
             lines.entry(rank).or_insert(line);
         }
     }
@@ -207,8 +214,8 @@ fn cut_summary(resend: &Resend, record: &ResendRecord, references: &[Reference])
              the write nor as after it"
         ),
     };
-    let sign = references.iter().find_map(|it| contrast(record, it));
-    let sign = sign.map(|[own, _]| format!(": {}", own.trim_start_matches("then ")));
+    let sign = references.iter().find_map(|it| later_contrast(record, it));
+    let sign = sign.map(|[own, _]| format!(": {own}"));
     format!(
         "{name} is interrupted: {outcome}{}",
         sign.unwrap_or_default()
