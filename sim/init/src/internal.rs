@@ -2,6 +2,6 @@
 
 pub use crate::binary::compose::{ComposeDraft, ComposeSystem, path_from};
 pub use crate::binary::{
-    create_with_backing, database::Database, own_server::OwnServer, roles::Backing,
+    backing::Backing, create_with_backing, database::Database, own_server::OwnServer,
 };
 pub use crate::project_file::{PROJECT_FILE, ProjectFile, ProjectFileError};

@@ -150,6 +150,18 @@ fn full_the_fix_of_a_takeover_is_accepted() {
 }
 
 #[test]
+#[ignore = "slow; CI runs it"]
+fn tests_that_fail_halfway_are_no_pass_until_that_is_accepted() {
+    let project = board("", "color no-such-test note", &[]);
+    project.write("fixed", "");
+    let line = r#"allow_untested: ["test"]"#;
+    project.expect(SWEEP, 4, &["fails without any fault", line]);
+    let scenario = fs::read_to_string(project.path().join("scenarios/requests.yaml")).unwrap();
+    project.write("scenarios/requests.yaml", &(scenario + line));
+    project.expect(SWEEP, 0, &[]);
+}
+
+#[test]
 #[ignore = "starts Python; CI runs it"]
 fn a_test_client_without_sockets_tests_nothing() {
     let advice = "your-tests.md#a-test-client-without-sockets";

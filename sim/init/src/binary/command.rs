@@ -1,6 +1,6 @@
 //! Translates a command line that works on the host into one that works in a simulated node.
 
-use super::existing_test::Line;
+use super::line::Line;
 use crate::{Error, resolve};
 use std::{
     os::unix::fs::PermissionsExt,

@@ -1,12 +1,14 @@
 //! Writes the files for testing an unmodified program: a project with a system file and two
 //! scenarios.
 
+pub(crate) mod backing;
 mod command;
 pub(crate) mod compose;
 pub(crate) mod database;
 mod existing_test;
+mod line;
 pub(crate) mod own_server;
-pub(crate) mod roles;
+mod roles;
 mod scenarios;
 #[cfg(test)]
 mod tests;
@@ -15,9 +17,10 @@ use crate::{
     Error, File, NEXT_STEPS, change_dir, project_file::PROJECT_FILE, reject_existing, resolve,
     write_files,
 };
+use backing::Backing;
 use command::Command;
 use existing_test::Address;
-use roles::{Backing, Roles};
+use roles::Roles;
 use std::path::{Path, PathBuf};
 
 const FILES: [(&str, &str); 3] = [

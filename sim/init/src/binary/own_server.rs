@@ -2,11 +2,11 @@
 
 use super::{
     FILES,
+    backing::Backing,
     command::{Command, relative},
-    existing_test::Line,
-    fill, flow_map, quote,
-    roles::Backing,
-    scenarios,
+    fill, flow_map,
+    line::Line,
+    quote, scenarios,
 };
 use crate::{Error, File, change_dir, reject_existing, resolve, write_files};
 use std::path::Path;

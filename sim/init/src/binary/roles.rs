@@ -1,19 +1,8 @@
 //! Writes the roles of a service, with its database and the command that prepares its data.
 
-use super::{Service, command::Command, database::Database, existing_test::Line, quote};
+use super::{Service, backing::Backing, command::Command, line::Line, quote};
 use crate::Error;
 use std::path::Path;
-
-/// What a system needs besides its service and its test.
-#[derive(Clone, Debug, Default)]
-pub struct Backing {
-    /// The database to add.
-    pub database: Option<Database>,
-    /// The command line that prepares the data, such as a migration.
-    pub prepare: Option<String>,
-    /// True if the service is a role even without those. The scenarios then fit further roles.
-    pub needs_role: bool,
-}
 
 /// The parts of a system file that depend on its [`Backing`].
 #[derive(Default)]
@@ -23,18 +12,6 @@ pub(super) struct Roles {
     pub(super) has_database: bool,
     /// The variables of all nodes.
     pub(super) env: Vec<(String, String)>,
-}
-
-impl Backing {
-    /// Returns `text` with the address at which a node reaches the database.
-    pub(super) fn relocate(&self, text: &str) -> String {
-        self.database
-            .map_or(text.to_string(), |it| it.relocate(text))
-    }
-
-    pub(super) fn variables(&self) -> Vec<(String, String)> {
-        Vec::from_iter(self.database.into_iter().flat_map(Database::variables))
-    }
 }
 
 impl Roles {

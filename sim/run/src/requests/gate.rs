@@ -3,9 +3,11 @@
 //! Each request is held, and released at once unless it is the awaited one. The tests therefore run in
 //! the same way whichever that is, and one simulation can serve as the template for all.
 
-use super::tap::FAULT;
 use squall_scenario::internal::requests::Awaited;
 use std::{cmp::Ordering, net::SocketAddr};
+
+/// The number under which the proxy knows the interruption. Those below it belong to the gate.
+pub(super) const FAULT: usize = usize::MAX;
 
 /// The stage that the tests of a takeover have reached.
 #[derive(Clone, Copy, Default, PartialEq, Eq)]

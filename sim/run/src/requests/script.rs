@@ -8,9 +8,10 @@
 use super::{
     control::{Control, Order, Pause},
     crowd::{Crowd, TOO_MANY_REQUESTS},
+    gate::FAULT,
     sender::{RETRY_INTERVAL, Reply, Sender, TIMEOUT},
     takeover::{abandoned, take_over},
-    tap::{CallTap, FAULT, Hit},
+    tap::{CallTap, Hit},
 };
 use crate::{
     clients::command_clients::CommandClients, context::RunContext,
@@ -111,17 +112,17 @@ async fn run_tests(context: &RunContext, commands: &CommandClients, survey: Opti
     if is_shifted {
         context.sleep(PATIENT_START + SHIFT).await;
     }
-    let mut has_failed = [false; 2];
-    for has_failed in &mut has_failed {
-        tap.follow_tests(context);
-        *has_failed = !commands.run_each_once().await;
+    let mut failed = [vec![], vec![]];
+    for failed in &mut failed {
+        tap.follow_tests(&context.machine, context.command_host());
+        *failed = commands.run_each_once().await;
         if survey.is_none() || is_shifted || tap.has_only_own_server() {
             break;
         }
     }
     survey.inspect(|it| {
         it.set_requests(Recording {
-            has_failed,
+            failed,
             ..tap.take_recording()
         })
     });

@@ -28,7 +28,7 @@ pub(crate) async fn run_tests_until(
 ) {
     let tap = context.tap();
     if tap.with_gate(|it| it.stage == Stage::Off) {
-        tap.follow_tests(context);
+        tap.follow_tests(&context.machine, context.command_host());
         tap.with_gate(|it| it.stage = Stage::Running);
         let tap = Arc::clone(tap);
         commands.start_each(move || tap.end_tests());

@@ -9,18 +9,20 @@
 use super::{
     abridge::{abridged, shortened},
     changes::Changes,
-    gate::{Gate, Stage},
+    gate::{FAULT, Gate, Stage},
     recorder::{RequestRecorder, SentRequests},
     story::{Story, file_text},
 };
-use crate::context::RunContext;
 use squall_history::{
     NodeId, SimTime,
     calls::{FileCall, NodeCall},
     internal::{OWN_SERVER, ResendRecord},
 };
 use squall_input::internal::secrets::Secrets;
-use squall_machine::internal::{Interceptor, RelayedWrite};
+use squall_machine::{
+    HostId, Machine,
+    internal::{Interceptor, RelayedWrite},
+};
 use squall_scenario::internal::requests::{Call, CallKind, Interruption, Recording, Resend};
 use squall_wire::{
     ConnectionEnd::{Client, Server},
@@ -32,9 +34,6 @@ use std::{
     time::Duration,
 };
 use tokio::sync::Notify;
-
-/// The number under which the proxy knows the interruption.
-pub(super) const FAULT: usize = usize::MAX;
 
 /// The most characters of a call that a recording or a report's headline has.
 const TEXT_MAX: usize = 80;
@@ -163,10 +162,9 @@ impl CallTap {
         self.state.lock().expect("this mutex is never poisoned")
     }
 
-    /// Records the requests of an execution of the tests that starts now.
-    pub(super) fn follow_tests(&self, context: &RunContext) {
-        let machine = &context.machine;
-        (context.command_host()).inspect(|host| machine.follow_own_server(*host));
+    /// Records the requests of an execution of the tests that starts now on `host`.
+    pub(super) fn follow_tests(&self, machine: &Machine, host: Option<HostId>) {
+        host.inspect(|host| machine.follow_own_server(*host));
         let mut state = self.lock();
         let recorder = state.recorder.get_or_insert_default();
         recorder.begin_execution(machine.elapsed());

@@ -13,6 +13,8 @@ use std::collections::{BTreeMap, BTreeSet};
 
 const EXEMPT: &str = "`except` covers it";
 
+const FAILING: &str = "that command fails without any fault, so it may have left out requests";
+
 const NO_SOCKET: &str = "the tests sent no HTTP or gRPC request through a socket. A test client, \
     such as that of Django or Flask, calls the application directly. Switch them to a live server \
     (see docs/guides/your-tests.md#a-test-client-without-sockets)";
@@ -85,6 +87,13 @@ pub(super) fn of(
         };
         endpoints.insert(name, RequestUse::Untested(reason));
     }
+    // Without any pair, the run of the tests reports their failure.
+    for command in recording.failed[0]
+        .iter()
+        .filter(|_| !uses.planned.is_empty())
+    {
+        endpoints.insert(command.clone(), RequestUse::Untested(FAILING.into()));
+    }
     RequestAccount {
         endpoints,
         ignored_fields: (suite.varying.all().chain(suite.numbered.values().flatten()))
@@ -99,7 +108,7 @@ pub(super) fn why_none(recording: &Recording, suite: &Suite) -> String {
         .requests
         .iter()
         .filter(|it| it.may_write() && it.is_accepted);
-    let reason = match recording.has_failed {
+    let reason = match recording.has_failed() {
         [true, _] => "the tests fail without any fault. `squall run` shows their output",
         [false, true] if recording.is_fresh => {
             "the tests fail without any fault if they run a little later, with other random numbers"

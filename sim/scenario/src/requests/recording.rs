@@ -7,6 +7,14 @@ use squall_history::{
 };
 use std::time::Duration;
 
+/// The number of requests within which one test is assumed to use its data.
+pub(super) const TEST_LENGTH: usize = 30;
+
+/// Returns the parts of a request's line up to its query. The first is the method and a space.
+pub(super) fn segments(line: &str) -> Vec<&str> {
+    Vec::from_iter(line.split(['?', '#']).next().unwrap_or_default().split('/'))
+}
+
 /// The effect of a call that a request has caused.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum CallKind {
@@ -87,13 +95,18 @@ pub struct Recording {
     pub has_other_protocol: bool,
     /// True if the tests have used TLS.
     pub has_tls: bool,
-    /// Whether a command failed in each execution.
-    pub has_failed: [bool; 2],
+    /// The names of the commands that failed in each execution.
+    pub failed: [Vec<String>; 2],
     /// The requests that cannot be sent again.
     pub left_out: Vec<LeftOut>,
 }
 
 impl Recording {
+    /// Returns whether a command failed in each execution.
+    pub(super) fn has_failed(&self) -> [bool; 2] {
+        self.failed.each_ref().map(|it| !it.is_empty())
+    }
+
     /// Returns whether the tests send requests to a server that they have started.
     fn has_own_server(&self) -> bool {
         self.executions[0].iter().any(|it| it.to.0 == OWN_SERVER)
@@ -105,14 +118,16 @@ impl Recording {
             .executions
             .each_ref()
             .map(|all| all.iter().map(|it| it.status));
-        let is_hindered = self.has_failed[1] && !(self.has_failed[0] && first.eq(second));
+        let has_failed = self.has_failed();
+        let is_hindered = has_failed[1] && !(has_failed[0] && first.eq(second));
         !self.executions[0].is_empty() && (self.has_own_server() || is_hindered)
     }
 
     /// Replaces the second execution by the first of `other`.
     pub(crate) fn with_fresh_start(mut self, other: Recording) -> Recording {
         [self.executions[1], _] = other.executions;
-        (self.has_failed[1], self.is_fresh) = (other.has_failed[0], true);
+        [self.failed[1], _] = other.failed;
+        self.is_fresh = true;
         self
     }
 }

@@ -2,9 +2,10 @@
 //! its result. It grows with the suite only if each request needs a response of the one before.
 
 use super::{
+    recording::{TEST_LENGTH, segments},
     resend::{Resend, Slot},
     step::{Header, Keep, Line, Step, replace},
-    suite::{Key, Request, Suite, TEST_LENGTH, segments},
+    suite::{Key, Request, Suite},
     takeover,
     variables::Variable,
 };

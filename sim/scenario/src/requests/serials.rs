@@ -6,9 +6,8 @@
 
 use super::{
     leaves::{Leaf, field_of, header_leaves, leaves, pattern_of},
-    recording::Recorded,
+    recording::{Recorded, TEST_LENGTH, segments},
     step::Step,
-    suite::{TEST_LENGTH, segments},
     variables::Variable,
     varying::CREATED,
 };

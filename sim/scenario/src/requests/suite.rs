@@ -3,7 +3,7 @@
 use super::{
     leaves::{Leaf, has_digit, sent_leaves},
     operations::{self, Operation},
-    recording::{Call, CallKind, LeftOut, Recorded, Recording},
+    recording::{Call, CallKind, LeftOut, Recorded, Recording, TEST_LENGTH, segments},
     serials::Serials,
     step::{Address, Header, Line, Step},
     variables::{Values, Variable},
@@ -15,9 +15,6 @@ use std::{
     collections::{BTreeMap, BTreeSet, VecDeque},
     time::Duration,
 };
-
-/// The number of requests within which one test is assumed to use its data.
-pub(super) const TEST_LENGTH: usize = 30;
 
 /// The distance up to which requests of one test are paired.
 pub(super) const DISTANCE_MAX: usize = 8;
@@ -174,11 +171,6 @@ fn generated(both: [&Recorded; 2], step: &Step) -> Vec<Leaf> {
         body.value.clone_from(&step.body.0);
     }
     own
-}
-
-/// Returns the parts of a request's line up to its query. The first is the method and a space.
-pub(super) fn segments(line: &str) -> Vec<&str> {
-    Vec::from_iter(line.split(['?', '#']).next().unwrap_or_default().split('/'))
 }
 
 fn endpoint_of([own, twin]: [&Recorded; 2]) -> String {

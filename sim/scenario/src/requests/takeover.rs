@@ -5,9 +5,10 @@
 
 use super::{
     awaited::Awaited,
+    recording::TEST_LENGTH,
     resend::Resend,
     step::{Keep, Line, Step},
-    suite::{Request, Suite, TEST_LENGTH},
+    suite::{Request, Suite},
     variables::Variable,
 };
 use crate::values::{List, Number};

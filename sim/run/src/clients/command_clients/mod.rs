@@ -349,14 +349,17 @@ impl CommandClients {
         }
     }
 
-    /// Runs each command of the load once, unless their preparation has failed. Returns whether all passed.
-    pub(crate) async fn run_each_once(&self) -> bool {
-        let mut has_passed = !self.state().is_unprepared;
+    /// Runs each command of the load once, unless their preparation has failed. Returns the names of
+    /// those that have not passed.
+    pub(crate) async fn run_each_once(&self) -> Vec<String> {
+        let mut failed = Vec::new();
         let client = ClientId(self.context.plan.command_clients().start);
         for command in self.commands(Schedule::is_load) {
-            has_passed &= self.take_turn(client, command).await == Some(Ending::Passed);
+            if self.take_turn(client, command).await != Some(Ending::Passed) {
+                failed.push(command.name.clone());
+            }
         }
-        has_passed
+        failed
     }
 
     /// Like [`CommandClients::run_each_once`], but in the background and without a record.
