@@ -82,7 +82,7 @@ fn a_missing_transaction_is_half_done_unless_its_endpoint_is_exempt() {
         "FAIL  half-done-",
         "POST /transfers is interrupted: it fails with 500 and its retry succeeds, but the data is \
          not as after the write",
-        "- not as after the write: GET /",
+        ", but after the write it has ",
     ];
     bank("").expect(sweep, 1, &story);
     let out = bank("POST /transfers").expect(&format!("{sweep} --verbose"), 0, &["paired: "]);

@@ -183,12 +183,12 @@ fn cut_states(record: &ResendRecord, references: &[Reference]) -> Vec<String> {
     let mut lines = BTreeMap::new();
     for reference in references {
         let (rank, name) = match reference.order.sends {
-            [false, false] => (0, "not as before the write"),
-            [true, true] => (2, "not as after the write and its retry"),
-            _ => (1, "not as after the write"),
+            [false, false] => (0, "before the write"),
+            [true, true] => (2, "after the write and its retry"),
+            _ => (1, "after the write"),
         };
         if let Some([own, other]) = later_contrast(record, reference) {
-            let line = format!("{name}: {own}, whereas then it {other}");
+            let line = format!("{own}, but {name} it {other}");
             lines.entry(rank).or_insert(line);
         }
     }
