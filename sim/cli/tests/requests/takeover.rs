@@ -154,7 +154,7 @@ fn full_the_fix_of_a_takeover_is_accepted() {
 fn tests_that_fail_halfway_are_no_pass_until_that_is_accepted() {
     let project = board("", "color no-such-test note", &[]);
     project.write("fixed", "");
-    let line = r#"allow_untested: ["test"]"#;
+    let line = "allow_untested: [test]";
     project.expect(SWEEP, 4, &["fails without any fault", line]);
     let scenario = fs::read_to_string(project.path().join("scenarios/requests.yaml")).unwrap();
     project.write("scenarios/requests.yaml", &(scenario + line));
