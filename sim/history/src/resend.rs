@@ -5,7 +5,7 @@ use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 use std::{fmt, time::Duration};
 
-/// Stands for the commands' host where a node is expected, because the tests run their own server.
+/// Represents the commands' host where a node is expected, because the tests run their own server.
 pub const OWN_SERVER: NodeId = NodeId(0);
 
 /// The status of a response. A gRPC error is its code plus [`Status::GRPC`].

@@ -2,7 +2,7 @@
 
 use super::database::Database;
 
-/// What a system needs besides its service and its test.
+/// The additions to a system's service and test.
 #[derive(Clone, Debug, Default)]
 pub struct Backing {
     /// The database to add.

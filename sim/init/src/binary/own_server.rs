@@ -27,7 +27,7 @@ pub struct OwnServer<'t> {
     pub working_dir: &'t Path,
     /// The date on which runs start, as `YYYY-MM-DD`.
     pub date: String,
-    /// What they need besides.
+    /// Their database and its preparation.
     pub backing: Backing,
 }
 

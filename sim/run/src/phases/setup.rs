@@ -29,7 +29,7 @@ pub fn setup_key(plan: &Plan) -> Option<String> {
     );
     let settings = (&setup.cluster, setup.cpus(), setup.params(), &setup.bugs);
     let start = (&setup.system, setup.world_seed(), members, settings);
-    // The request at which a plan takes over from the tests is left out, because a template can go on.
+    // The request at which a plan takes over from the tests is left out, because a template can advance.
     let tests = takeover(plan).map(|_| (setup.client_hosts(), setup.chosen_commands()));
     Some(format!("{start:?} {tests:?} {}", setup.warm_up_key()))
 }

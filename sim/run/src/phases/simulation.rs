@@ -84,7 +84,7 @@ pub type ForkFn = Box<dyn FnOnce() -> Option<(Branch, BranchEnd)> + Send>;
 pub enum Continuation {
     /// This is a copy of the OS process, which runs the branch.
     Copy(Box<Branch>, BranchEnd),
-    /// Its tests go on to the request at which this plan takes over from them.
+    /// Its tests advance to the request at which this plan takes over from them.
     Advance(Box<Plan>),
     /// It ends.
     End,

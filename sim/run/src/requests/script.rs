@@ -156,7 +156,7 @@ impl Script<'_> {
                 let interpreter = self.interpreter;
                 run_checks(&interpreter.context, &interpreter.membership, true).await;
             }
-            // Tests that have just given up would first reset their data, and only then go on.
+            // Tests that have just given up would first reset their data, and only then continue.
             self.pause(Pause::Gap, LOSS * has_own_server.into()).await;
             result
         };

@@ -22,7 +22,7 @@ const RESULT_MAX: usize = 60;
 /// The endings of the files in which an embedded database keeps its journal.
 const JOURNALS: [&str; 3] = ["-journal", "-wal", "-shm"];
 
-/// Describes a change to a file. That to a journal stands for one to its database.
+/// Describes a change to a file. A journal is reported as its database.
 pub(super) fn file_text(call: FileCall, paths: &[String]) -> String {
     let mut databases = JOURNALS
         .iter()
@@ -118,7 +118,7 @@ impl Story {
         }
     }
 
-    /// Returns whether a line says something, which a file call of an unknown request does not.
+    /// Returns false for a file call whose request is unknown.
     fn is_telling(&self, index: usize) -> bool {
         let line = &self.lines[index];
         line.owner.is_some() || line.kind != Some(CallKind::File)

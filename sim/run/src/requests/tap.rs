@@ -439,7 +439,7 @@ impl CallTap {
         Some(fault)
     }
 
-    /// Follows a message from the clients' host that is no request.
+    /// Follows a message from the clients' host that is not a request.
     fn call_of_tests(
         &self,
         write: &RelayedWrite<'_>,

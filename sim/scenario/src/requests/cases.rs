@@ -445,7 +445,7 @@ impl Cases {
                 }
             }
         }
-        // A worker's tests can only go on, so each pass through a live suite costs one execution.
+        // A worker's tests can only advance, so each pass through a live suite costs one execution.
         lister
             .cases
             .dyn_sort_by_key(|(round, first, _)| match suite.is_live {

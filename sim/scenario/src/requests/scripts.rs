@@ -177,7 +177,7 @@ impl<'s> Builder<'s> {
         })
     }
 
-    /// Returns `write` with the credentials of another user who has a part in `slice`.
+    /// Returns `write` with the credentials of another user from `slice`.
     pub(super) fn by_other_user(
         &self,
         write: &Request,

@@ -91,7 +91,7 @@ impl Serials {
             return;
         }
         let has_key = all.iter().any(is_key);
-        // Beside a record's own key, other ids refer to other records.
+        // If a record has its own key, its other ids refer to other records.
         let is_id = |it: &Leaf| match field(it) {
             _ if it.path.ends_with("/~last") || is_key(it) => true,
             name => !has_key && name.is_some_and(|it| before_id(&it).is_some()),

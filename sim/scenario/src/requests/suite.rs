@@ -249,7 +249,7 @@ impl Suite {
                 let calls = it.calls.iter().filter(|it| it.kind == CallKind::File);
                 BTreeSet::from_iter(calls.map(|it| it.text.clone()))
             });
-            // The port of a server that the tests start is no part of their data.
+            // The port of a server that the tests start is not part of their data.
             for step in [&mut step, &mut twin]
                 .into_iter()
                 .filter(|_| both[0].to.0 == OWN_SERVER)

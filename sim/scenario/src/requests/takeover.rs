@@ -98,7 +98,7 @@ pub(super) fn adapt(
     for step in script.steps_mut() {
         step.to.take_if(|it| it.0 == OWN_SERVER);
         bind(step, &values, &mut used);
-        // The token of a user whom a later fixture creates would only be rejected.
+        // A token that only a later fixture creates would only be rejected.
         let foreign = step.headers.0.iter_mut();
         for header in foreign.filter(|it| it.is_credential() && suite.generated.contains(&it.1)) {
             if let Some(known) = own.headers.0.iter().find(|it| it.0 == header.0) {

@@ -1,6 +1,6 @@
 //! A simulation that is frozen at the end of its setup phase, and forks a clone for each run.
 //!
-//! If that phase runs the tests up to a request, the template can go on to a later one.
+//! If that phase runs the tests up to a request, the template can advance to a later one.
 
 use super::{
     Record, child,
@@ -32,7 +32,7 @@ struct Request {
 
 enum Message {
     Run(Box<Request>),
-    /// The template must go on to the end of this plan's setup phase.
+    /// The template must advance to the end of this plan's setup phase.
     Reach(Box<Plan>),
     End,
 }
@@ -97,7 +97,7 @@ impl Template {
         }
     }
 
-    /// Goes on to the request at which `plan` takes over from the tests, if it has one. Returns `None`
+    /// Advances to the request at which `plan` takes over from the tests, if it has one. Returns `None`
     /// if they have passed it, or fail on the way.
     pub(super) fn reach(self, plan: &Plan) -> Option<Template> {
         if plan.resend().is_none_or(|it| it.takeover().is_none()) {
@@ -150,14 +150,14 @@ struct Server {
     statuses: Sender<Status>,
     pack: Arc<dyn Pack>,
     recorder: Option<Arc<SetupRecorder>>,
-    /// True if the setup phase runs the tests, and so can go on.
+    /// True if the setup phase runs the tests, and so can advance.
     can_advance: bool,
     /// The plan for which it has last done so.
     goal: Option<Box<Plan>>,
 }
 
 impl Server {
-    /// Forks a clone for each run, until the tests must go on.
+    /// Forks a clone for each run, until the tests must advance.
     fn serve(&mut self, progress: &dyn Fn(&Plan) -> Ordering) -> io::Result<Continuation> {
         // The simulation may have started again on its way, because of a busy wait.
         if let Some(plan) = self.goal.clone().filter(|it| progress(it).is_lt()) {
