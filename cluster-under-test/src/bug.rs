@@ -6,63 +6,25 @@
 //! The `openraft-*` entries are not bugs. Each restores an openraft default or selects an
 //! alternative setting, so that its cost can be measured (`docs/notes/openraft-defaults`).
 
-macro_rules! bug_enum {
-    ($(#[$meta:meta])* enum $kind:ident; $($(#[doc = $about:literal])* $variant:ident = $name:literal,)*) => {
-        $(#[$meta])*
+macro_rules! bugs {
+    ($($(#[doc = $about:literal])* $variant:ident = $name:literal,)*) => {
+        /// A deliberate bug, off by default. Many are modelled on real bugs in etcd and other Raft
+        /// systems.
         #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-        pub enum $kind { $($(#[doc = $about])* $variant,)* }
+        pub enum Bug { $($(#[doc = $about])* $variant,)* }
 
-        impl From<$kind> for squall_env::Bug {
-            fn from(bug: $kind) -> squall_env::Bug {
-                squall_env::Bug(bug.name())
-            }
-        }
-
-        impl $kind {
+        impl Bug {
             /// All bugs, in declaration order.
-            pub const ALL: &'static [$kind] = &[$($kind::$variant,)*];
+            pub const ALL: &'static [Bug] = &[$(Bug::$variant,)*];
 
             /// Returns the name used on the command line and in canary files.
             pub fn name(self) -> &'static str {
-                match self { $($kind::$variant => $name,)* }
+                match self { $(Bug::$variant => $name,)* }
             }
 
             /// Returns a description of the bug, and of where such a bug has occurred.
             pub fn about(self) -> &'static str {
-                match self { $($kind::$variant => concat!($($about),*).trim_ascii(),)* }
-            }
-        }
-    };
-}
-
-/// Defines [`Bug`] with all entries, and the two released enums that name the entries before and
-/// after the semicolon.
-macro_rules! bugs {
-    (
-        $($(#[doc = $first_about:literal])* $first:ident = $first_name:literal,)*;
-        $($(#[doc = $about:literal])* $variant:ident = $name:literal,)*
-    ) => {
-        bug_enum! {
-            /// A deliberate bug, off by default.
-            #[non_exhaustive]
-            enum Bug;
-            $($(#[doc = $first_about])* $first = $first_name,)*
-            $($(#[doc = $about])* $variant = $name,)*
-        }
-
-        pub(crate) mod released {
-            bug_enum! {
-                /// A deliberate bug, off by default. Many are modelled on real bugs in etcd and other
-                /// Raft systems.
-                enum Bug;
-                $($(#[doc = $first_about])* $first = $first_name,)*
-            }
-
-            bug_enum! {
-                /// The deliberate bugs that are newer than [`Bug`], which cannot grow.
-                #[non_exhaustive]
-                enum ExtraBug;
-                $($(#[doc = $about])* $variant = $name,)*
+                match self { $(Bug::$variant => concat!($($about),*).trim_ascii(),)* }
             }
         }
     };
@@ -345,7 +307,6 @@ bugs! {
     /// Installing a snapshot keeps the node's old membership, so the node misses the membership
     /// changes that the snapshot covers.
     SnapshotKeepsMembers = "snapshot-keeps-members",
-    ;
     /// A waiting Lock or Campaign call succeeds when its queue moves to another Raft group.
     MovedWaiterAcquires = "moved-waiter-acquires",
     /// A watch that catches up skips the first revision that does not fit into a full batch.
@@ -375,7 +336,13 @@ bugs! {
     LostMessageStalls = "lost-message-stalls",
 }
 
-impl released::Bug {
+impl From<Bug> for squall_env::Bug {
+    fn from(bug: Bug) -> squall_env::Bug {
+        squall_env::Bug(bug.name())
+    }
+}
+
+impl Bug {
     /// The entries that select an alternative setting instead of a defect.
     pub const SETTINGS: &'static [Self] = &[
         Self::OpenraftPreVote,
@@ -399,7 +366,7 @@ impl released::Bug {
 
 #[cfg(test)]
 mod tests {
-    use crate::{Bug, ExtraBug};
+    use super::Bug;
     use std::collections::BTreeSet;
 
     #[test]
@@ -408,7 +375,7 @@ mod tests {
             assert_eq!(Bug::from_name(bug.name()), Some(bug));
         }
         assert_eq!(Bug::from_name("no-such-bug"), None);
-        let names = BTreeSet::from_iter(super::Bug::ALL.iter().map(|bug| bug.name()));
-        assert_eq!(names.len(), Bug::ALL.len() + ExtraBug::ALL.len());
+        let names = BTreeSet::from_iter(Bug::ALL.iter().map(|bug| bug.name()));
+        assert_eq!(names.len(), Bug::ALL.len());
     }
 }

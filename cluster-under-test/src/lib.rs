@@ -19,11 +19,8 @@
 mod backup;
 mod batch_size;
 mod bug;
-mod compat;
 mod failpoint;
 mod identity;
-#[doc(hidden)]
-pub mod internal;
 mod limit;
 mod member;
 mod multiplexer;
@@ -36,7 +33,7 @@ mod service;
 mod slot;
 mod wal;
 
-pub use bug::released::{Bug, ExtraBug};
+pub use bug::Bug;
 pub use failpoint::Failpoint;
 pub use identity::{IdentityError, read as read_identity};
 pub use limit::Limit;

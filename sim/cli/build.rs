@@ -27,7 +27,7 @@ fn main() -> io::Result<()> {
     if let Some(root) = Origin::workspace_of(&package) {
         println!("cargo::rustc-env=SQUALL_SOURCE={}", hash_sources(&root)?);
     }
-    squall_build::internal::record(&origin);
+    squall_build::record(&origin);
     Ok(())
 }
 

@@ -13,7 +13,7 @@ fn main() {
     let lock_hash = hex::encode(Sha256::hash(&fs::read(lock).unwrap_or_default()));
     println!("cargo::rustc-env=SQUALL_LOCK={lock_hash}");
 
-    squall_build::internal::record(&Origin::of_build());
+    squall_build::record(&Origin::of_build());
     let profile = ["PROFILE", "OPT_LEVEL"].map(|name| env::var(name).unwrap_or_default());
     println!("cargo::rustc-env=SQUALL_PROFILE={}", profile.join(" "));
 }

@@ -9,7 +9,6 @@
 //! belongs in `squall-cluster`.
 
 mod authority;
-mod compat;
 mod demux;
 mod disk;
 mod flags;
@@ -22,7 +21,6 @@ mod stream;
 mod tls;
 mod urls;
 
-pub use compat::*;
 pub use disk::{ServerDisk, ServerFile};
 pub use flags::{Flags, InitialClusterState, LogFormat, Setup, SetupError};
 pub use logging::LoggingObserver;

@@ -13,7 +13,7 @@ use crate::{
 use bolt::{Entries, File};
 use bytes::Bytes;
 use prost::Message;
-use squall_collections::internal::DynSort;
+use squall_collections::DynSort;
 
 /// etcd's `leasepb.Lease` message, without the field for the remaining TTL. A restored lease
 /// therefore starts with its full TTL.

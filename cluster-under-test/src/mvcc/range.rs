@@ -6,7 +6,7 @@ use crate::pb::etcdserverpb::{
     range_request::{SortOrder, SortTarget},
 };
 use bytes::Bytes;
-use squall_collections::internal::DynSort;
+use squall_collections::DynSort;
 
 /// Executes a range request, and returns the response without a header. Revision 0 means the
 /// current revision.

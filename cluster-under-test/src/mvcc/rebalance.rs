@@ -2,7 +2,7 @@
 
 use super::slots::{FIRST_EPOCH, Move, Slots};
 use crate::slot::{SLOTS, Slot, initial_owner};
-use squall_collections::internal::Collect;
+use squall_collections::Collect;
 use std::collections::BTreeMap;
 
 impl Slots {

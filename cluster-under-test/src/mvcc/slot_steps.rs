@@ -26,7 +26,7 @@ use crate::{
     },
     slot::{Slot, slot_of},
 };
-use squall_collections::internal::{Collect, DynSort};
+use squall_collections::{Collect, DynSort};
 use std::collections::BTreeSet;
 
 /// A builder that splits the data of a moving slot into pieces, each small enough for one command.

@@ -8,7 +8,7 @@ use super::{
 };
 use crate::{pb::internal, slot::slot_of};
 use bytes::Bytes;
-use squall_collections::internal::Collect;
+use squall_collections::Collect;
 use std::collections::{BTreeMap, BTreeSet};
 
 impl Store {

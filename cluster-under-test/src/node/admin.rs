@@ -115,7 +115,6 @@ impl<E: Env> Admin<E> {
     }
 
     /// Makes the learner `id` a voter. Fails unless it has caught up.
-    #[doc(hidden)]
     pub async fn promote_learner(&self, id: u64) -> Result<(), String> {
         match self.members.change(Change::Promote(id)).await {
             Ok(_) => Ok(()),

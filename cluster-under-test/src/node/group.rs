@@ -17,7 +17,7 @@ use crate::{
 };
 use openraft::errors::{InitializeError, RaftError};
 use openraft_rt::WatchReceiver as _;
-use squall_collections::internal::Collect;
+use squall_collections::Collect;
 use squall_env::{Disk as _, Env};
 use std::{
     collections::BTreeMap,

@@ -11,7 +11,7 @@ use openraft::{
     type_config::alias::{EntryOf, LogIdOf, SnapshotMetaOf, VoteOf},
 };
 use prost::Message;
-use squall_collections::internal::Collect;
+use squall_collections::Collect;
 use squall_env::Env;
 use std::collections::{BTreeMap, BTreeSet};
 use tonic::Status;

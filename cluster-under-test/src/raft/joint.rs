@@ -9,7 +9,7 @@ use openraft::{
     errors::MembershipError,
     membership::{RaftMembershipEdit, RaftMembershipEditOps},
 };
-use squall_collections::internal::Collect;
+use squall_collections::Collect;
 use std::{convert::Infallible, fmt};
 
 type Membership = openraft::Membership<u64, PeerUrls>;

@@ -6,7 +6,7 @@
 use super::beats::BeatClient;
 use crate::{bug::Bug, pb::raft as pb};
 use squall_env::{Env, LocalInstant, timeout};
-use squall_rpc::internal::Pacing;
+use squall_rpc::Pacing;
 use std::{sync::Arc, time::Duration};
 
 /// The largest factor by which the wait grows.

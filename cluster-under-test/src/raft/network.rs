@@ -41,7 +41,7 @@ use openraft::{
     type_config::alias::SnapshotOf,
 };
 use squall_env::Env;
-use squall_rpc::{Channel, internal::Pacing};
+use squall_rpc::{Channel, Pacing};
 use std::{
     collections::BTreeMap,
     future::Future,

@@ -4,7 +4,7 @@
 //! another snapshot as soon as it had installed this one, and on a slow link would never catch up.
 
 use squall_env::LocalInstant;
-use squall_rpc::internal::Pacing;
+use squall_rpc::Pacing;
 use std::{
     collections::BTreeMap,
     sync::{Arc, Mutex, MutexGuard},

@@ -5,7 +5,7 @@
 //! reports that it is not working on it.
 
 use squall_env::{Env, LocalInstant};
-use squall_rpc::{Channel, internal::Pacing};
+use squall_rpc::{Channel, Pacing};
 use std::time::Duration;
 
 /// The factor by which the limit grows once a peer has proved to be slow rather than unreachable.

@@ -10,7 +10,7 @@ use crate::{
     pb::internal::{Command, SlotStep, command, slot_step::Step},
     slot::SLOTS,
 };
-use squall_collections::internal::Collect;
+use squall_collections::Collect;
 use squall_env::Env;
 use std::{collections::BTreeMap, time::Duration};
 

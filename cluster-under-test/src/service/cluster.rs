@@ -35,7 +35,7 @@ use openraft::{
 use openraft_rt::{Instant as _, WatchReceiver as _};
 use prost::Message as _;
 use rand::Rng as _;
-use squall_collections::internal::Collect;
+use squall_collections::Collect;
 use squall_env::{Env, timeout, timeout_at};
 use std::{
     collections::{BTreeMap, BTreeSet},

@@ -41,7 +41,7 @@ use crate::{
 use futures_util::{Stream, StreamExt};
 use prost::Message as _;
 use rand::Rng as _;
-use squall_collections::internal::DynSort;
+use squall_collections::DynSort;
 use squall_env::{Env, LocalInstant, timeout};
 use std::{
     collections::{BTreeMap, BTreeSet},

@@ -15,7 +15,7 @@ use crate::{
     },
     slot::{SLOTS, Slot},
 };
-use squall_collections::internal::Collect;
+use squall_collections::Collect;
 use squall_env::{Env, timeout};
 use std::{
     collections::{BTreeMap, BTreeSet},

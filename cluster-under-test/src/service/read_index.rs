@@ -15,7 +15,7 @@ use super::{
 use crate::{bug::Bug, pb::peer::ReadIndexRequest};
 use futures_util::{StreamExt, stream::FuturesUnordered};
 use openraft_rt::WatchReceiver as _;
-use squall_collections::internal::DynSort;
+use squall_collections::DynSort;
 use squall_env::{Env, timeout};
 use std::{collections::BTreeSet, net::SocketAddr};
 use tonic::Status;

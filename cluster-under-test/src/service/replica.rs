@@ -26,8 +26,7 @@ use openraft_rt::WatchReceiver as _;
 use prost::Message;
 use squall_env::{Env, timeout, timeout_at};
 use squall_rpc::{
-    Channel,
-    internal::Pacing,
+    Channel, Pacing,
     outcome::{Certainty, classify},
 };
 use std::{

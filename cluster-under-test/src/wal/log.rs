@@ -10,7 +10,7 @@ use super::{
 };
 use crate::pb::{internal::SegmentHead, raft as pb};
 use crate::{Failpoint, bug::Bug};
-use squall_collections::internal::DynSort;
+use squall_collections::DynSort;
 use squall_env::{Disk, Env, File, OpenMode};
 use std::{
     collections::{BTreeMap, VecDeque},

@@ -99,7 +99,7 @@ pub fn write_baseline(counts: &[Count], path: &Path) -> Result<(), Error> {
         scenarios: entries.collect(),
     };
     let text = serde_json::to_string_pretty(&baseline).expect("a baseline is valid JSON");
-    squall_input::internal::atomic::write(path, text + "\n").map_err(Error::io(path))
+    squall_input::atomic::write(path, text + "\n").map_err(Error::io(path))
 }
 
 /// Returns the millions of instructions that `binary` executes for one run of the scenario.

@@ -3,10 +3,10 @@
 //! This crate has no dependencies, so a build script can report a missing `--cfg madsim` flag
 //! within seconds.
 
-#[doc(hidden)]
-pub mod internal;
 mod origin;
 
+pub use origin::is_release;
+pub use origin::record;
 pub use origin::{Origin, portable_url};
 
 use std::{env, path::PathBuf};

@@ -182,6 +182,15 @@ pub fn portable_url(remote: &str) -> Option<String> {
     Some(format!("ssh://{host}/{}", path.trim_start_matches('/')))
 }
 
+/// Sets `SQUALL_ORIGIN_URL` and `SQUALL_COMMIT` for the package being built. A missing URL is empty,
+/// and a missing commit is `unknown`.
+pub fn record(origin: &Origin) {
+    let url = origin.url.as_deref().unwrap_or_default();
+    println!("cargo::rustc-env=SQUALL_ORIGIN_URL={url}");
+    let commit = origin.commit.as_deref().unwrap_or("unknown");
+    println!("cargo::rustc-env=SQUALL_COMMIT={commit}");
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

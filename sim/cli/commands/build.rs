@@ -41,7 +41,7 @@ fn bundle(root: &Path, folders: &[&str], table_name: &str) -> io::Result<()> {
             let path = entry?.into_path();
             // Cargo watches a directory with all its contents, and the root has the benchmarks and
             // their documentation. Only a release build notices a new entry there by itself.
-            if path != root || squall_build::internal::is_release() {
+            if path != root || squall_build::is_release() {
                 println!("cargo::rerun-if-changed={}", path.display());
             }
             let extension = path.extension().unwrap_or_default();

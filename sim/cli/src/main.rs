@@ -1,7 +1,7 @@
 //! The `squall` binary: the command line with the built-in systems.
 
 use squall_allocator as _;
-use squall_engine::internal::Stamp;
+use squall_engine::Stamp;
 use std::{process::ExitCode, sync::Arc};
 
 fn main() -> ExitCode {

@@ -2,7 +2,7 @@
 
 use crate::support::parse;
 use squall_history::{NodeId, Observation, OpEnd, SimTime, View};
-use squall_run::{run, run_traced};
+use squall_run::{RunOptions, run, run_with};
 use squall_scenario::{Plan, plan};
 use std::{sync::Arc, time::Duration};
 
@@ -26,8 +26,9 @@ fn leader_backs_off_from_a_follower_with_a_full_disk() {
         "faults: [ { at: 1s, disk: { full: { target: n3, for: 3s } } } ]",
         0,
     );
-    let (_, trace) =
-        run_traced(&plan, Arc::new(squall_etcd::Etcd), SimTime(0), SimTime::MAX).unwrap();
+    let mut options = RunOptions::default();
+    options.trace = Some((SimTime(0), SimTime::MAX));
+    let (_, trace) = run_with(&plan, Arc::new(squall_etcd::Etcd), options).unwrap();
     let rejections = trace
         .iter()
         .filter(|event| event.about == "Raft/Append" && event.text.contains("RESOURCE_EXHAUSTED"));

@@ -3,7 +3,7 @@
 
 use crate::support::{in_parallel, parse};
 use squall_history::{Entry, EntryKind, SimTime, digest_of};
-use squall_run::{Destination, Overrides, run, run_to, run_traced, run_with_overrides};
+use squall_run::{Destination, Overrides, RunOptions, run, run_to, run_with};
 use squall_scenario::{Plan, Scenario, plan};
 use std::sync::Arc;
 
@@ -26,6 +26,13 @@ fn digest(plan: &Plan) -> String {
         run.history.len()
     );
     run.digest
+}
+
+fn history_with(plan: &squall_scenario::Plan, overrides: Overrides) -> squall_history::History {
+    let mut options = RunOptions::default();
+    options.overrides = overrides;
+    let (run, _) = run_with(plan, Arc::new(squall_etcd::Etcd), options).unwrap();
+    run.history
 }
 
 #[test]
@@ -95,8 +102,9 @@ fn same_digest_everywhere(scenario: &Scenario, seed: u64) -> String {
 #[ignore = "slow; CI runs it"]
 fn tracing_keeps_the_digest_and_records_every_write() {
     let plan = plan(&scenario(), 1);
-    let (run, trace) =
-        run_traced(&plan, Arc::new(squall_etcd::Etcd), SimTime(0), SimTime::MAX).unwrap();
+    let mut options = RunOptions::default();
+    options.trace = Some((SimTime(0), SimTime::MAX));
+    let (run, trace) = run_with(&plan, Arc::new(squall_etcd::Etcd), options).unwrap();
     assert_eq!(run.digest, digest(&plan));
     let mut writes = 0;
     for entry in &run.history {
@@ -189,9 +197,7 @@ fn reseeding_changes_only_later_entries() {
             drawn_anew: Some((from, seed)),
             ..Default::default()
         };
-        run_with_overrides(&plan, Arc::new(squall_etcd::Etcd), overrides, None)
-            .unwrap()
-            .history
+        history_with(&plan, overrides)
     };
     let before = whole.iter().take_while(|entry| entry.t < from).count();
     assert!(before > 100, "only {before} entries precede the reseeding");
@@ -220,9 +226,7 @@ fn only_final_reads_are_invoked_after_the_clients_leave() {
         clients_leave: Some(at),
         ..Default::default()
     };
-    let history = run_with_overrides(&plan, Arc::new(squall_etcd::Etcd), overrides, None)
-        .unwrap()
-        .history;
+    let history = history_with(&plan, overrides);
     let before = whole.iter().take_while(|entry| entry.t < at).count();
     assert!(
         before > 100 && history[..before] == whole[..before],

@@ -346,7 +346,7 @@ const WRITING_CRATES: &[&str] = &[
     "sim/scenario/",
 ];
 
-/// The files that write without `squall_input::internal::atomic`: the number of places, and the reason.
+/// The files that write without `squall_input::atomic`: the number of places, and the reason.
 const MAY_WRITE_DIRECTLY: &[(&str, usize, &str)] = &[
     ("bench/src/checker.rs", 2, "temporary files"),
     ("engine/src/artifacts/writer.rs", 6, "a staging directory"),
@@ -411,7 +411,7 @@ fn the_files_of_users_are_written_atomically() {
     assert_eq!(
         BTreeMap::from_iter(found),
         BTreeMap::from_iter(allowed),
-        "write with `squall_input::internal::atomic`, or give the reason in MAY_WRITE_DIRECTLY"
+        "write with `squall_input::atomic`, or give the reason in MAY_WRITE_DIRECTLY"
     );
 }
 

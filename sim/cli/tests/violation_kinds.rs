@@ -1,6 +1,6 @@
 //! Tests the reference of violation kinds, and that files with their former names keep working.
 
-use crate::support::{expect_exit, files_below, scenarios, source::SOURCES, squall, text};
+use crate::support::{expect_exit, files_below, scenarios, squall, text};
 use serde_json::Value;
 use squall_etcd_model::rule;
 use squall_judge::{RENAMED_KINDS, current_fingerprint, former_fingerprint};
@@ -184,30 +184,4 @@ fn a_reworded_error_keeps_the_fingerprint_of_release_eedefd9c() {
     );
     let (records, stored) = (text(&run.stdout), "refusal/the-log-is-corrupt-at-6d9b");
     assert!(records.contains(stored), "{records}");
-}
-
-#[test]
-#[ignore = "slow; CI runs it"]
-fn only_adapters_use_the_untyped_forms_of_findings() {
-    const UNTYPED: [&str; 9] = [
-        "Incident::of(",
-        "Incident::host(",
-        "Incident::parse_",
-        "Incident::split_function(",
-        "Stall::of(",
-        "AssertionSummary::of(",
-        "AssertionSummary::is_in(",
-        "set_aside",
-        "collect_violations(",
-    ];
-    let mut found = Vec::new();
-    for (name, source) in SOURCES.iter().filter(|(name, _)| !name.contains("/compat")) {
-        let code = source.code();
-        let used = UNTYPED.iter().filter(|it| code.contains(*it));
-        found.extend(used.map(|it| format!("{name}: {it}")));
-    }
-    assert!(
-        found.is_empty(),
-        "use a `Notice`, a `Finding` or a `Sink` instead: {found:#?}"
-    );
 }

@@ -5,12 +5,10 @@
 //! classifies each operation as ok, failed or unknown. The manual's `docs/library/outcomes.md`
 //! lists the outcome of each status.
 
-mod compat;
 mod nodes;
 mod retrying;
 mod status;
 
-pub use compat::*;
 pub use nodes::Nodes;
 pub use retrying::{Retrying, Stub};
 pub use status::{describe_status, request_with_timeout, status_to_failure};

@@ -4,11 +4,16 @@
 
 mod build;
 mod checksum;
-#[doc(hidden)]
-pub mod internal;
 mod launch;
 mod names;
 mod read;
 mod secrets;
 mod translate;
 mod words;
+
+pub use build::pull_command;
+pub use launch::Launch;
+pub use names::Names;
+pub use read::{FileKind, Files, Project, Sources, clean, find_files};
+pub use secrets::dotenv_secrets;
+pub use translate::{Choices, Translation, role_name, translate};

@@ -5,7 +5,7 @@ use crate::read::{
     dotenv::{self, Values},
     substitute::Substitution,
 };
-use squall_input::internal::secrets::{is_public, looks_generated, secret_part};
+use squall_input::secrets::{is_public, looks_generated, secret_part};
 
 /// The fewest letters and digits in a row that make a value a token, whatever its name.
 const TOKEN_WORD_MIN: usize = 12;

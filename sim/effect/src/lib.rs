@@ -10,7 +10,6 @@
 
 pub mod budget;
 mod clock;
-mod compat;
 mod disk;
 mod effect;
 mod exemption;
@@ -21,7 +20,6 @@ mod process;
 mod time;
 
 pub use clock::ClockChange;
-pub use compat::*;
 pub use disk::{Damage, DiskAccess, DiskChange, Errno};
 pub use effect::{Admin, Effect};
 pub use exemption::Exemption;

@@ -1,7 +1,7 @@
 //! The policy by which a node's threads are stalled between their instructions.
 
 use crate::Span;
-use squall_history::internal::Hold;
+use squall_history::Hold;
 use std::fmt;
 
 /// A kind of place in a program at which a thread can be stalled.
@@ -59,13 +59,11 @@ impl Preemption {
     }
 
     /// Returns the places that replace `at` and `functions`. An empty list requests a profile.
-    #[doc(hidden)]
     pub fn holds(&self) -> Option<&[Hold]> {
         self.holds.as_deref()
     }
 
     /// Sets those places.
-    #[doc(hidden)]
     pub fn set_holds(&mut self, holds: Option<Vec<Hold>>) {
         self.holds = holds;
     }

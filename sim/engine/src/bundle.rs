@@ -6,8 +6,8 @@ mod unpack;
 use crate::{Error, artifacts::SavedRun, build_info, input};
 use scratch::Scratch;
 use serde::{Deserialize, Serialize, de::DeserializeOwned};
-use squall_input::internal::{atomic, bounded};
-use squall_run::{CallLog, internal::redact_calls};
+use squall_input::{atomic, bounded};
+use squall_run::{CallLog, redact_calls};
 use squall_scenario::yaml::SOURCE_MAX;
 use std::{
     fs::{self, File},

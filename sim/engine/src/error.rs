@@ -9,7 +9,7 @@ use serde::{Deserialize, Serialize};
 use squall_history::ReadError;
 use squall_history::stacks::StackDump;
 use squall_machine::{AbortKind, take_abort};
-use squall_report::{Record, RunStatus, UnsupportedReport, internal::RunResult};
+use squall_report::{Record, RunResult, RunStatus, UnsupportedReport};
 use squall_run::RunError;
 use squall_scenario::Diagnostics;
 use std::{

@@ -2,7 +2,7 @@
 
 use crate::Error;
 use squall_history::{Entry, History, read_jsonl, to_line, write_jsonl};
-use squall_input::internal::atomic;
+use squall_input::atomic;
 use squall_run::Pack;
 use std::{
     fs::File,

@@ -3,7 +3,7 @@
 
 use crate::Error;
 use sha2::{Digest, Sha256};
-use squall_input::internal::{atomic, bounded};
+use squall_input::{atomic, bounded};
 use squall_scenario::yaml::SOURCE_MAX;
 use std::{
     fs,

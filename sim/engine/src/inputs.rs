@@ -17,7 +17,7 @@ pub(crate) use log::InputLog;
 use crate::project::from_current_dir;
 use keyed_hash::KeyedHash;
 use serde::{Deserialize, Serialize};
-use squall_machine::internal::inputs::{ABSENT, Aspect, HostView, Observation};
+use squall_machine::inputs::{ABSENT, Aspect, HostView, Observation};
 use squall_run::Pack;
 use std::{
     collections::{BTreeMap, BTreeSet},

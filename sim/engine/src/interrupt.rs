@@ -4,7 +4,7 @@ use signal_hook::{
     consts::{SIGHUP, SIGINT, SIGPIPE, SIGTERM},
     flag::{register, register_conditional_default, register_conditional_shutdown},
 };
-use squall_machine::internal::platform::ignores_signal;
+use squall_machine::platform::ignores_signal;
 use std::sync::{
     Arc, OnceLock,
     atomic::{AtomicBool, Ordering},

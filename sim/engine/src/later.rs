@@ -6,14 +6,12 @@
 //! history stays true without a result, so whatever the checker finds then is a real violation.
 
 use crate::run::CheckedRun;
-use squall_collections::internal::{Collect, DynSort};
-use squall_history::{Entry, EntryKind, Op, OpId, internal::Notice};
+use squall_collections::{Collect, DynSort};
+use squall_history::{Entry, EntryKind, Notice, Op, OpId};
 use squall_judge::{
-    Checker, Verdict, Witness, all_checkers,
-    internal::{Finding, Sink, finding_of},
-    without_minimization,
+    Checker, Finding, Sink, Verdict, Witness, all_checkers, finding_of, without_minimization,
 };
-use squall_report::internal::RunResult;
+use squall_report::RunResult;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// The number of violations to look for in each checker and part, if any failure is known.

@@ -1,6 +1,6 @@
 //! Utilities for the current process and for starting this program again.
 
-use squall_machine::internal::platform;
+use squall_machine::platform;
 use std::{
     fs::File,
     io::{self, Write},

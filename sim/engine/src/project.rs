@@ -10,6 +10,10 @@ use std::{
     sync::Mutex,
 };
 
+pub use latest_failure::latest_failure;
+pub use search::{IgnoredFile, UserProject, read as read_project_file};
+pub use subject::Subject;
+
 /// The path from the current directory to the directory of `squall.toml`.
 static ROOT: Mutex<Option<PathBuf>> = Mutex::new(None);
 

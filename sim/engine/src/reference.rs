@@ -8,7 +8,7 @@ mod tables;
 mod topics;
 
 use crate::{Error, Systems};
-use squall_input::internal::atomic;
+use squall_input::atomic;
 use std::{fs, io, path::Path};
 use topics::{Page, slug};
 

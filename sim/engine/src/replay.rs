@@ -27,12 +27,12 @@ use crate::{
     violation::{Target, saved_target},
 };
 use files::CopyAt;
-use squall_collections::internal::{Collect, DynSort};
+use squall_collections::{Collect, DynSort};
 use squall_history::{
     Entry, EntryKind, History, Party, SimTime, digest_of,
     stacks::{DumpReason, StackDump},
 };
-use squall_input::internal::atomic;
+use squall_input::atomic;
 use squall_judge::Verdict;
 use squall_machine::StackLog;
 use squall_report::{CommandLine, Moment};
@@ -194,7 +194,6 @@ impl<'a> Replay<'a> {
 
     /// Makes the run unknown if a single run of the scenario that was saved with it would be, because
     /// it has not tested a required claim. Fails if that scenario cannot be read.
-    #[doc(hidden)]
     pub fn mark_gap(&self, checked: &mut CheckedRun) -> Result<(), Error> {
         let plan = plan_path(&self.input.path);
         let source = plan.with_file_name("scenario.yaml");
@@ -234,7 +233,6 @@ impl<'a> Replay<'a> {
 
     /// Returns a line for each input that differs from the saved run's, each preceded by a newline.
     /// Unlike `environment_mismatch`, it includes those that seldom matter, such as modification times.
-    #[doc(hidden)]
     pub fn changed_inputs(&self) -> Option<String> {
         let exact = SavedRun::new(&self.input.path).mismatch(&*self.pack, Scope::Exact);
         let mismatch = exact.as_ref().or(self.environment_mismatch.as_ref());
@@ -247,7 +245,7 @@ impl<'a> Replay<'a> {
         let path = SavedRun::new(&self.input.path).plan_path();
         let source = scenario::read_source(&path).unwrap_or_default();
         let line = |(name, value): (&String, &String)| {
-            let saved = squall_scenario::internal::recorded_param(&source, name)?;
+            let saved = squall_scenario::recorded_param(&source, name)?;
             (saved != *value).then(|| format!("\n  --set `{name}`: {saved:?} -> {value:?}"))
         };
         self.plan.params().iter().filter_map(line).collect()
@@ -468,7 +466,6 @@ impl<'a> Replay<'a> {
 
     /// Like [`Replay::diff`]. If `ignores_times` is true, it compares only what each node, client and
     /// fault does.
-    #[doc(hidden)]
     pub fn difference(&self, other: &Path, ignores_times: bool) -> Result<Option<String>, Error> {
         let replayed = run_once(&self.plan, self.systems)?.run.history;
         let file = if other.is_dir() {
@@ -490,10 +487,7 @@ impl<'a> Replay<'a> {
             isolated_history(&load_plan(&plan_path(other), self.systems)?, self.systems)?
         };
         let sides = [(&*own_name, &*replayed), (&*other_name, &*other)];
-        Ok(squall_report::internal::history_difference(
-            sides,
-            ignores_times,
-        ))
+        Ok(squall_report::history_difference(sides, ignores_times))
     }
 }
 

@@ -1,7 +1,7 @@
 //! Writes a starter scenario.
 
 use crate::{Error, Systems};
-use squall_input::internal::atomic;
+use squall_input::atomic;
 use std::path::Path;
 
 /// The starter scenarios, for a system in this program and for a system file.

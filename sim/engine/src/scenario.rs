@@ -7,7 +7,7 @@ pub use crate::search::probes;
 pub use loaded::LoadedScenario;
 
 use crate::{Error, Systems, input};
-use squall_collections::internal::DynSort;
+use squall_collections::DynSort;
 use squall_report::SelectedScenario;
 use squall_run::RunError;
 use squall_scenario::{Plan, Scenario};
@@ -29,7 +29,6 @@ impl LoadedScenario {
     }
 
     /// Returns the plans of the probes that broke the service. Their `about` describes the failure.
-    #[doc(hidden)]
     pub fn failed_probes(&self, systems: &Systems) -> Result<Vec<LoadedScenario>, Error> {
         let measurements = self.scenario.measurements().unwrap_or_default();
         let all = measurements.failed_probes();

@@ -4,7 +4,10 @@ use crate::{
     Error,
     decide::requests::Memo,
     history,
-    lab::executor::{clones::Clones, limits::Limits},
+    lab::{
+        budget::Allowance,
+        executor::{clones::Clones, limits::Limits},
+    },
 };
 use squall_history::{History, ReadError};
 use squall_run::{Pack, service};
@@ -165,5 +168,36 @@ impl Systems {
             },
             None => Error::invalid_file(path, "no system is registered to decode this history"),
         })
+    }
+}
+
+impl Systems {
+    /// Returns these systems with limits on each of their runs.
+    #[must_use]
+    pub fn with_limits(&self, limits: Limits) -> Systems {
+        Systems {
+            limits,
+            ..self.clone()
+        }
+    }
+
+    /// Returns these systems with the limit on work of `allowance`, for `shrink`, `explain`, `keep`
+    /// and `verify`.
+    #[must_use]
+    pub fn with_work_budget(&self, allowance: Allowance) -> Systems {
+        Systems {
+            work_budget: allowance.work,
+            ..self.clone()
+        }
+    }
+
+    /// Passes each note about a probe run to `report`, without the description of what was measured.
+    pub fn on_probe_note(&mut self, report: fn(&str)) {
+        self.on_probe_note = Some(report);
+    }
+
+    /// Returns the limits on each run.
+    pub fn limits(&self) -> Limits {
+        self.limits
     }
 }

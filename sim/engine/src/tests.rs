@@ -2,10 +2,7 @@
 
 use crate::{Error, Systems};
 use squall_history::{Codec, CommandOp, Schedule};
-use squall_report::{
-    RunStatus,
-    internal::{RunFinding, RunResult},
-};
+use squall_report::{RunFinding, RunResult, RunStatus};
 use squall_run::{BoxFuture, Checker, Client, ClientContext, NodeContext, Pack};
 use squall_scenario::{BinarySystem, Plan, testing::Notes, workloads::WorkloadKind};
 use std::{any::Any, sync::Arc};

@@ -9,17 +9,11 @@ use crate::{
 };
 use serde::{Deserialize, Serialize};
 use squall_history::{History, OpId, SimTime};
-use squall_input::internal::atomic;
-use squall_judge::{
-    Verdict, Witness,
-    internal::{Finding, SymptomKind, finding_of},
-};
+use squall_input::atomic;
+use squall_judge::{Finding, SymptomKind, Verdict, Witness, finding_of};
 use squall_report::{
-    KnownFailures, RunStatus, fingerprint,
-    internal::{
-        RunFinding, RunResult,
-        run::{cause_of, family_of, stable_cause_of, without_line},
-    },
+    KnownFailures, RunFinding, RunResult, RunStatus, cause_of, family_of, fingerprint,
+    stable_cause_of, without_line,
 };
 use squall_scenario::{Plan, Regression, shrink::FailingRun};
 use std::{fmt, path::Path};
@@ -119,7 +113,7 @@ impl Target {
                 .filter(|_| finding.kind != REQUEST_RACE),
             test: finding.test.clone(),
             endpoint: match &finding.subject {
-                Some(squall_history::internal::Subject::Endpoint(name)) => Some(name.clone()),
+                Some(squall_history::Subject::Endpoint(name)) => Some(name.clone()),
                 _ => None,
             },
             family: finding.family().map(str::to_string),
@@ -377,7 +371,7 @@ impl Failure {
             true => self.proof.clone(),
             false => self.ops.clone(),
         };
-        run.hosts = squall_judge::internal::named_hosts(&self.summary).collect();
+        run.hosts = squall_judge::named_hosts(&self.summary).collect();
         run
     }
 

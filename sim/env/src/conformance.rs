@@ -8,8 +8,6 @@ use crate::{Disk, Env, File, Listener, Net, OpenMode, timeout};
 use std::{io, net::SocketAddr, time::Duration};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 
-pub use crate::compat::conformance::*;
-
 /// The network and addresses that a network test case uses.
 #[derive(Clone)]
 pub struct NetFixture<N> {

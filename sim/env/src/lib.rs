@@ -37,7 +37,6 @@
 //!
 //! **Architecture Invariant:** this crate depends on neither madsim nor gRPC.
 
-mod compat;
 pub mod conformance;
 mod disk;
 mod http2;
@@ -47,7 +46,6 @@ pub mod real;
 mod task;
 mod time;
 
-pub use compat::*;
 pub use disk::{Disk, File, Mapped, OpenMode};
 pub use http2::{Http2, Http2Registration};
 pub use net::{ByteStream, Listener, Net};

@@ -1,6 +1,6 @@
 //! The workloads and checkers that system files use, for a Rust client. See [`Harness::generic`].
 
-pub use squall_generic::{Request, Response, Step, Verb};
+pub use squall_generic::{Request, Response, Step};
 
 use crate::{
     harness::Harness,

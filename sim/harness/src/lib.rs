@@ -31,7 +31,6 @@
 mod binary;
 mod canonical;
 mod client;
-mod compat;
 mod final_ops;
 pub mod generic;
 mod harness;
@@ -53,7 +52,6 @@ mod workload;
 #[cfg(feature = "binary")]
 pub use binary::{Binary, BinaryService};
 pub use client::{CallError, Client};
-pub use compat::*;
 pub use harness::Harness;
 pub use node::Node;
 pub use operation::{Operation, Response};

@@ -33,13 +33,6 @@ pub trait Operation:
     /// operation accessed. By default, returns the operation itself if it is a read, and `None`
     /// otherwise.
     fn final_read(&self) -> Option<Self> {
-        #[allow(deprecated, reason = "earlier harnesses override the old name")]
-        self.looked_at_by()
-    }
-
-    #[deprecated(note = "renamed to `final_read`")]
-    #[doc(hidden)]
-    fn looked_at_by(&self) -> Option<Self> {
         self.is_read().then(|| self.clone())
     }
 }

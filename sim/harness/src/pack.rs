@@ -47,7 +47,7 @@ impl<O: Operation, A: Response> Harness<O, A> {
         }
         let checkers = suite.checkers().iter().chain(&self.checkers);
         let name = leak(&self.name);
-        squall_report::internal::run::declare_own_system(name);
+        squall_report::declare_own_system(name);
         let mut system = System::new(name, &self.about, nodes, suite, transport);
         for change in self.profile {
             change(system.profile_mut());

@@ -4,7 +4,7 @@ use crate::{
     harness::Harness,
     operation::{Operation, Response},
 };
-use squall_scenario::{Framing, Profile, Tolerance, internal::FAULT_KINDS, yaml::suggest};
+use squall_scenario::{FAULT_KINDS, Framing, Profile, Tolerance, yaml::suggest};
 use std::time::Duration;
 
 impl<O: Operation, A: Response> Harness<O, A> {

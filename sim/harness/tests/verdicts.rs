@@ -37,8 +37,7 @@ impl Operation for Op {
         Some(key.to_string())
     }
 
-    // The deprecated name, which must still be honoured.
-    fn looked_at_by(&self) -> Option<Op> {
+    fn final_read(&self) -> Option<Op> {
         let (Op::Get(key) | Op::Put(key, _)) = self;
         Some(Op::Get(*key))
     }

@@ -101,7 +101,6 @@ pub enum NodeCall {
     /// Reports the assertion or the event with this message.
     Reach(String),
     /// Completes a request or a response. The receiving node reports those of clients.
-    #[doc(hidden)]
     Message {
         /// The sender and the receiver.
         link: (Party, Party),

@@ -1,7 +1,8 @@
 //! Reads and writes histories as JSON Lines: a header line, then one line per entry.
 
 use crate::{
-    Entry, EntryKind, History, OpId, OpRequest, Payload, SimTime, Untyped, legacy, notice::Notice,
+    Entry, EntryKind, History, OpId, OpRequest, Payload, SimTime, Untyped, notice::Notice,
+    stored::text_effects,
 };
 use serde::{Deserialize, Serialize};
 use squall_collections::Lookup;
@@ -217,8 +218,8 @@ fn read_lines(input: &mut dyn BufRead, codec: Codec) -> Result<History, ReadErro
                 what,
             });
         }
-        history.push(if version < legacy::FIRST_STRUCTURED_FORMAT {
-            legacy::upgrade(entry, codec.legacy_codes)
+        history.push(if version < text_effects::FIRST_STRUCTURED_FORMAT {
+            text_effects::upgrade(entry, codec.legacy_codes)
         } else {
             entry
         });

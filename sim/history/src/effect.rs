@@ -364,9 +364,7 @@ impl fmt::Display for Effect {
                 f.write_str(ask)?;
                 match (self.result, response) {
                     (EffectResult::Applied, _) => f.write_str(": done")?,
-                    (EffectResult::Refused, Some(response))
-                        if response == crate::internal::ADMIN_TIMED_OUT =>
-                    {
+                    (EffectResult::Refused, Some(response)) if response == ADMIN_TIMED_OUT => {
                         f.write_str(": timed out")?
                     }
                     (EffectResult::Refused, Some(response)) => write!(f, ": rejected: {response}")?,
@@ -491,3 +489,7 @@ impl From<StoredEffect> for Effect {
         }
     }
 }
+
+/// The error code with which an admin handler reports that its request was accepted, but that the change
+/// did not happen in time. It is stored in histories, because the released `EffectResult` cannot grow.
+pub const ADMIN_TIMED_OUT: &str = "timed-out";

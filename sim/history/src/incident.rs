@@ -118,7 +118,6 @@ impl Incident {
     pub const EXIT_WINDOW: Duration = Duration::from_millis(100);
 
     /// The time within which the crash of a process counts as the consequence of a thread's death.
-    #[doc(hidden)]
     pub const THREAD_WINDOW: Duration = Duration::from_secs(1);
 
     /// Creates an unexpected incident of a node.

@@ -31,11 +31,10 @@
 mod access;
 pub mod assertions;
 pub mod calls;
-mod claims;
+pub mod claims;
 mod codec;
 mod command;
 mod command_results;
-mod compat;
 mod dependency;
 mod digest;
 mod effect;
@@ -47,9 +46,6 @@ mod file_calls;
 mod identity;
 mod ids;
 mod incident;
-#[doc(hidden)]
-pub mod internal;
-mod legacy;
 mod log_summary;
 mod loss;
 mod lost_operation;
@@ -65,32 +61,62 @@ mod rng;
 pub mod stacks;
 mod stall;
 mod stats;
+mod stored;
 mod targets;
 mod time;
 mod view;
 mod watched;
 
+pub use access::Access;
+pub use calls::messages::{ANY_METHOD, MessageFilter, matches_method, short_method};
 pub use codec::{Codec, FORMAT, ReadError, read_jsonl, to_line, write_jsonl};
 pub use command::{CommandExit, CommandOp, Schedule};
-pub use compat::*;
+pub use command_results::{CommandResults, command_results, executions};
 pub use dependency::{Dependency, DependencyKind};
 pub use digest::digest_of;
+pub use effect::ADMIN_TIMED_OUT;
 pub use effect::{Change as EffectChange, Effect, EffectResult, FaultRef, Link, Party, PowerLoss};
 pub use entry::{AvailableUntil, Entry, EntryKind, EventLimit, History};
+pub use error_level::{ErrorCount, ErrorLevel, ErrorSample};
+pub use event::MEMBER_PROMOTED;
 pub use event::{CustomEvent, Event, EventKind, EventSubject, LEADER_INFERRED};
+pub use execution::{
+    Conclusion, ExecutionRecord, ExecutionStatus, ExperimentResult, FailedTest, OutageSign, Period,
+    Reply, Ruling, SlowResponses, Variation,
+};
+pub use file_calls::{Access as FileAccess, FileCallRecord};
+pub use identity::{Identity, Subject};
 pub use ids::{ClientId, NodeId, OpId};
 pub use incident::{Incident, IncidentKind};
+pub use incident::{
+    concluded, conclusion_of, error_incident, identity_of, in_test, named_incident,
+};
+pub use log_summary::{ErrorLine, InvariantState, LogSummary, line_template};
+pub use loss::{Loss, LossRun, LossStep, list_nodes};
 pub use lost_operation::{FileChange, LossCause, LostOperation};
+pub use notice::{
+    ExitDetails, Notice, assertion_summary, exit_details, incidents, log_summary, resent, stalls,
+};
 pub use observe::{
     BootData, DiskHealth, EffectiveMembership, FileLoss, LogEntryMeta, Observation, Role,
 };
 pub use outcome::{Failure, OpResponse, Outcome};
 pub use ownership::Ownership;
 pub use payload::{Op, OpRequest, Output, Payload, StreamEvent, Untyped, abbreviate};
+pub use places::{
+    EXIT_PLACE, Hold, PlaceProfile, REPLY_PLACE, ReachedPlace, Sharing, TIMER_PLACE,
+    USUAL_STALL_MAX, is_event_place,
+};
 pub use probed_state::ProbedState;
+pub use resend::{Agreement, Answer, Comparison, OWN_SERVER, ResendRecord, Status, StoreCount};
 pub use rng::{SeededStream, stream};
 pub use stall::Stall;
 pub use stats::{Latency, OpCounts, Recovery, RunStats};
 pub use targets::target_nodes;
 pub use time::{SimTime, format_duration};
 pub use view::{CompletedOp, OpEnd, View};
+pub use view::{attach, attachment, exit_details_in, inherit};
+pub use watched::{
+    ENTRY_APPENDED, ENTRY_COMMITTED, LEADER_DEPOSED, LEADER_ELECTED, NodeEvent, STEPS_COMPLETED,
+    VOTE_GRANTED, WATCHED_EVENTS, general_events,
+};

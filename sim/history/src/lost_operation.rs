@@ -92,7 +92,6 @@ pub struct LostOperation {
 
 impl LostOperation {
     /// Returns whether `call`, in a run of the same plan, is the first of these operations.
-    #[doc(hidden)]
     pub fn is_made_by(&self, call: &FileCallRecord) -> bool {
         let kind = match self.call {
             FileChange::Write => FileCall::Write,

@@ -213,7 +213,7 @@ pub fn resent(history: &[Entry]) -> Option<(Box<ResendRecord>, Option<Box<Compar
 }
 
 /// Returns the state of a run's assertions, unless it has none or was stopped early.
-pub fn assertions(history: &[Entry]) -> Option<AssertionSummary> {
+pub fn assertion_summary(history: &[Entry]) -> Option<AssertionSummary> {
     // Only the entry that ends the run follows it.
     match Notice::of(&history.iter().nth_back(1)?.what)? {
         Notice::Assertions(summary) => Some(summary),

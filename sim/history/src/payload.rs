@@ -74,14 +74,12 @@ pub trait OpRequest: Payload {
     }
 
     /// Returns the keys that the request names one by one.
-    #[doc(hidden)]
     fn named_keys(&self) -> Vec<&str> {
         Vec::new()
     }
 
     /// Returns what the operation did to `key`, in order. `output` is its response if it succeeded.
     /// The list must have every change that the operation may have made to the key.
-    #[doc(hidden)]
     fn accesses_to<'o>(&'o self, _key: &str, _output: Option<&'o Output>) -> Vec<Access<&'o str>> {
         Vec::new()
     }
@@ -181,13 +179,11 @@ impl Op {
     }
 
     /// Returns the keys that the request names one by one.
-    #[doc(hidden)]
     pub fn named_keys(&self) -> Vec<&str> {
         self.0.named_keys()
     }
 
     /// Returns what the operation did to `key`. `output` is its response if it succeeded.
-    #[doc(hidden)]
     pub fn accesses_to<'o>(
         &'o self,
         key: &str,
@@ -197,7 +193,6 @@ impl Op {
     }
 
     /// Estimates the size of the request on the network, in bytes.
-    #[doc(hidden)]
     pub fn size(&self) -> usize {
         serde_json::to_vec(self).map_or(0, |json| json.len()) + self.0.omitted_bytes()
     }

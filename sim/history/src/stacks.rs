@@ -71,7 +71,6 @@ pub struct ThreadState {
     /// A phrase such as `waits in fsync on /data/log`.
     pub state: String,
     /// True if it only waits for a connection, or for a request on one that it has accepted.
-    #[doc(hidden)]
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub awaits_request: bool,
 }
@@ -91,7 +90,6 @@ pub struct Frame {
     /// True if the compiler has inlined the function into that of the next frame.
     pub is_inlined: bool,
     /// True if the function belongs to the language's runtime or standard library.
-    #[doc(hidden)]
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub is_runtime: bool,
 }

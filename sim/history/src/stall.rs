@@ -18,7 +18,6 @@ pub struct Stall {
     pub position: String,
     /// The name of the place, if the fault lists it. The stall then ends early if no other thread
     /// can run.
-    #[doc(hidden)]
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub place: Option<String>,
 }

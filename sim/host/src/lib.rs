@@ -33,8 +33,6 @@
 #[cfg(madsim)]
 mod clock;
 #[cfg(madsim)]
-mod compat;
-#[cfg(madsim)]
 mod context;
 #[cfg(madsim)]
 mod environment;
@@ -95,7 +93,6 @@ pub use context::{is_inside_node, on_machine};
 #[cfg(madsim)]
 pub use environment::hide_environment;
 #[cfg(madsim)]
-#[doc(hidden)]
 pub use linkme as __linkme;
 #[cfg(madsim)]
 pub use runtime::{run, spawn};
@@ -104,7 +101,5 @@ pub use waker::await_on_machine;
 
 #[cfg(not(madsim))]
 mod production;
-#[cfg(madsim)]
-pub use compat::*;
 #[cfg(not(madsim))]
 pub use production::*;

@@ -12,8 +12,6 @@ use squall_env::{Bug, Env, Failpoint};
 use squall_machine::{Process, SimEnv};
 use std::io;
 
-pub use crate::compat::named::*;
-
 /// The macro that declared a site.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum CodeSiteKind {
@@ -41,7 +39,6 @@ pub struct CodeSite {
 }
 
 /// All `bug!`, `failpoint!` and `sometimes!` call sites in the program, in unspecified order.
-#[doc(hidden)]
 #[distributed_slice]
 pub static PLACES: [CodeSite];
 
@@ -55,7 +52,6 @@ pub fn code_sites() -> Vec<CodeSite> {
 }
 
 /// Returns whether the planted bug `name` is enabled. [`bug!`](crate::bug) calls this function.
-#[doc(hidden)]
 pub fn is_planted(name: &'static str) -> bool {
     is_inside_node() && {
         let _as_machine = ContextGuard::machine();
@@ -65,7 +61,6 @@ pub fn is_planted(name: &'static str) -> bool {
 
 /// Applies any fault that targets the failpoint `name`. [`failpoint!`](crate::failpoint) calls this
 /// function.
-#[doc(hidden)]
 pub async fn passes(name: &'static str) -> io::Result<()> {
     if is_inside_node() {
         await_on_machine(SimEnv::failpoint(Failpoint(name))).await
@@ -76,7 +71,6 @@ pub async fn passes(name: &'static str) -> io::Result<()> {
 
 /// Records that the node reached the coverage event `name`. [`sometimes!`](crate::sometimes) calls
 /// this function.
-#[doc(hidden)]
 pub fn reaches(name: &'static str) {
     if is_inside_node() {
         let _as_machine = ContextGuard::machine();
@@ -85,7 +79,6 @@ pub fn reaches(name: &'static str) {
 }
 
 /// Adds a `CodeSite` with the caller's file and line to the program's list of sites.
-#[doc(hidden)]
 #[macro_export]
 macro_rules! __place {
     ($kind:ident, $name:literal, $about:expr) => {

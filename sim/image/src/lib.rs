@@ -11,8 +11,6 @@ mod digest;
 mod entries;
 mod image;
 mod index;
-#[doc(hidden)]
-pub mod internal;
 mod limits;
 mod reference;
 mod source;
@@ -22,3 +20,9 @@ mod tests;
 mod tools;
 mod tree;
 mod unpack;
+
+pub use config::{Config, Health};
+pub use image::{HostAccess, Image, describe_cached_path, path_in_node, split_cached_path};
+pub use index::Node;
+pub use reference::{REMOTE, is_path};
+pub use store::Store;

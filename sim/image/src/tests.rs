@@ -6,10 +6,7 @@ mod model;
 mod mutations;
 mod store;
 
-use crate::{
-    digest,
-    internal::{HostAccess, Image, Store},
-};
+use crate::{HostAccess, Image, Store, digest};
 use rand_chacha::{
     ChaCha8Rng,
     rand_core::{Rng, SeedableRng},

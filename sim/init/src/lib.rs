@@ -5,19 +5,19 @@
 //! they never affect the service's `cargo build` or `cargo test`.
 
 mod binary;
-mod compat;
 mod error;
 mod existing;
-#[doc(hidden)]
-pub mod internal;
 mod project_file;
 mod source;
 mod template;
 
+pub use binary::compose::{ComposeDraft, ComposeSystem, path_from};
 pub use binary::{Service, create_for_binary};
-#[allow(deprecated)]
-pub use compat::{Refused, init};
+pub use binary::{
+    backing::Backing, create_with_backing, database::Database, own_server::OwnServer,
+};
 pub use error::Error;
+pub use project_file::{PROJECT_FILE, ProjectFile, ProjectFileError};
 pub use source::Source;
 
 use std::{
@@ -59,9 +59,7 @@ pub fn create(dir: &Path, source: &Source) -> Result<String, Error> {
     // Several projects can be added to one workspace at once.
     let workspace = existing::exclude_from_workspace(&root.join("harness"))?;
     let _lock = workspace
-        .map(|it| {
-            squall_input::internal::atomic::lock_for_update(&it.path).map_err(Error::io(&it.path))
-        })
+        .map(|it| squall_input::atomic::lock_for_update(&it.path).map_err(Error::io(&it.path)))
         .transpose()?;
     let edits: Vec<File> = match layout {
         Layout::NewProject => existing::exclude_from_workspace(&root)?
@@ -107,7 +105,7 @@ fn reject_existing(files: &[File]) -> Result<(), Error> {
 
 /// Writes all of `files`, or none.
 fn write_files<'a>(files: impl Iterator<Item = &'a File>) -> Result<(), Error> {
-    squall_input::internal::atomic::write_all(files.map(|file| (&*file.path, &*file.contents)))
+    squall_input::atomic::write_all(files.map(|file| (&*file.path, &*file.contents)))
         .map_err(|(path, error)| Error::io(path)(error))
 }
 

@@ -34,7 +34,6 @@ impl Source {
     }
 
     /// Like [`Source::git`], for a program that has recorded the URL and commit of its own build.
-    #[doc(hidden)]
     pub fn git_or(
         (url, commit): (Option<&str>, Option<&str>),
         (own_url, own_commit): (Option<&str>, Option<&str>),

@@ -173,24 +173,3 @@ fn invalid_arguments_are_rejected() {
         );
     }
 }
-
-#[test]
-#[allow(deprecated)]
-fn the_released_function_still_works() {
-    let dir = tempfile::tempdir().unwrap();
-    write(dir.path(), "squall/sim/harness/Cargo.toml", "");
-    let (checkout, project) = (dir.path().join("squall"), dir.path().join("new"));
-    assert!(
-        init(&project, Some(&checkout))
-            .unwrap()
-            .contains("cargo harness run")
-    );
-    assert!(matches!(
-        init(&project, Some(&checkout)),
-        Err(Refused::NotEmpty(_))
-    ));
-    assert!(matches!(
-        init(&project, Some(&project)),
-        Err(Refused::NoCheckout(_))
-    ));
-}

@@ -12,13 +12,14 @@
 //! assert_eq!(error.position(), Some((1, 10)));
 //! ```
 
+pub mod atomic;
 mod binary;
+pub mod bounded;
 mod encoding;
 mod error;
-#[doc(hidden)]
-pub mod internal;
 mod lines;
 mod quote;
+pub mod secrets;
 mod source;
 pub mod units;
 

@@ -1,7 +1,7 @@
 //! Checks the guarantee that a graceful restart drops no request.
 
 use crate::{Verdict, Witness, sink::Sink};
-use squall_history::{EntryKind, NodeId, OpId, SimTime, View, abbreviate, internal::Notice};
+use squall_history::{EntryKind, NodeId, Notice, OpId, SimTime, View, abbreviate};
 
 /// The number of further dropped requests that a witness lists.
 const LISTED_MAX: usize = 4;

@@ -8,8 +8,7 @@ use crate::{
     replicas_equal,
 };
 use squall_history::{
-    Entry, EntryKind, Event, EventKind, IncidentKind, NodeId, Observation, View,
-    internal::{incidents, resent},
+    Entry, EntryKind, Event, EventKind, IncidentKind, NodeId, Observation, View, incidents, resent,
     target_nodes,
 };
 use std::collections::BTreeSet;

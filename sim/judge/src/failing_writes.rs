@@ -4,7 +4,7 @@ use crate::{
     thresholds::{FAILURES_PER_SUCCESS, UNEXPLAINED_FAILURES_MIN},
     unwritable::unwritable_part,
 };
-use squall_collections::internal::DynSort;
+use squall_collections::DynSort;
 use squall_history::{EffectChange, EffectResult, Entry, EntryKind};
 use std::collections::{BTreeMap, BTreeSet};
 

@@ -1,10 +1,7 @@
 //! A violation, with the fields that identify it.
 
 use crate::{Verdict, Witness, symptom::Symptom};
-use squall_history::{
-    Party,
-    internal::{Identity, Subject},
-};
+use squall_history::{Identity, Party, Subject};
 
 /// One violation. Its fingerprint depends on `checker`, `kind`, `subject`, `cause` and `function`,
 /// and never on `symptom` or the text in `witness`.

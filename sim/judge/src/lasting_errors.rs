@@ -5,10 +5,9 @@
 //! the choice of the requests does not bias the test.
 
 use crate::{Verdict, Witness, frequent_errors, thresholds::FALSE_ALARM_CHANCE};
-use squall_collections::internal::Collect;
+use squall_collections::Collect;
 use squall_history::{
-    NodeId, SimTime, View, format_duration,
-    internal::{ErrorCount, ErrorLevel, ErrorSample, Notice},
+    ErrorCount, ErrorLevel, ErrorSample, NodeId, Notice, SimTime, View, format_duration,
 };
 use std::{collections::BTreeSet, time::Duration};
 

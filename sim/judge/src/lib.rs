@@ -39,15 +39,13 @@
 
 mod anomaly_names;
 mod available;
-mod compat;
 mod disk_errors;
 mod dropped_requests;
 mod early_faults;
 mod empty_run;
 mod failing_writes;
 mod finding;
-#[doc(hidden)]
-pub mod internal;
+mod hosts;
 mod lasting_errors;
 mod leaderless;
 mod leadership;
@@ -75,15 +73,25 @@ mod tolerance;
 mod unwritable;
 mod verdict;
 
-pub use compat::*;
+pub use anomaly_names::common_name;
 pub use early_faults::{EARLY_FAULTS_ALLOWED, check_fault_times};
+pub use early_faults::{EarlyFaults, find_early_faults};
 pub use empty_run::{CONVERGENCE, EARLY_FAULTS, EMPTY_RUN, FAULTS_UNNOTICED, check_empty_run};
 pub use failing_writes::{failing_writes, frequent_errors};
+pub use finding::Finding;
+pub use hosts::named_hosts;
+pub use leadership::LEADERSHIP_UNDECIDED;
 pub use leadership::{Elections, LEADERSHIP_DUE};
+pub use livelock::BUSY_WITHOUT_PROGRESS;
 pub use liveness::FINAL_STATE_MISSING;
+pub use liveness::{
+    DELIVERED_LATE, FINAL_READ_FAILED, OVERLOADED, RECOVERED_LATE, is_rejection,
+    unreadable::FAULT_FREE,
+};
 pub use log_index_map::LogIndexMap;
 pub use model::{check_linearizable, check_linearizable_with, without_minimization};
 pub use named_model::check_with_model;
+pub use no_panic::{NO_PANIC, finding_of, findings, program_findings, row_of, rows, rule_of};
 pub use no_workload::{CHECK_PASSED, NO_WORKLOAD, TEST_EMPTY, TEST_PASSED};
 pub use quorum_writes::{QUICK_ERROR, QUORUM_CONNECTED, QUORUM_DISTURBED, QUORUM_DUE};
 pub use readiness::{NEVER_READY, NEVER_RESPONDED, NOT_PROBED, NOT_REJOINED};
@@ -91,7 +99,14 @@ pub use renamed::{
     RENAMED_KINDS, current_fingerprint, current_kind, former_fingerprint, former_kind,
 };
 pub use results::{CheckResults, check_history};
+pub use scans::{acknowledged_writes, error_level};
+pub use sink::Sink;
 pub use slack::{DEADLINE_SLACK, time_until};
+pub use stall::{
+    FAULTS_ABANDONED, FAULTS_HELD, RESTART_DID_NOT_HELP, RESTART_HELPED, nodes_with_disk_errors,
+};
+pub use symptom::{Symptom, SymptomKind, symptom_of, symptom_of_model, symptom_of_operation};
+pub use tolerance::{CURABLE, LOST_TOLERANCE, describe_lost_tolerance};
 pub use verdict::{Verdict, VerdictKind, Witness, worst_verdict};
 
 use squall_history::View;

@@ -17,7 +17,7 @@ use crate::{
     thresholds::REJECTED_WITHIN,
     tolerance::check_tolerance,
 };
-use squall_collections::{Lookup, LookupSet, internal::Collect};
+use squall_collections::{Collect, Lookup, LookupSet};
 use squall_history::{
     ClientId, CommandOp, CompletedOp, DiskHealth, EntryKind, Event, EventKind, NodeId, Observation,
     OpEnd, OpId, SimTime, View, format_duration,

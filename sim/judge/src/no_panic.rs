@@ -15,7 +15,7 @@ mod test_results;
 
 use crate::{Checker, Verdict, Witness, finding::Finding, sink::Sink, symptom::symptom_of};
 use rule::{Evidence, Rule};
-use squall_history::{Entry, IncidentKind, View, internal::Identity};
+use squall_history::{Entry, Identity, IncidentKind, View};
 
 pub use rule::NO_PANIC;
 

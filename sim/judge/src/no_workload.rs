@@ -1,9 +1,8 @@
 //! The evidence that a run without clients has tested something.
 
 use squall_history::{
-    CommandExit, Entry, EntryKind, Event, EventKind, EventSubject,
-    assertions::Facts,
-    internal::{assertions, log_summary},
+    CommandExit, Entry, EntryKind, Event, EventKind, EventSubject, assertion_summary,
+    assertions::Facts, log_summary,
 };
 
 /// The event recorded at the start of a run whose scenario has no workload.
@@ -57,7 +56,8 @@ pub(crate) fn nothing_tested(history: &[Entry]) -> Option<String> {
     if history.iter().any(|it| is_event(it, TEST_EMPTY)) {
         return Some("the program ran no tests. Check the arguments that select them".to_string());
     }
-    let has_assertions = assertions(history).is_some_and(|it| it.count(Facts::EVALUATED) > 0);
+    let has_assertions =
+        assertion_summary(history).is_some_and(|it| it.count(Facts::EVALUATED) > 0);
     let has_invariants = || log_summary(history).is_some_and(|it| it.has_tested_invariant());
     (!has_assertions && !history.iter().any(is_evidence) && !has_invariants()).then(|| {
         "there is no workload, and no test or check passed. Add `workloads` to the scenario, \

@@ -9,7 +9,7 @@
 //! longer a member.
 
 use crate::{Checker, Verdict, Witness};
-use squall_collections::{Lookup, internal::Collect};
+use squall_collections::{Collect, Lookup};
 use squall_history::{
     ClientId, Entry, EntryKind, NodeId, Observation, OpId, SimTime, View, format_duration,
 };

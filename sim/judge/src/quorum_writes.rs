@@ -11,7 +11,7 @@
 //! system tolerates a smaller one.
 
 use crate::{Checker, Verdict, Witness};
-use squall_collections::internal::Collect;
+use squall_collections::Collect;
 use squall_history::{
     ClientId, EntryKind, Event, EventKind, EventSubject, NodeId, Observation, OpId, SimTime, View,
     format_duration,

@@ -4,9 +4,7 @@ use crate::{
     Checker, PRECONDITION, Verdict, VerdictKind, all_checkers, check_all, check_empty_run,
     worst_verdict,
 };
-use squall_history::{
-    Entry, EntryKind, Event, EventKind, IncidentKind, RunStats, View, internal::incidents,
-};
+use squall_history::{Entry, EntryKind, Event, EventKind, IncidentKind, RunStats, View, incidents};
 use std::collections::BTreeSet;
 
 /// The event in the statistics of a run that [lacks transactions](lacks_transactions). It is in no history.

@@ -1,10 +1,7 @@
 //! Passes over a whole history that the engine makes after every run. They are here because the
 //! engine is compiled without optimisation.
 
-use squall_history::{
-    Entry, EntryKind,
-    internal::{ErrorLevel, Notice},
-};
+use squall_history::{Entry, EntryKind, ErrorLevel, Notice};
 use std::collections::BTreeSet;
 
 /// Counts the writes that succeeded.

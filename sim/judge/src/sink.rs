@@ -1,10 +1,7 @@
 //! Lets a checker continue after a violation, so that one violation does not hide others.
 
 use crate::{Verdict, Witness, finding::Finding};
-use squall_history::{
-    Entry, View,
-    internal::{attach, attachment},
-};
+use squall_history::{Entry, View, attach, attachment};
 use std::sync::{Arc, Mutex, MutexGuard};
 
 /// The destination of a checker's findings.
@@ -30,13 +27,13 @@ impl Sink {
 
     /// Returns the sink of the check that has received `view`.
     pub fn of<O, A, H>(view: &View<'_, O, A, H>) -> Sink {
-        attachment(view).cloned().unwrap_or_else(Sink::ambient)
+        attachment(view).cloned().unwrap_or_default()
     }
 
     /// Calls `check` with a view of `history` whose findings go to this sink.
     pub fn check(&self, history: &[Entry], check: impl FnOnce(&View<'_>) -> Verdict) -> Verdict {
         let view = attach(View::new(history), Arc::new(self.clone()));
-        self.as_ambient(|| check(&view))
+        check(&view)
     }
 
     fn findings(&self) -> MutexGuard<'_, Vec<Finding>> {
@@ -79,7 +76,6 @@ impl Sink {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::collect_violations;
     use squall_history::SimTime;
 
     fn violation(summary: &str) -> Verdict {
@@ -93,20 +89,12 @@ mod tests {
 
     #[test]
     fn a_violation_is_either_collected_or_reported() {
-        let checkers: [fn(&View<'_>) -> Verdict; 2] = [
-            |view| check(|it| Sink::of(view).offer(it)),
-            |_| check(Verdict::unless_set_aside),
-        ];
-        for checker in checkers {
-            for (limit, rest) in [(1, violation("b")), (2, Verdict::Valid)] {
-                let sink = Sink::new("test", limit);
-                assert_eq!(sink.check(&[], checker), rest);
-                assert_eq!(sink.take().len(), limit);
-                let (collected, verdict) = collect_violations(limit, || checker(&View::new(&[])));
-                assert_eq!((collected.len(), verdict), (limit, rest));
-            }
-            _ = std::panic::catch_unwind(|| collect_violations(9, || panic!("a broken checker")));
-            assert_eq!(checker(&View::new(&[])), violation("a"));
+        let checker = |view: &View<'_>| check(|verdict| Sink::of(view).offer(verdict));
+        for (limit, rest) in [(1, violation("b")), (2, Verdict::Valid)] {
+            let sink = Sink::new("test", limit);
+            assert_eq!(sink.check(&[], checker), rest);
+            assert_eq!(sink.take().len(), limit);
         }
+        assert_eq!(checker(&View::new(&[])), violation("a"));
     }
 }

@@ -18,8 +18,8 @@ mod tests;
 use crate::Witness;
 use object::{Object, Proof, Step};
 use serde::{Deserialize, Serialize};
-use squall_collections::internal::DynSort;
-use squall_history::{OpId, Party, internal::Access};
+use squall_collections::DynSort;
+use squall_history::{Access, OpId, Party};
 
 pub use native::{symptom_of, symptom_of_operation};
 pub use raw::symptom_of_model;

@@ -1,10 +1,7 @@
 //! Checks that a cluster which survives the loss of nodes without faults also survives it after them.
 
 use crate::{Verdict, Witness};
-use squall_history::{
-    SimTime, View, format_duration,
-    internal::{Loss, LossStep, Notice, list_nodes},
-};
+use squall_history::{Loss, LossStep, Notice, SimTime, View, format_duration, list_nodes};
 use std::time::Duration;
 
 /// The kind of this violation of `liveness`.

@@ -18,11 +18,8 @@ use crate::{
     simplify::with_pairs,
     some_order_exists, unlimited,
 };
-use squall_collections::internal::DynSort;
+use squall_collections::DynSort;
 use std::sync::Arc;
-
-#[allow(deprecated)]
-pub use crate::compat::renamed::fuzz::*;
 
 /// The maximum number of configurations that an approximate search may visit. A limit is needed
 /// because the relaxed search may not terminate, for example if it can repeat an indeterminate

@@ -61,11 +61,6 @@ mod brute_force;
 mod call;
 mod check;
 mod compact;
-#[deprecated(note = "this is the API of release 1657bdb; use the items at the crate root")]
-#[doc(hidden)]
-pub mod compat;
-#[cfg(test)]
-mod compat_tests;
 mod conversion;
 mod decision;
 mod erased;
@@ -77,7 +72,6 @@ mod isolation;
 mod lanes;
 mod model;
 mod models;
-mod old_hints;
 mod persistent;
 mod raw;
 mod refute;
@@ -91,9 +85,6 @@ mod verdict;
 pub use brute_force::{replay, some_order_exists};
 pub use call::{Call, CallId, NEVER, SimplifiedHistory};
 pub use check::{CheckResult, HistoryVerdict, Options, StreamingVerdict, check_history};
-#[allow(deprecated)]
-#[doc(hidden)]
-pub use compat::{Parse, renamed::*};
 pub use conversion::{InitialState, NilReads, Parsed, UnsupportedCall, bad_input, bad_output};
 pub use decision::{Decision, NotLinearizable, Progress, unlimited};
 pub use erased::{ErasedHistory, Opaque};

@@ -4,7 +4,6 @@
 use crate::{
     call::{Call, CallId, SimplifiedHistory},
     decision::Watchdog,
-    old_hints::forward_old_hints,
     raw::Value,
 };
 use std::{collections::BTreeSet, hash::Hash};
@@ -152,14 +151,14 @@ pub trait Model {
     ///
     /// This is the most useful hint: marking reads as [`OpKind::Observes`] removes most of the
     /// branching from the search. The default, [`OpKind::Changes`], is always correct.
-    fn op_kind(&self, input: &Self::Input, output: Option<&Self::Output>) -> OpKind {
-        self.nature(input, output)
+    fn op_kind(&self, _input: &Self::Input, _output: Option<&Self::Output>) -> OpKind {
+        OpKind::Changes
     }
 
     /// Hint: returns whether two responses to the same input are equal, so that the search need not
     /// try both orders of the calls. The default, `false`, is always correct.
-    fn same_output(&self, one: Option<&Self::Output>, other: Option<&Self::Output>) -> bool {
-        self.alike(one, other)
+    fn same_output(&self, _one: Option<&Self::Output>, _other: Option<&Self::Output>) -> bool {
+        false
     }
 
     /// Hint: returns whether the read `input` cannot return `output` in `state` or in any later
@@ -168,11 +167,11 @@ pub trait Model {
     /// The search prunes such states. The default, `false`, is always correct.
     fn is_unreachable(
         &self,
-        state: &Self::State,
-        input: &Self::Input,
-        output: &Self::Output,
+        _state: &Self::State,
+        _input: &Self::Input,
+        _output: &Self::Output,
     ) -> bool {
-        self.hopeless(state, input, output)
+        false
     }
 
     /// Hint: returns whether [`is_unreachable`](Model::is_unreachable) can ever return `true`.
@@ -180,18 +179,18 @@ pub trait Model {
     /// Returning `false` disables the lookahead and allows a faster search. The default, `true`, is
     /// always correct.
     fn can_prune(&self) -> bool {
-        self.may_lose_hope()
+        true
     }
 
     // Hints that decide or simplify a whole history.
 
     /// Hint: looks for a violation without searching, for example by checking an invariant. The
     /// default, `None`, proves nothing.
-    fn refute(&self, calls: &[CallOf<Self>]) -> Option<Refutation>
+    fn refute(&self, _calls: &[CallOf<Self>]) -> Option<Refutation>
     where
         Self: Sized,
     {
-        self.outright(calls)
+        None
     }
 
     /// Hint: looks for a violation among the calls up to the return of `last`. The checker calls
@@ -199,32 +198,32 @@ pub trait Model {
     /// proves nothing.
     fn refute_prefix(
         &self,
-        calls: &[CallOf<Self>],
-        last: CallId,
-        watchdog: Watchdog<'_>,
+        _calls: &[CallOf<Self>],
+        _last: CallId,
+        _watchdog: Watchdog<'_>,
     ) -> Option<Refutation>
     where
         Self: Sized,
     {
-        self.without_order(calls, last, watchdog)
+        None
     }
 
     /// Hint: constructs a linearization without searching. The checker replays the result and
     /// ignores it if it is wrong. The default, `None`, proves nothing.
-    fn construct_order(&self, calls: &[CallOf<Self>]) -> Option<Vec<CallId>>
+    fn construct_order(&self, _calls: &[CallOf<Self>]) -> Option<Vec<CallId>>
     where
         Self: Sized,
     {
-        self.built(calls)
+        None
     }
 
     /// Hint: returns an equivalent history that is easier to search, with irrelevant indeterminate
     /// calls removed and intervals narrowed. The default, `None`, leaves the history as it is.
-    fn simplify(&self, calls: &[CallOf<Self>]) -> Option<SimplifiedOf<Self>>
+    fn simplify(&self, _calls: &[CallOf<Self>]) -> Option<SimplifiedOf<Self>>
     where
         Self: Sized,
     {
-        self.settled(calls)
+        None
     }
 
     // Hints that split the state into independent parts.
@@ -254,11 +253,11 @@ pub trait Model {
     /// Hint: returns a version of this model for a state that has only the parts in `kept`. Its
     /// [`op_kind`](Model::op_kind) can be more precise: a write to all those parts is an overwrite.
     /// The default, `None`, reuses this model.
-    fn for_parts(&self, kept: &BTreeSet<Value>) -> Option<Self>
+    fn for_parts(&self, _kept: &BTreeSet<Value>) -> Option<Self>
     where
         Self: Sized,
     {
-        self.of_parts(kept)
+        None
     }
 
     /// Hint: returns the sets of state parts (see [`parts`](Model::parts)) that are most likely to
@@ -282,10 +281,10 @@ pub trait Model {
     /// normally a call that changes the state. The default, `true`, is always correct.
     fn depends_on(
         &self,
-        call: (&Self::Input, Option<&Self::Output>),
-        dependency: (&Self::Input, Option<&Self::Output>),
+        _call: (&Self::Input, Option<&Self::Output>),
+        _dependency: (&Self::Input, Option<&Self::Output>),
     ) -> bool {
-        self.goes_with(dependency, call)
+        true
     }
 
     /// Hint: returns a group number for each call, such that removing a whole group from a legal
@@ -298,93 +297,6 @@ pub trait Model {
         Self: Sized,
     {
         None
-    }
-
-    // The former names of the hints, which models may still implement. The checker reaches them
-    // only through the defaults above. See the `old_hints` module.
-
-    /// The former name of [`Model::op_kind`].
-    #[doc(hidden)]
-    fn nature(&self, _input: &Self::Input, _output: Option<&Self::Output>) -> OpKind {
-        OpKind::Changes
-    }
-
-    /// The former name of [`Model::same_output`].
-    #[doc(hidden)]
-    fn alike(&self, _one: Option<&Self::Output>, _other: Option<&Self::Output>) -> bool {
-        false
-    }
-
-    /// The former name of [`Model::is_unreachable`].
-    #[doc(hidden)]
-    fn hopeless(&self, _state: &Self::State, _input: &Self::Input, _output: &Self::Output) -> bool {
-        false
-    }
-
-    /// The former name of [`Model::can_prune`].
-    #[doc(hidden)]
-    fn may_lose_hope(&self) -> bool {
-        true
-    }
-
-    /// The former name of [`Model::refute`].
-    #[doc(hidden)]
-    fn outright(&self, _calls: &[CallOf<Self>]) -> Option<Refutation>
-    where
-        Self: Sized,
-    {
-        None
-    }
-
-    /// The former name of [`Model::refute_prefix`].
-    #[doc(hidden)]
-    fn without_order(
-        &self,
-        _calls: &[CallOf<Self>],
-        _last: CallId,
-        _watchdog: Watchdog<'_>,
-    ) -> Option<Refutation>
-    where
-        Self: Sized,
-    {
-        None
-    }
-
-    /// The former name of [`Model::construct_order`].
-    #[doc(hidden)]
-    fn built(&self, _calls: &[CallOf<Self>]) -> Option<Vec<CallId>>
-    where
-        Self: Sized,
-    {
-        None
-    }
-
-    /// The former name of [`Model::simplify`].
-    #[doc(hidden)]
-    fn settled(&self, _calls: &[CallOf<Self>]) -> Option<SimplifiedOf<Self>>
-    where
-        Self: Sized,
-    {
-        None
-    }
-
-    /// The former name of [`Model::for_parts`].
-    #[doc(hidden)]
-    fn of_parts(&self, _kept: &BTreeSet<Value>) -> Option<Self>
-    where
-        Self: Sized,
-    {
-        None
-    }
-
-    /// The former name of [`Model::depends_on`], with the arguments reversed.
-    #[doc(hidden)]
-    fn goes_with(
-        &self,
-        _dependency: (&Self::Input, Option<&Self::Output>),
-        _call: (&Self::Input, Option<&Self::Output>),
-    ) -> bool {
-        true
     }
 }
 
@@ -465,18 +377,6 @@ impl<M: Model> Model for &M {
     fn groups(&self, calls: &[CallOf<Self>]) -> Option<Vec<usize>> {
         (**self).groups(calls)
     }
-
-    forward_old_hints!(
-        nature,
-        alike,
-        hopeless,
-        may_lose_hope,
-        outright,
-        without_order,
-        built,
-        settled,
-        goes_with
-    );
 }
 
 /// A call with the input and output types of the model `M`.

@@ -8,7 +8,7 @@ use crate::{
     raw::Value,
 };
 use rustc_hash::FxHashMap;
-use squall_collections::internal::{Collect, DynSort};
+use squall_collections::{Collect, DynSort};
 use std::{
     collections::{BTreeMap, BTreeSet},
     sync::Arc,

@@ -34,7 +34,6 @@ pub struct Turn {
 
 impl Turn {
     /// Returns the wait that is still to be tried if this turn never ends.
-    #[doc(hidden)]
     pub fn next_precaution(&self) -> Option<Precaution> {
         let longer = DELAYS.into_iter().find(|delay| *delay > self.delayed);
         self.has_stall
@@ -101,7 +100,6 @@ impl BusyWaits {
     }
 
     /// Returns whether the latest turn began at the place of a busy wait that this attempt has reached.
-    #[doc(hidden)]
     pub fn is_at_known_place(&self) -> bool {
         let state = self.lock();
         let mut reached = state.known.iter().filter(|it| it.0 <= state.turns);

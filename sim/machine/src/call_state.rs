@@ -19,7 +19,6 @@ pub trait CallObserver: Send + Sync {
     }
 
     /// Returns the time for which the calling thread must wait before `call`, while others run.
-    #[doc(hidden)]
     fn delay(&self, _node: NodeId, _call: &NodeCall) -> Option<Duration> {
         None
     }

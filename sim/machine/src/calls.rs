@@ -4,9 +4,8 @@ use crate::{
     call_state::CallObserver, ids::HostId, machine::Machine, net::is_broadcast, process::Process,
 };
 use squall_history::{
-    ClientId, NodeId, Party,
+    ClientId, NodeId, OWN_SERVER, Party,
     calls::{NodeCall, Side},
-    internal::OWN_SERVER,
 };
 use std::{
     future::poll_fn,
@@ -69,7 +68,6 @@ impl Process {
     }
 
     /// Returns whether this host's commands are treated as a service.
-    #[doc(hidden)]
     #[inline]
     pub fn may_run_own_server(&self) -> bool {
         self.machine().serving_host.get() == Some(&HostId(self.host))
@@ -100,7 +98,6 @@ impl Process {
     }
 
     /// Counts the work of reading or writing `len` bytes.
-    #[doc(hidden)]
     #[inline]
     pub fn count_transfer(&self, len: usize) {
         let machine = self.machine();
@@ -141,7 +138,6 @@ impl Process {
     }
 
     /// Returns the time for which the calling thread must wait before it reports `call`.
-    #[doc(hidden)]
     pub fn delay_before(&self, call: &NodeCall) -> Option<std::time::Duration> {
         let observer = self.machine().call_observer.get()?;
         observer.delay(self.caller()?, call)

@@ -7,8 +7,8 @@ use crate::{
 use squall_effect::Preemption;
 use squall_env::LocalInstant;
 use squall_history::{
-    ClientId, Incident, NodeId, SeededStream, SimTime, Stall, assertions::SdkReport,
-    internal::PlaceProfile, stream,
+    ClientId, Incident, NodeId, PlaceProfile, SeededStream, SimTime, Stall, assertions::SdkReport,
+    stream,
 };
 use std::{
     net::IpAddr,
@@ -211,7 +211,6 @@ impl Machine {
     }
 
     /// Like [`Machine::preempt`], with a receiver for the profiles that `policy` may request.
-    #[doc(hidden)]
     pub fn preempt_and_profile(
         &self,
         host: HostId,

@@ -45,19 +45,16 @@ impl Machine {
 
 impl Machine {
     /// Divides the data of all further connections between hosts into messages.
-    #[doc(hidden)]
     pub fn relay_messages(&self) {
         self.lock().1.net.relays.is_enabled = true;
     }
 
     /// Lets `selector` choose the fate of each message.
-    #[doc(hidden)]
     pub fn select_messages(&self, selector: MessageSelector) {
         self.lock().1.net.relays.selector = Some(selector);
     }
 
     /// Shows the data of all further connections between hosts to `interceptor`.
-    #[doc(hidden)]
     pub fn intercept_messages(&self, interceptor: std::sync::Arc<dyn crate::net::Interceptor>) {
         self.relay_messages();
         self.lock().1.net.relays.interceptor = Some(interceptor);
@@ -65,14 +62,12 @@ impl Machine {
 
     /// Treats the commands on a client's host as a service: its connections to itself are relayed,
     /// and its calls are reported as those of `OWN_SERVER`.
-    #[doc(hidden)]
     pub fn follow_own_server(&self, host: HostId) {
         _ = self.serving_host.set(host);
         self.lock().1.net.relays.serving_host = Some(host.0);
     }
 
     /// Ends the fault that the selector gave this number.
-    #[doc(hidden)]
     pub fn end_message_fault(&self, fault: usize) {
         let (now, mut state) = self.lock();
         state.traffic().end_message_fault(now, fault);
@@ -137,7 +132,6 @@ impl Machine {
 
     /// Returns the longest time for which anything has waited for the bandwidth of the link from
     /// `from` to `to` since the last call.
-    #[doc(hidden)]
     pub fn take_longest_wait(&self, from: HostId, to: HostId) -> Duration {
         std::mem::take(&mut self.lock().1.net.link(from.0, to.0).longest_wait)
     }
@@ -241,7 +235,6 @@ impl Machine {
 
     /// Limits what disk errors do to a host's file system. Unless `may_restart` is true, it stays
     /// writable. Unless `may_lose_changes` is true, its journal never aborts.
-    #[doc(hidden)]
     pub fn limit_remounts(&self, host: HostId, may_restart: bool, may_lose_changes: bool) {
         let (_, mut state) = self.lock();
         let limits = &mut state.hosts[host.0].disk.remount_limits;
@@ -250,13 +243,11 @@ impl Machine {
 
     /// Returns whether a disk error has made a host's file system read-only, or a sync in flight is
     /// about to. Its next process finds it mounted again.
-    #[doc(hidden)]
     pub fn is_disk_read_only(&self, host: HostId) -> bool {
         self.lock().1.hosts[host.0].disk.is_read_only()
     }
 
     /// Returns whether a host's file system is read-only, although its device works again.
-    #[doc(hidden)]
     pub fn awaits_remount(&self, host: HostId) -> bool {
         self.lock().1.hosts[host.0].disk.awaits_remount()
     }
@@ -300,7 +291,6 @@ impl Machine {
     ///
     /// # Panics
     /// If such a fault is active.
-    #[doc(hidden)]
     pub fn assert_no_faults(&self, host: HostId) {
         let (_, state) = self.lock();
         state.net.assert_no_faults(host.0);

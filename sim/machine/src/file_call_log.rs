@@ -1,6 +1,6 @@
 //! Collects the calls on files that failed, and those whose callers a report needs.
 
-use squall_history::{LostOperation, calls::site_pattern, internal::FileCallRecord, stacks::Stack};
+use squall_history::{FileCallRecord, LostOperation, calls::site_pattern, stacks::Stack};
 use std::{
     cell::RefCell,
     sync::{Arc, LazyLock, Mutex, MutexGuard, PoisonError},

@@ -8,11 +8,9 @@ use crate::{
 };
 use squall_history::SimTime;
 
-#[doc(hidden)]
 impl Machine {
     /// Stops the process of a host together with its clocks and timers. Its kernel still receives
     /// data. Freezes are counted, so each needs its own [`Machine::thaw_host`].
-    #[doc(hidden)]
     pub fn freeze_host(&self, host: HostId) {
         let (now, mut state) = self.lock();
         state.hosts[host.0].freezes += 1;
@@ -20,7 +18,6 @@ impl Machine {
     }
 
     /// Reverts one [`Machine::freeze_host`]. The wall clock is then behind by the frozen time.
-    #[doc(hidden)]
     pub fn thaw_host(&self, host: HostId) {
         let (now, mut state) = self.lock();
         let entry = &mut state.hosts[host.0];
@@ -47,7 +44,6 @@ impl Machine {
     /// Freezes a host once it has received `count` more responses, before it can read the last one,
     /// and then calls `on_frozen`. While the host has a connection that it has not used yet, this
     /// waits for some further responses.
-    #[doc(hidden)]
     pub fn freeze_after_responses(
         &self,
         host: HostId,
@@ -64,7 +60,6 @@ impl Machine {
     }
 
     /// Cancels [`Machine::freeze_after_responses`]. Returns false if it is too late for that.
-    #[doc(hidden)]
     pub fn cancel_freeze(&self) -> bool {
         self.lock().1.net.gate.countdown.take().is_some()
     }
@@ -81,7 +76,6 @@ impl Machine {
 
     /// Advances a host's wall clock by the time that it has lost in freezes. Returns false, and does
     /// nothing, while the host is frozen.
-    #[doc(hidden)]
     pub fn restore_wall_clock(&self, host: HostId) -> bool {
         let (_, mut state) = self.lock();
         let entry = &mut state.hosts[host.0];
@@ -101,28 +95,24 @@ impl Machine {
     }
 
     /// Returns whether a host waits for a connection or a response from another host.
-    #[doc(hidden)]
     pub fn awaits_response(&self, host: HostId) -> bool {
         self.lock().1.net.awaits_response(host.0)
     }
 
     /// Ends the connections of `host` with the hosts that `is_selected` accepts, and returns their
     /// number. `host` finds an idle one closed by its peer, and any other one reset.
-    #[doc(hidden)]
     pub fn close_connections(&self, host: HostId, is_selected: impl Fn(HostId) -> bool) -> usize {
         let (now, mut state) = self.lock();
         (state.traffic()).close_connections(now, host.0, |peer| is_selected(HostId(peer)))
     }
 
     /// Disrupts a host's traffic until [`Machine::end_cut_off`] is called with the same `id`.
-    #[doc(hidden)]
     pub fn cut_off(&self, id: usize, cut_off: CutOff) {
         let (now, mut state) = self.lock();
         state.traffic().cut_off(now, id, cut_off);
     }
 
     /// Returns whether a [`Machine::cut_off`] still waits for the data with which it begins.
-    #[doc(hidden)]
     pub fn is_cut_off_pending(&self, id: usize) -> bool {
         let (_, state) = self.lock();
         let cut_off = state.net.gate.cut_offs.get(&id);
@@ -130,7 +120,6 @@ impl Machine {
     }
 
     /// Reverts [`Machine::cut_off`].
-    #[doc(hidden)]
     pub fn end_cut_off(&self, id: usize) {
         let (now, mut state) = self.lock();
         state.traffic().end_cut_off(now, id);

@@ -9,7 +9,6 @@ use std::{future::poll_fn, sync::Arc};
 
 impl Machine {
     /// Evicts the processes of other hosts that have a file open on this one's disk.
-    #[doc(hidden)]
     pub fn evict_guests(&self, host: HostId) {
         self.lock().1.hosts[host.0].evict_guests();
     }
@@ -18,7 +17,6 @@ impl Machine {
 impl Process {
     /// Returns the disk of another node, which need not be running. A clone of the result counts as
     /// an open file.
-    #[doc(hidden)]
     pub fn disk_of(&self, node: NodeId) -> SimDisk {
         let host = self.machine().node(node).0;
         let guest = Arc::new(self.on_host(host, GUEST));
@@ -33,7 +31,6 @@ impl Process {
     }
 
     /// Completes once this process has been evicted from another node's disk.
-    #[doc(hidden)]
     pub async fn evicted(&self) {
         poll_fn(|cx| self.boot.poll_eviction(cx)).await;
     }

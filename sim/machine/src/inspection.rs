@@ -29,7 +29,6 @@ impl Machine {
 
     /// Copies the files that a power loss would leave on a host's disk, without changing it. With
     /// `chooser`, a test can search the possible results. The host's process must have ended.
-    #[doc(hidden)]
     pub fn files_after_power_loss(&self, host: HostId, chooser: LossChooser<'_>) -> Vec<FileImage> {
         let (now, mut state) = self.lock();
         let disk = &mut state.hosts[host.0].disk;
@@ -39,7 +38,6 @@ impl Machine {
 
     /// Makes the `contents` and the `names` that match these patterns survive every power loss. With
     /// `is_ext4`, all disks also follow the ext4 model.
-    #[doc(hidden)]
     pub fn make_disks_safer(&self, contents: &[String], names: &[String], is_ext4: bool) {
         for host in &mut self.lock().1.hosts {
             host.disk.make_safer(SaferDisks {
@@ -51,19 +49,16 @@ impl Machine {
     }
 
     /// Sets the observer of the run's work, unless it has one.
-    #[doc(hidden)]
     pub fn observe_work(&self, observer: WorkObserver) {
         _ = self.progress.work.observer.set(observer);
     }
 
     /// Counts the work so far as that of the setup phase.
-    #[doc(hidden)]
     pub fn end_work_of_setup(&self) {
         self.progress.work.end_setup();
     }
 
     /// Returns the factor by which `SQUALL_WATCHDOG` scales the limits. It is infinite if they are off.
-    #[doc(hidden)]
     pub fn limit_factor(&self) -> f64 {
         self.progress
             .limit

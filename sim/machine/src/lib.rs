@@ -65,7 +65,6 @@ mod busy_waits;
 mod call_state;
 mod calls;
 mod clock;
-mod compat;
 mod contacts;
 mod disk;
 mod env;
@@ -80,13 +79,13 @@ mod heartbeat;
 mod host;
 mod hosting;
 mod ids;
+pub mod inputs;
 mod inspection;
-#[doc(hidden)]
-pub mod internal;
 mod logs;
 mod machine;
 mod net;
 mod pause;
+pub mod platform;
 mod preemption;
 mod process;
 mod process_table;
@@ -108,14 +107,18 @@ pub use boot::HostEvent;
 pub use busy_waits::{BusyWaits, Precaution, Turn};
 pub use call_state::CallObserver;
 pub use clock::{SimSleep, WALL_START};
-pub use compat::*;
 pub use contacts::{Contact, Declined, Responses};
+pub use disk::{
+    Adoption, AnyOrigin, FIRST_ADOPTED_ID, LayerLookup, ROOT_LAYER, Store, VOLUMES_DIR, adopted_id,
+    is_in_root_layer,
+};
 pub use disk::{
     BlockingSync, DiskGuarantees, DiskProfile, FileAttributes, FileContents, FileImage, FileStatus,
     FileView, SECTOR, SimDir, SimDisk, SimFile, Volume,
 };
 pub use env::SimEnv;
 pub use failpoint_state::FailpointHit;
+pub use file_call_log::FileCallLog;
 pub use heartbeat::Heartbeat;
 pub use hosting::{ThreadWrapper, set_thread_wrapper};
 pub use ids::HostId;
@@ -126,6 +129,8 @@ pub use net::{
     StreamStatus, TcpInfo, TcpOptions, TcpState, USER_TIMEOUT, UdpOptions, WINDOW, host_ipv6,
     is_broadcast,
 };
+pub use net::{CutOff, CutOffKind, Interceptor, MessageSelector, RelayedWrite, SentMessage};
+pub use pause::Pauses;
 pub use preemption::ActivePreemption;
 pub use process::{Process, SimJoin, take_panic};
 pub use process_table::{ProcessEntry, ProcessTable};
@@ -134,3 +139,4 @@ pub use signal::SignalListener;
 pub use stack_log::StackLog;
 pub use tap::{Corruption, DeviceEvent, Loss, PacketEvent, Tap, Wire, WireEvent};
 pub use watcher::{ObservationLog, Watcher};
+pub use work::{RunWork, Work, WorkObserver, take_run_work};

@@ -220,7 +220,6 @@ impl Machine {
 
     /// Returns the simulated time including the setup phase.
     #[inline]
-    #[doc(hidden)]
     pub fn elapsed(&self) -> SimTime {
         SimTime(self.time.elapsed().as_nanos() as u64)
     }

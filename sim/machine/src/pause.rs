@@ -33,14 +33,12 @@ impl Drop for Pauses {
 impl Machine {
     /// Calls `hook` after the last event that is known to be within `period`. If the pump does not
     /// run in that period, the call comes later. The watchdog lets the hook block.
-    #[doc(hidden)]
     pub fn pause_in(&self, period: Range<SimTime>, hook: Hook) -> Pauses {
         PAUSE.set(Some((period, hook)));
         Pauses(())
     }
 
     /// Polls the machine's control function at time `at`, and not before.
-    #[doc(hidden)]
     pub fn wake_body_at(&self, at: SimTime) {
         let waker = self.progress.body_waker().unwrap_or(Waker::noop().clone());
         // A madsim timer outlives its future.
@@ -48,7 +46,6 @@ impl Machine {
     }
 
     /// Reseeds all random streams at the time `at`, as `MachineConfig::drawn_anew` does.
-    #[doc(hidden)]
     pub fn reseed_at(&self, at: SimTime, seed: u64) {
         let state = &mut self.lock().1;
         state.pending_reseed = Some((state.net.epoch + at.since(SimTime(0)), seed));

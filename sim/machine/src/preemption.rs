@@ -1,7 +1,7 @@
 //! The request that a host's external programs have their threads stalled.
 
 use squall_effect::Preemption;
-use squall_history::{SimTime, Stall, internal::PlaceProfile};
+use squall_history::{PlaceProfile, SimTime, Stall};
 
 /// A `preempt` fault on one host. It outlasts restarts.
 #[non_exhaustive]
@@ -17,7 +17,6 @@ pub struct ActivePreemption {
 
 impl ActivePreemption {
     /// Passes on the profile of a program that ends. The machine must be unlocked.
-    #[doc(hidden)]
     pub fn report_profile(&self, profile: PlaceProfile) {
         (self.on_profile)(profile)
     }

@@ -4,7 +4,7 @@
 use crate::{
     abort::{Abort, AbortKind},
     ids::HostId,
-    internal::platform::ThreadClock,
+    platform::ThreadClock,
     work::{POLLS_PER_CALL, WorkCounter},
 };
 use squall_history::SimTime;

@@ -29,7 +29,6 @@ impl Machine {
     }
 
     /// Adds client hosts during the setup phase, until there are `count`.
-    #[doc(hidden)]
     pub fn add_clients(&self, count: u32) {
         self.add_client_hosts(&self.config, count);
     }
@@ -84,7 +83,6 @@ impl Machine {
     }
 
     /// Reverts [`freeze`](Self::freeze) in the original process, which then continues.
-    #[doc(hidden)]
     pub fn unfreeze(&self) {
         self.progress.is_frozen.store(false, Relaxed);
     }

@@ -45,13 +45,11 @@ impl StackLog {
     }
 
     /// Makes the run on this thread continue without a log.
-    #[doc(hidden)]
     pub fn end() {
         CURRENT.set(None);
     }
 
     /// Replaces the contents with the dumps of a run in another process.
-    #[doc(hidden)]
     pub fn restore(&self, dumps: Vec<StackDump>) {
         let split = |mut header: StackDump| {
             let stacks = std::mem::take(&mut header.stacks);
@@ -61,7 +59,6 @@ impl StackLog {
     }
 
     /// Makes the run also fill `log`. Only the first call has an effect.
-    #[doc(hidden)]
     pub fn follow_files(&self, log: Arc<FileCallLog>) {
         _ = self.file_calls.set(log);
     }

@@ -129,7 +129,6 @@ pub enum PacketEvent<'b> {
         corruption: Corruption,
     },
     /// A fault kept bytes that had arrived from the receiving process, or released them.
-    #[doc(hidden)]
     Diverted {
         /// The connection's id, as in [`Wire::conn`].
         conn: u64,
@@ -194,7 +193,6 @@ pub trait Tap: Send + Sync {
     fn code(&self, _path: &str) {}
 
     /// Receives the key of something that a supervised binary has observed of the host.
-    #[doc(hidden)]
     fn input(&self, _key: &str) {}
 
     /// Returns whether this tap wants to receive system calls through [`Tap::system_call`].

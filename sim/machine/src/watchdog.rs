@@ -6,8 +6,7 @@
 
 use crate::{
     abort::{Abort, AbortKind},
-    heartbeat,
-    internal::platform,
+    heartbeat, platform,
     progress::Progress,
 };
 use std::{

@@ -1,7 +1,7 @@
 //! Computes and draws the interval, or band, in which each fault was active.
 
 use crate::{names::NodeNames, plain::one_line, triggering_calls::TriggeringCalls};
-use squall_collections::internal::DynSort;
+use squall_collections::DynSort;
 use squall_history::{EffectChange, Entry, EntryKind, SimTime};
 use squall_linear::Lanes;
 use std::collections::BTreeMap;

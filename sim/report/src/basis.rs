@@ -2,12 +2,9 @@
 
 use crate::{RunReport, plain::one_line};
 use serde::{Deserialize, Serialize};
-use squall_collections::internal::Collect;
-use squall_history::{
-    Entry, EntryKind, Event, NodeId,
-    internal::{Loss, LossStep, Notice, command_results},
-};
-use squall_judge::internal::{DELIVERED_LATE, RECOVERED_LATE};
+use squall_collections::Collect;
+use squall_history::{Entry, EntryKind, Event, Loss, LossStep, NodeId, Notice, command_results};
+use squall_judge::{DELIVERED_LATE, RECOVERED_LATE};
 use std::collections::BTreeMap;
 
 /// The maximum number of characters of an example.

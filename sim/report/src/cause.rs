@@ -5,13 +5,10 @@
 //! seeds.
 
 use sha2::{Digest, Sha256};
-use squall_history::{
-    IncidentKind,
-    internal::{Identity, Subject},
-};
-use squall_judge::{Verdict, current_fingerprint, internal::Finding};
+use squall_history::{Identity, IncidentKind, Subject};
+use squall_judge::{Finding, Verdict, current_fingerprint};
 
-pub(crate) use squall_judge::internal::NO_PANIC;
+pub(crate) use squall_judge::NO_PANIC;
 
 /// The number of words of an error message that appear in a fingerprint. The hash in the
 /// fingerprint covers all the words.
@@ -287,13 +284,13 @@ fn without_values(message: &str) -> String {
 mod tests {
     use super::*;
     use squall_history::{
-        Entry, EntryKind, Incident, NodeId, Observation, Party, SimTime,
-        internal::{ExitDetails, Notice, error_incident},
+        Entry, EntryKind, ExitDetails, Incident, NodeId, Notice, Observation, Party, SimTime,
+        error_incident,
     };
-    use squall_judge::internal::{findings, program_findings};
+    use squall_judge::{findings, program_findings};
 
     fn fingerprint_with_cause(verdicts: &[(&'static str, Verdict)]) -> Option<String> {
-        let findings = squall_judge::internal::findings(verdicts, &[]);
+        let findings = squall_judge::findings(verdicts, &[]);
         of_run(crate::fingerprint(verdicts), verdicts, &findings)
     }
 

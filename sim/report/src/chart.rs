@@ -12,7 +12,7 @@ use crate::{
     trace::describe_named_event,
 };
 use serde::Serialize;
-use squall_collections::internal::DynSort;
+use squall_collections::DynSort;
 use squall_history::{
     ClientId, CompletedOp, Entry, EntryKind, NodeId, Observation, OpEnd, Party, SimTime, View,
     target_nodes,

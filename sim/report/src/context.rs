@@ -1,7 +1,7 @@
 //! Information about a sweep that is not stored in its run records, such as its command-line
 //! options.
 
-use squall_history::internal::claims::RequestAccount;
+use squall_history::claims::RequestAccount;
 use std::{collections::BTreeMap, time::Duration};
 
 /// Information about a sweep that is not in its run records: the options needed to reproduce a run,
@@ -47,7 +47,6 @@ pub struct SweepContext {
 
 impl SweepContext {
     /// Sets the recorded requests of each scenario that has pairs and cuts.
-    #[doc(hidden)]
     pub fn set_requests(&mut self, requests: BTreeMap<String, RequestAccount>) {
         self.requests = requests;
     }

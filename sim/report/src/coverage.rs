@@ -6,9 +6,8 @@ pub(crate) mod sections;
 use crate::RunStatus;
 use serde::{Deserialize, Serialize};
 use squall_history::{
-    EffectChange, EffectResult, Entry, EntryKind, FaultRef, OpCounts,
+    EffectChange, EffectResult, Entry, EntryKind, FaultRef, OpCounts, assertion_summary,
     assertions::{Facts, Property},
-    internal::assertions,
 };
 use std::collections::BTreeSet;
 
@@ -172,7 +171,7 @@ impl Coverage {
     }
 
     pub(crate) fn of_assertions(history: &[Entry]) -> impl Iterator<Item = Coverage> {
-        let all = assertions(history).unwrap_or_default().properties;
+        let all = assertion_summary(history).unwrap_or_default().properties;
         all.into_iter()
             .map(|(message, property)| Coverage::of_assertion(message, property))
     }

@@ -6,7 +6,7 @@ use crate::{
     node_log::{describe, host_of},
     plain::{flat, one_line},
 };
-use squall_collections::{Lookup, internal::DynSort};
+use squall_collections::{DynSort, Lookup};
 use squall_history::{ClientId, Entry, EntryKind, NodeId, Op, OpId, Party, SimTime, to_line};
 use std::{collections::BTreeMap, time::Duration};
 

@@ -12,8 +12,8 @@ use crate::{
     new_lines::{Baseline, LogTemplates, NewLines},
 };
 use squall_history::{CompletedOp, Entry, EntryKind, OpEnd, SimTime, View};
-use squall_judge::{Witness, internal::symptom_of};
-use squall_wire::{Destination, TraceEvent, internal::Traffic};
+use squall_judge::{Witness, symptom_of};
+use squall_wire::{Destination, TraceEvent, Traffic};
 use std::time::Duration;
 
 /// The maximum number of operations whose messages are followed.

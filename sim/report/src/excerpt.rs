@@ -1,7 +1,7 @@
 //! Chooses the messages and log lines that the page of a failed run includes.
 
 use crate::FailureSummary;
-use squall_collections::internal::Collect;
+use squall_collections::Collect;
 use squall_history::SimTime;
 use squall_wire::{Destination, TraceEvent};
 use std::{collections::BTreeSet, time::Duration};

@@ -19,16 +19,13 @@ use crate::{
     suspects::{Suspect, involved_nodes, suspects},
 };
 use serde::{Deserialize, Serialize};
-use squall_collections::internal::DynSort;
+use squall_collections::DynSort;
 use squall_history::{
     Entry, LostOperation, SimTime,
     assertions::escape,
     stacks::{DumpReason, StackDump},
 };
-use squall_judge::{
-    current_kind, former_kind,
-    internal::{Finding, Symptom, finding_of},
-};
+use squall_judge::{Finding, Symptom, current_kind, finding_of, former_kind};
 
 /// The version of the JSON format in which a summary is stored.
 const FORMAT: u32 = 1;
@@ -287,7 +284,6 @@ impl FailureSummary {
 
     /// Stores the tested cause of the violation that `checker` found, and makes that the main one.
     /// Call it after [`FailureSummary::add_lost_operations`].
-    #[doc(hidden)]
     pub fn set_cause(&mut self, checker: &str, cause: &Cause) {
         if let Some(index) = self.violations.iter().position(|it| it.checker == checker) {
             self.violations[index].set_cause(cause);
@@ -296,14 +292,12 @@ impl FailureSummary {
     }
 
     /// Returns the checker whose violation was tested, and the cause that experiments have shown.
-    #[doc(hidden)]
     pub fn tested_cause(&self) -> Option<(&str, &Cause)> {
         let mut all = self.violations.iter();
         all.find_map(|it| Some((it.checker.as_str(), &it.tested_cause.as_ref()?.0)))
     }
 
     /// Returns whether the violation that was tested has the fingerprint of `finding`.
-    #[doc(hidden)]
     pub fn has_tested(&self, finding: &Finding) -> bool {
         self.tested_violation().is_some_and(|it| {
             it.checker == finding.checker
@@ -314,7 +308,6 @@ impl FailureSummary {
 
     /// Returns the sections of a run's text report with the cause of the main violation, or else with
     /// the faults and the losses that precede it.
-    #[doc(hidden)]
     pub fn cause_text(&self) -> Option<String> {
         let main = self.violations.first()?;
         let mut sections = Vec::new();
@@ -377,7 +370,6 @@ impl FailureSummary {
     }
 
     /// Adds the names of roles, the messages and the unusual log lines in `details`.
-    #[doc(hidden)]
     #[must_use]
     pub fn with_hints(self, details: &BinaryDetails) -> FailureSummary {
         let hints = Some(details.hints()).filter(|it| *it != Hints::default());
@@ -398,7 +390,6 @@ impl FailureSummary {
     }
 
     /// Returns the stacks that may explain the failure with this fingerprint.
-    #[doc(hidden)]
     pub fn stacks(&self, fingerprint: &str) -> Vec<StackDump> {
         let reason = match fingerprint.split('/').next() {
             _ if fingerprint.starts_with("no-panic/hung-test") => DumpReason::Stuck,

@@ -8,7 +8,7 @@ use crate::{
     result::claims::WARNINGS,
     tally::ScenarioTally,
 };
-use squall_collections::internal::{Collect, DynSort};
+use squall_collections::{Collect, DynSort};
 
 /// The minimum number of runs for which the summary gives an upper bound on the failure rate. With
 /// fewer runs, the bound is too high to be useful.
@@ -107,7 +107,6 @@ impl Sweep {
 
     /// Returns the sentence with which a report states that no run passed. A report of a single
     /// failure needs none.
-    #[doc(hidden)]
     pub fn no_pass_notice(&self) -> Option<String> {
         let (known, failed) = (self.known_runs() as u64, self.failures().len() as u64);
         let consequence = match known {

@@ -1,7 +1,7 @@
 //! Works out which nodes and clients each fault affected, in what way and for how long.
 
 use crate::triggering_calls::TriggeringCalls;
-use squall_collections::internal::Collect;
+use squall_collections::Collect;
 use squall_history::{
     Effect, EffectChange, EffectResult, Entry, EntryKind, FaultRef, LEADER_INFERRED, NodeId,
     Observation, Party, Role, SimTime,

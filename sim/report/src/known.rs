@@ -13,7 +13,7 @@ use crate::{
     result::{FindingClass, KNOWN_FAILURES, RunFinding, RunResult, UNEXAMINED},
 };
 use attribution::{Attributed, attribute};
-use squall_collections::internal::{Collect, DynSort};
+use squall_collections::{Collect, DynSort};
 use std::collections::BTreeMap;
 
 /// Returns the last part of the fingerprint of a crash with this summary.
@@ -48,7 +48,6 @@ impl RunResult {
     ///
     /// The result changes once that finding has the cause of a known bug. Other findings with its
     /// manifestation then share that cause, so the experiment must show that all of them depend on it.
-    #[doc(hidden)]
     pub fn first_new_finding(&self, known: &KnownFailures) -> Option<usize> {
         let mut filed = self.clone();
         let is_known = !known.classify(&mut filed).is_empty();
@@ -116,25 +115,21 @@ impl KnownFailure {
     }
 
     /// Returns the only bug that the entry covers, if it has a cause.
-    #[doc(hidden)]
     pub fn bug(&self) -> Option<&BugKey> {
         self.bug.as_ref()
     }
 
     /// Limits the entry to one bug.
-    #[doc(hidden)]
     pub fn set_bug(&mut self, bug: BugKey) {
         self.bug = Some(bug);
     }
 
     /// Returns the accepted rate of the failure, by scenario.
-    #[doc(hidden)]
     pub fn rates(&self) -> &BTreeMap<String, FailureRate> {
         &self.rates
     }
 
     /// Sets the accepted rate of the failure in a scenario.
-    #[doc(hidden)]
     pub fn set_rate(&mut self, scenario: &str, rate: FailureRate) {
         self.rates.insert(scenario.to_string(), rate);
     }
@@ -223,7 +218,6 @@ impl KnownFailures {
     }
 
     /// Returns the bugs of the entries that have a cause and have not expired, each one once.
-    #[doc(hidden)]
     pub fn bugs(&self) -> Vec<BugKey> {
         let bugs = self.current().filter_map(|entry| entry.bug.clone());
         Vec::from_iter(bugs.into_iter().collect_set())

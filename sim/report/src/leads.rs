@@ -9,8 +9,8 @@ use crate::{
     seed::Seed,
 };
 use serde_json::{Value, json};
-use squall_collections::internal::DynSort;
-use squall_history::internal::{ErrorLine, line_template};
+use squall_collections::DynSort;
+use squall_history::{ErrorLine, line_template};
 use std::collections::BTreeMap;
 
 /// The label of the remark.

@@ -48,8 +48,6 @@ mod focus;
 mod headline;
 mod hints;
 mod impact;
-#[doc(hidden)]
-pub mod internal;
 mod known;
 mod known_groups;
 mod leads;
@@ -76,6 +74,7 @@ mod renamed;
 mod reproduce;
 mod requests;
 mod result;
+mod run_details;
 mod schedule;
 mod seed;
 mod stacks;
@@ -97,36 +96,61 @@ mod values;
 mod writers;
 
 pub use binaries::BinaryDetails;
+pub use binaries::{declare_own_system, system_label};
+pub use bugs::family_of;
+pub use bugs::{
+    Bug, BugKey, Cause, CauseLine, CodePlace, Ext4Test, Extent, FileSite, NeededFault, Place,
+    Signature, Trials,
+};
+pub use bugs::{FiredFault, fired_faults, stalled_functions};
+pub use cause::{cause_of, fingerprint_of, stable_cause_of, without_line};
 pub use check::{CheckReport, CheckedBy, ModelCheck};
 pub use compat::*;
 pub use compat::{Goal, Record};
 pub use context::SweepContext;
+pub use coverage::{Coverage, GoalKind};
+pub use difference::history_difference;
+pub use evidence::{FailingOperations, add_new_lines, story_text};
 pub use excerpt::trace_excerpt;
 pub use failure::FailureSummary;
 pub use focus::Focus;
+pub use known::FailureRate;
 pub use known::{KnownFailure, KnownFailures, crash_cause};
+pub use lines::{Lines, SourceFile};
+pub use masked::masked_seed;
 pub use model::{PlanInfo, RunReport};
 pub use moment::Moment;
+pub use new_lines::LogTemplates;
+pub use nightly::{BugRow, FailureDetails, Marking, bug_rows, details_of, mark_line, system_of};
 pub use nightly::{
     Finding, FindingStatus, KnownIssue, NightlyEntry, NightlyFailure, NightlyHistory, NightlyRun,
     ScenarioTotals, findings, sort_nightly_entries,
 };
 pub use parse_error::ParseError;
+pub use plain::escape_for_log;
 pub use plain::{escape_line, escape_markdown, wrap_text};
 pub use problems::Problem;
 pub use program::{
     CommandLine, RUN_PROGRAMS, clear_system_options, command, program, set_program_path,
     set_system_options, system_options,
 };
+pub use program::{UNPACKED_PROGRAMS, set_printed_program, set_project_system};
 pub use record::{
     CanaryResult, FORMAT as RECORD_FORMAT, Provenance, RunStatus, TestResult, fingerprint,
 };
+pub use result::{FindingClass, RunFinding, RunResult, WORK_PER_SECOND, claims::LATENESS};
+pub use run_details::{retry_rows, set_brief, set_params, set_system};
 pub use stacks::{StackLimits, format_stacks};
+pub use sweep::SweepResults;
 pub use sweep::{FailureGroup, SelectedScenario, ShrunkRun, Sweep, ViolationCount};
+pub use symptoms::{Symptoms, symptoms_of};
 pub use tally::{AddResult, VerdictCounts};
+pub use test_rows::{TestRow, TestVerdict};
+pub use thresholds::UNGUIDED_EVERY;
 pub use trace::format_trace;
 pub use traffic::format_client_traffic;
 pub use writers::nightly_page;
+pub use writers::tests_junit;
 pub use writers::{
     Format, REGISTRY, ReportKind, RunsWriter, UnsupportedReport, combined_junit, node_log_files,
     run_page, saved_run_files, saved_run_files_detailed, saved_run_files_with, with_replay_command,

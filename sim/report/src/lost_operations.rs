@@ -5,7 +5,7 @@ use crate::{
     plain::{escape_line, one_line},
 };
 use serde::{Deserialize, Serialize};
-use squall_collections::internal::DynSort;
+use squall_collections::DynSort;
 use squall_history::{Entry, FileChange, LossCause, LostOperation, OpEnd, SimTime, View};
 use squall_judge::Witness;
 use std::{cmp::Reverse, collections::BTreeMap};

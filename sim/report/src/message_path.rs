@@ -8,12 +8,9 @@ use crate::{
     narrative::{LineKind, StoryLine},
     values::{find, shorten, written},
 };
-use squall_collections::internal::{Collect, DynSort};
+use squall_collections::{Collect, DynSort};
 use squall_history::{CompletedOp, Party, SimTime};
-use squall_wire::{
-    Destination, TraceEvent,
-    internal::{Traffic, Turn, TurnKind},
-};
+use squall_wire::{Destination, TraceEvent, Traffic, Turn, TurnKind};
 use std::{
     collections::{BTreeMap, BTreeSet},
     time::Duration,

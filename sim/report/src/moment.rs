@@ -9,9 +9,9 @@ use crate::{
     trace::describe_event,
 };
 use serde_json::{Map, Value, json};
-use squall_collections::internal::DynSort;
+use squall_collections::DynSort;
 use squall_history::{
-    Entry, EntryKind, NodeId, Observation, OpId, ProbedState, Role, SimTime, internal::Notice,
+    Entry, EntryKind, NodeId, Notice, Observation, OpId, ProbedState, Role, SimTime,
 };
 use squall_wire::TraceEvent;
 use std::{collections::BTreeMap, fmt::Write as _};

@@ -9,10 +9,10 @@ use crate::{
     values::response,
 };
 use serde::{Deserialize, Serialize};
-use squall_collections::{Lookup, internal::DynSort};
+use squall_collections::{DynSort, Lookup};
 use squall_history::{
-    CompletedOp, Entry, EntryKind, Event, NodeId, Observation, OpEnd, OpId, Party, Role, SimTime,
-    View, internal::Notice, target_nodes,
+    CompletedOp, Entry, EntryKind, Event, NodeId, Notice, Observation, OpEnd, OpId, Party, Role,
+    SimTime, View, target_nodes,
 };
 use squall_judge::Witness;
 use std::{

@@ -7,8 +7,8 @@ use crate::{
     plain::{count, log_line, one_line},
 };
 use serde::{Deserialize, Serialize};
-use squall_collections::internal::DynSort;
-use squall_history::{NodeId, Party, SimTime, internal::line_template};
+use squall_collections::DynSort;
+use squall_history::{NodeId, Party, SimTime, line_template};
 use squall_wire::TraceEvent;
 use std::{
     cmp::Reverse,

@@ -24,7 +24,7 @@ pub use tracks::findings;
 use crate::{CommandLine, KnownFailure, KnownFailures, ParseError, cause::NOT_CAUGHT, renamed};
 use marks::StoredMark;
 use serde::{Deserialize, Serialize};
-use squall_collections::internal::DynSort;
+use squall_collections::DynSort;
 use squall_judge::current_fingerprint;
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -261,7 +261,6 @@ impl NightlyHistory {
 
     /// Describes the runs that `night` lacks, if its sweep was interrupted or a shard was missing.
     /// Its failures count, but it does not show that a finding is gone.
-    #[doc(hidden)]
     pub fn missing(&self, night: &NightlyRun) -> Option<&str> {
         let missing = self.missing.get(&(night.at, night.digest.clone()));
         missing?.as_deref()

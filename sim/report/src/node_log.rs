@@ -1,10 +1,10 @@
 //! The log of one node, derived from its observations and the faults that hit it.
 
 use crate::plain::{log_line, printable};
-use squall_collections::internal::DynSort;
+use squall_collections::DynSort;
 use squall_history::{
-    BootData, DiskHealth, Entry, EntryKind, FileLoss, NodeId, Observation, Party, Role, SimTime,
-    calls::parse_trigger, internal::Notice,
+    BootData, DiskHealth, Entry, EntryKind, FileLoss, NodeId, Notice, Observation, Party, Role,
+    SimTime, calls::parse_trigger,
 };
 use squall_wire::TraceEvent;
 

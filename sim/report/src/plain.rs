@@ -31,7 +31,6 @@ pub(crate) fn reveal(text: &str) -> String {
 
 /// Escapes changes of text direction, and the text that a CI runner would execute as a command: a
 /// line that starts with `::` after any indentation, and `##[` or `##vso[` anywhere.
-#[doc(hidden)]
 pub fn escape_for_log(text: &str) -> String {
     let (text, mut out) = (reveal(text), String::with_capacity(text.len()));
     // Traces are long, and searches for one character are much faster than other patterns.

@@ -9,7 +9,7 @@ use crate::{
     plain::count,
     thresholds::SEEDS_FOR_SOMETIMES,
 };
-use squall_collections::internal::DynSort;
+use squall_collections::DynSort;
 
 /// A reason, other than a failed run, for which a sweep exits with a nonzero code.
 #[derive(Clone, Debug, PartialEq, Eq)]

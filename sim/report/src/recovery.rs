@@ -1,7 +1,7 @@
 //! Aggregates recovery times over many runs.
 
 use serde_json::{Value, json};
-use squall_collections::internal::DynSort;
+use squall_collections::DynSort;
 use squall_history::Recovery;
 
 /// The measured recovery times in milliseconds, with one list for each kind in [`KINDS`].

@@ -11,8 +11,8 @@ use crate::{
     seed::Seed,
 };
 use serde_json::{Value, json};
-use squall_collections::internal::Collect;
-use squall_history::{NodeId, internal::list_nodes};
+use squall_collections::Collect;
+use squall_history::{NodeId, list_nodes};
 use std::collections::BTreeMap;
 
 const DEADLINE_ADVICE: &str = "state `liveness.within` to make that a violation";

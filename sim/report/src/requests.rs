@@ -2,10 +2,7 @@
 
 use crate::bugs::{Cause, Extent, Place, Signature};
 use serde::{Deserialize, Serialize};
-use squall_history::{
-    Entry,
-    internal::{Agreement, Comparison, Subject, resent},
-};
+use squall_history::{Agreement, Comparison, Entry, Subject, resent};
 use std::collections::BTreeSet;
 
 /// The source of the note on a pair or a cut that is undecided.

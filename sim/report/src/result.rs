@@ -14,15 +14,11 @@ use crate::{
 };
 use claims::Claims;
 use serde::{Deserialize, Serialize};
-use squall_collections::internal::{Collect, DynSort};
+use squall_collections::{Collect, DynSort};
 use squall_history::{
-    Entry, IncidentKind, Latency, NodeId, OpCounts, Recovery,
-    internal::{ErrorLine, Subject, log_summary},
+    Entry, ErrorLine, IncidentKind, Latency, NodeId, OpCounts, Recovery, Subject, log_summary,
 };
-use squall_judge::{
-    EARLY_FAULTS, EMPTY_RUN, Verdict,
-    internal::{Finding, Symptom, finding_of, row_of},
-};
+use squall_judge::{EARLY_FAULTS, EMPTY_RUN, Finding, Symptom, Verdict, finding_of, row_of};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// The label of a finding or a note that comes from Squall instead of a checker.

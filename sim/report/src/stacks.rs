@@ -40,7 +40,6 @@ impl StackLimits {
         lists_runtime: true,
     };
     /// Like [`StackLimits::RUN`], without idle threads.
-    #[doc(hidden)]
     pub const BRIEF: StackLimits = StackLimits {
         stacks: 3,
         lists_idle: false,

@@ -1,8 +1,8 @@
 //! Ranks the stalls of threads by how likely they are to have exposed a violation.
 
 use crate::{plain::one_line, suspects::Suspect};
-use squall_collections::internal::Collect;
-use squall_history::{Entry, EntryKind, NodeId, SimTime, Stall, internal::stalls};
+use squall_collections::Collect;
+use squall_history::{Entry, EntryKind, NodeId, SimTime, Stall, stalls};
 use squall_judge::Witness;
 use std::collections::{BTreeMap, BTreeSet};
 

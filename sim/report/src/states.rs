@@ -1,7 +1,7 @@
 //! Draws the states of nodes and the outcomes of clients' operations as rows of a text timeline.
 
 use crate::names::NodeNames;
-use squall_collections::{Lookup, internal::Collect};
+use squall_collections::{Collect, Lookup};
 use squall_history::{ClientId, Entry, EntryKind, NodeId, Observation, OpEnd, Role, SimTime, View};
 use squall_linear::Lanes;
 use std::collections::BTreeMap;

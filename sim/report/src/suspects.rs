@@ -3,12 +3,9 @@
 
 use crate::{impact::Impact, plain::one_line};
 use serde::{Deserialize, Serialize};
-use squall_collections::internal::DynSort;
+use squall_collections::DynSort;
 use squall_history::{Entry, NodeId, OpEnd, Party, SimTime, View, target_nodes};
-use squall_judge::{
-    Witness,
-    internal::{Finding, named_hosts, program_findings},
-};
+use squall_judge::{Finding, Witness, named_hosts, program_findings};
 use std::{
     cmp::Reverse,
     collections::{BTreeMap, BTreeSet},

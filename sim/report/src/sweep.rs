@@ -14,7 +14,7 @@ use crate::{
 };
 use serde::{Deserialize, Serialize};
 use sha2::{Digest, Sha256};
-use squall_collections::internal::{Collect, DynSort};
+use squall_collections::{Collect, DynSort};
 use squall_history::{Entry, assertions::AssertionSummary};
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -60,7 +60,6 @@ pub struct Sweep {
     /// Whether the text report includes the coverage counts and the recovery times.
     pub show_coverage: bool,
     /// Whether the text report has only the result, the bugs and one line on what was not tested.
-    #[doc(hidden)]
     pub is_brief: bool,
     /// The summary of each saved failure, keyed by the directory `DIR` in which it was saved. The
     /// summary of its shrunk run has the key `DIR/small`, and that of the run with only the needed

@@ -1,12 +1,9 @@
 //! Shows the symptoms of wrong results, and counts them in the runs of a bug.
 
 use crate::{bugs::Bug, plain::count, result::RunResult};
-use squall_collections::internal::DynSort;
+use squall_collections::DynSort;
 use squall_history::Entry;
-use squall_judge::{
-    Verdict,
-    internal::{Symptom, SymptomKind, finding_of},
-};
+use squall_judge::{Symptom, SymptomKind, Verdict, finding_of};
 use std::{cmp::Reverse, collections::BTreeMap};
 
 /// The symptom of each checker or model that has one.

@@ -11,7 +11,7 @@ use crate::{
     sweep::SweepResults,
 };
 use squall_history::{
-    Entry, Incident, IncidentKind, SimTime, View, calls::parse_trigger, internal::incidents,
+    Entry, Incident, IncidentKind, SimTime, View, calls::parse_trigger, incidents,
 };
 use squall_judge::Verdict;
 
@@ -72,7 +72,6 @@ impl Sweep {
 
     /// Like [`Sweep::describe_test_failure`], for a bug. `history` is that of the run with only the
     /// needed faults, if there is one.
-    #[doc(hidden)]
     pub fn describe_test_bug(
         &self,
         bug: &Bug<'_>,

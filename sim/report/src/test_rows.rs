@@ -2,7 +2,7 @@
 
 use crate::escape_line;
 use serde::Serialize;
-use squall_collections::internal::DynSort;
+use squall_collections::DynSort;
 
 /// The result of one test.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize)]

@@ -1,7 +1,7 @@
 //! Lists the client traffic of a small run, and what happened to the nodes meanwhile.
 
 use crate::{format_trace, plain::one_line};
-use squall_collections::{Lookup, internal::DynSort};
+use squall_collections::{DynSort, Lookup};
 use squall_history::{EffectChange, Entry, EntryKind, Observation, OpId, Party, SimTime};
 use squall_wire::{Destination, TraceEvent};
 

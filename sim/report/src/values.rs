@@ -1,8 +1,8 @@
 //! Finds the values of operations in text, and shortens text without hiding them.
 
 use crate::plain::{count, one_line};
-use squall_collections::internal::DynSort;
-use squall_history::{CompletedOp, Output, abbreviate, internal::Access};
+use squall_collections::DynSort;
+use squall_history::{Access, CompletedOp, Output, abbreviate};
 use std::collections::BTreeMap;
 
 /// The number of characters by which a long value is recognized.

@@ -120,7 +120,6 @@ impl<E: Env> Channel<E> {
     }
 
     /// Returns a channel that shares this one's connection and paces large requests.
-    #[doc(hidden)]
     pub fn with_pacing(&self, pacing: Pacing) -> Self {
         Channel {
             pacing: Some(pacing),
@@ -130,7 +129,6 @@ impl<E: Env> Channel<E> {
 
     /// Returns the time at which data last arrived from the server, or `None` if no connection is
     /// open.
-    #[doc(hidden)]
     pub fn last_received(&self) -> Option<LocalInstant> {
         Some(self.current_connection()?.last_received())
     }

@@ -10,11 +10,8 @@
 mod body;
 mod calls;
 mod channel;
-mod compat;
 mod connection;
 mod deadline;
-#[doc(hidden)]
-pub mod internal;
 mod keepalive;
 mod options;
 pub mod outcome;
@@ -28,10 +25,10 @@ pub mod stubs;
 
 pub use calls::{CallObserver, Calls};
 pub use channel::Channel;
-pub use compat::*;
 pub use deadline::{GRPC_TIMEOUT, format_timeout, parse_timeout};
 pub use options::{ChannelOptions, ServerOptions};
 pub use outcome::{NeverSent, RejectionRules};
+pub use pacer::Pacing;
 pub use reply::Reply;
 pub use routes::{Routes, TonicService};
 pub use server::serve;

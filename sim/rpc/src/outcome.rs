@@ -8,8 +8,6 @@
 use std::fmt;
 use tonic::{Code, Status};
 
-pub use crate::compat::outcome::*;
-
 /// A marker attached to a [`Status`] as its error source, to show that the request never left this
 /// host. Error sources are not sent over the network, so a server cannot forge the marker.
 #[derive(Debug)]

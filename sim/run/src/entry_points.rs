@@ -27,7 +27,7 @@ use crate::{
 use squall_history::{ProbedState, SimTime};
 use squall_machine::{StackLog, Tap};
 use squall_scenario::Plan;
-use squall_wire::{PacketCapture, TraceEvent, internal::Traffic};
+use squall_wire::{PacketCapture, TraceEvent, Traffic};
 use std::sync::Arc;
 
 /// Runs a plan on a new simulated machine. The same plan and pack always produce the same history.
@@ -67,13 +67,11 @@ pub struct RunOptions {
 
 impl RunOptions {
     /// Makes the run an experiment.
-    #[doc(hidden)]
     pub fn set_trial(&mut self, trial: Trial) {
         self.trial = trial;
     }
 
     /// Makes the trace omit all connections if they would need too much memory.
-    #[doc(hidden)]
     pub fn limit_trace(&mut self) {
         self.is_trace_limited = true;
     }

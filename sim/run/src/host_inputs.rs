@@ -2,8 +2,8 @@
 
 pub(crate) mod build;
 
-use squall_input::internal::secrets::Secrets;
-use squall_machine::internal::inputs::HostView;
+use squall_input::secrets::Secrets;
+use squall_machine::inputs::HostView;
 
 /// Gives access to what the programs of a system can read from the host.
 pub trait HostInputs: Send + Sync {

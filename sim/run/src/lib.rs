@@ -87,15 +87,12 @@
 //! ```
 
 mod clients;
-mod compat;
 mod context;
 mod entry_points;
 mod faults;
 mod finished;
 mod host_inputs;
 mod hosting;
-#[doc(hidden)]
-pub mod internal;
 mod lifecycle;
 mod membership;
 mod node_life;
@@ -142,13 +139,32 @@ pub use record::history_sink::HistorySink;
 pub use record::io_tracker::{CLIENT_SIDE_ROUTING, NO_PEER_MESSAGES, RESTART_WITHOUT_DISK_READ};
 pub use record::recorder::{ContinueFn, HISTORY_MAX};
 pub use record::time_limits::record_time_limits;
-#[doc(hidden)]
 pub use service_events::Repetition;
 pub use service_events::{FinalReads, ServiceEvents, with_reported_events};
 pub use squall_judge::{TEST_EMPTY, TEST_PASSED};
 pub use system::{AsSystem, Nodes, Suite, System, Transport};
 
-pub use compat::*;
+pub use clients::client_program::{ClientProgram, StartedProgram};
+pub use clients::command_host::evidence::{ExecutionEvidence, Request, TestResult};
+pub use entry_points::{run_recorded_template, run_with_pauses, run_with_traffic};
+pub use host_inputs::{HostInputs, build::BuildInputs};
+pub use phases::pauses::{PauseFn, Resumption};
+pub use phases::simulation::{Continuation, ServeFn};
+pub use phases::work_limit::{
+    has_reached_work_limit, has_spent_livelock_share, livelock_share, set_livelock_share,
+    stop_runs_when,
+};
+pub use pins::{pinned, pins_for_worker};
+pub use record::call_log::redact_calls;
+pub use record::call_survey::{BUG_REACHED, BUG_TRIGGERED};
+pub use record::invariants::{CapturedGroup, CapturedValues, InvariantRule};
+pub use record::link_survey::Links;
+pub use record::setup_recorder::{CloneRecording, SetupRecorder};
+pub use record::test_observations::{
+    PanicFate, missing_file, missing_files, thread_panic, thread_panics, trap, traps,
+    unavailable_call, unavailable_calls,
+};
+pub use requests::{Control, Order};
 pub use squall_effect::Exemption;
 pub use squall_judge::Checker;
 pub use squall_linear::StreamingVerdict;
@@ -157,4 +173,10 @@ pub use squall_scenario::{
     Admin, Capabilities, ClientOptions, Cluster, EventInfo, Failpoint, Framing, HolderTarget,
     NamedItem, Profile, Tolerance,
 };
-pub use squall_wire::{Destination, Schema, TraceEvent, causal_chain};
+pub use squall_wire::{
+    Destination, PacketCapture, Schema, TraceEvent, Traffic, TurnKind, causal_chain,
+};
+pub use trial::{
+    CLOCK_RESTORED, COMMANDS_FROZEN, COMMANDS_THAWED, Cut, CutKind, Freeze, Stop, Trial,
+    frozen_periods,
+};

@@ -5,8 +5,7 @@ use crate::{
     thresholds::REQUESTED_RESTARTS_MAX,
 };
 use squall_history::{
-    DiskHealth, EntryKind, IncidentKind, NodeId, Op, SimTime,
-    internal::{Identity, error_incident},
+    DiskHealth, EntryKind, Identity, IncidentKind, NodeId, Op, SimTime, error_incident,
 };
 use squall_machine::Process;
 use std::{
@@ -187,7 +186,6 @@ impl Lifecycle {
     }
 
     /// Returns whether faults still last, and require that the node does not request its own promotion.
-    #[doc(hidden)]
     pub fn stays_learner(&self) -> bool {
         self.state.lock().stays_learner && self.context.now() < self.context.faults_end()
     }
@@ -273,7 +271,6 @@ impl Lifecycle {
 
     /// Reports that the program has exited before it was ever ready. `is_isolated` is true if it ran
     /// only briefly, and did not try to contact another node.
-    #[doc(hidden)]
     pub fn note_failed_start(&self, is_isolated: bool) {
         let mut state = self.state.lock();
         state.failed_starts += 1;

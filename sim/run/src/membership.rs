@@ -9,7 +9,7 @@ use crate::{
     restarts::RestartQueue,
     thresholds::FINAL_QUERY_OVERTIME,
 };
-use squall_collections::internal::Collect;
+use squall_collections::Collect;
 use squall_effect::{Admin, Party, budget::Voters};
 use squall_history::{
     Effect, EffectChange as Change, EffectResult, EntryKind, FaultRef, NodeId, Observation,

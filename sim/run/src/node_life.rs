@@ -6,7 +6,6 @@ use std::time::Duration;
 
 impl Lifecycle {
     /// Returns the handle of another node.
-    #[doc(hidden)]
     pub fn of_node(&self, node: NodeId) -> Lifecycle {
         let state = self.states[&node].clone();
         Lifecycle {
@@ -17,13 +16,11 @@ impl Lifecycle {
     }
 
     /// Returns whether the run is in its setup phase.
-    #[doc(hidden)]
     pub fn is_setting_up(&self) -> bool {
         self.context.plan.whole.get().is_none()
     }
 
     /// Reports that the node's program starts. Returns the number of its earlier starts on this disk.
-    #[doc(hidden)]
     pub fn note_launch(&self) -> u32 {
         let mut state = self.state.lock();
         let earlier = state.launches.unwrap_or(0);
@@ -32,52 +29,44 @@ impl Lifecycle {
     }
 
     /// Returns whether the node's program has ever started.
-    #[doc(hidden)]
     pub fn has_launched(&self) -> bool {
         self.state.lock().launches.is_some()
     }
 
     /// Returns whether any process of the node has been ready.
-    #[doc(hidden)]
     pub fn was_ever_ready(&self) -> bool {
         self.state.lock().was_ever_ready
     }
 
     /// Reports that the node's job has succeeded. The node then counts as ready, and is not a target of
     /// faults. Its simulated process must stay idle, because a node that exits counts as failed.
-    #[doc(hidden)]
     pub fn set_completed(&self) {
         self.state.lock().has_completed = true;
         self.set_ready();
     }
 
     /// Returns whether the node's job has succeeded.
-    #[doc(hidden)]
     pub fn has_completed(&self) -> bool {
         self.state.lock().has_completed
     }
 
     /// Declares the signal that the program gets instead of SIGTERM, and its own grace period.
-    #[doc(hidden)]
     pub fn set_stop(&self, signal: Option<String>, grace: Option<Duration>) {
         let mut state = self.state.lock();
         (state.stop_signal, state.stop_grace) = (signal, grace);
     }
 
     /// Declares the health check of the current process, which must pass again after the faults.
-    #[doc(hidden)]
     pub fn set_health_check(&self, check: HealthCheck) {
         self.state.lock().health_check = Some(check);
     }
 
     /// Declares that the node can write to a volume that its own disk faults do not reach.
-    #[doc(hidden)]
     pub fn note_volume_without_faults(&self) {
         self.state.lock().has_volume_without_faults = true;
     }
 
     /// Returns whether another node, on which this one may depend, is down or not ready.
-    #[doc(hidden)]
     pub fn is_another_node_unready(&self) -> bool {
         let machine = &self.context.machine;
         let mut others = self.states.iter().filter(|it| *it.0 != self.node);
@@ -89,13 +78,11 @@ impl Lifecycle {
     }
 
     /// Reports that the program cannot use its data.
-    #[doc(hidden)]
     pub fn distrust_data(&self) {
         self.state.lock().is_data_suspect = true;
     }
 
     /// Empties the disk, and returns true, after a power loss or [`Self::distrust_data`].
-    #[doc(hidden)]
     pub fn discard_suspect_data(&self) -> bool {
         if !std::mem::take(&mut self.state.lock().is_data_suspect) {
             return false;

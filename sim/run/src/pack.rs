@@ -229,13 +229,11 @@ pub trait Pack: Send + Sync {
 
     /// Like [`snapshot`](Self::snapshot), but during a run. The nodes continue when the function is
     /// dropped.
-    #[doc(hidden)]
     fn checkpoint(&self) -> std::io::Result<CloneFn> {
         Err(std::io::ErrorKind::Unsupported.into())
     }
 
     /// Prepares a frozen simulation for `preempt` faults, so that its clones need not.
-    #[doc(hidden)]
     fn prepare_stalls(&self) {}
 
     /// Returns whether runs should track network messages and disk reads. The default is false.
@@ -270,14 +268,12 @@ pub trait Pack: Send + Sync {
 
     /// Returns the host's files that runs can read, if runs depend on nothing else but
     /// these, the plan, the [`environment`](Pack::environment) and this build.
-    #[doc(hidden)]
     fn host_inputs(&self) -> Option<&dyn HostInputs> {
         None
     }
 
     /// Returns the values that no stored file may contain.
-    #[doc(hidden)]
-    fn secrets(&self) -> squall_input::internal::secrets::Secrets {
+    fn secrets(&self) -> squall_input::secrets::Secrets {
         self.host_inputs()
             .map(|it| it.secrets())
             .unwrap_or_default()
@@ -380,7 +376,6 @@ pub trait Client: Send {
     fn close(&mut self) {}
 
     /// Returns the program that performs the operations, if there is one.
-    #[doc(hidden)]
     fn program(&mut self) -> Option<&mut dyn ClientProgram> {
         None
     }
@@ -493,7 +488,6 @@ impl NodeContext {
     }
 
     /// Returns the plan's `test`, which selects one test of a test program.
-    #[doc(hidden)]
     pub fn selected_test(&self) -> Option<&str> {
         self.reporter.context.plan.selected_test()
     }
@@ -528,7 +522,6 @@ impl NodeContext {
     }
 
     /// Like [`on_admin`](Self::on_admin), for the request to promote the given learner.
-    #[doc(hidden)]
     pub fn on_promotion(
         &self,
         promoter: impl Fn(NodeId) -> BoxFuture<'static, Result<(), String>> + Send + 'static,

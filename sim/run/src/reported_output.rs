@@ -12,7 +12,6 @@ impl Reporter {
     }
 
     /// Declares an invariant, or replaces the `reason` that applies as long as it has no value.
-    #[doc(hidden)]
     pub fn declare_invariant(&self, name: &str, reason: String) {
         let recorder = &self.context.recorder;
         recorder.with_invariants(|all| {
@@ -22,7 +21,6 @@ impl Reporter {
     }
 
     /// Checks values against a declared invariant. They are ignored if the process has been killed.
-    #[doc(hidden)]
     pub fn report_values(&self, values: CapturedValues<'_>) {
         if self.is_alive() {
             let (at, any_cut) = self.context.machine.now_and_cut();
@@ -32,7 +30,6 @@ impl Reporter {
     }
 
     /// Notes a line that reads like an error. It is ignored if the process has been killed.
-    #[doc(hidden)]
     pub fn report_error_line(&self, text: String) {
         if self.is_alive() {
             let context = &self.context;

@@ -71,12 +71,10 @@ pub trait FinalReads: Send {
     fn answered(&mut self, _op: &Op, _answer: &OpResponse) {}
 
     /// Notes that an operation failed, and certainly had no effect.
-    #[doc(hidden)]
     fn failed(&mut self, _op: &Op) {}
 
     /// Returns whether `read`, which is among the [`looks`](Self::looks), waits for data whose absence
     /// would be a violation, with a timeout that the user has not chosen.
-    #[doc(hidden)]
     fn deserves_overtime(&self, _read: &Op) -> bool {
         false
     }
@@ -118,14 +116,12 @@ pub trait FinalReads: Send {
 
     /// Returns, for each key of `op`, a request that does the same and that a healthy service accepts
     /// in any state. Their values must be new for each `serial`.
-    #[doc(hidden)]
     fn repetitions(&self, _op: &Op, _serial: u64) -> Vec<Repetition> {
         vec![]
     }
 }
 
 /// A request that tests one kind of operation on one key.
-#[doc(hidden)]
 pub struct Repetition {
     pub(crate) operation: &'static str,
     pub(crate) key: String,

@@ -6,9 +6,8 @@ use crate::{
     target::Target,
 };
 use squall_history::{
-    Event,
+    Event, LEADER_ELECTED, NodeEvent,
     calls::{CallFilter, Callers},
-    internal::{LEADER_ELECTED, NodeEvent},
 };
 
 impl Scenario {

@@ -13,23 +13,19 @@
 //! labelled streams.
 
 mod combinations;
-mod compat;
 mod effect;
 pub mod faults;
-#[doc(hidden)]
-pub mod internal;
 pub mod language;
 mod leader;
 mod model;
 mod plan;
 pub mod probe;
 mod reachability;
-mod requests;
+pub mod requests;
 pub mod shrink;
 mod site_faults;
 mod strategy;
 mod target;
-#[doc(hidden)]
 pub mod testing;
 mod topology;
 pub mod values;
@@ -37,27 +33,45 @@ mod vocabulary;
 pub mod workloads;
 pub mod yaml;
 
-pub use compat::*;
+pub use combinations::tried_combinations;
 pub use effect::{
     Admin, ArmedFailpoint, ClockChange, ClusterView, Damage, DiskAccess, DiskChange, Effect, Errno,
     FailpointAction, Link, LinkChange, Party, PowerLoss, RunSize,
 };
+pub use faults::FAULT_KINDS;
+pub use faults::fault::Sends;
+pub use faults::message::{on_messages, selects_messages};
+pub use faults::message_rule::{MessageAction, MessageRule};
+pub use faults::{
+    build::{instant_restart, with_total_loss},
+    fault::Unseen,
+};
+pub use model::claims::RequiredClaim;
+pub use model::states_argument::CrashStates;
 pub use model::{
     ATTEMPTS_MAX, Available, ClientOptions, Cluster, Disk, Expect, Heal, KindCount, LatencyBound,
     Liveness, Network, Never, Nodes, PlannedFault, PlannedStart, PlannedTrigger, QuorumWrites,
     Regression, Scenario, ScheduledFault, Sensitivity, Sticky, Swarm, Trigger, Vary, When, Zones,
     parse_with_profiles,
 };
+pub use model::{Aim, CANDIDATES_PER_RUN, Capacity, FAULTS_EXTENDED, NODES_MAX, WhatIf};
 pub use model::{Calibration, Site, SiteCause};
+pub use model::{LIST_TESTS, PlannedWarmUp, WARM_UP_CLIENT, WARMED_UP, after_warm_up};
+pub use model::{Places, Step, WAIT_KIND, held_places};
+pub use plan::outline::{Outline, Outliner, has_feedback};
 pub use plan::{NotAPlan, Plan, plan};
+pub use probe::places::{profile_plan, set_places};
 pub use squall_effect::budget::Tolerance;
 pub use target::{PlannedTarget, ProcessScope, ProcessTarget, RoleTarget, TARGET_WORDS, Target};
+pub use topology::Topology;
 pub use values::{Number, Probability, SampledSpan, Span, format_duration, parse_duration};
+pub use vocabulary::profile::KnownMethods;
 pub use vocabulary::{
     AllowedParams, BinarySystem, Capabilities, CommandPhase, CommandSpec, Decoder, EventInfo,
     Failpoint, Framing, GracefulRestarts, Guarantees, HolderTarget, NamedItem, NodeRole, Params,
     Placement, Precondition, Profile, Service, Vocabulary,
 };
+pub use yaml::tree::{Resolver, parse_documents, split_tag};
 pub use yaml::{Diagnostic, Diagnostics, as_written};
 
 /// The version of the scenario and plan format that this build reads and writes.
@@ -110,7 +124,50 @@ pub fn parse_value_with<V: language::Value>(
     source: &str,
     complete: impl FnOnce(&mut V) -> Vec<yaml::Diagnostic>,
 ) -> Result<V, Diagnostics> {
-    internal::parse_expanded(name, source, |_| Ok(()), |value, ()| complete(value))
+    parse_expanded(name, source, |_| Ok(()), |value, ()| complete(value))
+}
+
+/// Returns the value that the plan in `source` records for a parameter, ignoring `--set`.
+pub fn recorded_param(source: &str, name: &str) -> Option<String> {
+    let tree = model::document_tree("", source).ok()?;
+    Some(tree.get("params")?.get(name)?.as_text()?.to_string())
+}
+
+/// Decodes one part of a file.
+///
+/// # Errors
+/// Returns all errors in that part.
+pub fn decode_node<V: language::Value>(node: &yaml::Node) -> Result<V, Vec<Diagnostic>> {
+    let mut decoder = Decoder::default();
+    match V::read(&mut decoder, node) {
+        Some(value) if decoder.mistakes.is_empty() => Ok(value),
+        _ => {
+            yaml::name_keys(&mut decoder.mistakes, node);
+            Err(decoder.mistakes)
+        }
+    }
+}
+
+/// Like [`parse_value_with`], but `expand` first adds values to the tree.
+/// `complete` receives its result.
+///
+/// # Errors
+/// Returns the errors of the first step that has any.
+pub fn parse_expanded<V: language::Value, T>(
+    name: &str,
+    source: &str,
+    expand: impl FnOnce(&mut yaml::Node) -> Result<T, Vec<Diagnostic>>,
+    complete: impl FnOnce(&mut V, T) -> Vec<Diagnostic>,
+) -> Result<V, Diagnostics> {
+    let source = &*squall_input::normalize(source);
+    let failed = |errors| Diagnostics::new(name, source, errors);
+    let mut tree = model::document_tree(name, source)?;
+    let expansion = expand(&mut tree).map_err(failed)?;
+    let mut value = decode_node(&tree).map_err(failed)?;
+    match complete(&mut value, expansion) {
+        errors if errors.is_empty() => Ok(value),
+        errors => Err(failed(errors)),
+    }
 }
 
 /// Returns the value of a top-level key of a YAML file, without checking the rest of the file.
@@ -133,7 +190,7 @@ pub fn has_top_level_key(source: &str, key: &str) -> bool {
 /// # Errors
 /// If the bytes are not text, or are or expand to more than a scenario may hold.
 pub fn decode(name: &str, bytes: Vec<u8>) -> Result<String, Diagnostics> {
-    if let Err(error) = squall_input::internal::bounded::check(&bytes, yaml::SOURCE_MAX) {
+    if let Err(error) = squall_input::bounded::check(&bytes, yaml::SOURCE_MAX) {
         let error = Diagnostic::new(yaml::SourceLocation::START, error.to_string());
         return Err(Diagnostics::new(name, "", vec![error]));
     }

@@ -18,12 +18,12 @@ use crate::{
     target::{PlannedTarget, Target},
     workloads::PlannedWorkload,
 };
-use squall_collections::internal::{Collect, DynSort};
+use squall_collections::{Collect, DynSort};
 use squall_effect::{
     Party,
     budget::{Budget, Voters},
 };
-use squall_history::{SimTime, internal::LossRun};
+use squall_history::{LossRun, SimTime};
 use std::{
     collections::{BTreeMap, BTreeSet},
     time::Duration,
@@ -86,13 +86,18 @@ impl Plan {
     }
 
     /// Returns the plan in which a late recovery is not waited for.
-    #[doc(hidden)]
     pub fn without_overtime(mut self) -> Plan {
         self.written.overtime = Duration::ZERO;
         self
     }
 
-    pub(crate) fn with_what_if(mut self, what_if: crate::model::WhatIf) -> Plan {
+    /// Returns the changes that an experiment has made to the plan's power losses.
+    pub fn what_if(&self) -> &crate::model::WhatIf {
+        &self.written.what_if
+    }
+
+    /// Returns the plan with these changes to its power losses.
+    pub fn with_what_if(mut self, what_if: crate::model::WhatIf) -> Plan {
         self.written.what_if = what_if;
         self
     }
@@ -130,7 +135,6 @@ impl Plan {
     }
 
     /// Returns the plan of a further run that concludes a trial. Its period of faults lasts `duration`.
-    #[doc(hidden)]
     pub fn for_loss_run(&self, run: LossRun, duration: Duration) -> Plan {
         let mut plan = self.clone();
         if let LossRun::Control(_) = run {
@@ -141,7 +145,6 @@ impl Plan {
     }
 
     /// Returns the plan of a rerun whose faults end at this time of its history, at the latest.
-    #[doc(hidden)]
     pub fn cut_off_at(&self, time: Option<SimTime>) -> Plan {
         let mut plan = self.clone();
         plan.cut_off = time;
@@ -149,13 +152,11 @@ impl Plan {
     }
 
     /// Returns the argument of [`Plan::cut_off_at`].
-    #[doc(hidden)]
     pub fn cut_off(&self) -> Option<SimTime> {
         self.cut_off
     }
 
     /// Returns the argument of [`Plan::for_loss_run`], if that created this plan.
-    #[doc(hidden)]
     pub fn loss_run(&self) -> Option<&LossRun> {
         self.loss_run.as_ref()
     }

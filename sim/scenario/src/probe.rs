@@ -18,7 +18,6 @@ mod temporary;
 mod test_points;
 mod winners;
 
-#[doc(hidden)]
 pub use crate::model::FailedProbe;
 pub use observed::{Observed, Runner, Stop};
 
@@ -62,7 +61,6 @@ impl Measurements {
     }
 
     /// Returns the probes that broke the service. Each must be run besides the scenario's seeds.
-    #[doc(hidden)]
     pub fn failed_probes(&self) -> impl Iterator<Item = &FailedProbe> {
         let of_points = self.crash_points.iter().flat_map(|it| &it.failed_probes);
         self.failed_probes.iter().chain(of_points)
@@ -80,13 +78,11 @@ impl Measurements {
     }
 
     /// Returns the use of each recorded request.
-    #[doc(hidden)]
-    pub fn request_account(&self) -> Option<&squall_history::internal::claims::RequestAccount> {
+    pub fn request_account(&self) -> Option<&squall_history::claims::RequestAccount> {
         self.requests.as_ref().map(|it| &it.account)
     }
 
     /// Returns the number of pairs and cuts, or 1 for the run that reports that there is none.
-    #[doc(hidden)]
     pub fn request_cases(&self) -> Option<u64> {
         self.requests.as_ref().map(|it| it.total.max(1))
     }
@@ -125,19 +121,9 @@ impl Scenario {
 }
 
 /// Takes the measurements that `scenario` still lacks, and stores them in it. Returns lines that
-/// describe them. A probe that fails leaves default values and a note. If it has broken the service,
+/// describe them, and notes. A probe that fails leaves default values and a note. If it has broken the service,
 /// its plan becomes part of the measurements.
-pub fn measure(scenario: &mut Scenario, run: &mut Runner<'_>) -> Vec<String> {
-    let (mut lines, notes) = measure_with_notes(scenario, run);
-    lines.extend(notes.iter().map(|note| format!("note: {note}")));
-    lines
-}
-
-/// Like [`measure`], but returns the description and the notes separately.
-pub(crate) fn measure_with_notes(
-    scenario: &mut Scenario,
-    run: &mut Runner<'_>,
-) -> (Vec<String>, Vec<String>) {
+pub fn measure(scenario: &mut Scenario, run: &mut Runner<'_>) -> (Vec<String>, Vec<String>) {
     let (mut lines, mut notes) = (Vec::new(), Vec::new());
     if scenario.calibration == Some(CalibrationSetting::Auto) {
         let measure = |run: &mut Runner<'_>| calibrate::calibrate(scenario, run);

@@ -11,9 +11,8 @@ use crate::{
     yaml::{Diagnostic, SourceLocation},
 };
 use squall_history::{
-    Event, Op,
+    Event, LEADER_ELECTED, MEMBER_PROMOTED, NodeEvent, Op, STEPS_COMPLETED, WATCHED_EVENTS,
     calls::{CallFilter, CallPoint, Callers, FileCall},
-    internal::{LEADER_ELECTED, MEMBER_PROMOTED, NodeEvent, STEPS_COMPLETED, WATCHED_EVENTS},
 };
 use std::sync::Arc;
 
@@ -280,7 +279,6 @@ impl Scenario {
     }
 
     /// Returns whether `event` is one of the service's own.
-    #[doc(hidden)]
     pub fn declares(&self, event: Event) -> bool {
         self.service.events.iter().any(|info| info.event == event)
     }

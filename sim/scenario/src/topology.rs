@@ -14,7 +14,7 @@
 mod tests;
 
 use crate::{NodeRole, Scenario};
-use squall_collections::internal::Collect;
+use squall_collections::Collect;
 use squall_history::{NodeId, Party};
 use std::collections::{BTreeMap, BTreeSet};
 

@@ -70,7 +70,6 @@ impl CommandRunner {
 
     /// Like [`CommandRunner::run`], but counts in `unavailable` the command's calls that fail because
     /// Squall lacks them.
-    #[doc(hidden)]
     pub async fn run_counting(
         &self,
         program: Program,

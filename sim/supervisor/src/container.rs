@@ -1,7 +1,7 @@
 //! The settings that give a program its own root, user and volumes.
 
 use squall_history::NodeId;
-use squall_image::internal::Image;
+use squall_image::Image;
 use std::{path::PathBuf, sync::Arc};
 
 /// The surroundings of a program. By default, it is one of the host's programs.

@@ -5,7 +5,7 @@ use crate::{
     host,
     program::{DATA_DIR, INSTALL_DIR, PROJECT_DIR, Program, Project},
 };
-use squall_machine::internal::VOLUMES_DIR;
+use squall_machine::VOLUMES_DIR;
 use std::{
     collections::BTreeMap,
     path::{Path, PathBuf},

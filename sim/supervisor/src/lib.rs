@@ -42,8 +42,6 @@ mod command;
 mod container;
 mod fingerprint;
 pub mod host;
-#[doc(hidden)]
-pub mod internal;
 mod layout;
 #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
 mod linux;
@@ -57,19 +55,30 @@ mod unavailable;
 
 pub use blame::blame_sender;
 pub use command::CommandRunner;
+pub use container::{Container, HostedVolume, User, VolumeKind, VolumeMount};
 pub use fingerprint::{file_hashes, fingerprint};
+pub use host::containers::{describe_file, locate_image, open_image};
+pub use host::withheld::{withheld_files, withhold};
+pub use layout::disk_dir;
 #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
 pub use linux::debugger;
+#[cfg(all(target_os = "linux", target_arch = "x86_64"))]
+pub use linux::prepare_stalls;
 #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
 pub use linux::{
     Forked, RunningClone, Snapshot, can_snapshot, check_requirements, cpu_profile, exit_clone,
     flush_mappings, run, run_counting, run_with, run_with_input,
 };
+pub use platform::check_platform;
 pub use program::{
     CpuModel, DATA_DIR, Exit, INSTALL_DIR, OutputStream, ProcessEnd, ProcessEvent, ProcessObserver,
     Program, Project, Requirement, RunOptions, SDK_MESSAGE_MAX, UnavailableCalls,
 };
+pub use secrets::{add_secret_texts, add_secret_variable, secrets_of};
+pub use traffic::{Exchange, Reply};
 pub use traffic::{Outage, Traffic};
+#[cfg(not(all(target_os = "linux", target_arch = "x86_64")))]
+pub use unavailable::prepare_stalls;
 #[cfg(not(all(target_os = "linux", target_arch = "x86_64")))]
 pub use unavailable::{
     Forked, RunningClone, Snapshot, can_snapshot, check_requirements, cpu_profile, exit_clone,

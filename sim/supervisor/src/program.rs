@@ -69,8 +69,9 @@ pub struct Program {
     /// Further texts that must not be recorded, each after its name.
     pub(crate) secret_texts: Vec<(String, String)>,
     /// The TCP ports of localhost that lead to other hosts.
-    pub(crate) forwarded_ports: Vec<(u16, std::net::SocketAddr)>,
-    pub(crate) container: Container,
+    pub forwarded_ports: Vec<(u16, std::net::SocketAddr)>,
+    /// The root, the user and the volumes.
+    pub container: Container,
 }
 
 impl Program {
@@ -179,7 +180,6 @@ pub enum ProcessEvent<'a> {
     /// The process named this absolute path in a system call.
     LookedUp(&'a str),
     /// A test has not found this path outside its project.
-    #[doc(hidden)]
     NotVisible(&'a str),
     /// The process tried to bind a TCP socket without `SO_REUSEADDR`.
     ExclusiveBind {
@@ -189,7 +189,6 @@ pub enum ProcessEvent<'a> {
         is_in_use: bool,
     },
     /// The process has bound a TCP socket to a port, or tries to connect to one of localhost.
-    #[doc(hidden)]
     LocalPort {
         /// The port.
         port: u16,
@@ -213,7 +212,6 @@ pub enum ProcessEvent<'a> {
         traffic: Option<&'a Traffic>,
     },
     /// A Rust, Python or Java thread of the process has died of an uncaught error.
-    #[doc(hidden)]
     ThreadDied {
         /// The text that the thread wrote from the start of its runtime's report on.
         report: &'a str,
@@ -223,7 +221,6 @@ pub enum ProcessEvent<'a> {
         has_lost_caller: bool,
     },
     /// A Rust panic has unwound a thread of the process to its end.
-    #[doc(hidden)]
     ThreadPanicked {
         /// The last report of a panic that the thread wrote, which may be empty.
         report: &'a str,
@@ -241,27 +238,21 @@ pub enum ProcessEvent<'a> {
         is_failed_check: bool,
     },
     /// The next bytes of the program's output are from this process, and the previous ones were not.
-    #[doc(hidden)]
     Prints {
         /// True if it is the program's first process.
         is_first: bool,
     },
     /// The next line of the program's output is not a whole one: it has no newline, is a piece of a
     /// longer one, or continues what a failed process left unfinished.
-    #[doc(hidden)]
     PrintsFragment,
     /// A thread of the process has ended after catching a Rust panic.
-    #[doc(hidden)]
     PanicCaught,
     /// The process has called `exit` with 0, and continues only to be examined for a deadlock.
-    #[doc(hidden)]
     ExitDelayed,
     /// Goroutines of the process wait for each other. Each has its function, and its file and line.
-    #[doc(hidden)]
     Deadlocked(&'a [(String, String)]),
     /// A thread has computed for so long that the run is about to be aborted. This event repeats in
     /// a replay.
-    #[doc(hidden)]
     EndlessLoop {
         /// The function that does not return, if the executable names it.
         function: Option<&'a str>,
@@ -299,19 +290,16 @@ pub struct ProcessEnd<'a> {
 
 impl ProcessEnd<'_> {
     /// Returns whether the exit code is the result of a Go or Rust panic, whatever that printed.
-    #[doc(hidden)]
     pub fn has_panicked(&self) -> bool {
         self.has_panicked
     }
 
     /// Returns whether the process has ended in its handler of a segmentation or an arithmetic fault.
-    #[doc(hidden)]
     pub fn is_handling_trap(&self) -> bool {
         self.is_handling_trap
     }
 
     /// Returns the outage that the traffic of a failed child process shows just before its end.
-    #[doc(hidden)]
     pub fn outage(&self) -> Option<Outage> {
         self.outage
     }
@@ -341,9 +329,8 @@ pub struct RunOptions {
     /// output, and stalls are chosen for a short run.
     pub is_test: bool,
     /// True if Go processes are examined for deadlocks when they exit.
-    pub(crate) finds_deadlocks: bool,
+    pub finds_deadlocks: bool,
     /// The name of the test that pytest must run. It is first polled when the collection has ended.
-    #[doc(hidden)]
     pub test_selection: Option<TestSelection>,
     /// The commands to run alongside the program.
     pub(crate) commands: Option<UnboundedReceiver<CommandRequest>>,
@@ -380,7 +367,6 @@ impl UnavailableCalls {
     }
 
     /// Returns the calls with their errors.
-    #[doc(hidden)]
     pub fn names(&self) -> Vec<String> {
         self.counts().keys().cloned().collect()
     }

@@ -1,7 +1,7 @@
 //! Keeps the values of some of a program's variables out of logs and reports.
 
 use crate::program::{ProcessEvent, ProcessObserver, Program};
-use squall_input::internal::secrets::Secrets;
+use squall_input::secrets::Secrets;
 
 /// Gives `program` a variable whose value must not be recorded.
 pub fn add_secret_variable(program: &mut Program, name: &str, value: String) {

@@ -100,7 +100,6 @@ impl Traffic {
     }
 
     /// Returns the exchanges in the order of their starts, for a command that has ended at `now`.
-    #[doc(hidden)]
     pub fn exchanges(&self, now: Duration) -> Vec<Exchange> {
         let mut all = self.journal().exchanges.clone();
         for it in &mut all {
@@ -125,7 +124,6 @@ impl Traffic {
     }
 
     /// Takes the contents of the files that the command has written, if they start like XML.
-    #[doc(hidden)]
     pub fn take_documents(&self) -> Vec<Vec<u8>> {
         let all = std::mem::take(&mut self.journal().documents);
         all.into_values().flatten().collect()

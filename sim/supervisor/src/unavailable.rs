@@ -4,13 +4,12 @@ use crate::{
     platform::PROBLEM,
     program::{CpuModel, Exit, OutputStream, Program, Requirement, RunOptions, UnavailableCalls},
 };
-use squall_machine::{Process, internal::inputs::HostView};
+use squall_machine::{Process, inputs::HostView};
 use std::{convert::Infallible, io, process::ExitStatus};
 use tokio::sync::mpsc::UnboundedReceiver;
 
 impl Program {
     /// Returns `None`, because no program observes the host on this platform.
-    #[doc(hidden)]
     pub fn host_view(&self) -> Option<Box<dyn HostView>> {
         None
     }
@@ -87,7 +86,6 @@ impl Snapshot {
     }
 
     /// Fails likewise.
-    #[doc(hidden)]
     pub fn take_temporarily() -> io::Result<Snapshot> {
         Snapshot::take()
     }

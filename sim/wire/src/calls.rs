@@ -108,7 +108,7 @@ pub struct CallDecoder {
 
 impl CallDecoder {
     /// Describes a message that starts in `bytes`, unless it is routine. `name` is the one that the
-    /// [proxy](crate::internal::Proxy) has given it. The effect of a response means nothing.
+    /// [proxy](crate::Proxy) has given it. The effect of a response means nothing.
     pub fn describe(
         &mut self,
         by: ConnectionEnd,

@@ -4,7 +4,7 @@
 //! latest input: a message, a completed sync or a timer.
 
 use crate::{Destination, TraceEvent};
-use squall_collections::internal::DynSort;
+use squall_collections::DynSort;
 use squall_history::{Party, SimTime};
 use std::{collections::BTreeMap, time::Duration};
 

@@ -108,7 +108,6 @@ impl ConnectionDecoder {
 
     /// Corrects the arrival of the messages that end within `bytes`, because a fault has kept them
     /// from the receiving process or has released them.
-    #[doc(hidden)]
     pub fn diverted(&mut self, by: ConnectionEnd, bytes: Range<u64>, arrived: Option<SimTime>) {
         let landed = &self.directions[by as usize].landed;
         let index = |offset| landed.partition_point(|(end, _)| *end <= offset);

@@ -12,7 +12,7 @@ use crate::{
         http2::PREFACE,
     },
 };
-use squall_history::{SimTime, internal::Status};
+use squall_history::{SimTime, Status};
 use std::collections::BTreeMap;
 
 /// The most bytes of a body. An exchange with a longer one is left out.

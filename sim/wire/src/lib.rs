@@ -30,7 +30,6 @@
 mod calls;
 mod capture;
 mod cause;
-mod compat;
 mod connection;
 mod description;
 mod exchanges;
@@ -39,8 +38,6 @@ mod framing;
 mod hpack;
 mod http1;
 mod http2;
-#[doc(hidden)]
-pub mod internal;
 mod message;
 mod postgres;
 mod protobuf;
@@ -53,13 +50,18 @@ mod statement;
 mod trace_event;
 mod traffic;
 
+pub use calls::{CallDecoder, CallEffect};
 pub use capture::PacketCapture;
 pub use cause::{causal_chain, link_causes};
-pub use compat::*;
 pub use connection::ConnectionDecoder;
-#[doc(hidden)]
+pub use exchanges::{Exchange, Exchanges, HttpMessage};
+pub use footprint::{Footprint, Store};
 pub use hpack::HeaderDecoder;
 pub use message::{ConnectionEnd, Message, MessageKind};
 pub use protobuf::format_protobuf;
+pub use proxy::{Diversion, Fate, Forwarded, Proxy, Treatment};
+pub use replies::{Framing, Reply, Sent};
 pub use schema::Schema;
+pub use statement::CallResult;
 pub use trace_event::{Destination, TraceEvent};
+pub use traffic::{Traffic, Turn, TurnKind, connection_events};

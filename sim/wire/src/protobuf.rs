@@ -1,7 +1,7 @@
 //! Formats Protocol Buffers messages without a schema, and converts them to JSON and back.
 
 use serde_json::{Map, Value};
-use squall_collections::internal::DynSort;
+use squall_collections::DynSort;
 use std::fmt::Write as _;
 
 /// The maximum nesting depth that is decoded.

@@ -11,7 +11,7 @@ use redis_protocol::{
     resp2::{self, types::RangeFrame as Frame2},
     resp3::{self, types::RangeFrame as Frame3},
 };
-use squall_collections::internal::DynSort;
+use squall_collections::DynSort;
 
 /// The maximum number of collections in a message. The parser recurses into each, so a message with
 /// more could overflow the stack.

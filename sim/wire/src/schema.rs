@@ -4,7 +4,7 @@ use crate::message::ConnectionEnd;
 use prost_reflect::{
     DescriptorPool, DynamicMessage, FieldDescriptor, Kind, MapKey, MessageDescriptor, Value,
 };
-use squall_collections::{Lookup, internal::DynSort};
+use squall_collections::{DynSort, Lookup};
 use std::{
     fmt,
     sync::{Mutex, MutexGuard},
@@ -43,7 +43,6 @@ fn show(schema: &Schema, message: &DynamicMessage) -> String {
 
 impl Schema {
     /// Returns the path of each method, such as `/package.Service/Method`.
-    #[doc(hidden)]
     pub fn methods(&self) -> Vec<String> {
         let mut all = Vec::new();
         for service in self.pool.services() {

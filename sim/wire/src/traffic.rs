@@ -7,7 +7,7 @@ use crate::{
     protocol::{StreamDecoder, Write},
     trace_event::TEXT_SHOWN,
 };
-use squall_collections::internal::DynSort;
+use squall_collections::DynSort;
 use squall_history::Party;
 
 /// The purpose of a message on its connection.

@@ -7,7 +7,7 @@ use squall_engine::{
     Error, Systems,
     bundle::{self, UnpackedPrograms},
 };
-use squall_report::{RUN_PROGRAMS, internal::project::UNPACKED_PROGRAMS};
+use squall_report::{RUN_PROGRAMS, UNPACKED_PROGRAMS};
 use squall_supervisor::host;
 use std::path::{Path, PathBuf};
 

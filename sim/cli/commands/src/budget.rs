@@ -1,6 +1,6 @@
 //! The values of `--budget`, which are times or amounts of work.
 
-use squall_engine::internal::executor::Allowance;
+use squall_engine::Allowance;
 use squall_input::units::{self, Decimal, UnitError};
 use std::time::Duration;
 

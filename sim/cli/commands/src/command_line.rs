@@ -7,7 +7,7 @@ use crate::{
     system_file::SystemOptions,
 };
 use clap::{Args as _, CommandFactory, FromArgMatches as _, Parser, Subcommand};
-use squall_engine::internal::executor::Limits;
+use squall_engine::Limits;
 
 /// The commands that can use a system file.
 const WITH_SYSTEM: [&str; 17] = [

@@ -9,9 +9,8 @@ use crate::{
 };
 use clap::{Arg, Command, builder::Resettable};
 use squall_engine::{
-    Error, Systems,
-    internal::project::{self, Subject, UserProject, latest_failure},
-    known,
+    Error, Systems, known,
+    project::{self, Subject, UserProject, latest_failure},
     scenario::{find_files, read_source},
 };
 use squall_report::CommandLine;
@@ -234,7 +233,7 @@ fn existing_scenarios(project: &UserProject) -> Result<&[PathBuf], Error> {
     match project.file.scenarios.iter().find(|path| !path.exists()) {
         None => Ok(&project.file.scenarios),
         Some(path) => Err(Error::invalid_file(
-            &project::path(squall_init::internal::PROJECT_FILE),
+            &project::path(squall_init::PROJECT_FILE),
             format!(
                 "{} does not exist: create it, or change `scenarios`",
                 path.display()

@@ -4,12 +4,11 @@
 use crate::seed_range;
 use clap::{Arg, value_parser};
 use squall_engine::{
-    Error, Exit,
-    internal::executor::Allowance,
+    Allowance, Error, Exit,
     known::KnownSources,
     sweep::{Shard, SweepOptions, seed_from_text},
 };
-use squall_input::internal::atomic;
+use squall_input::atomic;
 use squall_report::{Format, Sweep};
 use std::{ffi::OsString, fs, ops::Range, path::PathBuf};
 

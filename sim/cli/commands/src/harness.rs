@@ -23,7 +23,7 @@ const COMMANDS: [&str; 17] = [
 pub(crate) fn adopt_program_name() {
     std::env::var(STARTED_BY)
         .into_iter()
-        .for_each(squall_report::internal::project::set_printed_program);
+        .for_each(squall_report::set_printed_program);
 }
 
 /// Returns whether the harness must run this command.

@@ -16,8 +16,6 @@ mod format;
 mod groups;
 mod harness;
 mod help;
-#[doc(hidden)]
-pub mod internal;
 mod invocation;
 mod limits;
 mod seed_range;
@@ -26,6 +24,7 @@ mod system_file;
 mod terminal;
 mod worker;
 
+pub use command_line::command;
 pub use squall_engine::Exit;
 
 use clap::FromArgMatches;
@@ -33,12 +32,8 @@ use command_line::{Cli, Command};
 use defaults::{Defaults, all_subjects, names_built_in};
 use invocation::Invocation;
 use squall_engine::{
-    Error, Systems,
-    internal::{
-        executor::with_limits,
-        project::{self, UserProject},
-    },
-    process,
+    Error, Systems, process,
+    project::{self, UserProject},
 };
 use squall_run::Pack;
 use std::{path::PathBuf, process::ExitCode, sync::Arc};
@@ -129,7 +124,7 @@ fn run(builtin: &Systems) -> Result<Exit, Stop> {
         (None, "export" | "doctor") => builtin.clone(),
         (None, _) => options.apply(builtin, simulates)?,
     };
-    let systems = with_limits(&systems, command_line::limits(&given)?);
+    let systems = systems.with_limits(command_line::limits(&given)?);
     if let Command::Run(_) | Command::Sweep(_) = command {
         options.warn_about_host();
         options.check_default_system(&defaults.inputs(&given), builtin)?;
@@ -189,7 +184,7 @@ fn find_defaults(
         .iter()
         .for_each(|it| eprintln!("note: {it}"));
     if let Some(file) = project.as_ref().and_then(|it| it.file.system.as_ref()) {
-        squall_report::internal::project::set_project_system(file);
+        squall_report::set_project_system(file);
     }
     let system = project.and_then(|it| defaults.choose_system(given, &it, builtin));
     if let (None, Some(file)) = (&system, defaults.system_of_latest_failure(given)) {

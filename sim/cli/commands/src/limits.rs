@@ -1,6 +1,6 @@
 //! The options that limit each run of a command.
 
-use squall_engine::internal::executor::Limits;
+use squall_engine::Limits;
 use squall_input::units;
 use std::time::Duration;
 

@@ -9,14 +9,10 @@ use crate::{
 };
 use squall_engine::{
     Error, Exit,
-    internal::executor::{LCOV_FILE, ReportOptions},
-    sweep::SweepOutcome,
+    sweep::{LCOV_FILE, ReportOptions, SweepOutcome},
 };
-use squall_input::internal::atomic;
-use squall_report::{
-    Format, ReportKind, Sweep,
-    internal::{SweepResults, escape_for_log},
-};
+use squall_input::atomic;
+use squall_report::{Format, ReportKind, Sweep, SweepResults, escape_for_log};
 use std::path::Path;
 
 /// The JUnit report that is written when `--shard` selects no runs.

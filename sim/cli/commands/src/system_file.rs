@@ -3,20 +3,18 @@
 //! Only this option, its default from the user's own `squall.toml`, and `--run-programs` start a
 //! binary. No saved run, archive or environment variable does.
 
-use squall_engine::{Error, Systems, internal::project::BisectService, night::JobExtras};
-use std::path::{Path, PathBuf};
 #[cfg(feature = "binary")]
-use {
-    squall_binary::{
-        BinaryPack, HostNeeds, Overrides, SystemFile,
-        internal::{image_problems, stale_copy_warning, stale_program_warning},
-    },
-    squall_engine::scenario,
-    squall_run::Pack,
-    std::{
-        collections::BTreeMap,
-        sync::{Arc, Mutex, Once},
-    },
+use squall_binary::{
+    BinaryPack, HostNeeds, Overrides, SystemFile, image_problems, stale_copy_warning,
+    stale_program_warning,
+};
+use squall_engine::scenario;
+use squall_engine::{BisectService, Error, Systems, night::JobExtras};
+use squall_run::Pack;
+use std::path::{Path, PathBuf};
+use std::{
+    collections::BTreeMap,
+    sync::{Arc, Mutex, Once},
 };
 
 #[derive(clap::Args, Clone, Default)]
@@ -200,7 +198,7 @@ impl SystemOptions {
         }
         let default_of = |path: &PathBuf| {
             let loaded = scenario::load_unmeasured(path, &[], builtin).ok()?;
-            let is_default = squall_scenario::internal::uses_default_system(&loaded.scenario);
+            let is_default = loaded.scenario.uses_default_system();
             (is_default && !loaded.is_plan()).then_some(loaded.scenario.system)
         };
         let found = inputs
@@ -216,10 +214,7 @@ impl SystemOptions {
         };
         let file = squall_report::CommandLine::quote(&path);
         let problem = format!("the built-in {system}, not {file}: pass `--system {file}`");
-        if path
-            .with_file_name(squall_init::internal::PROJECT_FILE)
-            .exists()
-        {
+        if path.with_file_name(squall_init::PROJECT_FILE).exists() {
             return Err(Error::Usage(format!(
                 "this would test {problem}, or run the command in a project whose squall.toml names \
                  that file. To test the built-in system, add `system: {system}` to the scenario"
@@ -243,7 +238,7 @@ impl SystemOptions {
         Ok(self
             .file()?
             .iter()
-            .flat_map(squall_binary::internal::resolved_roles)
+            .flat_map(squall_binary::resolved_roles)
             .collect())
     }
 
@@ -255,7 +250,7 @@ impl SystemOptions {
         let file = SystemFile::load(path).map_err(convert)?;
         Ok(Some(BisectService {
             system_file: path.clone(),
-            test_files: squall_binary::internal::test_files(&file),
+            test_files: squall_binary::test_files(&file),
         }))
     }
 
@@ -307,7 +302,7 @@ impl SystemOptions {
         extras.image_commands.extend(needs.image_commands);
         extras.files.push(path.clone());
         extras.files.extend(needs.files);
-        extras.secret_files = squall_supervisor::internal::withheld_files();
+        extras.secret_files = squall_supervisor::withheld_files();
         (extras.packages, extras.system_commands) = (needs.packages, needs.commands);
         let list = path.with_extension(squall_engine::known::DEFAULT_FILE);
         extras.known_failures.extend(list.exists().then_some(list));
@@ -374,7 +369,7 @@ pub(crate) fn name_or_file<'a>(
 /// Prints the warning about the ports of `file`, if there is one.
 #[cfg(feature = "binary")]
 fn warn_about_ports(file: &SystemFile) {
-    warn_once(squall_binary::internal::default_port_warning(file));
+    warn_once(squall_binary::default_port_warning(file));
 }
 
 /// Prints a warning, unless it has been printed.

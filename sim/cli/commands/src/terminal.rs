@@ -26,7 +26,7 @@ pub(crate) fn show(text: &str) {
         Some(columns) => squall_report::wrap_text(text, columns),
         None => text.to_string(),
     };
-    let text = squall_report::internal::escape_for_log(&text);
+    let text = squall_report::escape_for_log(&text);
     if colors_enabled() {
         print!("{}", colorize(&text))
     } else {
@@ -54,10 +54,7 @@ pub(crate) fn print_error(error: &Error) {
         }
         _ => format!("error: {error}\n"),
     };
-    _ = write_unlocked(
-        std::io::stderr(),
-        &squall_report::internal::escape_for_log(&text),
-    );
+    _ = write_unlocked(std::io::stderr(), &squall_report::escape_for_log(&text));
 }
 
 /// Prints advice for two runs of one plan that differ, on standard error.

@@ -1,7 +1,7 @@
 //! Gives a worker process the systems that its parent selected.
 
 use crate::system_file::SystemOptions;
-use squall_engine::{Error, Systems, internal::project::UserProject};
+use squall_engine::{Error, Systems, project::UserProject};
 
 /// The options that a worker process gets from its parent.
 #[derive(clap::Parser)]
@@ -32,7 +32,7 @@ pub(crate) fn systems(builtin: Systems) -> Result<Systems, Error> {
     // This affects only the commands in the reports that the worker saves.
     let project = UserProject::find(None, &mut Vec::new()).ok().flatten();
     if let Some(file) = project.and_then(|it| it.file.system) {
-        squall_report::internal::project::set_project_system(&file);
+        squall_report::set_project_system(&file);
     }
     parsed.options.apply(&builtin, false)
 }

@@ -3,7 +3,7 @@
 use super::{FIFTH, compile_programs, documents, json, read, stdout, stored, unpack};
 use crate::support::{PACKS, expect_exit, squall, text};
 use serde_json::Value;
-use squall_report::{FailureSummary, internal::RunResult};
+use squall_report::{FailureSummary, RunResult};
 use std::fs;
 
 /// Asserts that `now` has every value of `recorded`. Its objects may have further keys.
@@ -44,7 +44,7 @@ fn histories_of_version_7_keep_their_notices() {
         let history = squall_history::read_jsonl(source.as_bytes(), pack.dialect()).unwrap();
         let typed = history
             .iter()
-            .filter_map(|it| squall_history::internal::Notice::of(&it.what));
+            .filter_map(|it| squall_history::Notice::of(&it.what));
         assert_eq!(typed.count(), notices, "{run}");
         let mut written = Vec::new();
         squall_history::write_jsonl(history.iter(), &mut written).unwrap();

@@ -164,7 +164,7 @@ fn keys_of_1657bdb_are_emitted() {
 #[test]
 fn every_command_that_prints_json_has_listed_keys() {
     let listing = current();
-    let mut pending = vec![(String::new(), squall_commands::internal::command())];
+    let mut pending = vec![(String::new(), squall_commands::command())];
     let mut count = 0;
     while let Some((parent, command)) = pending.pop() {
         let name = format!("{parent}{} ", command.get_name());

@@ -6,7 +6,7 @@ use std::fs;
 /// Returns every command with its arguments, their other spellings and their possible values.
 fn commands_and_flags() -> String {
     let mut listing = String::new();
-    let mut pending = vec![(String::new(), squall_commands::internal::command())];
+    let mut pending = vec![(String::new(), squall_commands::command())];
     while let Some((parent, command)) = pending.pop() {
         let path = format!("{parent}{}", command.get_name());
         let names = [path.as_str()].into_iter().chain(command.get_all_aliases());

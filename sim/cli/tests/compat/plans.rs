@@ -47,7 +47,7 @@ fn histories_keep_their_messages_and_resent_requests() {
         let history = squall_history::read_jsonl(source.as_bytes(), pack.dialect()).unwrap();
         let typed = history
             .iter()
-            .filter_map(|entry| squall_history::internal::Notice::of(&entry.what));
+            .filter_map(|entry| squall_history::Notice::of(&entry.what));
         assert_eq!(typed.count(), notices, "{run}");
         let mut written = Vec::new();
         squall_history::write_jsonl(history.iter(), &mut written).unwrap();

@@ -2,10 +2,7 @@
 
 use crate::support::{broken_store, expect_exit, files_below, quick, squall};
 use serde_json::{Value, json};
-use squall_report::{
-    Format, Record, RunStatus, SelectedScenario, Sweep,
-    internal::{RunResult, SweepResults},
-};
+use squall_report::{Format, Record, RunResult, RunStatus, SelectedScenario, Sweep, SweepResults};
 use std::{fs, path::Path};
 
 /// Returns a line as release 3c40734a wrote it, with goals and assertions in `sometimes`, and with

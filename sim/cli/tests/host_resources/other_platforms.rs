@@ -103,7 +103,7 @@ fn a_worker_dies_with_its_parent() {
     );
     let mut parent = run.env("BOOT_LOG", &fifo).spawn().unwrap();
     assert!(fs::read(&fifo).unwrap().starts_with(b"0"));
-    let linux = squall_machine::internal::platform::current();
+    let linux = squall_machine::platform::current();
     let workers = linux.children(parent.id());
     parent.kill().unwrap();
     parent.wait().unwrap();

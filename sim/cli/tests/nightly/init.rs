@@ -67,7 +67,7 @@ fn a_hosted_job_states_its_cost_and_pins_its_runner() {
 
 #[test]
 fn jobs_use_no_deprecated_flag() {
-    let mut commands = vec![squall_commands::internal::command()];
+    let mut commands = vec![squall_commands::command()];
     let mut deprecated = Vec::new();
     while let Some(command) = commands.pop() {
         let arguments = command.get_arguments();

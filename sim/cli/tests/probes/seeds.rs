@@ -114,7 +114,7 @@ impl Case {
             Some(system) => {
                 let mut scenario = system.parse(name, &text);
                 let mut measured = scenario.clone();
-                probe::measure(&mut measured, &mut |probe: &Plan, _: &probe::Stop| {
+                _ = probe::measure(&mut measured, &mut |probe: &Plan, _: &probe::Stop| {
                     all += &probe.to_yaml_text();
                     Ok(system.observed())
                 });

@@ -1,6 +1,6 @@
 //! Finds and reads a project's files.
 
-use squall_input::internal::bounded;
+use squall_input::bounded;
 use squall_scenario::yaml::SOURCE_MAX;
 use std::{
     cell::RefCell,

@@ -8,7 +8,7 @@ use super::{
 };
 use squall_input::escape;
 use squall_scenario::{
-    internal::{is_null, parse_documents},
+    parse_documents,
     yaml::{Kind, Node, suggest},
 };
 use std::{
@@ -179,7 +179,7 @@ impl Reader {
         let mut names = vec![default.to_string()];
         for path in paths {
             for node in self.parse(path)?.iter().filter_map(|it| it.get("name")) {
-                if let (Kind::Scalar(text), false) = (&node.kind, is_null(node)) {
+                if let (Kind::Scalar(text), false) = (&node.kind, node.is_null()) {
                     // An error is reported later, with its location.
                     names.extend(variables.substitute(text).ok());
                 }

@@ -3,7 +3,7 @@
 use super::{files::clean, variables::Variables};
 use squall_input::{escape, excerpt};
 use squall_scenario::{
-    internal::{is_null, split_tag},
+    split_tag,
     yaml::{Kind, Node},
 };
 use std::{collections::BTreeSet, fmt::Display, path::PathBuf, rc::Rc, time::Duration};
@@ -79,7 +79,7 @@ impl Value {
             }
         };
         value.data = match &node.kind {
-            Kind::Scalar(_) if is_null(node) && tag != Some("str") => Data::Null,
+            Kind::Scalar(_) if node.is_null() && tag != Some("str") => Data::Null,
             Kind::Scalar(text) => {
                 value.written = Some(text.clone());
                 Data::Text(

@@ -1,7 +1,7 @@
 //! Creates report directories.
 
 use crate::{Error, clock};
-use squall_input::internal::atomic;
+use squall_input::atomic;
 use squall_report::{Format, REGISTRY};
 use squall_scenario::Plan;
 use std::{

@@ -17,13 +17,13 @@ use crate::{
 };
 use serde_json::{Value, json};
 use squall_history::{NodeId, Party, SimTime, stacks::StackDump};
-use squall_input::internal::atomic;
+use squall_input::atomic;
 use squall_report::{
-    BinaryDetails, FailureSummary, Format, RunReport, StackLimits, format_stacks,
-    internal::run::{FailingOperations, add_new_lines, set_brief, set_params, story_text},
-    node_log_files, saved_run_files_detailed,
+    BinaryDetails, FailingOperations, FailureSummary, Format, RunReport, StackLimits,
+    add_new_lines, format_stacks, node_log_files, saved_run_files_detailed, set_brief, set_params,
+    story_text,
 };
-use squall_run::{Destination, RunOptions, TraceEvent, internal::Traffic};
+use squall_run::{Destination, RunOptions, TraceEvent, Traffic};
 use squall_scenario::Plan;
 use std::{fs, io, path::Path};
 
@@ -325,7 +325,7 @@ fn with_trace(
         return (report, None);
     };
     // A caller of the library may have made the run without this recording.
-    let estimate = (report.cpu_s * squall_report::internal::WORK_PER_SECOND as f64) as u64;
+    let estimate = (report.cpu_s * squall_report::WORK_PER_SECOND as f64) as u64;
     let is_cheap = *recording.work.get().unwrap_or(&estimate) <= MAX_RETRACE_WORK;
     let is_affordable =
         !stop::was_requested() && (is_cheap || (!failing.is_empty() && has_time_for_rerun()));

@@ -9,16 +9,13 @@ use super::{
 };
 use crate::Error;
 use squall_history::{History, OpId, View};
-use squall_judge::{
-    check_each,
-    internal::{Symptom, symptom_of_model, symptom_of_operation},
-};
+use squall_judge::{Symptom, check_each, symptom_of_model, symptom_of_operation};
 use squall_linear::{
     Bank, CheckResult, HistoryVerdict, MODELS, NilReads, Options, RawHistory,
     formats::Loaded,
     txn::{self, Workload},
 };
-use squall_report::internal::symptoms_of;
+use squall_report::symptoms_of;
 use squall_run::{Pack, PackModel, StreamingCheck, StreamingVerdict};
 use std::{
     fs::File,
@@ -130,7 +127,7 @@ fn all_checkers(
     verdicts.extend(squall_judge::check_empty_run(history, &verdicts));
     let mut outcome = session.checkers_outcome(verdicts, None);
     if let Results::Checkers { verdicts, rows, .. } = &mut outcome.results {
-        *rows = squall_judge::internal::rows(verdicts, history);
+        *rows = squall_judge::rows(verdicts, history);
         outcome.symptoms = symptoms_of(verdicts, history);
     }
     outcome

@@ -4,7 +4,7 @@ use crate::Exit;
 use squall_history::History;
 use squall_judge::{Verdict, VerdictKind};
 use squall_linear::{CheckResult, RawHistory};
-use squall_report::{CheckReport, CheckedBy, ModelCheck, internal::Symptoms};
+use squall_report::{CheckReport, CheckedBy, ModelCheck, Symptoms};
 use std::{fmt, time::Duration};
 
 /// The result of [`check`](fn@crate::check::check).
@@ -64,7 +64,6 @@ impl CheckOutcome {
     }
 
     /// Like [`CheckOutcome::report`]. With `uses_rows`, `no-panic` is divided as in a run's text.
-    #[doc(hidden)]
     pub fn report_with(&self, uses_rows: bool) -> CheckReport<'_> {
         let by = match &self.results {
             Results::Model(model) => CheckedBy::Model(ModelCheck {
@@ -93,7 +92,6 @@ impl CheckOutcome {
     }
 
     /// Returns the symptoms of the violations.
-    #[doc(hidden)]
     pub fn symptoms(&self) -> &Symptoms {
         &self.symptoms
     }

@@ -13,15 +13,9 @@ use crate::{
     lab::{change::Change, executor::Job, further_runs, simulate},
 };
 use serde::{Deserialize, Serialize};
-use squall_history::{
-    Entry, EntryKind, SimTime,
-    internal::{Loss, LossStep, Notice},
-};
-use squall_judge::{
-    Verdict, check_history,
-    internal::{CURABLE, LOST_TOLERANCE, describe_lost_tolerance},
-};
-use squall_run::{Run, internal::Trial};
+use squall_history::{Entry, EntryKind, Loss, LossStep, Notice, SimTime};
+use squall_judge::{CURABLE, LOST_TOLERANCE, Verdict, check_history, describe_lost_tolerance};
+use squall_run::{Run, Trial};
 use squall_scenario::Plan;
 use std::time::Duration;
 

@@ -5,11 +5,8 @@ use crate::{
     lab::{change::Change, executor::Job, further_runs, simulate},
 };
 use serde::{Deserialize, Serialize};
-use squall_history::{
-    Entry,
-    internal::{ErrorLevel, Notice},
-};
-use squall_judge::internal::error_level;
+use squall_history::{Entry, ErrorLevel, Notice};
+use squall_judge::error_level;
 use squall_run::Run;
 use squall_scenario::Plan;
 use std::time::Duration;

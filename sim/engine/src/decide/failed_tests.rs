@@ -44,10 +44,7 @@ use facts::Facts;
 use inquiry::{Inquiry, TestRuling};
 use moments::pause_period;
 use reruns::{Simulator, TrialReruns};
-use squall_history::{
-    Party,
-    internal::{ExecutionRecord, Notice, Ruling},
-};
+use squall_history::{ExecutionRecord, Notice, Party, Ruling};
 use squall_run::Run;
 use squall_scenario::Plan;
 use std::{collections::BTreeMap, time::Duration};

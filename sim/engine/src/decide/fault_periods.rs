@@ -1,6 +1,6 @@
 //! Reads from a history when the service had faults, and when it had none.
 
-use squall_collections::internal::DynSort;
+use squall_collections::DynSort;
 use squall_history::{Effect, EffectChange, Entry, EntryKind, Observation, Party, SimTime};
 use std::{ops::Range, time::Duration};
 

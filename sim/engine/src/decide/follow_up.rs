@@ -5,9 +5,9 @@ use crate::{
     Error, Systems,
     lab::{change::Change, executor::stop, further_runs::append},
 };
-use squall_history::{Incident, IncidentKind, NodeId, Party, internal::Notice};
-use squall_judge::internal::{CURABLE, LOST_TOLERANCE};
-use squall_run::{Run, internal::has_reached_work_limit};
+use squall_history::{Incident, IncidentKind, NodeId, Notice, Party};
+use squall_judge::{CURABLE, LOST_TOLERANCE};
+use squall_run::{Run, has_reached_work_limit};
 use squall_scenario::Plan;
 
 /// Adds the results of the further runs to the history of `run`, and their CPU time to its own. This

@@ -15,10 +15,7 @@ use crate::{
     lab::{change::Change, executor::Job, further_runs, simulate},
 };
 use serde::{Deserialize, Serialize};
-use squall_history::{
-    Entry, EntryKind, SimTime,
-    internal::{Loss, LossRun, LossStep, Notice},
-};
+use squall_history::{Entry, EntryKind, Loss, LossRun, LossStep, Notice, SimTime};
 use squall_run::Run;
 use squall_scenario::Plan;
 use std::time::Duration;

@@ -26,12 +26,9 @@ pub(crate) use reruns::ResendJob;
 use crate::{Error, Systems, lab::change::Change, lab::further_runs};
 use compare::{Difference, Noise};
 use reruns::ReferenceReruns;
-use squall_history::internal::{Agreement, Comparison, Notice, ResendRecord, resent};
-use squall_run::{
-    Run,
-    internal::{Control, Order},
-};
-use squall_scenario::{Plan, internal::requests::Resend};
+use squall_history::{Agreement, Comparison, Notice, ResendRecord, resent};
+use squall_run::{Control, Order, Run};
+use squall_scenario::{Plan, requests::Resend};
 use std::sync::Arc;
 
 /// Runs the plan again with a control.

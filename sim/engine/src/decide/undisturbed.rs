@@ -15,8 +15,8 @@ use crate::{
     },
 };
 use squall_history::IncidentKind;
-use squall_report::{RunStatus, TestResult, internal::RunResult};
-use squall_scenario::{Plan, internal::profile_plan};
+use squall_report::{RunResult, RunStatus, TestResult};
+use squall_scenario::{Plan, profile_plan};
 use std::{collections::BTreeSet, sync::OnceLock, time::Duration};
 
 /// The number of undisturbed runs, which profile a test and distinguish a broken one from a flaky one.

@@ -43,8 +43,8 @@ use crate::{
 use bench::{Bench, Notes};
 use faults::Reduction;
 use sha2::{Digest, Sha256};
-use squall_report::internal::{Cause, Extent, Place, Signature};
-use squall_scenario::{Plan, internal::need::POWER_LOSS, shrink::in_order};
+use squall_report::{Cause, Extent, Place, Signature};
+use squall_scenario::{Plan, faults::need::POWER_LOSS, shrink::in_order};
 use std::{cell::Cell, path::Path};
 
 /// The result of the experiments on one violation.

@@ -36,7 +36,7 @@ use crate::{
 };
 use runner::Runner;
 use squall_history::SimTime;
-use squall_report::{CommandLine, internal::Cause};
+use squall_report::{Cause, CommandLine};
 use std::{collections::BTreeSet, path::Path, sync::atomic::AtomicBool, time::Duration};
 
 /// The fraction of the CPU budget that the experiments on faults may use. The rest is reserved for

@@ -13,10 +13,7 @@ use crate::{
     },
     violation::Target,
 };
-use squall_report::{
-    FailureSummary,
-    internal::{Cause, Extent},
-};
+use squall_report::{Cause, Extent, FailureSummary};
 use squall_scenario::Plan;
 
 /// Returns the run with only the needed faults that belongs to `saved`.

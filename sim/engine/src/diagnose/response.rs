@@ -3,7 +3,7 @@
 use crate::{Error, Systems, lab::simulate, line::single_line, violation::Failure};
 use serde::{Deserialize, Serialize};
 use squall_history::{ClientId, Entry, OpEnd, Party, SimTime, View};
-use squall_run::{Destination, RunOptions, causal_chain, internal::Traffic};
+use squall_run::{Destination, RunOptions, Traffic, causal_chain};
 use squall_scenario::Plan;
 
 /// A successful operation.

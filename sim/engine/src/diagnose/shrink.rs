@@ -37,7 +37,7 @@ use origin::Origin;
 use search::{Found, search};
 use serde::{Deserialize, Serialize};
 use squall_history::SimTime;
-use squall_input::internal::atomic;
+use squall_input::atomic;
 use squall_report::CommandLine;
 use squall_scenario::{Plan, format_duration, shrink::PlanSize};
 use std::{

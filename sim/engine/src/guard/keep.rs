@@ -27,9 +27,9 @@ use crate::{
 };
 use measure::{Candidate, Measurement};
 use squall_history::Event;
-use squall_input::internal::atomic;
+use squall_input::atomic;
 use squall_judge::EARLY_FAULTS;
-use squall_report::internal::{Cause, RunResult};
+use squall_report::{Cause, RunResult};
 use squall_scenario::{
     ATTEMPTS_MAX, Expect, Plan, Regression, Scenario,
     shrink::{variations, with_faults},
@@ -76,7 +76,6 @@ pub struct MeasureOptions {
     /// more timings.
     pub exact: bool,
     /// The work that those attempts may do in each sweep.
-    #[doc(hidden)]
     pub max_work: Option<u64>,
 }
 

@@ -27,7 +27,7 @@ use crate::{
     violation::{Target, has_bug, saved_target},
 };
 use squall_judge::current_fingerprint;
-use squall_report::{KnownFailures, Record, RunReport, TestResult, internal::RunResult};
+use squall_report::{KnownFailures, Record, RunReport, RunResult, TestResult};
 use squall_scenario::{CommandPhase, Plan, PlannedStart, Regression, format_duration};
 use std::{
     fs,
@@ -49,7 +49,6 @@ pub fn attempt_plan(plan: &Plan, number: u64) -> Plan {
 }
 
 /// Describes the attempt with this number, as words that follow "this is".
-#[doc(hidden)]
 pub fn describe_attempt(plan: &Plan, regression: &Regression, number: u64) -> String {
     match number.checked_sub(nearby::FIRST) {
         Some(index) => format!(

@@ -36,7 +36,7 @@ use crate::{
 };
 use evidence::{Evidence, TIMINGS_IF_FAILING};
 use search::{Outcome, Search};
-use squall_report::{RunStatus, internal::RunResult};
+use squall_report::{RunResult, RunStatus};
 use squall_scenario::{Plan, Regression};
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -73,13 +73,11 @@ pub struct VerifyOptions {
 
 impl VerifyOptions {
     /// Makes few more runs than the conclusion needs, and lets the needed ones exceed `budget`.
-    #[doc(hidden)]
     pub fn make_budget_flexible(&mut self) {
         self.is_budget_flexible = true;
     }
 
     /// Makes no run, and concludes nothing, for this `reason`.
-    #[doc(hidden)]
     pub fn reject(&mut self, reason: String) {
         self.rejection = Some(reason);
     }
@@ -153,7 +151,6 @@ pub struct Verification {
 
 impl Verification {
     /// Returns the reasons to doubt the conclusion.
-    #[doc(hidden)]
     pub fn warnings(&self) -> &BTreeSet<String> {
         &self.warnings
     }

@@ -1,9 +1,9 @@
 //! Compares the inputs of two sets of runs, and describes the differences.
 
 use super::{Environment, Record, UNSETTLED};
-use squall_collections::internal::{Collect, DynSort};
+use squall_collections::{Collect, DynSort};
 use squall_history::DependencyKind;
-use squall_machine::internal::inputs::{ABSENT, Aspect};
+use squall_machine::inputs::{ABSENT, Aspect};
 use std::{
     collections::{BTreeMap, BTreeSet},
     fmt,

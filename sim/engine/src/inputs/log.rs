@@ -6,8 +6,8 @@
 use super::{Changes, Host, Record, Scope, UNSETTLED};
 use crate::{Error, Systems, clock, lab::executor::Executor};
 use serde::{Deserialize, Serialize};
-use squall_collections::internal::DynSort;
-use squall_input::internal::atomic;
+use squall_collections::DynSort;
+use squall_input::atomic;
 use std::{
     fs,
     path::{Path, PathBuf},

@@ -5,8 +5,8 @@
 
 use super::work;
 use crate::clock::unix_ms;
-use squall_machine::internal::platform;
-use squall_report::internal::WORK_PER_SECOND;
+use squall_machine::platform;
+use squall_report::WORK_PER_SECOND;
 use std::{
     sync::atomic::{AtomicBool, AtomicI64, AtomicU64, Ordering},
     time::Duration,

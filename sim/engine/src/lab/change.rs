@@ -2,7 +2,7 @@
 
 use serde::{Deserialize, Serialize};
 use squall_history::SimTime;
-use squall_run::{Branch, Exemption, Overrides, RunOptions, internal::Trial};
+use squall_run::{Branch, Exemption, Overrides, RunOptions, Trial};
 use squall_scenario::Plan;
 
 /// The way in which an experiment differs from its plan's own run. The two are identical until the

@@ -136,7 +136,7 @@ impl<'a> Executor<'a> {
             },
             records_setups: false,
             // The reruns that a worker starts have its own limit.
-            livelock_share: squall_run::internal::livelock_share(),
+            livelock_share: squall_run::livelock_share(),
             idle: Mutex::default(),
             can_fork: AtomicBool::new(true),
             observed: Mutex::default(),

@@ -32,10 +32,7 @@ use crate::{
 };
 use serde::{Deserialize, Serialize};
 use squall_history::{SimTime, stream};
-use squall_report::{
-    RunStatus,
-    internal::{RunResult, run::system_label},
-};
+use squall_report::{RunResult, RunStatus, system_label};
 use squall_scenario::Plan;
 use std::{collections::BTreeSet, fmt, ops::ControlFlow};
 

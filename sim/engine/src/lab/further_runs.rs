@@ -4,10 +4,7 @@ use crate::{
     Error, Systems,
     lab::{executor::Job, work},
 };
-use squall_history::{
-    Entry,
-    internal::{Notice, assertions},
-};
+use squall_history::{Entry, Notice, assertion_summary};
 use squall_run::Run;
 use squall_scenario::Plan;
 use std::sync::OnceLock;
@@ -47,7 +44,7 @@ pub(crate) fn launch<J: Job>(job: J, plan: &Plan, systems: &Systems) -> Result<J
 /// Adds `notices` to the history of a finished run. The summary of the assertions and the end of the
 /// run remain its last entries.
 pub(crate) fn append(run: &mut Run, notices: Vec<Notice>) {
-    let tail = 1 + usize::from(assertions(&run.history).is_some());
+    let tail = 1 + usize::from(assertion_summary(&run.history).is_some());
     let index = run.history.len().saturating_sub(tail);
     if let Some(t) = run.history.get(index).map(|it| it.t) {
         let entries = notices.into_iter().map(Notice::into_entry);

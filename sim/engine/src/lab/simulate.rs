@@ -6,12 +6,11 @@ use super::{
     work,
 };
 use crate::{Error, Systems};
-use squall_history::{IncidentKind, SimTime, internal::incidents};
+use squall_history::{IncidentKind, SimTime, incidents};
 use squall_machine::StackLog;
 use squall_report::RunStatus;
 use squall_run::{
-    ContinueFn, Pack, Run, RunOptions, RunSnapshot,
-    internal::{PacketCapture, Traffic, run_with_traffic},
+    ContinueFn, Pack, PacketCapture, Run, RunOptions, RunSnapshot, Traffic, run_with_traffic,
 };
 use squall_scenario::Plan;
 use std::sync::Arc;
@@ -123,7 +122,7 @@ pub(crate) fn require_finished(run: &Run) -> Result<(), Error> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use squall_history::{Entry, EntryKind, Incident, NodeId, Party, internal::Notice};
+    use squall_history::{Entry, EntryKind, Incident, NodeId, Notice, Party};
 
     #[test]
     fn an_aborted_or_truncated_run_shows_no_absence() {

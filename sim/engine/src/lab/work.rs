@@ -8,8 +8,8 @@
 //! happens depends on the number of jobs, so no decision of a sweep rests on it.
 
 use serde::{Deserialize, Serialize};
-use squall_machine::internal::{RunWork, take_run_work};
-use squall_report::internal::WORK_PER_SECOND;
+use squall_machine::{RunWork, take_run_work};
+use squall_report::WORK_PER_SECOND;
 use std::{
     cell::Cell,
     ops::{Add, AddAssign, Sub},

@@ -2,8 +2,8 @@
 
 use super::subject::Subject;
 use crate::{Error, artifacts::SavedRun, guard::known::KnownSources};
-use squall_collections::internal::DynSort;
-use squall_report::{KnownFailures, RunStatus, TestResult, internal::RunResult};
+use squall_collections::DynSort;
+use squall_report::{KnownFailures, RunResult, RunStatus, TestResult};
 use std::{
     cmp::Reverse,
     fs,

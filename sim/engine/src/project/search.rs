@@ -3,8 +3,8 @@
 //! That file names programs to start, so it counts only if it belongs to the user's own project.
 
 use crate::Error;
-use squall_init::internal::{PROJECT_FILE, ProjectFile};
-use squall_input::internal::bounded;
+use squall_init::{PROJECT_FILE, ProjectFile};
+use squall_input::bounded;
 use squall_scenario::yaml::SOURCE_MAX;
 use std::{
     fmt, fs, io,

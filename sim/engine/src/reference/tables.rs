@@ -100,7 +100,7 @@ pub(super) fn events(services: &[Arc<Service>]) -> String {
             event.about().to_string(),
         ]
     };
-    let mut all = Vec::from_iter(squall_history::internal::general_events());
+    let mut all = Vec::from_iter(squall_history::general_events());
     for info in services.iter().flat_map(|service| service.events) {
         if all.iter().all(|known| known.name() != info.event.name()) {
             all.push(info.event);

@@ -280,7 +280,7 @@ fn page_of(family: Family) -> FaultPage {
 }
 
 fn kinds_of(family: Family) -> impl Iterator<Item = &'static faults::FaultKind> {
-    squall_scenario::internal::FAULT_KINDS
+    squall_scenario::FAULT_KINDS
         .iter()
         .filter(move |kind| kind.family == family)
 }

@@ -7,11 +7,7 @@ use crate::{
     lab::{change::Change, simulate},
 };
 use squall_history::{Entry, EntryKind, History, View};
-use squall_judge::{
-    Verdict, check_all,
-    internal::{Finding, finding_of},
-    without_minimization,
-};
+use squall_judge::{Finding, Verdict, check_all, finding_of, without_minimization};
 use squall_run::ContinueFn;
 use squall_scenario::Plan;
 use std::panic::{AssertUnwindSafe, catch_unwind};

@@ -6,14 +6,11 @@ use squall_history::{
     LostOperation, SimTime,
     stacks::{DumpReason, Stack, StackDump},
 };
-use squall_machine::internal::FileCallLog;
-use squall_report::{
-    RunReport,
-    internal::{Cause, LogTemplates},
-};
+use squall_machine::FileCallLog;
+use squall_report::{Cause, LogTemplates, RunReport};
 use squall_run::{
-    BinaryRecorder, CallDifference, CallLog, DiskSurvey, RunOptions, TraceEvent,
-    internal::{Traffic, redact_calls},
+    BinaryRecorder, CallDifference, CallLog, DiskSurvey, RunOptions, TraceEvent, Traffic,
+    redact_calls,
 };
 use squall_scenario::Plan;
 use std::{
@@ -94,13 +91,11 @@ impl Recording {
     }
 
     /// Makes the text report of this run omit hashes, counts of events, idle threads and idle checkers.
-    #[doc(hidden)]
     pub fn set_brief(&mut self, is_brief: bool) {
         self.is_brief = is_brief;
     }
 
     /// Returns the units of work of the run and its reruns, or 0 before they have ended.
-    #[doc(hidden)]
     pub fn work(&self) -> u64 {
         self.work.get().copied().unwrap_or(0)
     }

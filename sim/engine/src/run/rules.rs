@@ -1,6 +1,6 @@
 //! Provides a plain-English statement of the rule that each kind of violation breaks.
 
-use squall_judge::internal::{NO_PANIC, rule_of};
+use squall_judge::{NO_PANIC, rule_of};
 use squall_run::Pack;
 
 /// Returns a sentence that states the rule broken by a violation of this `checker` and `kind`.

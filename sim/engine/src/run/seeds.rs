@@ -19,10 +19,7 @@ use crate::{
     },
 };
 use serde::{Deserialize, Serialize};
-use squall_report::{
-    Record, RunStatus, Sweep, TestResult,
-    internal::{RunResult, SweepResults},
-};
+use squall_report::{Record, RunResult, RunStatus, Sweep, SweepResults, TestResult};
 use squall_scenario::Expect;
 use std::{
     fs,

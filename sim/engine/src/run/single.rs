@@ -19,19 +19,14 @@ use crate::{
     process::peak_rss_mb,
 };
 use squall_history::{
-    Event, IncidentKind, SimTime,
+    Event, IncidentKind, SimTime, assertion_summary,
     assertions::{ASSERTION_EVALUATED, Facts},
-    internal::assertions,
 };
-use squall_judge::{Verdict, check_history, internal::acknowledged_writes};
+use squall_judge::{Verdict, acknowledged_writes, check_history};
 use squall_report::{
-    BinaryDetails, FailureSummary, Format, PlanInfo, RunReport, RunStatus, TestResult,
-    internal::run::set_system,
+    BinaryDetails, FailureSummary, Format, PlanInfo, RunReport, RunStatus, TestResult, set_system,
 };
-use squall_run::{
-    Pack, Run, RunOptions,
-    internal::{CloneRecording, Traffic},
-};
+use squall_run::{CloneRecording, Pack, Run, RunOptions, Traffic};
 use squall_scenario::Plan;
 use std::{
     panic::{AssertUnwindSafe, catch_unwind},
@@ -105,7 +100,6 @@ impl CheckedRun {
     }
 
     /// Returns whether a limit on time or memory has stopped the run, so that it cannot be repeated.
-    #[doc(hidden)]
     pub fn is_cut_short(&self) -> bool {
         let mut names = self.report.verdicts.iter().map(|it| it.0);
         self.run.stopped && names.any(|it| it == IncidentKind::Aborted.name())
@@ -196,7 +190,7 @@ fn check_clone(
     })
 }
 
-/// Calls `run`, which a [`Watchdog`](crate::internal::executor::Watchdog) stops at a limit. It then
+/// Calls `run`, which a [`Watchdog`](crate::Watchdog) stops at a limit. It then
 /// fails, unless its history so far has a violation.
 pub fn run_within_limits(
     run: impl FnOnce() -> Result<CheckedRun, Error>,
@@ -335,9 +329,9 @@ fn check(
     }
     // The history records this event only once, however many writes there were.
     if let Some(count) = results.facts.events.get_mut(&Event::WriteAcknowledged) {
-        *count = acknowledged_writes(squall_scenario::internal::after_warm_up(&run.history));
+        *count = acknowledged_writes(squall_scenario::after_warm_up(&run.history));
     }
-    let evaluated = assertions(&run.history).map_or(0, |it| it.count(Facts::EVALUATED));
+    let evaluated = assertion_summary(&run.history).map_or(0, |it| it.count(Facts::EVALUATED));
     if evaluated > 0 {
         results.facts.events.insert(ASSERTION_EVALUATED, evaluated);
     }

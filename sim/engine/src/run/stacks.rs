@@ -1,14 +1,11 @@
 //! Selects the captured stacks that explain a run's verdict.
 
-use squall_collections::internal::DynSort;
+use squall_collections::DynSort;
 use squall_history::{
     Entry, Incident, IncidentKind, SimTime,
     stacks::{DumpReason, StackDump},
 };
-use squall_judge::{
-    Verdict,
-    internal::{Finding, NO_PANIC, finding_of, named_hosts},
-};
+use squall_judge::{Finding, NO_PANIC, Verdict, finding_of, named_hosts};
 use squall_machine::StackLog;
 use squall_report::RunReport;
 

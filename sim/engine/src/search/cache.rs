@@ -11,8 +11,8 @@ use crate::{
 };
 use serde::{Deserialize, Serialize};
 use sha2::{Digest, Sha256};
-use squall_collections::internal::DynSort;
-use squall_input::internal::atomic;
+use squall_collections::DynSort;
+use squall_input::atomic;
 use squall_run::Pack;
 use std::{
     collections::BTreeMap,

@@ -14,13 +14,9 @@ use crate::{
     scenario::{self, LoadedScenario},
 };
 use serde::{Deserialize, Serialize};
-use squall_history::{
-    Party,
-    internal::{ExecutionRecord, ExecutionStatus, Reply, executions},
-};
+use squall_history::{ExecutionRecord, ExecutionStatus, Party, Reply, executions};
 use squall_report::escape_line;
-use squall_run::TraceEvent;
-use squall_run::internal::Trial;
+use squall_run::{TraceEvent, Trial};
 use squall_scenario::{Expect, Scenario};
 use std::{
     collections::{BTreeMap, BTreeSet},

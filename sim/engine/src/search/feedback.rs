@@ -19,13 +19,10 @@ use crate::{
     search::sweep::{goals::trigger_name, schedule::ScenarioEntry},
 };
 use repeats::Repeats;
-use squall_collections::internal::DynSort;
+use squall_collections::DynSort;
 use squall_history::stream;
-use squall_report::{
-    TestResult,
-    internal::{BugKey, GoalKind, RunResult, UNGUIDED_EVERY},
-};
-use squall_scenario::internal::{CANDIDATES_PER_RUN, Outline, Outliner};
+use squall_report::{BugKey, GoalKind, RunResult, TestResult, UNGUIDED_EVERY};
+use squall_scenario::{CANDIDATES_PER_RUN, Outline, Outliner};
 use std::{
     cmp::Reverse,
     collections::{BTreeMap, VecDeque},

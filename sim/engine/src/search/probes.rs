@@ -16,7 +16,7 @@ use crate::{
 use serde::{Deserialize, Serialize};
 use squall_history::{Entry, SimTime};
 use squall_judge::{Verdict, check_all, violations_so_far, without_minimization};
-use squall_run::{CallSurvey, RunOptions, internal::Trial};
+use squall_run::{CallSurvey, RunOptions, Trial};
 use squall_scenario::probe::{Observed, Stop};
 use std::{
     sync::{Arc, atomic::AtomicBool},
@@ -70,7 +70,7 @@ fn measure_from(
     let name = loaded.scenario.name.clone();
     let is_search = loaded.scenario.swarm.is_some();
     let (mut lines, notes) =
-        squall_scenario::internal::measure_with_notes(&mut loaded.scenario, &mut |plan, stop| {
+        squall_scenario::probe::measure(&mut loaded.scenario, &mut |plan, stop| {
             if error.is_some() {
                 return Err(String::new());
             }
@@ -228,7 +228,7 @@ fn run_probe(request: &str, systems: &Systems) -> Result<Observed, Error> {
     observed.add_calls(&survey.records());
     let links = survey.links();
     observed.add_links(&links.topology, &links.series);
-    squall_scenario::internal::requests::add_recording(&mut observed, survey.take_requests());
+    observed.requests = survey.take_requests();
     observed.prints = survey.prints();
     observed.add_output(survey.output());
     observed.add_reached(&run.history, survey.reached());

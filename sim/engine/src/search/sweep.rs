@@ -56,8 +56,12 @@ mod usage;
 
 pub use error::SweepError;
 pub use event::SweepEvent;
+pub use goals::note_claims;
+pub use lines::LCOV_FILE;
 pub use outcome::SweepOutcome;
 pub use prepared::PreparedSweep;
+pub use report_options::ReportOptions;
+pub use seed::{mark_gap, result_of_run, sweep_of_run};
 pub use selection::{DEFAULT_SEED_COUNT, MAX_SEEDS, Selection, seed_from_text};
 pub use settings::SweepOptions;
 pub use shard::{Shard, ShardError};

@@ -18,4 +18,6 @@ pub(crate) mod unit;
 
 pub use files::TestFiles;
 pub use options::TestCommand;
+pub use options::{TestRun, set_crash_states};
 pub use outcome::TestOutcome;
+pub use outcome::{ProgramOutcome, SuiteOutcome};

@@ -7,6 +7,7 @@ pub(crate) mod subject;
 mod worktree;
 
 pub use error::{BisectError, EndProblem, RangeEnd};
+pub use subject::{BisectSubject, bisect_subject};
 
 use crate::{
     Error, Systems,

@@ -7,6 +7,7 @@ mod error;
 pub(crate) mod failures;
 
 pub use error::RecordError;
+pub use failures::{first_error, is_known, known_failures};
 
 use crate::{Error, Exit, Systems, interrupt};
 use squall_env::{Env, LocalInstant, real::TokioEnv};

@@ -13,10 +13,7 @@ use squall_engine::{
     NONDETERMINISM_CAUSES, Systems, regression,
     scenario::{self, LoadedScenario},
 };
-use squall_report::{
-    CommandLine, Sweep, TestResult,
-    internal::{RunResult, SweepResults},
-};
+use squall_report::{CommandLine, RunResult, Sweep, SweepResults, TestResult};
 use squall_scenario::Expect;
 use std::{ops::RangeInclusive, path::PathBuf};
 use worker::{Request, TestCall, WorkerError};
@@ -192,7 +189,7 @@ fn run_test(scenario: &Scenario, call: &TestCall, systems: &Systems) -> Result<(
     let mut sweep = Sweep::of(vec![expected], []);
     for record in records {
         let mut result = RunResult::from(record);
-        squall_engine::internal::executor::note_claims(&mut result, &loaded.scenario);
+        squall_engine::sweep::note_claims(&mut result, &loaded.scenario);
         sweep.add_result(result);
     }
     let points = loaded

@@ -6,7 +6,7 @@
 //! There it executes the requested run and exits.
 
 use serde::{Deserialize, Serialize, de::DeserializeOwned};
-use squall_engine::{Error, Systems, artifacts, internal::further_runs, process, run, scenario};
+use squall_engine::{Error, Systems, artifacts, process, run, scenario};
 use squall_report::{Format, Record, TestResult};
 use squall_scenario::Plan;
 use std::{
@@ -175,13 +175,13 @@ impl TestCall {
         process::die_with_parent();
         squall_host::hide_environment();
         let call = self.clone();
-        further_runs::launch_with(Box::new(move |request| {
+        squall_engine::launch_with(Box::new(move |request| {
             call.perform(&Task::FurtherRun(request))
                 .map_err(|error| error.to_string())
         }));
         let result = match task {
             Task::FurtherRun(request) => serde_json::to_vec(
-                &further_runs::serve(&request, systems).map_err(|it| it.to_string()),
+                &squall_engine::serve(&request, systems).map_err(|it| it.to_string()),
             ),
             Task::Run(request) => {
                 serde_json::to_vec(&execute(&request, systems).map_err(|error| error.to_string()))

@@ -103,10 +103,8 @@ pub enum Callers {
     /// The members that do not vote, each according to its own log.
     Learners,
     /// These nodes.
-    #[doc(hidden)]
     Nodes(&'static [NodeId]),
     /// The nodes that have most recently got this name with `as`.
-    #[doc(hidden)]
     Named(&'static str),
 }
 
@@ -188,25 +186,21 @@ impl CallFilter {
     }
 
     /// Returns the requests or responses that [`CallPoint::Sent`] selects, if not all.
-    #[doc(hidden)]
     pub fn messages(&self) -> Option<&MessageFilter> {
         self.messages.as_ref()
     }
 
     /// Sets the requests or responses that [`CallPoint::Sent`] selects.
-    #[doc(hidden)]
     pub fn set_messages(&mut self, messages: Option<MessageFilter>) {
         self.messages = messages;
     }
 
     /// Returns the role or the name that selects the receiving nodes, if `to` does not list them.
-    #[doc(hidden)]
     pub fn receiving_role(&self) -> Option<Callers> {
         self.receiving_role
     }
 
     /// Selects the receiving nodes.
-    #[doc(hidden)]
     pub fn set_receivers(&mut self, receivers: Callers) {
         (self.to, self.receiving_role) = match receivers {
             Callers::Node(node) => (vec![node], None),

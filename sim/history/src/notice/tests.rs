@@ -1,6 +1,6 @@
 //! Tests how notices are stored, in the current format and in format 6.
 
-use crate::{identity::Subject, internal::*, *};
+use crate::*;
 
 /// The failure of a client's command, a crash and a stall, in format 6.
 const FORMAT_6: &str = r#"{"squall_history":6}

@@ -2,7 +2,7 @@
 
 use super::{FINAL_READ_FAILED, REJECTIONS};
 use crate::{Verdict, Witness};
-use squall_history::{CompletedOp, EntryKind, Event, EventKind, View, internal::Access};
+use squall_history::{Access, CompletedOp, EntryKind, Event, EventKind, View};
 
 /// The event recorded after a failed final read if nothing has disturbed the service or its network.
 pub const FAULT_FREE: Event = Event::custom(&EventKind {

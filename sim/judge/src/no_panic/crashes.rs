@@ -10,8 +10,8 @@ use super::{
 };
 use crate::{Witness, disk_errors::DiskErrors, finding::Finding, thresholds::RESTART_LOOP_EXITS};
 use squall_history::{
-    EntryKind, Incident, IncidentKind, NodeId, Observation, Party, SimTime, View,
-    internal::{ExitDetails, Identity, exit_details_in, incidents},
+    EntryKind, ExitDetails, Identity, Incident, IncidentKind, NodeId, Observation, Party, SimTime,
+    View, exit_details_in, incidents,
 };
 use std::collections::{BTreeMap, BTreeSet};
 

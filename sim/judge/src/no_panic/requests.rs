@@ -2,7 +2,7 @@
 
 use super::rule::{Evidence, Found, NO_PANIC, Rule};
 use crate::{Witness, finding::Finding};
-use squall_history::internal::{Agreement, Subject};
+use squall_history::{Agreement, Subject};
 
 /// The kinds of violation of this rule.
 const REQUEST_KINDS: [&str; 2] = ["request-race", "half-done"];

@@ -1,10 +1,10 @@
 //! The interface of a rule about programs, and the evidence that rules read.
 
 use crate::{Witness, finding::Finding, symptom::Symptom};
-use squall_collections::internal::DynSort;
+use squall_collections::DynSort;
 use squall_history::{
-    ClientId, Incident, IncidentKind, Party, SimTime, View,
-    internal::{Comparison, ExecutionStatus, Identity, Notice, conclusion_of, identity_of},
+    ClientId, Comparison, ExecutionStatus, Identity, Incident, IncidentKind, Notice, Party,
+    SimTime, View, conclusion_of, identity_of,
 };
 use std::collections::BTreeMap;
 

@@ -2,8 +2,7 @@
 
 use super::{rule::finding, *};
 use squall_history::{
-    ClientId, EntryKind, NodeId, Observation, Party, SimTime,
-    internal::{Notice, Subject, named_incident},
+    ClientId, EntryKind, NodeId, Notice, Observation, Party, SimTime, Subject, named_incident,
 };
 
 fn history(entries: impl IntoIterator<Item = EntryKind>) -> Vec<Entry> {

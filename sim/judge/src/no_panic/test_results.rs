@@ -2,7 +2,7 @@
 
 use super::rule::{Evidence, Found, Rule};
 use crate::no_workload::{CHECK_PASSED, TEST_PASSED};
-use squall_history::{EntryKind, IncidentKind, OpEnd, Party, internal::conclusion_of};
+use squall_history::{EntryKind, IncidentKind, OpEnd, Party, conclusion_of};
 
 const KINDS: &[(&str, &str)] = &[
     ("failed-test", "A test program must exit with code 0."),

@@ -5,8 +5,8 @@ use super::{
     object::{Initial, Object, Proof, Step},
     register,
 };
-use squall_collections::internal::DynSort;
-use squall_history::internal::Access;
+use squall_collections::DynSort;
+use squall_history::Access;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// The number of suspicious values that are examined.

@@ -6,7 +6,7 @@ use super::{
     SymptomKind,
     object::{Initial, Object, Operation, Outcome, Proof, Step, UNDECIDED},
 };
-use squall_history::internal::Access;
+use squall_history::Access;
 
 /// The number of earlier reads that are tried as a base, and of later ones as a sign of recovery.
 const READS_MAX: usize = 64;

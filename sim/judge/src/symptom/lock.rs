@@ -4,7 +4,7 @@ use super::{
     SymptomKind,
     object::{Object, Proof, Step},
 };
-use squall_history::internal::Access;
+use squall_history::Access;
 
 /// The number of earlier acquires that are examined.
 const ACQUIRES_MAX: usize = 64;

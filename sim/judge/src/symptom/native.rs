@@ -5,7 +5,7 @@ use super::{
     object::{FinalReads, Initial, Object, Operation, Outcome, Step},
 };
 use crate::Witness;
-use squall_collections::internal::{Collect, DynSort};
+use squall_collections::{Collect, DynSort};
 use squall_history::{CompletedOp, Entry, EntryKind, Observation, OpEnd, OpId, View, abbreviate};
 
 /// The number of a witness's operations whose results are examined.

@@ -1,7 +1,7 @@
 //! The history of one key, in the form that the proofs of symptoms read.
 
 use super::SymptomKind;
-use squall_history::internal::Access;
+use squall_history::Access;
 
 /// The outcome of an operation.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

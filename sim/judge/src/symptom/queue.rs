@@ -4,8 +4,8 @@ use super::{
     SymptomKind,
     object::{Object, Outcome, Proof, Step, UNDECIDED},
 };
-use squall_collections::internal::DynSort;
-use squall_history::internal::Access;
+use squall_collections::DynSort;
+use squall_history::Access;
 use std::collections::BTreeMap;
 
 /// The operations on one value.

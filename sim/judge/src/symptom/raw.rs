@@ -4,8 +4,8 @@ use super::{
     Symptom, SymptomKind, diagnose, explains,
     object::{FinalReads, Initial, Object, Operation, Outcome, Step},
 };
-use squall_collections::internal::Collect;
-use squall_history::internal::Access;
+use squall_collections::Collect;
+use squall_history::Access;
 use squall_linear::{
     CallId, HistoryVerdict, InitialState, NilReads, RawCall, RawHistory, RawOutcome, Value,
 };

@@ -8,8 +8,8 @@ use super::{
     SymptomKind,
     object::{Initial, Object, Proof, Step, UNDECIDED},
 };
-use squall_collections::internal::{Collect, DynSort};
-use squall_history::internal::Access;
+use squall_collections::{Collect, DynSort};
+use squall_history::Access;
 use std::collections::BTreeMap;
 
 /// The number of further reads of an outdated value that are examined for a better proof.

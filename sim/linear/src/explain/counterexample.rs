@@ -7,7 +7,7 @@ use crate::{
     model::{CallOf, Model, Refutation},
     raw::Value,
 };
-use squall_collections::internal::Collect;
+use squall_collections::Collect;
 use std::collections::BTreeSet;
 
 /// The evidence that a history is not linearizable.

@@ -8,7 +8,7 @@ use crate::{
     model::{CallOf, Model, OpKind},
     raw::Value,
 };
-use squall_collections::internal::{Collect, DynSort};
+use squall_collections::{Collect, DynSort};
 use std::collections::{BTreeSet, VecDeque};
 
 /// The maximum number of attempts to restrict the history to a single part of the state, such as

@@ -35,7 +35,7 @@ pub(crate) use minimizer::suffix;
 use minimizer::{Minimizer, Subset};
 pub use partial_linearization::PartialLinearization;
 use partial_linearization::surviving;
-use squall_collections::internal::DynSort;
+use squall_collections::DynSort;
 
 /// The total number of configurations that minimization may visit with [`Effort::Bounded`].
 const VISITS_MAX: u64 = 400_000;

@@ -5,7 +5,7 @@ use crate::{
     model::{CallOf, Model},
 };
 use rustc_hash::FxHashSet;
-use squall_collections::internal::DynSort;
+use squall_collections::DynSort;
 use std::collections::VecDeque;
 
 /// A partial linearization that explains every response before the violation.

@@ -36,8 +36,6 @@ mod extension;
 mod lookahead;
 mod returns;
 
-#[allow(deprecated)]
-pub use crate::compat::renamed::frontier::*;
 pub use crate::decision::{Decision, NotLinearizable, Progress, Watchdog, unlimited};
 use crate::{
     beam::beam_search,

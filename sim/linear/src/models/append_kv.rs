@@ -4,7 +4,6 @@ use crate::{
     call::NEVER,
     conversion::{NilReads, Parsed, bad_input, bad_output},
     model::{CallOf, Model, OpKind, Refutation},
-    old_hints::forward_old_hints,
     persistent::Text,
     raw::{RawCall, RawOutcome, Value},
 };
@@ -240,8 +239,6 @@ impl Model for AppendKv {
             (AppendKvOp::Append(value), _) => format!("append {}", Value::Text(value.clone())),
         }
     }
-
-    forward_old_hints!(nature, hopeless, outright, goes_with);
 }
 
 /// The number of bytes of context that a message quotes before the offset at which a string is

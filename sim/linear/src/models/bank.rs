@@ -10,7 +10,6 @@ use crate::{
     conversion::{InitialState, NilReads, Parsed, UnsupportedCall, bad_input, bad_output},
     explain::Counterexample,
     model::{CallOf, Model, OpKind, Refutation},
-    old_hints::forward_old_hints,
     raw::{RawCall, RawHistory, RawOutcome, Value},
 };
 use std::collections::BTreeMap;
@@ -124,8 +123,6 @@ impl Model for Bank {
             (BankOp::Read, _) => "read".into(),
         }
     }
-
-    forward_old_hints!(may_lose_hope, nature, outright);
 }
 
 /// Moves money. Returns `None` if a balance overflows.

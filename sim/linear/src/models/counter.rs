@@ -5,7 +5,6 @@ use crate::{
     check::{CheckResult, Options, check_history},
     conversion::{NilReads, Parsed, UnsupportedCall, bad_input, bad_output},
     model::{CallOf, Model, OpKind, Refutation},
-    old_hints::forward_old_hints,
     raw::{RawCall, RawHistory, RawOutcome, Value},
 };
 
@@ -67,8 +66,6 @@ impl Model for Counter {
     fn show_call(&self, input: &CounterOp, output: Option<&Option<i64>>) -> String {
         Unbounded(self.0).show_call(input, output)
     }
-
-    forward_old_hints!(may_lose_hope, nature, outright);
 }
 
 /// The implementation of the model `counter`. Unlike in [`Counter`], the value may temporarily

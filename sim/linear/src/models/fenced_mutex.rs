@@ -4,7 +4,6 @@ use super::mutex::{self, MutexOp};
 use crate::{
     conversion::{NilReads, Parsed, bad_output},
     model::Model,
-    old_hints::forward_old_hints,
     raw::{RawCall, RawOutcome, Value},
 };
 
@@ -75,8 +74,6 @@ impl Model for FencedMutex {
             .map_or(String::new(), |token| format!(": {token}"));
         format!("{}{token}", super::Mutex.show_call(input, None))
     }
-
-    forward_old_hints!(may_lose_hope, goes_with);
 }
 
 pub(super) fn parse(call: &RawCall, reads: NilReads) -> Parsed<MutexOp, Option<i64>> {

@@ -7,7 +7,6 @@ use crate::{
     conversion::{InitialState, NilReads, Parsed, bad_input, bad_output},
     decision::Watchdog,
     model::{CallOf, Model, OpKind, Refutation},
-    old_hints::forward_old_hints,
     raw::{RawCall, RawOutcome, Value},
 };
 use std::collections::{BTreeMap, BTreeSet};
@@ -26,19 +25,6 @@ pub struct MultiRegister {
     /// overwrites the state.
     only: Option<BTreeSet<Value>>,
 }
-
-/// A [`MultiRegister`](struct@MultiRegister) whose registers start empty. The type was a unit
-/// struct in release 1657bdb, and this constant keeps code that uses it as a value compiling. It is
-/// not marked deprecated, because the warning would also apply to every import of the type.
-#[doc(hidden)]
-#[allow(
-    non_upper_case_globals,
-    reason = "this constant replaces a unit struct"
-)]
-pub const MultiRegister: MultiRegister = MultiRegister {
-    initial: InitialState::Default,
-    only: None,
-};
 
 impl MultiRegister {
     /// Creates registers with these initial values.
@@ -189,8 +175,6 @@ impl Model for MultiRegister {
         };
         input.iter().map(show).collect::<Vec<_>>().join(", ")
     }
-
-    forward_old_hints!(may_lose_hope, nature, of_parts, goes_with, without_order);
 }
 
 fn steps(value: &Value, reads: NilReads) -> Option<Vec<Step>> {

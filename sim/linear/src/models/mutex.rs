@@ -3,7 +3,6 @@
 use crate::{
     conversion::{NilReads, Parsed, bad_input},
     model::{CallOf, Model},
-    old_hints::forward_old_hints,
     raw::{RawCall, RawOutcome, Value},
 };
 use std::collections::BTreeMap;
@@ -110,8 +109,6 @@ impl Model for Mutex {
             MutexOp::Release(process) => format!("release by {process}"),
         }
     }
-
-    forward_old_hints!(may_lose_hope, goes_with);
 }
 
 pub(super) fn parse(call: &RawCall, _: NilReads) -> Parsed<MutexOp, ()> {

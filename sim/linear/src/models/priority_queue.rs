@@ -3,7 +3,6 @@
 use super::queue::{Queue, QueueOp};
 use crate::{
     model::{Model, OpKind},
-    old_hints::forward_old_hints,
     raw::Value,
 };
 use std::collections::{BTreeMap, BTreeSet};
@@ -98,6 +97,4 @@ impl Model for PriorityQueue {
     fn show_call(&self, input: &QueueOp, output: Option<&Value>) -> String {
         Queue.show_call(input, output)
     }
-
-    forward_old_hints!(may_lose_hope, nature, goes_with);
 }

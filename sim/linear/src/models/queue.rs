@@ -5,7 +5,6 @@ use crate::{
     check::CheckResult,
     conversion::{NilReads, Parsed, UnsupportedCall, bad_input, bad_output},
     model::{CallOf, Model, OpKind, SimplifiedOf, Suspects},
-    old_hints::forward_old_hints,
     persistent::Fifo,
     raw::{RawCall, RawHistory, RawOutcome, Value},
     refute::{Lifetime, SUSPECTS_MAX, lifetimes},
@@ -210,8 +209,6 @@ impl Model for Queue {
             (QueueOp::Dequeue | QueueOp::Lose(_), _) => "dequeue".into(),
         }
     }
-
-    forward_old_hints!(may_lose_hope, nature, goes_with, built, settled);
 }
 
 pub(super) fn effect(call: &Call<QueueOp, Value>) -> CollectionEffect<'_> {

@@ -4,7 +4,6 @@ use super::mutex::{self, MutexOp};
 use crate::{
     conversion::{NilReads, Parsed},
     model::Model,
-    old_hints::forward_old_hints,
     raw::{RawCall, Value},
 };
 
@@ -70,8 +69,6 @@ impl Model for ReentrantMutex {
     fn show_call(&self, input: &MutexOp, output: Option<&()>) -> String {
         super::Mutex.show_call(input, output)
     }
-
-    forward_old_hints!(may_lose_hope, goes_with);
 }
 
 pub(super) fn parse(call: &RawCall, reads: NilReads) -> Parsed<MutexOp, ()> {

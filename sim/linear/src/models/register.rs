@@ -6,7 +6,6 @@ use crate::{
     conversion::{InitialState, NilReads, Parsed, UnsupportedCall, bad_input, bad_output},
     erased::{Erased, OpaqueCall, RecentValues, typed},
     model::{CallOf, Model, OpKind},
-    old_hints::forward_old_hints,
     raw::{RawCall, RawHistory, RawOutcome, Value},
 };
 use std::{fmt, hash::Hash};
@@ -155,8 +154,6 @@ impl<V: Clone + Eq + Hash + fmt::Display> Model for Register<V> {
             }
         }
     }
-
-    forward_old_hints!(may_lose_hope, nature, alike, goes_with);
 }
 
 /// Displays a value, with `""` for one that would otherwise be invisible.

@@ -4,7 +4,6 @@ use crate::{
     check::{CheckResult, Options, check_history},
     conversion::{InitialState, NilReads, Parsed, UnsupportedCall, bad_input},
     model::Model,
-    old_hints::forward_old_hints,
     raw::{RawCall, RawHistory, RawOutcome, Value},
 };
 
@@ -64,8 +63,6 @@ impl Model for Semaphore {
             SemaphoreOp::Release => "release".into(),
         }
     }
-
-    forward_old_hints!(may_lose_hope);
 }
 
 pub(super) fn parse(call: &RawCall, _: NilReads) -> Parsed<SemaphoreOp, ()> {

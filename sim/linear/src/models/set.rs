@@ -4,7 +4,6 @@ use crate::{
     call::NEVER,
     conversion::{NilReads, Parsed, bad_input, bad_output},
     model::{CallOf, Model, OpKind, Suspects},
-    old_hints::forward_old_hints,
     persistent::Members,
     raw::{RawCall, RawOutcome, Value},
     refute::SUSPECTS_MAX,
@@ -239,8 +238,6 @@ impl Model for Set {
             SetOp::Read => format!("read{response}"),
         }
     }
-
-    forward_old_hints!(may_lose_hope, nature, goes_with);
 }
 
 /// Returns the members sorted and without duplicates.

@@ -5,7 +5,6 @@ use crate::{
     call::{Call, NEVER},
     conversion::{NilReads, Parsed},
     model::{CallOf, Model, OpKind, SimplifiedOf, Suspects},
-    old_hints::forward_old_hints,
     persistent::Lifo,
     raw::{RawCall, Value},
     refute::{Lifetime, SUSPECTS_MAX, lifetimes},
@@ -198,8 +197,6 @@ impl Model for Stack {
             (StackOp::Pop | StackOp::Lose(_), _) => "pop".into(),
         }
     }
-
-    forward_old_hints!(may_lose_hope, nature, settled);
 }
 
 fn effect(call: &Call<StackOp, Value>) -> CollectionEffect<'_> {

@@ -3,7 +3,6 @@
 use super::queue::{self, Queue, QueueOp};
 use crate::{
     model::{CallOf, Model, OpKind, SimplifiedOf},
-    old_hints::forward_old_hints,
     raw::Value,
     simplify::{RemovalOrder, simplify},
 };
@@ -111,6 +110,4 @@ impl Model for UnorderedQueue {
     fn show_call(&self, input: &QueueOp, output: Option<&Value>) -> String {
         Queue.show_call(input, output)
     }
-
-    forward_old_hints!(may_lose_hope, nature, settled);
 }

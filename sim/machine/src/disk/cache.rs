@@ -46,7 +46,6 @@ impl DiskState {
 
 impl SimFile {
     /// Sets whether reads through this handle bypass the cache, as with `O_DIRECT`.
-    #[doc(hidden)]
     pub fn set_direct(&self, is_direct: bool) {
         self.is_direct.store(is_direct, Ordering::Relaxed);
     }
@@ -56,7 +55,6 @@ impl SimFile {
     ///
     /// # Errors
     /// If the process is dead.
-    #[doc(hidden)]
     pub fn evict(&self, bytes: Range<u64>) -> io::Result<()> {
         on_disk(&self.process, |_, state, host| {
             let disk = state.store(host, self.volume);
@@ -78,7 +76,6 @@ impl SimFile {
     ///
     /// # Errors
     /// If a fault makes the read fail.
-    #[doc(hidden)]
     pub fn read_unmapped(&self, offset: u64, len: usize) -> io::Result<Vec<u8>> {
         self.read(offset as usize, len, true)
     }

@@ -1,7 +1,7 @@
 //! Describes a disk's state for traces and reports.
 
 use super::{DiskState, SyncTarget, tree::Node};
-use squall_collections::internal::Collect;
+use squall_collections::Collect;
 use std::collections::BTreeMap;
 
 impl DiskState {

@@ -28,7 +28,6 @@ impl SimDir {
     }
 
     /// Returns the store that holds the directory.
-    #[doc(hidden)]
     pub fn store(&self) -> Store {
         self.volume
     }

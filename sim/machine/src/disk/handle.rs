@@ -78,7 +78,6 @@ impl SimDisk {
     }
 
     /// Like [`SimDisk::volume`], for any store.
-    #[doc(hidden)]
     pub fn store(&self, volume: Store) -> SimDisk {
         SimDisk {
             process: self.process.clone(),

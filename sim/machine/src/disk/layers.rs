@@ -11,7 +11,7 @@ use super::{
     posix::{FileStatus, node_of},
     tree::{Entry, Node},
 };
-use squall_collections::internal::Collect;
+use squall_collections::Collect;
 use squall_history::stream;
 use std::io;
 
@@ -67,7 +67,6 @@ impl DiskState {
 
 impl SimDisk {
     /// Looks up a normalized path from the root. Fails if an ancestor is a file.
-    #[doc(hidden)]
     pub fn find_in_layer(&self, path: &str) -> io::Result<LayerLookup> {
         self.with_state(|disk| {
             let (mut node, mut offset) = (disk.names.current.get("")?, 0);
@@ -91,7 +90,6 @@ impl SimDisk {
 
     /// Adopts a file or directory at `path`, whose missing parents are created. An existing file is left
     /// alone, and so is a directory that already has an origin.
-    #[doc(hidden)]
     pub fn adopt(&self, path: &str, new: Adoption) -> io::Result<()> {
         self.with_state(|disk| {
             for parent in path.match_indices('/').map(|(end, _)| &path[..end]) {
@@ -123,7 +121,6 @@ impl SimDisk {
     }
 
     /// Returns the origin of an adopted directory, or of a file whose contents are still there.
-    #[doc(hidden)]
     pub fn origin(&self, id: u64) -> Option<AnyOrigin> {
         let (node, is_dir) = (node_of(id), node_of(id).dir().is_some());
         let origin = self.with_state(|disk| {
@@ -137,7 +134,6 @@ impl SimDisk {
     }
 
     /// Gives an adopted file its durable contents.
-    #[doc(hidden)]
     pub fn fill(&self, id: u64, contents: &[u8]) -> io::Result<()> {
         self.with_state(|disk| {
             if let Some(adopted) = disk.adopted.get_mut(&node_of(id)) {
@@ -153,14 +149,12 @@ impl SimDisk {
     }
 
     /// Like [`SimDisk::read_dir_unsorted`], but includes `others`.
-    #[doc(hidden)]
     pub fn read_dir_with(&self, dir: &str, others: Vec<String>) -> io::Result<Vec<String>> {
         let own = self.read_dir(dir)?.into_iter().map(|(name, _)| name);
         Ok(self.in_hash_order(own.chain(others).collect_set()))
     }
 
     /// Sets the user and the group of a file or directory. They are durable at once.
-    #[doc(hidden)]
     pub fn set_owner(&self, id: u64, owner: [u32; 2]) -> io::Result<()> {
         self.with_state(|disk| {
             disk.owners.insert(node_of(id), owner);
@@ -169,7 +163,6 @@ impl SimDisk {
     }
 
     /// Declares that the root's layer is a container's, which holds logs and temporary files.
-    #[doc(hidden)]
     pub fn set_disposable_root(&self) -> io::Result<()> {
         self.with_state(|disk| {
             disk.has_disposable_root = true;
@@ -178,13 +171,11 @@ impl SimDisk {
     }
 
     /// Returns a number that differs for each process of the host.
-    #[doc(hidden)]
     pub fn incarnation(&self) -> u32 {
         self.process.incarnation
     }
 
     /// Sets the owner of everything that has no other.
-    #[doc(hidden)]
     pub fn set_default_owner(&self, owner: [u32; 2]) -> io::Result<()> {
         self.with_state(|disk| {
             disk.default_owner = owner;

@@ -5,7 +5,7 @@ use super::{
     inode::{Comparison, Inode},
     tree::Node,
 };
-use squall_collections::internal::Collect;
+use squall_collections::Collect;
 use squall_effect::PowerLoss;
 use squall_history::{FileLoss, LostOperation, SimTime};
 use std::collections::BTreeMap;

@@ -2,7 +2,7 @@
 //! holds the entry.
 
 use super::tree::{Entry, Node, Tree, components, error};
-use squall_collections::internal::{Collect, DynSort};
+use squall_collections::{Collect, DynSort};
 use squall_history::{FileChange, LossCause, LostOperation, SimTime};
 use std::{
     collections::BTreeSet,

@@ -44,13 +44,11 @@ pub struct FileStatus {
 
 impl FileStatus {
     /// Returns the store that holds the file.
-    #[doc(hidden)]
     pub fn store(&self) -> Store {
         self.store
     }
 
     /// Returns the ids of the file's user and group.
-    #[doc(hidden)]
     pub fn owner(&self) -> [u32; 2] {
         self.owner
     }
@@ -404,7 +402,6 @@ impl SimFile {
     ///
     /// # Errors
     /// As for [`SimFile::sync_range`].
-    #[doc(hidden)]
     pub async fn sync_with_attributes(&self, bytes: Range<u64>) -> io::Result<()> {
         self.sync(bytes, Metadata::All).await
     }
@@ -413,7 +410,6 @@ impl SimFile {
     ///
     /// # Errors
     /// If the process is dead.
-    #[doc(hidden)]
     pub fn start_writeback(&self) -> io::Result<()> {
         on_disk(&self.process, |_, state, host| {
             let disk = state.store(host, self.volume);
@@ -426,7 +422,6 @@ impl SimFile {
     ///
     /// # Errors
     /// If the process is dead.
-    #[doc(hidden)]
     pub fn host_time(&self) -> io::Result<WallTime> {
         on_disk(&self.process, |now, state, host| {
             Ok(state.hosts[host].clock.wall(now))
@@ -438,7 +433,6 @@ impl SimFile {
     ///
     /// # Errors
     /// If the process is dead.
-    #[doc(hidden)]
     pub fn note_stores(&self, attributes: FileAttributes) -> io::Result<()> {
         on_disk(&self.process, |_, state, host| {
             let (disk, node) = (state.store(host, self.volume), Node::File(self.inode));

@@ -1,6 +1,6 @@
 //! One version of the directory tree, with indexes that keep lookups independent of its size.
 
-use squall_collections::internal::Collect;
+use squall_collections::Collect;
 use std::{
     collections::{BTreeMap, BTreeSet},
     io::{self, ErrorKind},

@@ -1,7 +1,7 @@
 //! Changes to the effect of a power loss, with which experiments find the cause of a failure.
 
 use super::{DiskGuarantees, DiskState, tree::Node};
-use squall_collections::internal::Collect;
+use squall_collections::Collect;
 use squall_history::calls::matches_pattern;
 use std::collections::BTreeSet;
 

@@ -6,7 +6,7 @@ use crate::{
     machine::Machine,
     process::Process,
 };
-use squall_collections::internal::{Collect, DynSort};
+use squall_collections::{Collect, DynSort};
 use squall_history::{NodeId, SimTime};
 use std::{collections::BTreeMap, net::IpAddr};
 

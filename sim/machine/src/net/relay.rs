@@ -3,10 +3,7 @@
 
 use crate::ids::HostId;
 use squall_history::SimTime;
-use squall_wire::{
-    ConnectionEnd,
-    internal::{Fate, Proxy},
-};
+use squall_wire::{ConnectionEnd, Fate, Proxy};
 use std::{collections::BTreeSet, net::SocketAddr, sync::Arc};
 
 pub(super) const ENDS: [ConnectionEnd; 2] = [ConnectionEnd::Client, ConnectionEnd::Server];

@@ -67,14 +67,12 @@ impl SimNet {
     }
 
     /// Declares that this process has completed all its responses, and is about to end.
-    #[doc(hidden)]
     pub fn set_drained(&self) {
         let (_, mut state) = self.process.machine().lock();
         state.net.nics[self.process.host].drained_boot = Some(self.process.incarnation);
     }
 
     /// Returns whether this boot of the host with this address has called [`Self::set_drained`].
-    #[doc(hidden)]
     pub fn has_drained(&self, ip: IpAddr, incarnation: u32) -> bool {
         let (_, state) = self.process.machine().lock();
         let mut nics = state.net.nics.iter();

@@ -16,7 +16,7 @@ use crate::{
     queue::{Queue, TimerEvent},
     tap::{Corruption, PacketEvent, WireEvent},
 };
-use squall_collections::internal::DynSort;
+use squall_collections::DynSort;
 use squall_history::SimTime;
 use std::{collections::BTreeMap, io};
 

@@ -10,9 +10,9 @@ use crate::{
     nodes::programs::{Overrides, client_program, node_programs},
 };
 use definition::Definition;
-use squall_input::internal::secrets::Secrets;
-use squall_machine::internal::inputs::HostView;
-use squall_run::internal::HostInputs;
+use squall_input::secrets::Secrets;
+use squall_machine::inputs::HostView;
+use squall_run::HostInputs;
 use squall_supervisor::{Program, host};
 use std::sync::OnceLock;
 

@@ -14,12 +14,9 @@
 //! ```
 
 mod clients;
-mod compat;
 mod error;
 mod file;
 mod inputs;
-#[doc(hidden)]
-pub mod internal;
 mod needs;
 mod nodes;
 mod output;
@@ -29,11 +26,17 @@ mod suite;
 #[cfg(test)]
 mod tests;
 
-use squall_system_file::internal::{events, template};
+use squall_system_file::{events, template};
 
 pub use error::Error;
 pub use file::SystemFile;
+pub use file::{
+    default_port_warning, resolved_roles, stale_copy_warning, test_files, volume_notes,
+};
+pub use inputs::user_builds::stale_program_warning;
 pub use needs::HostNeeds;
 pub use nodes::BinaryNodes;
+pub use nodes::images::{image_problems, is_path as is_image_path, load as load_image};
 pub use nodes::programs::Overrides;
 pub use pack::BinaryPack;
+pub use standalone::{HiddenSecrets, SCRIPT, Standalone, Violation};

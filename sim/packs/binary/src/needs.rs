@@ -152,7 +152,7 @@ impl HostNeeds {
         };
         match images::file_of(reference, base) {
             Some(path) => self.files.insert(path),
-            None if reference.starts_with(squall_image::internal::REMOTE) => {
+            None if reference.starts_with(squall_image::REMOTE) => {
                 self.programs.insert("skopeo".into())
             }
             None => self.images.insert(reference.into()),

@@ -39,7 +39,7 @@ use squall_run::{
     BoxFuture, Capabilities, CommandHost, CommandHostContext, NodeContext, Nodes, Profile,
     protocol::Protocol,
 };
-use squall_scenario::{BinarySystem, NodeRole, faults::Requirement, internal::NODES_MAX};
+use squall_scenario::{BinarySystem, NODES_MAX, NodeRole, faults::Requirement};
 use squall_supervisor::{Forked, Snapshot};
 use std::{collections::BTreeMap, net::SocketAddr, sync::Arc, time::Duration};
 
@@ -136,8 +136,7 @@ impl BinaryNodes {
     /// Names the first thing that is missing, and the fix.
     pub fn check_runnable(&self) -> Result<(), Error> {
         // On another platform, installing a missing program would not help.
-        squall_supervisor::internal::check_platform()
-            .map_err(|why| Error::Unavailable(why.to_string()))?;
+        squall_supervisor::check_platform().map_err(|why| Error::Unavailable(why.to_string()))?;
         if let Err(reason) = &self.launcher.programs {
             return Err(Error::Missing(reason.clone()));
         }
@@ -258,7 +257,7 @@ impl Nodes for BinaryNodes {
     }
 
     fn prepare_stalls(&self) {
-        squall_supervisor::internal::prepare_stalls();
+        squall_supervisor::prepare_stalls();
     }
 
     fn may_share_process(&self) -> bool {

@@ -5,7 +5,7 @@ use squall_cluster::{
     mvcc::{Store, range},
     pb::{KeyValue, etcdserverpb::RangeRequest},
 };
-use squall_collections::internal::DynSort;
+use squall_collections::DynSort;
 use std::collections::BTreeMap;
 
 fn abbreviate(bytes: &[u8]) -> String {

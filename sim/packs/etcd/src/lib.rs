@@ -7,7 +7,6 @@
 //! are in [`squall_etcd_model`], which needs neither gRPC nor a cluster.
 
 mod client;
-mod compat;
 mod contents;
 mod failure;
 mod final_reads;
@@ -19,7 +18,6 @@ mod suite;
 mod transport;
 
 pub use client::EtcdClient;
-pub use compat::*;
 pub use protocol::EtcdProtocol;
 pub use suite::EtcdSuite;
 pub use transport::{EtcdTransport, simulated_client};
@@ -37,7 +35,7 @@ use squall_etcd_model::{
         call::{AdminRequest, Call},
     },
 };
-use squall_history::{LogEntryMeta, NodeId, Observation, Role, internal::ADMIN_TIMED_OUT};
+use squall_history::{ADMIN_TIMED_OUT, LogEntryMeta, NodeId, Observation, Role};
 use squall_run::{
     Admin, AsSystem, BoxFuture, Failpoint, Lifecycle, NamedItem, NodeContext, Nodes, Profile,
     Reporter, SimEnv, System,
@@ -112,7 +110,7 @@ impl Nodes for ClusterNodes {
     }
 
     fn bugs(&self) -> Vec<NamedItem> {
-        let bugs = squall_cluster::internal::Bug::ALL.iter();
+        let bugs = Bug::ALL.iter();
         bugs.map(|bug| (bug.name(), bug.about()))
             .map(|(name, about)| NamedItem { name, about })
             .collect()

@@ -2,7 +2,7 @@
 
 use crate::transport::EtcdTransport;
 use squall_run::Transport as _;
-use squall_scenario::internal::KnownMethods;
+use squall_scenario::KnownMethods;
 use std::sync::LazyLock;
 
 static ALL: LazyLock<Vec<String>> =

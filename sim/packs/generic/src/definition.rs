@@ -6,9 +6,9 @@ use crate::{
     response::Response,
     spec::WorkloadSpec,
 };
-use squall_collections::internal::Collect;
+use squall_collections::Collect;
 use squall_history::View;
-use squall_judge::{Checker, Verdict, internal::Sink};
+use squall_judge::{Checker, Sink, Verdict};
 use squall_linear::RawCall;
 use squall_scenario::workloads::{Kind, WorkloadKind};
 use std::collections::{BTreeMap, BTreeSet};

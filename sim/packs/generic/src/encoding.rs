@@ -3,7 +3,7 @@
 //! It cannot be derived, because the workloads declare the names and some of the fields.
 
 use crate::{
-    request::Request,
+    request::{Request, Step},
     spec::{OpSpec, WorkloadSpec},
 };
 use serde::{
@@ -11,9 +11,78 @@ use serde::{
     de::{Error, MapAccess, Visitor},
     ser::SerializeStruct,
 };
-use squall_collections::internal::Collect;
+use squall_collections::Collect;
 use squall_scenario::yaml::suggest;
 use std::fmt;
+
+/// The names that a digest hashes by their position here. It hashes all others as text.
+const NUMBERED_WORKLOADS: &[&str] = &["register", "set", "counter", "queue", "lock", "list-append"];
+const NUMBERED_OPS: &[&str] = &[
+    "read",
+    "write",
+    "cas",
+    "delete",
+    "add",
+    "increment",
+    "enqueue",
+    "dequeue",
+    "acquire",
+    "release",
+    "append",
+    "txn",
+];
+
+/// A name that is text in JSON, and its number, if it has one, in a digest.
+struct Name {
+    text: &'static str,
+    number: Option<usize>,
+}
+
+impl Name {
+    fn among(text: &'static str, numbered: &[&str]) -> Name {
+        let number = numbered.iter().position(|name| *name == text);
+        Name { text, number }
+    }
+}
+
+impl Serialize for Name {
+    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+        match self.number {
+            Some(number) => serializer.serialize_unit_variant("Name", number as u32, self.text),
+            None => serializer.serialize_str(self.text),
+        }
+    }
+}
+
+impl Serialize for Step {
+    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+        let mut out =
+            serializer.serialize_struct("Step", 2 + usize::from(!self.value.is_empty()))?;
+        out.serialize_field("op", &Name::among(self.op, NUMBERED_OPS))?;
+        out.serialize_field("key", &self.key)?;
+        put(&mut out, "value", &self.value)?;
+        out.end()
+    }
+}
+
+impl<'de> Deserialize<'de> for Step {
+    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Step, D::Error> {
+        #[derive(Deserialize)]
+        #[serde(deny_unknown_fields, rename = "Step")]
+        struct Written {
+            op: String,
+            key: String,
+            #[serde(default)]
+            value: String,
+        }
+        let Written { op, key, value } = Written::deserialize(deserializer)?;
+        let names = Vec::from_iter(OpSpec::all().map(|op| op.name));
+        let op = find("there is no operation", &op, names.into_iter(), |name| {
+            *name
+        })?;
+        Ok(Step { op, key, value })
+    }
+}
 
 fn put<S: SerializeStruct, T>(out: &mut S, name: &'static str, value: &T) -> Result<(), S::Error>
 where
@@ -34,14 +103,10 @@ impl Serialize for Request {
         ];
         let count = 2 + self.given_fields().count() + given.iter().filter(|it| **it).count();
         let mut out = serializer.serialize_struct("Request", count)?;
-        // A digest hashes the index of a variant, not its name.
-        if let Some((workload, op)) = self.names {
-            out.serialize_field("workload", workload)?;
-            out.serialize_field("op", op)?;
-        } else {
-            out.serialize_field("workload", &self.workload)?;
-            out.serialize_field("op", &self.op)?;
-        }
+        let is_numbered = NUMBERED_WORKLOADS.contains(&self.workload);
+        let numbered_ops = if is_numbered { NUMBERED_OPS } else { &[] };
+        out.serialize_field("workload", &Name::among(self.workload, NUMBERED_WORKLOADS))?;
+        out.serialize_field("op", &Name::among(self.op, numbered_ops))?;
         put(&mut out, "key", &self.key)?;
         put(&mut out, "expected", &self.expected)?;
         put(&mut out, "value", &self.value)?;
@@ -119,8 +184,8 @@ impl<'de> Visitor<'de> for RequestVisitor {
         let op = op.ok_or_else(|| Error::missing_field("op"))?;
         let ops = workload.operations.iter();
         let op = find(&format!("`{name}` has no"), &op, ops, |it| it.name)?;
-        let named = Request::of(workload, op, "");
-        (request.workload, request.op, request.names) = (named.workload, named.op, named.names);
+        request.workload = workload.name;
+        request.op = op.name;
         Ok(request)
     }
 }

@@ -3,7 +3,7 @@
 use crate::{keys::ActiveKeys, request::Request, response::Response, spec::WorkloadSpec};
 use squall_history::{OpResponse, SeededStream, stream};
 use squall_scenario::{
-    internal::WARM_UP_CLIENT,
+    WARM_UP_CLIENT,
     workloads::{Mix, MixOperations, OpSource, OpTiming, Pacing, Source, source},
 };
 

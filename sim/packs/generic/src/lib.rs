@@ -15,7 +15,6 @@
 //! ```
 
 mod checks;
-mod compat;
 mod definition;
 mod encoding;
 mod final_reads;
@@ -40,7 +39,6 @@ mod workloads {
     pub(crate) mod set;
 }
 
-pub use compat::{Verb, Workload};
 pub use pack::{Generic, GenericSuite};
 pub use request::{Request, Step};
 pub use response::{ClientEvent, Response};

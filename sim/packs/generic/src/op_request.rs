@@ -5,11 +5,11 @@ use crate::{
     response::Response,
     spec::{Action, Returns},
 };
-use squall_history::{OpRequest, Output, internal::Access};
+use squall_history::{Access, OpRequest, Output};
 
 impl OpRequest for Request {
     fn verb(&self) -> &'static str {
-        self.names().1
+        self.op
     }
 
     fn may_write(&self) -> bool {

@@ -1,25 +1,19 @@
 //! The operations that clients perform.
 
-use crate::{
-    compat::{self, Verb, Workload},
-    spec::{Action, Guarantee, OpSpec, Returns, WorkloadSpec},
-};
-use serde::{Deserialize, Serialize};
+use crate::spec::{Action, Guarantee, OpSpec, Returns, WorkloadSpec};
 use serde_json::{Value as Json, json};
 use squall_history::{NodeId, abbreviate};
 use std::{collections::BTreeMap, fmt};
 
 /// One step of a transaction: a read of a list, or an append to it.
-#[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
-#[serde(deny_unknown_fields)]
+#[derive(Clone, Debug, PartialEq, Eq, Hash)]
 #[non_exhaustive]
 pub struct Step {
-    /// [`Verb::Read`] or [`Verb::Append`].
-    pub op: Verb,
+    /// The name of the operation: `read` or `append`.
+    pub op: &'static str,
     /// The name of the list.
     pub key: String,
     /// The value to append.
-    #[serde(default, skip_serializing_if = "String::is_empty")]
     pub value: String,
 }
 
@@ -29,10 +23,10 @@ pub struct Step {
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 #[non_exhaustive]
 pub struct Request {
-    /// The kind of object, if [`Workload`] has a variant for it. Prefer [`Request::names`].
-    pub workload: Workload,
-    /// The kind of operation. For other workloads, these two fields are `Register` and `Txn`.
-    pub op: Verb,
+    /// The name of the workload, such as `set`.
+    pub workload: &'static str,
+    /// The name of the operation, such as `add`.
+    pub op: &'static str,
     /// The name of the object.
     pub key: String,
     /// The value that a compare-and-swap requires.
@@ -52,8 +46,6 @@ pub struct Request {
     pub(crate) settle_stated: bool,
     /// The only node to contact. The final reads set this to compare replicas.
     pub replica: Option<NodeId>,
-    /// The names of the workload and the operation, unless `workload` and `op` denote them.
-    pub(crate) names: Option<(&'static str, &'static str)>,
     /// The further fields that the operation declares.
     pub(crate) numbers: BTreeMap<&'static str, u32>,
 }
@@ -61,12 +53,9 @@ pub struct Request {
 impl Request {
     /// Creates a linearizable request whose other fields are empty.
     pub fn of(workload: &WorkloadSpec, op: &OpSpec, key: impl Into<String>) -> Request {
-        let variants = compat::variants(workload, op);
-        let names = variants.is_none().then_some((workload.name, op.name));
-        let (workload, op) = variants.unwrap_or((Workload::Register, Verb::Txn));
         Request {
-            workload,
-            op,
+            workload: workload.name,
+            op: op.name,
             key: key.into(),
             expected: String::new(),
             value: String::new(),
@@ -76,24 +65,23 @@ impl Request {
             settle_ms: 0,
             settle_stated: false,
             replica: None,
-            names,
             numbers: BTreeMap::new(),
         }
     }
 
     /// Returns the names of the workload and the operation, such as `("set", "add")`.
     pub fn names(&self) -> (&'static str, &'static str) {
-        self.names.unwrap_or((self.workload.name(), self.op.name()))
+        (self.workload, self.op)
     }
 
     /// Returns the description of the workload.
     pub fn spec(&self) -> &'static WorkloadSpec {
-        WorkloadSpec::named(self.names().0).expect("every workload is registered")
+        WorkloadSpec::named(self.workload).expect("every workload is registered")
     }
 
     /// Returns the description of the operation.
     pub fn operation(&self) -> &'static OpSpec {
-        self.spec().resolve(self.names().1)
+        self.spec().resolve(self.op)
     }
 
     /// Returns a numeric field, or `None` if the operation has no such field.
@@ -131,7 +119,7 @@ impl Request {
     pub(crate) fn accesses(&self) -> impl Iterator<Item = (&'static OpSpec, &str, &str)> {
         let op = self.operation();
         let own = (op.returns != Returns::Steps).then_some((op, &*self.key, &*self.value));
-        let op_of = |step: &Step| self.spec().resolve(step.op.name());
+        let op_of = |step: &Step| self.spec().resolve(step.op);
         let steps = self.steps.iter();
         steps
             .map(move |step| (op_of(step), &*step.key, &*step.value))
@@ -188,7 +176,7 @@ impl Request {
             return Err(format!("`{op}` takes no `{field}`"));
         }
         for step in &self.steps {
-            let op = spec.operation(step.op.name()).filter(|it| it.name != op);
+            let op = spec.operation(step.op).filter(|it| it.name != op);
             let op = op.ok_or("a step must be a `read` or an `append`")?;
             let mut request = self.sibling(op, &step.key);
             request.value.clone_from(&step.value);

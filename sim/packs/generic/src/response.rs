@@ -3,7 +3,7 @@
 use crate::{request::Request, spec::Returns};
 use serde::{Deserialize, Serialize};
 use serde_json::Value as Json;
-use squall_collections::internal::DynSort;
+use squall_collections::DynSort;
 use squall_history::abbreviate;
 use std::{collections::BTreeMap, fmt};
 

@@ -20,7 +20,6 @@
 
 mod checker;
 mod client;
-mod compat;
 mod kv;
 mod ops;
 mod server;
@@ -31,7 +30,6 @@ mod pb {
     include!("../proto/generated/squall.primary_backup.rs");
 }
 
-pub use compat::*;
 pub use kv::PrimaryBackupKv;
 pub use ops::{Ticket, TicketOp};
 

@@ -2,7 +2,7 @@
 
 use super::{FileSite, Place};
 use serde::{Deserialize, Serialize};
-use squall_history::{LostOperation, internal::FileCallRecord};
+use squall_history::{FileCallRecord, LostOperation};
 use std::collections::BTreeSet;
 
 /// The place of a bug, and what it needs. Release 75e0ba9b had no places, and identified a bug by the rest.

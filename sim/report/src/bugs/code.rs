@@ -9,8 +9,7 @@ use crate::{
     stacks::{is_idle, is_in_runtime, own_frames},
 };
 use squall_history::{
-    Entry, EntryKind, Observation,
-    internal::FileCallRecord,
+    Entry, EntryKind, FileCallRecord, Observation,
     stacks::{DumpReason, Stack, StackDump},
 };
 use std::time::Duration;

@@ -3,7 +3,7 @@
 use super::{Extent, Place, Signature, rules::MISSED_WRITE};
 use crate::result::{FindingClass, RunFinding, RunResult};
 use sha2::{Digest, Sha256};
-use squall_judge::internal::{Finding, SymptomKind};
+use squall_judge::{Finding, SymptomKind};
 
 /// The identity of a bug. It depends on one run only, so that merged shards have the same bugs as
 /// one sweep.
@@ -36,7 +36,6 @@ impl BugKey {
 
     /// Returns whether this is the bug of a pair or a cut. It has only one fingerprint, so text for
     /// people shows the id alone.
-    #[doc(hidden)]
     pub fn is_of_request(&self) -> bool {
         let mut places = self.signature.iter().flat_map(|it| &it.place);
         places.any(|it| matches!(it, Place::Request(_)))

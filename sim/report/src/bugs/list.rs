@@ -10,7 +10,7 @@ use crate::{
     seed::Seed,
     tally::FullRun,
 };
-use squall_collections::internal::DynSort;
+use squall_collections::DynSort;
 use std::{
     cmp::Reverse,
     collections::{BTreeMap, BTreeSet},
@@ -204,7 +204,6 @@ impl<'s> Bug<'s> {
 impl Sweep {
     /// Returns the bugs that fail the sweep, the most frequent first. The order in which the runs were
     /// added does not matter.
-    #[doc(hidden)]
     pub fn bugs(&self) -> Vec<Bug<'_>> {
         let mut by_key = BTreeMap::<_, Vec<_>>::new();
         for run in self.filings() {
@@ -240,7 +239,6 @@ impl Sweep {
 impl Sweep {
     /// Returns the number of failed runs without the repeats of a violation. A run that has no
     /// violation, such as one that timed out, always counts.
-    #[doc(hidden)]
     pub fn distinct_failures(&self) -> usize {
         let results = self.failed_runs().map(|run| &run.result);
         let (violations, others): (Vec<_>, Vec<_>) =

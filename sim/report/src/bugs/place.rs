@@ -2,7 +2,7 @@
 //! unrelated edit or a rebuild changes none.
 
 use serde::{Deserialize, Serialize};
-use squall_history::{FileChange, LostOperation, calls::site_pattern, internal::FileAccess};
+use squall_history::{FileAccess, FileChange, LostOperation, calls::site_pattern};
 use std::fmt;
 
 /// A kind of change to all files that have one purpose. It is stored as text, such as

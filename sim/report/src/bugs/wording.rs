@@ -6,7 +6,7 @@ use crate::{
     narrative::seconds,
     plain::{count, flat, one_line},
 };
-use squall_collections::internal::Collect;
+use squall_collections::Collect;
 use squall_history::{FileChange, LossCause, LostOperation, SimTime};
 use std::fmt;
 

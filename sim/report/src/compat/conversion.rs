@@ -14,11 +14,10 @@ use crate::{
     result::{HARNESS, RunFinding, RunResult, UNEXAMINED},
 };
 use serde::Serialize;
-use squall_collections::internal::DynSort;
+use squall_collections::DynSort;
 use squall_history::{
-    NodeId,
+    ErrorLine, NodeId,
     assertions::{Facts, Property, quote, unquote},
-    internal::ErrorLine,
 };
 use squall_judge::{VerdictKind, current_kind};
 use std::collections::BTreeMap;

@@ -11,7 +11,7 @@ use crate::{
 use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value, json};
 use squall_history::{Entry, Latency, OpCounts, Recovery, assertions::quote};
-use squall_judge::{EARLY_FAULTS, Witness, internal::finding_of};
+use squall_judge::{EARLY_FAULTS, Witness, finding_of};
 use std::collections::BTreeMap;
 
 /// The summary of one run. A line of a sweep's `records.jsonl` has all of these fields.

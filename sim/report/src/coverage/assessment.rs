@@ -13,7 +13,7 @@ use crate::{
         SWARM_RUNS_FOR_SOMETIMES, SWARM_RUNS_PER_KIND, UNSUCCESSFUL_OPS_MIN,
     },
 };
-use squall_collections::internal::DynSort;
+use squall_collections::DynSort;
 use squall_history::FaultRef;
 use squall_history::assertions::Facts;
 use squall_judge::{FAULTS_UNNOTICED, NEVER_RESPONDED};

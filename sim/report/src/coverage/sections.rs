@@ -7,7 +7,7 @@ use crate::{
     thresholds::SEEDS_FOR_SOMETIMES,
 };
 use serde_json::{Value, json};
-use squall_collections::internal::DynSort;
+use squall_collections::DynSort;
 use squall_history::assertions::{AssertionSummary, Facts, Property, quote};
 use std::collections::BTreeMap;
 

@@ -4,7 +4,7 @@ use crate::{
     bugs::{BugKey, Place, follows},
     result::{FindingClass, RunFinding, RunResult},
 };
-use squall_collections::internal::Collect;
+use squall_collections::Collect;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// A finding, and the tested bugs that explain it.

@@ -3,7 +3,7 @@
 use super::{KnownFailure, KnownFailures};
 use crate::thresholds::{JUMP_FAILED_MIN, JUMP_RATIO_MIN, JUMP_SIGNIFICANCE};
 use serde::{Deserialize, Serialize};
-use squall_history::internal::ErrorCount;
+use squall_history::ErrorCount;
 use std::fmt;
 
 /// The number of runs that had a failure, and of all runs. It displays as `2 of 20`.

@@ -3,7 +3,7 @@
 
 use super::{Exchange, Graph, words};
 use crate::narrative::StoryLine;
-use squall_wire::internal::TurnKind;
+use squall_wire::TurnKind;
 use std::collections::BTreeMap;
 
 impl Graph<'_> {
@@ -51,10 +51,7 @@ impl Graph<'_> {
 mod tests {
     use super::*;
     use squall_history::{NodeId, Party, SimTime};
-    use squall_wire::{
-        Destination, TraceEvent,
-        internal::{Traffic, Turn},
-    };
+    use squall_wire::{Destination, TraceEvent, Traffic, Turn};
 
     /// Returns the lines for requests from n1 to n2, each with its response if that arrives.
     fn retry_of(exchanges: &[(&str, Option<&str>)]) -> Vec<String> {

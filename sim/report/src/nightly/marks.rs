@@ -9,7 +9,7 @@ use crate::{
     renamed,
 };
 use serde::{Deserialize, Serialize};
-use squall_collections::internal::Collect;
+use squall_collections::Collect;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// The value of a `known` line. Scripts expect a `fingerprint` in each, but that is a condition only
@@ -215,7 +215,6 @@ impl NightlyHistory {
     /// Returns the entries for the failure whose bug id or fingerprint is `name`, or `None` if it has
     /// not occurred. They have the other keys of `template`, and a cause unless `is_wide` is true or
     /// the latest runs were not tested.
-    #[doc(hidden)]
     pub fn marking(
         &self,
         name: &str,
@@ -295,7 +294,6 @@ impl NightlyHistory {
     }
 
     /// Returns the marks as entries, the one that expires last first.
-    #[doc(hidden)]
     pub fn marks(&self) -> Vec<KnownFailure> {
         let mut marks = self.marks.clone();
         // Lines may be in any order, and repeated.
@@ -307,7 +305,6 @@ impl NightlyHistory {
 
     /// Gives `known` the usual rate of each entry in each scenario. It pools the nightly runs since the
     /// last one in which the failure was not yet known, except those in which the rate jumped.
-    #[doc(hidden)]
     pub fn share_rates(&self, known: &mut KnownFailures) {
         let nights = self.sorted().0;
         let all = self.occurrences(&nights);

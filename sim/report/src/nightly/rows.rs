@@ -5,7 +5,7 @@ use crate::{
     bugs::BugKey,
     cause::{FAILED_CHECK, NOT_CAUGHT},
 };
-use squall_collections::internal::DynSort;
+use squall_collections::DynSort;
 use std::{cmp::Reverse, collections::BTreeMap};
 
 /// The history of one bug, or of the untested failures with one fingerprint.

@@ -15,7 +15,7 @@ use crate::{
     tally::{FullRun, list_systems},
 };
 use serde_json::json;
-use squall_collections::internal::Collect;
+use squall_collections::Collect;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// The runs of one scenario with one tested bug, or the untested ones with one fingerprint.

@@ -13,7 +13,7 @@ use crate::{
     cause::{NOT_CAUGHT, covers},
     thresholds::RESOLVED_SIGNIFICANCE,
 };
-use squall_collections::internal::{Collect, DynSort};
+use squall_collections::{Collect, DynSort};
 use std::{
     cmp::Reverse,
     collections::{BTreeMap, BTreeSet},

@@ -10,12 +10,9 @@ use crate::{
 };
 use serde::{Deserialize, Serialize};
 use squall_history::{
-    Entry,
-    internal::{
-        Agreement, InvariantState, Subject,
-        claims::{CUTS, FAULTS, INVARIANT, RACES, UNDECIDED},
-        resent,
-    },
+    Agreement, Entry, InvariantState, Subject,
+    claims::{CUTS, FAULTS, INVARIANT, RACES, UNDECIDED},
+    resent,
 };
 use squall_judge::FAULTS_UNNOTICED;
 use std::collections::BTreeMap;

@@ -6,7 +6,7 @@ use crate::{
     check::DetailedCheck,
     plain::{count, one_line, printable},
 };
-use squall_collections::internal::DynSort;
+use squall_collections::DynSort;
 use squall_judge::VerdictKind;
 
 pub(super) const FORMAT: Format = Format {

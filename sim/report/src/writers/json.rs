@@ -13,7 +13,7 @@ use crate::{
     tally::Frequency,
 };
 use serde_json::{Map, Value, json};
-use squall_collections::internal::Collect;
+use squall_collections::Collect;
 use squall_history::Entry;
 use squall_judge::{Verdict, former_fingerprint, former_kind};
 use squall_linear::{

@@ -14,7 +14,7 @@ use crate::{
     result::claims::LATENESS,
 };
 use quick_junit::{NonSuccessKind, Report, TestCase, TestCaseStatus, TestSuite};
-use squall_collections::internal::Collect;
+use squall_collections::Collect;
 use squall_judge::{VerdictKind, former_fingerprint};
 use std::{collections::BTreeMap, time::Duration};
 

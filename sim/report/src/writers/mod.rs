@@ -29,7 +29,7 @@ use crate::{
     BinaryDetails, CheckReport, FailureSummary, Record, RunReport, Sweep, check::DetailedCheck,
     node_log::host_log, symptoms::Symptoms,
 };
-use squall_collections::internal::Collect;
+use squall_collections::Collect;
 use squall_history::{Entry, NodeId, Party};
 use squall_wire::TraceEvent;
 use std::{collections::BTreeSet, fmt};
@@ -322,7 +322,6 @@ impl Format {
     }
 
     /// Like [`Format::check_rest`], with the symptoms of the violations.
-    #[doc(hidden)]
     pub fn check_rest_with(
         &self,
         report: &CheckReport<'_>,

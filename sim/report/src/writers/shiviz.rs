@@ -5,7 +5,7 @@
 
 use super::Format;
 use crate::{RunReport, plain::one_line, trace::describe_event};
-use squall_collections::internal::DynSort;
+use squall_collections::DynSort;
 use squall_history::{Entry, SimTime};
 use squall_wire::Destination;
 use std::{collections::BTreeMap, fmt::Write as _, time::Duration};

@@ -7,10 +7,7 @@ use crate::{
 };
 use serde_json::{Map, Value, json};
 use squall_history::Entry;
-use squall_judge::{
-    Verdict, former_fingerprint,
-    internal::{Finding, findings},
-};
+use squall_judge::{Finding, Verdict, findings, former_fingerprint};
 
 pub(super) const FORMAT: Format = Format {
     run: Some(|report, history| write(report, history, &BinaryDetails::default(), None)),

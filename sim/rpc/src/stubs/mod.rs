@@ -8,7 +8,6 @@ mod client;
 mod codec;
 mod server;
 
-pub use crate::compat::stubs::*;
 pub use client::{UnaryFuture, client_streaming, server_streaming, streaming, unary};
 pub use codec::CallFuture;
 pub use server::Methods;

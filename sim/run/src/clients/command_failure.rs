@@ -42,7 +42,6 @@ impl CommandFailure {
     }
 
     /// Returns the reason and the last line of output.
-    #[doc(hidden)]
     pub fn summary(&self) -> String {
         match self.output.last() {
             Some(line) => format!("{} after printing: {line}", self.reason),

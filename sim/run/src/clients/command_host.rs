@@ -32,13 +32,11 @@ pub trait CommandHost: Send + Sync {
     fn is_usual_output(&self, command: &str, line: &str) -> bool;
 
     /// Returns whether [`Self::take_evidence`] replaces the outage that a [`CommandFailure`] states.
-    #[doc(hidden)]
     fn collects_evidence(&self) -> bool {
         false
     }
 
     /// Takes the evidence about an execution that has ended or been killed, if the host collects any.
-    #[doc(hidden)]
     fn take_evidence(&self, _op: OpId) -> ExecutionEvidence {
         ExecutionEvidence::default()
     }

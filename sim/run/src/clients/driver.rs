@@ -14,10 +14,10 @@ use crate::{
     service_events::{FinalReadPlan, FinalReads, Repetition},
     thresholds::WARM_UP_FAILURES_MAX,
 };
-use squall_collections::internal::DynSort;
+use squall_collections::DynSort;
 use squall_env::Env;
 use squall_history::{ClientId, Entry, EntryKind, NodeId, Op, OpId, OpResponse, SimTime};
-use squall_judge::internal::{DELIVERED_LATE, FINAL_READ_FAILED, RECOVERED_LATE};
+use squall_judge::{DELIVERED_LATE, FINAL_READ_FAILED, RECOVERED_LATE};
 use squall_scenario::{
     ClientOptions,
     workloads::{COMMANDS, OpSource, PlannedWorkload},

@@ -12,7 +12,7 @@ use squall_history::{
     FaultRef, NodeId,
 };
 use squall_machine::SimEnv;
-use squall_scenario::internal::Sends;
+use squall_scenario::Sends;
 use std::{
     collections::BTreeSet,
     sync::{Arc, OnceLock},

@@ -64,7 +64,6 @@ pub trait Sender: Send {
     fn close(&mut self) {}
 
     /// Returns the program that makes the attempts, if there is one.
-    #[doc(hidden)]
     fn program(&mut self) -> Option<&mut dyn ClientProgram> {
         None
     }

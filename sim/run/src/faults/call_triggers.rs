@@ -10,14 +10,13 @@ use crate::{
     record::call_survey::CallSurvey,
 };
 use listeners::Listeners;
-use squall_collections::internal::DynSort;
+use squall_collections::DynSort;
 use squall_history::{
-    EffectChange, EffectResult, EntryKind, Event, FaultRef, NodeId, Party, SimTime,
+    EffectChange, EffectResult, EntryKind, Event, FaultRef, NodeId, OWN_SERVER, Party, SimTime,
     calls::{
         CallFilter, CallPoint, CallRecord, NodeCall, Period, Side, describe_client_call,
         matches_pattern, trigger_observation,
     },
-    internal::OWN_SERVER,
 };
 use squall_machine::CallObserver;
 use squall_scenario::{PlannedFault, PlannedStart, PlannedTrigger};

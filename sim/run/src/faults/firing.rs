@@ -57,8 +57,8 @@ use squall_history::{
     ClientId, EffectChange as Change, EffectResult, EntryKind, Event, FaultRef, NodeId, SimTime,
     calls::CallFilter,
 };
-use squall_judge::internal::find_early_faults;
-use squall_scenario::{ClusterView, PlannedFault, faults::Family, internal::FAULTS_EXTENDED};
+use squall_judge::find_early_faults;
+use squall_scenario::{ClusterView, FAULTS_EXTENDED, PlannedFault, faults::Family};
 use std::{
     collections::{BTreeMap, BTreeSet},
     time::Duration,

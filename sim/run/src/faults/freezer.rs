@@ -7,10 +7,7 @@ use crate::{
 };
 use futures_util::future::{join_all, join3};
 use squall_history::{ClientId, EntryKind, Event, EventKind, Party, SimTime};
-use squall_machine::{
-    HostId,
-    internal::{CutOff, CutOffKind},
-};
+use squall_machine::{CutOff, CutOffKind, HostId};
 use std::{future::poll_fn, sync::atomic::Ordering::Relaxed, task::Poll, time::Duration};
 
 /// The event with which a trial ends the active faults. It is not recorded.

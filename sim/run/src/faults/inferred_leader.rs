@@ -12,7 +12,7 @@ use squall_effect::Party;
 use squall_history::{
     ClientId, EntryKind, Event, LEADER_INFERRED, NodeId, Observation, OpId, SimTime,
 };
-use squall_scenario::{Plan, internal::Topology};
+use squall_scenario::{Plan, Topology};
 use std::collections::BTreeMap;
 
 /// Feeds a run's history and traffic to the [`Model`], and derives events from its decisions.

@@ -8,12 +8,9 @@ use squall_history::{
     EffectChange as Change, EffectResult, Event, EventKind, FaultRef, SimTime,
     calls::{CallFilter, CallPoint},
 };
-use squall_machine::{HostId, internal::SentMessage};
-use squall_scenario::{
-    Plan,
-    internal::{MessageAction, MessageRule, selects_messages},
-};
-use squall_wire::internal::{Fate, Treatment};
+use squall_machine::{HostId, SentMessage};
+use squall_scenario::{MessageAction, MessageRule, Plan, selects_messages};
+use squall_wire::{Fate, Treatment};
 use std::{
     collections::BTreeMap,
     sync::{

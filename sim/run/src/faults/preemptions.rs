@@ -3,7 +3,7 @@
 use crate::context::RunContext;
 use squall_effect::{Exemption, Party, Preemption};
 use squall_history::{
-    EffectChange as Change, EffectResult, FaultRef, NodeId, SimTime, Stall, internal::Notice,
+    EffectChange as Change, EffectResult, FaultRef, NodeId, Notice, SimTime, Stall,
 };
 use std::sync::{
     Arc,

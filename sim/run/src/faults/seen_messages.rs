@@ -1,6 +1,6 @@
 //! Lists the messages that a selector has passed over, to explain why it never matched.
 
-use squall_history::internal::short_method;
+use squall_history::short_method;
 use std::collections::BTreeSet;
 
 /// The most names of requests, and of responses, that are listed.

@@ -24,7 +24,7 @@ use squall_history::{
     ClientId, EffectChange as Change, EffectResult, EntryKind, Event, EventKind, FaultRef, SimTime,
 };
 use squall_machine::HostId;
-use squall_scenario::internal::Unseen;
+use squall_scenario::Unseen;
 use std::{collections::VecDeque, time::Duration};
 
 /// The event with which the machine reports the freeze to the scheduler. It is not recorded.

@@ -2,8 +2,8 @@
 //! beside the system file, and every command that runs the binary compares them.
 
 use serde::{Deserialize, Serialize};
-use squall_collections::internal::DynSort;
-use squall_machine::internal::inputs::ABSENT;
+use squall_collections::DynSort;
+use squall_machine::inputs::ABSENT;
 use std::{
     collections::BTreeMap,
     fs::{self, File},

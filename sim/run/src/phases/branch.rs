@@ -10,7 +10,7 @@ pub struct Branch {
     pub plan: Plan,
     /// Changes to the run, such as exempting a host from faults.
     pub overrides: Overrides,
-    /// A function that can stop the run early, as in [`run_while`](crate::run_while).
+    /// A function that can stop the run early, as in [`RunOptions`](crate::RunOptions).
     pub should_continue: Option<ContinueFn>,
     /// If true, that function is called as in [`run_by_phases`](crate::run_by_phases).
     pub by_phases: bool,
@@ -20,7 +20,6 @@ pub struct Branch {
 
 impl Branch {
     /// Makes the run an experiment.
-    #[doc(hidden)]
     pub fn set_trial(&mut self, trial: Trial) {
         self.trial = trial;
     }

@@ -6,7 +6,7 @@ use crate::{
     thresholds::{BUSY_WAIT_AGAIN, BUSY_WAIT_MIN},
 };
 use squall_history::{EntryKind, SimTime};
-use squall_judge::internal::BUSY_WITHOUT_PROGRESS;
+use squall_judge::BUSY_WITHOUT_PROGRESS;
 use std::sync::Arc;
 
 /// Looks for a livelock while the run waits for its service. A run has at most one at a time.

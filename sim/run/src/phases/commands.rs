@@ -10,12 +10,11 @@ use crate::{
     record::assertions::invalid_message,
     thresholds::{FAILED_STARTS_MAX, SCRIPT_SETUP_TIME, SDK_SETUP_TIME},
 };
-use squall_collections::internal::DynSort;
+use squall_collections::DynSort;
 use squall_effect::Party;
 use squall_history::{
-    EffectChange, EffectResult, EntryKind, FaultRef, Incident, IncidentKind, NodeId, Observation,
-    SimTime,
-    internal::{Notice, Subject, exit_details, named_incident},
+    EffectChange, EffectResult, EntryKind, FaultRef, Incident, IncidentKind, NodeId, Notice,
+    Observation, SimTime, Subject, exit_details, named_incident,
 };
 use squall_machine::AbortKind;
 use squall_scenario::{CommandPhase, CommandSpec, Placement, Precondition, format_duration};

@@ -40,9 +40,9 @@ use crate::{
 use futures_util::FutureExt as _;
 use squall_effect::Party;
 use squall_history::{AvailableUntil, ClientId, EntryKind, FaultRef, NodeId, SimTime};
-use squall_judge::internal::{FAULT_FREE, FINAL_READ_FAILED};
+use squall_judge::{FAULT_FREE, FINAL_READ_FAILED};
 use squall_machine::{LinkProfile, SimEnv};
-use squall_scenario::{ClientOptions, Cluster, internal::requests::Resend};
+use squall_scenario::{ClientOptions, Cluster, requests::Resend};
 use std::{collections::BTreeSet, sync::Arc, time::Duration};
 use tokio::sync::Notify;
 

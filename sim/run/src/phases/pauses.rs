@@ -2,7 +2,7 @@
 
 use crate::{context::RunContext, finished::BranchEnd, phases::branch::Branch, trial::Trial};
 use squall_history::SimTime;
-use squall_machine::internal::Pauses;
+use squall_machine::Pauses;
 use std::{
     cell::Cell,
     ops::Range,

@@ -10,7 +10,7 @@ use crate::{
     recovery::heal::with_background,
 };
 use squall_history::NodeId;
-use squall_scenario::{Plan, internal::requests::Awaited};
+use squall_scenario::{Plan, requests::Awaited};
 use std::{sync::Arc, time::Duration};
 
 /// The interval at which the end of the phase is tried again, and the limit on those attempts.

@@ -30,7 +30,7 @@ use crate::{
     requests::{CallTap, run_tests_until},
     trial::Trial,
 };
-use squall_collections::internal::Collect;
+use squall_collections::Collect;
 use squall_history::{EntryKind, ProbedState, SimTime, digest_of, stacks::DumpReason};
 use squall_machine::{
     AbortKind, BusyWaits, DiskProfile, LinkProfile, Machine, MachineConfig, StackLog, Tap,
@@ -401,7 +401,7 @@ impl Simulation {
             end_unused_clients(&self.context);
             configure_streams(machine, plan.profile().framing, &*self.pack);
         }
-        let what_if = squall_scenario::internal::what_if(plan);
+        let what_if = plan.what_if();
         machine.make_disks_safer(&what_if.contents, &what_if.names, what_if.ext4);
         if plan.infers_leader() {
             recorder.infer_leader(InferredLeader::new(plan));

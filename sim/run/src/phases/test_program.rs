@@ -18,7 +18,6 @@ pub(crate) const TEST_ENDED: Event = Event::custom(&EventKind {
 
 impl Lifecycle {
     /// Lets the setup phase end, and returns the plan's `test` once the faults of time 0 have started.
-    #[doc(hidden)]
     pub async fn await_selected_test(self) -> String {
         self.state.lock().has_collected = true;
         while self.context.now() == SimTime(0) {

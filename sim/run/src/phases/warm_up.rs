@@ -11,7 +11,7 @@ use crate::{
 use squall_env::{Env, timeout};
 use squall_history::{ClientId, EntryKind, Op};
 use squall_machine::{Process, SimEnv, SimNet};
-use squall_scenario::{ClientOptions, internal::WARMED_UP};
+use squall_scenario::{ClientOptions, WARMED_UP};
 use std::{sync::Arc, time::Duration};
 use tokio::sync::oneshot;
 

@@ -7,7 +7,7 @@ use crate::record::recorder::Recorder;
 use livelock::Livelock;
 use meter::{Meter, State};
 use squall_history::{Entry, EntryKind, Event, EventKind};
-use squall_machine::{Machine, internal::Work};
+use squall_machine::{Machine, Work};
 use squall_scenario::Plan;
 use std::sync::{
     Arc, Mutex, MutexGuard, OnceLock,

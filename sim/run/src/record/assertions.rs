@@ -2,9 +2,9 @@
 
 use crate::thresholds::ASSERTIONS_MAX;
 use squall_history::{
-    Entry, EntryKind, Incident, IncidentKind, NodeId, Party, SimTime,
+    Entry, EntryKind, Incident, IncidentKind, NodeId, Notice, Party, SimTime,
     assertions::{AssertionSummary, Facts, Property, SdkReport},
-    internal::{Notice, incidents},
+    incidents,
 };
 
 /// The number of distinct failures that are recorded, and likewise of expected ones. It exceeds the

@@ -5,7 +5,7 @@ use crate::record::{
     node_output::{NodeOutput, OwnedLine},
 };
 use serde::{Deserialize, Serialize};
-use squall_collections::internal::DynSort;
+use squall_collections::DynSort;
 use squall_history::{ClientId, Party, SimTime, stacks::StackDump};
 use squall_machine::{DeviceEvent, HostId, PacketEvent, StackLog, Tap, Wire};
 use squall_wire::{Destination, TraceEvent};
@@ -167,7 +167,6 @@ impl BinaryRecorder {
     }
 
     /// Returns the keys of what programs observed of the host.
-    #[doc(hidden)]
     pub fn inputs(&self) -> BTreeSet<String> {
         self.state().inputs.clone()
     }

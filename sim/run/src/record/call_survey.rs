@@ -2,7 +2,7 @@
 
 use crate::record::{link_survey::Links, output_survey::Outputs};
 use squall_history::{NodeId, Party, SimTime, calls::CallRecord};
-use squall_scenario::internal::requests::Recording;
+use squall_scenario::requests::Recording;
 use std::{
     collections::BTreeMap,
     sync::{Arc, Mutex, MutexGuard},
@@ -64,7 +64,6 @@ impl CallSurvey {
     }
 
     /// Returns the traffic between the roles, if the system has several.
-    #[doc(hidden)]
     pub fn links(&self) -> Links {
         self.links
             .lock()
@@ -73,7 +72,6 @@ impl CallSurvey {
     }
 
     /// Returns the lines that each node has printed, if the run infers its leader.
-    #[doc(hidden)]
     pub fn output(&self) -> Vec<(SimTime, NodeId, String)> {
         let outputs = self.outputs.lock().expect("this mutex is never poisoned");
         let lines = outputs
@@ -83,7 +81,6 @@ impl CallSurvey {
     }
 
     /// Removes and returns the requests of the tests, if the plan has recorded them.
-    #[doc(hidden)]
     pub fn take_requests(&self) -> Recording {
         std::mem::take(&mut self.lock().requests)
     }

@@ -2,7 +2,7 @@
 
 use crate::record::trace::party;
 use squall_history::SimTime;
-use squall_input::internal::secrets::Secrets;
+use squall_input::secrets::Secrets;
 use squall_machine::{Corruption, DeviceEvent, HostId, PacketEvent, Tap, Wire, WireEvent};
 use squall_wire::{ConnectionEnd, PacketCapture};
 use std::sync::Mutex;

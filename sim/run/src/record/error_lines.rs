@@ -1,9 +1,6 @@
 //! Collects the first line of each kind among those that read like errors.
 
-use squall_history::{
-    NodeId, SimTime,
-    internal::{ErrorLine, line_template},
-};
+use squall_history::{ErrorLine, NodeId, SimTime, line_template};
 use std::collections::BTreeSet;
 
 /// The number of kinds that are stored from before the first fault, and again from after it.

@@ -1,11 +1,11 @@
 //! Derives named events, such as `leader-changed`, from history entries.
 
 use crate::service_events::ServiceEvents;
-use squall_collections::{Lookup, LookupSet, internal::Collect};
+use squall_collections::{Collect, Lookup, LookupSet};
 use squall_effect::{Party, budget::Configurations};
 use squall_history::{
-    ClientId, DiskHealth, EntryKind, Event, EventSubject, Failure, NodeId, Observation, OpId, Role,
-    internal::MEMBER_PROMOTED,
+    ClientId, DiskHealth, EntryKind, Event, EventSubject, Failure, MEMBER_PROMOTED, NodeId,
+    Observation, OpId, Role,
 };
 use std::collections::{BTreeMap, BTreeSet};
 

@@ -10,9 +10,9 @@ mod tests;
 use crate::thresholds::INVARIANT_KEYS_MAX;
 use number::Number;
 use squall_history::{
-    Incident, IncidentKind, NodeId, SimTime,
+    Incident, IncidentKind, InvariantState, NodeId, SimTime, Subject,
     assertions::{escape, short_message},
-    internal::{InvariantState, Subject, named_incident},
+    named_incident,
 };
 use std::{borrow::Cow, collections::BTreeMap};
 

@@ -3,7 +3,7 @@
 use crate::{membership::node_hosts, record::trace::party};
 use squall_history::{NodeId, Party, SimTime};
 use squall_machine::{DeviceEvent, HostId, PacketEvent, Tap, Wire, WireEvent};
-use squall_scenario::{Plan, internal::Topology};
+use squall_scenario::{Plan, Topology};
 use std::{
     collections::BTreeMap,
     sync::{Arc, Mutex, MutexGuard},

@@ -19,11 +19,8 @@ use squall_effect::{
     budget::{Configuration, Voters},
 };
 use squall_history::{
-    ClientId, Entry, EntryKind, Event, History, Incident, IncidentKind, NodeId, Observation,
-    SimTime,
-    assertions::SdkReport,
-    calls::Callers,
-    internal::{LogSummary, Notice, incidents},
+    ClientId, Entry, EntryKind, Event, History, Incident, IncidentKind, LogSummary, NodeId, Notice,
+    Observation, SimTime, assertions::SdkReport, calls::Callers, incidents,
 };
 use squall_judge::Elections;
 use squall_machine::{HostId, Machine, Tap, Watcher};

@@ -1,6 +1,6 @@
 //! Records the facts about a test that do not decide its run, but matter in comparison with others.
 
-use squall_collections::internal::Collect;
+use squall_collections::Collect;
 use squall_history::{Entry, Observation, View};
 use std::collections::BTreeSet;
 

@@ -1,7 +1,7 @@
 //! Records a plan's time limits in the history, where checkers can read them.
 
 use crate::record::history_sink::HistorySink;
-use squall_collections::internal::DynSort;
+use squall_collections::DynSort;
 use squall_history::{Entry, EntryKind, OpId, SimTime};
 use squall_judge::DEADLINE_SLACK;
 use squall_scenario::Plan;

@@ -1,13 +1,13 @@
 //! Records the messages, syncs, timers and log lines in a time window of a run.
 
-use squall_collections::internal::DynSort;
+use squall_collections::DynSort;
 use squall_effect::Party;
 use squall_history::{ClientId, NodeId, SimTime};
-use squall_input::internal::secrets::Secrets;
+use squall_input::secrets::Secrets;
 use squall_machine::{DeviceEvent, HostId, PacketEvent, Tap, Wire, WireEvent};
 use squall_wire::{
-    ConnectionDecoder, ConnectionEnd, Destination, MessageKind, Schema, TraceEvent,
-    internal::{Traffic, connection_events},
+    ConnectionDecoder, ConnectionEnd, Destination, MessageKind, Schema, TraceEvent, Traffic,
+    connection_events,
 };
 use std::{collections::BTreeMap, sync::Mutex};
 

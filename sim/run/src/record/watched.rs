@@ -3,12 +3,9 @@
 use crate::record::events::DerivedEvent;
 use squall_effect::Party;
 use squall_history::{
-    EntryKind, Event, LEADER_INFERRED, NodeId, Observation, Role,
+    ENTRY_APPENDED, ENTRY_COMMITTED, EntryKind, Event, LEADER_DEPOSED, LEADER_ELECTED,
+    LEADER_INFERRED, NodeEvent, NodeId, Observation, Role, VOTE_GRANTED, WATCHED_EVENTS,
     calls::{CallFilter, Callers},
-    internal::{
-        ENTRY_APPENDED, ENTRY_COMMITTED, LEADER_DEPOSED, LEADER_ELECTED, NodeEvent, VOTE_GRANTED,
-        WATCHED_EVENTS,
-    },
 };
 use squall_scenario::Plan;
 use std::collections::{BTreeMap, BTreeSet};

@@ -3,7 +3,7 @@
 use crate::{clients::driver::Driver, faults::interpreter::Interpreter};
 use squall_effect::Effect;
 use squall_history::{EntryKind, Event, EventKind, FaultRef, NodeId};
-use squall_judge::internal::{RESTART_DID_NOT_HELP, RESTART_HELPED, nodes_with_disk_errors};
+use squall_judge::{RESTART_DID_NOT_HELP, RESTART_HELPED, nodes_with_disk_errors};
 use squall_machine::SimEnv;
 use std::time::Duration;
 

@@ -36,10 +36,9 @@ use crate::{
 use rounds::Source;
 use sampler::{Sampler, Suspect};
 use squall_history::{
-    EntryKind, Event, EventKind, SimTime,
-    internal::{ErrorCount, ErrorLevel, ErrorSample, Notice},
+    EntryKind, ErrorCount, ErrorLevel, ErrorSample, Event, EventKind, Notice, SimTime,
 };
-use squall_judge::internal::FINAL_READ_FAILED;
+use squall_judge::FINAL_READ_FAILED;
 use squall_machine::{SimEnv, SimNet};
 use start::Start;
 use std::{sync::Arc, time::Duration};

@@ -8,10 +8,10 @@
 mod tests;
 
 use crate::{context::RunContext, membership::Membership};
-use squall_collections::internal::Collect;
+use squall_collections::Collect;
 use squall_history::{
-    Effect, EffectChange as Change, Entry, EntryKind, NodeId, Observation, OpId, Party, SimTime,
-    internal::Notice, target_nodes,
+    Effect, EffectChange as Change, Entry, EntryKind, NodeId, Notice, Observation, OpId, Party,
+    SimTime, target_nodes,
 };
 use squall_scenario::Cluster;
 use std::{

@@ -16,7 +16,7 @@ use crate::{
 use squall_effect::ClockChange;
 use squall_effect::Party;
 use squall_history::{EffectChange as Change, EffectResult, EntryKind, FaultRef, NodeId, SimTime};
-use squall_scenario::{Heal, internal::Capacity};
+use squall_scenario::{Capacity, Heal};
 use std::{
     future::Future,
     sync::{Mutex, OnceLock},
@@ -197,7 +197,7 @@ impl<'r> Healer<'r> {
         let context = &self.interpreter.context;
         let now = context.now();
         if now > self.recovery_due(healed).max(since) && now < self.recovery_deadline(healed) {
-            let event = squall_judge::internal::RECOVERED_LATE;
+            let event = squall_judge::RECOVERED_LATE;
             context.record(EntryKind::Event { event, node: None });
         }
     }
@@ -215,7 +215,7 @@ impl<'r> Healer<'r> {
             && (were_clients_congested(context, membership, timeout)
                 || !LoadMeter::default().fits(context, capacity, timeout))
         {
-            let event = squall_judge::internal::OVERLOADED;
+            let event = squall_judge::OVERLOADED;
             context.record(EntryKind::Event { event, node: None });
         }
     }

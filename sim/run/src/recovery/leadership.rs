@@ -8,7 +8,7 @@ use crate::{
     thresholds::BUSY_WAIT_MIN,
 };
 use squall_history::{EntryKind, SimTime};
-use squall_judge::{Elections, LEADERSHIP_DUE, internal::LEADERSHIP_UNDECIDED};
+use squall_judge::{Elections, LEADERSHIP_DUE, LEADERSHIP_UNDECIDED};
 use std::time::Duration;
 
 /// The interval at which the nodes' reports are inspected.

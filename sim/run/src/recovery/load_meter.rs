@@ -3,7 +3,7 @@
 
 use crate::{context::RunContext, membership::Membership};
 use squall_history::{ClientId, EntryKind};
-use squall_scenario::internal::Capacity;
+use squall_scenario::Capacity;
 use std::{collections::BTreeMap, time::Duration};
 
 /// The sizes of the requests in a history.

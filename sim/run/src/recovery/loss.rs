@@ -27,10 +27,7 @@ use crate::{
     recovery::timeouts,
     trial::Trial,
 };
-use squall_history::{
-    EntryKind, Event, EventKind, NodeId,
-    internal::{Loss, LossRun, LossStep, Notice},
-};
+use squall_history::{EntryKind, Event, EventKind, Loss, LossRun, LossStep, NodeId, Notice};
 use squall_machine::SimEnv;
 use squall_scenario::Plan;
 use std::{sync::Arc, time::Duration};

@@ -21,7 +21,7 @@ use squall_effect::{
 };
 use squall_history::{ClientId, EffectResult, EntryKind, Link, NodeId, SimTime};
 use squall_judge::{QUORUM_CONNECTED, QUORUM_DISTURBED, QUORUM_DUE};
-use squall_scenario::internal::Capacity;
+use squall_scenario::Capacity;
 use std::{
     collections::BTreeSet,
     ops::Range,

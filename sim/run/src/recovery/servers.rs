@@ -1,9 +1,7 @@
 //! Summarises which nodes have served which operations.
 
 use crate::thresholds::{COMPARED_OPS_MAX, REPEATS_PER_SWITCH, SERVER_SWITCHES_MIN};
-use squall_history::{
-    Entry, EntryKind, NodeId, Observation, Op, SimTime, internal::Notice, target_nodes,
-};
+use squall_history::{Entry, EntryKind, NodeId, Notice, Observation, Op, SimTime, target_nodes};
 use std::collections::{BTreeMap, BTreeSet};
 
 #[derive(Default)]

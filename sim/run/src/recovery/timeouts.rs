@@ -3,7 +3,7 @@
 
 use crate::thresholds::{OVERDUE_PAUSE_MAX, QUEUEING_MAX};
 use squall_machine::WINDOW;
-use squall_scenario::{ClientOptions, Plan, internal::Capacity};
+use squall_scenario::{Capacity, ClientOptions, Plan};
 use std::time::Duration;
 
 /// Returns the pause between two tests of a service that has been overdue for this long. The pauses

@@ -1,7 +1,7 @@
 //! Counts the changes that the two requests of a pair make, to show whether the second has had an effect of its own.
 
-use squall_history::{calls::FileCall, internal::ResendRecord};
-use squall_wire::internal::{CallResult, Footprint, Store};
+use squall_history::{ResendRecord, calls::FileCall};
+use squall_wire::{CallResult, Footprint, Store};
 use std::collections::{BTreeMap, BTreeSet};
 
 const SERIALIZATION_FAILURE: &str = "40001";

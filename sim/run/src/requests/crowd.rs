@@ -4,7 +4,7 @@
 
 use super::{sender::Sender, tap::CallTap};
 use futures_util::future::join_all;
-use squall_scenario::internal::requests::Step;
+use squall_scenario::requests::Step;
 use std::collections::BTreeMap;
 
 /// The most requests of one client. They bound the cost of a long hold.

@@ -2,7 +2,7 @@
 
 use base64::{Engine as _, engine::general_purpose::STANDARD};
 use flate2::read::{GzDecoder, ZlibDecoder};
-use squall_wire::internal::HttpMessage;
+use squall_wire::HttpMessage;
 use std::io::Read;
 
 /// The most bytes of a decompressed body.

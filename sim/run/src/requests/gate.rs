@@ -3,7 +3,7 @@
 //! Each request is held, and released at once unless it is the awaited one. The tests therefore run in
 //! the same way whichever that is, and one simulation can serve as the template for all.
 
-use squall_scenario::internal::requests::Awaited;
+use squall_scenario::requests::Awaited;
 use std::{cmp::Ordering, net::SocketAddr};
 
 /// The number under which the proxy knows the interruption. Those below it belong to the gate.

@@ -1,14 +1,11 @@
 //! Collects the tests' requests, with the calls that each causes.
 
 use super::encodings::{body_text, decoded_credentials};
-use squall_history::{
-    NodeId, SimTime,
-    internal::{OWN_SERVER, Status},
-};
-use squall_input::internal::secrets::Secrets;
-use squall_machine::internal::RelayedWrite;
-use squall_scenario::internal::requests::{Call, CallKind, LeftOut, Recorded, Recording};
-use squall_wire::internal::{Exchange, Exchanges};
+use squall_history::{NodeId, OWN_SERVER, SimTime, Status};
+use squall_input::secrets::Secrets;
+use squall_machine::RelayedWrite;
+use squall_scenario::requests::{Call, CallKind, LeftOut, Recorded, Recording};
+use squall_wire::{Exchange, Exchanges};
 use std::collections::{BTreeMap, VecDeque};
 
 /// The headers that concern one connection or encoding. The sender writes its own.

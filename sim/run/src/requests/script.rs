@@ -20,12 +20,11 @@ use crate::{
 };
 use futures_util::future::{join, maybe_done};
 use squall_effect::{ClockChange, Effect};
-use squall_history::{
-    EntryKind, Event, EventKind, FaultRef, NodeId,
-    internal::{Answer, Notice, ResendRecord},
+use squall_history::{Answer, EntryKind, Event, EventKind, FaultRef, NodeId, Notice, ResendRecord};
+use squall_scenario::{
+    format_duration,
+    requests::{CallKind, Interruption, Recording, Resend, Step},
 };
-use squall_scenario::format_duration;
-use squall_scenario::internal::requests::{CallKind, Interruption, Recording, Resend, Step};
 use std::{collections::BTreeMap, time::Duration};
 use tokio::sync::Notify;
 

@@ -7,16 +7,13 @@ use super::{
 };
 use crate::context::RunContext;
 use squall_env::Net;
-use squall_history::{
-    SimTime,
-    internal::{Answer, Status},
-};
-use squall_input::internal::secrets::Secrets;
+use squall_history::{Answer, SimTime, Status};
+use squall_input::secrets::Secrets;
 use squall_machine::{Process, SimNet};
-use squall_scenario::internal::requests::{Leaf, Resend, Step, header_leaves, leaves};
+use squall_scenario::requests::{Leaf, Resend, Step, header_leaves, leaves};
 use squall_wire::{
     ConnectionEnd::{Client, Server},
-    internal::{Exchange, Exchanges, HttpMessage},
+    Exchange, Exchanges, HttpMessage,
 };
 use std::{net::SocketAddr, sync::Arc, time::Duration};
 use tokio::{

@@ -1,9 +1,9 @@
 //! Lists the calls of a pair or a cut in the order in which they took effect, for reports.
 
 use super::abridge::{abridged, shortened};
-use squall_collections::internal::DynSort;
+use squall_collections::DynSort;
 use squall_history::calls::FileCall;
-use squall_scenario::internal::requests::CallKind;
+use squall_scenario::requests::CallKind;
 use std::collections::BTreeMap;
 
 /// The names of a request and of its partner or retry.

@@ -5,9 +5,7 @@
 
 use super::{gate::Stage, tap::CallTap};
 use crate::{clients::command_clients::CommandClients, context::RunContext};
-use squall_scenario::internal::requests::{
-    Awaited, Recorded, Resend, header_leaves, leaves, sent_leaves,
-};
+use squall_scenario::requests::{Awaited, Recorded, Resend, header_leaves, leaves, sent_leaves};
 use std::{cmp::Ordering, collections::BTreeMap, net::SocketAddr, sync::Arc, time::Duration};
 
 /// The time within which the tests write the rest of a request.

@@ -14,19 +14,16 @@ use super::{
     story::{Story, file_text},
 };
 use squall_history::{
-    NodeId, SimTime,
+    NodeId, OWN_SERVER, ResendRecord, SimTime,
     calls::{FileCall, NodeCall},
-    internal::{OWN_SERVER, ResendRecord},
 };
-use squall_input::internal::secrets::Secrets;
-use squall_machine::{
-    HostId, Machine,
-    internal::{Interceptor, RelayedWrite},
-};
-use squall_scenario::internal::requests::{Call, CallKind, Interruption, Recording, Resend};
+use squall_input::secrets::Secrets;
+use squall_machine::{HostId, Interceptor, Machine, RelayedWrite};
+use squall_scenario::requests::{Call, CallKind, Interruption, Recording, Resend};
 use squall_wire::{
+    CallDecoder, CallEffect,
     ConnectionEnd::{Client, Server},
-    internal::{CallDecoder, CallEffect, Fate, Footprint, Treatment},
+    Fate, Footprint, Treatment,
 };
 use std::{
     collections::{BTreeMap, BTreeSet},

@@ -79,7 +79,6 @@ impl System {
     }
 
     /// Sets the result of [`Pack::host_inputs`].
-    #[doc(hidden)]
     #[must_use]
     pub fn with_host_inputs(mut self, inputs: impl HostInputs + 'static) -> System {
         self.host_inputs = Some(Box::new(inputs));

@@ -78,13 +78,11 @@ pub trait Nodes: Send + Sync {
 
     /// Like [`snapshot`](Self::snapshot), but during a run. The nodes continue when the function is
     /// dropped.
-    #[doc(hidden)]
     fn checkpoint(&self) -> std::io::Result<CloneFn> {
         Err(std::io::ErrorKind::Unsupported.into())
     }
 
     /// Prepares a frozen simulation for `preempt` faults, so that its clones need not.
-    #[doc(hidden)]
     fn prepare_stalls(&self) {}
 
     /// Initializes immutable data that all runs share.

@@ -40,7 +40,7 @@ use crate::{
     },
 };
 use squall_effect::StallPoint;
-use squall_history::internal::Hold;
+use squall_history::Hold;
 use std::time::Duration;
 
 type Built = Box<dyn Fault>;

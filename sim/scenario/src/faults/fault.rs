@@ -75,44 +75,37 @@ pub trait Fault: Debug + Send + Sync {
     fn limit_to(&mut self, _process: ProcessTarget) {}
 
     /// Names what a failure needs if it needs this fault. Kinds that expose the same bugs share a name.
-    #[doc(hidden)]
     fn need(&self) -> &'static str {
         self.kind()
     }
 
     /// Returns the event that ends the fault early, if any.
-    #[doc(hidden)]
     fn until(&self) -> Option<Event> {
         None
     }
 
     /// Returns the operations that the fault sends through its target, if it does.
-    #[doc(hidden)]
     fn sends(&self) -> Option<Sends> {
         None
     }
 
     /// Returns the next weaker fault with the same targets: a kill for a power loss or a disk error,
     /// a pause for a kill, and a hold for a dropped message.
-    #[doc(hidden)]
     fn weaker(&self) -> Option<Box<dyn Fault>> {
         None
     }
 
     /// Returns the fault limited to the function with this name, if it acts on functions.
-    #[doc(hidden)]
     fn in_function(&self, _name: &str) -> Option<Box<dyn Fault>> {
         None
     }
 
     /// Returns the fault with each place that it lists moved by `distance` places or lines.
-    #[doc(hidden)]
     fn with_moved_places(&self, _distance: i64) -> Option<Box<dyn Fault>> {
         None
     }
 
     /// Returns the fault with another `wait`, if it lists exactly one hold.
-    #[doc(hidden)]
     fn with_wait(&self, _wait: Duration) -> Option<Box<dyn Fault>> {
         None
     }
@@ -221,7 +214,6 @@ pub trait PlannedAction: Debug + Send + Sync {
     }
 
     /// Returns the messages that the fault selects and what it does to them, if it acts on messages.
-    #[doc(hidden)]
     fn message_rule(&self, _view: &ClusterView) -> Option<MessageRule> {
         None
     }
@@ -232,26 +224,22 @@ pub trait PlannedAction: Debug + Send + Sync {
     }
 
     /// If the fault is a promotion, returns the nodes whose learners it promotes.
-    #[doc(hidden)]
     fn promotes(&self, _view: &ClusterView) -> Option<Vec<squall_history::NodeId>> {
         None
     }
 
     /// Returns how the fault's effects are hidden from the commands, if they are.
-    #[doc(hidden)]
     fn unseen(&self) -> Option<Unseen> {
         None
     }
 
     /// Returns the timeout of the operations that start during the fault, if it sets one.
-    #[doc(hidden)]
     fn client_timeout(&self) -> Option<Duration> {
         None
     }
 
     /// If clients leave this spike of load, returns the number of failed writes after which they do, and
     /// its factor.
-    #[doc(hidden)]
     fn leavable_spike(&self) -> Option<(u32, u32)> {
         None
     }

@@ -6,7 +6,7 @@ use crate::{
     language::{Check, arguments, words},
     target::{PlannedTarget, Target},
 };
-use squall_collections::internal::Collect;
+use squall_collections::Collect;
 use squall_history::SeededStream;
 use std::collections::BTreeSet;
 

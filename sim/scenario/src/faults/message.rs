@@ -13,10 +13,7 @@ use crate::{
     target::{PlannedTarget, Target},
     values::{Number, Span, methods::Messages},
 };
-use squall_history::{
-    Event, SeededStream,
-    internal::{ANY_METHOD, MessageFilter},
-};
+use squall_history::{ANY_METHOD, Event, MessageFilter, SeededStream};
 use std::time::Duration;
 
 arguments! {

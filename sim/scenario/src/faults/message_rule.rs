@@ -1,7 +1,7 @@
 //! The resolved form of a fault on messages, which a run applies.
 
 use crate::effect::Link;
-use squall_history::internal::MessageFilter;
+use squall_history::MessageFilter;
 use std::{fmt, time::Duration};
 
 /// The action of a fault on the messages that it selects.

@@ -22,7 +22,7 @@ pub(crate) mod long_fault;
 mod members;
 pub(crate) mod message;
 pub(crate) mod message_rule;
-pub(crate) mod need;
+pub mod need;
 mod partition;
 mod pause;
 mod preempt;
@@ -141,3 +141,7 @@ impl Requirement {
 pub(crate) fn load(times: u32, duration: Duration) -> Box<dyn Fault> {
     load::of_phase(times, duration)
 }
+
+/// A copy of [`REGISTRY`]. Each crate that names that constant compiles
+/// the code of all faults again.
+pub static FAULT_KINDS: &[FaultKind] = REGISTRY;

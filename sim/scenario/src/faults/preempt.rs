@@ -14,7 +14,7 @@ use squall_effect::{
     Preemption,
     StallPoint::{self, Atomics, Calls, Coverage, Locks, Stores},
 };
-use squall_history::{SeededStream, internal::Hold};
+use squall_history::{Hold, SeededStream};
 use std::time::Duration;
 
 const DEFAULT_PLACES: [StallPoint; 3] = [Locks, Atomics, Coverage];

@@ -13,7 +13,7 @@ use crate::{
 };
 use serde_json::{Value as Json, json};
 use serde_yaml::Value as Yaml;
-use squall_collections::internal::DynSort;
+use squall_collections::DynSort;
 use squall_history::{NodeId, SeededStream};
 use std::time::Duration;
 

@@ -26,7 +26,6 @@ mod macros;
 mod part;
 pub mod schema;
 
-pub use crate::compat::language::*;
 pub use crate::vocabulary::Argument;
 pub(crate) use crate::vocabulary::join_doc_lines;
 pub use crate::yaml::Alias;
@@ -34,7 +33,6 @@ pub use canonical::canonical;
 pub use macros::{argument, arguments, as_text, as_written, syntax_of, word_value, words};
 pub use part::{Part, Visit};
 pub use rng::PlanRng;
-#[doc(hidden)]
 pub use {serde_json, serde_yaml};
 
 use crate::{

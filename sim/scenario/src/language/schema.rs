@@ -6,8 +6,6 @@ use crate::{
 };
 use serde_json::{Map, Value as Json, json};
 
-pub use crate::compat::language_schema::*;
-
 /// Returns the schema of a mapping that allows only these keys.
 pub fn closed(properties: Map<String, Json>, required: &[&str]) -> Json {
     json!({

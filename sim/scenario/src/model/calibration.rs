@@ -59,7 +59,6 @@ pub struct Calibration {
 /// A probe run that broke the service.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[non_exhaustive]
-#[doc(hidden)]
 pub struct FailedProbe {
     /// The name that its run has in place of a seed, such as `probe-values`.
     pub seed: String,

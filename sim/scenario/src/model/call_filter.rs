@@ -9,10 +9,9 @@ use crate::{
 use serde_json::{Value as Json, json};
 use serde_yaml::Value as Yaml;
 use squall_history::{
-    Event, NodeId,
+    Event, NodeEvent, NodeId,
     assertions::short_message,
     calls::{CallFilter, CallPoint, Callers, FileCall, Period, is_valid_pattern},
-    internal::NodeEvent,
 };
 use std::{any::Any, sync::Mutex};
 

@@ -5,7 +5,7 @@ use crate::{
     Decoder, format_duration,
     yaml::{Diagnostic, Node},
 };
-use squall_history::internal::claims::{CUTS, FAULTS, INVARIANT, RACES, UNDECIDED};
+use squall_history::claims::{CUTS, FAULTS, INVARIANT, RACES, UNDECIDED};
 
 /// The kind of fault that a phase without load is planned as. It disturbs nothing.
 const IDLE_PHASE: &str = "load-idle";
@@ -23,7 +23,6 @@ impl Scenario {
     ///
     /// A canary has only its planted bug to find, and `squall test` keeps its own account. A generated
     /// plan has inherited its keys from a scenario whose other seeds may test them.
-    #[doc(hidden)]
     pub fn required_claims(&self) -> Vec<RequiredClaim> {
         let is_generated =
             self.world_seed.is_some() && (self.seed.is_some() || self.regression.is_some());
@@ -34,7 +33,6 @@ impl Scenario {
     }
 
     /// Returns the names in `allow_untested`.
-    #[doc(hidden)]
     pub fn accepted_gaps(&self) -> Vec<String> {
         self.allow_untested.clone()
     }

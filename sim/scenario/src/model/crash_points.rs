@@ -10,7 +10,7 @@ use crate::{
 use serde::{Deserialize, Serialize};
 use serde_json::{Value as Json, json};
 use serde_yaml::Value as Yaml;
-use squall_collections::internal::Collect;
+use squall_collections::Collect;
 use squall_history::{
     NodeId,
     calls::{CallFilter, CallPoint, Callers, Period},

@@ -11,7 +11,7 @@ use crate::{
     language::PlanRng,
     values::format_duration,
 };
-use squall_collections::internal::DynSort;
+use squall_collections::DynSort;
 use squall_history::calls::Callers;
 use std::time::Duration;
 

@@ -4,7 +4,7 @@
 //! module needs no list of keys, and suggests only what decodes.
 
 use crate::yaml::{Diagnostic, Kind, Node, SourceLocation, flow};
-use squall_collections::internal::DynSort;
+use squall_collections::DynSort;
 
 /// The most bytes that all attempts for one document may decode.
 const BYTES_MAX: usize = 1 << 20;

@@ -41,6 +41,7 @@ mod setup;
 mod short_runs;
 mod snapshots;
 mod spellings;
+pub(crate) mod states_argument;
 mod step;
 mod steps;
 mod swarm;

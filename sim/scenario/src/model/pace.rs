@@ -80,7 +80,6 @@ impl Scenario {
     }
 
     /// Returns whether `liveness.within` is its default for this cluster, even if a plan states it.
-    #[doc(hidden)]
     pub fn has_default_deadline(&self) -> bool {
         self.liveness.within == self.cluster.recovery_time_with(self.profile.failover)
     }

@@ -8,14 +8,10 @@
 //! exceeds the usual limit.
 
 use serde::{Deserialize, Serialize};
-use squall_collections::internal::Collect;
+use squall_collections::Collect;
 use squall_history::{
-    Entry, SeededStream,
-    internal::{
-        EXIT_PLACE, Hold, Notice, PlaceProfile, REPLY_PLACE, ReachedPlace, Sharing, TIMER_PLACE,
-        USUAL_STALL_MAX, is_event_place, stalls,
-    },
-    stream,
+    EXIT_PLACE, Entry, Hold, Notice, PlaceProfile, REPLY_PLACE, ReachedPlace, SeededStream,
+    Sharing, TIMER_PLACE, USUAL_STALL_MAX, is_event_place, stalls, stream,
 };
 use std::{
     collections::{BTreeMap, BTreeSet},

@@ -108,10 +108,8 @@ pub struct Regression {
     /// For a crash, the last part of its fingerprint.
     pub cause: Option<String>,
     /// The parts of the place that identifies the bug. It is empty if none is known.
-    #[doc(hidden)]
     pub place: Vec<String>,
     /// The condition that a test program reported as failed.
-    #[doc(hidden)]
     pub assertion: Option<String>,
     /// Texts that mark a violation of that kind as a different, known bug.
     pub except: Vec<String>,
@@ -124,10 +122,8 @@ pub struct Regression {
     pub after_startup: bool,
     /// The calls that the service must still make under the plan's load, each with the pattern of its
     /// files and its number.
-    #[doc(hidden)]
     pub calls: Vec<(FileCall, String, u64)>,
     /// The number of variations of the plan that follow the attempts, if it is not the default.
-    #[doc(hidden)]
     pub variations: Option<u64>,
 }
 

@@ -129,7 +129,6 @@ impl Scenario {
     }
 
     /// Returns a warning if this plan lacks `node_roles`, although its system has several roles.
-    #[doc(hidden)]
     pub fn unrecorded_roles_warning(&self) -> Option<String> {
         let roles = self.roles_to_record()?.0;
         let roles = Vec::from_iter(roles.iter().map(|it| &it.0));
@@ -144,7 +143,6 @@ impl Scenario {
     }
 
     /// Returns the nodes that run a job in a cluster of `size` nodes.
-    #[doc(hidden)]
     pub fn jobs(&self, size: u32) -> Vec<NodeId> {
         let roles = self.roles(size).into_iter();
         roles.filter(|it| it.0.is_job).flat_map(|it| it.1).collect()
@@ -159,7 +157,6 @@ impl Scenario {
     }
 
     /// Returns the nodes that may lose their data in a cluster of `size` nodes.
-    #[doc(hidden)]
     pub fn caches(&self, size: u32) -> Vec<NodeId> {
         let roles = self.roles(size).into_iter();
         roles

@@ -17,11 +17,10 @@ use crate::{
     requests::{Cases, RequestsSection, Resend},
     workloads::{COMMANDS, Workload},
 };
-use squall_history::{Event, EventKind, Op, internal::ErrorLevel};
+use squall_history::{ErrorLevel, Event, EventKind, Op};
 use std::{collections::BTreeMap, sync::Arc, time::Duration};
 
 /// The event recorded when a run outlasts its `duration` to repeat its early faults.
-#[doc(hidden)]
 pub const FAULTS_EXTENDED: Event = Event::custom(&EventKind {
     name: "faults-extended",
     subject: None,
@@ -163,13 +162,11 @@ impl Scenario {
     }
 
     /// Returns `cluster.network.bandwidth` in bytes per second, or `None` if links have no limit.
-    #[doc(hidden)]
     pub fn bandwidth(&self) -> Option<u64> {
         self.bandwidth
     }
 
     /// Removes the faults, and makes a run measure the requests of `level` at its end.
-    #[doc(hidden)]
     pub fn into_control(mut self, level: ErrorLevel) -> Scenario {
         (self.faults, self.steps) = (vec![], vec![]);
         self.errors_to_measure = Some(Arc::new(level));
@@ -177,7 +174,6 @@ impl Scenario {
     }
 
     /// Returns this scenario without its faults, its search and the events that need those.
-    #[doc(hidden)]
     pub fn without_faults(&self) -> Scenario {
         Scenario {
             faults: vec![],
@@ -197,32 +193,27 @@ impl Scenario {
     }
 
     /// Returns the argument of [`into_control`](Self::into_control).
-    #[doc(hidden)]
     pub fn errors_to_measure(&self) -> Option<&ErrorLevel> {
         self.errors_to_measure.as_deref()
     }
 
     /// Returns the requests that a plan sends in place of its workloads, if it does.
-    #[doc(hidden)]
     pub fn resend(&self) -> Option<&Resend> {
         self.resend.as_deref()
     }
 
     /// Replaces those requests.
-    #[doc(hidden)]
     pub fn with_resend(mut self, resend: Resend) -> Scenario {
         self.resend = Some(Arc::new(resend));
         self
     }
 
     /// Returns the time after `liveness.within` in which a recovery is late, but no violation.
-    #[doc(hidden)]
     pub fn overtime(&self) -> Duration {
         self.overtime
     }
 
     /// Returns whether a run fires its faults again if all of them fired before the service worked.
-    #[doc(hidden)]
     pub fn repeats_early_faults(&self) -> bool {
         self.repeats_early_faults
     }
@@ -235,7 +226,6 @@ impl Scenario {
 
     /// Returns the numbers of the clients that `send` can give a write, or else a read. Others wait
     /// in their operations, or have fixed ones.
-    #[doc(hidden)]
     pub fn senders(&self, is_write: bool) -> Vec<u32> {
         let (mut all, mut last) = (Vec::new(), 0);
         for workload in &self.workloads {
@@ -262,5 +252,13 @@ impl Scenario {
     /// Returns the total number of clients of all workloads.
     pub fn clients(&self) -> u32 {
         self.workloads.iter().map(|w| w.clients()).sum()
+    }
+}
+
+impl Scenario {
+    /// Returns whether the scenario runs on a built-in system only because it is the default: it has
+    /// no `system` key, and was not parsed for a system file.
+    pub fn uses_default_system(&self) -> bool {
+        !self.names_system && self.system_file().is_none()
     }
 }

@@ -10,9 +10,8 @@ use crate::{
 use serde_json::{Value as Json, json};
 use serde_yaml::Value as Yaml;
 use squall_history::{
-    Event, EventSubject,
+    Event, EventSubject, NodeEvent,
     calls::{CallFilter, CallPoint, Callers, Period},
-    internal::NodeEvent,
 };
 
 arguments! {

@@ -155,7 +155,6 @@ impl Scenario {
 
     /// Returns the name, the value and the default of each parameter that a search may draw, unless
     /// it has its default.
-    #[doc(hidden)]
     pub fn varied_params(&self) -> Vec<[&str; 3]> {
         let all = self.profile.allowed_params().varied();
         all.filter_map(|(name, default, _)| {

@@ -23,25 +23,21 @@ use std::{collections::BTreeSet, time::Duration};
 
 impl Scenario {
     /// Returns the steps in the order of the file. Those of a plan run in that order, once each.
-    #[doc(hidden)]
     pub fn steps(&self) -> Vec<&Step> {
         singles(&self.steps)
     }
 
     /// Returns whether the faults end after the last step, if that precedes the end of `duration`.
-    #[doc(hidden)]
     pub fn ends_with_steps(&self) -> bool {
         self.ends_with_steps && !self.steps.is_empty()
     }
 
     /// Returns the event that ends the fault with this id, as given next to its trigger.
-    #[doc(hidden)]
     pub fn ending_of(&self, id: &str) -> Option<Event> {
         self.endings.get(id).copied()
     }
 
     /// Returns the events that end faults.
-    #[doc(hidden)]
     pub fn ending_events(&self) -> impl Iterator<Item = Event> {
         self.faults.iter().flat_map(|it| {
             let beside = it.id.as_ref().and_then(|id| self.ending_of(id));
@@ -50,7 +46,6 @@ impl Scenario {
     }
 
     /// Returns the events that start or end faults or steps.
-    #[doc(hidden)]
     pub fn awaited_events(&self) -> impl Iterator<Item = Event> {
         let triggers = self.faults.iter().filter_map(|it| match it.when {
             When::On(trigger) if !it.when.is_step() => Some(trigger.event),
@@ -61,7 +56,6 @@ impl Scenario {
     }
 
     /// Returns those events, and the ones in `sometimes` and `never`.
-    #[doc(hidden)]
     pub fn named_events(&self) -> impl Iterator<Item = Event> {
         let forbidden = self.never.iter().map(|it| it.limit().event);
         let listed = self.sometimes.iter().copied().chain(forbidden);
@@ -69,7 +63,6 @@ impl Scenario {
     }
 
     /// Returns the ids of the steps that wait for an event, and have no fault.
-    #[doc(hidden)]
     pub fn wait_ids(&self) -> Vec<&str> {
         let faults = BTreeSet::from_iter(self.faults.iter().flat_map(|it| &it.id));
         let waits = self.steps().into_iter().filter(|it| it.wait.is_some());
@@ -88,7 +81,6 @@ impl Scenario {
     }
 
     /// Changes each step.
-    #[doc(hidden)]
     pub fn edit_steps(&mut self, mut edit: impl FnMut(&mut Step)) {
         self.steps = map(&self.steps, &mut |step| {
             let mut step = step.clone();
@@ -98,7 +90,6 @@ impl Scenario {
     }
 
     /// Lets the steps begin later, if there are any.
-    #[doc(hidden)]
     pub fn delay_steps(&mut self, by: Duration) {
         let is_taken = |id: &String| self.steps().iter().any(|it| it.id == *id);
         let id = (1..)
@@ -119,7 +110,6 @@ impl Scenario {
     }
 
     /// Makes the faults last for the whole `duration`, even if the steps end earlier.
-    #[doc(hidden)]
     pub fn outlast_steps(&mut self) {
         self.ends_with_steps = false;
     }

@@ -34,7 +34,6 @@ pub struct PlannedWarmUp {
 
 impl Scenario {
     /// Returns the warm-up of a plan. It depends only on its section and on the setup's seed.
-    #[doc(hidden)]
     pub fn planned_warm_up(&self) -> Option<PlannedWarmUp> {
         let warm_up = self.warm_up.as_ref()?;
         let size = RunSize {
@@ -53,7 +52,6 @@ impl Scenario {
     }
 
     /// Returns a text that identifies the warm-up.
-    #[doc(hidden)]
     pub fn warm_up_key(&self) -> String {
         format!("{:?}", self.warm_up)
     }

@@ -14,11 +14,7 @@ use crate::{
 };
 use serde_json::{Value as Json, json};
 use serde_yaml::Value as Yaml;
-use squall_history::{
-    Event,
-    calls::CallFilter,
-    internal::{NodeEvent, WATCHED_EVENTS, general_events},
-};
+use squall_history::{Event, NodeEvent, WATCHED_EVENTS, calls::CallFilter, general_events};
 use squall_input::{
     excerpt,
     units::{duration, time_range},
@@ -75,7 +71,6 @@ impl When {
     }
 
     /// Returns whether the fault is that of the step with its id.
-    #[doc(hidden)]
     pub fn is_step(self) -> bool {
         matches!(self, When::On(trigger) if trigger.event == STEP_DUE)
     }

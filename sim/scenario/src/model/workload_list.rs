@@ -9,7 +9,7 @@ use crate::{
 };
 use serde_json::{Map, Value as Json, json};
 use serde_yaml::Value as Yaml;
-use squall_collections::internal::DynSort;
+use squall_collections::DynSort;
 
 impl Value for Box<dyn Workload> {
     as_written!();

@@ -7,7 +7,7 @@ use crate::{
     strategy::{REGISTRY, Rotation},
     workloads::{value_size, weights},
 };
-use squall_collections::internal::Collect;
+use squall_collections::Collect;
 use std::{collections::BTreeSet, ops::Range};
 
 /// The name under which the seeds that have only unseen restarts take their turn.

@@ -19,7 +19,7 @@ use crate::{
     strategy::pace::is_suite,
     workloads::SharedArgument::Think,
 };
-use squall_collections::internal::DynSort;
+use squall_collections::DynSort;
 use squall_history::{NodeId, Op};
 use std::time::Duration;
 

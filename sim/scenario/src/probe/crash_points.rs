@@ -14,7 +14,7 @@ use crate::{
     plan::plan,
     strategy::crash_points::add_first_crash,
 };
-use squall_collections::internal::DynSort;
+use squall_collections::DynSort;
 use squall_history::{
     NodeId,
     calls::{CallFilter, CallPoint, Callers, Period, Side},

@@ -65,7 +65,6 @@ impl Stop {
     }
 
     /// Returns whether the tests must run only once, and a little later than usual.
-    #[doc(hidden)]
     pub fn is_shifted(&self) -> bool {
         self.is_shifted
     }
@@ -136,7 +135,7 @@ pub struct Observed {
     pub(super) places: Places,
     /// The requests of the tests, if the plan records them.
     #[serde(default)]
-    pub(crate) requests: Recording,
+    pub requests: Recording,
     pub(super) end: Duration,
     /// The first checker whose verdict is not `valid`, if the run was checked.
     pub failed_checker: Option<String>,
@@ -222,7 +221,6 @@ impl Observed {
     }
 
     /// Returns the result of a run in which simulated time stopped advancing.
-    #[doc(hidden)]
     pub fn spinning() -> Observed {
         Observed {
             is_spinning: true,
@@ -231,7 +229,6 @@ impl Observed {
     }
 
     /// Records a violation. A crash replaces an earlier one, since it usually explains the others.
-    #[doc(hidden)]
     pub fn add_violation(&mut self, checker: &str, kind: &str, at: SimTime) {
         let is_crash = checker == "no-panic";
         if is_crash || self.violation.is_none() {
@@ -257,13 +254,11 @@ impl Observed {
     }
 
     /// Adds the traffic between nodes, with the length of each series of requests from one to another.
-    #[doc(hidden)]
     pub fn add_links(&mut self, topology: &Topology, series: &BTreeMap<[NodeId; 2], Vec<u64>>) {
         self.stack = Stack::of(topology, series);
     }
 
     /// Adds the output of the nodes, after the whole history.
-    #[doc(hidden)]
     pub fn add_output(&mut self, lines: Vec<(SimTime, NodeId, String)>) {
         if let (Some((lost, Some(old))), Some(outage)) = (self.effect(LAST), self.outage()) {
             let lines = lines.into_iter().map(|it| (elapsed(it.0), it.1, it.2));

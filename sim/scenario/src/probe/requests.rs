@@ -58,7 +58,6 @@ pub(super) fn list(
 
 impl Scenario {
     /// Returns whether faults could be blamed for a failure of the tests, or their recording was in vain.
-    #[doc(hidden)]
     pub fn needs_dry_run(&self) -> bool {
         let has_faults =
             !self.faults.is_empty() || self.swarm.is_some() || self.crash_points.is_some();
@@ -66,7 +65,6 @@ impl Scenario {
     }
 
     /// Returns whether the service must keep its data through a kill.
-    #[doc(hidden)]
     pub fn may_kill_in_request(&self) -> bool {
         let has_own_server = self.resend().is_some_and(|it| it.has_own_server());
         self.profile.guarantees.durable && self.can_inject("kill") && !has_own_server

@@ -7,7 +7,7 @@ use crate::{
     values::Number,
 };
 use serde::{Deserialize, Serialize};
-use squall_collections::internal::DynSort;
+use squall_collections::DynSort;
 use squall_history::NodeId;
 use std::collections::BTreeMap;
 

@@ -1,6 +1,6 @@
 //! Recognizes temporary files, whose random names would otherwise become sites that no run reaches.
 
-use squall_collections::internal::Collect;
+use squall_collections::Collect;
 use squall_history::{
     NodeId,
     calls::{CallRecord, FileCall, site_pattern},

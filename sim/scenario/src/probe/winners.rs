@@ -2,7 +2,7 @@
 //!
 //! The proposal is only a note. A pattern decides verdicts once the user has put it in the system file.
 
-use squall_collections::internal::DynSort;
+use squall_collections::DynSort;
 use squall_history::NodeId;
 use std::{collections::BTreeSet, time::Duration};
 

@@ -5,7 +5,7 @@ use super::{
     suite::{Suite, general_endpoint},
 };
 use crate::model::Prose;
-use squall_history::internal::{
+use squall_history::{
     claims::{RequestAccount, RequestUse},
     matches_method,
 };

@@ -19,8 +19,8 @@ use super::{
 };
 use crate::{language::Value, parse_value, values::Number, yaml::flow};
 use serde::{Deserialize, Serialize};
-use squall_collections::internal::DynSort;
-use squall_history::internal::{OWN_SERVER, claims::RequestAccount, matches_method};
+use squall_collections::DynSort;
+use squall_history::{OWN_SERVER, claims::RequestAccount, matches_method};
 use std::{
     collections::{BTreeMap, BTreeSet},
     time::Duration,

@@ -8,7 +8,7 @@ use super::{
     recording::Recorded,
 };
 use serde_json::{Map, Value};
-use squall_input::internal::secrets::suggests_credential;
+use squall_input::secrets::suggests_credential;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// The most characters of a word that selects an operation.

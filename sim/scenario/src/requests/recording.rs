@@ -1,10 +1,7 @@
 //! The requests that a probe has seen the user's tests send.
 
 use serde::{Deserialize, Serialize};
-use squall_history::{
-    NodeId,
-    internal::{OWN_SERVER, Status},
-};
+use squall_history::{NodeId, OWN_SERVER, Status};
 use std::time::Duration;
 
 /// The number of requests within which one test is assumed to use its data.

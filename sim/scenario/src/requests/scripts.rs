@@ -10,7 +10,7 @@ use super::{
     variables::Variable,
 };
 use crate::{faults::build::whole_micros, model::Prose, values::List};
-use squall_collections::internal::DynSort;
+use squall_collections::DynSort;
 use std::{collections::BTreeSet, time::Duration};
 
 /// The number of requests without a local key that are taken from the start of a suite, and the

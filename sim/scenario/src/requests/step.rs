@@ -8,7 +8,7 @@ use crate::{
     yaml::Node,
 };
 use squall_history::NodeId;
-use squall_input::internal::secrets::url_encoded;
+use squall_input::secrets::url_encoded;
 use std::{
     collections::{BTreeMap, BTreeSet},
     time::Duration,

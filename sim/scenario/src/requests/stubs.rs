@@ -5,7 +5,7 @@ use super::{
     recording::{CallKind, LeftOut, Recorded, Recording},
 };
 use crate::model::Prose;
-use squall_history::internal::OWN_SERVER;
+use squall_history::OWN_SERVER;
 
 const STUB: &str = "it goes to the tests' own server, but they also write to a node. To pair it \
     instead, list those writes in `except`";

@@ -10,7 +10,7 @@ use super::{
     varying::{Exchange, Varying},
 };
 use crate::{faults::build::whole_micros, model::Prose, values::List};
-use squall_history::internal::{OWN_SERVER, matches_method};
+use squall_history::{OWN_SERVER, matches_method};
 use std::{
     collections::{BTreeMap, BTreeSet, VecDeque},
     time::Duration,

@@ -12,8 +12,8 @@ use super::{
     variables::Variable,
 };
 use crate::values::{List, Number};
-use squall_collections::internal::DynSort;
-use squall_history::internal::OWN_SERVER;
+use squall_collections::DynSort;
+use squall_history::OWN_SERVER;
 use std::{
     cmp::Reverse,
     collections::{BTreeMap, BTreeSet},

@@ -9,7 +9,7 @@ use crate::{
     values::{Number, UniqueList},
     yaml::flow,
 };
-use squall_history::{NodeId, internal::Status};
+use squall_history::{NodeId, Status};
 use std::{collections::BTreeSet, time::Duration};
 
 fn request(line: String, header: String, body: String, response: String) -> Recorded {

@@ -8,7 +8,7 @@ use super::{
     recording::Recorded,
     step::Step,
 };
-use squall_input::internal::secrets::url_encoded;
+use squall_input::secrets::url_encoded;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// The length from which a value is unlikely to occur by chance.

@@ -30,7 +30,6 @@ const BATCH: usize = 4;
 
 /// Returns whether the run of `plan` that has this history is so expensive that the shrinker first
 /// lowers its cost. The measured CPU time would make the search nondeterministic.
-#[doc(hidden)]
 pub fn is_expensive(plan: &Plan, history: &[Entry]) -> bool {
     plan.system_file().is_some() || history.len() >= LONG_HISTORY
 }

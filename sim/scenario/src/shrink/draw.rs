@@ -14,7 +14,7 @@ use crate::{
     values::Number,
     workloads::with_number,
 };
-use squall_collections::internal::DynSort;
+use squall_collections::DynSort;
 use squall_history::{NodeId, SeededStream};
 use std::time::Duration;
 

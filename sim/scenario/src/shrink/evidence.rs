@@ -7,7 +7,7 @@ use crate::{
     model::{Scenario, ScheduledFault, When, after_warm_up},
     plan::Plan,
 };
-use squall_collections::internal::{Collect, DynSort};
+use squall_collections::{Collect, DynSort};
 use squall_history::{
     ClientId, Effect, EffectChange, EffectResult, EntryKind, Event, NodeId, Observation, Party,
     Role, target_nodes,

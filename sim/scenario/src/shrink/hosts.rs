@@ -8,7 +8,7 @@ use crate::{
     target::{PlannedTarget, Target},
     workloads::{Commands, with_number},
 };
-use squall_collections::internal::DynSort;
+use squall_collections::DynSort;
 use squall_history::{ClientId, NodeId};
 
 /// Returns the number of clients in each of the plan's workloads.

@@ -2,7 +2,7 @@
 
 use super::{Shrinker, edits::without_orphans, oracle::FailingRun, to_candidate};
 use crate::plan::Plan;
-use squall_collections::internal::Collect;
+use squall_collections::Collect;
 use squall_history::{Entry, EntryKind};
 use std::collections::BTreeSet;
 

@@ -34,19 +34,17 @@ mod sketch;
 mod times;
 mod warm_up;
 
-pub use crate::compat::shrink::*;
 use crate::{
     model::{Scenario, When, after_warm_up},
     plan::Plan,
     workloads::ScriptOp,
 };
-#[doc(hidden)]
 pub use descent::is_expensive;
 pub use edits::with_faults;
 use edits::{lacks_probe, script_of, validated, with_nodes, with_script, without_orphans};
 use hosts::with_client_counts;
 pub use oracle::{FailingRun, Oracle, PlanSize};
-use squall_collections::internal::DynSort;
+use squall_collections::DynSort;
 use squall_history::{ClientId, Entry, EntryKind, SimTime};
 use std::time::Duration;
 pub use times::cut_off;
@@ -134,7 +132,6 @@ pub fn shrink_run(plan: &Plan, run: &FailingRun, oracle: &mut dyn Oracle) -> Pla
 }
 
 /// Like [`shrink_run`], but makes only the few bold edits that lower the cost of a run.
-#[doc(hidden)]
 pub fn cheapen(plan: &Plan, run: &FailingRun, oracle: &mut dyn Oracle) -> Plan {
     let mut shrinker = Shrinker::new(plan, run, oracle);
     if shrinker.drop_requests() {

@@ -71,7 +71,6 @@ pub struct FailingRun {
     /// The nodes and clients that the violation's witness names.
     pub hosts: Vec<Party>,
     /// True if the run was read from files. If its plan no longer fails, the shrinker returns early.
-    #[doc(hidden)]
     pub is_stored: bool,
 }
 

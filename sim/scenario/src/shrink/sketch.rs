@@ -12,7 +12,7 @@ use crate::{
     values::{SampledSpan, Span},
     workloads::{Script, ScriptOp},
 };
-use squall_collections::internal::DynSort;
+use squall_collections::DynSort;
 use std::{collections::BTreeMap, time::Duration};
 
 /// The numbers of faults that a sketch (a small trial plan) may have. `OPS` lists the numbers of

@@ -8,7 +8,7 @@ use crate::{
     plan::Plan,
     workloads::ScriptOp,
 };
-use squall_collections::internal::DynSort;
+use squall_collections::DynSort;
 use std::time::Duration;
 
 /// Rounds up to a multiple of 100 ms.

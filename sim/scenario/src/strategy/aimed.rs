@@ -28,7 +28,7 @@ use crate::{
     target::{PlannedTarget, Target},
     values::{Span, span},
 };
-use squall_history::{Event, EventSubject, SeededStream, internal::MEMBER_PROMOTED, stream};
+use squall_history::{Event, EventSubject, MEMBER_PROMOTED, SeededStream, stream};
 use std::time::Duration;
 use strike::{Position::*, Strikes};
 

@@ -61,7 +61,6 @@ impl Strategy for Requests {
 
 impl Scenario {
     /// Returns a scenario with all pairs of the tests, if this plan is one of them and knows what is exempt.
-    #[doc(hidden)]
     pub fn with_all_pairs(&self) -> Option<Scenario> {
         let (resend, mut all) = (self.resend.as_ref()?, self.clone());
         all.requests = Some(RequestsSection {
@@ -74,7 +73,6 @@ impl Scenario {
     }
 
     /// Returns the seeds whose pair has a write of `own` and another partner.
-    #[doc(hidden)]
     pub fn seeds_of_other_pairs(&self, own: &Resend) -> Vec<u64> {
         let (Some(cases), Some(steps)) = (&self.cases, own.pair()) else {
             return vec![];
@@ -97,7 +95,6 @@ impl Scenario {
     }
 
     /// Returns seeds that send the pair `own` while threads are stalled, if a sweep has such a case.
-    #[doc(hidden)]
     pub fn seeds_of_stalled_pair(&self, own: &Resend) -> Vec<u64> {
         let names = |it: &Resend| it.pair().map(|pair| pair.map(|it| it.name().to_string()));
         let Some(cases) = self

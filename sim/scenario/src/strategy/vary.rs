@@ -9,7 +9,7 @@ use crate::{
     model::{Condition, KindCount, Nodes, Scenario, ShortRuns, Vary},
     plan::Draft,
 };
-use squall_collections::internal::DynSort;
+use squall_collections::DynSort;
 
 pub(super) struct VariedSettings;
 

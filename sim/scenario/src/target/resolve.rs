@@ -3,7 +3,7 @@
 
 use super::role::RoleTarget;
 use crate::effect::{ClusterView, Party, RunSize};
-use squall_collections::internal::DynSort;
+use squall_collections::DynSort;
 use squall_history::{ClientId, NodeId, SeededStream};
 
 /// The target of a fault as written in a scenario. It may be a random choice.

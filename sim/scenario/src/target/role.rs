@@ -3,7 +3,7 @@
 mod syntax;
 
 use crate::{NodeRole, vocabulary::assign_roles};
-use squall_collections::internal::DynSort;
+use squall_collections::DynSort;
 use squall_history::{NodeId, SeededStream};
 
 /// The part of a role's nodes that a target selects.

@@ -7,8 +7,8 @@ use crate::{
 };
 use serde_json::{Value as Json, json};
 use serde_yaml::Value as Yaml;
-use squall_collections::internal::Collect;
-use squall_history::internal::{MessageFilter, matches_method};
+use squall_collections::Collect;
+use squall_history::{MessageFilter, matches_method};
 use squall_input::excerpt;
 
 /// The longest pattern, in bytes.

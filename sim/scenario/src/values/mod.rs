@@ -11,7 +11,6 @@ mod ratio;
 mod text;
 mod time;
 
-pub use crate::compat::values::*;
 pub use bytes::ByteRange;
 pub(crate) use bytes::{ByteRate, Bytes};
 pub(crate) use clock::{Range, RateError, Shift};

@@ -27,7 +27,7 @@ pub struct BinarySystem {
     /// The workloads that `workloads: all` selects, each in YAML, such as `set: { keys: 1 }`.
     pub all_workloads: Vec<String>,
     /// The options, in YAML, that a scenario's workloads of a kind have unless they state others.
-    pub(crate) workload_defaults: Vec<(&'static str, &'static str)>,
+    pub workload_defaults: Vec<(&'static str, &'static str)>,
     /// Maps an operation to the only kind of workload that sends it, if there is one. A script
     /// with such an operation is rejected if that workload is unsupported.
     pub workload_of: fn(&Op) -> Option<&'static str>,
@@ -67,13 +67,10 @@ pub struct BinarySystem {
     /// draws for it.
     pub test_stall: Option<Duration>,
     /// True if the test program starts in a setup phase, and learns of the plan's `test` at time 0.
-    #[doc(hidden)]
     pub starts_test_early: bool,
     /// The name of each of the `invariants`, and whether every scenario must test it.
-    #[doc(hidden)]
     pub invariants: Vec<(String, bool)>,
     /// True if the client cannot perform the liveness probe of a script that accesses nothing.
-    #[doc(hidden)]
     pub lacks_default_probe: bool,
     /// The service's guarantees across restarts and disk errors.
     pub guarantees: Guarantees,

@@ -26,7 +26,6 @@ impl FromIterator<(String, Vec<String>)> for AllowedParams {
 
 impl AllowedParams {
     /// Makes a search draw these parameters. The system must be correct with each of their values.
-    #[doc(hidden)]
     pub fn varying(self, names: impl IntoIterator<Item = String>) -> AllowedParams {
         let varied = names.into_iter().collect();
         AllowedParams { varied, ..self }

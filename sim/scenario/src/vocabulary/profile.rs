@@ -51,7 +51,6 @@ pub struct KnownMethods {
 
 impl Profile {
     /// Declares all of the system's gRPC methods, which `lint` then checks.
-    #[doc(hidden)]
     pub fn set_methods(&mut self, methods: &'static KnownMethods) {
         self.methods = Some(methods);
     }
@@ -84,7 +83,6 @@ impl Profile {
 
     /// Returns whether a graceful restart of `node`, in a cluster of `size` nodes, is guaranteed to
     /// drop no request.
-    #[doc(hidden)]
     pub fn restarts_gracefully(&self, node: NodeId, size: u32) -> bool {
         let roles = self.binary.as_ref().map_or(&[][..], |it| &it.roles);
         let roles = assign_roles(roles, size);

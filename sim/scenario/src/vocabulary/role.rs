@@ -34,14 +34,12 @@ impl NodeRole {
     }
 
     /// Sets the path of the role's program.
-    #[doc(hidden)]
     pub fn with_program(mut self, path: &str) -> NodeRole {
         self.program = Some(path.to_string());
         self
     }
 
     /// Sets whether the role is a job, and whether it is a cache.
-    #[doc(hidden)]
     pub fn with_purpose(self, is_job: bool, is_cache: bool) -> NodeRole {
         NodeRole {
             is_job,

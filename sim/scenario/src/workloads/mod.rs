@@ -10,7 +10,6 @@ mod script;
 mod source;
 mod workload;
 
-pub use crate::compat::workloads::*;
 pub use crate::vocabulary::{Probe, Rename, ScriptSyntax, WorkloadKind};
 pub(crate) use adjust::{SharedArgument, may_hold, may_write, value_size, weights, with_weights};
 pub use commands::COMMANDS;

@@ -17,7 +17,7 @@ use crate::{
 };
 use serde_json::{Map, Value as Json};
 use serde_yaml::{Mapping, Value as Yaml};
-use squall_collections::internal::DynSort;
+use squall_collections::DynSort;
 use squall_history::{Op, OpResponse};
 use std::{fmt::Debug, time::Duration};
 

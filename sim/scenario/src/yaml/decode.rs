@@ -5,7 +5,7 @@ use super::{
     Alias, Diagnostic, Kind, Node, SourceLocation,
     hints::{closest, is_same_word, is_synonym, lookalike, meant, quoted, suggest},
 };
-use squall_collections::internal::DynSort;
+use squall_collections::DynSort;
 use squall_input::excerpt;
 use std::collections::{BTreeMap, BTreeSet};
 

@@ -1,6 +1,6 @@
 //! Errors in a file, shown with their source lines.
 
-use squall_collections::internal::DynSort;
+use squall_collections::DynSort;
 use squall_input::{escape, needs_escape};
 use std::{collections::BTreeSet, fmt};
 

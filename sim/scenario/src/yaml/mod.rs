@@ -13,7 +13,6 @@ mod spaces;
 pub(crate) mod tree;
 mod typed;
 
-pub use crate::compat::yaml::*;
 pub use alias::Alias;
 pub use decode::{Decoder, Fields};
 pub(crate) use decode::{invalid, name_keys};

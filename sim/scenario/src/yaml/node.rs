@@ -83,7 +83,7 @@ impl Node {
     /// Returns whether this is YAML's null: an empty value, or an unquoted `~` or `null`. Quotes
     /// are detected by length, because they make the scalar longer in the source file than its
     /// text.
-    pub(crate) fn is_null(&self) -> bool {
+    pub fn is_null(&self) -> bool {
         self.as_text()
             .is_some_and(|text| NULLS.contains(&text) && self.place.length <= text.len().max(1))
     }

@@ -7,7 +7,7 @@ use super::{
     spaces::{Position, with_spaces},
 };
 use saphyr_parser::{Event, Marker, Parser, ScalarStyle, ScanError, Span};
-use squall_collections::internal::Collect;
+use squall_collections::Collect;
 use std::{
     borrow::Cow,
     collections::{BTreeMap, BTreeSet},

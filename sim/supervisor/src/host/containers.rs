@@ -1,7 +1,7 @@
 //! Treats the unpacked images of containers as files of the host, so that they can be exported.
 
 use super::{RECORDER, REPLICA};
-use squall_image::internal::{HostAccess, Image};
+use squall_image::{HostAccess, Image};
 use squall_machine::{AbortKind, Process};
 use std::{
     io,
@@ -45,5 +45,5 @@ pub fn open_image(dir: &Path) -> io::Result<Image> {
 
 /// Returns the name under which users know the host's file at `path`, which may belong to an image.
 pub fn describe_file(path: &str) -> String {
-    squall_image::internal::describe_cached_path(path.as_ref()).unwrap_or_else(|| path.into())
+    squall_image::describe_cached_path(path.as_ref()).unwrap_or_else(|| path.into())
 }

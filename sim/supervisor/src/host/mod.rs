@@ -15,7 +15,7 @@ pub use image::{Image, Metadata};
 
 use recorder::Recorder;
 use replica::Replica;
-use squall_collections::internal::DynSort;
+use squall_collections::DynSort;
 use std::{
     cell::Cell,
     ffi::OsString,
@@ -55,7 +55,6 @@ pub fn replace(image: Image, root: &Path) -> io::Result<()> {
 
 impl Image {
     /// Returns whether an image has [replaced](replace) the host.
-    #[doc(hidden)]
     pub fn replaces_host() -> bool {
         REPLICA.get().is_some()
     }

@@ -39,7 +39,7 @@ impl From<Failure> for io::Error {
             Failure::Unrecorded(path) => format!(
                 "the archive lacks {:?}, which the exported run did not need. Install the \
                  service, and pass `--system FILE` instead of `--run-programs`",
-                squall_image::internal::path_in_node(path.as_ref())
+                squall_image::path_in_node(path.as_ref())
             ),
         };
         if let Some(process) = Process::running() {

@@ -4,7 +4,7 @@
 use crate::container::User;
 use libc::{SECBIT_KEEP_CAPS, SECBIT_NO_SETUID_FIXUP, SECBIT_NOROOT};
 use nix::errno::Errno;
-use squall_collections::internal::DynSort;
+use squall_collections::DynSort;
 use std::sync::Arc;
 
 /// The argument -1, which leaves an id as it is.

@@ -4,10 +4,7 @@ use crate::{
     programs::program,
     simulation::{Node, abort_of, run, simulate, try_simulate},
 };
-use squall_supervisor::{
-    Exit, Program,
-    internal::{VolumeKind, VolumeMount, container_mut},
-};
+use squall_supervisor::{Exit, Program, VolumeKind, VolumeMount};
 use std::{
     collections::BTreeSet,
     fs,
@@ -24,7 +21,7 @@ fn shell(script: &str) -> Program {
 
 /// Makes `program` work in a volume at `/v`.
 fn in_volume(mut program: Program, kind: VolumeKind, from: Option<&Path>) -> Program {
-    let container = container_mut(&mut program);
+    let container = &mut program.container;
     container.workdir = Some("/v".to_string());
     container.volumes.push(VolumeMount {
         at: "/v".to_string(),
@@ -60,10 +57,7 @@ fn changes_to_existing_files_match_linux() {
     (0..count).for_each(|seed| write_tree(&dir.path().join(format!("{seed}/tree"))));
     let changes = program("layers", &format!("random_changes {count}"));
     let mut changes = in_volume(changes, VolumeKind::Disk, Some(dir.path()));
-    let (user, own) = (
-        &mut container_mut(&mut changes).user,
-        dir.path().metadata().unwrap(),
-    );
+    let (user, own) = (&mut changes.container.user, dir.path().metadata().unwrap());
     (user.id, user.group) = (own.uid(), own.gid());
     let simulated = run(1, &changes).0;
     let native = Command::new(&changes.executable)
@@ -156,7 +150,7 @@ fn sharing(script: &str) -> Program {
 #[test]
 fn shared_volume_outlives_its_writer_and_can_be_read_only() {
     let mut reader = sharing("cat photo; rm -f photo");
-    container_mut(&mut reader).volumes[0].is_read_only = true;
+    reader.container.volumes[0].is_read_only = true;
     let lines = simulate(1, async |node| {
         node.start(sharing("echo pixels >photo")).finish().await;
         node.machine.end_process(node.host, true);

@@ -9,8 +9,8 @@ use crate::{
 };
 use sha2::{Digest, Sha256};
 use squall_effect::Signal;
-use squall_image::internal::{HostAccess, Image, Store};
-use squall_supervisor::{Exit, Program, internal::container_mut};
+use squall_image::{HostAccess, Image, Store};
+use squall_supervisor::{Exit, Program};
 use std::{fs, path::Path, process::Command, sync::Arc};
 
 fn output(text: &str, exit: Exit) -> Output {
@@ -31,7 +31,7 @@ fn on_linux(case: &str, native: &mut Command) -> Output {
 
 fn as_root(case: &str) -> Program {
     let mut program = program("users", case);
-    let user = &mut container_mut(&mut program).user;
+    let user = &mut program.container.user;
     (user.id, user.group) = (0, 0);
     program
 }
@@ -97,7 +97,7 @@ fn the_program_of_an_image_is_process_1() {
     let case = |name| {
         let mut program = as_root(name);
         program.executable = "/users".into();
-        container_mut(&mut program).image = Some(image.clone());
+        program.container.image = Some(image.clone());
         program
     };
     let mut native = Command::new("unshare");
@@ -113,7 +113,7 @@ fn the_program_of_an_image_is_process_1() {
 fn an_init_forwards_signals_and_exits_with_the_program() {
     let case = |name| {
         let mut program = as_root(name);
-        let container = container_mut(&mut program);
+        let container = &mut program.container;
         (container.has_init, container.host_name) = (true, Some("db".into()));
         program
     };

@@ -2,9 +2,7 @@
 
 use squall_etcd::Etcd;
 use squall_run::Pack;
-use squall_scenario::{
-    Plan, Scenario, Vocabulary, faults, internal::Capacity, parse_with_profiles, plan,
-};
+use squall_scenario::{Capacity, Plan, Scenario, Vocabulary, faults, parse_with_profiles, plan};
 use std::{
     collections::BTreeSet,
     fs,

@@ -10,7 +10,7 @@ use crate::{
     hpack::{HeaderDecoder, encode_stateless},
     protobuf::{from_json, to_json},
 };
-use squall_history::{SimTime, internal::Status};
+use squall_history::{SimTime, Status};
 use std::collections::BTreeMap;
 
 /// The number of bytes that a client may send before it has read anything.

@@ -4,8 +4,7 @@ use crate::{groups::KnownArgs, system_file::SystemOptions};
 use serde_json::json;
 use squall_engine::{
     Error, Exit, Systems,
-    bisect::{BisectEvent, BisectOptions, BisectOutcome},
-    internal::project::{BisectSubject, bisect_subject},
+    bisect::{BisectEvent, BisectOptions, BisectOutcome, BisectSubject, bisect_subject},
     interrupt,
 };
 use squall_scenario::ATTEMPTS_MAX;
@@ -66,7 +65,7 @@ pub(crate) fn run(args: &Args, system: &SystemOptions, systems: &Systems) -> Res
     let cancel = interrupt::flag();
     let (outcome, plan) =
         bisect_subject(&args.plan, &options, &subject, systems, cancel, &on_event)?;
-    let label = squall_report::internal::run::system_label(&plan.system, plan.system_file());
+    let label = squall_report::system_label(&plan.system, plan.system_file());
     let (exit, text, mut object) = match outcome {
         BisectOutcome::Found { hash, subject } => (
             Exit::Ok,

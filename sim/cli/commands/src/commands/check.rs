@@ -11,15 +11,13 @@ use squall_engine::{
     artifacts::SavedRun,
     bundle::{self, RunInput},
     check::{CheckEvent, CheckOptions, CheckOutcome, RecordsChecker, check, to_edn},
-    internal::project::Subject,
     interrupt,
     process::rss_mb,
+    project::Subject,
 };
 use squall_input::units;
 use squall_linear::{InitialState, formats, txn::Level};
-use squall_report::{
-    CheckReport, CommandLine, Format, ReportKind, internal::Symptoms, internal::run::system_label,
-};
+use squall_report::{CheckReport, CommandLine, Format, ReportKind, Symptoms, system_label};
 use std::{
     collections::BTreeSet,
     panic::{AssertUnwindSafe, catch_unwind},

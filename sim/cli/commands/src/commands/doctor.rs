@@ -49,7 +49,7 @@ impl Status {
 
 pub(crate) fn run(args: &Args, options: &SystemOptions, systems: &Systems) -> Result<Exit, Error> {
     options.warn_about_ports();
-    if let Some(problem) = squall_engine::internal::key_problem() {
+    if let Some(problem) = squall_engine::key_problem() {
         eprintln!("warning: the key for hashing secrets is not used: {problem}");
     }
     let (requirements, cpu) = (check_requirements(), cpu_profile(CpuModel::Portable));

@@ -2,7 +2,7 @@
 //! needs no checkout.
 
 use squall_engine::{Error, Exit, Systems, reference};
-use squall_input::internal::atomic;
+use squall_input::atomic;
 use std::{
     fs, io,
     path::{Path, PathBuf},

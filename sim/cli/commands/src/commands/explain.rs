@@ -6,13 +6,10 @@ use crate::{
     terminal::{Progress, show},
 };
 use squall_engine::{
-    Error, Exit, Systems,
+    Allowance, Error, Exit, Systems,
     explain::{ExplainEvent, ExplainOptions, Finding, explain},
-    internal::{
-        executor::{Allowance, with_work_budget},
-        experiment::explain_json,
-    },
     interrupt,
+    result_formats::explain_json,
 };
 use std::{path::PathBuf, sync::OnceLock};
 
@@ -38,7 +35,7 @@ pub(crate) struct Args {
 
 pub(crate) fn run(args: &Args, systems: &Systems) -> Result<Exit, Error> {
     let allowance = budget::or_usual(args.budget, 120);
-    let systems = &with_work_budget(systems, allowance);
+    let systems = &systems.with_work_budget(allowance);
     let options = ExplainOptions {
         budget: allowance.time,
         jobs: args.jobs as usize,

@@ -3,10 +3,7 @@
 mod compose;
 
 use squall_engine::{Error, Exit};
-use squall_init::{
-    Service, Source,
-    internal::{Backing, OwnServer, create_with_backing},
-};
+use squall_init::{Backing, OwnServer, Service, Source, create_with_backing};
 use std::{
     path::{Path, PathBuf},
     time::{Duration, SystemTime},
@@ -77,8 +74,7 @@ pub(crate) struct Args {
 pub(crate) fn run(args: &Args) -> Result<Exit, Error> {
     let dir = args.dir.as_deref().unwrap_or(Path::new("."));
     let backing = Backing {
-        database: (args.database)
-            .map(|Database::Postgresql| squall_init::internal::Database::Postgresql),
+        database: (args.database).map(|Database::Postgresql| squall_init::Database::Postgresql),
         prepare: args.prepare.clone(),
         needs_role: args.nodes.is_none(),
     };
@@ -98,7 +94,7 @@ pub(crate) fn run(args: &Args) -> Result<Exit, Error> {
             Source::path(checkout).and_then(|source| squall_init::create(dir, &source))
         }
         (None, None, None) => {
-            let stamp = squall_engine::internal::Stamp::current();
+            let stamp = squall_engine::Stamp::current();
             let given = (args.git.as_deref(), args.rev.as_deref());
             Source::git_or(given, (stamp.known_url(), stamp.known_commit()))
                 .and_then(|source| squall_init::create(dir, &source))

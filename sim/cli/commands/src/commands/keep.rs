@@ -5,14 +5,11 @@ use crate::{
     terminal::{Progress, warn_about_environment},
 };
 use squall_engine::{
-    Error, Exit, Systems, artifacts,
+    Allowance, Error, Exit, Systems, artifacts,
     bundle::{self, RunInput},
-    internal::{
-        executor::{Allowance, with_work_budget},
-        experiment::keep_json,
-    },
     interrupt,
     keep::{KeepOptions, MeasureOptions, keep_measured},
+    result_formats::keep_json,
 };
 use std::path::PathBuf;
 
@@ -61,7 +58,7 @@ pub(crate) fn run(args: &Args, systems: &Systems) -> Result<Exit, Error> {
         budget::or_usual(args.budget, 120),
         budget::or_usual(args.max_cost, 60),
     );
-    let systems = &with_work_budget(systems, allowance);
+    let systems = &systems.with_work_budget(allowance);
     limits.budget = allowance.time;
     (limits.max_cost, limits.max_work) = (max_cost.time, max_cost.work);
     limits.exact = args.exact;

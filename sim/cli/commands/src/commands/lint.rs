@@ -3,9 +3,8 @@
 use crate::system_file;
 use serde_json::json;
 use squall_engine::{
-    Error, Exit, Systems,
-    internal::project::read_project_file,
-    known,
+    Error, Exit, Systems, known,
+    project::read_project_file,
     scenario::{find_files, load_unmeasured},
 };
 use std::path::PathBuf;
@@ -29,7 +28,7 @@ pub(crate) fn run(args: &Args, systems: &Systems) -> Result<Exit, Error> {
     }
     let mut errors = 0;
     for file in &files {
-        if file.ends_with(squall_init::internal::PROJECT_FILE) {
+        if file.ends_with(squall_init::PROJECT_FILE) {
             read_project_file(file)?;
             continue;
         }

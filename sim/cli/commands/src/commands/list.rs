@@ -3,7 +3,7 @@
 
 use crate::system_file::SystemOptions;
 use squall_engine::{Error, Exit, Systems, reference};
-use squall_history::{Event, internal::general_events};
+use squall_history::{Event, general_events};
 use squall_judge::Checker;
 use squall_report::{Format, REGISTRY, ReportKind};
 use squall_run::Pack;
@@ -129,7 +129,7 @@ pub(crate) fn run(args: &Args, systems: &Systems, options: &SystemOptions) -> Re
         }
         Topic::Faults => {
             println!("{TRIGGERS}");
-            for kind in squall_scenario::internal::FAULT_KINDS {
+            for kind in squall_scenario::FAULT_KINDS {
                 print_kind(kind.name, &kind.about(), &kind.arguments(), kind.example);
             }
         }

@@ -1,10 +1,8 @@
 //! `squall plan`: resolves a scenario's random choices with a seed, and prints the plan.
 
 use squall_engine::{
-    Error, Exit, Systems,
-    internal::executor::SeedSearch,
-    interrupt,
-    run::SeedsOptions,
+    Error, Exit, Systems, interrupt,
+    run::{SeedSearch, SeedsOptions},
     scenario::{LoadedScenario, load},
 };
 use std::path::PathBuf;

@@ -6,8 +6,7 @@ use crate::{
 };
 use squall_engine::{
     Error, Exit, Systems, history,
-    internal::project::{first_error, is_known, known_failures},
-    record::{RecordingReport, record},
+    record::{RecordingReport, first_error, is_known, known_failures, record},
     scenario,
 };
 use squall_judge::Verdict;

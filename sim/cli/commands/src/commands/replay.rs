@@ -117,7 +117,7 @@ pub(super) fn open<'a>(path: &Path, systems: &'a Systems) -> Result<Replay<'a>, 
     if let Some(mismatch) = &replay.environment_mismatch {
         eprintln!("warning: {mismatch}");
     }
-    if let Some(assumption) = squall_engine::internal::assumption(&replay.plan) {
+    if let Some(assumption) = squall_engine::assumption(&replay.plan) {
         eprintln!("note: {}", squall_report::escape_line(&assumption));
     }
     Ok(replay)

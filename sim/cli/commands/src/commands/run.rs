@@ -6,25 +6,18 @@ use crate::{
     terminal::{Progress, columns, print_error, show, show_run_progress},
 };
 use squall_engine::{
-    Error, Exit, Systems,
-    artifacts::{self, SavedRun},
-    history,
-    internal::executor::{
-        DryRuns, SeedSearch, Watchdog, limits, mark_gap, result_of_run, run_within_limits,
-        save_unfinished, sweep_of_run,
-    },
-    interrupt,
+    DryRuns, Error, Exit, Systems, Watchdog,
+    artifacts::{self, SavedRun, save_unfinished},
+    history, interrupt,
     known::KnownSources,
     regression,
-    run::{CheckedRun, Recording, SeedsEvent, SeedsOptions, StopAt},
+    run::{CheckedRun, Recording, SeedSearch, SeedsEvent, SeedsOptions, StopAt, run_within_limits},
     scenario::LoadedScenario,
-    sweep::DEFAULT_SEED_COUNT,
+    sweep::{DEFAULT_SEED_COUNT, mark_gap, result_of_run, sweep_of_run},
 };
 use squall_history::SimTime;
 use squall_judge::{EARLY_FAULTS, VerdictKind};
-use squall_report::{
-    CommandLine, FailureSummary, Format, ReportKind, RunsWriter, internal::run::retry_rows,
-};
+use squall_report::{CommandLine, FailureSummary, Format, ReportKind, RunsWriter, retry_rows};
 use squall_scenario::{Plan, Regression};
 use std::{
     ops::Range,
@@ -139,7 +132,7 @@ impl Output {
 /// Ends this process with an error if a run in it exceeds the limits of `systems` before the result
 /// is dropped.
 pub(crate) fn enforce_limits(systems: &Systems) -> Watchdog {
-    Watchdog::start(limits(systems), |error| {
+    Watchdog::start(systems.limits(), |error| {
         print_error(error);
         std::process::exit(error.code().into())
     })

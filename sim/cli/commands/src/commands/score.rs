@@ -8,9 +8,7 @@ mod words;
 use crate::{budget, terminal::Progress};
 use clap::value_parser;
 use squall_engine::{
-    Error, Exit, Systems,
-    internal::executor::Allowance,
-    interrupt,
+    Allowance, Error, Exit, Systems, interrupt,
     score::{ScoreEvent, ScoreOptions, score},
     sweep::seed_from_text,
 };

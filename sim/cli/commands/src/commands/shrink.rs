@@ -5,13 +5,10 @@ use crate::{
     terminal::{Progress, warn_about_environment},
 };
 use squall_engine::{
-    Error, Exit, Systems, artifacts,
+    Allowance, Error, Exit, Systems, artifacts,
     bundle::{self, RunInput},
-    internal::{
-        executor::{Allowance, with_work_budget},
-        experiment::shrink_json,
-    },
     interrupt,
+    result_formats::shrink_json,
     shrink::{ShrinkOptions, shrink},
 };
 use std::path::PathBuf;
@@ -43,7 +40,7 @@ pub(crate) fn run(args: &Args, systems: &Systems) -> Result<Exit, Error> {
     let run = unpacked.as_ref().map_or(&args.plan, |it| &it.path);
     warn_about_environment(&artifacts::plan_path(run), systems);
     let allowance = budget::or_usual(args.budget, 60);
-    let systems = &with_work_budget(systems, allowance);
+    let systems = &systems.with_work_budget(allowance);
     let options = ShrinkOptions {
         budget: allowance.time,
         jobs: args.jobs as usize,

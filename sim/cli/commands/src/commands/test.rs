@@ -8,15 +8,13 @@ use crate::{
 };
 use clap::builder::NonEmptyStringValueParser;
 use squall_engine::{
-    Error, Exit, Systems,
-    internal::executor::{ProgramOutcome, SuiteOutcome, TestRun, limits, on_probe_note},
-    interrupt,
+    Error, Exit, Systems, interrupt,
     sweep::{SweepEvent, SweepOptions},
-    test_command::{TestCommand, TestFiles},
+    test_command::{ProgramOutcome, SuiteOutcome, TestCommand, TestFiles, TestRun},
 };
 use squall_input::units;
-use squall_report::{Format, combined_junit, internal::tests_junit};
-use squall_scenario::internal::CrashStates;
+use squall_report::{Format, combined_junit, tests_junit};
+use squall_scenario::CrashStates;
 use std::{path::PathBuf, time::Duration};
 
 const CRASHES: &str = "Power losses";
@@ -110,7 +108,7 @@ impl Args {
         command.is_like_ext4 = self.disk == Some(Disk::Ext4);
         command.cpu_model = self.cpu_model.clone().filter(|it| it != "portable");
         if let Some(states) = self.states.clone() {
-            squall_engine::internal::executor::set_crash_states(&mut command, states);
+            squall_engine::test_command::set_crash_states(&mut command, states);
         }
         command.timeout = self.simulated_timeout.unwrap_or(command.timeout);
         command.max_stall = self.max_stall.unwrap_or(command.max_stall);
@@ -127,7 +125,7 @@ impl Args {
 
     fn options(&self, builtin: &Systems) -> SweepOptions {
         let is_open_ended = !self.seeds.has_count() && self.check.is_none();
-        let (options, limits) = (self.search.options(), limits(builtin));
+        let (options, limits) = (self.search.options(), builtin.limits());
         SweepOptions {
             reports: self.reports.clone(),
             max_fail: self.search.max_fail.or(Some(1)),
@@ -193,7 +191,7 @@ fn search(args: &Args, builtin: &Systems) -> Result<SuiteOutcome, Error> {
         let message = "the --budget of `test` is a time, such as 10m; to fix the work, use --count";
         return Err(Error::Usage(message.to_string()));
     }
-    squall_supervisor::internal::check_platform().map_err(|why| Error::Usage(why.to_string()))?;
+    squall_supervisor::check_platform().map_err(|why| Error::Usage(why.to_string()))?;
     let programs = args.test_command()?.write_builds(&args.reports, true)?;
     let search = TestRun {
         known: args.known.sources(),
@@ -208,7 +206,7 @@ fn search(args: &Args, builtin: &Systems) -> Result<SuiteOutcome, Error> {
         let mut systems = options.apply(builtin, true)?;
         options.warn_about_host();
         options.warn_about_project();
-        on_probe_note(&mut systems, |note| eprintln!("{note}"));
+        systems.on_probe_note(|note| eprintln!("{note}"));
         Ok(systems)
     };
     let (progress, options) = (Progress::new(), args.options(builtin));

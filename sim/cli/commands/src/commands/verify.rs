@@ -7,12 +7,8 @@ use crate::{
     terminal::Progress,
 };
 use squall_engine::{
-    Error, Exit, Systems,
-    internal::{
-        executor::{Allowance, with_work_budget},
-        experiment::{verify_json, verify_junit},
-    },
-    interrupt,
+    Allowance, Error, Exit, Systems, interrupt,
+    result_formats::{verify_json, verify_junit},
     verify::{VerifyOptions, verify},
 };
 use squall_scenario::ATTEMPTS_MAX;
@@ -53,7 +49,7 @@ pub(crate) fn run(args: &Args, system: &SystemOptions, systems: &Systems) -> Res
     let mut options = VerifyOptions::default();
     options.timings = args.count;
     let allowance = budget::or_usual(args.budget, options.budget.as_secs());
-    let systems = &with_work_budget(systems, allowance);
+    let systems = &systems.with_work_budget(allowance);
     options.budget = allowance.time;
     if args.budget.is_none() {
         options.make_budget_flexible();

@@ -5,11 +5,8 @@ use super::{
     inquiry::{Doubt, TestRuling},
 };
 use squall_history::{
-    Incident, IncidentKind, SimTime,
-    internal::{
-        Conclusion, ExecutionRecord, ExperimentResult, Period, Ruling, Subject, Variation,
-        concluded, in_test, named_incident,
-    },
+    Conclusion, ExecutionRecord, ExperimentResult, Incident, IncidentKind, Period, Ruling, SimTime,
+    Subject, Variation, concluded, in_test, named_incident,
 };
 
 /// The number of last experiments that a report lists.

@@ -8,13 +8,10 @@ use super::{
 };
 use crate::lab::series::Halt;
 use squall_history::{
-    Schedule, SimTime,
-    internal::{
-        ExecutionRecord, ExecutionStatus, ExperimentResult, FailedTest, Period, Reply, Ruling,
-        Variation,
-    },
+    ExecutionRecord, ExecutionStatus, ExperimentResult, FailedTest, Period, Reply, Ruling,
+    Schedule, SimTime, Variation,
 };
-use squall_run::internal::{Freeze, Stop, Trial};
+use squall_run::{Freeze, Stop, Trial};
 use std::time::Duration;
 
 /// The number of interrupted executions that are tried as the source of leftovers.

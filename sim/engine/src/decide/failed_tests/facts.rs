@@ -2,10 +2,10 @@
 
 use crate::decide::fault_periods::service_faults;
 use squall_history::{
-    ClientId, CommandOp, Entry, EntryKind, Observation, SimTime,
-    internal::{ExecutionRecord, ExecutionStatus, executions},
+    ClientId, CommandOp, Entry, EntryKind, ExecutionRecord, ExecutionStatus, Observation, SimTime,
+    executions,
 };
-use squall_run::internal::{CLOCK_RESTORED, frozen_periods};
+use squall_run::{CLOCK_RESTORED, frozen_periods};
 use squall_scenario::Plan;
 use std::{ops::Range, time::Duration};
 

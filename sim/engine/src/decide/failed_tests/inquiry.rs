@@ -34,13 +34,10 @@ use super::{
 };
 use crate::{Error, lab::series::Halt};
 use squall_history::{
-    SimTime,
-    internal::{
-        ExecutionRecord, ExecutionStatus, ExperimentResult, FailedTest, Period, Reply, Ruling,
-        Variation,
-    },
+    ExecutionRecord, ExecutionStatus, ExperimentResult, FailedTest, Period, Reply, Ruling, SimTime,
+    Variation,
 };
-use squall_run::internal::{Cut, CutKind, Freeze, Trial};
+use squall_run::{Cut, CutKind, Freeze, Trial};
 use std::time::Duration;
 use trials::{LONGER_CUT, Observed, hiding, is_failed_request};
 

@@ -1,12 +1,9 @@
 //! Finds the moments of an execution from which an experiment can differ, and the cuts that
 //! reproduce an outage without its fault.
 
-use squall_collections::internal::DynSort;
-use squall_history::{
-    SimTime,
-    internal::{ExecutionRecord, Period, Reply},
-};
-use squall_run::internal::{Cut, CutKind, Trial};
+use squall_collections::DynSort;
+use squall_history::{ExecutionRecord, Period, Reply, SimTime};
+use squall_run::{Cut, CutKind, Trial};
 use std::{ops::Range, time::Duration};
 
 /// The time by which a change precedes an event, so that the scheduler cannot reorder them.

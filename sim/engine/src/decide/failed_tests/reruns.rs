@@ -11,14 +11,8 @@ use crate::{
     },
 };
 use serde::{Deserialize, Serialize};
-use squall_history::{
-    SimTime,
-    internal::{ExecutionRecord, executions},
-};
-use squall_run::{
-    Run,
-    internal::{Trial, frozen_periods},
-};
+use squall_history::{ExecutionRecord, SimTime, executions};
+use squall_run::{Run, Trial, frozen_periods};
 use squall_scenario::Plan;
 use std::{collections::BTreeSet, sync::Arc, time::Duration};
 

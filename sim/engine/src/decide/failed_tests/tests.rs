@@ -10,12 +10,10 @@ use super::{
 use crate::lab::series::RUNS_MAX;
 use Rerun::*;
 use squall_history::{
-    ClientId, CommandOp, OpId, Schedule, SimTime,
-    internal::{
-        ExecutionStatus, FailedTest, OutageSign, Period, Reply, SlowResponses, conclusion_of,
-    },
+    ClientId, CommandOp, ExecutionStatus, FailedTest, OpId, OutageSign, Period, Reply, Schedule,
+    SimTime, SlowResponses, conclusion_of,
 };
-use squall_run::internal::{CutKind, Stop, Trial};
+use squall_run::{CutKind, Stop, Trial};
 
 const FAULT: u64 = 1100;
 const RECOVERED: u64 = 3000;

@@ -2,9 +2,11 @@
 
 use super::{Reference, compare::Difference};
 use crate::line::single_line;
-use squall_history::internal::{Agreement, Answer, Comparison, ResendRecord, Status};
-use squall_scenario::format_duration;
-use squall_scenario::internal::requests::{Interruption, Resend, field_of};
+use squall_history::{Agreement, Answer, Comparison, ResendRecord, Status};
+use squall_scenario::{
+    format_duration,
+    requests::{Interruption, Resend, field_of},
+};
 use std::{
     collections::{BTreeMap, BTreeSet},
     time::Duration,

@@ -7,11 +7,9 @@
 mod tests;
 
 use super::{Reference, repeats};
-use squall_collections::internal::DynSort;
-use squall_history::internal::{Answer, ResendRecord, Status};
-use squall_scenario::internal::requests::{
-    Resend, Step, field_of, is_at_or_below, leaves, pattern_of,
-};
+use squall_collections::DynSort;
+use squall_history::{Answer, ResendRecord, Status};
+use squall_scenario::requests::{Resend, Step, field_of, is_at_or_below, leaves, pattern_of};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// The statuses with which a service reports that a login has ended.

@@ -1,10 +1,7 @@
 //! Keeps the references and conclusions of a process. All seeds with one script share its references.
 
 use serde::{Deserialize, Serialize};
-use squall_history::{
-    Entry,
-    internal::{Comparison, Loss, LossStep, Notice, ResendRecord, resent},
-};
+use squall_history::{Comparison, Entry, Loss, LossStep, Notice, ResendRecord, resent};
 use std::{
     collections::BTreeMap,
     sync::{Arc, Mutex, MutexGuard, PoisonError},

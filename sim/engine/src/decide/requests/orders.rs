@@ -1,8 +1,8 @@
 //! Lists the undisturbed runs that could explain the results of a pair or a cut.
 
-use squall_history::internal::{ResendRecord, Status};
-use squall_run::internal::Order;
-use squall_scenario::internal::requests::Resend;
+use squall_history::{ResendRecord, Status};
+use squall_run::Order;
+use squall_scenario::requests::Resend;
 
 fn sending(sends: [bool; 2]) -> Order {
     Order {

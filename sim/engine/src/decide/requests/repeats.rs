@@ -9,8 +9,8 @@
 //! a change takes effect more often than in turn, unless background work has only moved, or if a
 //! file that the requests write in turn keeps more writes.
 
-use squall_history::internal::{Answer, ResendRecord, Status, StoreCount};
-use squall_scenario::internal::requests::Resend;
+use squall_history::{Answer, ResendRecord, Status, StoreCount};
+use squall_scenario::requests::Resend;
 
 fn has_additional_success(resend: &Resend, run: &ResendRecord, reference: &ResendRecord) -> bool {
     let [together, in_turn] = [run, reference].map(|it| {

@@ -7,12 +7,9 @@ use crate::{
 };
 use serde::{Deserialize, Serialize};
 use sha2::{Digest, Sha256};
-use squall_history::{
-    View,
-    internal::{Agreement, Comparison, Notice, ResendRecord, resent},
-};
+use squall_history::{Agreement, Comparison, Notice, ResendRecord, View, resent};
 use squall_judge::{Verdict, check_all};
-use squall_run::internal::{Control, Trial};
+use squall_run::{Control, Trial};
 use squall_scenario::Plan;
 use std::{sync::Arc, time::Duration};
 

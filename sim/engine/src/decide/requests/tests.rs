@@ -1,7 +1,7 @@
 //! Tests of the conclusion, with reruns that the tests supply.
 
 use super::*;
-use squall_history::internal::{Answer, Status, StoreCount};
+use squall_history::{Answer, Status, StoreCount};
 use squall_scenario::parse_value;
 
 fn record(statuses: [u16; 2], read: &str) -> ResendRecord {

@@ -111,7 +111,7 @@ impl Claim {
 #[cfg(test)]
 mod tests {
     use super::{Stage::*, *};
-    use squall_report::internal::WORK_PER_SECOND;
+    use squall_report::WORK_PER_SECOND;
 
     #[test]
     fn causes_get_their_share_of_the_cost_so_far_and_a_limited_finish() {

@@ -15,7 +15,7 @@ use crate::{
     },
     violation::Target,
 };
-use squall_report::internal::{Cause, LogTemplates};
+use squall_report::{Cause, LogTemplates};
 use squall_scenario::Plan;
 use std::{path::Path, sync::Arc};
 

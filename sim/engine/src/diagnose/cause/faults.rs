@@ -26,12 +26,12 @@ use crate::lab::{
     experiment::{Experiment, Tally, Timings},
     series::Halt,
 };
-use squall_collections::internal::Collect;
+use squall_collections::Collect;
 use squall_history::{SimTime, calls::Period};
-use squall_report::internal::{Cause, NeededFault, Trials};
+use squall_report::{Cause, NeededFault, Trials};
 use squall_scenario::{
     Plan, ScheduledFault, When,
-    internal::need::{KILL, LOAD, POWER_LOSS, STOP},
+    faults::need::{KILL, LOAD, POWER_LOSS, STOP},
     shrink::cut_off,
 };
 use std::{collections::BTreeMap, sync::Arc, time::Duration};

@@ -16,16 +16,13 @@ use crate::lab::{
     experiment::{Experiment, Timings},
     series::Halt,
 };
-use squall_collections::internal::{Collect, DynSort};
+use squall_collections::{Collect, DynSort};
 use squall_history::{
     LostOperation, SimTime,
     calls::{CallFilter, CallPoint, Callers, Side, site_pattern},
 };
-use squall_report::internal::{Cause, Ext4Test, FileSite, Trials};
-use squall_scenario::{
-    Plan, Span, Trigger, When,
-    internal::{WhatIf, what_if, with_what_if},
-};
+use squall_report::{Cause, Ext4Test, FileSite, Trials};
+use squall_scenario::{Plan, Span, Trigger, WhatIf, When};
 use std::{
     cmp::Reverse,
     collections::{BTreeMap, BTreeSet},
@@ -41,7 +38,7 @@ const EXT4_DRAWS: u32 = 12;
 
 /// Returns `plan`, in which the changes at `sites` survive every power loss too.
 pub(crate) fn surviving<'s>(plan: &Plan, sites: impl IntoIterator<Item = &'s FileSite>) -> Plan {
-    let mut what_if = what_if(plan).clone();
+    let mut what_if = plan.what_if().clone();
     for site in sites {
         match site {
             FileSite::Contents(pattern) => what_if.contents.push(pattern.clone()),
@@ -52,7 +49,7 @@ pub(crate) fn surviving<'s>(plan: &Plan, sites: impl IntoIterator<Item = &'s Fil
         patterns.dyn_sort();
         patterns.dedup();
     }
-    with_what_if(plan, what_if)
+    plan.clone().with_what_if(what_if)
 }
 
 /// States the ways in which the disks of `plan` are safer than those of its system, if there are any.
@@ -61,7 +58,7 @@ pub fn assumption(plan: &Plan) -> Option<String> {
         contents,
         names,
         ext4,
-    } = what_if(plan);
+    } = plan.what_if();
     let contents = contents.iter().map(|it| format!("the contents of `{it}`"));
     let names = names.iter().map(|it| format!("the name of `{it}`"));
     let sites = Vec::from_iter(contents.chain(names)).join(" and ");
@@ -251,9 +248,9 @@ pub(super) fn test_ext4(
     };
     let ext4 = WhatIf {
         ext4: true,
-        ..what_if(plan).clone()
+        ..plan.what_if().clone()
     };
-    let [own, ext4] = [plan.clone(), with_what_if(plan, ext4)].map(Experiment::from);
+    let [own, ext4] = [plan.clone(), plan.clone().with_what_if(ext4)].map(Experiment::from);
     let timings = Timings::After(SimTime(from.0.saturating_sub(1)));
     let mut test = Ext4Test {
         ext4: Default::default(),

@@ -15,19 +15,17 @@ use crate::{
     violation::{Failure, Selection, Target},
 };
 use serde::{Deserialize, Serialize};
-use squall_collections::internal::Collect;
+use squall_collections::Collect;
 use squall_history::{
-    Entry, EntryKind, LostOperation, NodeId, Party, SimTime, View,
-    calls::site_pattern,
-    internal::{Comparison, FileCallRecord, resent},
-    stacks::DumpReason,
+    Comparison, Entry, EntryKind, FileCallRecord, LostOperation, NodeId, Party, SimTime, View,
+    calls::site_pattern, resent, stacks::DumpReason,
 };
 use squall_judge::{Verdict, check_all};
-use squall_report::internal::{
+use squall_report::{
     Cause, CodePlace, FileSite, FiredFault, LogTemplates, Place, RunResult, fired_faults,
     stalled_functions,
 };
-use squall_scenario::{Plan, internal::need::STALL};
+use squall_scenario::{Plan, faults::need::STALL};
 use std::{collections::BTreeSet, ffi::OsString, path::Path};
 
 /// The units of work above which a run is [costly](Observed::is_costly).

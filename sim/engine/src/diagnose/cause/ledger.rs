@@ -19,14 +19,11 @@ use crate::{
     violation::Target,
 };
 use serde::{Deserialize, Serialize};
-use squall_collections::internal::{Collect, DynSort};
-use squall_history::{SimTime, internal::Subject};
+use squall_collections::{Collect, DynSort};
+use squall_history::{SimTime, Subject};
 use squall_report::{
-    KnownFailures, TestResult,
-    internal::{
-        BugKey, Cause, Extent, FindingClass, Place, RunFinding, RunResult, Signature,
-        WORK_PER_SECOND,
-    },
+    BugKey, Cause, Extent, FindingClass, KnownFailures, Place, RunFinding, RunResult, Signature,
+    TestResult, WORK_PER_SECOND,
 };
 use squall_scenario::Plan;
 use std::{

@@ -10,16 +10,11 @@ use super::{
     signature::{class_of, without},
 };
 use crate::lab::series::Halt;
-use squall_history::{
-    NodeId, Party, SimTime,
-    internal::{ANY_METHOD, MessageFilter},
-};
+use squall_history::{ANY_METHOD, MessageFilter, NodeId, Party, SimTime};
 use squall_scenario::{
     Plan, ScheduledFault,
-    internal::{
-        need::{OUTAGE, RESET},
-        on_messages, selects_messages,
-    },
+    faults::need::{OUTAGE, RESET},
+    on_messages, selects_messages,
 };
 use std::{collections::BTreeMap, time::Duration};
 

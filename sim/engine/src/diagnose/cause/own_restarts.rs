@@ -6,7 +6,7 @@
 
 use super::signature::without;
 use squall_history::{EffectChange, Entry, EntryKind, NodeId, Party, SimTime};
-use squall_scenario::{Plan, ScheduledFault, When, internal::instant_restart};
+use squall_scenario::{Plan, ScheduledFault, When, instant_restart};
 use std::time::Duration;
 
 /// The start of the ids of the planned restarts.

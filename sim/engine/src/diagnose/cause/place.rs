@@ -12,16 +12,12 @@ use super::{
     signature::{RESTART, class, class_of, replaced, weakened, without},
 };
 use crate::{lab::series::Halt, violation::Target};
-use squall_collections::internal::Collect;
-use squall_history::{
-    IncidentKind, SimTime,
-    calls::site_pattern,
-    internal::{FileAccess, FileCallRecord},
-};
-use squall_report::internal::{Cause, FindingClass, Place, RunFinding, RunResult, Signature};
+use squall_collections::Collect;
+use squall_history::{FileAccess, FileCallRecord, IncidentKind, SimTime, calls::site_pattern};
+use squall_report::{Cause, FindingClass, Place, RunFinding, RunResult, Signature};
 use squall_scenario::{
     Plan, ScheduledFault,
-    internal::need::{DISK_ERROR, FAILED_READ, FAILED_SYNC, FAILED_WRITE, POWER_LOSS, STALL},
+    faults::need::{DISK_ERROR, FAILED_READ, FAILED_SYNC, FAILED_WRITE, POWER_LOSS, STALL},
 };
 use std::collections::BTreeSet;
 

@@ -11,10 +11,10 @@ use super::{
     signature::{RESTART, class_of, is_on_ladder, rank, replaced, weakened, without},
 };
 use crate::lab::series::Halt;
-use squall_report::internal::{Place, Signature};
+use squall_report::{Place, Signature};
 use squall_scenario::{
     Plan, ScheduledFault,
-    internal::need::{LOAD, POWER_LOSS},
+    faults::need::{LOAD, POWER_LOSS},
 };
 
 /// The number of timings under which the run may fail with only the signature's faults.

@@ -1,11 +1,8 @@
 //! Names the requests in a trace as faults on messages select them.
 
-use squall_collections::internal::DynSort;
+use squall_collections::DynSort;
 use squall_history::{Party, calls::site_pattern};
-use squall_run::{
-    Destination,
-    internal::{Traffic, TurnKind},
-};
+use squall_run::{Destination, Traffic, TurnKind};
 use std::{cmp::Reverse, collections::BTreeMap};
 
 /// Returns the names of the requests in either direction of `links`, the most frequent first.

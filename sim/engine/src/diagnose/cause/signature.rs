@@ -1,10 +1,12 @@
 //! Reduces the faults that a run needs to the classes that all runs with its bug share.
 
-use squall_collections::internal::Collect;
+use squall_collections::Collect;
 use squall_scenario::{
     Plan, ScheduledFault,
-    faults::Fault,
-    internal::need::{KILL, LOAD, OUTAGE, POWER_LOSS, RESET, STALL, STOP},
+    faults::{
+        Fault,
+        need::{KILL, LOAD, OUTAGE, POWER_LOSS, RESET, STALL, STOP},
+    },
     shrink::with_faults,
 };
 use std::collections::BTreeSet;

@@ -15,11 +15,8 @@ use crate::{
     violation::Target,
 };
 use squall_history::SimTime;
-use squall_report::{
-    KnownFailures,
-    internal::{Extent, FiredFault},
-};
-use squall_scenario::{Plan, internal::what_if};
+use squall_report::{Extent, FiredFault, KnownFailures};
+use squall_scenario::Plan;
 use std::{
     any::Any,
     sync::atomic::{AtomicBool, AtomicUsize, Ordering},
@@ -64,7 +61,7 @@ fn has(plan: &Plan, kind: &str) -> bool {
 
 /// Returns whether a power loss undoes writes to the file `name`.
 fn loses(plan: &Plan, name: &str) -> bool {
-    has(plan, "disk-lose-unsynced") && what_if(plan).contents.iter().all(|file| file != name)
+    has(plan, "disk-lose-unsynced") && plan.what_if().contents.iter().all(|file| file != name)
 }
 
 /// A known failure, and a run with the same manifestation.

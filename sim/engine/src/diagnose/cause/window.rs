@@ -3,7 +3,7 @@
 use super::{bench::Bench, faults::Reduction, jobs::Question};
 use crate::lab::series::Halt;
 use squall_history::calls::{CallPoint, Side};
-use squall_scenario::{Plan, When, internal::need::KILL};
+use squall_scenario::{Plan, When, faults::need::KILL};
 
 /// The most calls by which the kill is moved.
 const STEPS_MAX: u32 = 8;

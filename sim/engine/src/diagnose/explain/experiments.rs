@@ -15,7 +15,7 @@ use crate::{
 };
 use squall_history::{EffectChange, EffectResult, Entry, EntryKind, SimTime};
 use squall_judge::all_checkers;
-use squall_report::{RunStatus, internal::Cause};
+use squall_report::{Cause, RunStatus};
 use squall_run::Exemption;
 use squall_scenario::{Plan, PlannedFault, PlannedStart, format_duration, shrink::cut_off};
 use std::{collections::BTreeSet, time::Duration};

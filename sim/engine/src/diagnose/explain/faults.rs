@@ -2,7 +2,7 @@
 //! fails without each fault, and with that fault alone.
 
 use crate::lab::experiment::Tally;
-use squall_collections::internal::DynSort;
+use squall_collections::DynSort;
 
 /// The minimum number of runs that must support a conclusion. With fewer, it is reported as
 /// uncertain.

@@ -150,7 +150,6 @@ pub enum Finding {
 
 impl Finding {
     /// Returns whether this is a step or a detail, which a short report omits.
-    #[doc(hidden)]
     pub fn is_detail(&self) -> bool {
         match self {
             Finding::Faults(_)

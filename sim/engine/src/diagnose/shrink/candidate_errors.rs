@@ -5,7 +5,7 @@
 //! result may not be minimal, and the harness has a bug that its author needs to see.
 
 use crate::Error;
-use squall_input::internal::atomic;
+use squall_input::atomic;
 use squall_report::RunStatus;
 use squall_run::RunError;
 use squall_scenario::Plan;

@@ -6,7 +6,7 @@
 //! Throughout this file, a *slot* is an index into the oracle's list of timing seeds.
 
 use crate::lab::{budget::Budget, executor::Pool};
-use squall_collections::internal::DynSort;
+use squall_collections::DynSort;
 use squall_scenario::{
     Plan,
     shrink::{FailingRun, Oracle, in_order},

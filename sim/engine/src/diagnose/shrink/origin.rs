@@ -15,7 +15,7 @@ use crate::{
 };
 use squall_history::History;
 use squall_judge::check_history;
-use squall_report::{PlanInfo, RunReport, internal::Extent};
+use squall_report::{Extent, PlanInfo, RunReport};
 use squall_run::Run;
 use squall_scenario::Plan;
 use std::{

@@ -4,15 +4,15 @@ use crate::guard::regression::{
     nearby::{is_crash, validated},
     survey::{Call, Survey},
 };
-use squall_collections::internal::DynSort;
+use squall_collections::DynSort;
 use squall_history::{
     Event, LostOperation, NodeId,
     calls::{CallFilter, CallPoint, Callers, FileCall, Period, Side, site_pattern},
 };
 use squall_scenario::{
     Plan, PlannedStart, Span, Trigger, When,
-    faults::Family,
-    internal::{need::POWER_LOSS, selects_messages},
+    faults::{Family, need::POWER_LOSS},
+    selects_messages,
 };
 use std::time::Duration;
 

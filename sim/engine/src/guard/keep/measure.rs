@@ -10,7 +10,7 @@ use crate::{
     },
     violation::Target,
 };
-use squall_collections::internal::DynSort;
+use squall_collections::DynSort;
 use squall_history::LostOperation;
 use squall_scenario::{ATTEMPTS_MAX, Plan};
 
@@ -57,7 +57,6 @@ pub enum KeptPlan {
     /// The given plan with one change, such as a role instead of a named node.
     Variation,
     /// The given plan without the faults and the work that its failure does not need.
-    #[doc(hidden)]
     Reduced,
 }
 

@@ -2,11 +2,8 @@
 
 use super::values::{Date, Fingerprint, List, PlaceText, Site, Text, Values, parse_end_of_day};
 use crate::{Error, input};
-use squall_input::internal::atomic;
-use squall_report::{
-    KnownFailure, escape_line,
-    internal::{BugKey, FailureRate, FileSite, Place, Signature},
-};
+use squall_input::atomic;
+use squall_report::{BugKey, FailureRate, FileSite, KnownFailure, Place, Signature, escape_line};
 use squall_scenario::{Number, language::arguments, yaml::flow};
 use std::{collections::BTreeSet, fs, path::Path};
 

@@ -1,7 +1,7 @@
 //! The kinds of value in a list of known failures.
 
 use serde_json::{Value as Json, json};
-use squall_report::internal::{FileSite, Place};
+use squall_report::{FileSite, Place};
 use squall_scenario::{
     Decoder, Vocabulary,
     language::{Value, as_text, as_written, serde_yaml::Value as Yaml},

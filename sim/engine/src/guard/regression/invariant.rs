@@ -1,8 +1,8 @@
 //! Requires the runs of a regression to test the invariant that found its bug. Otherwise a reworded
 //! log line would pass for a fix.
 
-use squall_history::{Event, internal::claims::INVARIANT};
-use squall_report::internal::RunResult;
+use squall_history::{Event, claims::INVARIANT};
+use squall_report::RunResult;
 use squall_scenario::Regression;
 
 /// Returns the reason why `runs` prove nothing, if an invariant found the bug and none has tested it.

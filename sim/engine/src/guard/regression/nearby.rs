@@ -5,7 +5,7 @@
 //! those that most often succeed.
 
 use crate::lab::experiment::{Experiment, Timings};
-use squall_collections::internal::DynSort;
+use squall_collections::DynSort;
 use squall_history::{
     SeededStream,
     calls::{CallFilter, CallPoint, Callers, FileCall, Period, Side},
@@ -13,9 +13,10 @@ use squall_history::{
 };
 use squall_scenario::{
     Party, Plan, Scenario, ScheduledFault, Span, Trigger, When, faults,
-    internal::{requests::Resend, with_total_loss},
     language::Part,
+    requests::Resend,
     shrink::with_faults,
+    with_total_loss,
     workloads::{Script, ScriptOp},
 };
 use std::time::Duration;

@@ -10,7 +10,7 @@ use squall_history::{
     calls::{FileCall, is_valid_pattern, matches_pattern, site_pattern},
 };
 use squall_run::{CallSurvey, RunOptions};
-use squall_scenario::{Plan, internal::after_warm_up};
+use squall_scenario::{Plan, after_warm_up};
 use std::{
     collections::{BTreeMap, BTreeSet},
     sync::Arc,

@@ -6,7 +6,7 @@ use crate::{
     lab::{budget::Budget, experiment::Lab},
     violation::Target,
 };
-use squall_report::internal::{Cause, Extent, Place, RunResult};
+use squall_report::{Cause, Extent, Place, RunResult};
 use squall_scenario::{Plan, Regression};
 
 /// The most failing runs that are tested.

@@ -16,7 +16,7 @@ use crate::{
     plural::plural,
 };
 use squall_history::IncidentKind;
-use squall_report::{RunStatus, internal::RunResult};
+use squall_report::{RunResult, RunStatus};
 use squall_scenario::{Plan, Regression, shrink::with_faults};
 use std::{
     cell::RefCell,

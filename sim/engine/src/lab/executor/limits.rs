@@ -2,7 +2,7 @@
 
 use super::stop::{self, Exceeded};
 use crate::{Error, clock::unix_ms};
-use squall_machine::internal::platform;
+use squall_machine::platform;
 use squall_report::RunStatus;
 use std::{
     sync::mpsc::{self, RecvTimeoutError},

@@ -51,7 +51,7 @@ pub(super) struct Terms {
     pub(super) is_contained: bool,
     /// The wall-clock time after which the worker is killed.
     pub(super) time_limit: Option<Duration>,
-    /// See [`squall_run::internal::set_livelock_share`].
+    /// See [`squall_run::set_livelock_share`].
     pub(super) livelock_share: Option<u64>,
 }
 

@@ -11,7 +11,7 @@ use crate::{
     process::die_with_parent,
 };
 use rustix::process::{Pid, WaitOptions, getpid, getppid, waitpid};
-use squall_machine::internal::{inputs, platform};
+use squall_machine::{inputs, platform};
 use std::{
     fs::File,
     io::{self, BufRead, BufReader, Write},
@@ -69,7 +69,7 @@ fn respond<T: Task>(json: &str, systems: &Systems) -> Result<String, Error> {
     let deadline = unix_ms().saturating_add(third_ms.unwrap_or(u64::MAX));
     RERUN_DEADLINE_MS.store(deadline, Ordering::Relaxed);
     stop::begin_task();
-    squall_run::internal::set_livelock_share(terms.livelock_share);
+    squall_run::set_livelock_share(terms.livelock_share);
     let clones = systems.clones();
     if terms.records_setups {
         clones.record_setups();

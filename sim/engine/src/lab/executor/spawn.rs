@@ -49,11 +49,11 @@ pub(super) fn worker_command(mode: &str) -> Result<Command, Error> {
         option
     }));
     command.arg(mode);
-    command.envs(squall_run::internal::pins_for_worker());
+    command.envs(squall_run::pins_for_worker());
     if FIX_ADDRESSES.load(Ordering::Relaxed) {
         // `with_fixed_addresses` would make the command use `fork` and `exec`, which do not pass on
         // an environment that squall-host has hidden. The worker inherits this thread's flag.
-        squall_machine::internal::platform::current().disable_randomization_on_exec();
+        squall_machine::platform::current().disable_randomization_on_exec();
     }
     Ok(command)
 }

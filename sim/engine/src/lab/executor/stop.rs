@@ -63,7 +63,7 @@ pub(super) fn request(limit: &Exceeded) -> bool {
 
 /// Calls `run`, whose simulation stops on request. Also returns the limit that was exceeded meanwhile.
 pub(crate) fn accepting<T>(run: impl FnOnce() -> T) -> (T, Option<Exceeded>) {
-    squall_run::internal::stop_runs_when(|| {
+    squall_run::stop_runs_when(|| {
         IS_ACCEPTING.load(Relaxed) && (IS_REQUESTED.load(Relaxed) || has_input())
     });
     IS_REQUESTED.store(false, Relaxed);

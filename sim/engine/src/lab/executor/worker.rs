@@ -14,7 +14,7 @@ use crate::{
 };
 use rustix::process::{Pid, Signal, kill_process_group};
 use serde::de::DeserializeOwned;
-use squall_machine::internal::{inputs, platform};
+use squall_machine::{inputs, platform};
 use squall_report::RunStatus;
 use std::{
     collections::BTreeSet,

@@ -16,7 +16,7 @@ use serde::{Deserialize, Serialize};
 use sha2::{Digest, Sha256};
 use squall_history::History;
 use squall_judge::{EARLY_FAULTS, check_fault_times, without_minimization};
-use squall_report::internal::RunResult;
+use squall_report::RunResult;
 use squall_scenario::Plan;
 use std::{fs, io};
 
@@ -98,7 +98,7 @@ pub fn may_test_startup(plan: &Plan) -> bool {
 pub(crate) fn failed_waits(report: &squall_report::RunReport) -> impl Iterator<Item = String> {
     let missed = report.facts.missed.iter();
     missed
-        .filter(|it| it.kind == squall_scenario::internal::WAIT_KIND)
+        .filter(|it| it.kind == squall_scenario::WAIT_KIND)
         .map(|it| it.id.clone())
 }
 

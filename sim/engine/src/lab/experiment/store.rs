@@ -14,10 +14,10 @@ use crate::{
 };
 use serde::{Deserialize, Serialize};
 use sha2::{Digest, Sha256};
-use squall_input::internal::atomic;
+use squall_input::atomic;
 use squall_judge::EARLY_FAULTS;
-use squall_machine::internal::inputs;
-use squall_report::{RunStatus, internal::RunResult};
+use squall_machine::inputs;
+use squall_report::{RunResult, RunStatus};
 use squall_scenario::{ATTEMPTS_MAX, Plan};
 use std::{
     path::{Path, PathBuf},
@@ -191,7 +191,7 @@ pub(super) mod records {
         Deserialize, Deserializer, Serialize, Serializer, de::Error as _, ser::Error as _,
     };
     use serde_json::Value;
-    use squall_report::internal::RunResult;
+    use squall_report::RunResult;
 
     pub(crate) fn serialize<S: Serializer>(all: &[RunResult], to: S) -> Result<S::Ok, S::Error> {
         let records = all.iter().map(|it| serde_json::from_str(&it.to_line()));

@@ -1,6 +1,6 @@
 //! Predicts which runs would only repeat a failure that a search has already seen.
 
-use squall_report::internal::BugKey;
+use squall_report::BugKey;
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
 type Features = BTreeSet<String>;

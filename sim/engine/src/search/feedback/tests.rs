@@ -4,7 +4,7 @@ use super::*;
 use squall_report::RunStatus;
 use squall_scenario::{
     BinarySystem, NodeRole, Vocabulary,
-    internal::need::POWER_LOSS,
+    faults::need::POWER_LOSS,
     parse_for_binaries,
     testing::{parse, service},
 };

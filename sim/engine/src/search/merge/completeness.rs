@@ -1,7 +1,7 @@
 //! Describes the runs that a sweep lacks.
 
 use crate::search::sweep::{Shard, manifest::Manifest, records::is_done};
-use squall_collections::internal::Collect;
+use squall_collections::Collect;
 use squall_report::Sweep;
 use std::collections::{BTreeMap, BTreeSet};
 

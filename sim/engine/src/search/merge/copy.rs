@@ -5,11 +5,7 @@ use crate::{
     Error,
     search::sweep::{legacy, records::parse_record},
 };
-use squall_report::{
-    AddResult, CommandLine, Sweep,
-    internal::{RunResult, SweepResults},
-    with_replay_command,
-};
+use squall_report::{AddResult, CommandLine, RunResult, Sweep, SweepResults, with_replay_command};
 use std::{
     fs::{self, File},
     io::{self, BufRead, BufReader, Write},

@@ -6,11 +6,8 @@ use crate::{
     diagnose::cause::{CauseProgress, Ledger, Stage},
     lab::work::Cost,
 };
-use squall_collections::internal::{Collect, DynSort};
-use squall_report::{
-    Sweep,
-    internal::{Extent, RunFinding, RunResult, SweepResults},
-};
+use squall_collections::{Collect, DynSort};
+use squall_report::{Extent, RunFinding, RunResult, Sweep, SweepResults};
 use std::{
     cmp::Reverse,
     collections::{BTreeMap, BTreeSet},

@@ -56,21 +56,16 @@ pub enum SweepEvent<'a> {
     /// Experiments are about to look for the cause of this failure.
     FindingCause(&'a Record),
     /// The experiments on this failure have found a new bug. The text is its cause.
-    #[doc(hidden)]
     CauseFound(&'a Record, &'a str),
     /// An experiment on this failure has ended with an error. The failure itself still counts.
-    #[doc(hidden)]
     CauseFailed(&'a Record, &'a Error),
     /// A run has failed, and not only in known ways.
     RunFailed(&'a Record),
     /// Follows [`SweepEvent::RunFailed`], with the name under which people see the failure.
-    #[doc(hidden)]
     FailureNamed(&'a Record, &'a str),
     /// The CPU time so far and its division, as text.
-    #[doc(hidden)]
     Costs(&'a str),
     /// A run is taking long, or could not be confirmed. The text is a whole line.
-    #[doc(hidden)]
     Note(&'a str),
     /// A run has been recorded.
     Progress {
@@ -82,7 +77,6 @@ pub enum SweepEvent<'a> {
         failures: usize,
     },
     /// A run of `squall test` has ended.
-    #[doc(hidden)]
     TestProgress {
         /// The name of the program.
         program: &'a str,
@@ -97,14 +91,11 @@ pub enum SweepEvent<'a> {
     LinesMissing(&'a str),
     /// Files that the runs read have changed during the sweep, so its results describe several
     /// versions. The text has a line for each file, preceded by a newline.
-    #[doc(hidden)]
     InputsChanged(&'a str),
     /// Directories that the runs listed differ in names that no run used. The text has a line for
     /// each directory, preceded by a newline.
-    #[doc(hidden)]
     ListingsChanged(&'a str),
     /// An input may have changed in a way that cannot be detected. The text is a whole warning.
-    #[doc(hidden)]
     InputUncertain(&'a str),
     /// The sweep has finished executing runs, and will start no more.
     RunsEnded,

@@ -1,13 +1,13 @@
 //! Notes what a run reached, so that a sweep can report what no run did.
 
-use squall_collections::internal::Collect;
+use squall_collections::Collect;
 use squall_history::{
     Entry, EntryKind, Event, FaultRef, LEADER_INFERRED,
     assertions::quote,
     calls::{CallFilter, FileCall, NodeCall, Side, matches_pattern, parse_trigger},
 };
-use squall_report::internal::{GoalKind, RunResult};
-use squall_scenario::{Plan, Scenario, Site, SiteCause, internal::tried_combinations};
+use squall_report::{GoalKind, RunResult};
+use squall_scenario::{Plan, Scenario, Site, SiteCause, tried_combinations};
 use std::collections::BTreeMap;
 
 /// Adds the coverage of a run to its result: its writes, assertions and commands and, if the

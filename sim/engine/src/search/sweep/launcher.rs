@@ -25,8 +25,8 @@ use crate::{
     },
 };
 use squall_history::{Codec, read_jsonl};
-use squall_machine::internal::platform::process_exists;
-use squall_report::{KnownFailures, RunStatus, TestResult, internal::RunResult};
+use squall_machine::platform::process_exists;
+use squall_report::{KnownFailures, RunResult, RunStatus, TestResult};
 use squall_run::CallDifference;
 use std::{
     collections::BTreeSet,

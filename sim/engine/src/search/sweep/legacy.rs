@@ -6,8 +6,8 @@
 
 use super::schedule::ScenarioEntry;
 use crate::Error;
-use squall_collections::internal::DynSort;
-use squall_report::{CanaryResult, Record, RunStatus, SelectedScenario, internal::RunResult};
+use squall_collections::DynSort;
+use squall_report::{CanaryResult, Record, RunResult, RunStatus, SelectedScenario};
 use std::{
     collections::{BTreeMap, BTreeSet},
     fs,

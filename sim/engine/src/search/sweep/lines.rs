@@ -4,11 +4,8 @@
 //! keeps an LCOV file for each program next to that one, so records hold nothing about lines.
 
 use crate::{Error, project::from_current_dir};
-use squall_input::internal::atomic;
-use squall_report::{
-    Sweep,
-    internal::{Lines, SweepResults},
-};
+use squall_input::atomic;
+use squall_report::{Lines, Sweep, SweepResults};
 use std::{
     collections::BTreeMap,
     fs,

@@ -11,7 +11,7 @@ use super::{
 use crate::{Error, build_info, guard::known::KnownSources, inputs::Environment};
 use serde::{Deserialize, Serialize};
 use sha2::{Digest, Sha256};
-use squall_input::internal::atomic;
+use squall_input::atomic;
 use squall_report::SweepContext;
 use std::{
     fs,

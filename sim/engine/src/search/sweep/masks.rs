@@ -8,11 +8,8 @@ use crate::{
     Error, Systems,
     diagnose::cause::{Ledger, assumption, surviving},
 };
-use squall_collections::internal::Collect;
-use squall_report::{
-    TestResult,
-    internal::{BugKey, RunFinding, RunResult, masked_seed},
-};
+use squall_collections::Collect;
+use squall_report::{BugKey, RunFinding, RunResult, TestResult, masked_seed};
 use squall_scenario::Plan;
 use std::collections::{BTreeMap, BTreeSet};
 

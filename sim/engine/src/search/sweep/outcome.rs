@@ -5,9 +5,9 @@ use super::{
     shard::Shard,
 };
 use crate::{Aborted, Error, Exit, artifacts::SavedRun};
-use squall_collections::internal::Collect;
-use squall_input::internal::atomic;
-use squall_report::{FailureSummary, Format, RunStatus, ShrunkRun, Sweep, internal::Cause};
+use squall_collections::Collect;
+use squall_input::atomic;
+use squall_report::{Cause, FailureSummary, Format, RunStatus, ShrunkRun, Sweep};
 use std::{
     collections::BTreeSet,
     fs,

@@ -11,7 +11,7 @@ use crate::{
     process::hostname,
     search::cache::Cache,
 };
-use squall_report::{TestResult, internal::RunResult};
+use squall_report::{RunResult, TestResult};
 use std::{
     collections::BTreeMap,
     sync::atomic::{AtomicUsize, Ordering::Relaxed},

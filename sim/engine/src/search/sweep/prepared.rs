@@ -36,10 +36,7 @@ use crate::{
         feedback::{self, Feedback},
     },
 };
-use squall_report::{
-    SelectedScenario, Sweep,
-    internal::{Lines, SweepResults},
-};
+use squall_report::{Lines, SelectedScenario, Sweep, SweepResults};
 use std::{
     fs::{self, File, TryLockError},
     path::{Path, PathBuf},
@@ -182,7 +179,6 @@ impl PreparedSweep {
 
     /// Lets the scenarios that have `swarm.feedback` choose their seeds. The selection's range then
     /// numbers their runs. A resumed sweep keeps its way of choosing.
-    #[doc(hidden)]
     pub fn with_feedback(mut self) -> PreparedSweep {
         if self.resumed_dir.is_none() && feedback::has_candidates(self.manifest.seeds.1) {
             let all = self.manifest.scenarios.iter_mut();
@@ -207,14 +203,12 @@ impl PreparedSweep {
     }
 
     /// Returns the reports to write when the sweep in `dir` is resumed with the options `given`.
-    #[doc(hidden)]
     pub fn resumed_reports(dir: &Path, given: ReportOptions) -> Result<ReportOptions, Error> {
         // `resume` reports a manifest that cannot be read.
         given.or(Manifest::read(dir).map(|it| it.reports).unwrap_or_default())
     }
 
     /// Stores the choice of reports for [`PreparedSweep::resumed_reports`].
-    #[doc(hidden)]
     pub fn with_reports(mut self, reports: &ReportOptions) -> PreparedSweep {
         self.manifest.reports = reports.stored();
         self
@@ -223,7 +217,6 @@ impl PreparedSweep {
     /// Makes a new sweep of binaries record the lines that its runs reach, in the files whose path
     /// contains a part of the comma-separated `selection`. If that is empty, it measures the programs'
     /// own files. A resumed sweep keeps its choice.
-    #[doc(hidden)]
     pub fn with_lines(mut self, selection: Option<&str>) -> PreparedSweep {
         self.lines = selection.map(String::from);
         self
@@ -232,7 +225,6 @@ impl PreparedSweep {
     /// Lets experiments use `percent` of the budget to find the causes of failures. With `None`, a
     /// resumed sweep keeps its share, and a new one gets a quarter. With `cheap_repeats`, only the first
     /// runs of a bug are saved, and the limit on failures counts bugs.
-    #[doc(hidden)]
     pub fn with_causes(mut self, percent: Option<u64>, cheap_repeats: bool) -> PreparedSweep {
         let mut causes = CauseOptions {
             percent: DEFAULT_CAUSE_PERCENT,
@@ -248,7 +240,6 @@ impl PreparedSweep {
     }
 
     /// Limits the sweep to these `units` of work, if there are any, in place of its former budget.
-    #[doc(hidden)]
     pub fn with_work_budget(mut self, units: Option<u64>) -> PreparedSweep {
         if units.is_some() {
             (self.settings.work_budget, self.settings.time_budget_ms) = (units, None);

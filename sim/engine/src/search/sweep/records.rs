@@ -19,10 +19,9 @@ use crate::{
     search::feedback::Feedback, violation::save_target,
 };
 use amendments::{Amendment, Amendments};
-use squall_collections::internal::DynSort;
+use squall_collections::DynSort;
 use squall_report::{
-    AddResult, KnownFailures, RECORD_FORMAT, RunStatus, Sweep,
-    internal::{RunResult, SweepResults},
+    AddResult, KnownFailures, RECORD_FORMAT, RunResult, RunStatus, Sweep, SweepResults,
 };
 use std::{
     collections::BTreeMap,

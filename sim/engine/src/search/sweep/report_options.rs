@@ -9,7 +9,6 @@ use std::{
 };
 
 /// The command line's choice of reports. The engine only stores it.
-#[doc(hidden)]
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
 #[non_exhaustive]

@@ -36,10 +36,7 @@ use crate::{
     plural::plural,
 };
 use reruns::{Batch, RerunDone, RerunStep};
-use squall_report::{
-    TestResult,
-    internal::{RunResult, SweepResults},
-};
+use squall_report::{RunResult, SweepResults, TestResult};
 use std::{collections::BTreeSet, fs, ops::Range, path::Path};
 use step::{Arrived, Step};
 

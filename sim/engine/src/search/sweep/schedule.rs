@@ -6,7 +6,7 @@ use super::shard::Shard;
 use serde::{Deserialize, Serialize};
 use squall_report::SelectedScenario;
 use squall_scenario::{
-    internal::CANDIDATES_PER_RUN,
+    CANDIDATES_PER_RUN,
     probe::{FailedProbe, Measurements},
 };
 use std::{collections::BTreeMap, ops::Range, path::PathBuf};

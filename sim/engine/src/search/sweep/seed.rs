@@ -31,14 +31,8 @@ use crate::{
 use serde::{Deserialize, Serialize};
 use squall_history::SimTime;
 use squall_judge::{Verdict, VerdictKind};
-use squall_report::{
-    RunStatus, Sweep, TestResult,
-    internal::{RunFinding, RunResult, SweepResults},
-};
-use squall_run::{
-    Pack,
-    internal::{has_spent_livelock_share, livelock_share},
-};
+use squall_report::{RunFinding, RunResult, RunStatus, Sweep, SweepResults, TestResult};
+use squall_run::{Pack, has_spent_livelock_share, livelock_share};
 use squall_scenario::{Plan, Scenario, probe::Measurements};
 use std::{
     ffi::OsString,

@@ -15,9 +15,9 @@ use crate::{
     scenario::{self, find_files, is_plan},
 };
 use sha2::{Digest, Sha256};
-use squall_init::internal::PROJECT_FILE;
-use squall_input::internal::atomic;
-use squall_scenario::{Expect, Scenario, internal::has_feedback};
+use squall_init::PROJECT_FILE;
+use squall_input::atomic;
+use squall_scenario::{Expect, Scenario, has_feedback};
 use std::{
     fs,
     ops::Range,

@@ -141,7 +141,7 @@ impl Settings {
     pub(super) fn livelock_share(&self) -> Option<u64> {
         const PARTS: u64 = 6;
         const UNITS_MIN: u64 = 500_000;
-        let per_ms = squall_report::internal::WORK_PER_SECOND * self.jobs() as u64 / 1_000;
+        let per_ms = squall_report::WORK_PER_SECOND * self.jobs() as u64 / 1_000;
         let of_time = self.time_budget_ms.map(|ms| ms.saturating_mul(per_ms));
         Some((self.work_budget.or(of_time)? / PARTS).max(UNITS_MIN))
     }

@@ -17,7 +17,7 @@ use crate::{
     lab::account::Purpose,
     process::hostname,
 };
-use squall_report::{CanaryResult, Provenance, TestResult, internal::RunResult};
+use squall_report::{CanaryResult, Provenance, RunResult, TestResult};
 use squall_scenario::Plan;
 use std::{
     fs,

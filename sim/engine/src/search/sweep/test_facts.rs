@@ -3,8 +3,8 @@
 use crate::run::Recording;
 use serde::{Deserialize, Serialize};
 use squall_history::Entry;
-use squall_run::internal::{PanicFate, missing_files, thread_panics, traps, unavailable_calls};
-use squall_scenario::internal::{Places, held_places};
+use squall_run::{PanicFate, missing_files, thread_panics, traps, unavailable_calls};
+use squall_scenario::{Places, held_places};
 use std::collections::BTreeSet;
 
 /// The facts about one run of a test program.

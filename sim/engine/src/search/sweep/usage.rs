@@ -1,7 +1,7 @@
 //! Tracks how close a sweep is to its `time_budget` and `until_quiet` limits.
 
-use squall_collections::internal::DynSort;
-use squall_report::internal::RunResult;
+use squall_collections::DynSort;
+use squall_report::RunResult;
 use std::collections::BTreeSet;
 
 /// A sweep's progress towards its `time_budget` and `until_quiet` limits. It is derived from the

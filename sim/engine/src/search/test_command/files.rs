@@ -18,8 +18,8 @@ use crate::{
 };
 use paths::{beside_copy, between, in_copy, is_in_project, project_root, relative, text_of};
 use serde_json::{Map, Value, json};
-use squall_collections::internal::Collect;
-use squall_input::internal::atomic;
+use squall_collections::Collect;
+use squall_input::atomic;
 use squall_scenario::format_duration;
 use std::{
     fs,
@@ -68,7 +68,6 @@ impl TestCommand {
     }
 
     /// Like [`write_files`](Self::write_files). `with_race` also builds Go tests with `-race`.
-    #[doc(hidden)]
     pub fn write_builds(&self, reports: &Path, with_race: bool) -> Result<Vec<TestFiles>, Error> {
         let current = std::env::current_dir().map_err(Error::io(Path::new(".")))?;
         let scratch = tempfile::tempdir().map_err(Error::io(&std::env::temp_dir()))?;

@@ -10,11 +10,8 @@ use crate::{
     search::sweep::{request::Request, seed::SeedRun},
 };
 use squall_history::IncidentKind;
-use squall_report::{
-    RunStatus,
-    internal::{LATENESS, RunFinding},
-};
-use squall_scenario::internal::{Places, set_places};
+use squall_report::{LATENESS, RunFinding, RunStatus};
+use squall_scenario::{Places, set_places};
 
 /// The failures that are bugs however late a thread was.
 const NEVER_EXCUSED: [IncidentKind; 3] = [

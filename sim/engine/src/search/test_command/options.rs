@@ -1,8 +1,8 @@
 //! The description of a command to test.
 
 use crate::{guard::known::KnownSources, search::sweep::Shard};
-use squall_history::internal::USUAL_STALL_MAX;
-use squall_scenario::internal::CrashStates;
+use squall_history::USUAL_STALL_MAX;
+use squall_scenario::CrashStates;
 use std::{collections::BTreeMap, ops::Range, path::PathBuf, time::Duration};
 
 /// The number of seeds of each test, unless the user chooses a number or a budget.

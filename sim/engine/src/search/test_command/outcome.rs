@@ -8,10 +8,7 @@ use crate::{
     scenario::{find_files, recorded_system_file},
     search::sweep::selection::regressions_dir,
 };
-use squall_report::{
-    Sweep, escape_line,
-    internal::{Bug, TestRow},
-};
+use squall_report::{Bug, Sweep, TestRow, escape_line};
 use std::path::PathBuf;
 
 /// The result of testing one program.

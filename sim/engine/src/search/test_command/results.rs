@@ -13,11 +13,8 @@ use crate::{
     plural::plural,
     search::sweep::{manifest::Manifest, runner::StopReason},
 };
-use squall_collections::internal::DynSort;
-use squall_report::{
-    Record, RunStatus, Sweep, escape_line,
-    internal::{Cause, TestRow, TestVerdict},
-};
+use squall_collections::DynSort;
+use squall_report::{Cause, Record, RunStatus, Sweep, TestRow, TestVerdict, escape_line};
 use std::path::PathBuf;
 
 /// A suite passes only if it has this many explored tests for each one without a result.

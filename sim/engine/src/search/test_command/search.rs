@@ -22,12 +22,9 @@ use crate::{
         selection::entry_of,
     },
 };
-use squall_history::internal::USUAL_STALL_MAX;
-use squall_report::{
-    RunStatus, TestResult,
-    internal::{RunResult, TestVerdict},
-};
-use squall_scenario::internal::{LIST_TESTS, Places, set_places};
+use squall_history::USUAL_STALL_MAX;
+use squall_report::{RunResult, RunStatus, TestResult, TestVerdict};
+use squall_scenario::{LIST_TESTS, Places, set_places};
 use std::{iter::StepBy, ops::Range, sync::Arc, time::Duration};
 
 /// The factor by which a run may exceed the longest one of its test before it is cut off.

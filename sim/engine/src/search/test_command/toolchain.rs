@@ -11,7 +11,7 @@ mod sources;
 use super::runner::Runner;
 use crate::Error;
 use serde::de::DeserializeOwned;
-use squall_collections::internal::DynSort;
+use squall_collections::DynSort;
 use std::{
     collections::{BTreeMap, BTreeSet},
     fs,

@@ -1,9 +1,9 @@
 //! The progress of the search in one test, and the result that follows from it.
 
 use crate::{plural::plural, scenario::LoadedScenario};
-use squall_history::internal::{REPLY_PLACE, TIMER_PLACE, is_event_place};
-use squall_report::internal::{TestRow, TestVerdict};
-use squall_scenario::internal::Places;
+use squall_history::{REPLY_PLACE, TIMER_PLACE, is_event_place};
+use squall_report::{TestRow, TestVerdict};
+use squall_scenario::Places;
 use std::{
     collections::{BTreeSet, VecDeque},
     iter::StepBy,

@@ -83,6 +83,6 @@ impl Service {
 fn copy(from: &Path, to: &Path) -> io::Result<()> {
     to.parent().map_or(Ok(()), fs::create_dir_all)?;
     _ = fs::remove_file(to);
-    squall_input::internal::atomic::write(to, fs::read(from)?)?;
+    squall_input::atomic::write(to, fs::read(from)?)?;
     fs::set_permissions(to, fs::metadata(from)?.permissions())
 }

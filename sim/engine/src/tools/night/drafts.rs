@@ -7,10 +7,10 @@ use crate::{
     project::{Project, relocate},
     violation::saved_target,
 };
-use squall_input::internal::atomic;
+use squall_input::atomic;
 use squall_report::{
-    CommandLine, Finding, FindingStatus, NightlyHistory, escape_line, escape_markdown,
-    internal::{BugKey, BugRow, Cause, bug_rows, details_of, system_of},
+    BugKey, BugRow, Cause, CommandLine, Finding, FindingStatus, NightlyHistory, bug_rows,
+    details_of, escape_line, escape_markdown, system_of,
 };
 use std::{
     collections::BTreeSet,

@@ -15,7 +15,7 @@ use crate::{
         sweep::{manifest::MANIFEST_FILE, outcome::load_summaries, records::read_sweep},
     },
 };
-use squall_input::internal::atomic;
+use squall_input::atomic;
 use squall_report::{
     KnownFailure, KnownIssue, NightlyEntry, NightlyHistory, NightlyRun, escape_line,
 };

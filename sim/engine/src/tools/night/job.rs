@@ -122,7 +122,7 @@ fn write_job(options: &JobOptions, values: &Values) -> Result<GeneratedJob, Erro
         let include = format!("include:\n  - local: squall-{mode}.gitlab-ci.yml\n");
         files.push((gitlab_main, include));
     }
-    squall_input::internal::atomic::write_all(files.iter().map(|(path, text)| (&**path, &**text)))
+    squall_input::atomic::write_all(files.iter().map(|(path, text)| (&**path, &**text)))
         .map_err(|(path, error)| Error::io(path)(error))?;
     let (main_path, main_text) = &files[0];
     let mut crontab_line = None;

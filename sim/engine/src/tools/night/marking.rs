@@ -11,10 +11,7 @@ use crate::{
     project,
     search::sweep::{outcome::load_summaries, records::read_sweep},
 };
-use squall_report::{
-    KnownFailure, NightlyHistory, NightlyRun, escape_line,
-    internal::{Marking, mark_line},
-};
+use squall_report::{KnownFailure, Marking, NightlyHistory, NightlyRun, escape_line, mark_line};
 use std::path::Path;
 
 /// The failure to mark, and the file that receives its entries.

@@ -10,8 +10,8 @@ use super::{
 };
 use crate::Exit;
 use serde::Serialize;
-use squall_collections::internal::{Collect, DynSort};
-use squall_report::{RunStatus, internal::WORK_PER_SECOND};
+use squall_collections::{Collect, DynSort};
+use squall_report::{RunStatus, WORK_PER_SECOND};
 use std::{collections::BTreeMap, path::Path};
 
 /// The part of a bug that is read from an earlier score.

@@ -1,8 +1,8 @@
 //! Counts how far runs get with a planted bug, to distinguish a weak search from a weak checker.
 
 use serde::{Deserialize, Serialize};
-use squall_report::internal::{GoalKind, RunResult};
-use squall_run::internal::{BUG_REACHED, BUG_TRIGGERED};
+use squall_report::{GoalKind, RunResult};
+use squall_run::{BUG_REACHED, BUG_TRIGGERED};
 use std::{iter::Sum, ops::Add};
 
 /// The numbers of runs in which a service has reported each stage of its planted bug.

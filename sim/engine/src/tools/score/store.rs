@@ -10,7 +10,7 @@ use crate::{
     search::sweep::schedule::ScenarioEntry,
 };
 use sha2::{Digest, Sha256};
-use squall_input::internal::atomic;
+use squall_input::atomic;
 use std::{
     collections::BTreeMap,
     fs::{self, File},

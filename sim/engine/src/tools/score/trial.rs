@@ -9,7 +9,7 @@ use crate::{
     },
 };
 use serde::{Deserialize, Serialize};
-use squall_report::{CommandLine, RunStatus, internal::RunResult};
+use squall_report::{CommandLine, RunResult, RunStatus};
 use squall_scenario::probe::FailedProbe;
 use std::{collections::BTreeMap, time::Duration};
 

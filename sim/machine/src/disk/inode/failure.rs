@@ -9,7 +9,7 @@ use super::{
     sectors_of,
 };
 use crate::disk::{BLOCK, SECTOR, WHOLE_FILE};
-use squall_collections::internal::Collect;
+use squall_collections::Collect;
 use std::{collections::BTreeSet, ops::Range};
 
 /// What follows from a failed sync, where that depends on the kernel's version, its free memory and

@@ -28,7 +28,7 @@ use holes::Holes;
 use journal::Positions;
 use layer::{CutBlock, Layer, OldSector, OldSectors, Truncation};
 use operations::{Operation, Operations};
-use squall_collections::internal::Collect;
+use squall_collections::Collect;
 use squall_history::{FileChange, SeededStream, SimTime};
 use std::{
     collections::{BTreeMap, BTreeSet},

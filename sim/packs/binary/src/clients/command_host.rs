@@ -10,16 +10,16 @@ use crate::{
         programs::client_command_program,
     },
 };
-use squall_collections::internal::Collect;
+use squall_collections::Collect;
 use squall_env::Env;
 use squall_history::{CommandOp, Dependency, NodeId, OpId};
 use squall_machine::{AbortKind, Process, host_ipv6};
 use squall_run::{
-    BoxFuture, CommandFailure, CommandHost, CommandHostContext, Execution, SimEnv,
-    internal::ExecutionEvidence,
+    BoxFuture, CommandFailure, CommandHost, CommandHostContext, Execution, ExecutionEvidence,
+    SimEnv,
 };
-use squall_scenario::{BinarySystem, faults::Family, internal::FAULT_KINDS};
-use squall_supervisor::{CommandRunner, Program, RunOptions, Traffic, internal::container_mut};
+use squall_scenario::{BinarySystem, FAULT_KINDS, faults::Family};
+use squall_supervisor::{CommandRunner, Program, RunOptions, Traffic};
 use std::{
     collections::BTreeMap,
     net::IpAddr,
@@ -84,7 +84,7 @@ impl CommandPrograms {
         let mut shell = client_command_program(file, "/bin/sh", &[], (&[], None))?;
         if shell.has_image() {
             // The image's user may be unable to write to `/run`.
-            container_mut(&mut shell.program).user.id = 0;
+            shell.program.container.user.id = 0;
         }
         Ok(Some(CommandPrograms { shell, all }))
     }

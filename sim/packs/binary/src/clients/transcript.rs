@@ -10,15 +10,10 @@ use crate::{
     },
 };
 use regex_lite::Regex;
-use squall_history::{NodeId, SimTime, internal::Reply};
+use squall_history::{NodeId, Reply, SimTime};
 use squall_machine::Process;
-use squall_run::{
-    CommandFailure,
-    internal::{ExecutionEvidence, Request, TestResult},
-};
-use squall_supervisor::{
-    Exit, Outage, OutputStream, ProcessEvent, ProcessObserver, Traffic, internal as wire,
-};
+use squall_run::{CommandFailure, ExecutionEvidence, Request, TestResult};
+use squall_supervisor::{Exit, Outage, OutputStream, ProcessEvent, ProcessObserver, Traffic};
 use std::{
     collections::{BTreeMap, VecDeque},
     net::IpAddr,
@@ -263,11 +258,11 @@ impl Attempt {
 
 /// Returns an entry for the data of an exchange, and one for its outage, as far as it has them.
 fn requests(
-    exchange: wire::Exchange,
+    exchange: squall_supervisor::Exchange,
     nodes: &BTreeMap<IpAddr, NodeId>,
 ) -> impl Iterator<Item = Request> {
     let time = |time: Duration| SimTime(time.as_nanos() as u64);
-    let has_outage = matches!(exchange.reply, wire::Reply::Outage(_));
+    let has_outage = matches!(exchange.reply, squall_supervisor::Reply::Outage(_));
     let outage = has_outage.then_some((exchange.reply, exchange.end));
     exchange
         .data
@@ -280,13 +275,13 @@ fn requests(
                 node: nodes.get(&exchange.peer.to_canonical()).copied(),
                 port: exchange.port,
                 reply: match reply {
-                    wire::Reply::None => return None,
-                    wire::Reply::Normal => Reply::Normal,
-                    wire::Reply::Unclassified => Reply::Unclassified,
-                    wire::Reply::Outage(Outage::ServerError) => Reply::Error,
-                    wire::Reply::Outage(Outage::Refused) => Reply::Refused,
-                    wire::Reply::Outage(Outage::Unanswered) => Reply::Unanswered,
-                    wire::Reply::Outage(_) => Reply::Lost,
+                    squall_supervisor::Reply::None => return None,
+                    squall_supervisor::Reply::Normal => Reply::Normal,
+                    squall_supervisor::Reply::Unclassified => Reply::Unclassified,
+                    squall_supervisor::Reply::Outage(Outage::ServerError) => Reply::Error,
+                    squall_supervisor::Reply::Outage(Outage::Refused) => Reply::Refused,
+                    squall_supervisor::Reply::Outage(Outage::Unanswered) => Reply::Unanswered,
+                    squall_supervisor::Reply::Outage(_) => Reply::Lost,
                 },
             })
         })

@@ -1,7 +1,7 @@
 //! Warns about a system file that relies on ports which are meant for another protocol.
 
 use super::{NodeKind, SystemFile};
-use squall_collections::internal::DynSort;
+use squall_collections::DynSort;
 
 /// Returns a warning if a node's program, or its clients, get a port that the file does not state.
 pub fn default_port_warning(file: &SystemFile) -> Option<String> {

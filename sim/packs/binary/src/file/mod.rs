@@ -6,11 +6,11 @@ mod test_files;
 
 pub use containers::{resolved_roles, stale_copy_warning, volume_notes};
 pub use default_ports::default_port_warning;
-pub(crate) use squall_system_file::internal::*;
+pub(crate) use squall_system_file::*;
 pub use test_files::test_files;
 
 use crate::error::Error;
-use squall_input::internal::bounded::read_past;
+use squall_input::bounded::read_past;
 use squall_scenario::Params;
 use squall_scenario::yaml::SOURCE_MAX;
 use std::path::{Path, PathBuf};
@@ -102,7 +102,6 @@ impl SystemFile {
     }
 
     /// Returns the path of `test.project`, if the file describes a test.
-    #[doc(hidden)]
     pub fn test_project(&self) -> Option<PathBuf> {
         Some(self.dir.join(&self.document.test.as_ref()?.project.0))
     }

@@ -1,7 +1,7 @@
 //! Lists the files of a system file that belong to the test, as opposed to the service.
 
 use super::SystemFile;
-use squall_collections::internal::Collect;
+use squall_collections::Collect;
 use std::{
     collections::BTreeSet,
     path::{Path, PathBuf},

@@ -2,8 +2,8 @@
 
 use super::user_builds::{extension, files_below, modified};
 use crate::file::SystemFile;
-use squall_collections::internal::DynSort;
-use squall_run::internal::BuildInputs;
+use squall_collections::DynSort;
+use squall_run::BuildInputs;
 use squall_supervisor::host;
 use std::path::{Path, PathBuf};
 

@@ -4,8 +4,8 @@
 
 use crate::file::SystemFile;
 use sha2::{Digest, Sha256};
-use squall_machine::internal::inputs::{Aspect, HostView, Observation};
-use squall_supervisor::internal::withheld_files;
+use squall_machine::inputs::{Aspect, HostView, Observation};
+use squall_supervisor::withheld_files;
 use std::{
     collections::BTreeMap,
     env, fs,

@@ -6,8 +6,8 @@
 use super::Inputs;
 use crate::{file::SystemFile, nodes::programs::Overrides};
 use memchr::memmem;
-use squall_collections::internal::Collect;
-use squall_run::internal::BuildInputs;
+use squall_collections::Collect;
+use squall_run::BuildInputs;
 use std::{
     collections::BTreeSet,
     fs,

@@ -1,8 +1,8 @@
 //! Looks up a container's user in its `/etc/passwd` and `/etc/group`, as Docker does.
 
-use squall_collections::internal::DynSort;
-use squall_image::internal::Image;
-use squall_supervisor::internal::User;
+use squall_collections::DynSort;
+use squall_image::Image;
+use squall_supervisor::User;
 
 /// The users and groups of a node's root.
 pub(crate) struct Accounts {

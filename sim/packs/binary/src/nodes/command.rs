@@ -15,7 +15,7 @@ use squall_history::OpId;
 use squall_machine::Process;
 use squall_run::{CommandFailure, SimEnv};
 use squall_scenario::format_duration;
-use squall_supervisor::{CommandRunner, Exit, Program, UnavailableCalls, internal::secrets_of};
+use squall_supervisor::{CommandRunner, Exit, Program, UnavailableCalls, secrets_of};
 use std::{
     sync::{Arc, Mutex},
     time::Duration,

@@ -4,11 +4,8 @@ use crate::{
     file::{ContainerKeys, NodeKind, StopSignal, Volume, shared_mounts},
     nodes::accounts::Accounts,
 };
-use squall_image::internal::Image;
-use squall_supervisor::{
-    host,
-    internal::{Container, HostedVolume, VolumeKind, VolumeMount, disk_dir},
-};
+use squall_image::Image;
+use squall_supervisor::{Container, HostedVolume, VolumeKind, VolumeMount, disk_dir, host};
 use std::{path::Path, sync::Arc};
 
 /// The search path of an image that sets none.

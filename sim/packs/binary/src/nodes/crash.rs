@@ -3,7 +3,7 @@
 
 use crate::output::{ExitReason, OutputSummary, generalize, shorten};
 use regex_lite::Regex;
-use squall_history::internal::{Identity, Subject};
+use squall_history::{Identity, Subject};
 use squall_supervisor::{Exit, ProcessEnd};
 use std::{collections::VecDeque, sync::LazyLock};
 

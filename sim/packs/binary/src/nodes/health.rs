@@ -7,7 +7,7 @@ use crate::{
     file::{Command, Health, HealthKeys},
     template::Template,
 };
-use squall_image::internal::{Health as ImageHealth, Image};
+use squall_image::{Health as ImageHealth, Image};
 use squall_scenario::{language::default_arguments, values::List};
 use std::time::Duration;
 

@@ -1,9 +1,9 @@
 //! Loads the images that system files name.
 
 use crate::file::{NodeKind, SystemFile};
-use squall_image::internal::{Image, Store};
-use squall_run::internal::pinned;
-use squall_supervisor::internal::{locate_image, open_image};
+use squall_image::{Image, Store};
+use squall_run::pinned;
+use squall_supervisor::{locate_image, open_image};
 use std::{
     collections::{BTreeMap, BTreeSet},
     io::{self, Write},
@@ -11,7 +11,7 @@ use std::{
     sync::{Arc, Mutex, PoisonError},
 };
 
-pub use squall_image::internal::is_path;
+pub use squall_image::is_path;
 
 static OPENED: Mutex<BTreeMap<PathBuf, Arc<Image>>> = Mutex::new(BTreeMap::new());
 

@@ -16,10 +16,7 @@ use crate::{
     },
 };
 use squall_env::{Env, LocalInstant};
-use squall_history::{
-    Incident, IncidentKind, NodeId,
-    internal::{Subject, error_incident},
-};
+use squall_history::{Incident, IncidentKind, NodeId, Subject, error_incident};
 use squall_machine::Process;
 use squall_run::{Lifecycle, SimEnv, protocol::Readiness};
 use squall_supervisor::{Exit, Outage, ProcessEnd, ProcessEvent, ProcessObserver};

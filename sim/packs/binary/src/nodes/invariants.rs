@@ -6,11 +6,8 @@ use crate::{
     output::shorten,
 };
 use regex_lite::{Captures, Match};
-use squall_input::internal::secrets::Secrets;
-use squall_run::{
-    Reporter,
-    internal::{CapturedGroup, CapturedValues},
-};
+use squall_input::secrets::Secrets;
+use squall_run::{CapturedGroup, CapturedValues, Reporter};
 use std::{
     collections::BTreeMap,
     sync::{Arc, atomic::Ordering::Relaxed},

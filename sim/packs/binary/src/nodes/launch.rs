@@ -17,10 +17,7 @@ use sha2::{Digest, Sha256};
 use squall_history::{Dependency, DependencyKind};
 use squall_machine::{DiskGuarantees, Process};
 use squall_scenario::{Params, language::default_arguments};
-use squall_supervisor::{
-    CpuModel, DATA_DIR, Program, Project, host,
-    internal::{add_secret_texts, container, container_mut},
-};
+use squall_supervisor::{CpuModel, DATA_DIR, Program, Project, add_secret_texts, host};
 use std::{
     path::{Path, PathBuf},
     sync::Arc,
@@ -155,7 +152,7 @@ impl Launch {
         name: &str,
     ) -> Result<Launch, String> {
         let mut launch = Launch::of(file, Program::new(name));
-        container_mut(&mut launch.program).clone_from(&node.container);
+        launch.program.container.clone_from(&node.container);
         launch.program.env.clone_from(&node.env);
         launch.program.executable = image_path(&launch.program, name);
         if let Some(path) = name.strip_prefix("{system_dir}/") {
@@ -173,7 +170,7 @@ impl Launch {
     }
 
     pub(crate) fn has_image(&self) -> bool {
-        container(&self.program).image.is_some()
+        self.program.container.image.is_some()
     }
 
     pub(crate) fn mount(
@@ -190,7 +187,8 @@ impl Launch {
                 )
             })?;
             // A mount replaces a volume that the image declares.
-            container_mut(&mut self.program)
+            self.program
+                .container
                 .volumes
                 .retain(|it| it.at != *mount_point);
             self.program.mounts.push((mount_point.clone(), absolute));
@@ -205,7 +203,7 @@ impl Launch {
         kind: &NodeKind,
         node: &Surroundings,
     ) -> Result<(), String> {
-        container_mut(&mut self.program).clone_from(&node.container);
+        self.program.container.clone_from(&node.container);
         self.mount(file, &kind.mounts)?;
         self.use_cpu(kind.cpu_model);
         let program = &mut self.program;
@@ -272,7 +270,7 @@ impl Launch {
             program.args.remove(0);
         }
         if self.has_image() && program.env.iter().all(|it| it.0 != "HOSTNAME") {
-            let name = container(&program).host_name.clone();
+            let name = program.container.host_name.clone();
             let name = name.or_else(|| values.get("name")?.clone().ok());
             program
                 .env
@@ -349,7 +347,7 @@ impl Launch {
 
 /// Returns the executable that `name` means in the image of `program`.
 fn image_path(program: &Program, name: &str) -> PathBuf {
-    let workdir = container(program).workdir.as_deref().unwrap_or("/");
+    let workdir = program.container.workdir.as_deref().unwrap_or("/");
     match name.contains('/') {
         true => Path::new(workdir).join(name).components().collect(),
         false => name.into(),

@@ -25,20 +25,14 @@ use crate::{
     template::Values,
 };
 use squall_env::{Env, Net, timeout_at};
-use squall_history::{
-    IncidentKind, NodeId,
-    internal::{ExitDetails, Identity, error_incident},
-};
+use squall_history::{ExitDetails, Identity, IncidentKind, NodeId, error_incident};
 use squall_machine::Process;
 use squall_run::{
     BoxFuture, CommandFailure, Lifecycle, NodeContext, SimDisk, SimEnv,
     protocol::{Member, Ports, Protocol, Readiness},
 };
 use squall_scenario::CommandSpec;
-use squall_supervisor::{
-    CommandRunner, Exit, Program, RunOptions, UnavailableCalls,
-    internal::{container, container_mut, secrets_of},
-};
+use squall_supervisor::{CommandRunner, Exit, Program, RunOptions, UnavailableCalls, secrets_of};
 use std::{
     io,
     net::SocketAddr,
@@ -100,7 +94,9 @@ impl Launcher {
         let launch = version.main.with_cpus(node.cpus());
         let grace = kind.container.stop.as_ref().and_then(|it| it.grace);
         lifecycle.set_stop(
-            container(&launch.program)
+            launch
+                .program
+                .container
                 .stop_signal
                 .map(|it| StopSignal(it).to_string()),
             grace.or(launch.has_image().then_some(CONTAINER_GRACE)),
@@ -178,13 +174,13 @@ impl Launcher {
         let (args, env) = kind.command(progress.is_upgraded);
         let mut program = launch.with(args, env, &values);
         let is_restarted = matches!(kind.restart, Restart::Always | Restart::OnFailure);
-        container_mut(&mut program).follows_main_traffic = is_restarted;
+        program.container.follows_main_traffic = is_restarted;
         if launch.has_image() {
             let files = kind
                 .files
                 .iter()
                 .map(|(path, it)| (path.clone(), it.expand(&values)));
-            container_mut(&mut program).files = files.collect();
+            program.container.files = files.collect();
         }
         let invoke = |label: String, command: &Command| {
             let launch = version.commands.get(&command.program());
@@ -196,9 +192,11 @@ impl Launcher {
         if let Some(command) = preparation {
             let mut command = invoke("`prepare`".to_string(), command);
             if let Ok(command) = &mut command {
-                container_mut(&mut command.program)
+                command
+                    .program
+                    .container
                     .files
-                    .clone_from(&container(&program).files);
+                    .clone_from(&program.container.files);
             }
             let prepared = prepare(command, &node, progress.monitor.clone()).await;
             if prepared.is_err() || lifecycle.was_signalled() {
@@ -231,8 +229,7 @@ impl Launcher {
             let needs_checks = run.run(program, options).await;
             if node.selected_test().is_some() {
                 for call in progress.unavailable.names() {
-                    node.reporter
-                        .report(squall_run::internal::unavailable_call(&call));
+                    node.reporter.report(squall_run::unavailable_call(&call));
                 }
             }
             accept_commands(&node, checks.collect(), run.check_runner());

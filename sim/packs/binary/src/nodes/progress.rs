@@ -8,7 +8,7 @@ use crate::{
 };
 use squall_env::Env;
 use squall_history::{Observation, Role};
-use squall_input::internal::secrets::Secrets;
+use squall_input::secrets::Secrets;
 use squall_machine::{AbortKind, Process};
 use squall_run::{Lifecycle, Reporter, SimEnv, protocol::Readiness};
 use squall_supervisor::{CommandRunner, RunOptions, UnavailableCalls};

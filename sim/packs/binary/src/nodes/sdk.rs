@@ -6,9 +6,9 @@ mod repair;
 use crate::file::ExpectedFailure;
 use message::{Assertion, Message, excerpt};
 use squall_history::{
-    Incident, IncidentKind,
+    Incident, IncidentKind, Subject,
     assertions::{Facts, Property, SdkReport, quote},
-    internal::{Subject, named_incident},
+    named_incident,
 };
 use squall_machine::Process;
 use squall_supervisor::{SDK_MESSAGE_MAX, Traffic};

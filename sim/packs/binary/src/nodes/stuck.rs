@@ -1,10 +1,7 @@
 //! Describes the threads that can never finish: those in a deadlock or in an endless loop.
 
-use squall_collections::internal::Collect;
-use squall_history::{
-    Incident, IncidentKind,
-    internal::{Identity, error_incident},
-};
+use squall_collections::Collect;
+use squall_history::{Identity, Incident, IncidentKind, error_incident};
 
 /// `places` has the function and the source line of each goroutine.
 pub(crate) fn deadlock(places: &[(String, String)]) -> Incident {

@@ -5,10 +5,7 @@ use crate::{
     output::{generalize, shorten},
 };
 use regex_lite::Regex;
-use squall_history::{
-    Incident, IncidentKind,
-    internal::{Identity, error_incident},
-};
+use squall_history::{Identity, Incident, IncidentKind, error_incident};
 use std::sync::LazyLock;
 
 /// The number of lines of a report that are shown.

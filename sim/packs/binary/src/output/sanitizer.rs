@@ -2,11 +2,8 @@
 
 use crate::{nodes::crash::pattern, output::generalize};
 use regex_lite::Regex;
-use squall_collections::internal::DynSort;
-use squall_history::{
-    Incident, IncidentKind,
-    internal::{Identity, error_incident},
-};
+use squall_collections::DynSort;
+use squall_history::{Identity, Incident, IncidentKind, error_incident};
 use std::sync::LazyLock;
 
 /// The number of lines after which a report counts as complete.

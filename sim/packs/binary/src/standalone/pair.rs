@@ -1,8 +1,8 @@
 //! Describes a pair of requests, and the results that show its race.
 
 use serde_json::{Value as Json, json};
-use squall_history::{Entry, internal::resent};
-use squall_scenario::internal::requests::{Resend, Step};
+use squall_history::{Entry, resent};
+use squall_scenario::requests::{Resend, Step};
 use std::collections::BTreeMap;
 
 /// Returns `None` if the runtime cannot prepare or send the requests, or if no response shows the race.

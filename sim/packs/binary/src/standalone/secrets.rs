@@ -5,7 +5,7 @@
 use super::python::visit;
 use crate::SystemFile;
 use serde_json::Value as Json;
-use squall_input::internal::secrets::{
+use squall_input::secrets::{
     ESCAPED_VARIABLE, Secrets, find_in_arguments, find_in_text, find_in_variable, is_public,
 };
 

@@ -14,7 +14,7 @@ use squall_history::{
     ClientId, Effect, EffectChange, Entry, EntryKind, NodeId, Observation, Party, PowerLoss, Role,
     SimTime,
 };
-use squall_scenario::{Plan, internal::what_if};
+use squall_scenario::Plan;
 use std::{
     collections::{BTreeMap, BTreeSet},
     time::Duration,
@@ -83,7 +83,7 @@ impl Steps {
         if history.iter().any(is_partial) {
             steps.notes.push(PARTIAL_LOSS.into());
         }
-        if *what_if(plan) != Default::default() {
+        if *plan.what_if() != Default::default() {
             steps.notes.push(ASSUMED_SURVIVAL.into());
         }
         let document = programs.document();

@@ -2,7 +2,7 @@
 
 use super::{operations::Operations, pair, programs::Programs, python::literal};
 use serde_json::Value as Json;
-use squall_history::{ClientId, Entry, EntryKind, NodeId, OpId, Party, SimTime, internal::Subject};
+use squall_history::{ClientId, Entry, EntryKind, NodeId, OpId, Party, SimTime, Subject};
 use squall_scenario::CommandPhase;
 
 /// The fewest seconds for which a script waits for service.

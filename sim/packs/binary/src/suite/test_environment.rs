@@ -9,8 +9,8 @@ use crate::{
     },
 };
 use sha2::{Digest, Sha256};
-use squall_collections::internal::Collect;
-use squall_supervisor::{DATA_DIR, Program, host, internal::add_secret_variable};
+use squall_collections::Collect;
+use squall_supervisor::{DATA_DIR, Program, add_secret_variable, host};
 use std::{env, ffi::OsString, path::PathBuf};
 
 /// The usual names of a project's virtual environment, which a script may use without activating it.

@@ -17,21 +17,13 @@ use crate::{
     suite::{test_nesting::Nesting, test_threads::TestThreads},
 };
 use squall_env::{Env, timeout_at};
-use squall_history::{
-    Incident, IncidentKind,
-    internal::{Identity, error_incident},
-    stacks::DumpReason,
-};
-use squall_input::internal::secrets::Secrets;
+use squall_history::{Identity, Incident, IncidentKind, error_incident, stacks::DumpReason};
+use squall_input::secrets::Secrets;
 use squall_machine::{Process, StackLog, Volume};
-use squall_run::{
-    NodeContext, SimEnv, TEST_EMPTY, TEST_PASSED,
-    internal::{missing_file, trap},
-};
+use squall_run::{NodeContext, SimEnv, TEST_EMPTY, TEST_PASSED, missing_file, trap};
 use squall_scenario::format_duration;
 use squall_supervisor::{
-    CommandRunner, Exit, OutputStream, ProcessEvent, Program, RunOptions,
-    internal::{find_deadlocks_at_exit, secrets_of},
+    CommandRunner, Exit, OutputStream, ProcessEvent, Program, RunOptions, secrets_of,
 };
 use std::{
     collections::VecDeque,
@@ -257,7 +249,7 @@ impl TestRun<'_> {
         options.is_test = true;
         // The checks must find the files as the program left them.
         if !self.has_checks {
-            find_deadlocks_at_exit(&mut options);
+            options.finds_deadlocks = true;
         }
         let (transcript, unavailable) = (
             Arc::new(Mutex::new(Transcript {

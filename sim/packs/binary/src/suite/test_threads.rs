@@ -7,7 +7,7 @@ use crate::{
 };
 use regex_lite::Regex;
 use squall_history::{Incident, Observation};
-use squall_run::internal::{PanicFate, thread_panic};
+use squall_run::{PanicFate, thread_panic};
 use squall_supervisor::{ProcessEvent, host};
 use std::{collections::BTreeSet, path::Path, sync::LazyLock};
 

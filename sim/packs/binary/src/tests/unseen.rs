@@ -3,11 +3,7 @@
 
 use super::{MINIMAL, pack, parse, scenario};
 use squall_history::{Entry, EntryKind, SimTime};
-use squall_run::{
-    RunOptions,
-    internal::{Cut, CutKind, Freeze, Trial, frozen_periods},
-    run_with,
-};
+use squall_run::{Cut, CutKind, Freeze, RunOptions, Trial, frozen_periods, run_with};
 use squall_scenario::plan;
 use std::{fs, process::Command, sync::Arc, time::Duration};
 use tempfile::TempDir;

@@ -8,7 +8,6 @@
 //! This crate does no network I/O. The gRPC client and node startup are in `squall-etcd`.
 
 pub mod checks;
-mod compat;
 mod events;
 pub mod ops;
 mod ownership;
@@ -16,7 +15,6 @@ pub mod robustness;
 mod rules;
 pub mod workloads;
 
-pub use compat::*;
 pub use events::{DerivedEvent, LEASE_HOLDER, ServiceEvents};
 pub use ownership::owners;
 pub use rules::rule;

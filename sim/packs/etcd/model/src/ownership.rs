@@ -8,7 +8,7 @@ use crate::{
         WaitQueueOutput,
     },
 };
-use squall_collections::{Lookup, internal::DynSort};
+use squall_collections::{DynSort, Lookup};
 use squall_history::Ownership;
 use std::collections::BTreeMap;
 

@@ -6,7 +6,7 @@ use super::{
 };
 use squall_client::describe_status;
 use squall_env::{Env, timeout};
-use squall_history::{NodeId, Observation, internal::ADMIN_TIMED_OUT};
+use squall_history::{ADMIN_TIMED_OUT, NodeId, Observation};
 use squall_run::{Admin, SimEnv, protocol::Readiness};
 use std::time::Duration;
 use tonic::{Code, Status};

@@ -2,7 +2,7 @@
 
 use super::api::Api;
 use squall_cluster::pb::etcdserverpb as pb;
-use squall_collections::internal::DynSort;
+use squall_collections::DynSort;
 use squall_env::Env;
 use squall_history::{NodeId, Observation};
 use squall_run::{

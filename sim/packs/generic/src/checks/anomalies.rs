@@ -3,7 +3,7 @@
 use super::calls::{Access, Call};
 use crate::response::{show, show_list};
 use squall_history::OpEnd;
-use squall_judge::{Witness, internal::common_name};
+use squall_judge::{Witness, common_name};
 use squall_linear::Anomaly;
 use std::collections::BTreeSet;
 

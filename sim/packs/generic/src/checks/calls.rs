@@ -5,7 +5,7 @@ use crate::{
     response::Response,
     spec::{Guarantee, OpSpec, WorkloadSpec},
 };
-use squall_collections::internal::Collect;
+use squall_collections::Collect;
 use squall_history::{CompletedOp, EntryKind, NodeId, OpEnd, SimTime, View};
 use squall_judge::{Verdict, Witness};
 use std::{collections::BTreeMap, fmt};

@@ -9,7 +9,7 @@ use crate::{
     response::{Response, show},
     spec::{Action, Returns, WorkloadSpec},
 };
-use squall_collections::internal::Collect;
+use squall_collections::Collect;
 use squall_history::{ClientId, EntryKind, Observation, OpId, OpRequest, View};
 use squall_judge::{Checker, PRECONDITION, Verdict, frequent_errors};
 use std::collections::{BTreeMap, BTreeSet};
@@ -43,7 +43,7 @@ fn problem(view: &View<'_>) -> Option<String> {
     let problem = WorkloadSpec::all().find_map(|workload| {
         let own = calls
             .iter()
-            .filter(|call| call.request.names().0 == workload.name);
+            .filter(|call| call.request.workload == workload.name);
         let own: Vec<Call<'_>> = own.copied().collect();
         let problem = never_succeeds(view, &calls, &own)
             .or_else(|| never_applies(workload, &own))

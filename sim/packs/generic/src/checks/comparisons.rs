@@ -15,7 +15,7 @@ use super::{
     raw::{from_calls, model},
     unknown_writes::UNOBSERVED,
 };
-use squall_collections::internal::DynSort;
+use squall_collections::DynSort;
 use squall_linear::{
     CallId, CheckResult, Effort, HistoryVerdict, Options, RawCall, RawHistory, RawOutcome,
     UnsupportedCall, Value,

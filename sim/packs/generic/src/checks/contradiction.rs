@@ -1,7 +1,7 @@
 //! A violation of linearizability that was found without a search.
 
 use super::calls::Object;
-use squall_collections::internal::DynSort;
+use squall_collections::DynSort;
 use squall_history::OpId;
 use squall_judge::{Verdict, Witness};
 use squall_linear::RawCall;

@@ -2,8 +2,8 @@
 
 use super::calls::{Call, Object, any_request, calls, objects, violation, worst};
 use crate::response::{Response, show};
-use squall_collections::internal::Collect;
-use squall_judge::{CONVERGENCE, Checker, Verdict, internal::Sink};
+use squall_collections::Collect;
+use squall_judge::{CONVERGENCE, Checker, Sink, Verdict};
 use std::collections::BTreeSet;
 
 pub(super) const CHECKER: Checker = Checker {

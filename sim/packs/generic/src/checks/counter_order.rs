@@ -4,7 +4,7 @@
 //! other read. Each step in turn takes the increment that ends first among those that begin in time.
 
 use super::contradiction::{Contradiction, op_id};
-use squall_collections::internal::DynSort;
+use squall_collections::DynSort;
 use squall_linear::{RawCall, RawOutcome, Value};
 use std::{cmp::Reverse, collections::BinaryHeap};
 

@@ -4,7 +4,7 @@ use super::{
     comparisons, counter_order, queue_order,
     raw::{from_calls, model},
 };
-use squall_collections::internal::DynSort;
+use squall_collections::DynSort;
 use squall_history::{SeededStream, stream};
 use squall_linear::{
     CallId, Effort, HistoryVerdict, NEVER, Options, RawCall, RawHistory, RawOutcome, Value,

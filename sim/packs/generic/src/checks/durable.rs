@@ -7,9 +7,9 @@ use super::{
     raw::{check_model, from_calls, list, raw_call},
 };
 use crate::response::show;
-use squall_collections::internal::DynSort;
+use squall_collections::DynSort;
 use squall_history::{EntryKind, View};
-use squall_judge::{Checker, Verdict, internal::Sink};
+use squall_judge::{Checker, Sink, Verdict};
 use squall_linear::{RawCall, RawOutcome, Value};
 
 pub(super) const CHECKER: Checker = Checker {

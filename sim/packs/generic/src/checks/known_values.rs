@@ -9,7 +9,7 @@ use crate::{
     spec::{Action, Guarantee},
 };
 use squall_history::abbreviate;
-use squall_judge::{Checker, Verdict, internal::Sink};
+use squall_judge::{Checker, Sink, Verdict};
 use std::collections::BTreeMap;
 
 pub(super) const CHECKER: Checker = Checker {

@@ -12,9 +12,9 @@ use crate::{
     response::{ClientEvent, Response, show},
     spec::{Action, Returns},
 };
-use squall_collections::internal::{Collect, DynSort};
+use squall_collections::{Collect, DynSort};
 use squall_history::{ClientId, OpId, Ownership, View};
-use squall_judge::{Checker, Verdict, internal::Sink};
+use squall_judge::{Checker, Sink, Verdict};
 use squall_linear::{CallId, RawCall, RawOutcome, Value};
 use std::collections::{BTreeMap, BTreeSet};
 

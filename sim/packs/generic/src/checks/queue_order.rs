@@ -9,7 +9,7 @@
 //! takes the first of these values, and so on.
 
 use super::contradiction::{Contradiction, op_id};
-use squall_collections::internal::DynSort;
+use squall_collections::DynSort;
 use squall_linear::{NEVER, RawCall, RawOutcome, Value};
 use std::collections::BTreeMap;
 

@@ -71,7 +71,7 @@ pub(crate) fn raw_call(call: Call<'_>, process: Value) -> RawCall {
     let mut raw = RawCall {
         id: CallId(call.op.id.0),
         process,
-        kind: request.names().1.into(),
+        kind: request.op.into(),
         key: request.steps.is_empty().then(|| Value::text(&request.key)),
         input: value.map_or(Value::Nil, Value::text),
         end,

@@ -5,7 +5,7 @@
 //! further adds that the next read contains, and so on. The history is linearizable exactly if real
 //! time agrees with these stages. A search would try every subset of the concurrent adds.
 
-use squall_collections::internal::Collect;
+use squall_collections::Collect;
 use squall_linear::{RawCall, RawOutcome, Value};
 use std::collections::{BTreeMap, BTreeSet};
 

@@ -1,6 +1,6 @@
 //! Runs every workload against an in-memory service, with and without a planted fault.
 
-use crate::{ClientEvent, Generic, Request, Response, Verb, Workload};
+use crate::{ClientEvent, Generic, Request, Response};
 use squall_env::{Env, LocalInstant};
 use squall_history::{
     Codec, Failure, NodeId, Op, OpResponse, Outcome, SeededStream, StreamEvent, stream,
@@ -57,7 +57,7 @@ enum Fault {
     /// Releases are acknowledged but have no effect.
     StuckLocks,
     /// This operation always fails.
-    Rejects(Verb),
+    Rejects(&'static str),
     /// Every operation fails.
     Unreachable,
     /// Reads find nothing.
@@ -143,10 +143,10 @@ impl Store {
     }
 
     fn apply(&mut self, request: &Request) -> Response {
-        if request.names().0 == "bank" {
+        if request.workload == "bank" {
             return self.apply_to_bank(request);
         }
-        if request.op == Verb::Read {
+        if request.op == "read" {
             let is_behind = match self.fault {
                 Fault::EmptyReplica | Fault::EmptyThenSilentReplica => true,
                 Fault::SlowReplica | Fault::SlowAndHangingReplicas => self.is_early(),
@@ -157,23 +157,23 @@ impl Store {
                 false => self.read(&request.key),
             };
             return match (request.workload, values.last(), self.fault) {
-                (Workload::Register, Some(value), Fault::WrappedReads) => {
+                ("register", Some(value), Fault::WrappedReads) => {
                     Response::Value(Some(format!("{{\"value\":\"{value}\"}}")))
                 }
-                (Workload::Register, None, Fault::MissingAsText) => {
+                ("register", None, Fault::MissingAsText) => {
                     Response::Value(Some("no such key".to_string()))
                 }
-                (Workload::Register, value, _) => Response::Value(value.cloned()),
-                (Workload::Counter, ..) => Response::Count(values.len() as i64),
+                ("register", value, _) => Response::Value(value.cloned()),
+                ("counter", ..) => Response::Count(values.len() as i64),
                 _ => Response::List(values),
             };
         }
-        if request.op == Verb::Txn {
+        if request.op == "txn" {
             let mut own = Data::new();
             let steps = request.steps.iter().map(|step| {
                 let snapshot = self.read(&step.key);
                 let list = own.entry(step.key.clone()).or_insert(snapshot);
-                if step.op == Verb::Read {
+                if step.op == "read" {
                     return list.clone();
                 }
                 list.push(step.value.clone());
@@ -185,34 +185,32 @@ impl Store {
         }
         let values = self.data.entry(request.key.clone()).or_default();
         match request.op {
-            Verb::Cas if values.last() != Some(&request.expected) => Response::Applied(false),
-            Verb::Acquire if !values.is_empty() => Response::Applied(false),
-            Verb::Cas => {
+            "cas" if values.last() != Some(&request.expected) => Response::Applied(false),
+            "acquire" if !values.is_empty() => Response::Applied(false),
+            "cas" => {
                 values.push(request.value.clone());
                 Response::Applied(true)
             }
-            Verb::Acquire => {
+            "acquire" => {
                 values.push(request.owner.clone());
                 self.token += 1;
                 Response::Token(self.token)
             }
-            Verb::Release if self.fault == Fault::StuckLocks => Response::Done,
-            Verb::Release => {
+            "release" if self.fault == Fault::StuckLocks => Response::Done,
+            "release" => {
                 values.retain(|owner| *owner != request.owner);
                 Response::Done
             }
-            Verb::Write if self.fault == Fault::FirstWriteWins && !values.is_empty() => {
-                Response::Done
-            }
-            Verb::Delete => {
+            "write" if self.fault == Fault::FirstWriteWins && !values.is_empty() => Response::Done,
+            "delete" => {
                 values.clear();
                 Response::Done
             }
-            Verb::Dequeue if self.fault == Fault::HiddenValues && values.len() == 30 => {
+            "dequeue" if self.fault == Fault::HiddenValues && values.len() == 30 => {
                 Response::Value(None)
             }
-            Verb::Dequeue if self.fault == Fault::Lifo => Response::Value(values.pop()),
-            Verb::Dequeue => Response::Value((!values.is_empty()).then(|| values.remove(0))),
+            "dequeue" if self.fault == Fault::Lifo => Response::Value(values.pop()),
+            "dequeue" => Response::Value((!values.is_empty()).then(|| values.remove(0))),
             _ if self.fault == Fault::ZeroedEnd && self.past.len() > 50 => {
                 values.push(format!("{}\0", &request.value[..request.value.len() - 1]));
                 Response::Done
@@ -267,7 +265,7 @@ impl Store {
                 self.apply(request);
                 return failure;
             }
-            Fault::Duplicates if is_rare && (stores || request.op == Verb::Increment) => {
+            Fault::Duplicates if is_rare && (stores || request.op == "increment") => {
                 self.apply(request);
             }
             Fault::DataLoss if self.past.len() > 100 => self.data.clear(),
@@ -308,9 +306,7 @@ impl Client for InMemoryClient {
                 SimEnv::sleep(Duration::from_secs(4)).await;
                 return Outcome::Info("timed out".to_string());
             }
-            if self.store.lock().unwrap().fault == Fault::SlowDequeues
-                && request.op == Verb::Dequeue
-            {
+            if self.store.lock().unwrap().fault == Fault::SlowDequeues && request.op == "dequeue" {
                 SimEnv::sleep(Duration::from_millis(500)).await;
             }
             let delay = |store: &Mutex<Store>| store.lock().unwrap().rng.in_range(1..=5);
@@ -539,7 +535,7 @@ fn under_eventual_consistency_only_writes_to_one_node_are_ordered() {
 fn only_a_write_that_fails_after_the_faults_shows_a_misconfiguration() {
     let increment = "{ at: 10ms, op: { workload: counter, op: increment, key: n } }";
     let script = format!("script: {{ ops: [{}] }}", [increment; 4].join(", "));
-    let fault = Fault::Rejects(Verb::Increment);
+    let fault = Fault::Rejects("increment");
     // The register's writes show recovery, so no further increment is attempted.
     let verdicts = run(&format!("register: {{}} }}, {{ {script}"), fault).verdicts;
     assert_eq!(verdicts[0], ("client-setup", Verdict::Valid));
@@ -661,13 +657,13 @@ fn a_misconfigured_client_gets_an_explanation_instead_of_a_verdict() {
     let rejected = "405 Method Not Allowed";
     for fault in [
         Fault::Unreachable,
-        Fault::Rejects(Verb::Write),
-        Fault::Rejects(Verb::Read),
+        Fault::Rejects("write"),
+        Fault::Rejects("read"),
     ] {
         assert_misconfigured("register: {}", fault, rejected);
     }
-    assert_misconfigured(ALL_REGISTER_OPS, Fault::Rejects(Verb::Cas), "no `cas`");
-    assert_misconfigured("lock: {}", Fault::Rejects(Verb::Release), "no `release`");
+    assert_misconfigured(ALL_REGISTER_OPS, Fault::Rejects("cas"), "no `cas`");
+    assert_misconfigured("lock: {}", Fault::Rejects("release"), "no `release`");
     for workload in ["register: {}", "set: {}", "counter: {}", "list-append: {}"] {
         assert_misconfigured(workload, Fault::BlindReads, "no read ever returned");
     }

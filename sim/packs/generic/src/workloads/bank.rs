@@ -179,7 +179,7 @@ const BALANCES: Checker = Checker {
     about: "every read of a `bank` has the initial total and no negative balance",
     client_side: true,
     prefix: true,
-    applies: &|view| any_request(view, |op| op.names().0 == SPEC.name),
+    applies: &|view| any_request(view, |op| op.workload == SPEC.name),
     check: &|view| worst(calls(view).into_iter().filter_map(wrong_balances)),
 };
 
@@ -192,7 +192,7 @@ fn rule(kind: &str) -> Option<&'static str> {
 }
 
 fn wrong_balances(read: Call<'_>) -> Option<Verdict> {
-    let found = balances(read).filter(|_| read.request.names().0 == SPEC.name)?;
+    let found = balances(read).filter(|_| read.request.workload == SPEC.name)?;
     let total: i128 = found.values().copied().map(i128::from).sum();
     let expected = i128::from(INITIAL) * found.len() as i128;
     let (kind, problem) = if total != expected {

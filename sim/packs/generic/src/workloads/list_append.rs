@@ -188,13 +188,13 @@ const ISOLATION: Checker = Checker {
     about: "the transactions of `list-append` show no anomaly that their isolation level forbids",
     client_side: true,
     prefix: true,
-    applies: &|view| any_request(view, |op| op.names().0 == SPEC.name),
+    applies: &|view| any_request(view, |op| op.workload == SPEC.name),
     check: &check_isolation,
 };
 
 fn check_isolation(view: &View<'_>) -> Verdict {
     let mut calls = calls(view);
-    calls.retain(|call| call.request.names().0 == SPEC.name);
+    calls.retain(|call| call.request.workload == SPEC.name);
     let weakest = calls.iter().map(|call| call.request.guarantee).min();
     let level = match weakest.unwrap_or_default() {
         Guarantee::ReadUncommitted => Level::ReadUncommitted,

@@ -13,7 +13,7 @@ use crate::{
     response::show,
     spec::{Action, Guarantee, OpSpec, Returns, WorkloadSpec},
 };
-use squall_collections::internal::Collect;
+use squall_collections::Collect;
 use squall_history::View;
 use squall_judge::Verdict;
 use squall_scenario::{

@@ -10,7 +10,7 @@ use crate::{
     thresholds::SEEDS_FOR_SOMETIMES,
 };
 use serde_json::{Value, json};
-use squall_history::internal::claims::{CUTS, FAULTS, INVARIANT, RequestUse, UNDECIDED};
+use squall_history::claims::{CUTS, FAULTS, INVARIANT, RequestUse, UNDECIDED};
 use std::collections::{BTreeMap, BTreeSet};
 
 const REJECTED: &str = "it never succeeded in the tests";

@@ -3,7 +3,7 @@
 
 use crate::plain::one_line;
 use maud::{Markup, html};
-use squall_collections::{LookupSet, internal::Collect};
+use squall_collections::{Collect, LookupSet};
 use squall_history::{CompletedOp, OpEnd, OpId};
 use squall_judge::Witness;
 use squall_linear::PartialLinearization;

@@ -24,12 +24,9 @@ use crate::{
     writers::replay_field,
 };
 use maud::{Markup, PreEscaped, html};
-use squall_collections::internal::Collect;
+use squall_collections::Collect;
 use squall_history::{CompletedOp, Entry, OpEnd, SimTime, View, target_nodes};
-use squall_judge::{
-    Verdict, Witness,
-    internal::{row_of, rows},
-};
+use squall_judge::{Verdict, Witness, row_of, rows};
 use squall_wire::{Destination, TraceEvent};
 
 /// The maximum number of characters shown of a log line, or of one line of a violation's details.

@@ -13,7 +13,7 @@ use crate::{
     tally::{RunSummary, ScenarioTally},
 };
 use maud::{Markup, html};
-use squall_collections::internal::Collect;
+use squall_collections::Collect;
 use std::collections::BTreeMap;
 
 /// The size of the mark that represents one run in the chart of runs, in pixels.

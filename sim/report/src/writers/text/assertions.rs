@@ -6,21 +6,15 @@ use crate::{
     coverage::{assessment::Shortfall, sections::totals},
     plain::flat,
 };
-use squall_collections::internal::DynSort;
-use squall_history::{
-    Entry,
-    internal::{assertions, log_summary},
-};
-use squall_judge::{
-    Witness,
-    internal::{NO_PANIC, program_findings, rows},
-};
+use squall_collections::DynSort;
+use squall_history::{Entry, assertion_summary, log_summary};
+use squall_judge::{NO_PANIC, Witness, program_findings, rows};
 
 /// The number of further failures that are listed.
 const LINES_MAX: usize = 10;
 
 pub(super) fn assertion_lines(report: &RunReport, history: &[Entry]) -> String {
-    let Some(summary) = assertions(history) else {
+    let Some(summary) = assertion_summary(history) else {
         let has_invariants = log_summary(history).is_some_and(|it| it.has_tested_invariant());
         return match has_invariants {
             true => other_failures(report, history),

@@ -6,8 +6,8 @@ use crate::{
     plain::{flat, printable},
     symptoms::with_symptoms,
 };
-use squall_collections::internal::DynSort;
-use squall_judge::{Verdict, internal::Symptom};
+use squall_collections::DynSort;
+use squall_judge::{Symptom, Verdict};
 use squall_linear::{
     Anomaly, Counterexample, HistoryVerdict, RawCall, RawHistory, RawOutcome, Value, draw_calls,
 };
@@ -127,7 +127,7 @@ fn by_model(out: &mut String, by: &ModelCheck<'_>, symptom: Option<&Symptom>) {
 fn by_checkers(out: &mut String, verdicts: &[(&'static str, Verdict)], stopped: Option<&str>) {
     for (name, verdict) in verdicts {
         let name = match verdict {
-            Verdict::Invalid(witness) => squall_judge::internal::row_of(name, witness.kind),
+            Verdict::Invalid(witness) => squall_judge::row_of(name, witness.kind),
             Verdict::Valid | Verdict::Unknown(_) => name,
         };
         say!(out, " {name:<16} {}", verdict.as_str());
@@ -168,7 +168,7 @@ fn describe_call(call: &RawCall) -> String {
 }
 
 fn anomaly(out: &mut String, found: &Anomaly, history: Option<&RawHistory>) {
-    let name = squall_judge::internal::common_name(found.kind).map(|it| format!(" {it}"));
+    let name = squall_judge::common_name(found.kind).map(|it| format!(" {it}"));
     say!(out, "\n{}:{}", found.kind, name.unwrap_or_default());
     found
         .steps

@@ -1,10 +1,7 @@
 //! The lines about a system file's invariants in the text report of a run.
 
 use crate::plain::flat;
-use squall_history::{
-    Entry,
-    internal::{InvariantState, log_summary},
-};
+use squall_history::{Entry, InvariantState, log_summary};
 
 /// Returns a line for each invariant that the run has not tested.
 pub(super) fn invariant_lines(history: &[Entry]) -> String {

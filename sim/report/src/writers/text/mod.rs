@@ -24,10 +24,9 @@ use crate::{
     thresholds::SEEDS_FOR_SOMETIMES,
 };
 use squall_history::{
-    EffectChange, EffectResult, Entry, EntryKind, IncidentKind, LEADER_INFERRED,
-    internal::incidents,
+    EffectChange, EffectResult, Entry, EntryKind, IncidentKind, LEADER_INFERRED, incidents,
 };
-use squall_judge::{NEVER_READY, Verdict, VerdictKind, failing_writes, internal::rows};
+use squall_judge::{NEVER_READY, Verdict, VerdictKind, failing_writes, rows};
 use std::collections::BTreeSet;
 use std::fmt::Write as _;
 use tabled::{Table, builder::Builder, settings::Style};

@@ -12,7 +12,7 @@ use crate::{
     stacks::{StackLimits, format_stacks},
     tally::ScenarioTally,
 };
-use squall_collections::internal::DynSort;
+use squall_collections::DynSort;
 use squall_history::Event;
 use std::collections::BTreeMap;
 use tabled::{builder::Builder, settings::Style};

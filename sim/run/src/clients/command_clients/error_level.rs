@@ -14,10 +14,7 @@ use crate::{
         MEASURED_ERRORS, MEASURED_REQUESTS, SIGNIFICANT_ERRORS,
     },
 };
-use squall_history::{
-    CommandOp, SimTime,
-    internal::{ErrorCount, ErrorLevel, ErrorSample},
-};
+use squall_history::{CommandOp, ErrorCount, ErrorLevel, ErrorSample, SimTime};
 use std::time::Duration;
 
 /// The operation of a sample that counts the requests of a command.

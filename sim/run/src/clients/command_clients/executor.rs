@@ -30,12 +30,9 @@ use crate::{
     trial::Stop,
 };
 use squall_history::{
-    ClientId, CommandExit, CommandOp, EntryKind, Event, EventKind, Incident, IncidentKind, Op,
-    OpId, Output, Party, Schedule, SimTime,
-    internal::{
-        ErrorCount, ExecutionRecord, ExecutionStatus, Notice, Period, Subject, in_test,
-        named_incident,
-    },
+    ClientId, CommandExit, CommandOp, EntryKind, ErrorCount, Event, EventKind, ExecutionRecord,
+    ExecutionStatus, Incident, IncidentKind, Notice, Op, OpId, Output, Party, Period, Schedule,
+    SimTime, Subject, in_test, named_incident,
 };
 use squall_machine::{AbortKind, Process, SimEnv};
 use std::{

@@ -19,10 +19,9 @@ use crate::{
 };
 use executor::{Ending, Executor};
 use futures_util::{StreamExt, stream::FuturesUnordered};
-use squall_collections::internal::DynSort;
+use squall_collections::DynSort;
 use squall_history::{
-    ClientId, CommandOp, Entry, EntryKind, Event, EventKind, Schedule, SimTime,
-    internal::executions, stream,
+    ClientId, CommandOp, Entry, EntryKind, Event, EventKind, Schedule, SimTime, executions, stream,
 };
 use squall_machine::{Process, SimEnv};
 use squall_scenario::workloads::{COMMANDS, OpSource, OpTiming};

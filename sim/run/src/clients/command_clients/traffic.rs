@@ -4,10 +4,9 @@ use crate::{
     clients::command_host::evidence::{ExecutionEvidence, Request},
     thresholds::SLOW_RESPONSE,
 };
-use squall_collections::internal::DynSort;
+use squall_collections::DynSort;
 use squall_history::{
-    NodeId, SimTime,
-    internal::{ErrorCount, FailedTest, OutageSign, Period, Reply, SlowResponses},
+    ErrorCount, FailedTest, NodeId, OutageSign, Period, Reply, SimTime, SlowResponses,
 };
 use std::{collections::BTreeSet, ops::Range};
 

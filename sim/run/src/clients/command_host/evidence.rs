@@ -1,7 +1,7 @@
 //! The facts about one execution of a command, from its traffic and its runner's structured report.
 
 use crate::clients::command_failure::CommandFailure;
-use squall_history::{NodeId, SimTime, internal::Reply};
+use squall_history::{NodeId, Reply, SimTime};
 
 /// The evidence about one execution, whether it passed, failed or was killed.
 #[derive(Clone, Debug, Default)]

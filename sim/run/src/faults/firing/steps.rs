@@ -10,15 +10,11 @@ use super::Faults;
 use crate::{context::RunContext, faults::agenda::Action};
 use squall_effect::Party;
 use squall_history::{
-    EffectChange, EffectResult, EntryKind, Event, FaultRef, NodeId, SimTime,
-    calls::trigger_observation,
-    internal::{LEADER_ELECTED, STEPS_COMPLETED},
+    EffectChange, EffectResult, EntryKind, Event, FaultRef, LEADER_ELECTED, NodeId,
+    STEPS_COMPLETED, SimTime, calls::trigger_observation,
 };
 use squall_scenario::{
-    PlannedFault, PlannedStart,
-    faults::Family,
-    format_duration,
-    internal::{Step, WAIT_KIND},
+    PlannedFault, PlannedStart, Step, WAIT_KIND, faults::Family, format_duration,
 };
 use std::{
     collections::{BTreeMap, BTreeSet},

@@ -5,7 +5,7 @@ use squall_history::{
     Effect, EffectChange as Change, EffectResult, Entry, EntryKind, Observation, Op, OpId, Party,
     SimTime,
 };
-use squall_judge::internal::is_rejection;
+use squall_judge::is_rejection;
 use std::{collections::BTreeMap, time::Duration};
 
 /// A fault that has started on these hosts, and has not ended.

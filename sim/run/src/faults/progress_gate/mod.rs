@@ -29,7 +29,7 @@ use crate::{
 };
 use evidence::Evidence;
 use squall_history::{EntryKind, Event, EventKind, SimTime};
-use squall_judge::internal::{FAULTS_ABANDONED, FAULTS_HELD};
+use squall_judge::{FAULTS_ABANDONED, FAULTS_HELD};
 use squall_scenario::{
     Heal, PlannedFault, PlannedStart, Sticky,
     faults::{self, Family},

@@ -5,8 +5,8 @@ use crate::{
 };
 use squall_effect::Party;
 use squall_history::{
-    EntryKind, Event, EventKind, EventSubject, IncidentKind, NodeId,
-    internal::{Notice, Subject, named_incident},
+    EntryKind, Event, EventKind, EventSubject, IncidentKind, NodeId, Notice, Subject,
+    named_incident,
 };
 use std::time::Duration;
 

@@ -12,7 +12,7 @@ use crate::thresholds::{
     BUSY_WORK_PER_CLIENT_WORK, IDLE_WORK_PER_SECOND,
 };
 use squall_history::SimTime;
-use squall_machine::internal::Work;
+use squall_machine::Work;
 use std::array::from_fn;
 
 /// A number for all work of the nodes, one for their transfers, and one for their messages.

@@ -1,7 +1,7 @@
 //! Decides from a run's work and its successes whether it has reached a limit.
 
 use crate::thresholds::{IDLE_WORK_PER_SECOND, SERVING_WORK_PER_SECOND, STALLED_WORK_MAX};
-use squall_machine::internal::Work;
+use squall_machine::Work;
 use std::time::Duration;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

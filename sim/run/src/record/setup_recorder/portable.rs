@@ -6,10 +6,7 @@ use crate::record::{
 };
 use serde::{Deserialize, Serialize};
 use squall_history::{LostOperation, Party, SimTime};
-use squall_wire::{
-    Destination, TraceEvent,
-    internal::{Traffic, Turn, TurnKind},
-};
+use squall_wire::{Destination, TraceEvent, Traffic, Turn, TurnKind};
 
 /// All that a run from scratch would have given to its recorders.
 #[derive(Serialize, Deserialize)]

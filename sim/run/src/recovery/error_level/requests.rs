@@ -6,8 +6,8 @@ use crate::{
     recovery::servers::{Servers, repeated_operations},
     service_events::Repetition,
 };
-use squall_collections::internal::DynSort;
-use squall_history::{Entry, EntryKind, Observation, internal::Notice, stream};
+use squall_collections::DynSort;
+use squall_history::{Entry, EntryKind, Notice, Observation, stream};
 use squall_machine::SimEnv;
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -44,7 +44,7 @@ fn repeatable(history: &[Entry], driver: &Driver<SimEnv>) -> Vec<Ranked> {
     let (mut requests, mut pending) = (BTreeMap::new(), BTreeMap::new());
     let (mut ranks, mut working) = (BTreeMap::new(), BTreeSet::new());
     let mut reports_state = false;
-    for entry in squall_scenario::internal::after_warm_up(history) {
+    for entry in squall_scenario::after_warm_up(history) {
         match &entry.what {
             EntryKind::Invoke { op, ask, .. } => {
                 let mut names = Vec::new();

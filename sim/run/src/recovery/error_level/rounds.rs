@@ -6,11 +6,8 @@ use crate::{
     phases::busy_check::{BusyCheck, note_busy},
     thresholds::ERROR_ROUNDS_MIN,
 };
-use squall_history::{
-    EntryKind, SimTime,
-    internal::{ErrorLevel, Notice},
-};
-use squall_judge::internal::RECOVERED_LATE;
+use squall_history::{EntryKind, ErrorLevel, Notice, SimTime};
+use squall_judge::RECOVERED_LATE;
 use std::time::Duration;
 
 /// Requests that have failed after the faults, and can be repeated without being recorded.

@@ -5,9 +5,9 @@ use crate::{
     pack::{Client, StreamSink},
     service_events::Repetition,
 };
-use squall_collections::internal::DynSort;
+use squall_collections::DynSort;
 use squall_env::Env;
-use squall_history::{NodeId, Outcome, internal::ErrorSample};
+use squall_history::{ErrorSample, NodeId, Outcome};
 use squall_machine::SimEnv;
 use std::{
     collections::{BTreeMap, BTreeSet},

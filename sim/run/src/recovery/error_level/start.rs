@@ -4,9 +4,9 @@
 //! pace than the measurement, so a verdict prefers the rerun without faults.
 
 use crate::{clients::driver::Driver, context::RunContext};
-use squall_history::{ClientId, Entry, EntryKind, NodeId, internal::ErrorCount, target_nodes};
+use squall_history::{ClientId, Entry, EntryKind, ErrorCount, NodeId, target_nodes};
 use squall_machine::SimEnv;
-use squall_scenario::internal::after_warm_up;
+use squall_scenario::after_warm_up;
 use std::collections::{BTreeMap, BTreeSet};
 
 #[derive(Default)]

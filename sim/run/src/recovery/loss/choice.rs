@@ -2,12 +2,8 @@
 
 use super::evidence::{exposures, last_writer};
 use crate::faults::interpreter::Interpreter;
-use squall_collections::internal::DynSort;
-use squall_history::{
-    NodeId,
-    internal::{Loss, LossRun},
-    stream,
-};
+use squall_collections::DynSort;
+use squall_history::{Loss, LossRun, NodeId, stream};
 use std::cmp::Reverse;
 
 pub(super) struct Choice {

@@ -1,6 +1,6 @@
 //! Reads from a history what the faults have shown about the nodes.
 
-use squall_collections::internal::Collect;
+use squall_collections::Collect;
 use squall_history::{EffectChange as Change, Entry, EntryKind, NodeId, Party, target_nodes};
 use std::collections::{BTreeMap, BTreeSet};
 

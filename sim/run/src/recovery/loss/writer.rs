@@ -9,7 +9,7 @@ use crate::{
     recovery::timeouts,
     thresholds::{ATTEMPTS_BEFORE_LOSS, LOSS_WRITES_MAX},
 };
-use squall_history::{Entry, EntryKind, NodeId, Op, Outcome, internal::Loss};
+use squall_history::{Entry, EntryKind, Loss, NodeId, Op, Outcome};
 use squall_machine::{HostId, SimEnv, SimNet};
 use std::{collections::BTreeMap, net::SocketAddr, sync::Arc, time::Duration};
 use tokio::sync::{mpsc, oneshot};

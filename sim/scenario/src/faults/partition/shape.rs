@@ -10,7 +10,7 @@ use crate::{
 };
 use serde_json::{Value as Json, json};
 use serde_yaml::{Mapping, Value as Yaml};
-use squall_collections::internal::DynSort;
+use squall_collections::DynSort;
 use squall_history::NodeId;
 
 /// The keys that specify a shape. A partition has exactly one of them.

@@ -6,7 +6,7 @@ use crate::{
     target::Target,
     yaml::{Diagnostic, SourceLocation, suggest},
 };
-use squall_history::{FaultRef, internal::STEPS_COMPLETED};
+use squall_history::{FaultRef, STEPS_COMPLETED};
 
 /// `places` has the place of each step, and `fault_places` that of each fault.
 pub(in crate::model) fn check(

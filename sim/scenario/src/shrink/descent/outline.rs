@@ -15,7 +15,7 @@ use crate::{
     },
     workloads::Commands,
 };
-use squall_collections::internal::DynSort;
+use squall_collections::DynSort;
 use squall_history::{EntryKind, NodeId};
 use std::time::Duration;
 

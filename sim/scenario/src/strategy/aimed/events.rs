@@ -2,7 +2,7 @@
 
 use squall_history::{
     Event::{self, *},
-    internal::MEMBER_PROMOTED,
+    MEMBER_PROMOTED,
 };
 
 /// Returns whether the event occurs in the normal operation of a service. A service's own events,

@@ -12,7 +12,7 @@ use crate::{
     workloads::may_hold,
     yaml::{Diagnostic, SourceLocation},
 };
-use squall_collections::internal::DynSort;
+use squall_collections::DynSort;
 use squall_history::stream;
 
 /// The way in which a chain takes part in a search.

@@ -24,9 +24,8 @@ use crate::{
     values::span,
 };
 use squall_history::{
-    Event,
+    Event, LEADER_ELECTED,
     calls::{CallFilter, CallPoint, Callers, Side},
-    internal::LEADER_ELECTED,
 };
 use std::{
     collections::VecDeque,

@@ -8,7 +8,7 @@ use crate::{
     target::{PlannedTarget, RoleTarget, Target},
     values::{Probability, Span},
 };
-use squall_collections::internal::DynSort;
+use squall_collections::DynSort;
 use std::time::Duration;
 
 impl Timeline<'_> {

@@ -208,7 +208,7 @@ fn only_runs_that_can_use_them_get_more_nodes() {
 #[test]
 fn an_outline_agrees_with_its_plan() {
     let scenario = scenario(&[CALIBRATION]);
-    let outliner = crate::internal::Outliner::new(scenario.clone());
+    let outliner = crate::Outliner::new(scenario.clone());
     for seed in 0..40 {
         let (outline, plan) = (outliner.outline(seed), plan(&scenario, seed));
         assert_eq!(

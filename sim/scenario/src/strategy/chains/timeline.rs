@@ -11,7 +11,7 @@ use crate::{
     target::Target,
     values::Span,
 };
-use squall_collections::internal::Collect;
+use squall_collections::Collect;
 use squall_history::{
     Event, NodeId, SeededStream,
     calls::{CallFilter, CallPoint, Callers},

@@ -1,8 +1,7 @@
 //! Tests of the names of crash states, and of stored crash points.
 
 use crate::{
-    BinarySystem, Diagnostics, Scenario, Vocabulary,
-    internal::CrashStates,
+    BinarySystem, CrashStates, Diagnostics, Scenario, Vocabulary,
     language::Value,
     model::Cue,
     parse_for_binaries, plan,

@@ -12,7 +12,7 @@ use crate::{
         Commands, SharedArgument, Workload, may_hold, may_write, value_size, weights, with_weights,
     },
 };
-use squall_collections::internal::DynSort;
+use squall_collections::DynSort;
 use squall_history::{Op, Schedule};
 
 /// The number of bytes whose storage and checking cost about as much as one system call.

@@ -16,7 +16,7 @@ use futures_util::FutureExt;
 use nix::errno::Errno;
 use squall_env::{Disk, File, OpenMode};
 use squall_history::calls::{FileCall, NodeCall};
-use squall_machine::{SimDisk, internal::Store};
+use squall_machine::{SimDisk, Store};
 use std::{
     io,
     ops::Range,

@@ -9,7 +9,7 @@ use crate::linux::{
 };
 use libc::timespec;
 use nix::errno::Errno;
-use squall_collections::internal::DynSort;
+use squall_collections::DynSort;
 
 const ALL_BITS: u32 = u32::MAX;
 

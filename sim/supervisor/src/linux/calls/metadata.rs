@@ -16,7 +16,7 @@ use crate::linux::{
 };
 use libc::{stat, timespec};
 use nix::errno::Errno;
-use squall_machine::internal::{FIRST_ADOPTED_ID, Store};
+use squall_machine::{FIRST_ADOPTED_ID, Store};
 
 const BLOCK_SIZE: u64 = 4096;
 

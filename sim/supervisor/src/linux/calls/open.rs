@@ -19,7 +19,7 @@ use crate::linux::{
 };
 use nix::errno::Errno;
 use squall_env::{Disk, OpenMode};
-use squall_machine::internal::Store;
+use squall_machine::Store;
 
 /// The flag that Linux sets on every file that is opened by its name.
 const O_LARGEFILE: i32 = 0o100_000;

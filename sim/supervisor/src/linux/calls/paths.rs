@@ -12,7 +12,7 @@ use crate::linux::{
 };
 use crate::program::{DATA_DIR, ProcessEvent};
 use nix::errno::Errno;
-use squall_machine::{SimDisk, internal::Store};
+use squall_machine::{SimDisk, Store};
 
 pub(super) fn read_path(k: &Kernel, address: Text) -> Reply<String> {
     path_text(k.memory().read_string(address, libc::PATH_MAX as usize)?)

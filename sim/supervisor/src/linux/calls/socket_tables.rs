@@ -4,7 +4,7 @@ use crate::linux::{
     kernel::Kernel,
     objects::{Address, Socket},
 };
-use squall_collections::internal::{Collect, DynSort};
+use squall_collections::{Collect, DynSort};
 use squall_machine::{TcpInfo, TcpState};
 use std::net::{IpAddr, SocketAddr};
 

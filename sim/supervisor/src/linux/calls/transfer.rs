@@ -18,7 +18,7 @@ use crate::linux::{
 use libc::iovec;
 use nix::errno::Errno;
 use squall_history::calls::FileCall;
-use squall_machine::{SECTOR, internal::Store};
+use squall_machine::{SECTOR, Store};
 use std::sync::Arc;
 
 /// The most bytes that are copied at once to a stream, or from a device.

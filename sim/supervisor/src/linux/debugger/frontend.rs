@@ -7,7 +7,7 @@ use super::{
 };
 use crate::linux::sys::trace;
 use nix::sys::signal::Signal;
-use squall_image::internal::Image;
+use squall_image::Image;
 use std::{
     ffi::OsString,
     fmt::Display,

@@ -1,7 +1,7 @@
 //! Links through which gdb finds the loader, the debug files and the sources of an image.
 
 use elf::{ElfStream, endian::AnyEndian};
-use squall_image::internal::Image;
+use squall_image::Image;
 use std::{
     ffi::CStr,
     fs::{self, File},

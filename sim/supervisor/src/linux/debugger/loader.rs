@@ -188,7 +188,7 @@ impl AuxiliaryVector {
             .chain(libraries)
             .filter(|it| it.p_memsz > 0)
             .count() as u64;
-        let loader = squall_image::internal::path_in_node(&thread.file_at(self.loader()?)?);
+        let loader = squall_image::path_in_node(&thread.file_at(self.loader()?)?);
         let entry_size = if loader.to_str()?.contains("musl") {
             8
         } else {

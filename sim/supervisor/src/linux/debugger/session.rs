@@ -10,7 +10,7 @@ use super::{
 use crate::linux::end::End;
 use gdbstub::common::Signal;
 use nix::sys::signal::Signal as HostSignal;
-use squall_collections::internal::DynSort;
+use squall_collections::DynSort;
 use squall_history::SimTime;
 use squall_machine::Process;
 use std::{io, sync::Arc, time::Duration};

@@ -9,7 +9,7 @@ use crate::{
     program::Exit,
 };
 use nix::sys::signal::Signal;
-use squall_collections::internal::DynSort;
+use squall_collections::DynSort;
 use squall_history::SimTime;
 use std::{
     collections::BTreeMap,
@@ -193,7 +193,7 @@ impl Survey {
     ) -> Result<Subject, String> {
         let pid = process.and_then(|text| text.parse().ok());
         let is_named = |it: &Identity| {
-            let path = squall_image::internal::path_in_node(&it.executable);
+            let path = squall_image::path_in_node(&it.executable);
             process.is_none_or(|name| pid == Some(it.pid) || path.ends_with(name))
         };
         let failure = failure.filter(|it| it.host == host && is_named(&it.process));

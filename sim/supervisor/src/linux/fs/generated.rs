@@ -9,7 +9,7 @@ use crate::{
     },
     program::{DATA_DIR, Program},
 };
-use squall_collections::internal::Collect;
+use squall_collections::Collect;
 use squall_machine::{BACKLOG, Process};
 use std::{collections::BTreeMap, net::Ipv4Addr};
 

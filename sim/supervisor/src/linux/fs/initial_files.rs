@@ -12,7 +12,7 @@ use crate::{
     },
 };
 use nix::errno::Errno;
-use squall_machine::internal::Store;
+use squall_machine::Store;
 
 impl FileSystem {
     /// Installs `files`, or only those in memory if this root has been used before.

@@ -1,7 +1,7 @@
 //! Advisory file locks.
 
 use crate::linux::objects::FileId;
-use squall_collections::internal::DynSort;
+use squall_collections::DynSort;
 use std::ops::Range;
 
 /// The holder of a lock.

@@ -12,7 +12,7 @@ use nix::{
     unistd::{Whence, lseek},
 };
 use squall_env::WallTime;
-use squall_machine::{FileAttributes, SECTOR, internal::Store};
+use squall_machine::{FileAttributes, SECTOR, Store};
 use std::{
     collections::{BTreeMap, btree_map::Entry},
     fs::File,

@@ -7,8 +7,8 @@ use crate::{
     linux::objects::Storage,
     program::{DATA_DIR, PROJECT_DIR, PYTHON_HOOK_DIR, Program, Project},
 };
-use squall_image::internal::Image;
-use squall_machine::internal::{ROOT_LAYER, Store};
+use squall_image::Image;
+use squall_machine::{ROOT_LAYER, Store};
 use std::{
     collections::{BTreeMap, BTreeSet},
     ops::Bound,

@@ -14,12 +14,11 @@ use crate::{
     },
 };
 use nix::errno::Errno;
-use squall_collections::internal::Collect;
+use squall_collections::Collect;
 use squall_env::WallTime;
 use squall_history::NodeId;
 use squall_machine::{
-    FileAttributes, Process, SimDisk,
-    internal::{Adoption, AnyOrigin, LayerLookup, Store, is_in_root_layer},
+    Adoption, AnyOrigin, FileAttributes, LayerLookup, Process, SimDisk, Store, is_in_root_layer,
 };
 use std::{collections::BTreeMap, sync::Arc};
 

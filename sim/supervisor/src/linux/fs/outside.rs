@@ -25,12 +25,9 @@ use crate::{
 };
 use inputs::InputLog;
 use nix::errno::Errno;
-use squall_collections::internal::Collect;
+use squall_collections::Collect;
 use squall_history::stream;
-use squall_machine::{
-    Process, SimDisk,
-    internal::{adopted_id, inputs::Aspect},
-};
+use squall_machine::{Process, SimDisk, adopted_id, inputs::Aspect};
 use std::{
     cell::{Cell, RefCell},
     collections::{BTreeMap, BTreeSet},

@@ -3,7 +3,7 @@
 use super::{mounts::Origin, outside::Outside};
 use crate::linux::objects::{Object, ReadOnlyFile, Status, errno_of};
 use nix::errno::Errno;
-use squall_machine::internal::adopted_id;
+use squall_machine::adopted_id;
 
 impl Origin {
     /// Returns the metadata. Like the other methods, this follows no link.

@@ -9,7 +9,7 @@ use super::{
     state::Kernel,
 };
 use crate::linux::tracee::Location;
-use squall_history::internal::{EXIT_PLACE, Hold};
+use squall_history::{EXIT_PLACE, Hold};
 
 impl Kernel {
     /// Profiles or holds an arrival.

@@ -10,7 +10,7 @@ use crate::{
     },
     program::{Exit, ProcessEvent},
 };
-use squall_collections::internal::Collect;
+use squall_collections::Collect;
 use squall_history::stacks::DumpReason;
 use squall_machine::StackLog;
 

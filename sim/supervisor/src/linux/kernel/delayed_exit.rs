@@ -7,7 +7,7 @@
 
 use super::profile::PROFILE_LINGER;
 use crate::linux::tracee::{Blocked, GoLock, Memory};
-use squall_collections::internal::DynSort;
+use squall_collections::DynSort;
 
 /// The sleeps before a lock is opened, in microseconds. Their sum is not a round number, at which
 /// a sleeping holder would be likely to wake.

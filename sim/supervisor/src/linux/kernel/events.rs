@@ -10,10 +10,7 @@ use super::{
     thread::Call,
 };
 use crate::linux::{objects::Address, tracee::Location};
-use squall_history::{
-    Stall,
-    internal::{REPLY_PLACE, TIMER_PLACE},
-};
+use squall_history::{REPLY_PLACE, Stall, TIMER_PLACE};
 
 impl Kernel {
     fn follows_event(&self, name: &str) -> bool {

@@ -4,10 +4,10 @@ use super::state::Kernel;
 use crate::linux::{objects::DataFile, tracee::resolve};
 use nix::errno::Errno;
 use squall_history::{
+    FileCallRecord,
     calls::{FileCall, NodeCall},
-    internal::FileCallRecord,
 };
-use squall_machine::internal::FileCallLog;
+use squall_machine::FileCallLog;
 
 /// The errors that disk faults cause.
 const DISK_ERRORS: [Errno; 4] = [Errno::EIO, Errno::ENOSPC, Errno::EROFS, Errno::EDQUOT];

@@ -4,7 +4,7 @@
 use super::state::Kernel;
 use crate::linux::tracee::{Sample, Unwinder, resolve};
 use squall_history::{Stall, stacks::DumpReason};
-use squall_machine::{StackLog, internal::FileCallLog};
+use squall_machine::{FileCallLog, StackLog};
 use std::sync::{Arc, Mutex};
 
 /// The number of holds at one place whose stacks are captured.

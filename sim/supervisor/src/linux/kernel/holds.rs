@@ -13,10 +13,7 @@ use super::{
     timing::MOMENT,
 };
 use crate::linux::tracee::{Location, Use};
-use squall_history::{
-    Stall,
-    internal::{EXIT_PLACE, Hold, TIMER_PLACE, USUAL_STALL_MAX},
-};
+use squall_history::{EXIT_PLACE, Hold, Stall, TIMER_PLACE, USUAL_STALL_MAX};
 
 /// The time that a held thread gets to release a spin lock before its waiters try again.
 const HEAD_START: u64 = 20_000;

@@ -1,7 +1,7 @@
 //! Splits a program's output into lines.
 
 use crate::program::{Exit, OutputFn, OutputStream, ProcessEnd, ProcessEvent, ProcessObserver};
-use squall_input::internal::secrets::Secrets;
+use squall_input::secrets::Secrets;
 use squall_machine::Process;
 use std::{collections::BTreeMap, sync::Arc};
 

@@ -7,9 +7,9 @@ use super::{
     sharing::{Datum, SharedData},
 };
 use crate::linux::tracee::{SiteKind, Use};
-use squall_collections::internal::DynSort;
+use squall_collections::DynSort;
 use squall_effect::StallPoint;
-use squall_history::internal::{PlaceProfile, ReachedPlace, Sharing};
+use squall_history::{PlaceProfile, ReachedPlace, Sharing};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// The number of arrivals in a run after which each place gets only the allowance of a library.

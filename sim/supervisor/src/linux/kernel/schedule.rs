@@ -2,7 +2,7 @@
 
 use super::sampling::{Interest, SiteId};
 use crate::linux::tracee::{SiteKind, Use};
-use squall_history::internal::Hold;
+use squall_history::Hold;
 use std::collections::BTreeMap;
 
 /// The most arrivals at a place that are held, for one thread or goroutine and for all. Each costs

@@ -1,7 +1,7 @@
 //! Finds the places at which several threads use the same address. An *actor* is a thread or a goroutine.
 
 use crate::linux::tracee::Use;
-use squall_history::internal::Sharing;
+use squall_history::Sharing;
 use std::collections::BTreeMap;
 
 /// The most accesses that are remembered for one word, and the most words.

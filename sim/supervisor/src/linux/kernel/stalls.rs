@@ -15,7 +15,7 @@ use crate::linux::{
     tracee::{Location, SiteKind, Use},
 };
 use squall_effect::StallPoint;
-use squall_history::internal::EXIT_PLACE;
+use squall_history::EXIT_PLACE;
 
 /// The nanoseconds within which Go notices a goroutine that keeps its only CPU, and preempts it.
 const GO_TIME_SLICE: u64 = 30_000_000;

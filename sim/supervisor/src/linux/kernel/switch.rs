@@ -15,7 +15,7 @@ use crate::{
     },
     program::Exit,
 };
-use squall_collections::internal::Collect;
+use squall_collections::Collect;
 use std::collections::BTreeSet;
 
 impl Kernel {

@@ -12,7 +12,7 @@ use crate::linux::{
 };
 use futures_util::future::BoxFuture;
 use linux_raw_sys::general::robust_list_head;
-use squall_history::{calls::NodeCall, internal::Hold, stacks::ThreadState};
+use squall_history::{Hold, calls::NodeCall, stacks::ThreadState};
 use squall_machine::Lingering;
 use std::{io, ops::Range, time::Duration};
 
@@ -97,7 +97,7 @@ pub(crate) struct Call {
     /// The bytes written to a file, whose number the call returns once its sync has succeeded.
     pub(crate) written: Range<u64>,
     /// The call's latest step on a file, if the run follows such calls.
-    pub(super) on_file: Option<Box<squall_history::internal::FileCallRecord>>,
+    pub(super) on_file: Option<Box<squall_history::FileCallRecord>>,
     /// The end of a named pipe that waits for the other end to be opened.
     pub(crate) pipe: Option<Pipe>,
     /// The signal mask that applies while the call waits, if it is not the thread's own.

@@ -14,7 +14,7 @@ use crate::linux::{
 };
 use crate::program::OutputStream;
 use squall_history::calls::{FileCall, NodeCall, Side};
-use squall_machine::internal::FileCallLog;
+use squall_machine::FileCallLog;
 
 impl Kernel {
     /// Reports the start of the call that `describe` returns, unless an earlier attempt has. This

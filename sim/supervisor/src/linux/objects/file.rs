@@ -5,7 +5,7 @@ use nix::{
     errno::Errno,
     sys::memfd::{MFdFlags, memfd_create},
 };
-use squall_machine::{FileStatus, SimDir, SimFile, internal::Store};
+use squall_machine::{FileStatus, SimDir, SimFile, Store};
 use std::{fs::File, ops::Range, os::unix::fs::FileExt, sync::Arc};
 
 /// The metadata that `stat` reports.

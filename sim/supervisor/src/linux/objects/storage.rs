@@ -4,7 +4,7 @@
 //! includes that node.
 
 use squall_history::NodeId;
-use squall_machine::internal::Store;
+use squall_machine::Store;
 
 /// The position of the node in an inode number. The ids of all stores are shorter.
 const NODE_SHIFT: u32 = 48;

@@ -13,7 +13,7 @@ use super::{
 };
 use backup::Backup;
 use running::Group;
-use squall_collections::internal::Collect;
+use squall_collections::Collect;
 use std::{
     cell::RefCell,
     fs::File,
@@ -113,7 +113,6 @@ impl Snapshot {
 
     /// Like [`take`](Self::take), but the programs continue when the snapshot is dropped. If that
     /// fails, they stay frozen, and so the next snapshot fails.
-    #[doc(hidden)]
     pub fn take_temporarily() -> io::Result<Snapshot> {
         let mut snapshot = Snapshot::take()?;
         snapshot.is_temporary = true;

@@ -12,7 +12,7 @@ use super::{
 };
 use crate::linux::{end::End, sys::pages::PAGE};
 use nix::sys::ptrace;
-use squall_collections::internal::DynSort;
+use squall_collections::DynSort;
 use squall_effect::StallPoint;
 use std::{
     hash::{DefaultHasher, Hash, Hasher},

@@ -9,7 +9,7 @@ use super::{
 };
 use crate::linux::sys::pages::PAGE;
 use regex_lite::Regex;
-use squall_collections::internal::DynSort;
+use squall_collections::DynSort;
 use squall_effect::StallPoint;
 use std::{
     fs::{self, File},
@@ -56,7 +56,7 @@ impl Image {
         skips: fn(&str) -> bool,
     ) -> io::Result<Option<Image>> {
         let (own, path) = (tracee.executable_link(), tracee.memory.path_of(&region));
-        let in_node = squall_image::internal::path_in_node(&path);
+        let in_node = squall_image::path_in_node(&path);
         let (is_executable, text) = (path == fs::read_link(&own)?, in_node.to_string_lossy());
         let seen = if is_executable { executable } else { &text };
         let name = seen.rsplit('/').next().unwrap_or_default().to_string();

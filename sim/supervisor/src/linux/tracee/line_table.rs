@@ -8,7 +8,7 @@ use super::code::{LineSites, Module, is_runtime_file};
 use crate::linux::sys::{file_view::map_code_file, shared_bytes::SharedBytes};
 use memmap2::Mmap;
 use sha2::{Digest, Sha256};
-use squall_collections::internal::Collect;
+use squall_collections::Collect;
 use std::{
     fs::{self, File},
     io,
@@ -102,7 +102,7 @@ fn create(dir: &Path, file: &File, is_program: bool, paths: [&Path; 2]) -> io::R
         let selection = io::read_to_string(&lock)?;
         let path = fs::read_link(format!("/proc/self/fd/{}", file.as_raw_fd()))?;
         let name = path.file_name().unwrap_or_default().to_string_lossy();
-        let in_node = squall_image::internal::path_in_node(&path);
+        let in_node = squall_image::path_in_node(&path);
         let is_in = |dirs: &[&str]| dirs.iter().any(|it| in_node.starts_with(it));
         let is_installed = is_in(&["/lib", "/lib64", "/usr/lib", "/usr/lib64"]);
         let is_skipped =

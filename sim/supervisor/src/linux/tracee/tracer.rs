@@ -22,7 +22,7 @@ use nix::{
     time::ClockId,
     unistd::{Pid, gettid},
 };
-use squall_collections::internal::DynSort;
+use squall_collections::DynSort;
 use std::{
     cell::RefCell,
     os::{

@@ -13,7 +13,7 @@ use squall_engine::{
     portable::{self, Results},
 };
 use squall_report::CommandLine;
-use squall_supervisor::{host, internal::describe_file};
+use squall_supervisor::{describe_file, host};
 use std::path::Path;
 
 pub(super) fn run(args: &Args, options: &SystemOptions, builtin: &Systems) -> Result<Exit, Error> {

@@ -1,13 +1,10 @@
 //! `squall export --standalone`: writes a script that tries a failure on a real kernel.
 
 use crate::{commands::replay, system_file::SystemOptions};
-use squall_binary::{
-    Overrides, SystemFile,
-    internal::{SCRIPT, Standalone, Violation},
-};
+use squall_binary::{Overrides, SCRIPT, Standalone, SystemFile, Violation};
 use squall_engine::{Error, Exit, Systems, artifacts::SavedRun, replay::FileView, run::CheckedRun};
-use squall_input::internal::atomic;
-use squall_report::{CommandLine, FailureSummary, internal::Cause};
+use squall_input::atomic;
+use squall_report::{Cause, CommandLine, FailureSummary};
 use squall_scenario::Plan;
 use std::{fs, path::Path};
 
@@ -107,8 +104,7 @@ fn tested_cause(run: &Path) -> Option<(FailureSummary, String)> {
 /// Returns the violations of a run: the one that was `tested`, and then the earliest first.
 fn violations(checked: &CheckedRun, tested: Option<(FailureSummary, String)>) -> Vec<Violation> {
     let mut all = Vec::new();
-    for finding in squall_judge::internal::findings(&checked.report.verdicts, &checked.run.history)
-    {
+    for finding in squall_judge::findings(&checked.report.verdicts, &checked.run.history) {
         let cause = tested
             .iter()
             .find(|it| it.0.has_tested(&finding))

@@ -43,10 +43,8 @@ pub(super) fn create(_dir: &Path, _args: &Args) -> Result<String, String> {
 /// Writes the project into `dir`, and returns a summary.
 #[cfg(feature = "binary")]
 pub(super) fn create(dir: &Path, args: &Args) -> Result<String, String> {
-    use squall_compose::internal::{
-        Choices, Files, Project, Sources, find_files, role_name, translate,
-    };
-    use squall_init::internal::{ComposeDraft, ComposeSystem, path_from};
+    use squall_compose::{Choices, Files, Project, Sources, find_files, role_name, translate};
+    use squall_init::{ComposeDraft, ComposeSystem, path_from};
 
     let (stack, reader) = (&args.stack, Files::direct());
     let given = find_files(&stack.compose)?;
@@ -105,8 +103,6 @@ pub(super) fn create(dir: &Path, args: &Args) -> Result<String, String> {
     let file = squall_binary::SystemFile::parse(path, text).map_err(|error| {
         format!("nothing was written, because the system file for these services would be invalid:\n{error}")
     })?;
-    system
-        .notes
-        .extend(squall_binary::internal::volume_notes(&file));
+    system.notes.extend(squall_binary::volume_notes(&file));
     draft(&system)?.write().map_err(|error| error.to_string())
 }

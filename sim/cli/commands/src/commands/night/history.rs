@@ -4,13 +4,11 @@ use crate::terminal::show;
 use squall_engine::{
     Error, Exit,
     clock::unix_ms,
-    internal::project::{MarkRequest, mark_failure},
     known,
-    night::{self, MAX_DRAFTS, NightWarning, escape_line, short_commit},
+    night::{self, MAX_DRAFTS, MarkRequest, NightWarning, escape_line, mark_failure, short_commit},
 };
 use squall_report::{
-    Finding, KnownFailure, NightlyHistory, NightlyRun,
-    internal::{BugKey, Marking, bug_rows, details_of},
+    BugKey, Finding, KnownFailure, Marking, NightlyHistory, NightlyRun, bug_rows, details_of,
 };
 use std::{cell::Cell, collections::BTreeSet, path::PathBuf};
 use tabled::{builder::Builder, settings::Style};

@@ -4,8 +4,8 @@ use crate::system_file::SystemOptions;
 use clap::{ValueEnum, value_parser};
 use squall_engine::{
     Error, Exit, Systems,
-    internal::project,
     night::{self, JobExtras, JobKind, JobOptions, JobValue, NightWarning},
+    project,
     sweep::MAX_SEEDS,
 };
 use std::{

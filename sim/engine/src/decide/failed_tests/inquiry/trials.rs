@@ -8,11 +8,8 @@ use crate::{
     },
     lab::series::Halt,
 };
-use squall_history::{
-    SimTime,
-    internal::{ExecutionRecord, ExecutionStatus, Period, Reply, Variation},
-};
-use squall_run::internal::{Cut, CutKind, Freeze, Stop, Trial};
+use squall_history::{ExecutionRecord, ExecutionStatus, Period, Reply, SimTime, Variation};
+use squall_run::{Cut, CutKind, Freeze, Stop, Trial};
 use std::{ops::Range, sync::Arc, time::Duration};
 
 /// The extra time of a cut when it is repeated under another timing.

@@ -1,7 +1,7 @@
 //! Tests of the comparison between a run and its references.
 
 use super::{super::orders::candidates, *};
-use squall_history::internal::StoreCount;
+use squall_history::StoreCount;
 use squall_scenario::parse_value;
 
 fn script(method: &str) -> Resend {

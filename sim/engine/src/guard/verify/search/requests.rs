@@ -7,7 +7,7 @@ use crate::{
     line::single_line,
     scenario,
 };
-use squall_scenario::internal::requests::Resend;
+use squall_scenario::requests::Resend;
 
 /// The most variations at the end of a round that interrupt its last call.
 const LAST_CALL: u64 = 4;

@@ -6,10 +6,7 @@ use super::{
 };
 use crate::lab::work::{self, Spent};
 use squall_history::SimTime;
-use squall_run::{
-    Branch, Pack,
-    internal::{Resumption, run_with_pauses},
-};
+use squall_run::{Branch, Pack, Resumption, run_with_pauses};
 use std::{
     ops::Range,
     os::unix::net::UnixStream,

@@ -5,11 +5,8 @@ use crate::history;
 use serde::{Deserialize, Serialize};
 use signal_hook::low_level::exit;
 use squall_history::Entry;
-use squall_machine::internal::{RunWork, inputs, take_run_work};
-use squall_run::{
-    Branch, BranchEnd, Pack, Run,
-    internal::{CloneRecording, SetupRecorder},
-};
+use squall_machine::{RunWork, inputs, take_run_work};
+use squall_run::{Branch, BranchEnd, CloneRecording, Pack, Run, SetupRecorder};
 use std::{
     io::{Read, Write},
     os::unix::net::UnixStream,
@@ -119,7 +116,7 @@ fn report_end(
             true => Message::Finished {
                 digest: run.digest,
                 sim: run.sim,
-                cpu: run.cpu + squall_machine::internal::platform::own_cpu_time(),
+                cpu: run.cpu + squall_machine::platform::own_cpu_time(),
                 overflowed: run.overflowed,
                 stopped: run.stopped,
                 memory,

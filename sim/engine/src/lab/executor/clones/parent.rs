@@ -3,8 +3,8 @@
 use super::child::Message;
 use crate::{clock::unix_ms, history};
 use rustix::process::{Pid, Signal, kill_process};
-use squall_machine::internal::RunWork;
-use squall_run::{ContinueFn, Pack, Run, internal::CloneRecording};
+use squall_machine::RunWork;
+use squall_run::{CloneRecording, ContinueFn, Pack, Run};
 use std::{
     cell::Cell,
     fmt,
@@ -107,7 +107,7 @@ fn read_run(
                 work: [setup, prefix, rest],
                 inputs,
             } => {
-                squall_machine::internal::inputs::extend(inputs);
+                squall_machine::inputs::extend(inputs);
                 return Ok(Cloned {
                     run: Run {
                         history,
@@ -174,5 +174,5 @@ fn await_clone(pid: u32, mut read: impl FnMut() -> io::Result<usize>) -> Failure
 /// Returns whether a clone waits for a lock. Another thread must have held it during the fork, and
 /// that thread does not exist in the clone.
 fn is_deadlocked(pid: u32) -> bool {
-    squall_machine::internal::platform::current().waits_for_lock(pid)
+    squall_machine::platform::current().waits_for_lock(pid)
 }

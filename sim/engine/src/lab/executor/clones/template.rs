@@ -7,10 +7,7 @@ use super::{
     parent::{Cloned, Failure, follow, impossible, socket_pair},
 };
 use crate::lab::work;
-use squall_run::{
-    Branch, Pack,
-    internal::{Continuation, ServeFn, SetupRecorder, run_recorded_template},
-};
+use squall_run::{Branch, Continuation, Pack, ServeFn, SetupRecorder, run_recorded_template};
 use squall_scenario::Plan;
 use std::{
     cmp::Ordering,

@@ -6,7 +6,7 @@
 use super::checkpoint::Checkpoint;
 use crate::lab::{change::Change, work};
 use squall_history::SimTime;
-use squall_run::{Pack, Run, internal::Trial};
+use squall_run::{Pack, Run, Trial};
 use squall_scenario::Plan;
 use std::{ops::Range, sync::Arc, time::Duration};
 

@@ -3,7 +3,7 @@
 //! A process holds a lock on its file, and replaces only a file whose lock it has.
 
 use crate::process::hostname;
-use squall_report::internal::{Cause, RunResult};
+use squall_report::{Cause, RunResult};
 use std::{
     collections::BTreeMap,
     fs::File,

@@ -18,10 +18,7 @@ use crate::{
         settle::{Scope, Started},
     },
 };
-use squall_report::{
-    TestResult,
-    internal::{RunResult, SweepResults},
-};
+use squall_report::{RunResult, SweepResults, TestResult};
 
 /// The task of one job: the first execution of a rerun, or else the rest of it.
 pub(super) struct RerunStep {

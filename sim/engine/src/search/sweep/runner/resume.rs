@@ -12,8 +12,8 @@ use crate::{
         schedule::ScheduledRun,
     },
 };
-use squall_collections::internal::Collect;
-use squall_report::internal::{RunResult, SweepResults, masked_seed};
+use squall_collections::Collect;
+use squall_report::{RunResult, SweepResults, masked_seed};
 use std::{
     collections::BTreeMap,
     fs::{self, File},

@@ -15,7 +15,7 @@ use crate::{
         settle::{Scope, Started},
     },
 };
-use squall_report::{TestResult, internal::RunResult};
+use squall_report::{RunResult, TestResult};
 use squall_scenario::{Plan, Regression};
 
 /// The key of the notes in a record that reports show with its failure.

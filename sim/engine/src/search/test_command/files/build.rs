@@ -9,8 +9,8 @@ use crate::{
     project::from_current_dir,
     search::test_command::toolchain::{self, Program, Wanted},
 };
-use squall_input::internal::atomic;
-use squall_run::internal::BuildInputs;
+use squall_input::atomic;
+use squall_run::BuildInputs;
 use std::{
     collections::BTreeMap,
     fs,

@@ -1,7 +1,7 @@
 //! Finds the names of variables in a project's code.
 
 use memchr::memmem;
-use squall_collections::internal::Collect;
+use squall_collections::Collect;
 use std::{collections::BTreeSet, fs, path::Path};
 use walkdir::{DirEntry, WalkDir};
 

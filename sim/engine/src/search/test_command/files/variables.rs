@@ -11,8 +11,8 @@ use crate::search::{
     sweep::seed_from_text,
     test_command::{options::TestCommand, toolchain::Program},
 };
-use squall_collections::internal::Collect;
-use squall_input::internal::secrets::suggests_credential;
+use squall_collections::Collect;
+use squall_input::secrets::suggests_credential;
 use std::{
     collections::{BTreeMap, BTreeSet},
     env,

@@ -7,7 +7,7 @@ mod cargo;
 mod go;
 
 use super::Program;
-use squall_run::internal::BuildInputs;
+use squall_run::BuildInputs;
 use std::{
     collections::BTreeMap,
     path::{Path, PathBuf},

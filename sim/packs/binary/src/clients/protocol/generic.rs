@@ -21,9 +21,7 @@ use squall_run::{
     BoxFuture, Client, ClientContext, RealContext, SimEnv, Transport,
     router::{Router, RouterConfig},
 };
-use squall_scenario::{
-    BinarySystem, Params, internal::set_workload_defaults, language::single_entry, yaml::flow,
-};
+use squall_scenario::{BinarySystem, Params, language::single_entry, yaml::flow};
 use std::{net::SocketAddr, sync::Arc};
 
 const NO_PROTOCOL: &str = "the system file has no `protocol`";
@@ -63,7 +61,9 @@ impl GenericTransport {
         for workload in WorkloadSpec::all() {
             let operations = self.file.document.operations(workload);
             if operations.is_some_and(|it| it.contains(&"txn")) {
-                set_workload_defaults(limits, workload.name, "{ max_steps: 4 }");
+                limits
+                    .workload_defaults
+                    .push((workload.name, "{ max_steps: 4 }"));
             }
         }
     }

@@ -4,7 +4,7 @@ use crate::file::{NodeInfo, Topology};
 use squall_generic::{Request, Response};
 use squall_history::{Failure, NodeId, Op, OpResponse, Outcome, Output};
 use squall_run::{
-    internal::ClientProgram,
+    ClientProgram,
     retry::{AttemptError, RetryError},
     router::{self, Route, Sender},
 };

@@ -1,7 +1,7 @@
 //! Selects a test of a Go test binary, within the user's own `-test.run`.
 
 use regex_lite::{Regex, escape};
-use squall_scenario::internal::LIST_TESTS;
+use squall_scenario::LIST_TESTS;
 
 pub(super) fn arguments(given: &[String], name: &str) -> Vec<String> {
     let (mut pattern, mut others, mut given) = ("", Vec::new(), given.iter());

@@ -1,6 +1,6 @@
 //! Selects a test of a binary that uses Rust's test harness.
 
-use squall_scenario::internal::LIST_TESTS;
+use squall_scenario::LIST_TESTS;
 
 /// The options whose value may be a separate argument.
 const WITH_VALUE: [&str; 7] = [

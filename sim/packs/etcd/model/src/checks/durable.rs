@@ -11,7 +11,7 @@ use crate::checks::{
     Checker, Verdict, Witness, applies, check_each_shard, out_of_model::OutOfModel,
 };
 use crate::ops::{Changes as _, CompletedOp, EntryKind, OpEnd, Output, SimTime, View};
-use squall_collections::{Lookup, internal::Collect};
+use squall_collections::{Collect, Lookup};
 use std::collections::BTreeSet;
 
 pub(crate) const CHECKER: Checker = Checker {

@@ -5,8 +5,6 @@
 use crate::checks::linearizable::StoreState;
 use crate::ops::{ClientId, Entry, EntryKind, Op, OpId, Output, SeededStream, SimTime, stream};
 
-pub use crate::compat::checks_generate::*;
-
 /// The parameters of a generated history.
 #[derive(Clone, Copy, Debug)]
 pub struct HistorySpec {

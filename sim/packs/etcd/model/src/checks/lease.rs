@@ -43,9 +43,9 @@ use crate::ops::{
     OpEnd, OpId, Output, Role, SimTime, StreamEvent, View, WaitQueueOp, call::Family,
     format_duration,
 };
-use squall_collections::{Lookup, LookupSet, internal::Collect};
+use squall_collections::{Collect, Lookup, LookupSet};
 use squall_history::Ownership;
-use squall_judge::{internal::Sink, time_until};
+use squall_judge::{Sink, time_until};
 use std::{
     collections::{BTreeMap, BTreeSet},
     time::Duration,

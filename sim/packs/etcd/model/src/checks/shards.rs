@@ -15,7 +15,7 @@ use crate::{
     checks::{Checker, Verdict, Witness},
     ops,
 };
-use squall_collections::{LookupSet, internal::Collect};
+use squall_collections::{Collect, LookupSet};
 use squall_history::{EntryKind, Observation, OpId, Ownership, SimTime, View};
 use std::{collections::BTreeMap, time::Duration};
 

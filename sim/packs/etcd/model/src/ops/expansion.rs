@@ -10,7 +10,7 @@
 //! A range expands to the keys that the history names, since no other key can exist.
 
 use super::{CompletedOp, KeyValue, Op, OpEnd, Output, Put, Read, TxnStep};
-use squall_collections::internal::Collect;
+use squall_collections::Collect;
 use std::collections::BTreeSet;
 
 /// Returns every key that a key-value operation in `ops` names.

@@ -68,7 +68,6 @@ impl LeaseOp {
     }
 
     /// Returns as much of a `granted` time to live as this request can explain.
-    #[doc(hidden)]
     pub fn possible_ttl(&self, granted: u64) -> u64 {
         let requested = match self {
             LeaseOp::Grant { ttl, .. } => *ttl,

@@ -26,7 +26,6 @@ pub use stream_event::{PrevKeyValue, StreamEvent, WatchEvent};
 pub use view::{ReturnedKeys, View};
 pub use wait_queue::{LeaderInfo, Ticket, WaitQueueKind, WaitQueueOp, WaitQueueOutput, work_key};
 
-pub use crate::compat::ops::*;
 pub use squall_history::{
     AvailableUntil, BootData, ClientId, DiskHealth, Failure, LogEntryMeta, NodeId, Observation,
     OpId, Role, SeededStream, SimTime, abbreviate, format_duration, stream,

@@ -6,7 +6,7 @@ pub(super) mod call;
 use super::kv::KvRequest;
 use super::{CompletedOp, LeaseOp, MemberOp, OpEnd, StreamEvent, WaitQueueOp, output::Output};
 use serde::{Deserialize, Serialize};
-use squall_history::{OpRequest, internal::Access};
+use squall_history::{Access, OpRequest};
 use std::time::Duration;
 
 /// A client's request to the system under test.

@@ -12,7 +12,7 @@ use super::{
     Entry, EntryKind, LeaseOp, LeaseOutput, Observation, Op, OpId, Output, WaitQueueOp, call::Call,
     work_key,
 };
-use squall_collections::internal::Collect;
+use squall_collections::Collect;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// The number of shards.

@@ -3,7 +3,7 @@
 use super::{
     CompletedOp, Entry, KeyValue, Op, OpEnd, OpId, Output, SimTime, StreamEvent, expansion, shard,
 };
-use squall_history::{CommandOp, EntryKind, internal::inherit};
+use squall_history::{CommandOp, EntryKind, inherit};
 use std::{
     collections::BTreeMap,
     ops::Deref,

@@ -16,7 +16,7 @@ mod tests;
 pub use generate::{ReportSpec, generate};
 
 use revisions::{Stop, Violation};
-use squall_collections::{Lookup, LookupSet, internal::DynSort};
+use squall_collections::{DynSort, Lookup, LookupSet};
 use squall_linear::{
     CheckResult, Effort, HistoryVerdict, Model, NEVER, Options, RawCall, RawHistory, RawOutcome,
     Remark, UnsupportedCall, Value, check_history,

@@ -12,7 +12,7 @@ use super::{
     values::{PREFIX, ValueSize, ValueSizes},
 };
 use crate::ops::{Answer, Compare, Op, Output, Put, Read, SeededStream, TxnStep};
-use squall_collections::internal::DynSort;
+use squall_collections::DynSort;
 use squall_scenario::{
     language::arguments,
     values::{Number, Probability, Seed},

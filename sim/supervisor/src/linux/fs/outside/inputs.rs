@@ -12,7 +12,7 @@ use crate::{
     program::{PROJECT_DIR, Program, Project},
 };
 use sha2::{Digest, Sha256};
-use squall_machine::internal::inputs::{self, ABSENT, Aspect, HostView, Observation};
+use squall_machine::inputs::{self, ABSENT, Aspect, HostView, Observation};
 use std::{
     cell::RefCell,
     collections::BTreeSet,
@@ -100,7 +100,6 @@ impl InputLog {
 
 impl Program {
     /// Returns the host's files as this program would see them now.
-    #[doc(hidden)]
     pub fn host_view(&self) -> Option<Box<dyn HostView>> {
         let layout = host::unrecorded(|| Layout::new(self));
         Some(Box::new(View {

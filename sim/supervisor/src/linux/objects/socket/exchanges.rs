@@ -4,7 +4,7 @@ use crate::traffic::{Exchange, Outage, Reply, Traffic, WAIT_MIN};
 use nix::errno::Errno;
 use squall_env::LocalInstant;
 use squall_machine::Process;
-use squall_wire::internal::{self as wire, Framing, Sent};
+use squall_wire::{self as wire, Framing, Sent};
 use std::{
     net::{IpAddr, Ipv4Addr},
     time::Duration,

@@ -5,7 +5,7 @@ use crate::linux::sys::file_view::map_code_file;
 use addr2line::gimli::{Dwarf, EndianSlice, LittleEndian, SectionId};
 use elf::abi;
 use memmap2::Mmap;
-use squall_image::internal::{Image, path_in_node};
+use squall_image::{Image, path_in_node};
 use std::{
     collections::BTreeMap,
     ffi::{CStr, OsStr},
@@ -50,7 +50,7 @@ pub(super) struct ElfFile {
 fn debug_dirs(near: &Path) -> impl Iterator<Item = PathBuf> {
     const STANDARD: &str = "/usr/lib/debug";
     let own = std::env::var_os("SQUALL_DEBUG_DIR").map_or(STANDARD.into(), PathBuf::from);
-    let of_image = squall_image::internal::split_cached_path(near).map(|_| STANDARD.into());
+    let of_image = squall_image::split_cached_path(near).map(|_| STANDARD.into());
     of_image.into_iter().chain([own])
 }
 

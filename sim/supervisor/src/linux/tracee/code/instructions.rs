@@ -1,7 +1,7 @@
 //! Separates the instructions of a function from the data between them.
 
 use iced_x86::{Decoder, DecoderOptions, Instruction, Mnemonic, OpKind};
-use squall_collections::internal::DynSort;
+use squall_collections::DynSort;
 
 pub(super) fn decoder(code: &[u8]) -> Decoder<'_> {
     Decoder::new(64, code, DecoderOptions::NONE)

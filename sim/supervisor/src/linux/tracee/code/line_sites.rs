@@ -8,7 +8,7 @@ use super::{
     source_filter::{SourceFilter, go_project, normalize},
 };
 use iced_x86::{Instruction, Mnemonic, OpKind};
-use squall_collections::internal::DynSort;
+use squall_collections::DynSort;
 use std::collections::BTreeMap;
 
 pub(crate) struct LineSite {

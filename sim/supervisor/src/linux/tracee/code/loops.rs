@@ -5,7 +5,7 @@ use super::{
     operand::is_shared_access,
 };
 use iced_x86::{Code, Instruction, Mnemonic, OpKind, Register};
-use squall_collections::internal::DynSort;
+use squall_collections::DynSort;
 use std::ops::Range;
 
 /// The length of a jump or a call with a 32-bit distance.

@@ -14,7 +14,7 @@ use super::{
 };
 use iced_x86::{Instruction, Mnemonic, OpKind, Register};
 use once_cell::race::OnceBox;
-use squall_collections::internal::DynSort;
+use squall_collections::DynSort;
 use squall_effect::StallPoint;
 use std::{collections::BTreeMap, fs::File, io, sync::Arc};
 

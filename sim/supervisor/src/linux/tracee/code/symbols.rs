@@ -6,7 +6,7 @@ use super::{
 };
 use elf::abi;
 use memchr::memmem;
-use squall_collections::internal::{Collect, DynSort};
+use squall_collections::{Collect, DynSort};
 use std::{collections::BTreeMap, ops::Range};
 
 pub(crate) struct Function {

@@ -2,7 +2,7 @@
 
 use super::unwind::{Backtrace, Code};
 use crate::linux::tracee::code::{Module, SourceLine, SourceMap, Sources};
-use squall_collections::internal::DynSort;
+use squall_collections::DynSort;
 use squall_history::stacks::{Frame, Stack, ThreadState};
 use std::{cell::RefCell, collections::BTreeMap, sync::Arc};
 

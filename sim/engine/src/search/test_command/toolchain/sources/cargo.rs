@@ -5,7 +5,7 @@
 
 use super::files_below;
 use crate::guard::known::DEFAULT_HISTORY;
-use squall_run::internal::BuildInputs;
+use squall_run::BuildInputs;
 use std::{
     collections::{BTreeMap, BTreeSet},
     env, fs,

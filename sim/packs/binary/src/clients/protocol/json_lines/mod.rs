@@ -16,9 +16,7 @@ use squall_env::{Env, timeout};
 use squall_generic::{ClientEvent, Request};
 use squall_history::{ClientId, NodeId, StreamEvent};
 use squall_run::{
-    ClientContext, SimEnv, StreamSink,
-    internal::{ClientProgram, StartedProgram},
-    retry::AttemptError,
+    ClientContext, ClientProgram, SimEnv, StartedProgram, StreamSink, retry::AttemptError,
 };
 use squall_supervisor::{Exit, Program};
 use std::{sync::Arc, time::Duration};

@@ -6,10 +6,7 @@ use crate::ops::{
     Observation, Op, OpEnd, OpId, Output, Role, SimTime, View,
     kv::{KeyRange, KvRequest, KvResponse},
 };
-use squall_collections::{
-    Lookup,
-    internal::{Collect, DynSort},
-};
+use squall_collections::{Collect, DynSort, Lookup};
 use std::{collections::BTreeSet, time::Duration};
 
 /// An [`Op::Kv`] operation.

@@ -27,7 +27,7 @@ mod timeline;
 use crate::checks::{Checker, Verdict, Witness, applies, check_each_shard};
 use crate::ops::{CompletedOp, Op, OpEnd, OpId, View};
 use context::Context;
-use squall_collections::internal::DynSort;
+use squall_collections::DynSort;
 
 pub(crate) const CHECKER: Checker = Checker {
     name: "kv-api",

@@ -2,7 +2,7 @@
 
 use super::timeline::State;
 use crate::ops::kv::{RangeRequest, SortOrder, SortTarget, StoredKey};
-use squall_collections::internal::DynSort;
+use squall_collections::DynSort;
 use std::cmp::Ordering;
 
 /// The keys in a range, in order, with their states.

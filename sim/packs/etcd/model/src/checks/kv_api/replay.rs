@@ -12,7 +12,7 @@ use crate::ops::{
     Op, OpEnd, OpId, Output,
     kv::{KvRequest, KvResponse, PutRequest},
 };
-use squall_collections::{Lookup, internal::Collect};
+use squall_collections::{Collect, Lookup};
 use std::{
     collections::{BTreeMap, BTreeSet},
     ops::RangeInclusive,

@@ -8,7 +8,7 @@
 use crate::ops::{CompletedOp, Op, OpEnd, Output, TxnStep};
 use hashbrown::{HashTable, hash_table::Entry};
 use rustc_hash::FxHasher;
-use squall_collections::internal::DynSort;
+use squall_collections::DynSort;
 use std::hash::Hasher;
 
 use super::store::modified;

@@ -11,10 +11,7 @@
 
 use super::store::{State, modified};
 use crate::ops::{Changes as _, CompletedOp, Op, Output, TxnStep};
-use squall_collections::{
-    Lookup, LookupSet,
-    internal::{Collect, DynSort},
-};
+use squall_collections::{Collect, DynSort, Lookup, LookupSet};
 use std::{
     collections::{BTreeMap, BTreeSet},
     ops::Bound,

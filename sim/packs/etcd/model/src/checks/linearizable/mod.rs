@@ -35,7 +35,6 @@ mod revision;
 mod store;
 mod unobserved;
 
-pub use crate::compat::checks_linearizable::*;
 pub use differential::{DifferentialResult, differential};
 pub use kv::check_kv;
 pub use reader::{Columns, read_columns};
@@ -47,7 +46,7 @@ use crate::checks::{
 use crate::ops::{Answer, CompletedOp, Op, OpEnd, OpId, Output, View};
 use minimal::{Effort, MinimalCore, minimize};
 use revision::{CheckFailure, Contradiction};
-use squall_collections::internal::DynSort;
+use squall_collections::DynSort;
 use squall_linear::{
     Call, CallId, CallOf, Counterexample, Decision, ErasedHistory, NotLinearizable, Opaque,
     Progress, RawCall, RawHistory, RawOutcome, Register, RegisterOp, RegisterResponse, Value,

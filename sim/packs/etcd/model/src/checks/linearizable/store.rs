@@ -227,15 +227,6 @@ impl Model for Store {
     type Input = Op;
     type Output = Answer;
 
-    // Programs written for earlier releases may call the next two methods by their old names.
-    fn may_lose_hope(&self) -> bool {
-        self.can_prune()
-    }
-
-    fn nature(&self, input: &Op, response: Option<&Answer>) -> OpKind {
-        self.op_kind(input, response)
-    }
-
     fn can_prune(&self) -> bool {
         false
     }

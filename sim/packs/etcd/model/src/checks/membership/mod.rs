@@ -15,10 +15,7 @@ use crate::ops::{
     CompletedOp, MemberId, MemberOp, MemberOutput, Op, OpEnd, OpId, Output, SimTime, View,
     call::Call,
 };
-use squall_collections::{
-    Lookup,
-    internal::{Collect, DynSort},
-};
+use squall_collections::{Collect, DynSort, Lookup};
 use std::collections::{BTreeMap, BTreeSet};
 
 pub(crate) const CHECKER: Checker = Checker {

@@ -145,7 +145,7 @@ fn check(view: &View<'_>) -> Verdict {
             queues.entry(name).or_default().leaders.push(usage);
         }
     }
-    let sink = squall_judge::internal::Sink::of(view);
+    let sink = squall_judge::Sink::of(view);
     let found = queues
         .iter_mut()
         .find_map(|(name, queue)| queue.check(name, &sink));

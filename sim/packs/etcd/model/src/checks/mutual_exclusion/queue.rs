@@ -4,8 +4,8 @@ use crate::{
     checks::Witness,
     ops::{OpId, SimTime},
 };
-use squall_collections::{Lookup, internal::DynSort};
-use squall_judge::internal::Sink;
+use squall_collections::{DynSort, Lookup};
+use squall_judge::Sink;
 use std::collections::BTreeMap;
 
 /// An operation or a stream message that used or reported a fencing token.

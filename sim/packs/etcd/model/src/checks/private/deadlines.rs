@@ -15,7 +15,7 @@ use crate::{
         format_duration,
     },
 };
-use squall_collections::internal::{Collect, DynSort};
+use squall_collections::{Collect, DynSort};
 use std::{collections::BTreeMap, time::Duration};
 
 /// The time that a healthy cluster has to delete the key of a cancelled call. It covers the call's

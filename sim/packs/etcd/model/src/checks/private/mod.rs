@@ -19,7 +19,7 @@ use crate::ops::{
     call::{Body, Family, PrivateCall, PrivateRequest, Rejection, Reply, queue_key},
 };
 use responses::{Match, Step};
-use squall_collections::internal::Collect;
+use squall_collections::Collect;
 use state::{Phase, State};
 use std::{
     collections::{BTreeMap, BTreeSet},

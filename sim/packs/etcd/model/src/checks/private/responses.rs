@@ -11,7 +11,7 @@ use crate::ops::{
     CompletedOp, LeaseId, MAX_MINIMUM_TTL, SimTime, WaitQueueKind,
     call::{Body, LeaderKey, PrivateCall, PrivateRequest, Rejection, Reply, StoredKey, queue_key},
 };
-use squall_collections::internal::{Collect, DynSort};
+use squall_collections::{Collect, DynSort};
 use std::{collections::BTreeSet, time::Duration};
 
 /// A description of the expected response, if the actual one differs.

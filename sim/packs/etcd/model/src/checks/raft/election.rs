@@ -2,7 +2,7 @@
 //! and none of that majority had a more up-to-date log (section 5.4.1).
 
 use super::{Violation, node::NodeState};
-use squall_collections::{Lookup, internal::Collect};
+use squall_collections::{Collect, Lookup};
 use squall_history::NodeId;
 use std::collections::BTreeSet;
 

@@ -5,7 +5,7 @@
 //! how the node's log has changed since.
 
 use super::{Violation, node::describe_voters};
-use squall_collections::{Lookup, internal::Collect};
+use squall_collections::{Collect, Lookup};
 use squall_history::{EffectiveMembership, NodeId};
 use std::{
     collections::{BTreeMap, BTreeSet},

@@ -38,8 +38,8 @@ use crate::ops::{
     abbreviate,
     call::{Call, PRIVATE_PREFIX, WatchCreate},
 };
-use squall_collections::{LookupSet, internal::Collect};
-use squall_judge::internal::Sink;
+use squall_collections::{Collect, LookupSet};
+use squall_judge::Sink;
 use std::collections::BTreeMap;
 
 pub(crate) const CHECKER: Checker = Checker {
@@ -689,6 +689,10 @@ mod tests {
     /// * `end 1 7`, `moved 1`: a cancellation by a compaction or by a shard move.
     /// * `leaves 7`: a node reports that shard 7 left its group.
     fn verdict(script: &str) -> &'static str {
+        verdict_with(script, &Sink::default())
+    }
+
+    fn verdict_with(script: &str, sink: &Sink) -> &'static str {
         let mut history = Vec::new();
         let mut next = 100;
         let mut versions: BTreeMap<String, Vec<(u64, String)>> = BTreeMap::new();
@@ -896,7 +900,8 @@ mod tests {
                 what,
             }));
         }
-        match check(&View::new(&history)) {
+        let history = Vec::from_iter(history.into_iter().map(Entry::untyped));
+        match sink.check(&history, |view| View::with_typed(view, check).unwrap()) {
             Verdict::Invalid(witness) => witness.kind,
             other => other.as_str(),
         }
@@ -906,12 +911,10 @@ mod tests {
     fn a_violation_of_one_watch_hides_none_of_another() {
         let script = "put 3 a x; put 4 a y; watch 1 a 3; created 1 4; events 1 4 a=x@3; \
             events 1 4 a=x@3; progress 1 4; watch 2 a 3; created 2 4; progress 2 4";
-        let (found, _) = squall_judge::collect_violations(9, || {
-            assert_eq!(verdict(script), "valid");
-            Verdict::Valid
-        });
+        let sink = Sink::new("watch", 9);
+        assert_eq!(verdict_with(script, &sink), "valid");
         assert_eq!(
-            Vec::from_iter(found.iter().map(|w| w.kind)),
+            Vec::from_iter(sink.take().iter().map(|finding| finding.kind)),
             ["unique", "missed-event"]
         );
     }

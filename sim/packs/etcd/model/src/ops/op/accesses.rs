@@ -2,7 +2,7 @@
 
 use super::{Op, TxnStep};
 use crate::ops::{KeyValue, LeaseOp, Output, work_key};
-use squall_history::internal::Access;
+use squall_history::Access;
 
 type Accesses<'o> = Vec<Access<&'o str>>;
 

@@ -8,7 +8,7 @@ use super::{
 use crate::robustness::store::{
     Entry, KeyRange, Operation, OperationResult, Record, Request, Response,
 };
-use squall_collections::internal::DynSort;
+use squall_collections::DynSort;
 use squall_linear::Value;
 use std::{collections::BTreeMap, ops::Range};
 

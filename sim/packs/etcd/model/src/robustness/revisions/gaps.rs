@@ -7,7 +7,7 @@ use super::{
     stop::{Meter, Stop},
 };
 use crate::robustness::store::{Operation, Record, Request};
-use squall_collections::{Lookup, internal::Collect};
+use squall_collections::{Collect, Lookup};
 use squall_linear::NEVER;
 use std::collections::{BTreeMap, VecDeque};
 

@@ -2,7 +2,7 @@
 
 use super::real_time::{created, named_if, reported};
 use crate::robustness::store::{Record, Rejection, Request};
-use squall_collections::internal::Collect;
+use squall_collections::Collect;
 use squall_linear::CallId;
 use std::collections::{BTreeMap, BTreeSet};
 

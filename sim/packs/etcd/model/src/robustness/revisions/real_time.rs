@@ -2,7 +2,7 @@
 
 use super::stop::Stop;
 use crate::robustness::store::{Operation, Record, Rejection, Request};
-use squall_collections::internal::DynSort;
+use squall_collections::DynSort;
 use std::collections::BTreeMap;
 
 /// Returns the store's revision after the call, if the response reports it.

@@ -11,7 +11,7 @@ use super::{
     keys::Key,
     stop::{Meter, Stop},
 };
-use squall_collections::internal::DynSort;
+use squall_collections::DynSort;
 use std::{cmp::Reverse, collections::BTreeMap};
 
 /// A situation before a gap from which the remaining gaps cannot be filled.

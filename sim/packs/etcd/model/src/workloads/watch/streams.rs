@@ -11,7 +11,7 @@ use crate::{
     },
     workloads::{Requests, calls::Weights, random::op_stream},
 };
-use squall_collections::internal::DynSort;
+use squall_collections::DynSort;
 use squall_scenario::workloads::OpTiming;
 use std::time::Duration;
 

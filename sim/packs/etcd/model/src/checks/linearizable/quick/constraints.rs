@@ -6,7 +6,7 @@ use super::{
     replay::{Constraint, FxMap, Impossible, Replay, ReplayFailure, RevisionIndex},
 };
 use crate::checks::out_of_model::OutOfModel;
-use squall_collections::internal::DynSort;
+use squall_collections::DynSort;
 use std::cmp::Reverse;
 
 impl Replay<'_> {

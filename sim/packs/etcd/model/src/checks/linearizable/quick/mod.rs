@@ -30,7 +30,7 @@ pub(super) use replay::{Filled, Impossible, ReplayFailure};
 use super::log::{Kind, Log, NONE};
 use crate::checks::out_of_model::OutOfModel;
 use replay::{Replay, RevisionIndex};
-use squall_collections::internal::DynSort;
+use squall_collections::DynSort;
 use squall_linear::{Progress, frontier::Watchdog};
 
 /// If a history has at most this many responses, they are all checked for impossible values before

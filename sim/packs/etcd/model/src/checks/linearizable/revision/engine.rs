@@ -12,10 +12,7 @@ use super::{
 use crate::checks::out_of_model::OutOfModel;
 use crate::ops::{Changes as _, CompletedOp, KeyValue, Op, OpEnd, OpId, Output};
 use rustc_hash::FxHashMap;
-use squall_collections::{
-    Lookup,
-    internal::{Collect, DynSort},
-};
+use squall_collections::{Collect, DynSort, Lookup};
 use std::{
     cell::RefCell,
     collections::{BTreeMap, BTreeSet},

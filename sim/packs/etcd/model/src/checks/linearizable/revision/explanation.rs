@@ -9,7 +9,7 @@ use super::{
 };
 use crate::checks::out_of_model::OutOfModel;
 use crate::ops::{Answer, Changes as _, CompletedOp, Op, OpEnd, OpId, Output};
-use squall_collections::{Lookup, internal::Collect};
+use squall_collections::{Collect, Lookup};
 use squall_linear::Model;
 use std::collections::{BTreeMap, BTreeSet};
 

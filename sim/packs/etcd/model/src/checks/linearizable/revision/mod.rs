@@ -45,7 +45,7 @@ use crate::ops::{Changes as _, CompletedOp, Op, OpEnd, OpId, Output, SimTime};
 pub(super) use budget::WATCHDOG_INTERVAL;
 use engine::Engine;
 pub(super) use explanation::explanation;
-use squall_collections::internal::DynSort;
+use squall_collections::DynSort;
 use squall_linear::frontier::Watchdog;
 
 /// One choice on a search path: the write of unknown outcome that is assumed to have created a

@@ -17,7 +17,7 @@
 
 use super::{candidate::Slot, state::SearchState};
 use crate::ops::{Changes as _, CompletedOp, Op, TxnStep};
-use squall_collections::{Lookup, internal::Collect};
+use squall_collections::{Collect, Lookup};
 use std::{collections::BTreeMap, ops::Range};
 
 /// The revision that means "never": it marks a fact that cannot become true, or a write that cannot

@@ -22,7 +22,7 @@ use super::{
     reach::{Reach, compares, writes_of},
     state::SearchState,
 };
-use squall_collections::internal::DynSort;
+use squall_collections::DynSort;
 use std::collections::{BTreeMap, BTreeSet, btree_map::Entry};
 
 /// The maximum number of required writes (those that later reads depend on) that are examined to

@@ -14,7 +14,7 @@ use super::{
     state::SearchState,
 };
 use crate::ops::stream;
-use squall_collections::internal::DynSort;
+use squall_collections::DynSort;
 use squall_linear::frontier::Watchdog;
 use std::{cell::OnceCell, collections::BTreeSet};
 

@@ -1,3 +1,0 @@
-//! Items for Squall's own crates. They are not part of the API, and may change in any release.
-
-pub use crate::{collect::Collect, sort::DynSort};
