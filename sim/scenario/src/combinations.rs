@@ -43,13 +43,23 @@ pub fn tried_combinations(
     effective: &BTreeSet<&str>,
 ) -> (usize, Vec<String>) {
     let mut faults = Vec::from_iter(&plan.faults);
-    faults.retain(|it| it.id.as_deref().is_some_and(|id| effective.contains(id)));
+    faults.retain(|scheduled| {
+        scheduled
+            .id
+            .as_deref()
+            .is_some_and(|id| effective.contains(id))
+    });
     let is_tried = |(site, kind): &&(Site, SiteFault)| {
-        let of_kind = faults.iter().filter(|it| SiteFault::of(it) == Some(*kind));
-        (of_kind.filter_map(|it| it.when.call_filter())).any(|it| site.is_aim_of(it))
+        let of_kind = faults
+            .iter()
+            .filter(|scheduled| SiteFault::of(scheduled) == Some(*kind));
+        (of_kind.filter_map(|scheduled| scheduled.when.call_filter()))
+            .any(|filter| site.is_aim_of(filter))
     };
     let name = |(site, kind): &(Site, SiteFault)| {
-        let role = site.on.map_or(String::new(), |it| format!(" on {it}"));
+        let role = site
+            .on
+            .map_or(String::new(), |callers| format!(" on {callers}"));
         let kind = match kind {
             SiteFault::Crash => "crash",
             SiteFault::Error => "error",
@@ -87,7 +97,10 @@ mod tests {
     fn tried(scenario: &Scenario, seeds: std::ops::Range<u64>) -> BTreeSet<String> {
         let of_seed = |seed| {
             let plan = plan(scenario, seed);
-            let ids = plan.planned_faults().iter().map(|it| it.id.as_str());
+            let ids = plan
+                .planned_faults()
+                .iter()
+                .map(|planned| planned.id.as_str());
             tried_combinations(scenario, &plan, &ids.collect()).1
         };
         seeds.flat_map(of_seed).collect()
@@ -112,7 +125,8 @@ mod tests {
 
     #[test]
     fn a_rare_site_is_stalled_in_each_role() {
-        let names = ["followers", "leader"].map(|it| format!("stall at rename snapshot on {it}"));
+        let names =
+            ["followers", "leader"].map(|callers| format!("stall at rename snapshot on {callers}"));
         assert_eq!(tried(&scenario(3, "stall"), 0..8), names.into());
     }
 

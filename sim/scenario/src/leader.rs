@@ -27,8 +27,11 @@ impl Scenario {
     /// Returns whether a run infers the leader, which it does only if something refers to it.
     pub fn infers_leader(&self) -> bool {
         let mut events = self.awaited_events().chain(self.sometimes.iter().copied());
-        let has_target =
-            |it: &ScheduledFault| faults::targets(&*it.fault).iter().any(Target::needs_leader);
+        let has_target = |scheduled: &ScheduledFault| {
+            faults::targets(&*scheduled.fault)
+                .iter()
+                .any(Target::needs_leader)
+        };
         self.can_infer_leader()
             && (events.any(refers_to_leader) || self.faults.iter().any(has_target))
     }
@@ -36,9 +39,9 @@ impl Scenario {
 
 fn refers_to_leader(event: Event) -> bool {
     let filter = CallFilter::of(event);
-    let callers = filter.and_then(|it| it.on);
-    let callers = callers.or(NodeEvent::of(event).map(|it| it.on));
-    let is_role = |it| matches!(it, Some(Callers::Leader | Callers::Followers));
+    let callers = filter.and_then(|filter| filter.on);
+    let callers = callers.or(NodeEvent::of(event).map(|node_event| node_event.on));
+    let is_role = |callers| matches!(callers, Some(Callers::Leader | Callers::Followers));
     is_role(callers)
         || is_role(filter.and_then(CallFilter::receiving_role))
         || [Event::LeaderChanged, LEADER_ELECTED].contains(&NodeEvent::base(event))

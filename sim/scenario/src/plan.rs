@@ -125,7 +125,10 @@ impl Plan {
         let (mut plan, default) = (self.with_world_seed(seed), crate::Cluster::default());
         let written = &mut plan.written;
         (plan.faults, written.faults, written.steps) = (vec![], vec![], vec![]);
-        if self.resend().is_none_or(|it| it.takeover().is_none()) {
+        if self
+            .resend()
+            .is_none_or(|resend| resend.takeover().is_none())
+        {
             (plan.workloads, written.workloads) = (vec![], vec![]);
             (written.cluster.network, written.cluster.disk) = (default.network, default.disk);
         }
@@ -274,9 +277,13 @@ pub fn plan(scenario: &Scenario, seed: u64) -> Plan {
 }
 
 pub(crate) fn plan_with(registry: &[&dyn Strategy], scenario: &Scenario, seed: u64) -> Plan {
-    let strategies = || registry.iter().filter(|it| it.applies(scenario));
+    let strategies = || {
+        registry
+            .iter()
+            .filter(|strategy| strategy.applies(scenario))
+    };
     let share = |shared: &Scenario| plan_with(registry, shared, 0).into_scenario();
-    if let Some(run) = strategies().find_map(|it| it.branch(scenario, seed, &share)) {
+    if let Some(run) = strategies().find_map(|strategy| strategy.branch(scenario, seed, &share)) {
         let mut plan = plan_with(registry, &run, 0);
         plan.written.seed = Some(seed.to_string());
         return plan;
@@ -288,11 +295,11 @@ pub(crate) fn plan_with(registry: &[&dyn Strategy], scenario: &Scenario, seed: u
     }) {
         return plan;
     }
-    let mixed = strategies().fold(seed, |seed, it| it.mix_seed(scenario, seed));
+    let mixed = strategies().fold(seed, |seed, strategy| strategy.mix_seed(scenario, seed));
     let mut draft = Draft::new(scenario, seed, mixed);
-    strategies().for_each(|it| it.draw_settings(&mut draft));
+    strategies().for_each(|strategy| strategy.draw_settings(&mut draft));
     let workloads = draft.resolve_written();
-    strategies().for_each(|it| it.draw_faults(&mut draft));
+    strategies().for_each(|strategy| strategy.draw_faults(&mut draft));
     finish(draft, workloads)
 }
 
@@ -306,10 +313,11 @@ fn finish(draft: Draft<'_>, workloads: Vec<Box<dyn PlannedWorkload>>) -> Plan {
         PlannedStart::At(at) => at,
         PlannedStart::On(_) => Duration::ZERO,
     });
-    let endings = Vec::from_iter(drawn.iter().map(|it| it.until));
+    let endings = Vec::from_iter(drawn.iter().map(|occurrence| occurrence.until));
     let mut faults = assign_ids(drawn);
     let endings = faults.iter().zip(endings);
-    plan.endings = (endings.filter_map(|(it, until)| Some((it.id.clone(), until?)))).collect();
+    plan.endings =
+        (endings.filter_map(|(planned, until)| Some((planned.id.clone(), until?)))).collect();
     enforce_damage_budget(&mut plan, nodes, &mut faults);
     plan.faults = faults.iter().map(ScheduledFault::from).collect();
     if draft.may_lack_causes {
@@ -402,9 +410,9 @@ fn remove_orphans(plan: &mut Scenario, faults: &mut Vec<PlannedFault>) {
 fn assign_ids(drawn: Vec<Occurrence>) -> Vec<PlannedFault> {
     let taken: BTreeSet<String> = drawn.iter().filter_map(|f| f.id.clone()).collect_set();
     let (mut counts, mut used) = (BTreeMap::<&str, u32>::new(), BTreeSet::new());
-    let name = |it: Occurrence| {
-        let (bind, start, fault) = (it.bind, it.start, it.fault);
-        let id = match it.id {
+    let name = |occurrence: Occurrence| {
+        let (bind, start, fault) = (occurrence.bind, occurrence.start, occurrence.fault);
+        let id = match occurrence.id {
             // Ids can collide: the first occurrence of `a` is `a-1`, which another fault may have
             // as its explicit id.
             Some(mut id) => {

@@ -53,16 +53,22 @@ impl Measurements {
     pub fn for_seed(&self, seed: u64) -> Measurements {
         Measurements {
             calibration: self.calibration.clone(),
-            crash_points: self.crash_points.as_ref().map(|it| it.for_seed(seed)),
-            places: self.places.as_ref().map(|it| it.for_seed(seed)),
-            requests: self.requests.as_ref().map(|it| it.for_seed(seed)),
+            crash_points: self
+                .crash_points
+                .as_ref()
+                .map(|points| points.for_seed(seed)),
+            places: self.places.as_ref().map(|places| places.for_seed(seed)),
+            requests: self.requests.as_ref().map(|cases| cases.for_seed(seed)),
             failed_probes: Vec::new(),
         }
     }
 
     /// Returns the probes that broke the service. Each must be run besides the scenario's seeds.
     pub fn failed_probes(&self) -> impl Iterator<Item = &FailedProbe> {
-        let of_points = self.crash_points.iter().flat_map(|it| &it.failed_probes);
+        let of_points = self
+            .crash_points
+            .iter()
+            .flat_map(|points| &points.failed_probes);
         self.failed_probes.iter().chain(of_points)
     }
 
@@ -79,25 +85,29 @@ impl Measurements {
 
     /// Returns the use of each recorded request.
     pub fn request_account(&self) -> Option<&squall_history::claims::RequestAccount> {
-        self.requests.as_ref().map(|it| &it.account)
+        self.requests.as_ref().map(|cases| &cases.account)
     }
 
     /// Returns the number of pairs and cuts, or 1 for the run that reports that there is none.
     pub fn request_cases(&self) -> Option<u64> {
-        self.requests.as_ref().map(|it| it.total.max(1))
+        self.requests.as_ref().map(|cases| cases.total.max(1))
     }
 }
 
 impl Scenario {
     /// Returns the scenario's calibration and crash points, if either is known.
     pub fn measurements(&self) -> Option<Measurements> {
-        let known = self.calibration.as_ref().filter(|it| it.known().is_some());
+        let known = self
+            .calibration
+            .as_ref()
+            .filter(|calibration| calibration.known().is_some());
         let all = Measurements {
-            calibration: known.map(|it| flow(&it.write())),
+            calibration: known.map(|calibration| flow(&calibration.write())),
             crash_points: self.crash_list.as_deref().cloned(),
             places: self.places.as_deref().cloned(),
             requests: self.cases.as_deref().cloned(),
-            failed_probes: (self.calibration()).map_or(vec![], |it| it.failed_probes.clone()),
+            failed_probes: (self.calibration())
+                .map_or(vec![], |calibration| calibration.failed_probes.clone()),
         };
         Some(all).filter(|all| *all != Measurements::default())
     }
@@ -131,19 +141,23 @@ pub fn measure(scenario: &mut Scenario, run: &mut Runner<'_>) -> (Vec<String>, V
         ((values, notes), failed) = failures::collect(scenario, "calibration", run, measure);
         // The probes of values and keys explain a failure better.
         for probe in failed {
-            if values.failed_probes.iter().all(|it| it.kind != probe.kind) {
+            if values
+                .failed_probes
+                .iter()
+                .all(|failed| failed.kind != probe.kind)
+            {
                 values.failed_probes.push(probe);
             }
         }
         lines.extend(summary::describe(&values));
         if let Some(Chains::Named(named)) = &scenario.swarm_shape.chains {
-            notes.extend(named.0.iter().filter_map(|it| note_unfit(*it, &values)));
+            notes.extend(named.0.iter().filter_map(|kind| note_unfit(*kind, &values)));
         }
         scenario.set_calibration(values);
     }
     if scenario
         .calibration()
-        .is_some_and(|it| has_no_effect(scenario, it))
+        .is_some_and(|calibration| has_no_effect(scenario, calibration))
     {
         notes.push(
             "`calibration` has no effect, because no swarm uses it and the deadlines are long \
@@ -182,7 +196,7 @@ pub fn measure(scenario: &mut Scenario, run: &mut Runner<'_>) -> (Vec<String>, V
     }
     if !lines.is_empty() {
         let all = scenario.measurements().unwrap_or_default();
-        notes.extend(all.failed_probes().map(|it| it.about.clone()));
+        notes.extend(all.failed_probes().map(|probe| probe.about.clone()));
     }
     (lines, notes)
 }

@@ -67,7 +67,9 @@ impl Reachability {
     }
 
     fn has_fault(&self, families: &[Family]) -> bool {
-        self.kinds.iter().any(|it| families.contains(&it.family))
+        self.kinds
+            .iter()
+            .any(|kind| families.contains(&kind.family))
     }
 
     fn ends_a_process(&self) -> bool {
@@ -82,7 +84,7 @@ impl Reachability {
     fn why_impossible(&self, event: Event) -> Option<&'static str> {
         use Family::{Admin, Disk, Failpoint, Membership, Network, Shards};
         let binary = self.profile.binary.as_ref();
-        let is_reported = binary.is_some_and(|it| it.reported_events.contains(&event));
+        let is_reported = binary.is_some_and(|binary| binary.reported_events.contains(&event));
         let (is_possible, reason) = match event {
             Event::LeaderChanged => (self.has_leader, "this system does not report leaders"),
             Event::ElectionStarted => (
@@ -127,8 +129,8 @@ impl Reachability {
             ),
             Event::DiskDamaged => {
                 let mut kinds = self.kinds.iter();
-                let damages =
-                    kinds.any(|it| it.family == Disk || it.requires(Requirement::MemberChanges));
+                let damages = kinds
+                    .any(|kind| kind.family == Disk || kind.requires(Requirement::MemberChanges));
                 (
                     self.profile.capabilities.durable && damages,
                     "no fault damages a disk",
@@ -168,7 +170,7 @@ impl Reachability {
             return Some("the scenario has no `steps`");
         }
         let Some(filter) = CallFilter::of(event) else {
-            let on = NodeEvent::of(event).map(|it| it.on);
+            let on = NodeEvent::of(event).map(|node_event| node_event.on);
             return (self.why_impossible(NodeEvent::base(event))).or(self.why_nobody(scenario, on));
         };
         let is_in_process = self.profile.binary.is_none() && scenario.system_file().is_none();
@@ -321,7 +323,11 @@ impl Scenario {
     }
 
     fn may_add_learner(&self) -> bool {
-        self.swarm_shape.aimed.is_some() || self.faults.iter().any(|it| it.fault.adds_learner())
+        self.swarm_shape.aimed.is_some()
+            || self
+                .faults
+                .iter()
+                .any(|scheduled| scheduled.fault.adds_learner())
     }
 
     fn may_have_peers(&self) -> bool {
@@ -334,7 +340,11 @@ impl Scenario {
     pub(crate) fn why_no_effect(&self, kind: &FaultKind) -> Option<&'static str> {
         let unsupported = reason_for(&self.profile.unsupported_faults, kind.name);
         if kind.requires(Requirement::Actions) {
-            let mut actions = self.profile.binary.iter().flat_map(|it| it.actions());
+            let mut actions = self
+                .profile
+                .binary
+                .iter()
+                .flat_map(|binary| binary.actions());
             return unsupported.or(actions
                 .next()
                 .is_none()
@@ -538,7 +548,7 @@ pub(crate) fn check_reachability(
             report(place, what, reason, MISSING);
         }
         let sent = fault.fault.sends().filter(|_| !is_plan);
-        if let Some(reason) = sent.and_then(|it| why_unsent(it, scenario)) {
+        if let Some(reason) = sent.and_then(|send| why_unsent(send, scenario)) {
             report(place, "`send` cannot work here", &reason, MISSING);
         }
         if fault.fault.upgrades() && binary.is_some_and(|binary| !binary.can_upgrade) {
@@ -586,9 +596,9 @@ pub(crate) fn check_reachability(
         }
         let mut aimed = scenario.swarm_shape.aimed.iter();
         if aimed.any(|aimed| !aimed.failpoints.0.is_empty())
-            && !scenario
-                .swarm_kinds()
-                .any(|it| it.family == Family::Failpoint && scenario.why_not_drawn(it).is_none())
+            && !scenario.swarm_kinds().any(|kind| {
+                kind.family == Family::Failpoint && scenario.why_not_drawn(kind).is_none()
+            })
         {
             let what = "`failpoints` has no effect here".to_string();
             report(
@@ -602,10 +612,10 @@ pub(crate) fn check_reachability(
             let what = "`processes` has no effect here";
             let mut drawn = scenario
                 .swarm_kinds()
-                .filter(|it| scenario.why_not_drawn(it).is_none());
+                .filter(|kind| scenario.why_not_drawn(kind).is_none());
             if is_in_process {
                 report(&place, what, NO_PROCESSES, NEEDS_SYSTEM_FILE);
-            } else if !drawn.any(|it| faults::ON_ONE_PROCESS.contains(&it.name)) {
+            } else if !drawn.any(|kind| faults::ON_ONE_PROCESS.contains(&kind.name)) {
                 report(
                     &place,
                     what,

@@ -53,17 +53,20 @@ impl Site {
 
 /// Returns the calibrated sites that faults can wait for.
 pub(crate) fn sites_of(scenario: &Scenario) -> Vec<Site> {
-    let all = scenario.calibration().into_iter().flat_map(|it| &it.sites);
-    let site = |it: &crate::Site| Site {
-        call: it.call,
-        path: Some(it.path.clone()),
-        cause: it.cause,
-        writes: it.writes,
-        value_size: it.value_size,
-        bytes: it.bytes,
+    let all = scenario
+        .calibration()
+        .into_iter()
+        .flat_map(|calibration| &calibration.sites);
+    let site = |site: &crate::Site| Site {
+        call: site.call,
+        path: Some(site.path.clone()),
+        cause: site.cause,
+        writes: site.writes,
+        value_size: site.value_size,
+        bytes: site.bytes,
         on: None,
     };
-    all.filter(|it| reports(scenario, it.call))
+    all.filter(|site| reports(scenario, site.call))
         .map(site)
         .collect()
 }

@@ -76,7 +76,10 @@ pub(crate) type Share<'s> = dyn Fn(&Scenario) -> Scenario + 's;
 
 /// Reports the keys of the `swarm` section at `place` that would have no effect.
 pub(crate) fn check(decoder: &mut Decoder, scenario: &Scenario, place: SourceLocation) {
-    for strategy in REGISTRY.iter().filter(|it| it.applies(scenario)) {
+    for strategy in REGISTRY
+        .iter()
+        .filter(|strategy| strategy.applies(scenario))
+    {
         strategy.check(decoder, scenario, place);
     }
 }

@@ -65,13 +65,13 @@ impl Topology {
     /// Notes that data from a node has reached another host.
     pub fn add_data(&mut self, from: NodeId, to: Party, bytes: usize) {
         let has_changed = match to {
-            Party::Client(_) => self.role(from).is_some_and(|it| self.fronts.insert(it)),
+            Party::Client(_) => self.role(from).is_some_and(|role| self.fronts.insert(role)),
             Party::Node(to) => self.link(from, to).is_some_and(|(from, to)| {
-                let balance = |it: &Topology| {
+                let balance = |topology: &Topology| {
                     (
-                        it.sent(from, to) > 0,
-                        it.feeds(to, from),
-                        it.feeds(from, to),
+                        topology.sent(from, to) > 0,
+                        topology.feeds(to, from),
+                        topology.feeds(from, to),
                     )
                 };
                 let before = balance(self);
@@ -107,12 +107,12 @@ impl Topology {
     }
 
     fn role(&self, node: NodeId) -> Option<Role> {
-        let of_newcomers = || self.roles.iter().position(|it| it.count.is_none());
+        let of_newcomers = || self.roles.iter().position(|role| role.count.is_none());
         self.role_of.get(&node).copied().or_else(of_newcomers)
     }
 
     fn link(&self, from: NodeId, to: NodeId) -> Option<(Role, Role)> {
-        let service = |node| self.role(node).filter(|it| !self.roles[*it].is_job);
+        let service = |node| self.role(node).filter(|role| !self.roles[*role].is_job);
         service(from).zip(service(to)).filter(|_| from != to)
     }
 
@@ -140,7 +140,7 @@ impl Topology {
         let mut groups = replicated.map(|role| (role, role)).collect_map();
         for &(caller, callee) in &self.calls {
             if self.calls.contains(&(callee, caller)) || self.is_standby(caller, callee) {
-                let [old, new] = [caller, callee].map(|it| *groups.entry(it).or_insert(it));
+                let [old, new] = [caller, callee].map(|role| *groups.entry(role).or_insert(role));
                 let members = groups.values_mut().filter(|group| **group == old);
                 members.for_each(|group| *group = new);
             }
@@ -151,7 +151,7 @@ impl Topology {
             !other.serves_clients || !(self.fronts.contains(&role) || own.shares_program(other))
         };
         let mut calls = self.calls.iter();
-        self.is_stack = self.fronts.iter().all(|it| !groups.contains_key(it))
+        self.is_stack = self.fronts.iter().all(|role| !groups.contains_key(role))
             && calls.any(|&(from, to)| self.fronts.contains(&from) && is_behind(from, to));
         self.groups = groups;
     }

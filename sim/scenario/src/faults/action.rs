@@ -23,7 +23,11 @@ arguments! {
 }
 
 fn actions(profile: &Profile) -> Vec<&CommandSpec> {
-    profile.binary.iter().flat_map(|it| it.actions()).collect()
+    profile
+        .binary
+        .iter()
+        .flat_map(|binary| binary.actions())
+        .collect()
 }
 
 #[derive(Clone, Debug, PartialEq)]
@@ -38,7 +42,7 @@ impl Value for ActionName {
     fn read(decoder: &mut Decoder, node: &Node) -> Option<Self> {
         let name = decoder.text(node, &Self::form())?;
         let all = actions(&decoder.scope.profile).into_iter();
-        let help = match &Vec::from_iter(all.map(|it| it.name.as_str()))[..] {
+        let help = match &Vec::from_iter(all.map(|action| action.name.as_str()))[..] {
             [] => "declare it under `actions` in the system file given by `--system`".into(),
             names if names.contains(&name) => return Some(ActionName(name.to_string())),
             names => suggest(name, names),
@@ -84,7 +88,11 @@ impl Kind for Action {
         let declared = || {
             let binary = profile.binary.as_ref()?;
             Some(
-                match binary.actions().find(|it| it.name == self.name.0)?.on {
+                match binary
+                    .actions()
+                    .find(|action| action.name == self.name.0)?
+                    .on
+                {
                     Placement::One => Target::One,
                     Placement::All => Target::All,
                     Placement::Leader => Target::LEADER,

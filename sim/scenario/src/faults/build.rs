@@ -125,12 +125,14 @@ pub fn with_total_loss(profile: &Profile, fault: &dyn Fault) -> Option<Box<dyn F
     (*fault.boxed()).parts(&mut |key, part| match (key, part) {
         ("power_loss", Part::Flag(flag)) => is_power_loss = *flag,
         ("restart_after", Part::Span(span)) => down = Some(span.min),
-        ("target", Part::Target(it)) if !it.includes_clients() => target = Some(it.clone()),
+        ("target", Part::Target(named)) if !named.includes_clients() => {
+            target = Some(named.clone())
+        }
         _ => {}
     });
     let mut excluded = (profile.unsupported_faults.iter()).chain(&profile.opt_in_faults);
     let is_supported =
-        profile.capabilities.durable && excluded.all(|it| it.0 != LoseUnsynced::NAME);
+        profile.capabilities.durable && excluded.all(|(name, _)| *name != LoseUnsynced::NAME);
     let target = target.filter(|_| is_power_loss && is_supported)?;
     Some(crash(CrashState::Lost, &target, down))
 }

@@ -288,11 +288,11 @@ macro_rules! acts {
 }
 
 acts! {
-    PlannedDelay: |it| LinkChange::Delay(it.by.0),
-    PlannedLoss: |it| LinkChange::Loss(it.rate),
-    PlannedBandwidth: |it| LinkChange::Bandwidth(it.limit.0),
-    PlannedReorder: |it| LinkChange::Reorder(it.by.0),
-    PlannedCorrupt: |it| LinkChange::Corrupt(it.rate),
+    PlannedDelay: |delay| LinkChange::Delay(delay.by.0),
+    PlannedLoss: |loss| LinkChange::Loss(loss.rate),
+    PlannedBandwidth: |bandwidth| LinkChange::Bandwidth(bandwidth.limit.0),
+    PlannedReorder: |reorder| LinkChange::Reorder(reorder.by.0),
+    PlannedCorrupt: |corrupt| LinkChange::Corrupt(corrupt.rate),
 }
 
 impl PlannedEffects for PlannedDuplicate {

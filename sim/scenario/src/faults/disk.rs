@@ -167,7 +167,7 @@ impl Kind for Full {
         Some(Box::new(super::pause::Pause {
             target: self.target.0.clone(),
             process: None,
-            duration: Some(self.duration).filter(|it| !it.min.is_zero())?,
+            duration: Some(self.duration).filter(|duration| !duration.min.is_zero())?,
         }))
     }
 }

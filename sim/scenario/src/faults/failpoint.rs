@@ -226,7 +226,10 @@ impl Kind for FailpointFault {
         match self.action {
             Action::PowerLoss | Action::Error => {}
             Action::Kill => {
-                let downtime = weaker.restart_after.take().filter(|it| !it.min.is_zero())?;
+                let downtime = weaker
+                    .restart_after
+                    .take()
+                    .filter(|downtime| !downtime.min.is_zero())?;
                 (weaker.action, weaker.by) = (Action::Pause, Some(downtime));
             }
             Action::Pause | Action::Delay => return None,

@@ -139,7 +139,9 @@ impl Kind for Kill {
         Some(Box::new(super::pause::Pause {
             target: self.target.clone(),
             process: self.process.clone(),
-            duration: self.restart_after.filter(|it| !it.min.is_zero())?,
+            duration: self
+                .restart_after
+                .filter(|downtime| !downtime.min.is_zero())?,
         }))
     }
 }

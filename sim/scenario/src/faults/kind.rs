@@ -360,7 +360,10 @@ fn with_original_keys(value: Yaml, aliases: &[Alias]) -> Yaml {
     };
     let entry = |(key, value): (Yaml, Yaml)| {
         let alias = aliases.iter().find(|alias| key == alias.standard);
-        (alias.map_or(key, |it| it.original.into()), nested(value))
+        (
+            alias.map_or(key, |alias| alias.original.into()),
+            nested(value),
+        )
     };
     match value {
         Yaml::Mapping(entries) => Yaml::Mapping(entries.into_iter().map(entry).collect()),

@@ -25,7 +25,7 @@ arguments! {
         duration ["for"]: Span,
     }
     check |args, check| {
-        if args.timeout.is_some_and(|it| it.is_zero()) {
+        if args.timeout.is_some_and(|timeout| timeout.is_zero()) {
             check.error("timeout", "`timeout` must be greater than 0");
         }
     }

@@ -128,7 +128,7 @@ fn draw_on_messages(
     duration: Duration,
 ) -> Option<Box<dyn Fault>> {
     let mut named = vec![DropMessages::NAME, DelayMessages::NAME, HoldMessages::NAME];
-    named.retain(|it| kinds.contains(it));
+    named.retain(|name| kinds.contains(name));
     if named.is_empty() || !profile.capabilities.leaders {
         return None;
     }

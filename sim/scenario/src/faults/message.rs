@@ -37,7 +37,7 @@ arguments! {
         duration ["for"]: Span,
     }
     check |args, check| {
-        let is_one_host = |it: &Target| *it == Target::LEADER || it.named().len() == 1;
+        let is_one_host = |target: &Target| *target == Target::LEADER || target.named().len() == 1;
         if args.from == args.to && args.to.as_ref().is_some_and(is_one_host) && !check.is_plan() {
             check.error("to", "`from` and `to` are the same host, so no message can match").help =
                 Some("omit one of them to select all other hosts".to_string());
@@ -83,7 +83,7 @@ arguments! {
         @flat selector: Selector,
     }
     check |args, check| {
-        if args.selector.messages.filter().is_some_and(|it| it.is_response) {
+        if args.selector.messages.filter().is_some_and(|filter| filter.is_response) {
             check.error("response", "only a request can be duplicated").help = Some(
                 "write `request`. To make the sender repeat a request that has taken effect, `drop` its response".to_string(),
             );
@@ -150,10 +150,10 @@ impl Selector {
     ) -> Selector {
         let methods = profile
             .methods
-            .map_or(&[ANY_METHOD][..], |it| *rng.pick(it.drawn));
+            .map_or(&[ANY_METHOD][..], |methods| *rng.pick(methods.drawn));
         let filter = MessageFilter {
             is_response: rng.ratio(1, 2),
-            patterns: methods.iter().map(|it| it.to_string()).collect(),
+            patterns: methods.iter().map(|method| method.to_string()).collect(),
         };
         // A leader sends most requests between nodes, and receives their responses.
         let is_sender = (*target == Target::LEADER) ^ filter.is_response ^ rng.ratio(1, 4);
@@ -220,7 +220,7 @@ impl Selector {
                 }
             }));
         }
-        all.retain(|it| it != self);
+        all.retain(|candidate| candidate != self);
         all
     }
 }
@@ -255,9 +255,9 @@ impl PlannedSelector {
             links: links.filter(|(from, to)| from != to).collect(),
             filter: (self.messages.filter())
                 .or_else(|| (action == MessageAction::Duplicate).then(any_request)),
-            port: self.port.map(|it| it.0 as u16),
+            port: self.port.map(|port| port.0 as u16),
             skip: self.skip.0,
-            count: self.count.map(|it| it.0),
+            count: self.count.map(|count| count.0),
             duration: self.duration,
         }
     }
@@ -309,7 +309,7 @@ macro_rules! message_kind {
             }
 
             fn until(&self) -> Option<Event> {
-                self.selector.until.map(|it| it.0)
+                self.selector.until.map(|until| until.0)
             }
 
             $($method)*
@@ -367,7 +367,7 @@ message_kind!(
         },
         selector,
     },
-    |it: &PlannedDelay| MessageAction::Delay(it.by)
+    |delay: &PlannedDelay| MessageAction::Delay(delay.by)
 );
 
 message_kind!(

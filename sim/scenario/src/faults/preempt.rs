@@ -82,7 +82,7 @@ impl From<Hold> for HeldPlace {
     fn from(hold: Hold) -> HeldPlace {
         HeldPlace {
             at: PlaceName(hold.at),
-            arrival: hold.arrival.map(|it| Number(it.into())),
+            arrival: hold.arrival.map(|arrival| Number(arrival.into())),
             wait: hold.wait,
             late: hold.is_late,
             rivals: List(hold.rivals.into_iter().map(PlaceName).collect()),
@@ -94,10 +94,10 @@ impl From<&HeldPlace> for Hold {
     fn from(place: &HeldPlace) -> Hold {
         Hold {
             at: place.at.0.clone(),
-            arrival: place.arrival.map(|it| it.0 as u32),
+            arrival: place.arrival.map(|arrival| arrival.0 as u32),
             wait: place.wait,
             is_late: place.late,
-            rivals: place.rivals.0.iter().map(|it| it.0.clone()).collect(),
+            rivals: place.rivals.0.iter().map(|rival| rival.0.clone()).collect(),
         }
     }
 }
@@ -108,7 +108,7 @@ pub(crate) struct PlaceName(String);
 impl PlaceName {
     /// Adds `distance` to the line of an interpreted place, or else to the place's number.
     fn moved(&self, distance: i64) -> Option<PlaceName> {
-        let in_line = self.0.rsplit_once('#').map_or(&*self.0, |it| it.0);
+        let in_line = self.0.rsplit_once('#').map_or(&*self.0, |(line, _)| line);
         [(in_line, ':'), (&self.0, '#')]
             .into_iter()
             .find_map(|(text, separator)| {
@@ -141,7 +141,7 @@ impl Value for FunctionPattern {
     fn read(decoder: &mut Decoder, node: &Node) -> Option<Self> {
         let text = decoder.text(node, &Self::form())?;
         let binary = decoder.scope.profile.binary.as_ref();
-        let Some(Err(error)) = binary.map(|it| (it.is_match)(text, "")) else {
+        let Some(Err(error)) = binary.map(|binary| (binary.is_match)(text, "")) else {
             return Some(FunctionPattern(text.to_string()));
         };
         let help = "put it in single quotes, and escape punctuation with `\\`";
@@ -175,7 +175,7 @@ impl Preempt {
 fn simpler_schedules(all: &[HeldPlace]) -> Vec<Vec<HeldPlace>> {
     let replaced = |index: usize, by: &[HeldPlace]| [&all[..index], by, &all[index + 1..]].concat();
     let mut found = Vec::from_iter((0..all.len()).rev().map(|index| replaced(index, &[])));
-    found.retain(|it| !it.is_empty());
+    found.retain(|holds| !holds.is_empty());
     for (index, hold) in all.iter().enumerate() {
         let first = hold.arrival.or(Some(Number(1)));
         for (arrival, wait) in [(hold.arrival, None), (first, hold.wait)] {
@@ -220,7 +220,7 @@ impl Kind for Preempt {
     fn simplified(&self) -> Vec<Self> {
         if let Some(all) = &self.hold {
             let simpler = simpler_schedules(&all.0).into_iter();
-            return simpler.map(|it| self.with_holds(it)).collect();
+            return simpler.map(|holds| self.with_holds(holds)).collect();
         }
         let without = |index| {
             let mut fewer = self.clone();
@@ -229,7 +229,7 @@ impl Kind for Preempt {
         };
         (0..self.at.0.len())
             .map(without)
-            .filter(|it| !it.at.0.is_empty())
+            .filter(|simpler| !simpler.at.0.is_empty())
             .collect()
     }
 

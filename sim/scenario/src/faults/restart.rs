@@ -37,8 +37,8 @@ arguments! {
 
 fn check(restart: &Restart, check: &mut Check<'_>) {
     let binary = check.profile().binary.as_ref();
-    let lacks_commands = binary.map_or(check.capabilities().is_some(), |it| {
-        it.client_commands.is_empty()
+    let lacks_commands = binary.map_or(check.capabilities().is_some(), |binary| {
+        binary.client_commands.is_empty()
     });
     if restart.unseen && lacks_commands {
         let message = "`unseen` needs a system file with `commands` or `templates`";
@@ -136,7 +136,7 @@ impl Kind for Restart {
     /// An unseen restart stays unseen, because a test that sees it fails for another reason.
     fn simplified(&self) -> Vec<Self> {
         let mut all = crate::language::Arguments::leaner(self);
-        all.retain(|it| it.unseen == self.unseen);
+        all.retain(|candidate| candidate.unseen == self.unseen);
         all
     }
 

@@ -67,9 +67,9 @@ impl Kind for Stop {
     }
 
     fn weaker(&self) -> Option<Box<dyn super::Fault>> {
-        let after = |it: Span| Span {
-            min: it.min + self.grace.min,
-            max: it.max + self.grace.max,
+        let after = |span: Span| Span {
+            min: span.min + self.grace.min,
+            max: span.max + self.grace.max,
         };
         Some(Box::new(Kill {
             target: self.target.0.clone(),

@@ -189,7 +189,7 @@ impl Scenario {
         self.profile
             .binary
             .as_ref()
-            .is_some_and(|it| it.test_stall.is_some())
+            .is_some_and(|binary| binary.test_stall.is_some())
     }
 
     /// Returns the number of CPUs of each node, if the scenario overrides the system file's.

@@ -265,7 +265,7 @@ impl From<CalibrationSection> for Calibration {
             cause: site.cause,
             writes: site.writes.0 * u64::from(site.cause == SiteCause::Load),
             value_size: site.value_size.0,
-            bytes: site.bytes.map(|it| it.0),
+            bytes: site.bytes.map(|bytes| bytes.0),
         };
         Calibration {
             startup: section.startup,
@@ -279,9 +279,9 @@ impl From<CalibrationSection> for Calibration {
             idle_calls_per_second: section.idle_calls_per_second.0,
             calls_per_restart: section.calls_per_restart.0,
             sites: section.sites.0.into_iter().map(site).collect(),
-            assertions: section.assertions.map_or(vec![], |it| it.0),
-            dependencies: section.dependencies.map_or(vec![], |it| it.0),
-            replicas: section.replicas.map_or(vec![], |it| it.0),
+            assertions: section.assertions.map_or(vec![], |list| list.0),
+            dependencies: section.dependencies.map_or(vec![], |list| list.0),
+            replicas: section.replicas.map_or(vec![], |list| list.0),
             failed_probes: Vec::new(),
         }
     }
@@ -308,10 +308,10 @@ impl From<&Calibration> for CalibrationSection {
             calls_per_operation: Number(values.calls_per_operation),
             idle_calls_per_second: Number(values.idle_calls_per_second),
             calls_per_restart: Number(values.calls_per_restart),
-            dependencies: Some(List(values.dependencies.clone())).filter(|it| !it.0.is_empty()),
-            replicas: Some(List(values.replicas.clone())).filter(|it| !it.0.is_empty()),
+            dependencies: Some(List(values.dependencies.clone())).filter(|list| !list.0.is_empty()),
+            replicas: Some(List(values.replicas.clone())).filter(|list| !list.0.is_empty()),
             sites: List(values.sites.iter().map(site).collect()),
-            assertions: Some(List(values.assertions.clone())).filter(|it| !it.0.is_empty()),
+            assertions: Some(List(values.assertions.clone())).filter(|list| !list.0.is_empty()),
         }
     }
 }
@@ -339,15 +339,16 @@ impl Value for CalibrationSetting {
     fn read(decoder: &mut Decoder, node: &Node) -> Option<Self> {
         if let Kind::Map(_) = node.kind {
             return CalibrationSection::read(decoder, node)
-                .map(|it| Self::Known(Box::new(it.into())));
+                .map(|section| Self::Known(Box::new(section.into())));
         }
         decoder.word(node, "`auto` or a mapping of measurements", &[("auto", ())])?;
         Some(Self::Auto)
     }
 
     fn write(&self) -> Yaml {
-        self.known()
-            .map_or("auto".into(), |it| CalibrationSection::from(it).write())
+        self.known().map_or("auto".into(), |values| {
+            CalibrationSection::from(values).write()
+        })
     }
 
     fn form() -> String {

@@ -28,7 +28,7 @@ pub(super) fn names_call(decoder: &Decoder, node: &Node) -> bool {
         || text.starts_with("after-")
         || [CallPoint::Reached, CallPoint::Sent]
             .iter()
-            .any(|it| text == it.to_string()))
+            .any(|point| text == point.to_string()))
         && custom.all(|info| info.event.name() != text)
 }
 
@@ -54,7 +54,7 @@ impl Value for TriggerEvent {
 
     fn write(&self) -> Yaml {
         let plain = || NodeEvent::base(self.0).write();
-        CallFilter::of(self.0).map_or_else(plain, |it| it.point.to_string().into())
+        CallFilter::of(self.0).map_or_else(plain, |filter| filter.point.to_string().into())
     }
 
     fn form() -> String {
@@ -101,7 +101,7 @@ impl Value for EarlierCall {
     fn read(decoder: &mut Decoder, node: &Node) -> Option<Self> {
         let parse = |text: &str| {
             let (name, path) = text.split_once(' ')?;
-            let call = FileCall::ALL.into_iter().find(|it| it.name() == name)?;
+            let call = FileCall::ALL.into_iter().find(|call| call.name() == name)?;
             let is_valid = is_valid_pattern(path) && !path.starts_with(' ');
             is_valid.then(|| EarlierCall((call, path.to_string())))
         };
@@ -165,7 +165,8 @@ arguments! {
 fn interned<T: PartialEq + Send + Sync + 'static>(value: T) -> &'static T {
     static ALL: Mutex<Vec<&'static (dyn Any + Send + Sync)>> = Mutex::new(Vec::new());
     let mut all = ALL.lock().expect("this mutex is never poisoned");
-    let known = (all.iter().copied()).find_map(|it| it.downcast_ref().filter(|it| **it == value));
+    let known = (all.iter().copied())
+        .find_map(|interned| interned.downcast_ref().filter(|known| **known == value));
     known.unwrap_or_else(|| {
         let leaked: &'static T = Box::leak(Box::new(value));
         all.push(leaked);
@@ -192,7 +193,7 @@ impl Value for Callers {
             .chain(nodes);
         decoder.scalar(node, CALLERS, |text| {
             all.clone()
-                .find(|it| it.to_string().eq_ignore_ascii_case(text))
+                .find(|candidate| candidate.to_string().eq_ignore_ascii_case(text))
         })
     }
 

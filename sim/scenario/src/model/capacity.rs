@@ -38,7 +38,10 @@ impl<'s> Capacity<'s> {
 
     /// Limits a link to `bandwidth` bytes per second.
     pub fn limit_link(&mut self, bandwidth: u64) {
-        self.bandwidth = Some(self.bandwidth.map_or(bandwidth, |it| it.min(bandwidth)));
+        self.bandwidth = Some(
+            self.bandwidth
+                .map_or(bandwidth, |limit| limit.min(bandwidth)),
+        );
     }
 
     /// Lengthens each sync by `delay`.

@@ -110,7 +110,7 @@ impl Stated {
         let swarm = tree.get("swarm");
         let mut stated = Stated {
             paths: BTreeSet::new(),
-            has_chains: swarm.is_some_and(|it| it.get("chains").is_some()),
+            has_chains: swarm.is_some_and(|swarm| swarm.get("chains").is_some()),
         };
         if !stated.has_chains && tree.get("calibration").is_none() {
             return stated;
@@ -122,11 +122,14 @@ impl Stated {
         }
         if tree
             .get("workloads")
-            .is_some_and(|it| it.as_text().is_some())
+            .is_some_and(|workloads| workloads.as_text().is_some())
         {
-            let all = profile.binary.iter().flat_map(|it| &it.all_workloads);
+            let all = profile
+                .binary
+                .iter()
+                .flat_map(|binary| &binary.all_workloads);
             all.flat_map(|text| parse_tree(text))
-                .for_each(|it| stated.collect("workloads", &it));
+                .for_each(|workload| stated.collect("workloads", &workload));
             // These only list the operations that the client implements.
             stated.paths.retain(|path| !path.ends_with(".mix"));
         } else {

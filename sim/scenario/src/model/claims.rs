@@ -42,25 +42,32 @@ impl Scenario {
         let mut add = |name: &str, reason: &str| {
             let is_left_out = ![FAULTS, RACES, CUTS].contains(&name)
                 && !self.checkers.is_empty()
-                && self.checkers.iter().all(|it| it != name);
+                && self.checkers.iter().all(|checker| checker != name);
             let reason = match is_left_out {
                 true => "`checkers` leaves it out. Add it there",
                 false => reason,
             };
-            if all.iter().all(|it| it.name != name) {
+            if all.iter().all(|claim| claim.name != name) {
                 let (name, reason) = (name.to_string(), reason.to_string());
                 all.push(RequiredClaim { name, reason });
             }
         };
         if self.requests.is_some() {
-            let reason = self.cases.as_ref().and_then(|it| it.why_none.as_deref());
+            let reason = self
+                .cases
+                .as_ref()
+                .and_then(|cases| cases.why_none.as_deref());
             add(RACES, reason.unwrap_or("no request was paired or cut"));
             // The tests have not been recorded yet when the scenario is checked.
-            if self.cases.as_ref().is_none_or(|it| it.has_cuts) {
+            if self.cases.as_ref().is_none_or(|cases| cases.has_cuts) {
                 add(CUTS, "only pairs ran. Raise `--budget` or `--count`");
             }
         }
-        if self.faults.iter().any(|it| it.fault.kind() != IDLE_PHASE) {
+        if self
+            .faults
+            .iter()
+            .any(|scheduled| scheduled.fault.kind() != IDLE_PHASE)
+        {
             add(FAULTS, "no fault fired. Check each fault's `when` and time");
         } else if self.swarm.is_some() || self.crash_points.is_some() {
             add(FAULTS, "no fault fired");
@@ -78,14 +85,20 @@ impl Scenario {
             ("prompt", self.prompt.is_some()),
             ("never", !self.never.is_empty()),
         ];
-        let properties = properties.into_iter().filter(|it| it.1).map(|it| it.0);
+        let properties = properties
+            .into_iter()
+            .filter(|(_, is_requested)| *is_requested)
+            .map(|(name, _)| name);
         for name in properties.chain(self.checkers.iter().map(String::as_str)) {
             add(
                 name,
                 "it had nothing to check. Add a workload that it applies to",
             );
         }
-        for (name, _) in self.invariant_claims().filter(|it| it.1) {
+        for (name, _) in self
+            .invariant_claims()
+            .filter(|(_, is_required)| *is_required)
+        {
             let reason = "none of its nodes ran to the end".to_string();
             all.push(RequiredClaim { name, reason });
         }
@@ -94,7 +107,11 @@ impl Scenario {
 
     /// Returns the claim of each of the system file's `invariants`, and whether it is required.
     fn invariant_claims(&self) -> impl Iterator<Item = (String, bool)> {
-        let all = self.profile().binary.iter().flat_map(|it| &it.invariants);
+        let all = self
+            .profile()
+            .binary
+            .iter()
+            .flat_map(|binary| &binary.invariants);
         all.map(|(name, is_required)| (format!("{INVARIANT}{name}"), *is_required))
     }
 }
@@ -104,12 +121,25 @@ pub(super) fn check(d: &mut Decoder, scenario: &Scenario, tree: &Node) {
     let Some(list) = tree.get("allow_untested") else {
         return;
     };
-    let claims = scenario.requested_claims().into_iter().map(|it| it.name);
-    let optional = scenario.invariant_claims().filter(|it| !it.1);
-    let claims = claims.chain(optional.map(|it| it.0));
-    let events = scenario.sometimes.iter().map(|it| it.name().to_string());
+    let claims = scenario
+        .requested_claims()
+        .into_iter()
+        .map(|claim| claim.name);
+    let optional = scenario
+        .invariant_claims()
+        .filter(|(_, is_required)| !*is_required);
+    let claims = claims.chain(optional.map(|(name, _)| name));
+    let events = scenario
+        .sometimes
+        .iter()
+        .map(|event| event.name().to_string());
     let faults = scenario.faults.iter();
-    let faults = faults.map(|it| it.id.clone().unwrap_or_else(|| it.fault.kind().to_string()));
+    let faults = faults.map(|scheduled| {
+        scheduled
+            .id
+            .clone()
+            .unwrap_or_else(|| scheduled.fault.kind().to_string())
+    });
     let kinds = scenario
         .applicable_swarm_kinds()
         .into_iter()
@@ -117,7 +147,7 @@ pub(super) fn check(d: &mut Decoder, scenario: &Scenario, tree: &Node) {
     let commands = scenario
         .possible_commands()
         .into_iter()
-        .map(|it| it.name.clone());
+        .map(|command| command.name.clone());
     let known = Vec::from_iter(
         claims
             .chain(events)

@@ -101,7 +101,7 @@ impl Arguments for Settings {
 
     fn describe(into: &mut Vec<Argument>) {
         Cluster::describe(into);
-        for network in into.iter_mut().filter(|it| it.name == NETWORK) {
+        for network in into.iter_mut().filter(|field| field.name == NETWORK) {
             (network.form, network.schema) = (NetworkSection::form(), NetworkSection::schema);
         }
     }

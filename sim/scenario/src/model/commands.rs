@@ -16,11 +16,13 @@ impl Scenario {
         self.profile
             .binary
             .as_ref()
-            .map_or(&[], |it| &it.client_commands)
+            .map_or(&[], |binary| &binary.client_commands)
     }
 
     fn command_workload(&self) -> Option<&Commands> {
-        self.workloads.iter().find_map(|it| Commands::of(&**it))
+        self.workloads
+            .iter()
+            .find_map(|workload| Commands::of(&**workload))
     }
 
     /// Returns the numbers of the clients of the `commands` workload.
@@ -28,9 +30,13 @@ impl Scenario {
         let earlier = self
             .workloads
             .iter()
-            .take_while(|it| Commands::of(&***it).is_none());
-        let first = 1 + earlier.map(|it| it.clients()).sum::<u32>();
-        first..first + self.command_workload().map_or(0, |it| it.clients.to_u32())
+            .take_while(|workload| Commands::of(&***workload).is_none());
+        let first = 1 + earlier.map(|workload| workload.clients()).sum::<u32>();
+        first
+            ..first
+                + self
+                    .command_workload()
+                    .map_or(0, |workload| workload.clients.to_u32())
     }
 
     /// Returns the additional client host on which all commands run, if the system file has any.
@@ -48,7 +54,7 @@ impl Scenario {
         let planned = self.command_workload().and_then(Arguments::fixed);
         let of_plan = || self.seed.as_ref()?.parse().ok();
         planned
-            .map(|it| it.seed)
+            .map(|workload| workload.seed)
             .or_else(of_plan)
             .unwrap_or_default()
     }
@@ -56,7 +62,7 @@ impl Scenario {
     /// Returns the commands that some seed of the scenario runs.
     pub fn possible_commands(&self) -> Vec<&CommandOp> {
         let workload = self.command_workload();
-        let named = workload.and_then(|it| it.template.as_ref());
+        let named = workload.and_then(|workload| workload.template.as_ref());
         let is_possible = |command: &&CommandOp| {
             (workload.is_some() || !command.phase.is_load())
                 && command
@@ -72,16 +78,16 @@ impl Scenario {
         use Schedule::{During, Eventually, Finally, First, Serial, Singleton};
         let (mut all, seed) = (self.possible_commands(), self.command_seed());
         retain_one(&mut all, seed, "template", CommandOp::template);
-        retain_one(&mut all, seed, "first", |it| {
-            (it.phase == First).then_some(&*it.name)
+        retain_one(&mut all, seed, "first", |command| {
+            (command.phase == First).then_some(&*command.name)
         });
-        retain_one(&mut all, seed, "drivers", |it| match it.phase {
-            Singleton => Some(&*it.name),
+        retain_one(&mut all, seed, "drivers", |command| match command.phase {
+            Singleton => Some(&*command.name),
             During | Serial => Some(""),
             _ => None,
         });
-        retain_one(&mut all, seed, "last", |it| {
-            matches!(it.phase, Eventually | Finally).then_some(&*it.name)
+        retain_one(&mut all, seed, "last", |command| {
+            matches!(command.phase, Eventually | Finally).then_some(&*command.name)
         });
         all
     }
@@ -97,7 +103,7 @@ fn retain_one(
 ) {
     let rank = |name: &&str| stream(seed, &format!("commands {label} {name}")).bits();
     let chosen = all.iter().copied().filter_map(group).max_by_key(rank);
-    all.retain(|it| group(it).is_none() || group(it) == chosen);
+    all.retain(|command| group(command).is_none() || group(command) == chosen);
 }
 
 /// Reports the parts of a scenario that conflict with the system file's commands.
@@ -105,7 +111,7 @@ pub(super) fn check(d: &mut Decoder, scenario: &Scenario, tree: &Node) {
     let count = scenario
         .workloads
         .iter()
-        .filter_map(|it| Commands::of(&**it))
+        .filter_map(|workload| Commands::of(&**workload))
         .count();
     let commands = scenario.client_commands();
     // Shrinking may remove the workload from a plan.
@@ -122,7 +128,8 @@ pub(super) fn check(d: &mut Decoder, scenario: &Scenario, tree: &Node) {
             "the system file has no commands for the `commands` workload",
             "add `commands` or `templates` to it",
         )
-    } else if must_have_load && count == 0 && commands.iter().any(|it| it.phase.is_load()) {
+    } else if must_have_load && count == 0 && commands.iter().any(|command| command.phase.is_load())
+    {
         (
             "workloads",
             "no workload runs the system file's commands",
@@ -137,7 +144,7 @@ pub(super) fn check(d: &mut Decoder, scenario: &Scenario, tree: &Node) {
     } else if count == 1
         && scenario.workloads.len() == 1
         && !d.is_plan()
-        && (scenario.faults.iter()).any(|it| shortens_timeouts(&*it.fault))
+        && (scenario.faults.iter()).any(|scheduled| shortens_timeouts(&*scheduled.fault))
     {
         (
             "faults",

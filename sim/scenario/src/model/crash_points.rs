@@ -88,16 +88,17 @@ impl Cue {
     fn decode(text: &str) -> Option<Cue> {
         let keys = text
             .split(", ")
-            .filter_map(|it| it.split_once(": "))
+            .filter_map(|pair| pair.split_once(": "))
             .collect_map();
         let event = *keys.get("event")?;
         if event == Cue::EXIT {
             return Some(Cue::Exit);
         }
-        let mut filter = CallFilter::new(CallPoint::all().find(|it| it.to_string() == event)?);
+        let mut filter =
+            CallFilter::new(CallPoint::all().find(|point| point.to_string() == event)?);
         let node = keys
             .get("on")
-            .and_then(|it| it.strip_prefix('n')?.parse().ok());
+            .and_then(|host| host.strip_prefix('n')?.parse().ok());
         filter.on = node.map(|number| Callers::Node(NodeId(number)));
         filter.during = keys.get("during").map(|period| match *period {
             "recovery" => Period::Recovery,

@@ -39,7 +39,8 @@ impl Scenario {
     /// Returns whether the system supports this kind of fault, and the kinds that it includes.
     pub(crate) fn can_inject(&self, kind: &str) -> bool {
         faults::find(kind).is_some_and(|kind| {
-            self.why_no_effect(kind).is_none() && kind.includes.iter().all(|it| self.supports(it))
+            self.why_no_effect(kind).is_none()
+                && kind.includes.iter().all(|included| self.supports(included))
         })
     }
 
@@ -73,7 +74,11 @@ impl Scenario {
     pub(crate) fn empty_point_list(&self) -> PointList {
         let (named, mut list) = (self.named_crash_states(), PointList::default());
         let crashes = self.crashes(named);
-        list.states = match self.crash_points.as_ref().and_then(|it| it.states.as_ref()) {
+        list.states = match self
+            .crash_points
+            .as_ref()
+            .and_then(|section| section.states.as_ref())
+        {
             Some(States::First(count)) => count.0,
             Some(States::Named(_)) => crashes.len() as u64,
             None => crashes.len().clamp(1, STATES.len()) as u64,
@@ -97,7 +102,7 @@ pub(super) fn check(d: &mut Decoder, scenario: &Scenario, tree: &Node) {
     let unsupported = named
         .into_iter()
         .flatten()
-        .find(|it| !scenario.can_inject(it.kind()));
+        .find(|state| !scenario.can_inject(state.kind()));
     let unsupported = unsupported.map(|state| {
         let (name, kind) = (state.name(), state.kind());
         format!("the state `{name}` needs the fault `{kind}`, which the system does not support")

@@ -229,7 +229,11 @@ fn check_document(args: &Document, check: &mut Check<'_>) {
         check.error("failover", "`failover` must be between 10ms and 10m");
     }
     if let Some(regression) = &args.regression {
-        let ids = args.faults.0.iter().flat_map(|it| it.value.id.as_deref());
+        let ids = args
+            .faults
+            .0
+            .iter()
+            .flat_map(|entry| entry.value.id.as_deref());
         let ids = Vec::from_iter(ids.chain(args.steps.iter().flat_map(WrittenSteps::ids)));
         regression.check_against(args.world_seed.0.is_some(), &ids, check);
     }
@@ -238,7 +242,10 @@ fn check_document(args: &Document, check: &mut Check<'_>) {
         ("crash_points", args.crash_points.is_some()),
         ("requests", args.requests.is_some()),
     ];
-    if let Some((key, _)) = rivals.iter().find(|it| it.1 && args.steps.is_some()) {
+    if let Some((key, _)) = rivals
+        .iter()
+        .find(|(_, is_present)| *is_present && args.steps.is_some())
+    {
         check.error(
             "steps",
             format!("a scenario cannot have both `steps` and `{key}`"),
@@ -488,9 +495,9 @@ impl Scenario {
             sometimes: List(
                 self.sometimes
                     .iter()
-                    .map(|it| Located {
+                    .map(|selected| Located {
                         place,
-                        value: Selected(*it),
+                        value: Selected(*selected),
                     })
                     .collect(),
             ),

@@ -28,8 +28,10 @@ impl std::ops::Deref for FaultEntry {
 
 /// Returns whether a kind of fault needs `for`, and has no cycles that it would have to plan for so long.
 fn needs_only_length(keys: &[Argument]) -> bool {
-    keys.iter().any(|it| it.name == "for" && it.needed)
-        && keys.iter().all(|it| !["down", "period"].contains(&it.name))
+    keys.iter().any(|key| key.name == "for" && key.needed)
+        && keys
+            .iter()
+            .all(|key| !["down", "period"].contains(&key.name))
 }
 
 /// Returns the mapping `entry`, whose fault lasts as long as any run if it needs `for` but has none.
@@ -37,15 +39,16 @@ pub(super) fn open_ended(entry: &Node) -> Node {
     let mut entry = entry.clone();
     for kind in faults::REGISTRY {
         let (key, nested) = kind.keys();
-        let mut arguments = entry.entry_mut(key).map(|it| &mut it.1);
+        let mut arguments = entry.entry_mut(key).map(|(_, value)| &mut value);
         if let Some(nested) = nested {
-            arguments = arguments.and_then(|it| Some(&mut it.entry_mut(nested)?.1));
+            arguments = arguments.and_then(|outer| Some(&mut outer.entry_mut(nested)?.1));
         }
-        if let Some(arguments) = arguments.filter(|it| it.get("for").is_none())
+        if let Some(arguments) = arguments.filter(|arguments| arguments.get("for").is_none())
             && needs_only_length(&kind.arguments())
             && let Kind::Map(entries) = &mut arguments.kind
         {
-            let [mut key, mut value] = ["for".into(), DURATION_MAX.write()].map(|it| Node::of(&it));
+            let [mut key, mut value] =
+                ["for".into(), DURATION_MAX.write()].map(|value| Node::of(&value));
             (key.place, value.place) = (arguments.place, arguments.place);
             entries.push((key, value));
         }
@@ -61,10 +64,10 @@ pub(super) fn why_endless(fault: &dyn Fault) -> Option<(&'static str, &'static s
         lasts |= is_time && ["for", "restart_after", "down_for", "return_after"].contains(&key);
     });
     let planned = fault.planned();
-    if fault.kind() == "preempt" || planned.is_some_and(|it| it.unseen().is_some()) {
+    if fault.kind() == "preempt" || planned.is_some_and(|planned| planned.unseen().is_some()) {
         return Some(("cannot end early", "let it end by itself"));
     }
-    let lasts = lasts || faults::find(fault.kind()).is_some_and(|it| it.is_rolling);
+    let lasts = lasts || faults::find(fault.kind()).is_some_and(|kind| kind.is_rolling);
     (!lasts).then_some(("is over at once", "only a fault that lasts can be ended"))
 }
 
@@ -89,7 +92,7 @@ fn take_lengths(schema: &mut Json) -> Option<Json> {
     }
     let nested = schema.get_mut("properties")?.as_object_mut()?.iter_mut();
     let nested =
-        Map::from_iter(nested.filter_map(|(key, it)| Some((key.clone(), take_lengths(it)?))));
+        Map::from_iter(nested.filter_map(|(key, child)| Some((key.clone(), take_lengths(child)?))));
     (!nested.is_empty()).then(|| json!({ "properties": nested }))
 }
 
@@ -97,7 +100,7 @@ impl Value for FaultEntry {
     as_written!();
 
     fn read(d: &mut Decoder, node: &Node) -> Option<Self> {
-        let Some(until) = node.get("until").filter(|it| !it.is_null()) else {
+        let Some(until) = node.get("until").filter(|until| !until.is_null()) else {
             let scheduled = ScheduledFault::read(d, &without(node, "until"))?;
             let until = None;
             return Some(FaultEntry { scheduled, until });
@@ -111,7 +114,7 @@ impl Value for FaultEntry {
         let until = Some(read_until(
             d,
             until,
-            scheduled.as_ref().map(|it| &*it.fault),
+            scheduled.as_ref().map(|scheduled| &*scheduled.fault),
         )?);
         let scheduled = scheduled?;
         Some(FaultEntry { scheduled, until })
@@ -141,7 +144,7 @@ impl Value for FaultEntry {
 fn without(mapping: &Node, key: &str) -> Node {
     let mut rest = mapping.clone();
     if let Kind::Map(entries) = &mut rest.kind {
-        entries.retain(|it| it.0.as_text() != Some(key));
+        entries.retain(|(name, _)| name.as_text() != Some(key));
     }
     rest
 }
@@ -153,13 +156,14 @@ type Endings = BTreeMap<String, Event>;
 pub(super) fn split(
     entries: Vec<Located<FaultEntry>>,
 ) -> (Vec<(SourceLocation, ScheduledFault)>, Endings) {
-    let mut taken = BTreeSet::from_iter(entries.iter().filter_map(|it| it.value.id.clone()));
+    let mut taken = BTreeSet::from_iter(entries.iter().filter_map(|entry| entry.value.id.clone()));
     let (mut faults, mut endings) = (Vec::new(), Endings::new());
     for Located { place, value } in entries {
         let mut scheduled = value.scheduled;
         if let Some(event) = value.until {
             let mut ids = (1..).map(|number| format!("{}-{number}", scheduled.fault.kind()));
-            let id = (scheduled.id.clone()).or_else(|| ids.find(|it| taken.insert(it.clone())));
+            let id = (scheduled.id.clone())
+                .or_else(|| ids.find(|candidate| taken.insert(candidate.clone())));
             endings.extend(id.clone().map(|id| (id, event)));
             scheduled.id = id;
         }

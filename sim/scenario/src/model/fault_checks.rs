@@ -127,8 +127,12 @@ pub(crate) fn check(d: &mut Decoder, faults: &[Located<FaultEntry>], bounds: Run
         let error = Diagnostic::new(first_extra.place, text);
         return (d.mistakes).push(error.help("move the later ones to another scenario"));
     }
-    for Located { place, value: it } in faults {
-        if it.bad_within(bounds.end) {
+    for Located {
+        place,
+        value: entry,
+    } in faults
+    {
+        if entry.bad_within(bounds.end) {
             let error = Diagnostic::new(
                 *place,
                 "`within` must be a range such as 5s..10s, and must not outlast the run or phase",
@@ -137,7 +141,7 @@ pub(crate) fn check(d: &mut Decoder, faults: &[Located<FaultEntry>], bounds: Run
                 error.help("both times in the range count from the start of the run or phase"),
             );
         }
-        if let Some(text) = it.bounds_error(bounds) {
+        if let Some(text) = entry.bounds_error(bounds) {
             d.mistakes.push(Diagnostic::new(*place, text));
         }
     }

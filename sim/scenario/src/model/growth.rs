@@ -108,14 +108,15 @@ impl Growth {
     ) -> Option<(String, &'static str)> {
         let latest = scheduled.when.latest().filter(|_| !is_plan);
         let mut named = Vec::from_iter(faults::named(&*scheduled.fault));
-        if let Some(Callers::Node(node)) = scheduled.when.call_filter().and_then(|it| it.on) {
+        if let Some(Callers::Node(node)) = scheduled.when.call_filter().and_then(|filter| filter.on)
+        {
             named.push(Party::Node(node));
         }
         let receivers = scheduled
             .when
             .call_filter()
             .into_iter()
-            .flat_map(|it| &it.to);
+            .flat_map(|filter| &filter.to);
         named.extend(receivers.copied().map(Party::Node));
         for party in named {
             let Party::Node(id) = party else { continue };
@@ -203,8 +204,9 @@ pub(crate) fn last_possible_node(scenario: &Scenario) -> u32 {
         .copied()
         .fold(varied, u32::max);
     let in_swarm = scenario.swarm_kinds().any(|kind| adds_nodes(kind.name));
-    let repeats = scenario.faults.iter().any(|it| {
-        adds_nodes(it.fault.kind()) && matches!(it.when, When::Every { repeat: None, .. })
+    let repeats = scenario.faults.iter().any(|scheduled| {
+        adds_nodes(scheduled.fault.kind())
+            && matches!(scheduled.when, When::Every { repeat: None, .. })
     });
     if in_swarm || repeats {
         return largest + JOINING_NODES_MAX;

@@ -121,12 +121,12 @@ fn words(name: &str) -> Vec<&str> {
     let ours = |word| {
         WORDS
             .iter()
-            .find(|it| it.0.contains(&word))
-            .map_or(word, |it| it.1)
+            .find(|(guesses, _)| guesses.contains(&word))
+            .map_or(word, |(_, term)| *term)
     };
     name.split(['-', '_', ' '])
         .map(ours)
-        .filter(|it| !it.is_empty())
+        .filter(|word| !word.is_empty())
         .collect()
 }
 
@@ -144,16 +144,19 @@ fn separated(name: &str) -> String {
 fn kinds_for(name: &str) -> Vec<&'static FaultKind> {
     let name = separated(name);
     let guessed = words(&name);
-    let verbs = Vec::from_iter(guessed.iter().filter(|it| !MEMBERS.contains(it)));
+    let verbs = Vec::from_iter(guessed.iter().filter(|word| !MEMBERS.contains(word)));
     let by_verb = MEMBER_VERBS
         .iter()
-        .find(|it| matches!(verbs[..], [verb] if it.0.contains(verb)));
-    let by_name = NAMES.iter().find(|it| it.0.contains(&&*guessed.concat()));
+        .find(|(verbs_meant, _)| matches!(verbs[..], [verb] if verbs_meant.contains(verb)));
+    let by_name = NAMES
+        .iter()
+        .find(|(guesses, _)| guesses.contains(&&*guessed.concat()));
     if let Some((_, ours)) = by_verb.or(by_name) {
         return Vec::from_iter(faults::find(ours));
     }
     let is_same = |ours: &str| {
-        ours.split('-').count() == guessed.len() && ours.split('-').all(|it| guessed.contains(&it))
+        ours.split('-').count() == guessed.len()
+            && ours.split('-').all(|word| guessed.contains(&word))
     };
     let is_meant = |kind: &&FaultKind| {
         is_same(kind.name)
@@ -166,7 +169,7 @@ fn kinds_for(name: &str) -> Vec<&'static FaultKind> {
 /// Returns `arguments` with the keys that `kind` has for them.
 fn translated(kind: &FaultKind, arguments: &Node) -> Node {
     let (known, mut node) = (kind.arguments(), arguments.clone());
-    let has = |key: &str| known.iter().any(|it| it.name == key);
+    let has = |key: &str| known.iter().any(|field| field.name == key);
     let Kind::Map(entries) = &mut node.kind else {
         return node;
     };
@@ -176,7 +179,7 @@ fn translated(kind: &FaultKind, arguments: &Node) -> Node {
         ..arguments.clone()
     };
     if let (true, Some(from), Some(to)) = (has("cut"), arguments.get("from"), arguments.get("to")) {
-        entries.retain(|it| !matches!(it.0.as_text(), Some("from" | "to")));
+        entries.retain(|(key, _)| !matches!(key.as_text(), Some("from" | "to")));
         entries.push((
             text("cut"),
             list(vec![list(vec![from.clone(), to.clone()])]),
@@ -184,12 +187,12 @@ fn translated(kind: &FaultKind, arguments: &Node) -> Node {
         entries.push((text("direction"), text("from")));
     }
     for (key, _) in entries {
-        let guessed = key.as_text().filter(|it| !has(it)).unwrap_or_default();
+        let guessed = key.as_text().filter(|name| !has(name)).unwrap_or_default();
         let mut meant = KEYS
             .iter()
-            .filter(|it| it.0.contains(&guessed))
-            .flat_map(|it| it.1);
-        if let Some(ours) = meant.find(|it| has(it)) {
+            .filter(|(guesses, _)| guesses.contains(&guessed))
+            .flat_map(|(_, keys)| *keys);
+        if let Some(ours) = meant.find(|candidate| has(candidate)) {
             *key = text(ours);
         }
     }
@@ -219,19 +222,19 @@ fn line_to_write(d: &mut Decoder, name: &str, arguments: &Node) -> Option<String
 /// guesses often lack.
 fn completions(name: &str, arguments: &Node) -> Vec<Node> {
     let kind = kinds_for(name).first().copied();
-    let changes_members = kind.is_some_and(|it| it.family == Family::Membership);
+    let changes_members = kind.is_some_and(|kind| kind.family == Family::Membership);
     let mut arguments = arguments.clone();
     if changes_members && arguments.as_text().is_some() {
         let target =
             (!arguments.is_null()).then(|| (Node::of(&"target".into()), arguments.clone()));
         arguments.kind = Kind::Map(Vec::from_iter(target));
     }
-    if kind.is_some_and(|it| it.name == "grow") {
+    if kind.is_some_and(|kind| kind.name == "grow") {
         // Squall names the new node.
         if let Kind::Map(entries) = &mut arguments.kind {
-            entries.retain(|it| {
+            entries.retain(|(key, _)| {
                 !matches!(
-                    it.0.as_text(),
+                    key.as_text(),
                     Some("target" | "node" | "member" | "name" | "id")
                 )
             });
@@ -256,8 +259,9 @@ fn completions(name: &str, arguments: &Node) -> Vec<Node> {
 fn with_defaults(node: &Node, defaults: &[(&str, &str)]) -> Node {
     let mut completed = node.clone();
     if let Kind::Map(entries) = &mut completed.kind {
-        let lacking = defaults.iter().filter(|it| node.get(it.0).is_none());
-        entries.extend(lacking.map(|it| (Node::of(&it.0.into()), Node::of(&it.1.into()))));
+        let lacking = defaults.iter().filter(|(key, _)| node.get(*key).is_none());
+        entries
+            .extend(lacking.map(|(key, value)| (Node::of(&key.into()), Node::of(&value.into()))));
     }
     completed
 }
@@ -267,7 +271,8 @@ pub(super) fn explain_group(d: &mut Decoder, group: &str, fields: &Fields<'_>) -
     let (name, place) = fields.first_remaining()?;
     let arguments = fields.peek(name)?;
     let line = |d: &mut Decoder, name: &str, arguments: &Node| {
-        (completions(name, arguments).iter()).find_map(|it| line_to_write(d, name, it))
+        (completions(name, arguments).iter())
+            .find_map(|completed| line_to_write(d, name, completed))
     };
     let help =
         match line(d, &format!("{group}-{name}"), arguments).or_else(|| line(d, name, arguments)) {
@@ -278,10 +283,11 @@ pub(super) fn explain_group(d: &mut Decoder, group: &str, fields: &Fields<'_>) -
                 let Kind::Map(entries) = &mut reduced.kind else {
                     return None;
                 };
-                let is_unknown = |key: &Node| known.iter().all(|it| key.as_text() != Some(it.name));
-                let (key, _) = entries.iter().find(|it| is_unknown(&it.0))?;
+                let is_unknown =
+                    |key: &Node| known.iter().all(|field| key.as_text() != Some(field.name));
+                let (key, _) = entries.iter().find(|(key, _)| is_unknown(key))?;
                 let key = excerpt(key.as_text()?);
-                entries.retain(|it| !is_unknown(&it.0));
+                entries.retain(|(key, _)| !is_unknown(key));
                 format!(
                     "{} in place of `{group}`; it cannot select by `{key}`",
                     line(d, name, &reduced)?
@@ -314,12 +320,15 @@ pub(super) fn explain_shares(d: &mut Decoder, kind: &WorkloadKind, arguments: &N
         let is_share = |key: &str| {
             let suffixes = ["s", "_ratio", "_fraction", "_percent", "_share"];
             key.strip_prefix(verb)
-                .is_some_and(|it| suffixes.contains(&it))
+                .is_some_and(|suffix| suffixes.contains(&suffix))
         };
         let (key, value) = entries
             .iter()
-            .find(|it| it.0.as_text().is_some_and(is_share))?;
-        let error = d.mistakes.iter().position(|it| it.place == key.place)?;
+            .find(|(key, _)| key.as_text().is_some_and(is_share))?;
+        let error = d
+            .mistakes
+            .iter()
+            .position(|mistake| mistake.place == key.place)?;
         let text = value.as_text()?;
         let number: f64 = text.trim_end_matches('%').parse().ok()?;
         let is_fraction = text.contains('.') && !text.ends_with('%');
@@ -330,7 +339,8 @@ pub(super) fn explain_shares(d: &mut Decoder, kind: &WorkloadKind, arguments: &N
     };
     let (reads, writes) = (share("read"), share("write"));
     let weight = |own: Option<(usize, u64)>, other: Option<(usize, u64)>| {
-        own.map(|it| it.1).or_else(|| 100u64.checked_sub(other?.1))
+        own.map(|(_, share)| share)
+            .or_else(|| 100u64.checked_sub(other?.1))
     };
     let weights = [weight(reads, writes)?, weight(writes, reads)?];
     let mut mixes = [
@@ -400,17 +410,17 @@ pub(super) fn unknown_fault(
 ) -> Option<Diagnostic> {
     // `start_node` ends a kill, but `start_partition` begins a fault.
     let is_start = name.starts_with("start") && words(name).is_empty();
-    let help = if is_start || words(name).iter().any(|it| ENDINGS.contains(it)) {
+    let help = if is_start || words(name).iter().any(|word| ENDINGS.contains(word)) {
         "remove this item: a fault ends by its own `for: 2s` or `restart_after: 2s`, at its \
          `until: EVENT`, or at a step's `end: ID`"
             .to_string()
     } else if let Some(line) = completions(name, arguments)
         .iter()
-        .find_map(|it| line_to_write(d, name, it))
+        .find_map(|completed| line_to_write(d, name, completed))
     {
         line
     } else {
-        let examples = Vec::from_iter(kinds_for(name).iter().map(|it| it.example));
+        let examples = Vec::from_iter(kinds_for(name).iter().map(|kind| kind.example));
         examples.first()?;
         format!("write it like `{}`", examples.join("` or `"))
     };
@@ -430,7 +440,7 @@ pub(super) fn read_arguments(
         && let known = kind.arguments()
         && let Some((key, _)) = entries
             .iter()
-            .find(|(key, _)| known.iter().all(|it| key.as_text() != Some(it.name)))
+            .find(|(key, _)| known.iter().all(|field| key.as_text() != Some(field.name)))
         && let Some(help) = line_to_write(d, kind.name, arguments)
     {
         d.mistakes.truncate(before);
@@ -459,7 +469,7 @@ mod tests {
         );
         parse("x", &text)
             .err()
-            .map_or(String::new(), |it| it.to_string())
+            .map_or(String::new(), |error| error.to_string())
     }
 
     #[test]

@@ -41,7 +41,7 @@ fn walk<'t>(node: &'t Node, path: &mut Path<'t>, visit: &mut dyn FnMut(&Path<'t>
         Kind::Scalar(_) => {}
         Kind::List(items) => (0..)
             .zip(items)
-            .for_each(|(index, it)| enter(Step::Item(index), it)),
+            .for_each(|(index, item)| enter(Step::Item(index), item)),
         Kind::Map(entries) => {
             for (key, value) in entries {
                 enter(Step::Key(key.as_text().unwrap_or_default()), value);
@@ -56,7 +56,9 @@ fn reach<'n>(mut node: &'n mut Node, path: &[Step<'_>]) -> Option<&'n mut Node> 
         node = match (step, &mut node.kind) {
             (Step::Item(index), Kind::List(items)) => items.get_mut(*index)?,
             (Step::Key(key), Kind::Map(entries)) => {
-                let found = entries.iter().position(|it| it.0.as_text() == Some(key));
+                let found = entries
+                    .iter()
+                    .position(|(name, _)| name.as_text() == Some(key));
                 let index = found.unwrap_or(entries.len());
                 if found.is_none() {
                     let empty = serde_yaml::Mapping::new().into();
@@ -72,14 +74,20 @@ fn reach<'n>(mut node: &'n mut Node, path: &[Step<'_>]) -> Option<&'n mut Node> 
 
 /// Returns the path of the innermost list item that `path` leads through, or else the empty path.
 fn item_of<'p, 't>(path: &'p [Step<'t>]) -> &'p [Step<'t>] {
-    let last = path.iter().rposition(|it| matches!(it, Step::Item(_)));
+    let last = path.iter().rposition(|step| matches!(step, Step::Item(_)));
     &path[..last.map_or(0, |index| index + 1)]
 }
 
 /// Returns the mappings to which a key of the mapping at `from` may belong, the nearest first.
 fn destinations<'t>(mappings: &[(Path<'t>, &Node)], from: &Path<'t>) -> Vec<Path<'t>> {
     let is_nearby = |path: &&Path<'t>| item_of(path) == item_of(from);
-    let mut all = Vec::from_iter(mappings.iter().map(|it| &it.0).filter(is_nearby).cloned());
+    let mut all = Vec::from_iter(
+        mappings
+            .iter()
+            .map(|(path, _)| path)
+            .filter(is_nearby)
+            .cloned(),
+    );
     if item_of(from).is_empty() || from.first() == Some(&Step::Key("workloads")) {
         let sections = SECTIONS
             .iter()
@@ -87,7 +95,7 @@ fn destinations<'t>(mappings: &[(Path<'t>, &Node)], from: &Path<'t>) -> Vec<Path
         let is_allowed =
             |path: &Path<'_>| item_of(from).is_empty() || path[0] == Step::Key("clients");
         all.extend(Vec::from_iter(
-            sections.filter(|it| is_allowed(it) && !all.contains(it)),
+            sections.filter(|section| is_allowed(section) && !all.contains(section)),
         ));
     }
     all.retain(|path| path != from);
@@ -104,7 +112,7 @@ fn moved(tree: &Node, (key, name): (&Node, &str), from: &Path<'_>, to: &Path<'_>
     let Kind::Map(entries) = &mut reach(&mut tree, from)?.kind else {
         return None;
     };
-    let (mut key, value) = entries.remove(entries.iter().position(|it| it.0 == *key)?);
+    let (mut key, value) = entries.remove(entries.iter().position(|(name, _)| *name == *key)?);
     key.kind = Kind::Scalar(name.to_string());
     let Kind::Map(entries) = &mut reach(&mut tree, to)?.kind else {
         return None;
@@ -119,7 +127,7 @@ fn places(node: &Node) -> Vec<SourceLocation> {
     walk(node, &mut vec![], &mut |_, node| {
         all.push(node.place);
         if let Kind::Map(entries) = &node.kind {
-            all.extend(entries.iter().map(|it| it.0.place));
+            all.extend(entries.iter().map(|(key, _)| key.place));
         }
     });
     all
@@ -167,10 +175,10 @@ impl Move<'_> {
             None => format!("outside of `{}`", name(self.from.get(self.to.len())?)?),
         };
         let line = (!item.is_empty())
-            .then(|| reach(repaired, item).map(|it| format!("- {}", written(it))));
+            .then(|| reach(repaired, item).map(|node| format!("- {}", written(node))));
         let line = line
             .flatten()
-            .filter(|it| it.len() <= LINE_MAX)
+            .filter(|line| line.len() <= LINE_MAX)
             .unwrap_or_else(|| {
                 let sections = self.to[item.len()..].iter().rev().filter_map(name);
                 let entry = format!("{}: {}", written(key), written(value));
@@ -201,13 +209,13 @@ pub(super) fn explain(
     walk(tree, &mut vec![], &mut |path, node| {
         mappings.extend(matches!(node.kind, Kind::Map(_)).then(|| (path.clone(), node)));
     });
-    let is_at = |errors: &[Diagnostic], place| errors.iter().any(|it| it.place == place);
+    let is_at = |errors: &[Diagnostic], place| errors.iter().any(|error| error.place == place);
     let (mut repaired, mut moves, mut solved) = (tree.clone(), Vec::new(), Vec::new());
     for (from, mapping) in &mappings {
         let Kind::Map(entries) = &mapping.kind else {
             continue;
         };
-        for entry @ (key, _) in entries.iter().filter(|it| is_at(errors, it.0.place)) {
+        for entry @ (key, _) in entries.iter().filter(|(key, _)| is_at(errors, key.place)) {
             let Some(name) = key.as_text().filter(|_| attempts > 0) else {
                 continue;
             };
@@ -216,18 +224,18 @@ pub(super) fn explain(
                 let mut changed = moved(&repaired, (key, name), from, &to)?;
                 let remaining = errors_of(&changed);
                 let scope = Some(item_of(&to))
-                    .filter(|it| !it.is_empty())
+                    .filter(|item| !item.is_empty())
                     .unwrap_or(&to);
                 let (scope, own) = (places(reach(&mut changed, scope)?), places(&entry.1));
-                let is_caused = |it: &Diagnostic| {
-                    it.place == key.place
-                        || own.contains(&it.place)
-                        || (scope.contains(&it.place) && !is_at(errors, it.place))
+                let is_caused = |error: &Diagnostic| {
+                    error.place == key.place
+                        || own.contains(&error.place)
+                        || (scope.contains(&error.place) && !is_at(errors, error.place))
                 };
                 // A mapping that accepts any key, or that is not decoded at all, shows nothing.
                 let is_checked = || {
                     let control = moved(&repaired, (key, "no such key"), from, &to);
-                    control.is_some_and(|it| is_at(&errors_of(&it), key.place))
+                    control.is_some_and(|control| is_at(&errors_of(&control), key.place))
                 };
                 (!remaining.iter().any(is_caused) && is_checked())
                     .then_some((to, changed, scope, remaining))
@@ -246,11 +254,11 @@ pub(super) fn explain(
     let mut explained = Vec::new();
     for found in moves {
         let place = found.entry.0.place;
-        if let Some(error) = errors.iter().rfind(|it| it.place == place) {
+        if let Some(error) = errors.iter().rfind(|error| error.place == place) {
             explained.push(error.clone().maybe_help(found.help(&mut repaired)));
         }
     }
-    errors.retain(|it| !solved.contains(&it.place));
+    errors.retain(|error| !solved.contains(&error.place));
     errors.extend(explained);
 }
 
@@ -263,7 +271,7 @@ mod tests {
             format!("format: 1\nname: x\nduration: 9s\nworkloads:\n  - notes: {{}}\n{rest}\n");
         parse("x", &text)
             .err()
-            .map_or(String::new(), |it| it.to_string())
+            .map_or(String::new(), |error| error.to_string())
     }
 
     #[test]

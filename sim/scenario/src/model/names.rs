@@ -83,9 +83,9 @@ impl<V: Value<Planned = V>> Value for Located<V> {
     as_written!();
 
     fn read(decoder: &mut Decoder, node: &Node) -> Option<Self> {
-        V::read(decoder, node).map(|it| Located {
+        V::read(decoder, node).map(|value| Located {
             place: node.place,
-            value: it,
+            value: value,
         })
     }
 

@@ -114,7 +114,7 @@ impl Value for Never {
                 arguments.selector = Selector::of(event);
                 Some(Never(arguments, event))
             }
-            _ => Selected::read(decoder, node).map(|it| Never::at_all(it.0)),
+            _ => Selected::read(decoder, node).map(|selected| Never::at_all(selected.0)),
         }
     }
 

@@ -40,7 +40,7 @@ pub(super) fn check(d: &mut Decoder, document: &Document, tree: &Node, end: Opti
             .sometimes
             .0
             .iter()
-            .any(|it| it.value.0 == limit.event);
+            .any(|required| required.value.0 == limit.event);
         if is_required && limit == Never::at_all(limit.event).limit() {
             let text = format!(
                 "`{}` is listed under both `never` and `sometimes`",

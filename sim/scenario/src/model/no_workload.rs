@@ -12,14 +12,17 @@ pub(super) fn is_allowed(profile: &Profile) -> bool {
     profile
         .binary
         .as_ref()
-        .is_some_and(|it| it.allows_no_workload)
+        .is_some_and(|binary| binary.allows_no_workload)
 }
 
 /// Returns the scenario's tree with an empty `workloads`, if it lacks that key and the system file
 /// offers no workload.
 pub(super) fn with_empty_list(tree: &Node, binary: &BinarySystem) -> Option<Node> {
-    let may_omit =
-        binary.allows_no_workload && !binary.client_commands.iter().any(|it| it.phase.is_load());
+    let may_omit = binary.allows_no_workload
+        && !binary
+            .client_commands
+            .iter()
+            .any(|command| command.phase.is_load());
     let Kind::Map(entries) = &tree.kind else {
         return None;
     };

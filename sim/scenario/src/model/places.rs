@@ -58,7 +58,7 @@ fn share(place: &ReachedPlace) -> u64 {
 /// Returns the names of the places at which a run has held a thread.
 pub fn held_places(history: &[Entry]) -> BTreeSet<String> {
     let all = stalls(history).filter_map(|(.., stall)| stall.place);
-    all.filter(|it| it != EXIT_PLACE).collect_set()
+    all.filter(|name| name != EXIT_PLACE).collect_set()
 }
 
 impl Places {
@@ -86,7 +86,7 @@ impl Places {
         let indexes = own
             .places
             .iter()
-            .map(|it| it.name.clone())
+            .map(|place| place.name.clone())
             .zip(0..)
             .collect_map();
         for place in other.places {
@@ -121,12 +121,15 @@ impl Places {
         self.profile
             .places
             .iter()
-            .all(|it| is_event_place(&it.name))
+            .all(|place| is_event_place(&place.name))
     }
 
     /// Returns whether the test polls for a reply.
     pub fn has_replies(&self) -> bool {
-        self.profile.places.iter().any(|it| it.name == REPLY_PLACE)
+        self.profile
+            .places
+            .iter()
+            .any(|place| place.name == REPLY_PLACE)
     }
 
     /// Returns whether a profile has delayed the exit for a thread that had not started.
@@ -176,10 +179,10 @@ impl Places {
     /// Returns the places with which `seed` holds its late thread only while others can run.
     pub fn without_lateness(&self, seed: u64) -> Places {
         let mut all = self.for_seed(seed);
-        let punctual = |it| Hold {
+        let punctual = |hold| Hold {
             wait: None,
             is_late: false,
-            ..it
+            ..hold
         };
         all.chosen = Some(Vec::from_iter(all.late.take().map(punctual)));
         all
@@ -193,9 +196,12 @@ impl Places {
             return self.late.clone();
         }
         let all = &self.profile.places;
-        let is_preferred = |it: &ReachedPlace| it.is_library == (seed / 4 % 3 == 2);
+        let is_preferred = |place: &ReachedPlace| place.is_library == (seed / 4 % 3 == 2);
         let has_preferred = all.iter().any(is_preferred);
-        let choice = Vec::from_iter(all.iter().filter(|it| !has_preferred || is_preferred(it)));
+        let choice = Vec::from_iter(
+            all.iter()
+                .filter(|place| !has_preferred || is_preferred(place)),
+        );
         let fraction = (seed / 2).wrapping_mul(GOLDEN_STEP) >> 32;
         let place = choice.get(((fraction * choice.len() as u64) >> 32) as usize)?;
         let mut hold = draw_hold(place, &mut stream(seed, "test late hold"));
@@ -213,12 +219,12 @@ impl Places {
         // Consecutive seeds start from different places, so few of them cover all the likely ones.
         let mut indexes = Vec::from_iter(self.weighted(seed.wrapping_mul(GOLDEN_STEP)));
         for _ in 1..*rng.pick(&DEPTHS) {
-            let rival = indexes.last().and_then(|it| self.near_rival(*it, rng));
+            let rival = indexes.last().and_then(|last| self.near_rival(*last, rng));
             let next = rival.filter(|_| rng.ratio(1, 2));
             let next = next.or_else(|| self.weighted(rng.bits()));
-            indexes.extend(next.filter(|it| !indexes.contains(it)));
+            indexes.extend(next.filter(|index| !indexes.contains(index)));
         }
-        let mut holds = Vec::from_iter(indexes.iter().map(|it| draw_hold(&all[*it], rng)));
+        let mut holds = Vec::from_iter(indexes.iter().map(|index| draw_hold(&all[*index], rng)));
         if rng.ratio(1, 2) || holds.is_empty() {
             holds.push(Hold {
                 at: EXIT_PLACE.to_string(),
@@ -245,10 +251,11 @@ impl Places {
     /// Returns a rival of a place, or one of the places that follow that rival.
     fn near_rival(&self, index: usize, rng: &mut SeededStream) -> Option<usize> {
         let all = &self.profile.places;
-        let rivals = Some(&all[index].rivals).filter(|it| !it.is_empty())?;
+        let rivals = Some(&all[index].rivals).filter(|rivals| !rivals.is_empty())?;
         let name = rng.pick(rivals);
-        let start = all.iter().position(|it| it.name == *name)?;
-        let mut following = (start..all.len()).filter(|it| share(&all[*it]) >= share(&all[start]));
+        let start = all.iter().position(|place| place.name == *name)?;
+        let mut following =
+            (start..all.len()).filter(|index| share(&all[*index]) >= share(&all[start]));
         following.nth(rng.below(3) as usize)
     }
 }
@@ -266,7 +273,7 @@ fn draw_hold(place: &ReachedPlace, rng: &mut SeededStream) -> Hold {
     let waits = (arrival.is_some() && rng.ratio(1, 2)) || place.name == TIMER_PLACE;
     Hold {
         at: place.name.clone(),
-        arrival: arrival.map(|it| it as u32),
+        arrival: arrival.map(|arrival| arrival as u32),
         wait: waits.then(|| Duration::from_micros(*rng.pick(&WAITS))),
         is_late: false,
         rivals: place.rivals.clone(),
@@ -298,7 +305,7 @@ mod tests {
         for first in [0, 1_000, u64::MAX - 30] {
             let starts = (first..first + 21).map(|seed| all.holds(seed).remove(0).at);
             let starts = BTreeSet::from_iter(starts);
-            assert!((0..10).all(|it| starts.contains(&format!("f#{it}"))));
+            assert!((0..10).all(|number| starts.contains(&format!("f#{number}"))));
         }
     }
 
@@ -306,8 +313,8 @@ mod tests {
     fn a_third_of_the_late_threads_wait_in_a_library() {
         let mut all = places(0, 10);
         all.profile.places[0].is_library = true;
-        let late = (0..120).filter(|it| all.is_late(*it, USUAL_STALL_MAX));
-        let in_library = late.filter(|it| all.late_hold(*it).unwrap().at == "f#0");
+        let late = (0..120).filter(|seed| all.is_late(*seed, USUAL_STALL_MAX));
+        let in_library = late.filter(|seed| all.late_hold(*seed).unwrap().at == "f#0");
         assert_eq!(in_library.count(), 10);
     }
 
@@ -322,9 +329,9 @@ mod tests {
             let late = Vec::from_iter(
                 (0..seeds)
                     .filter(is_late)
-                    .filter_map(|it| all.late_hold(it)),
+                    .filter_map(|seed| all.late_hold(seed)),
             );
-            let names = BTreeSet::from_iter(late.iter().map(|it| &it.at));
+            let names = BTreeSet::from_iter(late.iter().map(|hold| &hold.at));
             assert_eq!((late.len(), names.len()), (16, 10));
         }
         assert!(!places(0, 0).is_late(3, USUAL_STALL_MAX));
@@ -338,7 +345,7 @@ mod tests {
         let (all, mut shapes) = (places(10, 10), BTreeSet::new());
         for seed in 0..100 {
             let holds = all.for_seed(seed).holds(seed);
-            let exits = holds.iter().filter(|it| it.at == EXIT_PLACE).count();
+            let exits = holds.iter().filter(|hold| hold.at == EXIT_PLACE).count();
             shapes.insert((holds.len() - exits, exits));
         }
         let expected = [(1, 0), (1, 1), (2, 0), (2, 1), (3, 0), (3, 1)];

@@ -98,9 +98,9 @@ fn service_of(tree: &Node, vocabulary: &Vocabulary) -> Option<Arc<Service>> {
 
 fn read(d: &mut Decoder, tree: &Node) -> Option<Scenario> {
     let binary = d.scope.profile.binary.as_ref();
-    let sized = binary.and_then(|it| super::roles::with_default_size(tree, it));
+    let sized = binary.and_then(|binary| super::roles::with_default_size(tree, binary));
     let tree = sized.as_ref().unwrap_or(tree);
-    let completed = binary.and_then(|it| super::no_workload::with_empty_list(tree, it));
+    let completed = binary.and_then(|binary| super::no_workload::with_empty_list(tree, binary));
     let tree = completed.as_ref().unwrap_or(tree);
     let Some(document) = Document::read(d, tree) else {
         check_faults(d, tree);
@@ -229,7 +229,7 @@ fn assemble(d: &mut Decoder, document: Document, tree: &Node) -> Scenario {
     let of_steps = document
         .steps
         .as_ref()
-        .map(|it| it.longest(liveness.within));
+        .map(|steps| steps.longest(liveness.within));
     let duration = document.duration.or(of_steps).unwrap_or(of_phases);
     // An invalid duration has already been reported, so do not check faults against it.
     let end = Some(duration)
@@ -237,7 +237,8 @@ fn assemble(d: &mut Decoder, document: Document, tree: &Node) -> Scenario {
         .filter(|_| of_steps.is_none() || document.duration.is_some());
     fault_checks::check(d, &document.faults.0, RunBounds { end, ..bounds });
     never_checks::check(d, &document, tree, end);
-    let never_places: Vec<SourceLocation> = document.never.0.iter().map(|it| it.place).collect();
+    let never_places: Vec<SourceLocation> =
+        document.never.0.iter().map(|never| never.place).collect();
     let of_phases = entries.len();
     let (steps, step_places) = steps::assemble(document.steps.as_ref(), &mut entries);
     fault_checks::check(d, &entries[of_phases..], bounds);
@@ -245,7 +246,7 @@ fn assemble(d: &mut Decoder, document: Document, tree: &Node) -> Scenario {
     let names = Vec::from_iter(
         super::step::singles(&steps)
             .into_iter()
-            .flat_map(|it| it.bind.as_deref()),
+            .flat_map(|step| step.bind.as_deref()),
     );
     fault_checks::check_names(d, &placed, &names, document.world_seed.0.is_some());
     fault_checks::check_nodes(
@@ -313,7 +314,7 @@ fn assemble(d: &mut Decoder, document: Document, tree: &Node) -> Scenario {
             .allow_untested
             .0
             .into_iter()
-            .map(|it| it.0)
+            .map(|name| name.0)
             .collect(),
         repeats_early_faults: document.repeat_early_faults.0 == Some(true),
         dropped: document.dropped.0.map_or(vec![], |lines| lines.0),
@@ -331,7 +332,12 @@ fn assemble(d: &mut Decoder, document: Document, tree: &Node) -> Scenario {
         checkers: document.checkers.map_or(vec![], |names| {
             names.0.into_iter().map(|name| name.0).collect()
         }),
-        sometimes: document.sometimes.0.iter().map(|it| it.value.0).collect(),
+        sometimes: document
+            .sometimes
+            .0
+            .iter()
+            .map(|selected| selected.value.0)
+            .collect(),
         never: document.never.into_values(),
         expect: document.expect,
         bites: document.bites,

@@ -66,7 +66,7 @@ fn check_regression(args: &RegressionSection, check: &mut Check<'_>) {
         (None, Some(_)) => _ = check.error("timings", "`timings` needs the key `failed`"),
         _ => {}
     }
-    if args.violation.is_none() && args.variations.is_some_and(|it| it.0 > 0) {
+    if args.violation.is_none() && args.variations.is_some_and(|variations| variations.0 > 0) {
         check.error("variations", "`variations` needs the key `violation`");
     }
     if let Some(Prose(violation)) = args.violation.as_ref().filter(|v| !v.0.contains('/')) {
@@ -155,7 +155,7 @@ impl From<RegressionSection> for Regression {
             attempts: section.attempts.0,
             violation: section.violation.map(|text| text.0),
             cause: section.cause.map(|text| text.0),
-            assertion: section.assertion.map(|it| it.0),
+            assertion: section.assertion.map(|assertion| assertion.0),
             place: section
                 .place
                 .into_iter()
@@ -171,8 +171,8 @@ impl From<RegressionSection> for Regression {
             rate: rate.map(|(failed, timings)| (failed.0, timings.0)),
             faults: section.faults.map(ids),
             after_startup: section.after_startup == Some(true),
-            calls: Vec::from_iter(calls.map(|it| (it.call, it.path.0, it.count.0))),
-            variations: section.variations.map(|it| it.0),
+            calls: Vec::from_iter(calls.map(|site| (site.call, site.path.0, site.count.0))),
+            variations: section.variations.map(|variations| variations.0),
         }
     }
 }

@@ -61,7 +61,7 @@ pub(super) fn with_default_size(tree: &Node, binary: &BinarySystem) -> Option<No
     // Leave a malformed section for the decoder to report.
     let is_valid = tree
         .get("cluster")
-        .is_none_or(|it| is_mapping(it) || it.is_null());
+        .is_none_or(|cluster| is_mapping(cluster) || cluster.is_null());
     (is_mapping(tree) && is_valid).then(|| crate::yaml::merged(tree, &entry("cluster", size)))
 }
 
@@ -69,7 +69,7 @@ pub(super) fn with_default_size(tree: &Node, binary: &BinarySystem) -> Option<No
 pub(super) fn check(d: &mut Decoder, scenario: &Scenario, binary: &BinarySystem, tree: &Node) {
     let place = |section: &str, key: &str| {
         tree.get(section)
-            .and_then(|it| it.get(key))
+            .and_then(|mapping| mapping.get(key))
             .unwrap_or(tree)
             .place
     };
@@ -131,8 +131,8 @@ impl Scenario {
     /// Returns a warning if this plan lacks `node_roles`, although its system has several roles.
     pub fn unrecorded_roles_warning(&self) -> Option<String> {
         let roles = self.roles_to_record()?.0;
-        let roles = Vec::from_iter(roles.iter().map(|it| &it.0));
-        (self.recorded_roles.is_empty() && roles.iter().any(|it| *it != roles[0])).then(|| {
+        let roles = Vec::from_iter(roles.iter().map(|(role, _)| role));
+        (self.recorded_roles.is_empty() && roles.iter().any(|role| *role != roles[0])).then(|| {
             format!(
                 "the plan `{}` does not record the roles of its nodes. If their order has changed, \
                  its faults hit other programs, and a pass proves nothing. If it has not, add \
@@ -145,7 +145,10 @@ impl Scenario {
     /// Returns the nodes that run a job in a cluster of `size` nodes.
     pub fn jobs(&self, size: u32) -> Vec<NodeId> {
         let roles = self.roles(size).into_iter();
-        roles.filter(|it| it.0.is_job).flat_map(|it| it.1).collect()
+        roles
+            .filter(|(role, _)| role.is_job)
+            .flat_map(|(_, nodes)| nodes)
+            .collect()
     }
 
     /// Returns the jobs that have completed before the first fault.
@@ -160,25 +163,30 @@ impl Scenario {
     pub fn caches(&self, size: u32) -> Vec<NodeId> {
         let roles = self.roles(size).into_iter();
         roles
-            .filter(|it| it.0.is_cache)
-            .flat_map(|it| it.1)
+            .filter(|(role, _)| role.is_cache)
+            .flat_map(|(_, nodes)| nodes)
             .collect()
     }
 
     /// Returns the calls between services. There are some only in a calibrated stack.
     pub(crate) fn dependencies(&self) -> &[Dependency] {
-        self.calibration().map_or(&[], |it| &it.dependencies)
+        self.calibration()
+            .map_or(&[], |calibration| &calibration.dependencies)
     }
 
     /// Returns whether the system is a stack of services, none of which can have a leader.
     pub(crate) fn is_stack_without_peers(&self) -> bool {
         !self.profile.capabilities.leaders
-            && (self.calibration()).is_some_and(|it| it.is_stack_without_replicas())
+            && (self.calibration())
+                .is_some_and(|calibration| calibration.is_stack_without_replicas())
     }
 
     /// Returns the nodes of a role in a cluster of `size` nodes.
     pub(crate) fn nodes_of(&self, name: &RoleName, size: u32) -> Vec<NodeId> {
-        let role = self.roles(size).into_iter().find(|it| it.0.name == name.0);
+        let role = self
+            .roles(size)
+            .into_iter()
+            .find(|(role, _)| role.name == name.0);
         role.map_or(vec![], |(_, nodes)| nodes)
     }
 

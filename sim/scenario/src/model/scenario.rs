@@ -220,7 +220,10 @@ impl Scenario {
 
     /// Returns whether the scenario's own faults, `never` or scripts need its whole `duration`.
     pub(crate) fn needs_whole_run(&self) -> bool {
-        let has_script = self.workloads.iter().any(|it| it.last_at().is_some());
+        let has_script = self
+            .workloads
+            .iter()
+            .any(|workload| workload.last_at().is_some());
         has_script || !self.faults.is_empty() || !self.steps.is_empty() || !self.never.is_empty()
     }
 
@@ -240,7 +243,7 @@ impl Scenario {
             let is_fixed = workload.last_at().is_some() || workload.kind() == COMMANDS.name;
             if !is_fixed
                 && ops.iter().any(is_wanted)
-                && ops.iter().all(|it| it.max_duration().is_zero())
+                && ops.iter().all(|op| op.max_duration().is_zero())
             {
                 all.extend(last + 1..=last + workload.clients());
             }

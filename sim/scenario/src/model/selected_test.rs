@@ -9,7 +9,7 @@ use crate::{
 impl Scenario {
     /// Returns the one test that the test program runs, or `None` if it runs all.
     pub fn selected_test(&self) -> Option<&str> {
-        self.test.as_ref().map(|it| it.0.as_str())
+        self.test.as_ref().map(|test| test.0.as_str())
     }
 }
 

@@ -39,25 +39,31 @@ arguments! {
 impl Selector {
     pub(super) fn of(event: Event) -> Selector {
         let filter = CallFilter::of(event);
-        let on = filter.and_then(|it| it.on);
+        let on = filter.and_then(|filter| filter.on);
         Selector {
             event: TriggerEvent(event),
-            message: filter.and_then(|it| it.message.clone()).map(Message),
+            message: filter
+                .and_then(|filter| filter.message.clone())
+                .map(Message),
             messages: Messages::of(filter.and_then(CallFilter::messages)),
-            path: filter.and_then(|it| it.path.clone()).map(PathPattern),
-            during: filter.and_then(|it| it.during),
-            on: on.or(NodeEvent::of(event).map(|it| it.on)),
-            to: filter.and_then(|it| match it.to.is_empty() {
-                true => it.receiving_role(),
-                false => Some(Callers::Nodes(&it.to)),
+            path: filter
+                .and_then(|filter| filter.path.clone())
+                .map(PathPattern),
+            during: filter.and_then(|filter| filter.during),
+            on: on.or(NodeEvent::of(event).map(|node_event| node_event.on)),
+            to: filter.and_then(|filter| match filter.to.is_empty() {
+                true => filter.receiving_role(),
+                false => Some(Callers::Nodes(&filter.to)),
             }),
-            follows: filter.and_then(|it| it.follows.clone()).map(EarlierCall),
+            follows: filter
+                .and_then(|filter| filter.follows.clone())
+                .map(EarlierCall),
         }
     }
 
     /// Returns the event, narrowed by the keys that select calls. `node` is the mapping.
     pub(super) fn event(&self, d: &mut Decoder, node: &Node) -> Option<Event> {
-        let point = CallFilter::of(self.event.0).map(|it| it.point);
+        let point = CallFilter::of(self.event.0).map(|filter| filter.point);
         let problem = match (point == Some(CallPoint::Sent), self.messages.filter()) {
             (true, _) if self.path.is_some() => Some("`path` does not apply to `sent`"),
             (false, Some(_)) => Some("`request` and `response` apply only to `sent`"),

@@ -104,7 +104,7 @@ fn check_planned_params(d: &mut Decoder, scenario: &Scenario, tree: &Node) {
         if let Err((message, help)) = allowed.select_built_in(name, value) {
             let node = tree
                 .get("params")
-                .and_then(|it| it.get(name))
+                .and_then(|params| params.get(name))
                 .unwrap_or(tree);
             d.mistakes
                 .push(Diagnostic::new(node.place, message).help(help));
@@ -131,7 +131,7 @@ pub(super) fn check(d: &mut Decoder, scenario: &Scenario, tree: &Node) {
         scenario.profile.binary.as_ref(),
         scenario.cluster.smallest(),
     );
-    if let Some((command, node)) = binary.and_then(|it| it.misplaced_command(size)) {
+    if let Some((command, node)) = binary.and_then(|binary| binary.misplaced_command(size)) {
         let message =
             format!("the system file's {command} runs on {node}, but the last node is n{size}");
         let error = Diagnostic::new(tree.get("cluster").unwrap_or(tree).place, message);
@@ -158,7 +158,7 @@ impl Scenario {
     pub fn varied_params(&self) -> Vec<[&str; 3]> {
         let all = self.profile.allowed_params().varied();
         all.filter_map(|(name, default, _)| {
-            let value = self.params.get(name).filter(|it| *it != default)?;
+            let value = self.params.get(name).filter(|value| *value != default)?;
             Some([name, value, default].map(String::as_str))
         })
         .collect()
@@ -175,7 +175,11 @@ impl Scenario {
     /// # Errors
     /// Returns a message with the fix if the parameter is unknown or cannot have that value.
     pub fn set_param(&mut self, name: &str, value: &str) -> Result<(), String> {
-        let allowed = self.profile.binary.as_ref().map(|it| it.params.clone());
+        let allowed = self
+            .profile
+            .binary
+            .as_ref()
+            .map(|binary| binary.params.clone());
         let selected = allowed.unwrap_or_default().select(name, value);
         let value = selected.map_err(|(message, help)| format!("{message}: {help}"))?;
         self.params.insert(name.to_string(), value);
@@ -184,7 +188,10 @@ impl Scenario {
 
     /// Returns the system file's setup steps, actions and checks.
     pub fn commands(&self) -> &[CommandSpec] {
-        self.profile.binary.as_ref().map_or(&[], |it| &it.commands)
+        self.profile
+            .binary
+            .as_ref()
+            .map_or(&[], |binary| &binary.commands)
     }
 
     /// Returns the time for which the setup waits for nodes, or `None` if there is no setup.
@@ -195,7 +202,11 @@ impl Scenario {
     /// Returns whether the nodes boot and the system file's `setup` runs before time 0. A test
     /// program can likewise collect its tests.
     pub fn has_setup_phase(&self) -> bool {
-        let starts_early = self.profile.binary.iter().any(|it| it.starts_test_early);
+        let starts_early = self
+            .profile
+            .binary
+            .iter()
+            .any(|binary| binary.starts_test_early);
         (self.setup_wait().is_some() && !self.sets_up_during_faults)
             || (starts_early && self.test.is_some())
     }

@@ -9,7 +9,8 @@ impl Scenario {
     /// Returns whether `cluster.snapshot_every` reaches the nodes.
     pub(crate) fn sets_snapshots(&self) -> bool {
         let mut binary = self.profile.binary.iter();
-        self.profile.capabilities.tuning && binary.all(|it| it.settings.contains(&"snapshot_every"))
+        self.profile.capabilities.tuning
+            && binary.all(|binary| binary.settings.contains(&"snapshot_every"))
     }
 
     /// Lowers the default interval between snapshots, so that probes and chains reach them.

@@ -55,17 +55,17 @@ impl<S> Item<S> {
         match self {
             Item::Single(step) => measure(step),
             Item::Group(rounds, all) => most(all, measure).saturating_mul((*rounds).into()),
-            Item::Choice(all) => all.iter().map(|it| it.most(measure)).max().unwrap_or(0),
+            Item::Choice(all) => all.iter().map(|item| item.most(measure)).max().unwrap_or(0),
         }
     }
 }
 
 pub(super) fn map<S, T>(items: &[Item<S>], convert: &mut dyn FnMut(&S) -> T) -> Vec<Item<T>> {
-    items.iter().map(|it| it.map(convert)).collect()
+    items.iter().map(|item| item.map(convert)).collect()
 }
 
 pub(super) fn most<S>(items: &[Item<S>], measure: &dyn Fn(&S) -> u128) -> u128 {
-    let each = items.iter().map(|it| it.most(measure));
+    let each = items.iter().map(|item| item.most(measure));
     each.fold(0, u128::saturating_add)
 }
 

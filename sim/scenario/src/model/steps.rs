@@ -39,45 +39,55 @@ impl Scenario {
 
     /// Returns the events that end faults.
     pub fn ending_events(&self) -> impl Iterator<Item = Event> {
-        self.faults.iter().flat_map(|it| {
-            let beside = it.id.as_ref().and_then(|id| self.ending_of(id));
-            beside.into_iter().chain(it.fault.until())
+        self.faults.iter().flat_map(|scheduled| {
+            let beside = scheduled.id.as_ref().and_then(|id| self.ending_of(id));
+            beside.into_iter().chain(scheduled.fault.until())
         })
     }
 
     /// Returns the events that start or end faults or steps.
     pub fn awaited_events(&self) -> impl Iterator<Item = Event> {
-        let triggers = self.faults.iter().filter_map(|it| match it.when {
-            When::On(trigger) if !it.when.is_step() => Some(trigger.event),
-            _ => None,
-        });
-        let waits = self.steps().into_iter().filter_map(|it| Some(it.wait?.0));
+        let triggers = self
+            .faults
+            .iter()
+            .filter_map(|scheduled| match scheduled.when {
+                When::On(trigger) if !scheduled.when.is_step() => Some(trigger.event),
+                _ => None,
+            });
+        let waits = self
+            .steps()
+            .into_iter()
+            .filter_map(|step| Some(step.wait?.0));
         triggers.chain(waits).chain(self.ending_events())
     }
 
     /// Returns those events, and the ones in `sometimes` and `never`.
     pub fn named_events(&self) -> impl Iterator<Item = Event> {
-        let forbidden = self.never.iter().map(|it| it.limit().event);
+        let forbidden = self.never.iter().map(|never| never.limit().event);
         let listed = self.sometimes.iter().copied().chain(forbidden);
         self.awaited_events().chain(listed)
     }
 
     /// Returns the ids of the steps that wait for an event, and have no fault.
     pub fn wait_ids(&self) -> Vec<&str> {
-        let faults = BTreeSet::from_iter(self.faults.iter().flat_map(|it| &it.id));
-        let waits = self.steps().into_iter().filter(|it| it.wait.is_some());
+        let faults = BTreeSet::from_iter(self.faults.iter().flat_map(|scheduled| &scheduled.id));
+        let waits = self.steps().into_iter().filter(|step| step.wait.is_some());
         Vec::from_iter(
             waits
-                .filter(|it| !faults.contains(&it.id))
-                .map(|it| &*it.id),
+                .filter(|step| !faults.contains(&step.id))
+                .map(|step| &*step.id),
         )
     }
 
     /// Returns whether a fault or a step has this name in its `as`.
     pub(crate) fn binds(&self, name: &str) -> bool {
-        let of_steps = self.steps().into_iter().map(|it| &it.bind);
-        (self.faults.iter().map(|it| &it.bind).chain(of_steps))
-            .any(|it| it.as_deref() == Some(name))
+        let of_steps = self.steps().into_iter().map(|step| &step.bind);
+        (self
+            .faults
+            .iter()
+            .map(|scheduled| &scheduled.bind)
+            .chain(of_steps))
+        .any(|bind| bind.as_deref() == Some(name))
     }
 
     /// Changes each step.
@@ -91,10 +101,10 @@ impl Scenario {
 
     /// Lets the steps begin later, if there are any.
     pub fn delay_steps(&mut self, by: Duration) {
-        let is_taken = |id: &String| self.steps().iter().any(|it| it.id == *id);
+        let is_taken = |id: &String| self.steps().iter().any(|step| step.id == *id);
         let id = (1..)
-            .map(|it| format!("start-{it}"))
-            .find(|it| !is_taken(it));
+            .map(|number| format!("start-{number}"))
+            .find(|candidate| !is_taken(candidate));
         if let Some(id) = id.filter(|_| !self.steps.is_empty()) {
             let (wait, timeout, after, ends) = (None, None, Span::fixed(by), vec![]);
             let step = Step {
@@ -116,13 +126,14 @@ impl Scenario {
 
     /// Returns whether the steps have no choice left.
     pub(crate) fn has_planned_steps(&self) -> bool {
-        let is_planned = |it: &Item<Step>| matches!(it, Item::Single(it) if it.after.is_fixed());
+        let is_planned =
+            |item: &Item<Step>| matches!(item, Item::Single(step) if step.after.is_fixed());
         self.steps.iter().all(is_planned)
     }
 
     /// Removes the steps and the ids in `end` that edits have left without any effect.
     pub(crate) fn tidy_steps(&mut self) {
-        let ids = BTreeSet::from_iter(self.faults.iter().flat_map(|it| &it.id));
+        let ids = BTreeSet::from_iter(self.faults.iter().flat_map(|scheduled| &scheduled.id));
         // Without any step, the run would no longer end with the last.
         let mut left = self.steps.len();
         self.steps.retain_mut(|item| {
@@ -139,8 +150,10 @@ impl Scenario {
 
     /// Keeps only these steps of a plan, and their faults.
     pub(crate) fn with_steps(mut self, steps: Vec<Item<Step>>) -> Scenario {
-        let kept = BTreeSet::from_iter(singles(&steps).into_iter().map(|it| &it.id));
-        (self.faults).retain(|it| !it.when.is_step() || it.id.iter().any(|id| kept.contains(id)));
+        let kept = BTreeSet::from_iter(singles(&steps).into_iter().map(|step| &step.id));
+        (self.faults).retain(|scheduled| {
+            !scheduled.when.is_step() || scheduled.id.iter().any(|id| kept.contains(id))
+        });
         Scenario { steps, ..self }
     }
 }

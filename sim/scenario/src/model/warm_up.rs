@@ -64,7 +64,8 @@ impl Scenario {
     /// Returns whether `workload` only stores data. Others may leave state that blocks later
     /// clients, as a lock does, or whose expiry is checked against the time.
     pub(crate) fn stores_data(&self, workload: &dyn Workload) -> bool {
-        let accepts = |it: SharedArgument| it.apply(workload, &self.service, &self.profile);
+        let accepts =
+            |argument: SharedArgument| argument.apply(workload, &self.service, &self.profile);
         let asks = workload.asks();
         let has_values = accepts(SharedArgument::ValueSize(1, 1)).is_some();
         (has_values || accepts(SharedArgument::RotateAfter(1)).is_some())
@@ -87,8 +88,8 @@ impl Scenario {
 /// Returns the part of a history that follows the writes of its warm-up, if it has any.
 pub fn after_warm_up(history: &[Entry]) -> &[Entry] {
     let is_end =
-        |it: &Entry| matches!(it.what, EntryKind::Event { event, .. } if event == WARMED_UP);
-    let mut setup = history.iter().take_while(|it| it.t == SimTime(0));
+        |entry: &Entry| matches!(entry.what, EntryKind::Event { event, .. } if event == WARMED_UP);
+    let mut setup = history.iter().take_while(|entry| entry.t == SimTime(0));
     &history[setup.position(is_end).map_or(0, |end| end + 1)..]
 }
 

@@ -16,8 +16,8 @@ arguments! {
 }
 
 fn texts(list: &Option<UniqueList<PathPattern>>) -> Vec<String> {
-    let all = list.iter().flat_map(|it| &it.0);
-    all.map(|it| it.0.clone()).collect()
+    let all = list.iter().flat_map(|list| &list.0);
+    all.map(|text| text.0.clone()).collect()
 }
 
 /// The ways in which the disks of a plan are safer than those of its system.
@@ -33,10 +33,10 @@ pub struct WhatIf {
 
 impl WhatIf {
     pub(super) fn read(section: Option<WhatIfSection>) -> WhatIf {
-        section.map_or_else(WhatIf::default, |it| WhatIf {
-            contents: texts(&it.contents),
-            names: texts(&it.names),
-            ext4: it.ext4,
+        section.map_or_else(WhatIf::default, |section| WhatIf {
+            contents: texts(&section.contents),
+            names: texts(&section.names),
+            ext4: section.ext4,
         })
     }
 

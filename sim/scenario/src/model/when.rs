@@ -64,7 +64,8 @@ impl When {
 
     /// Returns whether the fault waits for an event that is neither `possible` nor a call.
     pub(crate) fn waits_in_vain(self, possible: &[Event]) -> bool {
-        let is_possible = |it: Event| possible.contains(&it) || WATCHED_EVENTS.contains(&it);
+        let is_possible =
+            |event: Event| possible.contains(&event) || WATCHED_EVENTS.contains(&event);
         matches!(self, When::On(trigger) if !is_possible(NodeEvent::base(trigger.event)))
             && self.call_filter().is_none()
             && !self.is_step()

@@ -86,7 +86,10 @@ impl Value for Box<dyn Workload> {
 /// Returns the options in `node` with the system's defaults for `kind`, if it has any.
 fn with_defaults(decoder: &Decoder, kind: &str, node: &Node) -> Option<Node> {
     let binary = (decoder.scope.profile.binary.as_ref()).filter(|_| !decoder.is_plan())?;
-    let (_, options) = binary.workload_defaults.iter().find(|it| it.0 == kind)?;
+    let (_, options) = binary
+        .workload_defaults
+        .iter()
+        .find(|(name, _)| *name == kind)?;
     let mut defaults = parse_tree(options).expect("defaults are valid YAML");
     defaults.place = node.place;
     Some(merged(&defaults, node))
@@ -132,16 +135,19 @@ impl Value for Workloads {
 /// Returns the workloads that the keyword `all` at `node` selects.
 fn all_supported(decoder: &mut Decoder, node: &Node) -> Option<Vec<Box<dyn Workload>>> {
     let binary = decoder.scope.profile.binary.clone();
-    let Some(binary) = binary.filter(|it| !it.all_workloads.is_empty()) else {
+    let Some(binary) = binary.filter(|binary| !binary.all_workloads.is_empty()) else {
         let message = "`workloads: all` needs a system file that describes the client";
         let help = "pass `--system FILE`, or list the workloads (see `squall list workloads`)";
         return decoder.error(Diagnostic::new(node.place, message).help(help));
     };
     let known = decoder.mistakes.len();
-    let workloads = binary.all_workloads.iter().map(|it| match parse_tree(it) {
-        Ok(tree) => Value::read(decoder, &tree),
-        Err(error) => decoder.error(error),
-    });
+    let workloads = binary
+        .all_workloads
+        .iter()
+        .map(|text| match parse_tree(text) {
+            Ok(tree) => Value::read(decoder, &tree),
+            Err(error) => decoder.error(error),
+        });
     let workloads = workloads.collect();
     for error in &mut decoder.mistakes[known..] {
         error.place = node.place;

@@ -136,7 +136,7 @@ impl<'s> Draft<'s> {
         }
         self.plan.workloads = workloads.iter().map(|load| load.written()).collect();
         let (growth, mut seen) = (Growth::of(scenario), BTreeMap::<String, u32>::new());
-        for entry in scenario.faults.iter().filter(|it| !it.when.is_step()) {
+        for entry in scenario.faults.iter().filter(|entry| !entry.when.is_step()) {
             let (fault, when) = (&entry.fault, entry.when);
             let describe = || format!("{} {} {}", fault.kind(), when.to_text(), fault.label());
             let mut label = entry.id.clone().unwrap_or_else(describe);
@@ -182,13 +182,13 @@ impl<'s> Draft<'s> {
                 let times = self.stream(&format!("times of {label}"));
                 let make = |ordinal| entry.fault.plan(&arguments.at(&format!("#{ordinal}")));
                 let all = self.repeat(times, gap, repeat, within, make);
-                return self
-                    .faults
-                    .extend(all.into_iter().zip(1..).map(|(mut it, ordinal)| {
-                        it.id = entry.id.as_ref().map(|id| format!("{id}-{ordinal}"));
-                        (it.bind, it.until) = (entry.bind.clone(), until);
-                        it
-                    }));
+                return self.faults.extend(all.into_iter().zip(1..).map(
+                    |(mut occurrence, ordinal)| {
+                        occurrence.id = entry.id.as_ref().map(|id| format!("{id}-{ordinal}"));
+                        (occurrence.bind, occurrence.until) = (entry.bind.clone(), until);
+                        occurrence
+                    },
+                ));
             }
         };
         let mut fault = Occurrence::new(start, entry.fault.plan(&arguments));
@@ -203,7 +203,9 @@ impl<'s> Draft<'s> {
 
     /// Returns the ids that the faults have so far.
     pub(crate) fn fault_ids(&self) -> impl Iterator<Item = &str> {
-        self.faults.iter().filter_map(|it| it.id.as_deref())
+        self.faults
+            .iter()
+            .filter_map(|occurrence| occurrence.id.as_deref())
     }
 
     /// Like [`add`](Self::add), for a fault that starts at a fixed time.
@@ -247,7 +249,10 @@ impl<'s> Draft<'s> {
                 entry.fault = build::without_power_loss(entry.fault);
             }
             self.add(&entry, &format!("swarm aimed #{i}"));
-            let length = self.faults.last().map(|it| it.fault.max_duration());
+            let length = self
+                .faults
+                .last()
+                .map(|occurrence| occurrence.fault.max_duration());
             let start = entry.when.latest().unwrap_or(duration).min(duration);
             self.sequences_end = self.sequences_end.max(start + length.unwrap_or_default());
         }
@@ -255,11 +260,14 @@ impl<'s> Draft<'s> {
 
     /// Returns the time at which the timed faults and the sequences are over, unless events end them.
     pub(crate) fn faults_end(&self) -> Duration {
-        let ends = self.faults.iter().filter_map(|it| match it.start {
-            PlannedStart::At(_) if it.until.is_some() => None,
-            PlannedStart::At(at) => Some(at + it.fault.max_duration()),
-            PlannedStart::On(_) => None,
-        });
+        let ends = self
+            .faults
+            .iter()
+            .filter_map(|occurrence| match occurrence.start {
+                PlannedStart::At(_) if occurrence.until.is_some() => None,
+                PlannedStart::At(at) => Some(at + occurrence.fault.max_duration()),
+                PlannedStart::On(_) => None,
+            });
         ends.fold(self.sequences_end, Duration::max)
     }
 }

@@ -55,25 +55,35 @@ impl Outliner {
     /// Returns those of `seeds` that concentrate on `chain`, in the scenario's smallest cluster.
     pub fn seeds_of(&self, chain: &str, seeds: Range<u64>) -> impl Iterator<Item = u64> {
         let all = self.rotation.chains_of(seeds);
-        all.filter_map(move |(seed, it)| (name(it) == chain).then_some(seed))
+        all.filter_map(move |(seed, turn)| (name(turn) == chain).then_some(seed))
     }
 
     /// Returns the outline of the plan for `seed`.
     pub fn outline(&self, seed: u64) -> Outline {
-        let strategies = || REGISTRY.iter().filter(|it| it.applies(&self.scenario));
-        let mixed = strategies().fold(seed, |seed, it| it.mix_seed(&self.scenario, seed));
+        let strategies = || {
+            REGISTRY
+                .iter()
+                .filter(|strategy| strategy.applies(&self.scenario))
+        };
+        let mixed = strategies().fold(seed, |seed, strategy| {
+            strategy.mix_seed(&self.scenario, seed)
+        });
         let mut draft = Draft::new(&self.scenario, seed, mixed);
-        strategies().for_each(|it| it.draw_settings(&mut draft));
+        strategies().for_each(|strategy| strategy.draw_settings(&mut draft));
         let chain = self.rotation.chains_of(seed..seed + 1).next();
         // A kind of fault that chains rarely draw is worth a run by itself.
-        let kinds = draft.pending.iter().map(|it| it.fault.kind()).collect_set();
+        let kinds = draft
+            .pending
+            .iter()
+            .map(|occurrence| occurrence.fault.kind())
+            .collect_set();
         let aim = |kind| Aim {
             parts: vec![format!("fault {kind}")],
             trigger: None,
         };
         draft.aims.extend(kinds.into_iter().map(aim));
         Outline {
-            chain: name(chain.and_then(|it| it.1)),
+            chain: name(chain.and_then(|turn| turn.1)),
             features: draft.is_focused.then(|| features(&draft)),
             aims: draft.aims,
             cost: draft.cost,
@@ -86,19 +96,24 @@ fn name(chain: Option<Chain>) -> &'static str {
 }
 
 fn features(draft: &Draft<'_>) -> BTreeSet<String> {
-    let needs = draft.pending.iter().map(|it| it.fault.need());
-    let mut names = needs.filter(|it| *it != LOAD).collect_set();
+    let needs = draft
+        .pending
+        .iter()
+        .map(|occurrence| occurrence.fault.need());
+    let mut names = needs.filter(|need| *need != LOAD).collect_set();
     if names.contains(POWER_LOSS) {
         names.insert(KILL);
     }
     let mut operations = Vec::new();
     for workload in &draft.plan.workloads {
-        let used = (0..).zip(weights(&**workload)).filter(|it| it.1 > 0);
+        let used = (0..)
+            .zip(weights(&**workload))
+            .filter(|(_, weight)| *weight > 0);
         operations.extend(used.map(|(op, _)| format!("{} operation {op}", workload.kind())));
         names.insert(workload.kind());
         names.extend((value_size(&**workload) > 0).then_some("large values"));
     }
-    let places = draft.aims.iter().map(|it| it.parts[0].clone());
+    let places = draft.aims.iter().map(|aim| aim.parts[0].clone());
     let all = names
         .into_iter()
         .map(String::from)

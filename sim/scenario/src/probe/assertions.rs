@@ -36,12 +36,14 @@ pub(super) fn summarize(
         changes
             .iter()
             .copied()
-            .rfind(|it| *it <= at)
+            .rfind(|change| *change <= at)
             .unwrap_or(SimTime(0))
     };
     let all = reports.into_iter().map(|((message, host), times)| {
         // A server with a few worker processes reports an assertion a few times.
-        let series = times.windows(5).rfind(|it| last_change(it[4]) <= it[0]);
+        let series = times
+            .windows(5)
+            .rfind(|window| last_change(window[4]) <= window[0]);
         let first = times
             .first()
             .map_or(Duration::ZERO, |at| at.since(last_change(*at)));
@@ -51,7 +53,7 @@ pub(super) fn summarize(
                 Party::Node(node) => Some(node.0),
                 Party::Client(_) => None,
             },
-            after: series.map_or(first, |it| it[4].since(it[0]) / 4),
+            after: series.map_or(first, |window| window[4].since(window[0]) / 4),
             repeats: series.is_some(),
         }
     });
@@ -60,16 +62,16 @@ pub(super) fn summarize(
 
 /// Adds the assertions that `sites` lacks. If there are too many, a fixed random sample remains.
 pub(super) fn add(sites: &mut Vec<AssertionSite>, reached: &[Reached]) {
-    sites.extend(reached.iter().map(|it| AssertionSite {
-        message: Message(it.message.clone()),
-        node: it.node.map(|node| Number(node.into())),
-        after: Duration::from_millis(it.after.as_millis() as u64 + 1),
-        repeats: it.repeats,
+    sites.extend(reached.iter().map(|assertion| AssertionSite {
+        message: Message(assertion.message.clone()),
+        node: assertion.node.map(|node| Number(node.into())),
+        after: Duration::from_millis(assertion.after.as_millis() as u64 + 1),
+        repeats: assertion.repeats,
     }));
-    sites.sort_by_cached_key(|it| {
+    sites.sort_by_cached_key(|site| {
         (
-            stream(0, &format!("calibrated assertion {}", it.message.0)).bits(),
-            !it.repeats,
+            stream(0, &format!("calibrated assertion {}", site.message.0)).bits(),
+            !site.repeats,
         )
     });
     sites.dedup_by(|a, b| a.message == b.message);

@@ -117,7 +117,7 @@ impl Probes<'_, '_> {
     fn nodes_of<'n>(&self, roles: impl Iterator<Item = &'n RoleName>) -> Vec<NodeId> {
         let size = self.scenario.cluster.smallest();
         roles
-            .flat_map(|it| self.scenario.nodes_of(it, size))
+            .flat_map(|role| self.scenario.nodes_of(role, size))
             .collect()
     }
 
@@ -125,8 +125,8 @@ impl Probes<'_, '_> {
     /// many sites of recovery and shutdown would take the faults away from their callers.
     fn stores(&self) -> Vec<NodeId> {
         let all = &self.values.dependencies;
-        let is_store = |role: &&RoleName| all.iter().all(|it| it.caller != **role);
-        let callees = all.iter().map(|it| &it.callee);
+        let is_store = |role: &&RoleName| all.iter().all(|dependency| dependency.caller != **role);
+        let callees = all.iter().map(|dependency| &dependency.callee);
         self.nodes_of(callees.filter(is_store).filter(|_| self.lacks_peers()))
     }
 
@@ -195,7 +195,7 @@ impl Probes<'_, '_> {
             .0
             .workloads
             .iter()
-            .flat_map(|it| it.asks())
+            .flat_map(|workload| workload.asks())
             .find(Op::may_write)?;
         let (mut draft, pause) = (self.base.with(Think(Span::millis(10, 50))), SECOND * 3 / 2);
         draft.idle(
@@ -244,9 +244,12 @@ impl Probes<'_, '_> {
             );
         }
         let stores = self.stores();
-        sites::add(&mut self.values.sites, &run, SiteCause::Recovery, |it| {
-            it.in_recovery && !stores.contains(&it.node)
-        });
+        sites::add(
+            &mut self.values.sites,
+            &run,
+            SiteCause::Recovery,
+            |change| change.in_recovery && !stores.contains(&change.node),
+        );
         Some(())
     }
 
@@ -306,9 +309,9 @@ impl Probes<'_, '_> {
             found.clone_from(&known);
             sites::add_load(found, &run, reached.unwrap_or(run.end), 0);
             let is_complete = found.len() == known.len() || sites::has_compacted(found);
-            sites::add(found, &run, SiteCause::Shutdown, |it| {
-                let is_stopping = has_fault && (end..end + grace).contains(&it.at);
-                (it.in_recovery || is_stopping) && !stores.contains(&it.node)
+            sites::add(found, &run, SiteCause::Shutdown, |change| {
+                let is_stopping = has_fault && (end..end + grace).contains(&change.at);
+                (change.in_recovery || is_stopping) && !stores.contains(&change.node)
             });
             if reached.is_none() {
                 let done = run.writes.len();
@@ -384,12 +387,12 @@ impl Probes<'_, '_> {
         self.values.failover = self.values.failover.max(Some(rounded(outage)));
         // A graceful stop may have handed over the leadership.
         self.values.sites.retain(|site| {
-            let mut changes = run.changes.iter().filter(|it| it.at > at);
+            let mut changes = run.changes.iter().filter(|change| change.at > at);
             site.cause != SiteCause::Shutdown
-                || !changes.any(|it| it.site.0 == site.call && it.site.1 == site.path)
+                || !changes.any(|later| later.site.0 == site.call && later.site.1 == site.path)
         });
-        sites::add(&mut self.values.sites, run, SiteCause::Failover, |it| {
-            it.at > at
+        sites::add(&mut self.values.sites, run, SiteCause::Failover, |change| {
+            change.at > at
         });
         Some(())
     }
@@ -400,7 +403,12 @@ impl Probes<'_, '_> {
             Some(_) if self.values.replicas.is_empty() => {
                 Target::Chosen(PlannedTarget::Follower(1))
             }
-            leader => Target::node(self.peers().into_iter().rfind(|it| Some(*it) != leader)?.0),
+            leader => Target::node(
+                self.peers()
+                    .into_iter()
+                    .rfind(|peer| Some(*peer) != leader)?
+                    .0,
+            ),
         };
         let writes =
             self.first_writes() * 2 + sites::cycle(&self.values.sites).unwrap_or(0) * 5 / 4;
@@ -424,8 +432,8 @@ impl Probes<'_, '_> {
             },
         )?;
         let ((_, node), (at, _)) = run.effect(LAG).zip(run.effect(LAST))?;
-        sites::add(&mut self.values.sites, &run, SiteCause::CatchUp, |it| {
-            Some(it.node) == node && it.at >= at
+        sites::add(&mut self.values.sites, &run, SiteCause::CatchUp, |change| {
+            Some(change.node) == node && change.at >= at
         });
         Some(())
     }

@@ -168,19 +168,24 @@ impl Finder<'_> {
                 .or_insert(0);
             *count += 1;
             if *count > COUNT_MAX
-                || first.is_some_and(|it| !change.in_recovery || change.at <= it.at)
+                || first.is_some_and(|first| !change.in_recovery || change.at <= first.at)
             {
                 continue;
             }
             let trigger = cue(change, Side::Before, *count);
             let earlier = match previous.insert(node, (change, *count)) {
-                Some((it, _)) if it.in_recovery || !change.in_recovery => site_name(it),
+                Some((earlier, _)) if earlier.in_recovery || !change.in_recovery => {
+                    site_name(earlier)
+                }
                 _ => "the start".to_string(),
             };
             let name = format!("between {earlier} and {}", site_name(change));
             self.insert(name, change, Some(trigger), first);
         }
-        for (change, count) in previous.into_values().filter(|(it, _)| it.in_recovery) {
+        for (change, count) in previous
+            .into_values()
+            .filter(|(change, _)| change.in_recovery)
+        {
             let name = format!("after the last {}", site_name(change));
             self.insert(name, change, Some(cue(change, Side::After, count)), first);
         }
@@ -192,7 +197,7 @@ impl Finder<'_> {
         for change in run
             .changes
             .iter()
-            .filter(|it| !it.in_recovery && Some(it.at) < last_request)
+            .filter(|change| !change.in_recovery && Some(change.at) < last_request)
         {
             let name = format!("after the reply that follows {}", site_name(change));
             self.insert(name, change, None, None);
@@ -203,7 +208,7 @@ impl Finder<'_> {
     fn sampled(&self, warm: Duration) -> Vec<Point> {
         let sample = |(name, all): (&String, &Vec<Occurrence>)| {
             let mut all = Vec::from_iter(all);
-            all.dyn_sort_by_key(|it| (it.at < warm, it.at.abs_diff(warm)));
+            all.dyn_sort_by_key(|change| (change.at < warm, change.at.abs_diff(warm)));
             let occurrences = spread(&all, OCCURRENCES_MAX).into_iter().cloned().collect();
             Point {
                 name: name.clone(),
@@ -218,9 +223,10 @@ impl Finder<'_> {
     /// Chooses the crashes whose recovery is probed, preferring those with data to recover.
     fn first_crashes(&self, warm: Duration) -> Vec<(String, Occurrence)> {
         let points = self.sampled(warm).into_iter();
-        let mut all = Vec::from_iter(points.map(|it| (it.name, it.occurrences[0].clone())));
-        if all.iter().any(|(_, it)| it.at >= warm) {
-            all.retain(|(_, it)| it.at >= warm);
+        let mut all =
+            Vec::from_iter(points.map(|point| (point.name, point.occurrences[0].clone())));
+        if all.iter().any(|(_, change)| change.at >= warm) {
+            all.retain(|(_, change)| change.at >= warm);
         }
         spread(&all, FIRST_CRASHES_MAX)
     }

@@ -56,7 +56,11 @@ impl Draft {
         (draft.available, draft.quorum_writes, draft.prompt) = Default::default();
         draft.expect = Expect::Valid;
         draft.cluster.nodes = Nodes(vec![scenario.cluster.smallest()]);
-        draft.duration = match draft.workloads.iter().all(|it| it.last_at().is_some()) {
+        draft.duration = match draft
+            .workloads
+            .iter()
+            .all(|workload| workload.last_at().is_some())
+        {
             true => (draft.duration + Duration::from_secs(10)).min(DURATION),
             false => DURATION,
         };

@@ -56,7 +56,7 @@ pub(super) fn collect<T>(
         if stop.is_checked {
             return Ok(observed);
         }
-        let is_new = |run: &Observed| run.failure().is_none_or(|it| !kinds.contains(&it));
+        let is_new = |run: &Observed| run.failure().is_none_or(|kind| !kinds.contains(&kind));
         if is_new(&observed)
             && let Some(short) = suspect_part(scenario, plan, stop, &observed)
             && let Some(whole) = match observed.is_spinning {
@@ -89,7 +89,7 @@ fn check(plan: &Plan, seems_unsafe: bool, run: &mut Runner<'_>) -> Option<Observ
     let brief = is_brief.then(|| run(&plan.clone().without_overtime(), &Stop::checked()).ok());
     brief
         .flatten()
-        .filter(|it| it.is_unsafe)
+        .filter(|probe| probe.is_unsafe)
         .or_else(|| run(plan, &Stop::checked()).ok())
 }
 
@@ -105,7 +105,7 @@ fn suspect_part(scenario: &Scenario, plan: &Plan, stop: &Stop, run: &Observed) -
         Some(violation) => violation.at,
         None => {
             let (start, end) = *run.writes.last()?;
-            let has_failures = run.failed_writes.last().is_some_and(|it| *it >= start);
+            let has_failures = run.failed_writes.last().is_some_and(|time| *time >= start);
             (has_failures && run.end >= end + STALL).then_some(())?;
             plan.faults
                 .iter()
@@ -113,14 +113,17 @@ fn suspect_part(scenario: &Scenario, plan: &Plan, stop: &Stop, run: &Observed) -
                 .fold(end, Duration::max)
         }
     };
-    let has_fired = |fault: &ScheduledFault| fired(fault).is_some_and(|it| it <= at);
-    let is_crash = run.violation.as_ref().is_some_and(|it| it.is_crash);
+    let has_fired = |fault: &ScheduledFault| fired(fault).is_some_and(|time| time <= at);
+    let is_crash = run
+        .violation
+        .as_ref()
+        .is_some_and(|violation| violation.is_crash);
     let is_fair = |fault: &ScheduledFault| {
         !matches!(fault.id.as_deref(), Some(LAST | LAG))
             || is_tested(scenario, fault)
             || (is_crash && !is_power_loss(fault))
     };
-    let mut faults = plan.faults.iter().filter(|it| has_fired(it));
+    let mut faults = plan.faults.iter().filter(|scheduled| has_fired(scheduled));
     faults.all(is_fair).then_some(())?;
     // Only the probes of `crash_points` have the scenario's own faults.
     if stop.silence.is_none() && scenario.needs_whole_run() {
@@ -128,7 +131,10 @@ fn suspect_part(scenario: &Scenario, plan: &Plan, stop: &Stop, run: &Observed) -
     }
     let mut short = plan.clone().into_scenario();
     short.faults.retain(has_fired);
-    let scripts = short.workloads.iter().filter_map(|it| it.last_at());
+    let scripts = short
+        .workloads
+        .iter()
+        .filter_map(|workload| workload.last_at());
     let end = whole_micros(scripts.fold(at, Duration::max) + MARGIN);
     short.duration = short.duration.min(end);
     Plan::try_from(short).ok()
@@ -143,17 +149,22 @@ fn is_tested(scenario: &Scenario, entry: &ScheduledFault) -> bool {
     let mut kinds = scenario.applicable_swarm_kinds();
     // Only chains and crash points are sure to hit all nodes at once.
     if scenario.cluster.smallest() == 1 {
-        kinds.extend(scenario.faults.iter().map(|it| it.fault.kind()));
+        kinds.extend(
+            scenario
+                .faults
+                .iter()
+                .map(|scheduled| scheduled.fault.kind()),
+        );
     } else if scenario.swarm_shape.chains.is_none() {
         kinds.clear();
     }
     if scenario.crash_points.is_some() {
         let crashes = scenario.crashes(scenario.named_crash_states());
         let states = scenario.empty_point_list().states as usize;
-        kinds.extend(crashes.iter().take(states).map(|it| it.state.kind()));
+        kinds.extend(crashes.iter().take(states).map(|crash| crash.state.kind()));
     }
     match entry.fault.kind() {
-        "kill" if is_power_loss(entry) => kinds.iter().any(|it| POWER_LOSSES.contains(it)),
+        "kill" if is_power_loss(entry) => kinds.iter().any(|kind| POWER_LOSSES.contains(kind)),
         kind => kinds.contains(&kind),
     }
 }

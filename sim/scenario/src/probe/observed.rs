@@ -171,7 +171,7 @@ fn elapsed(time: SimTime) -> Duration {
 fn affected_node(effect: &Effect) -> Option<NodeId> {
     let party = match &effect.change {
         EffectChange::Cut { links } => {
-            let is_isolated = |it: &Party| links.iter().all(|(a, b)| a == it || b == it);
+            let is_isolated = |party: &Party| links.iter().all(|(a, b)| a == party || b == party);
             <[Party; 2]>::from(*links.first()?)
                 .into_iter()
                 .find(is_isolated)?
@@ -261,7 +261,9 @@ impl Observed {
     /// Adds the output of the nodes, after the whole history.
     pub fn add_output(&mut self, lines: Vec<(SimTime, NodeId, String)>) {
         if let (Some((lost, Some(old))), Some(outage)) = (self.effect(LAST), self.outage()) {
-            let lines = lines.into_iter().map(|it| (elapsed(it.0), it.1, it.2));
+            let lines = lines
+                .into_iter()
+                .map(|line| (elapsed(line.0), line.1, line.2));
             let period = [lost, lost + outage];
             self.winner_pattern = winners::pattern(lines.collect(), period, old, self.successor);
         }
@@ -278,7 +280,10 @@ impl Observed {
 
     /// Returns the way in which the run broke the service, if it did.
     pub(super) fn failure(&self) -> Option<String> {
-        let kind = self.violation.as_ref().map(|it| it.kind.clone());
+        let kind = self
+            .violation
+            .as_ref()
+            .map(|violation| violation.kind.clone());
         kind.or(self.is_spinning.then(|| SPINNING.to_string()))
     }
 
@@ -306,8 +311,8 @@ impl Observed {
     pub(super) fn writes_from(&self, time: Duration) -> impl Iterator<Item = Duration> {
         self.writes
             .iter()
-            .filter(move |it| it.0 > time)
-            .map(|it| it.1)
+            .filter(move |write| write.0 > time)
+            .map(|write| write.1)
     }
 
     /// Returns the time from the fault [`LAST`] until a later write was acknowledged.

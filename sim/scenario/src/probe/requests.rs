@@ -26,7 +26,7 @@ fn record(
     // A service may seed its generator of tokens when it starts.
     let mut other = recording_run(scenario);
     other.world_seed = Some(first.world_seed() ^ 1);
-    other.setup_seed = first.setup_seed.map(|it| it ^ 1);
+    other.setup_seed = first.setup_seed.map(|seed| seed ^ 1);
     let stop = Stop {
         is_shifted: true,
         ..Stop::default()
@@ -61,12 +61,12 @@ impl Scenario {
     pub fn needs_dry_run(&self) -> bool {
         let has_faults =
             !self.faults.is_empty() || self.swarm.is_some() || self.crash_points.is_some();
-        has_faults || self.cases.as_ref().is_some_and(|it| it.total == 0)
+        has_faults || self.cases.as_ref().is_some_and(|cases| cases.total == 0)
     }
 
     /// Returns whether the service must keep its data through a kill.
     pub fn may_kill_in_request(&self) -> bool {
-        let has_own_server = self.resend().is_some_and(|it| it.has_own_server());
+        let has_own_server = self.resend().is_some_and(|resend| resend.has_own_server());
         self.profile.guarantees.durable && self.can_inject("kill") && !has_own_server
     }
 }

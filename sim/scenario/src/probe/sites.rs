@@ -37,7 +37,11 @@ pub(super) fn add(
     cause: SiteCause,
     select: impl Fn(&Change) -> bool,
 ) {
-    for change in run.changes.iter().filter(|it| !it.is_scratch && select(it)) {
+    for change in run
+        .changes
+        .iter()
+        .filter(|change| !change.is_scratch && select(change))
+    {
         let (call, path) = change.site.clone();
         let cause = if change.in_recovery {
             SiteCause::Recovery

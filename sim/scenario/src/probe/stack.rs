@@ -30,7 +30,7 @@ impl Stack {
             let Some(roles) = topology.dependency(*caller, *callee) else {
                 continue;
             };
-            match all.iter_mut().find(|it| it.0 == roles) {
+            match all.iter_mut().find(|(known, _)| *known == roles) {
                 Some((_, earlier)) => earlier.extend(lengths),
                 None => all.push((roles, lengths.clone())),
             }

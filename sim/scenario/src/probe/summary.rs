@@ -10,12 +10,12 @@ pub(super) fn describe(values: &Calibration) -> Vec<String> {
     times.extend(
         values
             .failover
-            .map(|it| format!(", failover {}", format_duration(it))),
+            .map(|failover| format!(", failover {}", format_duration(failover))),
     );
     times.extend(values.leader.map(|node| format!(", leader {node}")));
     // The runs may use a size that breaks the service, so the largest one is not known to work.
     let mut failed = values.failed_probes.iter();
-    let has_bad_size = failed.any(|it| it.seed == "probe-value-size");
+    let has_bad_size = failed.any(|probe| probe.seed == "probe-value-size");
     let mut storage = match values.max_value_size {
         _ if has_bad_size => "large values fail".to_string(),
         0 => "unpadded values".to_string(),
@@ -41,7 +41,9 @@ pub(super) fn describe(values: &Calibration) -> Vec<String> {
         )
     });
     let calls = values.dependencies.iter();
-    let calls = Vec::from_iter(calls.map(|it| format!("{} > {}", it.caller.0, it.callee.0)));
+    let calls = Vec::from_iter(
+        calls.map(|dependency| format!("{} > {}", dependency.caller.0, dependency.callee.0)),
+    );
     let stack = (!calls.is_empty()).then(|| format!("calls: {}", calls.join(", ")));
     [times, storage]
         .into_iter()

@@ -40,15 +40,18 @@ pub(super) fn is_disposable(path: &str) -> bool {
 /// Returns the files whose name was used once, and removed at once without a sync.
 pub(super) fn scratch_files(records: &[CallRecord]) -> BTreeSet<(NodeId, &str)> {
     let mut files: BTreeMap<_, Vec<&CallRecord>> = BTreeMap::new();
-    for it in records {
-        files.entry((it.node, &*it.path)).or_default().push(it);
+    for record in records {
+        files
+            .entry((record.node, &*record.path))
+            .or_default()
+            .push(record);
     }
     files.retain(|_, calls| match &calls[..] {
         [first, between @ .., last] => {
             (first.call, last.call) == (FileCall::Create, FileCall::Remove)
                 && last.at.since(first.at) <= MOMENT
                 && (between.iter())
-                    .all(|it| matches!(it.call, FileCall::Write | FileCall::Truncate))
+                    .all(|record| matches!(record.call, FileCall::Write | FileCall::Truncate))
         }
         _ => false,
     });

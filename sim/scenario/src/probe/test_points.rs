@@ -71,7 +71,7 @@ fn points(run: &Observed) -> Vec<Point> {
         Vec::new(),
         (1..)
             .zip(&run.prints)
-            .skip_while(|it| *it.1 == 0)
+            .skip_while(|(_, print)| **print == 0)
             .peekable(),
     );
     for (number, change) in (1..).zip(&run.changes) {
@@ -85,7 +85,7 @@ fn points(run: &Observed) -> Vec<Point> {
                 number as u32,
             ),
         ));
-        while let Some((count, _)) = prints.next_if(|it| *it.1 == number) {
+        while let Some((count, _)) = prints.next_if(|(_, print)| **print == number) {
             all.push(point(
                 format!("after output {count}"),
                 change.at,

@@ -19,9 +19,10 @@ pub(super) type Line = (Duration, NodeId, String);
 fn phrases(line: &str) -> Vec<String> {
     let parts = line.split(|c: char| !c.is_ascii_alphanumeric() && c != ' ');
     let mut all = Vec::new();
-    for words in parts.map(|it| Vec::from_iter(it.split(' '))) {
-        let runs = words.split(|it| it.is_empty() || it.contains(|c: char| c.is_ascii_digit()));
-        all.extend(runs.filter(|it| it.len() > 1).map(|it| it.join(" ")));
+    for words in parts.map(|part| Vec::from_iter(part.split(' '))) {
+        let runs =
+            words.split(|word| word.is_empty() || word.contains(|c: char| c.is_ascii_digit()));
+        all.extend(runs.filter(|run| run.len() > 1).map(|run| run.join(" ")));
     }
     all
 }
@@ -43,33 +44,35 @@ pub(super) fn pattern(
     old: NodeId,
     new: Option<NodeId>,
 ) -> Option<String> {
-    lines.dyn_sort_by_key(|it| it.0);
+    lines.dyn_sort_by_key(|line| line.0);
     let [lost, served] = outage;
-    let during = lines.iter().filter(|it| lost < it.0 && it.0 <= served);
+    let during = lines
+        .iter()
+        .filter(|line| lost < line.0 && line.0 <= served);
     let mut seen = BTreeSet::new();
-    let candidates = during.flat_map(|it| phrases(&it.2));
+    let candidates = during.flat_map(|line| phrases(&line.2));
     let proposals = candidates
-        .filter(|it| seen.insert(it.clone()))
+        .filter(|phrase| seen.insert(phrase.clone()))
         .filter_map(|phrase| {
-            let with_it = lines.iter().filter(|it| it.2.contains(&phrase));
+            let with_it = lines.iter().filter(|line| line.2.contains(&phrase));
             let with_it = Vec::from_iter(with_it.take(LINES_MAX + 1));
-            let (before, after) = with_it.split_at(with_it.partition_point(|it| it.0 <= lost));
+            let (before, after) = with_it.split_at(with_it.partition_point(|line| line.0 <= lost));
             let (first, second) = (before.last()?, after.first()?);
             let is_of_winners = with_it.len() <= LINES_MAX
                 && first.1 == old
                 && after.len() == 1
-                && new.is_none_or(|it| it == second.1);
-            let terms = [first, second].map(|it| number_after(&phrase, &it.2));
+                && new.is_none_or(|winner| winner == second.1);
+            let terms = [first, second].map(|line| number_after(&phrase, &line.2));
             let has_term = phrase.ends_with("term") && terms[0].is_some() && terms[0] < terms[1];
             let group = if has_term { r" (?<term>\d+)" } else { "" };
             let lowercase = phrase.to_lowercase();
-            let has_title = lowercase.split(' ').any(|it| TITLES.contains(&it));
+            let has_title = lowercase.split(' ').any(|word| TITLES.contains(&word));
             is_of_winners.then(|| (has_title, phrase + group))
         });
     // Without a title, the last is the safest, because a candidate that loses prints the earlier ones.
     let all = Vec::from_iter(proposals);
-    let best = all.iter().find(|it| it.0).or(all.last());
-    best.map(|it| it.1.clone())
+    let best = all.iter().find(|candidate| candidate.0).or(all.last());
+    best.map(|candidate| candidate.1.clone())
 }
 
 #[cfg(test)]
@@ -77,7 +80,9 @@ mod tests {
     use super::*;
 
     fn proposed(lines: &[(u64, u32, &str)]) -> Option<String> {
-        let line = |it: &(u64, u32, &str)| (Duration::from_secs(it.0), NodeId(it.1), it.2.into());
+        let line = |(second, node, text): &(u64, u32, &str)| {
+            (Duration::from_secs(*second), NodeId(*node), text.into())
+        };
         let outage = [10, 20].map(Duration::from_secs);
         pattern(
             lines.iter().map(line).collect(),
@@ -111,7 +116,7 @@ mod tests {
         assert_eq!(pattern.unwrap(), r"became leader at term (?<term>\d+)");
 
         let untitled = [(1, [1, 3]), (12, [2, 3])]
-            .map(|it| election(it.0, it.1, ["asks for votes", "takes over"]));
+            .map(|(second, nodes)| election(second, nodes, ["asks for votes", "takes over"]));
         assert_eq!(proposed(&untitled.concat()).unwrap(), "takes over");
         let by_loser = election(12, [3, 2], ["starts a campaign", "became leader at term 3"]);
         assert_eq!(proposed(&[first, by_loser].concat()), None);

@@ -44,7 +44,7 @@ pub(super) fn of(
     let mut endpoints = BTreeMap::new();
     let mut requests = Vec::from_iter(&suite.requests);
     // The most informative request of an endpoint comes last.
-    requests.sort_by_key(|it| (it.is_accepted, it.may_write()));
+    requests.sort_by_key(|request| (request.is_accepted, request.may_write()));
     for request in requests {
         let name = &request.endpoint;
         let usage = match uses.observers.get(name) {
@@ -63,15 +63,17 @@ pub(super) fn of(
         };
         endpoints.insert(name.clone(), usage);
     }
-    let exempt = suite.requests.iter().filter(|it| it.is_exempt);
-    let exempt = BTreeSet::from_iter(exempt.map(|it| &it.endpoint));
-    let unmatched = suite.unmatched.iter().map(|it| (it, false));
-    for (request, is_unusual) in unmatched.chain(recording.left_out.iter().map(|it| (it, true))) {
+    let exempt = suite.requests.iter().filter(|request| request.is_exempt);
+    let exempt = BTreeSet::from_iter(exempt.map(|request| &request.endpoint));
+    let unmatched = suite.unmatched.iter().map(|request| (request, false));
+    for (request, is_unusual) in
+        unmatched.chain(recording.left_out.iter().map(|request| (request, true)))
+    {
         let (name, reason) = (general_endpoint(&request.line), request.reason.clone());
         if request.line.starts_with("GET ") && !request.has_changes {
             endpoints.entry(name).or_insert(RequestUse::Omitted(reason));
             continue;
-        } else if except.iter().any(|it| covers(&it.0, request)) {
+        } else if except.iter().any(|pattern| covers(&pattern.0, request)) {
             endpoints
                 .entry(name)
                 .or_insert(RequestUse::Omitted(EXEMPT.into()));
@@ -107,7 +109,7 @@ pub(super) fn why_none(recording: &Recording, suite: &Suite) -> String {
     let mut writes = suite
         .requests
         .iter()
-        .filter(|it| it.may_write() && it.is_accepted);
+        .filter(|request| request.may_write() && request.is_accepted);
     let reason = match recording.has_failed() {
         [true, _] => "the tests fail without any fault. `squall run` shows their output",
         [false, true] if recording.is_fresh => {
@@ -121,14 +123,14 @@ pub(super) fn why_none(recording: &Recording, suite: &Suite) -> String {
             None if recording.has_tls => "the tests use TLS. Let them connect without it",
             None => "the tests use neither HTTP/1 nor unary gRPC. Remove `requests`",
         },
-        _ if writes.clone().next().is_some() && writes.all(|it| it.is_exempt) => {
+        _ if writes.clone().next().is_some() && writes.all(|request| request.is_exempt) => {
             "`except` covers every write of the tests. Narrow it"
         }
         _ if !suite.unmatched.is_empty() => {
             "a second execution of the tests did not repeat their writes. Make both send the same \
              kinds of request"
         }
-        _ => match suite.requests.iter().find(|it| it.is_write) {
+        _ => match suite.requests.iter().find(|request| request.is_write) {
             Some(first) if !first.is_accepted => {
                 return format!(
                     "the service accepted no write of the tests, such as {}. Make a test require \

@@ -22,14 +22,19 @@ impl Awaited {
     /// Returns whether the method and the path in `name` are those of this request.
     pub(super) fn matches(&self, name: &str) -> bool {
         let (mut wanted, mut found) = (self.request.0.split('/'), name.split('/'));
-        wanted.all(|part| found.next().is_some_and(|it| part == "*" || part == it))
-            && found.next().is_none()
+        wanted.all(|part| {
+            found
+                .next()
+                .is_some_and(|segment| part == "*" || part == segment)
+        }) && found.next().is_none()
     }
 
     /// Returns the index of this request among the `names` of all that the tests have sent.
     pub fn find<'n>(&self, names: impl Iterator<Item = &'n str>) -> Option<usize> {
-        let mut matching = names.enumerate().filter(|it| self.matches(it.1));
-        matching.nth(self.number.0 as usize - 1).map(|it| it.0)
+        let mut matching = names.enumerate().filter(|(_, name)| self.matches(*name));
+        matching
+            .nth(self.number.0 as usize - 1)
+            .map(|(index, _)| index)
     }
 
     /// Returns a phrase such as ``request number 2 to `POST /users` ``.

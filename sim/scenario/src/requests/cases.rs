@@ -112,13 +112,16 @@ pub(crate) struct Cases {
 
 /// Returns the effects of the calls with which `request` makes changes.
 fn changes(request: &Request) -> Vec<CallKind> {
-    let kinds = request.calls.iter().map(|it| it.kind);
-    kinds.filter(|it| *it != CallKind::Read).collect()
+    let kinds = request.calls.iter().map(|call| call.kind);
+    kinds.filter(|kind| *kind != CallKind::Read).collect()
 }
 
 /// Returns whether `request` changes no dependency.
 fn is_local(request: &Request) -> bool {
-    request.calls.iter().all(|it| !it.kind.is_on_dependency())
+    request
+        .calls
+        .iter()
+        .all(|call| !call.kind.is_on_dependency())
 }
 
 /// Returns up to [`CUTS_MAX`] of `numbers`, evenly spread.
@@ -135,7 +138,7 @@ fn holds(request: &Request, is_write: bool) -> Vec<Point> {
         let last = request
             .calls
             .iter()
-            .rposition(|it| it.kind == CallKind::Read);
+            .rposition(|call| call.kind == CallKind::Read);
         return Vec::from_iter(last.map(|index| Point {
             interruption: HoldReply,
             call: index as u64 + 1,
@@ -143,11 +146,12 @@ fn holds(request: &Request, is_write: bool) -> Vec<Point> {
         }));
     }
     // Until a transaction commits, the other request still reads the old data.
-    let is_visible = |it: &usize| matches!(changes[it - 1], CallKind::Lasting | CallKind::File);
+    let is_visible =
+        |number: &usize| matches!(changes[number - 1], CallKind::Lasting | CallKind::File);
     let mut visible = (1..=changes.len()).filter(is_visible);
     let first = visible.next().or((!changes.is_empty()).then_some(1));
     let numbers = first
-        .map(|it| it as u64)
+        .map(|number| number as u64)
         .into_iter()
         .chain(spread(visible.collect()));
     let mut points = Vec::from_iter(numbers.map(Point::hold_change));
@@ -165,13 +169,18 @@ fn holds(request: &Request, is_write: bool) -> Vec<Point> {
 fn cuts(request: &Request, may_kill: bool) -> Vec<(Round, Point)> {
     let changes = changes(request);
     let numbers = |is_wanted: fn(CallKind) -> bool| {
-        Vec::from_iter((1..=changes.len()).filter(|it| is_wanted(changes[it - 1])))
+        Vec::from_iter((1..=changes.len()).filter(|number| is_wanted(changes[number - 1])))
     };
-    let lasting = numbers(|it| it == CallKind::Lasting);
-    let all = numbers(|it| matches!(it, CallKind::Lasting | CallKind::File));
+    let lasting = numbers(|kind| kind == CallKind::Lasting);
+    let all = numbers(|kind| matches!(kind, CallKind::Lasting | CallKind::File));
     // Before the first lasting change, a cut leaves nothing behind.
     let follows = |numbers: &[usize]| {
-        Vec::from_iter(numbers.iter().copied().filter(|it| Some(it) > all.first()))
+        Vec::from_iter(
+            numbers
+                .iter()
+                .copied()
+                .filter(|number| Some(number) > all.first()),
+        )
     };
     let mut points = Vec::new();
     let mut add = |round, how, numbers| {
@@ -185,7 +194,9 @@ fn cuts(request: &Request, may_kill: bool) -> Vec<(Round, Point)> {
     // The writes up to a sync are usually one commit, which its library keeps atomic.
     let mut kills = follows(&all);
     if changes.contains(&CallKind::Sync) {
-        kills.retain(|it| changes[it - 1] != CallKind::File || changes[it - 2] != CallKind::File);
+        kills.retain(|number| {
+            changes[number - 1] != CallKind::File || changes[number - 2] != CallKind::File
+        });
     }
     add(Round::Kills, Kill, if may_kill { kills } else { vec![] });
     let background = Vec::from_iter(1..=request.background);
@@ -222,7 +233,7 @@ impl Lister<'_> {
             .pair()
             .into_iter()
             .flatten()
-            .map(|it| it.name().to_string());
+            .map(|step| step.name().to_string());
         let names = Vec::from_iter(names);
         for observer in script.observers {
             self.uses
@@ -283,7 +294,7 @@ impl Lister<'_> {
             points.extend(
                 rounds
                     .zip(all)
-                    .map(|(round, it)| (round, side == 1, Some(it))),
+                    .map(|(round, interruption)| (round, side == 1, Some(interruption))),
             );
         }
         // Data in memory or in an embedded database is often locked before the first call.
@@ -302,8 +313,9 @@ impl Lister<'_> {
         // A limit that the second exceeds may belong to data that neither names.
         let is_over_limit = other.endpoint == own.endpoint && !other.is_accepted;
         // In a live suite, a path with a number names its record even without a key.
-        let has_number = |it: usize| suite.is_live && suite.requests[it].endpoint.contains('*');
-        let is_unplaced = |it: usize| suite.is_unplaced(it) && !has_number(it);
+        let has_number =
+            |index: usize| suite.is_live && suite.requests[index].endpoint.contains('*');
+        let is_unplaced = |index: usize| suite.is_unplaced(index) && !has_number(index);
         let is_related = suite.are_close(first, second)
             || is_over_limit
             || (second == first + 1 && [first, second].into_iter().all(is_unplaced));
@@ -331,27 +343,28 @@ impl Lister<'_> {
         let (all, own) = (&suite.requests, &suite.requests[first]);
         let nearby = first + 1..all.len().min(first + 1 + DISTANCE_MAX);
         let mut later = Vec::from_iter(nearby.filter(|second| self.may_race(first, *second)));
-        later.dyn_sort_by_key(|it| all[*it].endpoint != own.endpoint);
-        let (writes, reads): (Vec<_>, Vec<_>) = later.into_iter().partition(|it| all[*it].is_write);
+        later.dyn_sort_by_key(|index| all[*index].endpoint != own.endpoint);
+        let (writes, reads): (Vec<_>, Vec<_>) =
+            later.into_iter().partition(|index| all[*index].is_write);
         let count = if own.is_write { PARTNERS_MAX } else { 1 };
         // A read that makes a change probably fills a cache.
         let reads = [Round::Neighbours, Round::OtherTests]
             .into_iter()
             .zip(reads);
-        let reads = reads.map(|(round, it)| {
+        let reads = reads.map(|(round, index)| {
             (
-                if is_local(&all[it]) {
+                if is_local(&all[index]) {
                     round
                 } else {
                     Round::Neighbours
                 },
-                it,
+                index,
             )
         });
         for (round, second) in writes
             .into_iter()
             .take(count)
-            .map(|it| (Round::Neighbours, it))
+            .map(|index| (Round::Neighbours, index))
             .chain(reads)
         {
             self.pair(round, first, self.builder.item(second));
@@ -364,31 +377,35 @@ impl Lister<'_> {
         let (builder, all) = (&self.builder, &self.builder.suite.requests);
         let (own, slice) = (&all[first], builder.slice(first, None).unwrap_or_default());
         let is_on_same_record = |other: &Request| {
-            let mut shared = other.needs.intersection(&own.needs).map(|it| it.name());
-            shared.any(|name| [other, own].iter().any(|it| it.step.send.0.contains(&name)))
+            let mut shared = other.needs.intersection(&own.needs).map(|need| need.name());
+            shared.any(|name| {
+                [other, own]
+                    .iter()
+                    .any(|request| request.step.send.0.contains(&name))
+            })
         };
         let adapted = |example: &usize| {
             let adapted = builder.adapted(*example, &slice, 0);
             (adapted.filter(is_on_same_record)).or_else(|| builder.write_at_path_of(*example, own))
         };
-        let is_alike = |it: &&usize| all[**it].endpoint == own.endpoint;
+        let is_alike = |other: &&usize| all[**other].endpoint == own.endpoint;
         let others = builder
             .examples
             .iter()
-            .filter(|it| all[**it].is_write && !is_alike(it));
+            .filter(|other| all[**other].is_write && !is_alike(other));
         let others = others.filter_map(adapted).take(PARTNERS_MAX);
         // The next kinds are taken, so that each of many fields gets its turn.
-        let (earlier, later) = kinds.split_at(kinds.partition_point(|it| *it < first));
+        let (earlier, later) = kinds.split_at(kinds.partition_point(|index| *index < first));
         let alike = later[1..].iter().chain(earlier).filter(is_alike);
-        let alike = alike.filter(|it| all[**it].step.body != own.step.body);
+        let alike = alike.filter(|other| all[**other].step.body != own.step.body);
         let alike = alike.filter_map(adapted).take(PARTNERS_MAX);
         let mut partners = Vec::new();
         for partner in alike {
             let by_other = builder.by_other_user(&partner, &slice);
             partners.push((Round::Neighbours, partner));
-            partners.extend(by_other.map(|it| (Round::OtherTests, it)));
+            partners.extend(by_other.map(|other| (Round::OtherTests, other)));
         }
-        partners.extend(others.map(|it| (Round::OtherTests, it)));
+        partners.extend(others.map(|other| (Round::OtherTests, other)));
         for (round, partner) in partners {
             self.pair(round, first, (None, partner));
         }
@@ -414,31 +431,41 @@ impl Cases {
             has_cuts: false,
         };
         let (all, mut seen) = (&suite.requests, BTreeSet::new());
-        let tested =
-            Vec::from_iter((0..all.len()).filter(|it| all[*it].is_accepted && !all[*it].is_exempt));
-        let writes = tested.iter().copied().filter(|it| all[*it].may_write());
-        let writes = Vec::from_iter(writes.filter(|it| seen.insert(identity(&all[*it]))));
+        let tested = Vec::from_iter(
+            (0..all.len()).filter(|index| all[*index].is_accepted && !all[*index].is_exempt),
+        );
+        let writes = tested
+            .iter()
+            .copied()
+            .filter(|index| all[*index].may_write());
+        let writes = Vec::from_iter(writes.filter(|index| seen.insert(identity(&all[*index]))));
         for &index in &writes {
             lister.pair(Round::Copies, index, lister.builder.item(index));
             // A change that every read makes is not worth a restart.
             let may_kill = may_kill && (all[index].is_write || !suite.has_noisy_reads);
             // The tests' own server would take them with it.
-            let may_kill = may_kill && all[index].step.to.is_some_and(|it| it.0 != OWN_SERVER);
+            let may_kill = may_kill
+                && all[index]
+                    .step
+                    .to
+                    .is_some_and(|address| address.0 != OWN_SERVER);
             let points = cuts(&all[index], may_kill).into_iter();
             let points = points.map(|(round, point)| (round, false, Some(point)));
             // Only later requests can show what a cut has done.
             let script = lister
                 .builder
                 .script(index, None)
-                .filter(|it| !it.observers.is_empty());
+                .filter(|script| !script.observers.is_empty());
             lister.add(script, points.collect());
         }
-        tested.iter().for_each(|it| lister.neighbours(*it));
-        let meant = Vec::from_iter(writes.iter().copied().filter(|it| all[*it].is_write));
-        meant.iter().for_each(|it| lister.other_tests(*it, &meant));
+        tested.iter().for_each(|index| lister.neighbours(*index));
+        let meant = Vec::from_iter(writes.iter().copied().filter(|index| all[*index].is_write));
+        meant
+            .iter()
+            .for_each(|index| lister.other_tests(*index, &meant));
         // Any instance of a write may be the first that has two users or two items.
         for find_partner in [Builder::mirrored, Builder::by_stranger] {
-            for &index in tested.iter().filter(|it| all[**it].is_write) {
+            for &index in tested.iter().filter(|index| all[**index].is_write) {
                 let slice = lister.builder.slice(index, None).unwrap_or_default();
                 if let Some(partner) = find_partner(&lister.builder, index, &slice) {
                     lister.pair(Round::OtherTests, index, (None, partner));
@@ -460,7 +487,9 @@ impl Cases {
                 .then(|| account::why_none(recording, &suite)),
             total: lister.cases.len() as u64,
             has_cuts: lister.has_cuts,
-            cases: (0..).zip(lister.cases.into_iter().map(|it| it.2)).collect(),
+            cases: (0..)
+                .zip(lister.cases.into_iter().map(|number| number.2))
+                .collect(),
             scripts: lister.scripts,
         };
         let (requests, writes, total) = (all.len(), writes.len(), cases.total);
@@ -481,15 +510,15 @@ impl Cases {
     pub(crate) fn for_seed(&self, seed: u64) -> Cases {
         let case = seed
             .checked_rem(self.total)
-            .and_then(|it| self.cases.get_key_value(&it));
-        let script = case.and_then(|(_, it)| self.scripts.get_key_value(&it.script));
+            .and_then(|key| self.cases.get_key_value(&key));
+        let script = case.and_then(|(_, case)| self.scripts.get_key_value(&case.script));
         Cases {
             total: self.total,
             has_cuts: self.has_cuts,
             account: RequestAccount::default(),
             why_none: self.why_none.clone(),
-            cases: BTreeMap::from_iter(case.map(|(key, it)| (*key, it.clone()))),
-            scripts: BTreeMap::from_iter(script.map(|(key, it)| (*key, it.clone()))),
+            cases: BTreeMap::from_iter(case.map(|(key, case)| (*key, case.clone()))),
+            scripts: BTreeMap::from_iter(script.map(|(key, script)| (*key, script.clone()))),
         }
     }
 
@@ -504,7 +533,12 @@ impl Cases {
             script
         };
         if let Some((name, call, count_reads)) = &case.point {
-            resend.interrupt = Some(Interruption::WORDS.iter().find(|it| it.0 == name)?.1);
+            resend.interrupt = Some(
+                Interruption::WORDS
+                    .iter()
+                    .find(|(word, _)| *word == name)?
+                    .1,
+            );
             resend.background = case.is_background;
             (resend.call, resend.count_reads) = (Number(*call), *count_reads);
         }
@@ -518,14 +552,18 @@ fn notes(recording: &Recording, suite: &Suite, section: &RequestsSection) -> Vec
         let names = suite
             .requests
             .iter()
-            .flat_map(|it| [it.endpoint.split('#').next(), Some(&it.endpoint)]);
+            .flat_map(|request| [request.endpoint.split('#').next(), Some(&request.endpoint)]);
         let mut left_out = suite.unmatched.iter().chain(&recording.left_out);
         names.flatten().any(|name| matches_method(pattern, name))
-            || left_out.any(|it| account::covers(pattern, it))
+            || left_out.any(|request| account::covers(pattern, request))
     };
-    let unused = section.except.0.iter().filter(|it| !is_used(&it.0));
+    let unused = section
+        .except
+        .0
+        .iter()
+        .filter(|pattern| !is_used(&pattern.0));
     let note = |pattern: &str| {
         format!("`{pattern}` in `except` matches no request of the tests (case matters)")
     };
-    unused.map(|it| note(&it.0)).collect()
+    unused.map(|pattern| note(&pattern.0)).collect()
 }

@@ -7,15 +7,15 @@ use crate::{
 
 /// Returns the reason why `requests` or `resend` cannot apply to `scenario`, and the remedy.
 pub(crate) fn why_unfit(scenario: &Scenario) -> Option<(&'static str, &'static str)> {
-    let addresses =
-        (scenario.resend.iter()).flat_map(|it| it.steps().map(|it| it.to).chain([it.to]));
-    let last_node = addresses.flatten().map(|it| it.0.0).max();
+    let addresses = (scenario.resend.iter())
+        .flat_map(|resend| resend.steps().map(|step| step.to).chain([resend.to]));
+    let last_node = addresses.flatten().map(|address| address.0.0).max();
     let is_foreign = |kind| scenario.requests.is_some() || kind != Preempt::NAME;
     Some(
         if !scenario
             .possible_commands()
             .iter()
-            .any(|it| it.phase.is_load())
+            .any(|command| command.phase.is_load())
         {
             (
                 "it needs tests that send requests",
@@ -29,14 +29,20 @@ pub(crate) fn why_unfit(scenario: &Scenario) -> Option<(&'static str, &'static s
         } else if scenario.swarm.is_some()
             || scenario.crash_points.is_some()
             || scenario.cluster.nodes.0.len() > 1
-            || scenario.faults.iter().any(|it| is_foreign(it.fault.kind()))
+            || scenario
+                .faults
+                .iter()
+                .any(|scheduled| is_foreign(scheduled.fault.kind()))
         {
             (
                 "the runs that are compared must differ only in the order of their requests",
                 "use one cluster size, and no `faults`, `swarm` or `crash_points`",
             )
         } else if !scenario.checkers.is_empty()
-            && !scenario.checkers.iter().any(|it| it == "no-panic")
+            && !scenario
+                .checkers
+                .iter()
+                .any(|checker| checker == "no-panic")
         {
             (
                 "the checker `no-panic` reports its results",

@@ -4,10 +4,13 @@ use super::{leaves::has_digit, step::replace, suite::Request};
 
 /// Returns what distinguishes requests that probably run different code.
 pub(super) fn identity(request: &Request) -> String {
-    let calls = request.calls.iter().filter(|it| it.kind.is_on_dependency());
-    let words = calls.flat_map(|it| it.text.split([' ', '/', '(', ':']).take(3));
-    let words = words.filter(|it| !it.contains(|c: char| c.is_ascii_digit()));
-    let headers = Vec::from_iter(request.step.headers.0.iter().map(|it| &it.0));
+    let calls = request
+        .calls
+        .iter()
+        .filter(|call| call.kind.is_on_dependency());
+    let words = calls.flat_map(|call| call.text.split([' ', '/', '(', ':']).take(3));
+    let words = words.filter(|word| !word.contains(|c: char| c.is_ascii_digit()));
+    let headers = Vec::from_iter(request.step.headers.0.iter().map(|header| &header.0));
     let (endpoint, words) = (&request.endpoint, Vec::from_iter(words));
     let body = serde_json::from_str::<serde_json::Map<_, _>>(&replace(
         &request.step.body.0,
@@ -15,13 +18,13 @@ pub(super) fn identity(request: &Request) -> String {
     ));
     let keys = Vec::from_iter(
         body.iter()
-            .flat_map(|it| it.keys())
-            .filter(|it| !has_digit(it)),
+            .flat_map(|fields| fields.keys())
+            .filter(|key| !has_digit(key)),
     );
     let (is_accepted, has_background) = (request.is_accepted, request.background > 0);
     // Reads differ in their filters, and only a write's words are worth a pair of their own.
     let selectors = request.is_write.then_some(&request.operation.words);
-    let files = Vec::from_iter(request.file_calls.iter().filter(|it| !has_digit(it)));
+    let files = Vec::from_iter(request.file_calls.iter().filter(|call| !has_digit(call)));
     let effects = format!(
         "{} {has_background} {words:?} {files:?}",
         request.has_changes

@@ -23,8 +23,10 @@ pub struct Leaf {
 
 /// Adds a value, and the last part of it if it is a URL that ends with an id.
 fn push(all: &mut Vec<Leaf>, path: String, value: String) {
-    let last = value.rsplit_once('/').map(|it| it.1.to_string());
-    all.extend(last.filter(|it| has_digit(it)).map(|value| Leaf {
+    let last = value
+        .rsplit_once('/')
+        .map(|(_, segment)| segment.to_string());
+    all.extend(last.filter(|segment| has_digit(segment)).map(|value| Leaf {
         path: format!("{path}/~last"),
         value,
     }));
@@ -32,7 +34,7 @@ fn push(all: &mut Vec<Leaf>, path: String, value: String) {
 }
 
 pub(super) fn has_digit(text: &str) -> bool {
-    text.bytes().any(|it| it.is_ascii_digit())
+    text.bytes().any(|byte| byte.is_ascii_digit())
 }
 
 /// Returns whether a key of an object is probably an id or a time.
@@ -50,7 +52,7 @@ fn walk(path: String, value: &Value, all: &mut Vec<Leaf>) {
             }
         }
         Value::Object(fields) => {
-            if fields.keys().any(|it| is_generated(it)) {
+            if fields.keys().any(|key| is_generated(key)) {
                 length(fields.len());
             }
             for (key, field) in fields {
@@ -71,7 +73,7 @@ pub fn leaves(body: &str) -> Vec<Leaf> {
     }
     let words = body.split(|c: char| c.is_whitespace() || "\"'<>,;()".contains(c));
     let mut context = ["", ""];
-    for word in words.filter(|it| !it.is_empty()) {
+    for word in words.filter(|word| !word.is_empty()) {
         if has_digit(word) || word.len() >= WORD_MAX {
             let path = format!("text/{}", context.join(" ").trim().replace('/', "~"));
             push(&mut all, path, word.to_string());
@@ -88,7 +90,10 @@ pub fn header_leaves(headers: &[(String, String)]) -> Vec<Leaf> {
     let mut all = Vec::new();
     // The last of several cookies with one name counts, and a search finds the first.
     for (name, value) in headers.iter().rev() {
-        let cookie = value.split(';').next().and_then(|it| it.split_once('='));
+        let cookie = value
+            .split(';')
+            .next()
+            .and_then(|pair| pair.split_once('='));
         match (name.as_str(), cookie) {
             ("set-cookie", Some((name, value))) => {
                 push(&mut all, format!("cookie/{name}"), value.to_string());
@@ -119,12 +124,17 @@ pub fn sent_leaves(line: &str, headers: &[(String, String)], body: &str) -> Vec<
         lists.extend((name == "cookie").then_some(("cookie", &**value, ';')));
     }
     match serde_json::from_str::<Value>(body) {
-        Ok(_) => (leaves(body).iter()).for_each(|it| add(format!("body{}", it.path), &it.value)),
+        Ok(_) => {
+            (leaves(body).iter()).for_each(|leaf| add(format!("body{}", leaf.path), &leaf.value))
+        }
         Err(_) if is_form => lists.push(("form", body, '&')),
         Err(_) => add("body".to_string(), body),
     }
     for (place, text, separator) in lists {
-        for (name, value) in text.split(separator).filter_map(|it| it.split_once('=')) {
+        for (name, value) in text
+            .split(separator)
+            .filter_map(|pair| pair.split_once('='))
+        {
             add(format!("{place}/{}", name.trim()), value);
         }
     }
@@ -133,19 +143,19 @@ pub fn sent_leaves(line: &str, headers: &[(String, String)], body: &str) -> Vec<
 
 /// Returns `path` without indexes, and with `*` for generated keys.
 pub fn pattern_of(path: &str) -> String {
-    let parts = path.split('/').filter(|it| !it.starts_with('['));
-    Vec::from_iter(parts.map(|it| if is_generated(it) { "*" } else { it })).join("/")
+    let parts = path.split('/').filter(|part| !part.starts_with('['));
+    Vec::from_iter(parts.map(|part| if is_generated(part) { "*" } else { part })).join("/")
 }
 
 /// Returns the name of the field that has `pattern`, or `None` for the length of a list. The numbered
 /// fields of gRPC have no meaning outside their message, so they are named by their whole pattern.
 pub fn field_of(pattern: &str) -> Option<&str> {
     let pattern = pattern.trim_end_matches("/~last");
-    let is_numbered = |it: &str| {
-        it.strip_prefix('f')
-            .is_some_and(|it| it.parse::<u32>().is_ok())
+    let is_numbered = |part: &str| {
+        part.strip_prefix('f')
+            .is_some_and(|digits| digits.parse::<u32>().is_ok())
     };
-    match pattern.rsplit('/').find(|it| *it != "*")? {
+    match pattern.rsplit('/').find(|part| *part != "*")? {
         LENGTH => None,
         "" => Some("/"),
         name if is_numbered(name) => Some(pattern),

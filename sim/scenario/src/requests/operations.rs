@@ -44,7 +44,7 @@ fn object(request: &Recorded) -> Map<String, Value> {
 fn graphql(document: &str) -> Option<(String, bool)> {
     let lines = document
         .lines()
-        .filter(|it| !it.trim_start().starts_with('#'));
+        .filter(|line| !line.trim_start().starts_with('#'));
     let (mut outline, mut parentheses, mut braces) = (String::new(), 0_i32, 0_i32);
     // The outline has the words outside parentheses and nested selections.
     for character in Vec::from_iter(lines).join(" ").chars() {
@@ -55,10 +55,17 @@ fn graphql(document: &str) -> Option<(String, bool)> {
             outline.push(character);
         }
     }
-    let mut definitions = outline.split('}').filter_map(|it| it.split_once('{'));
-    let (head, fields) = definitions.find(|it| !it.0.trim_start().starts_with("fragment"))?;
-    let is_in_name = |it: char| it.is_ascii_alphanumeric() || it == '_';
-    let is_query = match head.trim_start().split(|it| !is_in_name(it)).next()? {
+    let mut definitions = outline
+        .split('}')
+        .filter_map(|definition| definition.split_once('{'));
+    let (head, fields) =
+        definitions.find(|(head, _)| !head.trim_start().starts_with("fragment"))?;
+    let is_in_name = |character: char| character.is_ascii_alphanumeric() || character == '_';
+    let is_query = match head
+        .trim_start()
+        .split(|character| !is_in_name(character))
+        .next()?
+    {
         "" | "query" => true,
         "mutation" => false,
         _ => return None,
@@ -66,11 +73,14 @@ fn graphql(document: &str) -> Option<(String, bool)> {
     let (first, rest) = fields.trim_start().split_at(
         fields
             .trim_start()
-            .find(|it| !is_in_name(it))
+            .find(|character| !is_in_name(character))
             .unwrap_or(fields.trim_start().len()),
     );
     let name = match rest.trim_start().strip_prefix(':') {
-        Some(aliased) => aliased.trim_start().split(|it| !is_in_name(it)).next()?,
+        Some(aliased) => aliased
+            .trim_start()
+            .split(|character| !is_in_name(character))
+            .next()?,
         None => first,
     };
     (!name.is_empty()).then(|| (name.to_string(), is_query))
@@ -78,16 +88,16 @@ fn graphql(document: &str) -> Option<(String, bool)> {
 
 fn is_word(text: &str) -> bool {
     text.len() <= WORD_MAX
-        && text.starts_with(|it: char| it.is_ascii_alphabetic())
+        && text.starts_with(|character: char| character.is_ascii_alphabetic())
         && text
             .chars()
-            .all(|it| it.is_ascii_alphanumeric() || "_-.:/".contains(it))
+            .all(|character| character.is_ascii_alphanumeric() || "_-.:/".contains(character))
 }
 
 /// Returns the operation that the request's protocol states, and whether that only reads.
 fn stated(request: &Recorded) -> Option<(String, bool)> {
     let body = object(request);
-    let word = |key: &str| body.get(key)?.as_str().filter(|it| is_word(it));
+    let word = |key: &str| body.get(key)?.as_str().filter(|text| is_word(text));
     let is_call = body.contains_key("params") || body.contains_key("jsonrpc");
     let named = word("method").filter(|_| is_call).or(word("operationName"));
     let document = body.get("query").and_then(Value::as_str).and_then(graphql);
@@ -97,12 +107,12 @@ fn stated(request: &Recorded) -> Option<(String, bool)> {
 /// Returns the names and the texts of the request's parameters, top-level fields and own headers.
 fn fields(request: &Recorded) -> BTreeMap<String, String> {
     let body = object(request);
-    let query = request.line.split_once('?').map_or("", |it| it.1);
+    let query = request.line.split_once('?').map_or("", |(_, query)| query);
     let form = if body.is_empty() { &request.body } else { "" };
     let pairs = query
         .split('&')
         .chain(form.split('&'))
-        .filter_map(|it| it.split_once('='));
+        .filter_map(|pair| pair.split_once('='));
     let members = body
         .iter()
         .map(|(name, value)| (&**name, value.as_str().unwrap_or_default()));
@@ -110,7 +120,11 @@ fn fields(request: &Recorded) -> BTreeMap<String, String> {
         .headers
         .iter()
         .map(|(name, value)| (&**name, value.trim_matches('"')));
-    let headers = headers.filter(|it| !GENERAL_HEADERS.iter().any(|start| it.0.starts_with(start)));
+    let headers = headers.filter(|header| {
+        !GENERAL_HEADERS
+            .iter()
+            .any(|start| header.0.starts_with(start))
+    });
     let all = pairs.chain(members).chain(headers);
     all.map(|(name, value)| (name.to_string(), value.to_string()))
         .collect()
@@ -119,9 +133,9 @@ fn fields(request: &Recorded) -> BTreeMap<String, String> {
 /// Returns the parts of a request and of its effects that do not depend on its data.
 fn behaviour(request: &Recorded) -> String {
     let patterns =
-        |body: &str| BTreeSet::from_iter(leaves(body).iter().map(|it| pattern_of(&it.path)));
+        |body: &str| BTreeSet::from_iter(leaves(body).iter().map(|leaf| pattern_of(&leaf.path)));
     let names = Vec::from_iter(fields(request).into_keys());
-    let mut kinds = Vec::from_iter(request.calls.iter().map(|it| it.kind));
+    let mut kinds = Vec::from_iter(request.calls.iter().map(|call| call.kind));
     kinds.dedup();
     format!(
         "{names:?} {:?} {:?} {kinds:?}",
@@ -134,11 +148,11 @@ fn behaviour(request: &Recorded) -> String {
 pub(super) fn learn(requests: &[(&str, [&Recorded; 2])]) -> Vec<Operation> {
     let mut data = BTreeSet::new();
     for (_, [request, _]) in requests {
-        data.extend(leaves(&request.response).into_iter().map(|it| it.value));
+        data.extend(leaves(&request.response).into_iter().map(|leaf| leaf.value));
         let calls = request
             .calls
             .iter()
-            .flat_map(|it| it.text.split([' ', ',', '(', ')', '\'', '"']));
+            .flat_map(|call| call.text.split([' ', ',', '(', ')', '\'', '"']));
         data.extend(calls.map(String::from));
     }
     let operation = |(_, [own, twin]): &(&str, [&Recorded; 2])| {
@@ -150,7 +164,7 @@ pub(super) fn learn(requests: &[(&str, [&Recorded; 2])]) -> Vec<Operation> {
                 && !suggests_credential(name)
         });
         let (name, is_query) = stated(own)
-            .filter(|it| stated(twin).as_ref() == Some(it))
+            .filter(|operation| stated(twin).as_ref() == Some(operation))
             .unzip();
         Operation {
             name,
@@ -168,9 +182,9 @@ pub(super) fn learn(requests: &[(&str, [&Recorded; 2])]) -> Vec<Operation> {
     for indexes in by_endpoint.values() {
         let accepted = indexes
             .iter()
-            .filter(|it| requests[**it].1[0].status.is_success());
+            .filter(|index| requests[**index].1[0].status.is_success());
         let accepted =
-            Vec::from_iter(accepted.map(|it| (&all[*it], behaviour(requests[*it].1[0]))));
+            Vec::from_iter(accepted.map(|index| (&all[*index], behaviour(requests[*index].1[0]))));
         if let Some(field) = selector(&accepted) {
             for index in indexes {
                 all[*index].name = all[*index].words.get(&field).cloned();
@@ -193,7 +207,7 @@ fn selector(requests: &[(&Operation, String)]) -> Option<String> {
         let first = behaviours.values().next();
         behaviours
             .values()
-            .any(|it| first.is_some_and(|first| first.is_disjoint(it)))
+            .any(|other| first.is_some_and(|first| first.is_disjoint(other)))
     };
     requests.first()?.0.words.keys().find(selects).cloned()
 }
@@ -220,7 +234,7 @@ mod tests {
         ] {
             let found = graphql(document);
             assert_eq!(
-                found.as_ref().map(|it| (&*it.0, it.1)),
+                found.as_ref().map(|(name, is_query)| (&**name, *is_query)),
                 expected,
                 "{document}"
             );

@@ -101,12 +101,14 @@ pub struct Recording {
 impl Recording {
     /// Returns whether a command failed in each execution.
     pub(super) fn has_failed(&self) -> [bool; 2] {
-        self.failed.each_ref().map(|it| !it.is_empty())
+        self.failed.each_ref().map(|failed| !failed.is_empty())
     }
 
     /// Returns whether the tests send requests to a server that they have started.
     fn has_own_server(&self) -> bool {
-        self.executions[0].iter().any(|it| it.to.0 == OWN_SERVER)
+        self.executions[0]
+            .iter()
+            .any(|request| request.to.0 == OWN_SERVER)
     }
 
     /// Returns whether the second execution must be repeated from the state in which the first began.
@@ -114,7 +116,7 @@ impl Recording {
         let [first, second] = self
             .executions
             .each_ref()
-            .map(|all| all.iter().map(|it| it.status));
+            .map(|all| all.iter().map(|request| request.status));
         let has_failed = self.has_failed();
         let is_hindered = has_failed[1] && !(has_failed[0] && first.eq(second));
         !self.executions[0].is_empty() && (self.has_own_server() || is_hindered)

@@ -192,9 +192,9 @@ impl Resend {
 
     /// Returns all variables, without values.
     pub fn variables(&self) -> BTreeMap<String, Option<String>> {
-        let of_tests = self.tests.0.iter().flat_map(|it| &it.keep.0);
-        let kept = of_tests.chain(self.steps().flat_map(|it| &it.keep.0));
-        BTreeMap::from_iter(kept.map(|it| (it.0.clone(), None)))
+        let of_tests = self.tests.0.iter().flat_map(|test| &test.keep.0);
+        let kept = of_tests.chain(self.steps().flat_map(|step| &step.keep.0));
+        BTreeMap::from_iter(kept.map(|keep| (keep.0.clone(), None)))
     }
 
     /// Returns the requests without their interruption, which is all that undisturbed runs depend on.
@@ -310,15 +310,15 @@ impl Resend {
         };
         let earlier = self
             .steps()
-            .take_while(|it| **it != removed)
-            .flat_map(|it| &it.keep.0);
+            .take_while(|step| **step != removed)
+            .flat_map(|step| &step.keep.0);
         let lost = removed
             .keep
             .0
             .iter()
-            .filter(|it| !earlier.clone().any(|other| other.0 == it.0));
-        let lost = BTreeMap::from_iter(lost.map(|it| (it.0.clone(), None)));
-        let is_needed = shorter.steps().any(|it| it.filled(&lost).is_none());
+            .filter(|keep| !earlier.clone().any(|other| other.0 == keep.0));
+        let lost = BTreeMap::from_iter(lost.map(|keep| (keep.0.clone(), None)));
+        let is_needed = shorter.steps().any(|step| step.filled(&lost).is_none());
         (!is_needed).then_some(shorter)
     }
 }

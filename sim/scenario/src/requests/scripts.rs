@@ -48,12 +48,12 @@ pub(super) struct Builder<'s> {
 impl<'s> Builder<'s> {
     pub(super) fn new(suite: &'s Suite) -> Builder<'s> {
         let (all, mut seen) = (&suite.requests, BTreeSet::new());
-        let accepted = || (0..all.len()).filter(|it| all[*it].is_accepted);
-        let fixtures = accepted().filter(|it| all[*it].is_write && suite.is_unplaced(*it));
+        let accepted = || (0..all.len()).filter(|index| all[*index].is_accepted);
+        let fixtures = accepted().filter(|index| all[*index].is_write && suite.is_unplaced(*index));
         Builder {
             suite,
             examples: accepted()
-                .filter(|it| !all[*it].is_exempt && seen.insert(&all[*it].endpoint))
+                .filter(|index| !all[*index].is_exempt && seen.insert(&all[*index].endpoint))
                 .collect(),
             fixtures: fixtures.take(UNPLACED[0]).collect(),
         }
@@ -72,12 +72,14 @@ impl<'s> Builder<'s> {
             let mut pair = [first].into_iter().chain(second);
             request.has_changes
                 && !suite.has_noisy_reads
-                && pair.all(|it| all[it].endpoint != request.endpoint)
+                && pair.all(|member| all[member].endpoint != request.endpoint)
         };
-        let is_accepted_write =
-            |it: &usize| (all[*it].is_write || prepares(&all[*it])) && all[*it].is_accepted;
-        let is_earlier_write = |it: &usize| *it < first && is_accepted_write(it);
-        let recent = (first.saturating_sub(UNPLACED[1])..first).filter(|it| suite.is_unplaced(*it));
+        let is_accepted_write = |index: &usize| {
+            (all[*index].is_write || prepares(&all[*index])) && all[*index].is_accepted
+        };
+        let is_earlier_write = |index: &usize| *index < first && is_accepted_write(index);
+        let recent =
+            (first.saturating_sub(UNPLACED[1])..first).filter(|index| suite.is_unplaced(*index));
         let unplaced = self
             .fixtures
             .iter()
@@ -90,29 +92,34 @@ impl<'s> Builder<'s> {
             if !slice.insert(index) {
                 continue;
             }
-            let producers = all[index].needs.iter().map(|it| it.producer);
-            producers.clone().all(|it| it != first).then_some(())?;
+            let producers = all[index].needs.iter().map(|need| need.producer);
+            producers
+                .clone()
+                .all(|producer| producer != first)
+                .then_some(())?;
             open.extend(producers);
             for key in &all[index].keys {
                 let users = suite.users[key].iter().copied();
                 // A write between the two prepares the second, unless it concerns the data of the first.
-                let is_between = |it: &usize| {
-                    (first + 1..index).contains(it)
-                        && is_accepted_write(it)
+                let is_between = |user: &usize| {
+                    (first + 1..index).contains(user)
+                        && is_accepted_write(user)
                         && !all[first].keys.contains(key)
                 };
                 match suite.is_local(key) && index + TEST_LENGTH >= first {
-                    true => open.extend(users.filter(|it| is_earlier_write(it) || is_between(it))),
+                    true => {
+                        open.extend(users.filter(|user| is_earlier_write(user) || is_between(user)))
+                    }
                     false => open.extend(
                         users
                             .take(2)
-                            .filter(|it| *it < index)
+                            .filter(|user| *user < index)
                             .find(is_earlier_write),
                     ),
                 }
             }
         }
-        slice.retain(|it| *it != first && Some(*it) != second);
+        slice.retain(|index| *index != first && Some(*index) != second);
         Some(slice)
     }
 
@@ -125,10 +132,10 @@ impl<'s> Builder<'s> {
         rank: usize,
     ) -> Option<Request> {
         let request = self.suite.requests[example].clone();
-        let is_foreign = |it: &Key| {
-            matches!(it, Key::Name(_))
-                && self.suite.users[it][0] != example
-                && !available.contains(&self.suite.users[it][0])
+        let is_foreign = |key: &Key| {
+            matches!(key, Key::Name(_))
+                && self.suite.users[key][0] != example
+                && !available.contains(&self.suite.users[key][0])
         };
         (!request.keys.iter().any(is_foreign)).then_some(())?;
         let line = request.step.send.0.clone();
@@ -147,30 +154,31 @@ impl<'s> Builder<'s> {
         let own = &self.suite.requests[index];
         let other = |need: &Variable| {
             self.alike(need.producer, available)
-                .find(|it| *it != need.producer)
+                .find(|other| *other != need.producer)
         };
         let mirrored =
             self.with_producers(own.clone(), &|need| other(need).or(Some(need.producer)));
-        mirrored.filter(|it| it.step != own.step)
+        mirrored.filter(|mirrored| mirrored.step != own.step)
     }
 
     /// Returns the write with this index as a user of another test makes it, to the same data.
     pub(super) fn by_stranger(&self, index: usize, slice: &BTreeSet<usize>) -> Option<Request> {
         let (suite, own) = (self.suite, &self.suite.requests[index]);
         let mut needs = own.needs.iter();
-        let user = needs.find(|it| !own.step.send.0.contains(&it.name()))?;
+        let user = needs.find(|need| !own.step.send.0.contains(&need.name()))?;
         let is_data = |key: &Key| {
-            !matches!(key, Key::Variable(it) if it.producer == user.producer)
+            !matches!(key, Key::Variable(variable) if variable.producer == user.producer)
                 && slice.contains(&suite.users[key][0])
         };
         own.keys.iter().any(is_data).then_some(())?;
         let nearby = BTreeSet::from_iter(
             (index.saturating_sub(TEST_LENGTH)..suite.requests.len().min(index + TEST_LENGTH))
-                .filter(|it| !slice.contains(it) && suite.requests[*it].is_accepted),
+                .filter(|index| !slice.contains(index) && suite.requests[*index].is_accepted),
         );
         let others = self.alike(user.producer, &nearby);
-        let other = others.min_by_key(|it| it.abs_diff(index))?;
-        self.slice(other, None).filter(|it| !it.contains(&index))?;
+        let other = others.min_by_key(|other| other.abs_diff(index))?;
+        self.slice(other, None)
+            .filter(|other_slice| !other_slice.contains(&index))?;
         self.with_producers(own.clone(), &|need| match need.producer == user.producer {
             true => Some(other),
             false => Some(need.producer),
@@ -183,21 +191,30 @@ impl<'s> Builder<'s> {
         write: &Request,
         slice: &BTreeSet<usize>,
     ) -> Option<Request> {
-        let credentials = || write.step.headers.0.iter().filter(|it| it.is_credential());
-        let other = |need: &Variable| match credentials().any(|it| it.1.contains(&need.name())) {
-            true => self
-                .alike(need.producer, slice)
-                .find(|it| *it != need.producer),
-            false => Some(need.producer),
+        let credentials = || {
+            write
+                .step
+                .headers
+                .0
+                .iter()
+                .filter(|header| header.is_credential())
         };
+        let other =
+            |need: &Variable| match credentials().any(|header| header.1.contains(&need.name())) {
+                true => self
+                    .alike(need.producer, slice)
+                    .find(|other| *other != need.producer),
+                false => Some(need.producer),
+            };
         let changed = self.with_producers(write.clone(), &other);
-        changed.filter(|it| it.step != write.step)
+        changed.filter(|changed| changed.step != write.step)
     }
 
     /// Returns those of `available` that have the endpoint of the request `index`, the latest first.
     fn alike(&self, index: usize, available: &BTreeSet<usize>) -> impl Iterator<Item = usize> {
         let all = &self.suite.requests;
-        (available.iter().rev().copied()).filter(move |it| all[*it].endpoint == all[index].endpoint)
+        (available.iter().rev().copied())
+            .filter(move |other| all[*other].endpoint == all[index].endpoint)
     }
 
     /// Makes `request` take each of its variables from the response that `choose` returns for it.
@@ -215,7 +232,7 @@ impl<'s> Builder<'s> {
         }
         for text in request.step.texts() {
             *text = replace(text, &mut |name, suffix| {
-                let (_, analog) = renamed.iter().find(|it| it.0 == name)?;
+                let (_, analog) = renamed.iter().find(|(original, _)| *original == name)?;
                 Some(format!("${{{analog}{suffix}}}"))
             });
         }
@@ -226,7 +243,7 @@ impl<'s> Builder<'s> {
     fn at_path_of(&self, example: usize, write: &Request) -> Option<Request> {
         let read = &self.suite.requests[example];
         let [wanted, pattern, path] =
-            [&read.endpoint, &write.endpoint, &write.step.send.0].map(|it| segments(it));
+            [&read.endpoint, &write.endpoint, &write.step.send.0].map(|path| segments(path));
         let shared = 1 + wanted[1..]
             .iter()
             .zip(&pattern[1..])
@@ -237,7 +254,7 @@ impl<'s> Builder<'s> {
         let mut headers = write.step.headers.clone();
         headers
             .0
-            .retain(|it| !OF_WRITES.iter().any(|start| it.0.contains(start)));
+            .retain(|header| !OF_WRITES.iter().any(|start| header.0.contains(start)));
         let step = Step {
             send: Line(
                 [&wanted[..1], &path[1..shared], &wanted[shared..]]
@@ -259,16 +276,16 @@ impl<'s> Builder<'s> {
     /// from the same user. Its body must need nothing from its own test.
     pub(super) fn write_at_path_of(&self, example: usize, write: &Request) -> Option<Request> {
         let other = &self.suite.requests[example];
-        let [wanted, pattern] = [other, write].map(|it| segments(&it.endpoint));
+        let [wanted, pattern] = [other, write].map(|request| segments(&request.endpoint));
         let is_record = wanted.contains(&"*")
             || (other.step.method() != "POST" && write.step.method() != "POST");
         let is_independent = other
             .needs
             .iter()
-            .all(|it| !other.step.body.0.contains(&it.name()));
+            .all(|need| !other.step.body.0.contains(&need.name()));
         (wanted[1..] == pattern[1..] && is_record && is_independent).then_some(())?;
         let is_own = |header: &&Header| header.0.starts_with("content-");
-        let is_shared = |header: &&Header| !OF_WRITES.iter().any(|it| header.0.contains(it));
+        let is_shared = |header: &&Header| !OF_WRITES.iter().any(|name| header.0.contains(name));
         let headers = write.step.headers.0.iter().filter(is_shared);
         let headers = headers.chain(other.step.headers.0.iter().filter(is_own));
         let target = write.step.send.0.split_once(' ')?.1;
@@ -290,66 +307,69 @@ impl<'s> Builder<'s> {
     fn reads(&self, first: usize, pair: &[&Item], known: &BTreeSet<usize>) -> Vec<Item> {
         let (suite, all) = (self.suite, &self.suite.requests);
         // Among the operations at one URL, only the calls show which ones read.
-        let has_visible_writes = all.iter().any(|it| it.has_changes);
-        let is_silent =
-            |it: &Request| it.operation.name.is_some() && has_visible_writes && !it.has_changes;
-        let is_read =
-            |it: &usize| (!all[*it].is_write || is_silent(&all[*it])) && !all[*it].is_exempt;
+        let has_visible_writes = all.iter().any(|request| request.has_changes);
+        let is_silent = |request: &Request| {
+            request.operation.name.is_some() && has_visible_writes && !request.has_changes
+        };
+        let is_read = |index: &usize| {
+            (!all[*index].is_write || is_silent(&all[*index])) && !all[*index].is_exempt
+        };
         let later = first + 1..(first + TEST_LENGTH).min(all.len());
         let nearby = later.chain((first.saturating_sub(TEST_LENGTH)..first).rev());
-        let own = nearby.filter(is_read).filter(|it| {
-            let is_related = known.iter().any(|other| suite.share_data(*it, *other))
-                || (suite.is_unplaced(*it) && (first..=first + UNPLACED[0]).contains(it));
+        let own = nearby.filter(is_read).filter(|index| {
+            let is_related = known.iter().any(|other| suite.share_data(*index, *other))
+                || (suite.is_unplaced(*index) && (first..=first + UNPLACED[0]).contains(index));
             let is_missing = |key: &Key| match key {
                 Key::Name(name) => {
-                    all[*it].step.send.0.contains(name) && !known.contains(&suite.users[key][0])
+                    all[*index].step.send.0.contains(name) && !known.contains(&suite.users[key][0])
                 }
                 Key::Variable(_) => false,
             };
             is_related
-                && !all[*it].keys.iter().any(is_missing)
-                && all[*it].needs.iter().all(|it| {
-                    known.contains(&it.producer) || (suite.is_live && it.producer < first)
+                && !all[*index].keys.iter().any(is_missing)
+                && all[*index].needs.iter().all(|need| {
+                    known.contains(&need.producer) || (suite.is_live && need.producer < first)
                 })
         });
         let examples = || self.examples.iter().copied().filter(is_read);
-        let at_paths = pair
-            .iter()
-            .flat_map(|(_, write)| examples().filter_map(|it| self.at_path_of(it, write)));
-        let adapted =
-            [0, 1].map(|rank| examples().filter_map(move |it| self.adapted(it, known, rank)));
+        let at_paths = pair.iter().flat_map(|(_, write)| {
+            examples().filter_map(|example| self.at_path_of(example, write))
+        });
+        let adapted = [0, 1]
+            .map(|rank| examples().filter_map(move |example| self.adapted(example, known, rank)));
         let mut adapted = Vec::from_iter(adapted.into_iter().flatten());
         let is_on_pair = |need: &Variable, read: &Request| {
             read.step.send.0.contains(&need.name())
-                && pair
-                    .iter()
-                    .any(|it| it.0 == Some(need.producer) || it.1.needs.contains(need))
+                && pair.iter().any(|(index, write)| {
+                    *index == Some(need.producer) || write.needs.contains(need)
+                })
         };
-        let root = |it: &Request| {
-            segments(&it.endpoint)
-                .get(1..3.min(segments(&it.endpoint).len()))
-                .map(|it| it.join("/"))
+        let root = |request: &Request| {
+            segments(&request.endpoint)
+                .get(1..3.min(segments(&request.endpoint).len()))
+                .map(|prefix| prefix.join("/"))
         };
         adapted.dyn_sort_by_key(|read| {
             (
-                !read.needs.iter().any(|it| is_on_pair(it, read)),
+                !read.needs.iter().any(|need| is_on_pair(need, read)),
                 root(read) != root(&pair[0].1),
             )
         });
         let mut seen = BTreeSet::new();
-        let all = (own.map(|it| self.item(it))).chain(at_paths.chain(adapted).map(|it| (None, it)));
-        let all = all.filter(|(_, it)| takeover::can_send(suite, first, it));
-        let distinct = all.filter(|(_, it)| {
-            let login = it
+        let all = (own.map(|index| self.item(index)))
+            .chain(at_paths.chain(adapted).map(|read| (None, read)));
+        let all = all.filter(|(_, read)| takeover::can_send(suite, first, read));
+        let distinct = all.filter(|(_, read)| {
+            let login = read
                 .step
                 .headers
                 .0
                 .iter()
-                .find(|it| it.0 == "authorization" || it.0 == "cookie");
+                .find(|header| header.0 == "authorization" || header.0 == "cookie");
             seen.insert((
-                it.step.send.0.clone(),
-                it.step.body.0.clone(),
-                login.map(|it| it.1.clone()),
+                read.step.send.0.clone(),
+                read.step.body.0.clone(),
+                login.map(|header| header.1.clone()),
             ))
         });
         distinct.take(READS_MAX).collect()
@@ -360,18 +380,23 @@ impl<'s> Builder<'s> {
         let (suite, all) = (self.suite, &self.suite.requests);
         let (mut later, mut rest) = (BTreeSet::new(), Vec::new());
         for index in
-            (first + 1..(first + TEST_LENGTH).min(all.len())).filter(|it| !known.contains(it))
+            (first + 1..(first + TEST_LENGTH).min(all.len())).filter(|index| !known.contains(index))
         {
-            let (request, producers) = (&all[index], all[index].needs.iter().map(|it| it.producer));
+            let (request, producers) = (
+                &all[index],
+                all[index].needs.iter().map(|need| need.producer),
+            );
             let is_wanted = match request.is_write {
                 true => later.len() < LATER_WRITES_MAX && suite.share_data(first, index),
                 false => {
                     rest.len() < 2 * LATER_WRITES_MAX
-                        && producers.clone().any(|it| later.contains(&it))
+                        && producers.clone().any(|producer| later.contains(&producer))
                 }
             };
-            let can_send = producers.clone().all(|it| {
-                known.contains(&it) || later.contains(&it) || (suite.is_live && it < first)
+            let can_send = producers.clone().all(|producer| {
+                known.contains(&producer)
+                    || later.contains(&producer)
+                    || (suite.is_live && producer < first)
             });
             let can_send = can_send && takeover::can_send(suite, first, request);
             if is_wanted && can_send && !request.is_exempt {
@@ -386,10 +411,10 @@ impl<'s> Builder<'s> {
     pub(super) fn script(&self, first: usize, partner: Option<Item>) -> Option<Script> {
         let second = partner
             .as_ref()
-            .and_then(|it| it.0)
-            .filter(|it| *it != first);
+            .and_then(|(index, _)| *index)
+            .filter(|index| *index != first);
         let (mut slice, request) = (self.slice(first, second)?, self.item(first));
-        for need in partner.iter().flat_map(|it| &it.1.needs) {
+        for need in partner.iter().flat_map(|(_, request)| &request.needs) {
             if slice.insert(need.producer) {
                 slice.extend(self.slice(need.producer, None)?);
             }
@@ -399,39 +424,45 @@ impl<'s> Builder<'s> {
         let reads = self.reads(first, &pair, &known);
         // A cache must have the data, unless one of the pair is the read that fills it.
         let warming = reads.iter().filter(|(index, read)| {
-            let fills = read.calls.iter().any(|it| it.kind.is_on_dependency());
-            pair.iter().all(|it| it.1.is_write)
+            let fills = read.calls.iter().any(|call| call.kind.is_on_dependency());
+            pair.iter().all(|(_, request)| request.is_write)
                 && read.step.is_safe()
-                && (fills || index.is_some_and(|it| it < first))
-                && index.is_none_or(|it| !slice.contains(&it))
-                && read.needs.iter().all(|it| slice.contains(&it.producer))
+                && (fills || index.is_some_and(|index| index < first))
+                && index.is_none_or(|index| !slice.contains(&index))
+                && read.needs.iter().all(|need| slice.contains(&need.producer))
         });
         let warming = warming
             .take(WARMING_READS_MAX)
-            .map(|it| (None, it.1.clone()));
+            .map(|(_, read)| (None, read.clone()));
         let unprepared = slice.range(if self.suite.is_live { first } else { 0 }..);
-        let before = Vec::from_iter(unprepared.map(|it| self.item(*it)).chain(warming));
+        let before = Vec::from_iter(unprepared.map(|index| self.item(*index)).chain(warming));
         let mut sent = before.iter().chain(pair.iter().copied());
-        sent.all(|it| takeover::can_send(self.suite, first, &it.1))
+        sent.all(|(_, request)| takeover::can_send(self.suite, first, request))
             .then_some(())?;
         // A read that is repeated must not replace the variables that it has set before.
         let reads = reads.into_iter().map(|(_, read)| (None, read));
         let after = Vec::from_iter(reads.chain(self.rest_of_test(first, &known)));
 
         let items = before.iter().chain(pair.iter().copied()).chain(&after);
-        let needs = BTreeSet::from_iter(items.flat_map(|it| &it.1.needs));
+        let needs = BTreeSet::from_iter(items.flat_map(|(_, request)| &request.needs));
         let step = |(index, request): &Item| {
-            let kept = needs.iter().filter(|it| Some(it.producer) == *index);
+            let kept = needs.iter().filter(|need| Some(need.producer) == *index);
             Step {
-                keep: List(kept.map(|it| Keep(it.name(), it.path.clone())).collect()),
+                keep: List(
+                    kept.map(|need| Keep(need.name(), need.path.clone()))
+                        .collect(),
+                ),
                 ..request.step.clone()
             }
         };
         let preparing = |item: &Item| {
-            let (mut step, cookies) = (step(item), item.1.needs.iter().filter(|it| it.is_cookie()));
+            let (mut step, cookies) = (
+                step(item),
+                item.1.needs.iter().filter(|need| need.is_cookie()),
+            );
             step.keep
                 .0
-                .extend(cookies.map(|it| Keep(it.name(), it.path.clone())));
+                .extend(cookies.map(|need| Keep(need.name(), need.path.clone())));
             step
         };
         let compared = |item: &Item| Step {
@@ -449,15 +480,17 @@ impl<'s> Builder<'s> {
         let slots = [Slot::Request, Slot::With].into_iter().zip(&pair);
         let longest = pair
             .iter()
-            .map(|it| it.1.duration)
+            .map(|(_, request)| request.duration)
             .max()
             .unwrap_or_default();
         // The ids that the tests have prepared are the same in all runs.
         let sent = before.iter().chain(pair.iter().copied()).chain(&after);
-        let numbered = sent.filter_map(|it| self.suite.numbered.get(&it.1.endpoint));
+        let numbered = sent.filter_map(|(_, request)| self.suite.numbered.get(&request.endpoint));
         let varying = BTreeSet::from_iter(numbered.flatten().chain(&self.suite.varying.everywhere));
         // A read that is paired with its copy, or cut, is tested as a write.
-        let is_own = partner.as_ref().is_none_or(|it| it.0 == Some(first));
+        let is_own = partner
+            .as_ref()
+            .is_none_or(|(index, _)| *index == Some(first));
         let resend = Resend {
             hold: whole_micros(longest * 3).clamp(Resend::empty().hold, Duration::from_secs(5)),
             varying: List(varying.into_iter().cloned().map(Prose).collect()),
@@ -466,16 +499,16 @@ impl<'s> Builder<'s> {
             with: partner.as_ref().map(compared),
             reading: List(
                 slots
-                    .filter(|it| !it.1.1.is_write && !is_own)
-                    .map(|it| it.0)
+                    .filter(|slot| !slot.1.1.is_write && !is_own)
+                    .map(|slot| slot.0)
                     .collect(),
             ),
             after: List(
                 after
                     .iter()
-                    .map(|it| Step {
+                    .map(|observer| Step {
                         endpoint: None,
-                        ..compared(it)
+                        ..compared(observer)
                     })
                     .collect(),
             ),
@@ -485,7 +518,10 @@ impl<'s> Builder<'s> {
             true => takeover::adapt(resend, self.suite, (first, &slice), &needs),
             false => resend,
         });
-        let observers = after.into_iter().map(|it| it.1.endpoint).collect();
+        let observers = after
+            .into_iter()
+            .map(|(_, request)| request.endpoint)
+            .collect();
         Some(Script {
             resend,
             first,
@@ -498,12 +534,12 @@ impl<'s> Builder<'s> {
 fn with_shared_parts(mut script: Resend) -> Resend {
     let first = script.request.clone().expect("a script has a request");
     let is_shared = |header: &Header| {
-        !header.1.contains("${") && script.steps().all(|it| it.headers.0.contains(header))
+        !header.1.contains("${") && script.steps().all(|step| step.headers.0.contains(header))
     };
     let shared = Vec::from_iter(first.headers.0.into_iter().filter(is_shared));
     for step in script.steps_mut() {
-        step.headers.0.retain(|it| !shared.contains(it));
-        step.to.take_if(|it| Some(*it) == first.to);
+        step.headers.0.retain(|header| !shared.contains(header));
+        step.to.take_if(|address| Some(*address) == first.to);
     }
     (script.to, script.headers) = (first.to, List(shared));
     script

@@ -37,7 +37,7 @@ pub(super) struct Serials {
 fn before_id(word: &str) -> Option<&str> {
     let mut stems = ["_id", "_ids", "Id", "ID"]
         .iter()
-        .filter_map(|it| word.strip_suffix(it));
+        .filter_map(|suffix| word.strip_suffix(suffix));
     stems
         .next()
         .or(["id", "ids", "pk"].contains(&word).then_some(""))
@@ -50,8 +50,8 @@ fn field(leaf: &Leaf) -> Option<String> {
 /// Returns the words of `text` with their offsets. They include dashes and underscores.
 fn tokens(text: &str) -> Vec<(usize, &str)> {
     let all = text.split(|c: char| !c.is_ascii_alphanumeric() && !"-_".contains(c));
-    let all = all.filter(|it| !it.is_empty());
-    Vec::from_iter(all.map(|it| (it.as_ptr() as usize - text.as_ptr() as usize, it)))
+    let all = all.filter(|word| !word.is_empty());
+    Vec::from_iter(all.map(|word| (word.as_ptr() as usize - text.as_ptr() as usize, word)))
 }
 
 impl Serial {
@@ -60,7 +60,7 @@ impl Serial {
         let word = before_id(word).unwrap_or(word).to_lowercase();
         let names = [self.kind.to_lowercase(), self.variable.path.to_lowercase()];
         word.get(..STEM)
-            .is_some_and(|stem| names.iter().any(|it| it.contains(stem)))
+            .is_some_and(|stem| names.iter().any(|name| name.contains(stem)))
     }
 
     /// Returns whether `leaf`, which has its text, is likely to be it.
@@ -81,32 +81,32 @@ impl Serials {
             leaves(&request.response),
         ]
         .concat();
-        let is_key = |it: &Leaf| field(it).is_some_and(|it| before_id(&it) == Some(""));
+        let is_key = |leaf: &Leaf| field(leaf).is_some_and(|name| before_id(&name) == Some(""));
         // A response with the key in the request's path describes a record that was there before.
         if !is_created
             && all
                 .iter()
-                .any(|it| is_key(it) && parts.contains(&&*it.value))
+                .any(|leaf| is_key(leaf) && parts.contains(&&*leaf.value))
         {
             return;
         }
         let has_key = all.iter().any(is_key);
         // If a record has its own key, its other ids refer to other records.
-        let is_id = |it: &Leaf| match field(it) {
-            _ if it.path.ends_with("/~last") || is_key(it) => true,
-            name => !has_key && name.is_some_and(|it| before_id(&it).is_some()),
+        let is_id = |leaf: &Leaf| match field(leaf) {
+            _ if leaf.path.ends_with("/~last") || is_key(leaf) => true,
+            name => !has_key && name.is_some_and(|name| before_id(&name).is_some()),
         };
         // The record's own key must come last, because the latest candidate is preferred.
-        all.sort_by_key(|it| (is_id(it), is_key(it), !it.path.len()));
+        all.sort_by_key(|leaf| (is_id(leaf), is_key(leaf), !leaf.path.len()));
         let (sent, words) = (leaves(&request.body), segments(endpoint));
-        let kind = words.iter().rfind(|it| !["", "*"].contains(it));
+        let kind = words.iter().rfind(|word| !["", "*"].contains(word));
         for leaf in all {
             let is_number = leaf.value.parse::<u64>().is_ok();
             let is_echo = match is_number {
-                true => sent.iter().any(|it| it.path == leaf.path),
+                true => sent.iter().any(|sent_leaf| sent_leaf.path == leaf.path),
                 false => [&request.line, &request.body]
                     .iter()
-                    .any(|it| it.contains(&leaf.value)),
+                    .any(|text| text.contains(&leaf.value)),
             };
             let is_candidate = is_created && is_number && leaf.path.starts_with('/');
             if (is_id(&leaf) || is_candidate)
@@ -131,15 +131,15 @@ impl Serials {
             let own = text.clone();
             let all = tokens(&own);
             for (place, (at, word)) in all.iter().enumerate().rev() {
-                let before = place.checked_sub(1).map_or("", |it| all[it].1);
+                let before = place.checked_sub(1).map_or("", |previous| all[previous].1);
                 let (start, rest) = (&own[..*at], &own[at + word.len()..]);
                 let is_segment = is_line
                     && start.ends_with('/')
                     && (rest.is_empty() || rest.starts_with(['/', '?']));
                 let serials = self.by_text.get(*word).into_iter().flatten();
-                let mut serials = serials.filter(|it| it.is_id || is_segment);
-                let is_recent = |it: &&Serial| it.variable.producer + TEST_LENGTH >= index;
-                let named = serials.clone().rfind(|it| it.is_named_by(before));
+                let mut serials = serials.filter(|serial| serial.is_id || is_segment);
+                let is_recent = |serial: &&Serial| serial.variable.producer + TEST_LENGTH >= index;
+                let named = serials.clone().rfind(|serial| serial.is_named_by(before));
                 let is_any_id = is_segment || before_id(before) == Some("");
                 let Some(serial) = named.or_else(|| serials.rfind(is_recent).filter(|_| is_any_id))
                 else {
@@ -164,7 +164,7 @@ impl Serials {
                 continue;
             };
             let recent = serials.iter().rev().take(TEST_LENGTH);
-            for serial in recent.filter(|it| it.is_shown_in(&leaf, &name)) {
+            for serial in recent.filter(|serial| serial.is_shown_in(&leaf, &name)) {
                 let fields = self.fields.entry(serial.endpoint.clone()).or_default();
                 fields.insert(name.clone());
             }

@@ -53,10 +53,10 @@ as_line!(
     "an address such as `n1:8080`",
     |text| {
         let (node, port) = text.strip_prefix('n')?.split_once(':')?;
-        let node = node.parse().ok().filter(|it| *it > 0)?;
+        let node = node.parse().ok().filter(|number| *number > 0)?;
         Some(Address(NodeId(node), port.parse().ok()?))
     },
-    |it| format!("{}:{}", it.0, it.1)
+    |address| format!("{}:{}", address.0, address.1)
 );
 
 /// The method and the target of a request.
@@ -70,7 +70,7 @@ as_line!(
         let is_valid = text.split(' ').count() == 2 && !text.contains(char::is_control);
         is_valid.then(|| Line(text.to_string()))
     },
-    |it| it.0.clone()
+    |text| text.0.clone()
 );
 
 /// The name of a header in lower case, and its value.
@@ -86,12 +86,12 @@ as_line!(
             .filter(|_| !text.contains(['\r', '\n']))?;
         Some(Header(name.trim().to_lowercase(), value.trim().to_string()))
     },
-    |it| format!("{}: {}", it.0, it.1)
+    |header| format!("{}: {}", header.0, header.1)
 );
 
 impl Header {
     pub(super) fn is_credential(&self) -> bool {
-        CREDENTIALS.iter().any(|it| self.0.contains(it))
+        CREDENTIALS.iter().any(|name| self.0.contains(name))
     }
 }
 
@@ -109,7 +109,7 @@ as_line!(
             path.strip_prefix(' ').unwrap_or(path).to_string(),
         ))
     },
-    |it| format!("{} = {}", it.0, it.1)
+    |keep| format!("{} = {}", keep.0, keep.1)
 );
 
 arguments! {
@@ -163,20 +163,26 @@ impl Step {
 
     /// Returns the name of the endpoint.
     pub fn name(&self) -> &str {
-        self.endpoint.as_ref().map_or(&self.send.0, |it| &it.0)
+        self.endpoint
+            .as_ref()
+            .map_or(&self.send.0, |endpoint| &endpoint.0)
     }
 
     /// Returns false if both requests have credentials in their headers, and those differ.
     pub fn has_user_of(&self, other: &Step) -> bool {
-        let [own, other] =
-            [self, other].map(|it| it.headers.0.iter().filter(|it| it.is_credential()));
-        let [own, other] = [own, other].map(|all| BTreeSet::from_iter(all.map(|it| &it.1)));
+        let [own, other] = [self, other].map(|step| {
+            step.headers
+                .0
+                .iter()
+                .filter(|header| header.is_credential())
+        });
+        let [own, other] = [own, other].map(|all| BTreeSet::from_iter(all.map(|header| &header.1)));
         own == other || own.is_empty() || other.is_empty()
     }
 
     /// Returns the line, the values of the headers, and the body.
     pub(super) fn texts(&mut self) -> impl Iterator<Item = &mut String> {
-        let headers = self.headers.0.iter_mut().map(|it| &mut it.1);
+        let headers = self.headers.0.iter_mut().map(|header| &mut header.1);
         [&mut self.send.0]
             .into_iter()
             .chain(headers)

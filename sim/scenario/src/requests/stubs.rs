@@ -14,23 +14,25 @@ impl Recording {
     /// Leaves out the requests to the tests' own host if they write to a node, except as in `except`.
     /// A server there is then a stub, and matters only if it changes something outside its memory.
     pub(crate) fn without_stubs(mut self, except: &[Prose]) -> Recording {
-        let left_out = |it: &Recorded| LeftOut {
-            line: it.line.clone(),
+        let left_out = |request: &Recorded| LeftOut {
+            line: request.line.clone(),
             reason: STUB.to_string(),
-            has_changes: it.calls.iter().any(|it| it.kind != CallKind::Read),
+            has_changes: request.calls.iter().any(|call| call.kind != CallKind::Read),
         };
-        let is_write_to_node = |it: &Recorded| {
+        let is_write_to_node = |request: &Recorded| {
             let is_exempt = except
                 .iter()
-                .any(|pattern| covers(&pattern.0, &left_out(it)));
-            it.to.0 != OWN_SERVER && !it.line.starts_with("GET ") && !is_exempt
+                .any(|pattern| covers(&pattern.0, &left_out(request)));
+            request.to.0 != OWN_SERVER && !request.line.starts_with("GET ") && !is_exempt
         };
         if self.executions[0].iter().any(is_write_to_node) {
-            let own = self.executions[0].iter().filter(|it| it.to.0 == OWN_SERVER);
+            let own = self.executions[0]
+                .iter()
+                .filter(|request| request.to.0 == OWN_SERVER);
             self.left_out
-                .extend(own.map(left_out).filter(|it| it.has_changes));
+                .extend(own.map(left_out).filter(|request| request.has_changes));
             for all in &mut self.executions {
-                all.retain(|it| it.to.0 != OWN_SERVER);
+                all.retain(|request| request.to.0 != OWN_SERVER);
             }
         }
         self

@@ -87,11 +87,11 @@ pub(super) struct Suite {
 /// Returns what is the same in each execution of a request.
 fn outline(request: &Recorded) -> String {
     let parts = request.line.split(['/', '?', '&', '=']);
-    let parts = Vec::from_iter(parts.map(|it| {
-        if has_digit(it) || it.len() > 24 {
+    let parts = Vec::from_iter(parts.map(|part| {
+        if has_digit(part) || part.len() > 24 {
             "*"
         } else {
-            it
+            part
         }
     }));
     format!("{} {}", parts.join("/"), request.status)
@@ -102,17 +102,29 @@ fn without_polls(all: &[Recorded]) -> Vec<&Recorded> {
     let is_poll = |index: usize| {
         let (this, next) = (&all[index], all.get(index + 1));
         this.line.starts_with("GET ")
-            && next.is_some_and(|it| (&it.line, &it.headers) == (&this.line, &this.headers))
+            && next.is_some_and(|next| (&next.line, &next.headers) == (&this.line, &this.headers))
     };
-    Vec::from_iter((0..all.len()).filter(|it| !is_poll(*it)).map(|it| &all[it]))
+    Vec::from_iter(
+        (0..all.len())
+            .filter(|index| !is_poll(*index))
+            .map(|index| &all[index]),
+    )
 }
 
 /// Pairs each request of the first execution with the one that repeats it. Also returns the lines
 /// of the others.
 fn twins(recording: &Recording) -> (Vec<[&Recorded; 2]>, Vec<LeftOut>) {
-    let [first, second] = recording.executions.each_ref().map(|it| without_polls(it));
+    let [first, second] = recording
+        .executions
+        .each_ref()
+        .map(|execution| without_polls(execution));
     // A generated name may lack digits, but then the order and the methods still identify it.
-    let method = |it: &&Recorded| (it.line.split(' ').next().map(String::from), it.status);
+    let method = |request: &&Recorded| {
+        (
+            request.line.split(' ').next().map(String::from),
+            request.status,
+        )
+    };
     if first.iter().map(method).eq(second.iter().map(method)) && is_same_order(&first, &second) {
         return (
             first.into_iter().zip(second).map(Into::into).collect(),
@@ -126,13 +138,13 @@ fn twins(recording: &Recording) -> (Vec<[&Recorded; 2]>, Vec<LeftOut>) {
             .or_default()
             .push_back(request);
     }
-    let twin = |it: &&'_ Recorded| waiting.get_mut(&outline(it))?.pop_front();
+    let twin = |request: &&'_ Recorded| waiting.get_mut(&outline(request))?.pop_front();
     let twins = Vec::from_iter(first.iter().map(twin));
-    let unmatched = first.iter().zip(&twins).filter(|it| it.1.is_none());
+    let unmatched = first.iter().zip(&twins).filter(|(_, twin)| twin.is_none());
     let left_out = |(request, _): (&&Recorded, _)| LeftOut {
         line: request.line.clone(),
         reason: "a second execution of the tests did not repeat it".to_string(),
-        has_changes: request.calls.iter().any(|it| it.kind != CallKind::Read),
+        has_changes: request.calls.iter().any(|call| call.kind != CallKind::Read),
     };
     let unmatched = unmatched.map(left_out).collect();
     let pairs = first
@@ -143,7 +155,7 @@ fn twins(recording: &Recording) -> (Vec<[&Recorded; 2]>, Vec<LeftOut>) {
 }
 
 fn is_same_order(first: &[&Recorded], second: &[&Recorded]) -> bool {
-    let depth = |it: &&Recorded| it.line.matches('/').count();
+    let depth = |request: &&Recorded| request.line.matches('/').count();
     first.iter().map(depth).eq(second.iter().map(depth))
 }
 
@@ -164,10 +176,11 @@ fn step_of(request: &Recorded) -> Step {
 
 /// Returns the parts of a request that differ between the executions. `step` has its variables.
 fn generated(both: [&Recorded; 2], step: &Step) -> Vec<Leaf> {
-    let [mut own, twin] = both.map(|it| sent_leaves(&it.line, &it.headers, &it.body));
-    let twin = BTreeMap::from_iter(twin.into_iter().map(|it| (it.path, it.value)));
-    own.retain(|it| twin.get(&it.path) != Some(&it.value) && !it.path.ends_with("/host"));
-    for body in own.iter_mut().filter(|it| it.value == both[0].body) {
+    let [mut own, twin] =
+        both.map(|request| sent_leaves(&request.line, &request.headers, &request.body));
+    let twin = BTreeMap::from_iter(twin.into_iter().map(|leaf| (leaf.path, leaf.value)));
+    own.retain(|leaf| twin.get(&leaf.path) != Some(&leaf.value) && !leaf.path.ends_with("/host"));
+    for body in own.iter_mut().filter(|leaf| leaf.value == both[0].body) {
         body.value.clone_from(&step.body.0);
     }
     own
@@ -175,8 +188,8 @@ fn generated(both: [&Recorded; 2], step: &Step) -> Vec<Leaf> {
 
 fn endpoint_of([own, twin]: [&Recorded; 2]) -> String {
     let (own, twin) = (segments(&own.line), segments(&twin.line));
-    let part = |(index, it): (usize, &&'_ str)| match twin.get(index) == Some(it) {
-        true if it.parse::<u64>().is_err() => it.to_string(),
+    let part = |(index, segment): (usize, &&'_ str)| match twin.get(index) == Some(segment) {
+        true if segment.parse::<u64>().is_err() => segment.to_string(),
         _ => "*".to_string(),
     };
     Vec::from_iter(own.iter().enumerate().map(part)).join("/")
@@ -184,12 +197,13 @@ fn endpoint_of([own, twin]: [&Recorded; 2]) -> String {
 
 /// Returns the endpoint of a request that only one execution has.
 pub(super) fn general_endpoint(line: &str) -> String {
-    let is_id = |it: &str| {
-        it.matches(|c: char| c.is_ascii_digit()).count() > usize::from(it.starts_with('v'))
+    let is_id = |segment: &str| {
+        segment.matches(|c: char| c.is_ascii_digit()).count()
+            > usize::from(segment.starts_with('v'))
     };
     let parts = segments(line)
         .into_iter()
-        .map(|it| if is_id(it) { "*" } else { it });
+        .map(|segment| if is_id(segment) { "*" } else { segment });
     Vec::from_iter(parts).join("/")
 }
 
@@ -209,7 +223,7 @@ fn is_read(step: &Step, endpoint: &str, operation: &Operation, calls: &[Call]) -
         && QUERIES.iter().any(is_first_word)
         && calls
             .iter()
-            .all(|it| matches!(it.kind, CallKind::Read | CallKind::File));
+            .all(|call| matches!(call.kind, CallKind::Read | CallKind::File));
     step.is_safe() || operation.is_query || is_query
 }
 
@@ -245,16 +259,19 @@ impl Suite {
                 .name
                 .as_ref()
                 .map_or(url.clone(), |name| format!("{url}#{name}"));
-            let [files, twin_files] = both.map(|it| {
-                let calls = it.calls.iter().filter(|it| it.kind == CallKind::File);
-                BTreeSet::from_iter(calls.map(|it| it.text.clone()))
+            let [files, twin_files] = both.map(|request| {
+                let calls = request
+                    .calls
+                    .iter()
+                    .filter(|call| call.kind == CallKind::File);
+                BTreeSet::from_iter(calls.map(|call| call.text.clone()))
             });
             // The port of a server that the tests start is not part of their data.
             for step in [&mut step, &mut twin]
                 .into_iter()
                 .filter(|_| both[0].to.0 == OWN_SERVER)
             {
-                step.headers.0.retain(|it| it.0 != "host");
+                step.headers.0.retain(|header| header.0 != "host");
             }
             let mut mentions = values.bind(&mut step, &mut twin);
             serials.bind(index, &mut step, &mut mentions.variables);
@@ -278,12 +295,12 @@ impl Suite {
                 is_write,
                 has_changes: both
                     .iter()
-                    .all(|it| it.calls.iter().any(|it| it.kind != CallKind::Read)),
+                    .all(|request| request.calls.iter().any(|call| call.kind != CallKind::Read)),
                 file_calls: &files & &twin_files,
                 is_accepted: both[0].status.is_success(),
-                is_exempt: except
-                    .iter()
-                    .any(|it| matches_method(&it.0, &endpoint) || matches_method(&it.0, url)),
+                is_exempt: except.iter().any(|pattern| {
+                    matches_method(&pattern.0, &endpoint) || matches_method(&pattern.0, url)
+                }),
                 endpoint,
                 calls: both[0].calls.clone(),
                 // Work that only one execution had belongs to a timer.
@@ -300,18 +317,22 @@ impl Suite {
             is_write: request.is_write,
             both: *both,
         });
-        let sent = requests.iter().flat_map(|it| &it.needs);
+        let sent = requests.iter().flat_map(|request| &request.needs);
         let varying = Varying::learn(
             &Vec::from_iter(exchanges),
             sent,
             &values,
             recording.is_fresh,
         );
-        let reads = || requests.iter().filter(|it| !it.is_write && it.is_accepted);
-        let has_noisy_reads = reads().all(|it| it.has_changes);
-        let generated = requests.iter().flat_map(|it| &it.generated);
+        let reads = || {
+            requests
+                .iter()
+                .filter(|request| !request.is_write && request.is_accepted)
+        };
+        let has_noisy_reads = reads().all(|request| request.has_changes);
+        let generated = requests.iter().flat_map(|request| &request.generated);
         let mut suite = Suite {
-            generated: generated.map(|it| it.value.clone()).collect(),
+            generated: generated.map(|leaf| leaf.value.clone()).collect(),
             requests,
             users: BTreeMap::new(),
             varying,
@@ -328,7 +349,7 @@ impl Suite {
 
     /// Makes each write wait for as long as the suite did until its next write.
     fn note_pauses(&mut self, twins: &[[&Recorded; 2]]) {
-        let mut next_write = twins.last().map_or(Duration::ZERO, |it| it[0].start);
+        let mut next_write = twins.last().map_or(Duration::ZERO, |pair| pair[0].start);
         let mut busy = Duration::ZERO;
         for (request, [recorded, _]) in self.requests.iter_mut().zip(twins).rev() {
             busy += request.duration;
@@ -343,7 +364,10 @@ impl Suite {
     }
 
     fn index_keys(&mut self) {
-        let needs = self.requests.iter().flat_map(|it| it.needs.clone());
+        let needs = self
+            .requests
+            .iter()
+            .flat_map(|request| request.needs.clone());
         for variable in Vec::from_iter(needs) {
             self.requests[variable.producer]
                 .keys
@@ -365,15 +389,15 @@ impl Suite {
     /// Returns the local keys of the request with this index that another request has too.
     pub(super) fn local_keys(&self, index: usize) -> impl Iterator<Item = &Key> {
         let keys = self.requests[index].keys.iter();
-        keys.filter(|it| self.users[*it].len() > 1 && self.is_local(it))
+        keys.filter(|key| self.users[*key].len() > 1 && self.is_local(key))
     }
 
     /// Returns whether one request has the other's path as the start of its own.
     fn are_nested(&self, a: usize, b: usize) -> bool {
-        let [own, other] = [a, b].map(|it| segments(&self.requests[it].step.send.0));
+        let [own, other] = [a, b].map(|index| segments(&self.requests[index].step.send.0));
         let parts = own[1..].iter().zip(&other[1..]);
         parts
-            .filter(|it| !it.0.is_empty() && !it.1.is_empty())
+            .filter(|(own, other)| !own.is_empty() && !other.is_empty())
             .all(|(a, b)| a == b)
     }
 
@@ -381,7 +405,7 @@ impl Suite {
     /// fixed names, so nearby requests with nested paths count too.
     pub(super) fn share_data(&self, a: usize, b: usize) -> bool {
         let mut keys = self.local_keys(a);
-        keys.any(|it| self.requests[b].keys.contains(it))
+        keys.any(|key| self.requests[b].keys.contains(key))
             || (self.is_live && a.abs_diff(b) <= DISTANCE_MAX && self.are_nested(a, b))
     }
 
@@ -389,7 +413,7 @@ impl Suite {
     /// the start of its own.
     pub(super) fn are_close(&self, a: usize, b: usize) -> bool {
         let is_rare = |key: &&Key| self.users[*key].len() <= USERS_MAX;
-        (self.local_keys(a).filter(is_rare)).any(|it| self.requests[b].keys.contains(it))
+        (self.local_keys(a).filter(is_rare)).any(|key| self.requests[b].keys.contains(key))
             || (self.are_nested(a, b) && self.share_data(a, b))
     }
 

@@ -26,8 +26,8 @@ const VALUE_MIN: usize = 6;
 /// may start its own, but two that are in use at the same time are different services.
 pub(super) fn can_send(suite: &Suite, first: usize, request: &Request) -> bool {
     let (all, to) = (&suite.requests, request.step.to);
-    let is_own = |it: &Request| it.step.to.is_some_and(|to| to.0 == OWN_SERVER);
-    let is_used = |others: &[Request]| others.iter().any(|it| it.step.to == to);
+    let is_own = |request: &Request| request.step.to.is_some_and(|to| to.0 == OWN_SERVER);
+    let is_used = |others: &[Request]| others.iter().any(|request| request.step.to == to);
     let nearby = [
         first.saturating_sub(TEST_LENGTH),
         all.len().min(first + TEST_LENGTH),
@@ -53,8 +53,12 @@ fn sent_values<'s>(
             values.insert(leaf.value.as_str(), Variable { producer, path });
         }
     }
-    let mut values = Vec::from_iter(values.into_iter().filter(|it| it.0.len() >= VALUE_MIN));
-    values.dyn_sort_by_key(|it| Reverse(it.0.len()));
+    let mut values = Vec::from_iter(
+        values
+            .into_iter()
+            .filter(|(value, _)| value.len() >= VALUE_MIN),
+    );
+    values.dyn_sort_by_key(|(value, _)| Reverse(value.len()));
     values
 }
 
@@ -79,7 +83,7 @@ fn awaited(suite: &Suite, index: usize, keep: Vec<Keep>) -> Awaited {
         keep: List(keep),
     };
     let earlier = suite.sent[..request.turn].iter();
-    awaited.number.0 += earlier.filter(|it| awaited.matches(it)).count() as u64;
+    awaited.number.0 += earlier.filter(|call| awaited.matches(call)).count() as u64;
     awaited
 }
 
@@ -91,17 +95,19 @@ pub(super) fn adapt(
     needs: &BTreeSet<&Variable>,
 ) -> Resend {
     let values = sent_values(suite, first, slice);
-    let earlier = needs.iter().filter(|it| it.producer < first);
-    let mut used = BTreeSet::from_iter(earlier.map(|it| (*it).clone()));
+    let earlier = needs.iter().filter(|need| need.producer < first);
+    let mut used = BTreeSet::from_iter(earlier.map(|need| (*need).clone()));
     let mut own = suite.requests[first].step.clone();
     bind(&mut own, &values, &mut used);
     for step in script.steps_mut() {
-        step.to.take_if(|it| it.0 == OWN_SERVER);
+        step.to.take_if(|address| address.0 == OWN_SERVER);
         bind(step, &values, &mut used);
         // A token that only a later fixture creates would only be rejected.
         let foreign = step.headers.0.iter_mut();
-        for header in foreign.filter(|it| it.is_credential() && suite.generated.contains(&it.1)) {
-            if let Some(known) = own.headers.0.iter().find(|it| it.0 == header.0) {
+        for header in
+            foreign.filter(|header| header.is_credential() && suite.generated.contains(&header.1))
+        {
+            if let Some(known) = own.headers.0.iter().find(|known| known.0 == header.0) {
                 header.clone_from(known);
             }
         }

@@ -52,7 +52,11 @@ fn execution(number: usize, tests: usize) -> Vec<Recorded> {
         login,
     )];
     for test in 0..tests {
-        let table = String::from_iter(format!("{test:04}").bytes().map(|it| char::from(it + 49)));
+        let table = String::from_iter(
+            format!("{test:04}")
+                .bytes()
+                .map(|digit| char::from(digit + 49)),
+        );
         let name = format!("name{number}x{test:06}");
         let shown = format!(r#"{{"id": {id}, "name": "{name}", "size": 5, "at": "12:0{number}"}}"#);
         let mut send = |line, body| {
@@ -75,7 +79,7 @@ fn execution(number: usize, tests: usize) -> Vec<Recorded> {
 
 fn cases(tests: usize) -> Vec<Resend> {
     let recording = Recording {
-        executions: [0, 1].map(|it| execution(it, tests)),
+        executions: [0, 1].map(|number| execution(number, tests)),
         ..Recording::default()
     };
     let cases = cases_of(&recording);
@@ -85,8 +89,9 @@ fn cases(tests: usize) -> Vec<Resend> {
 #[test]
 fn ids_and_tokens_become_variables_but_equal_constants_and_own_names_do_not() {
     let all = cases(20);
-    let is_wanted =
-        |it: &&Resend| it.request == it.with && it.pair().unwrap()[0].name() == "PUT /aabf/*";
+    let is_wanted = |resend: &&Resend| {
+        resend.request == resend.with && resend.pair().unwrap()[0].name() == "PUT /aabf/*"
+    };
     let copy = all.iter().find(is_wanted).unwrap();
     let text = flow(&copy.write());
     for part in [
@@ -99,7 +104,7 @@ fn ids_and_tokens_become_variables_but_equal_constants_and_own_names_do_not() {
     ] {
         assert!(text.contains(part), "{part} is not in {text}");
     }
-    let before = Vec::from_iter(copy.before.0.iter().map(|it| &*it.send.0));
+    let before = Vec::from_iter(copy.before.0.iter().map(|step| &*step.send.0));
     assert_eq!(before, ["POST /login", "POST /aabf"]);
 }
 
@@ -124,7 +129,10 @@ fn recording(requests: &[(&str, &str, [&str; 2])]) -> Recording {
     };
     Recording {
         executions: [0, 1].map(execution),
-        sent: requests.iter().map(|it| it.0.to_string()).collect(),
+        sent: requests
+            .iter()
+            .map(|request| request.0.to_string())
+            .collect(),
         ..Recording::default()
     }
 }
@@ -154,13 +162,17 @@ fn a_write_is_paired_with_that_of_a_user_from_another_test() {
         ("POST /coupons", r#"{"code": "saleIDxyz"}"#, ["{}"; 2]),
         ("POST /redeem/saleIDxyz", r#"{"user": 2ID}"#, ["{}"; 2]),
     ]));
-    let has_two_users = |it: &Resend| {
-        let [first, second] = it.pair().unwrap();
+    let has_two_users = |resend: &Resend| {
+        let [first, second] = resend.pair().unwrap();
         first.send == second.send && first.body != second.body && first.body.0.contains("user")
     };
     let mut all = (0..cases.total).map(|seed| cases.resend(seed).unwrap());
     let pair = all.find(has_two_users).expect("a pair of two users");
-    let created = pair.before.0.iter().filter(|it| it.send.0 == "POST /users");
+    let created = pair
+        .before
+        .0
+        .iter()
+        .filter(|step| step.send.0 == "POST /users");
     assert_eq!(created.count(), 2, "{pair:?}");
 }
 
@@ -179,7 +191,11 @@ fn a_number_that_a_creation_hands_out_is_compared_in_no_read() {
             .everywhere
             .iter()
             .chain(varying.only_at("GET /latest"));
-        assert_eq!(ignored.all(|it| it != "number"), is_compared, "{status}");
+        assert_eq!(
+            ignored.all(|field| field != "number"),
+            is_compared,
+            "{status}"
+        );
     }
 }
 
@@ -242,7 +258,7 @@ fn operations_at_one_url_are_distinct_but_data_and_passwords_are_none() {
             [r#"{"is_admin": true}"#; 2],
         ),
     ]);
-    let names = Vec::from_iter(suite.requests.iter().map(|it| &*it.endpoint));
+    let names = Vec::from_iter(suite.requests.iter().map(|request| &*request.endpoint));
     let expected = [
         "POST /rpc#tip",
         "POST /graphql#pay",
@@ -259,7 +275,7 @@ fn the_number_of_requests_to_send_is_linear_in_the_suite() {
     let sent = |tests| {
         cases(tests)
             .iter()
-            .map(|it| it.steps().count())
+            .map(|resend| resend.steps().count())
             .sum::<usize>()
     };
     let (short, long) = (sent(20), sent(200));
@@ -274,9 +290,9 @@ fn variations_cover_each_nearby_call_of_both_requests() {
     let all = cases(1);
     let pair = all
         .iter()
-        .find(|it| it.with.is_some() && it.request != it.with)
+        .find(|resend| resend.with.is_some() && resend.request != resend.with)
         .unwrap();
-    let cut = all.iter().find(|it| it.with.is_none()).unwrap();
+    let cut = all.iter().find(|resend| resend.with.is_none()).unwrap();
     for resend in [pair, cut] {
         let texts = (0..24).map(|index| resend.variation(index, true).describe_interruption());
         assert_eq!(BTreeSet::from_iter(texts).len(), 24);
@@ -300,7 +316,7 @@ fn generated_keys_and_the_positions_in_lists_are_no_part_of_a_pattern() {
         Vec::from_iter(
             leaves(body)
                 .iter()
-                .map(|it| format!("{} {}", pattern_of(&it.path), it.value)),
+                .map(|leaf| format!("{} {}", pattern_of(&leaf.path), leaf.value)),
         )
     };
     assert_eq!(
@@ -326,7 +342,7 @@ fn fresh_cases(requests: &[(&str, &str, u16, &str)]) -> Vec<String> {
         };
     let all = Vec::from_iter(requests.iter().enumerate().map(recorded));
     let cases = cases_of(&Recording {
-        sent: all.iter().map(|it| it.line.clone()).collect(),
+        sent: all.iter().map(|request| request.line.clone()).collect(),
         executions: [all.clone(), all],
         is_fresh: true,
         ..Recording::default()
@@ -356,7 +372,8 @@ fn ids_that_do_not_differ_become_variables_but_equal_amounts_do_not() {
             r#"{"id": 1, "card": 1, "likes": 1}"#,
         ),
     ]);
-    let is_wanted = |it: &&String| it.contains(r#"request: { send: "POST /cards/${id_1}/notes""#);
+    let is_wanted =
+        |text: &&String| text.contains(r#"request: { send: "POST /cards/${id_1}/notes""#);
     let text = all
         .iter()
         .find(is_wanted)
@@ -375,7 +392,7 @@ fn ids_that_do_not_differ_become_variables_but_equal_amounts_do_not() {
 fn the_cases_of_a_live_suite_grow_linearly_and_take_two_passes_through_it() {
     let cases = |tests: usize| {
         let bodies =
-            Vec::from_iter((0..tests).map(|it| format!(r#"{{"{}": 5}}"#, "a".repeat(it + 1))));
+            Vec::from_iter((0..tests).map(|test| format!(r#"{{"{}": 5}}"#, "a".repeat(test + 1))));
         let test = |body| {
             [
                 ("PATCH /cards/7", body, 200, "{}"),
@@ -399,7 +416,10 @@ fn the_cases_of_a_live_suite_grow_linearly_and_take_two_passes_through_it() {
         (last.number.0, last.request.0.starts_with("GET"))
     };
     let places = Vec::from_iter(many.iter().map(place));
-    assert_eq!(places.windows(2).filter(|it| it[0] > it[1]).count(), 1);
+    assert_eq!(
+        places.windows(2).filter(|pair| pair[0] > pair[1]).count(),
+        1
+    );
 }
 
 #[test]
@@ -414,9 +434,9 @@ fn only_the_ids_that_a_script_creates_are_ignored() {
     let varying = |request: &str| {
         let resend = all
             .iter()
-            .map(|it| crate::parse_value::<Resend>("test", it).unwrap());
-        let mut copies = resend.filter(|it| it.request == it.with);
-        let copy = copies.find(|it| it.pair().unwrap()[0].send.0 == request);
+            .map(|text| crate::parse_value::<Resend>("test", text).unwrap());
+        let mut copies = resend.filter(|resend| resend.request == resend.with);
+        let copy = copies.find(|resend| resend.pair().unwrap()[0].send.0 == request);
         flow(&copy.unwrap_or_else(|| panic!("{all:#?}")).varying.write())
     };
     assert_eq!(varying("POST /lists"), "[id, list_id]");
@@ -440,7 +460,7 @@ fn a_server_of_tests_that_write_to_a_node_is_a_stub_unless_those_writes_are_exem
         ..Recording::default()
     };
     let real = recording.clone().without_stubs(&[]);
-    let left_out = Vec::from_iter(real.left_out.iter().map(|it| &*it.line));
+    let left_out = Vec::from_iter(real.left_out.iter().map(|request| &*request.line));
     assert_eq!(
         (real.needs_fresh_start(), left_out),
         (false, vec!["POST /files"])

@@ -31,8 +31,8 @@ impl Variable {
 
     /// Returns a name such as `owner_id_12`.
     pub(super) fn name(&self) -> String {
-        let words = Vec::from_iter(words(&self.path).map(|it| it.1));
-        let stem = Some(words.join("_")).filter(|it| !it.is_empty());
+        let words = Vec::from_iter(words(&self.path).map(|(_, word)| word));
+        let stem = Some(words.join("_")).filter(|stem| !stem.is_empty());
         format!(
             "{}_{}",
             stem.as_deref().unwrap_or("body"),
@@ -45,7 +45,7 @@ impl Variable {
 fn words(text: &str) -> impl Iterator<Item = (usize, &str)> {
     let all = text.split(|c: char| !c.is_ascii_alphanumeric());
     let with_offset = all.map(|word| (word.as_ptr() as usize - text.as_ptr() as usize, word));
-    with_offset.filter(|it| !it.1.is_empty())
+    with_offset.filter(|(_, word)| !word.is_empty())
 }
 
 /// A long value as a request would have it in each execution.
@@ -99,7 +99,10 @@ impl Values {
         while let Some(start) = text.as_bytes().get(at..at + LONG) {
             let lengths = self.lengths.get(start).into_iter().flatten().rev();
             let all = lengths.filter_map(|len| self.long.get(text.as_bytes().get(at..at + len)?));
-            if let Some(found) = all.flatten().find(|it| other.contains(&it.texts[1])) {
+            if let Some(found) = all
+                .flatten()
+                .find(|candidate| other.contains(&candidate.texts[1]))
+            {
                 let name = format!("${{{}{}}}", found.variable.name(), found.suffix);
                 text.replace_range(at..at + found.texts[0].len(), &name);
                 *other = other.replacen(&found.texts[1], &name, 1);
@@ -112,13 +115,13 @@ impl Values {
 
     fn bind_short(&mut self, text: &mut String, other: &str, mentions: &mut Mentions) {
         let own = text.clone();
-        let [mine, theirs] = [&own, other].map(|it| Vec::from_iter(words(it)));
+        let [mine, theirs] = [&own, other].map(|text| Vec::from_iter(words(text)));
         if mine.len() != theirs.len() {
             let [mine, theirs] =
-                [mine, theirs].map(|all| BTreeSet::from_iter(all.iter().map(|it| it.1)));
+                [mine, theirs].map(|all| BTreeSet::from_iter(all.iter().map(|(_, word)| *word)));
             let names = mine
                 .symmetric_difference(&theirs)
-                .filter(|it| it.len() >= NAME_MIN);
+                .filter(|name| name.len() >= NAME_MIN);
             for name in names {
                 mentions
                     .names
@@ -128,13 +131,13 @@ impl Values {
             return;
         }
         for (index, ((at, word), (_, twin))) in mine.iter().zip(&theirs).enumerate().rev() {
-            let pair = [word, twin].map(|it| it.to_string());
+            let pair = [word, twin].map(|text| text.to_string());
             if let Some(all) = self.short.get(&pair) {
                 // Two tables can have the same ids, but then a word such as `users` precedes this one.
                 let hints = mine[index.saturating_sub(2)..index].iter();
-                let hints = Vec::from_iter(hints.filter_map(|it| it.1.get(..4)));
+                let hints = Vec::from_iter(hints.filter_map(|(_, word)| word.get(..4)));
                 let is_meant =
-                    |it: &&(Variable, String)| hints.iter().any(|hint| it.1.contains(hint));
+                    |(_, name): &&(Variable, String)| hints.iter().any(|hint| name.contains(hint));
                 let (variable, _) = all.iter().rfind(is_meant).unwrap_or(&all[all.len() - 1]);
                 text.replace_range(*at..at + word.len(), &format!("${{{}}}", variable.name()));
                 mentions.variables.insert(variable.clone());
@@ -143,9 +146,9 @@ impl Values {
                 let before = mine[..index].last().filter(|_| word.len() < NAME_MIN);
                 mentions
                     .names
-                    .insert(format!("{}{word}", before.map_or("", |it| it.1)));
+                    .insert(format!("{}{word}", before.map_or("", |(_, word)| word)));
                 self.names
-                    .extend(pair.into_iter().filter(|it| it.len() >= NAME_MIN));
+                    .extend(pair.into_iter().filter(|name| name.len() >= NAME_MIN));
             }
         }
     }
@@ -159,12 +162,17 @@ impl Values {
         is_write: bool,
         sent: &BTreeSet<Variable>,
     ) {
-        let [own, twin] =
-            both.map(|it| [leaves(&it.response), header_leaves(&it.response_headers)].concat());
+        let [own, twin] = both.map(|request| {
+            [
+                leaves(&request.response),
+                header_leaves(&request.response_headers),
+            ]
+            .concat()
+        });
         // A variable takes the first value with its path.
-        let mut twin = BTreeMap::from_iter(twin.iter().rev().map(|it| (&it.path, &it.value)));
+        let mut twin = BTreeMap::from_iter(twin.iter().rev().map(|leaf| (&leaf.path, &leaf.value)));
         for Leaf { path, value } in &own {
-            let Some(other) = twin.remove(path).filter(|it| *it != value) else {
+            let Some(other) = twin.remove(path).filter(|other| *other != value) else {
                 continue;
             };
             let (texts, path) = ([value.clone(), other.clone()], path.clone());
@@ -175,7 +183,7 @@ impl Values {
             // earlier ones. Its first renewal may be a login.
             match sent
                 .iter()
-                .find(|it| it.is_cookie() && it.path == variable.path)
+                .find(|earlier| earlier.is_cookie() && earlier.path == variable.path)
             {
                 Some(old) if self.renewed.contains(old) => variable = old.clone(),
                 Some(_) if is_write => _ = self.renewed.insert(variable.clone()),
@@ -185,7 +193,7 @@ impl Values {
             if value.len() >= LONG && !self.has_name(value) {
                 self.add_long(texts, variable);
             } else if value.len() < LONG && !is_length {
-                let was_sent = words(&both[0].line).any(|it| it.1 == value);
+                let was_sent = words(&both[0].line).any(|(_, word)| word == value);
                 let all = self.short.entry(texts).or_default();
                 all.extend(
                     (all.is_empty() || (is_own_id && !was_sent)).then_some((variable, meaning)),
@@ -195,7 +203,7 @@ impl Values {
     }
 
     fn add_long(&mut self, texts: [String; 2], variable: Variable) {
-        let encoded = texts.each_ref().map(|it| url_encoded(it));
+        let encoded = texts.each_ref().map(|text| url_encoded(text));
         for (texts, suffix) in [(texts, ""), (encoded, ":url")] {
             let bytes = texts[0].as_bytes();
             self.lengths
@@ -203,7 +211,7 @@ impl Values {
                 .or_default()
                 .insert(bytes.len());
             let all = self.long.entry(bytes.into()).or_default();
-            if all.iter().all(|it| it.texts != texts) {
+            if all.iter().all(|known| known.texts != texts) {
                 let variable = variable.clone();
                 all.push(Spelling {
                     texts,

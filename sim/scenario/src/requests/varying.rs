@@ -32,8 +32,10 @@ pub(super) struct Varying {
 /// Returns the fields of a response with their values, apart from those that the tests have chosen.
 fn fields(request: &Recorded, values: &Values) -> Vec<(String, String)> {
     let all = leaves(&request.response).into_iter();
-    let own = all.filter(|it| it.value != "null" && !values.has_name(&it.value));
-    Vec::from_iter(own.filter_map(|it| Some((field_of(&pattern_of(&it.path))?.into(), it.value))))
+    let own = all.filter(|leaf| leaf.value != "null" && !values.has_name(&leaf.value));
+    Vec::from_iter(
+        own.filter_map(|leaf| Some((field_of(&pattern_of(&leaf.path))?.into(), leaf.value))),
+    )
 }
 
 /// Returns whether two values can be those of a sequence after this many writes.
@@ -51,15 +53,16 @@ impl Varying {
         values: &Values,
         is_fresh: bool,
     ) -> Varying {
-        let field_name = |it: &Variable| Some(field_of(&pattern_of(&it.path))?.to_string());
+        let field_name =
+            |variable: &Variable| Some(field_of(&pattern_of(&variable.path))?.to_string());
         let mut identifiers = BTreeSet::from_iter(sent.filter_map(field_name));
         let (mut known, mut shown) = (BTreeSet::new(), BTreeSet::new());
         // Several endpoints may draw from one sequence.
-        let writes = requests.iter().filter(|it| it.is_write).count();
+        let writes = requests.iter().filter(|request| request.is_write).count();
         for request in requests {
             // A creation that fails may use up a number, so no read of such a number is comparable.
             if request.both[0].status.0 == CREATED {
-                let [own, twin] = request.both.map(|it| fields(it, values));
+                let [own, twin] = request.both.map(|execution| fields(execution, values));
                 let numbered = own.into_iter().zip(twin).filter(|(old, new)| {
                     old.0 == new.0 && old.1 != new.1 && is_sequence(&old.1, &new.1, writes)
                 });
@@ -75,8 +78,11 @@ impl Varying {
             // The ids of one table can be those that another had in the first execution, but a
             // field that occurs once then differs from its twin.
             let [first, second] = request.both;
-            let [own, twin] = request.both.map(|it| fields(it, values));
-            let is_aligned = own.iter().map(|it| &it.0).eq(twin.iter().map(|it| &it.0));
+            let [own, twin] = request.both.map(|execution| fields(execution, values));
+            let is_aligned = own
+                .iter()
+                .map(|(name, _)| name)
+                .eq(twin.iter().map(|(name, _)| name));
             let is_same_request = is_aligned
                 && !is_fresh
                 && first.line == second.line
@@ -90,17 +96,17 @@ impl Varying {
             };
             let earlier = BTreeSet::from_iter(own.iter().cloned());
             let seen = if is_aligned { &earlier } else { &known };
-            let new = (0..twin.len()).filter(|it| !seen.contains(&twin[*it]));
-            let new = new.filter(|it| !(is_same_request && is_amount(*it)));
+            let new = (0..twin.len()).filter(|index| !seen.contains(&twin[*index]));
+            let new = new.filter(|index| !(is_same_request && is_amount(*index)));
             let fields = varying
                 .by_endpoint
                 .entry(request.endpoint.to_string())
                 .or_default();
-            fields.extend(new.map(|it| twin[it].0.clone()));
+            fields.extend(new.map(|index| twin[index].0.clone()));
         }
         varying.everywhere = varying.by_endpoint.values().flatten().cloned().collect();
         // The numbered fields of gRPC mean something else in each method.
-        varying.everywhere.retain(|it| !it.starts_with('/'));
+        varying.everywhere.retain(|field| !field.starts_with('/'));
         for (endpoint, field) in shown {
             if !varying.by_endpoint[endpoint].contains(&field) {
                 varying.everywhere.remove(&field);
@@ -117,6 +123,6 @@ impl Varying {
     /// Returns the fields that vary in the responses of `endpoint`, but not everywhere.
     pub(super) fn only_at(&self, endpoint: &str) -> impl Iterator<Item = &String> {
         let all = self.by_endpoint.get(endpoint).into_iter().flatten();
-        all.filter(|it| !self.everywhere.contains(*it))
+        all.filter(|field| !self.everywhere.contains(*field))
     }
 }

@@ -105,7 +105,8 @@ impl Shrinker<'_> {
         let (mut beliefs, mut latest) = (Beliefs::default(), None);
         loop {
             let survey = Survey::new(&original, &self.best, latest.as_ref().unwrap_or(run));
-            let Some(cheaper) = survey.and_then(|it| self.find_cheaper(&it, &mut beliefs)) else {
+            let Some(cheaper) = survey.and_then(|survey| self.find_cheaper(&survey, &mut beliefs))
+            else {
                 return latest;
             };
             if cheaper.workloads.len() < self.best.workloads.len() {

@@ -65,7 +65,9 @@ pub(super) fn with_script(plan: &Scenario, clients: u32, ops: Vec<ScriptOp>) -> 
 pub(super) fn lacks_probe(plan: &Scenario) -> bool {
     let has_default_probe = |script: Script| {
         let probe = script.ops.lines.probe;
-        probe(&Vec::from_iter(script.ops.all.iter().map(|it| &it.op))) == probe(&[])
+        probe(&Vec::from_iter(
+            script.ops.all.iter().map(|scripted| &scripted.op),
+        )) == probe(&[])
     };
     matches!(&plan.profile.binary, Some(binary) if binary.lacks_default_probe)
         && script_of(plan).is_some_and(has_default_probe)

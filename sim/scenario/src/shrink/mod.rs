@@ -163,7 +163,7 @@ pub fn variations(plan: &Plan) -> Vec<Plan> {
 
 /// Converts an edited scenario to a plan, if it is [valid](validated) and its clients can work.
 fn to_candidate(edited: Scenario) -> Option<Plan> {
-    Plan::try_from(validated(edited).filter(|it| !lacks_probe(it))?).ok()
+    Plan::try_from(validated(edited).filter(|scenario| !lacks_probe(scenario))?).ok()
 }
 
 struct Shrinker<'o> {

@@ -10,7 +10,7 @@ impl Shrinker<'_> {
         };
         // A later request may need the variables of an earlier one, and so is removed first.
         for index in (0..resend.before.0.len() + resend.after.0.len()).rev() {
-            if let Some(shorter) = self.best.resend().and_then(|it| it.without(index)) {
+            if let Some(shorter) = self.best.resend().and_then(|resend| resend.without(index)) {
                 self.offer((*self.best).clone().with_resend(shorter));
             }
         }

@@ -9,7 +9,10 @@ const ATTEMPTS: usize = 3;
 /// Returns the plan without the writes of its warm-up, if it has any.
 fn without_writes(plan: &Scenario) -> Option<Scenario> {
     let mut edited = plan.clone();
-    let warm_up = edited.warm_up.as_mut().filter(|it| it.writes.0 > 0)?;
+    let warm_up = edited
+        .warm_up
+        .as_mut()
+        .filter(|warm_up| warm_up.writes.0 > 0)?;
     warm_up.writes = Number(0);
     Some(edited)
 }

@@ -42,7 +42,7 @@ impl Strategy for AimedSequences {
     /// Mixes in the kinds of workload. Otherwise all the scenarios of a sweep would draw the same
     /// faults for a seed, and make their long runs together.
     fn mix_seed(&self, scenario: &Scenario, seed: u64) -> u64 {
-        let kinds = Vec::from_iter(scenario.workloads.iter().map(|it| it.kind()));
+        let kinds = Vec::from_iter(scenario.workloads.iter().map(|workload| workload.kind()));
         stream(seed, &format!("swarm of {}", kinds.join(" "))).bits()
     }
 
@@ -121,7 +121,10 @@ impl Planner<'_> {
             let strike = faults::draw_armed(rng, &self.strikes.context, &target, armed);
             all.extend(strike.map(|strike| ScheduledFault::new(None, When::At(at), strike.fault)));
         }
-        let custom = self.events.iter().filter(|it| matches!(it, Event::Own(_)));
+        let custom = self
+            .events
+            .iter()
+            .filter(|event| matches!(event, Event::Own(_)));
         let custom = custom.count() as u64;
         for event in &self.events {
             let (chances, of) = events::trap_odds(*event, custom);

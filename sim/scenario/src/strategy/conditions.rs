@@ -51,11 +51,11 @@ impl Strategy for Conditions {
             let (plan, nodes) = (&draft.plan, draft.nodes);
             let deadline = plan.quorum_writes.as_ref().map(|property| property.within);
             let length = deadline.unwrap_or(plan.liveness.within) + OVERTIME;
-            let kinds = plan.swarm.iter().flat_map(|it| &it.kinds.0);
-            let kinds = Vec::from_iter(kinds.map(|it| it.0));
+            let kinds = plan.swarm.iter().flat_map(|swarm| &swarm.kinds.0);
+            let kinds = Vec::from_iter(kinds.map(|kind| kind.0));
             let draw = |_| match is_always {
                 true => {
-                    let earlier = draft.faults.iter().map(|it| &*it.fault);
+                    let earlier = draft.faults.iter().map(|occurrence| &*occurrence.fault);
                     long_fault::draw_for_quorum(
                         &mut rng,
                         &plan.profile,
@@ -66,7 +66,9 @@ impl Strategy for Conditions {
                 }
                 false => long_fault::draw(&mut rng, plan.profile.capabilities, nodes, length),
             };
-            let fault = (0..ATTEMPTS).map(draw).find(|it| plan.supports(it.kind()));
+            let fault = (0..ATTEMPTS)
+                .map(draw)
+                .find(|fault| plan.supports(fault.kind()));
             let start = plan.duration.max(end + recovery);
             if let Some(fault) = fault {
                 append(draft, start, length, &*fault);

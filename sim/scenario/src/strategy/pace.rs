@@ -97,7 +97,10 @@ impl Pace {
     pub(super) fn adapt(&mut self, measured: &Cluster, drawn: &Cluster, nodes: u32) {
         // Bursts would be far too long for a service that does not wait for its disk.
         let is_write_path = |site: &Site| site.call == FileCall::Sync && site.writes <= 4;
-        let mut load = self.sites.iter().filter(|it| it.cause == SiteCause::Load);
+        let mut load = self
+            .sites
+            .iter()
+            .filter(|site| site.cause == SiteCause::Load);
         let syncs = load.any(is_write_path) || self.sites.is_empty();
         let [old, new] = [measured, drawn].map(|cluster| io_time(cluster, nodes, syncs));
         self.operation = self.operation.saturating_sub(old) + new;
@@ -113,7 +116,7 @@ impl Pace {
     /// Returns the number of writes after which a node has rotated or compacted its files.
     pub(super) fn cycle(&self) -> u64 {
         let longest = self.sites.iter().map(|site| site.writes).max();
-        (self.snapshot_every.filter(|it| *it <= DEFAULT_CYCLE))
+        (self.snapshot_every.filter(|cycle| *cycle <= DEFAULT_CYCLE))
             .or(longest.filter(|writes| *writes > 10))
             .unwrap_or(DEFAULT_CYCLE)
     }

@@ -19,10 +19,12 @@ impl Strategy for VariedParams {
         let (scenario, plan) = (draft.scenario, &mut draft.plan);
         let (profile, shape) = (&scenario.profile, &scenario.swarm_shape);
         // Other values would need another setup phase, so the seeds that share one draw the same.
-        let warm_up = plan.warm_up.as_ref().map(|it| it.writes.0);
+        let warm_up = plan.warm_up.as_ref().map(|warm_up| warm_up.writes.0);
         let messages = draft.chain == Some(Chain::OneMessage);
         let setup = format!("{:?}", (draft.nodes, plan.cpus, warm_up, messages));
-        let (seed, kind) = plan.setup_seed.map_or((draft.seed, ""), |it| (it, &setup));
+        let (seed, kind) = plan
+            .setup_seed
+            .map_or((draft.seed, ""), |setup_seed| (setup_seed, &setup));
         for (name, _, others) in profile.allowed_params().varied() {
             // The two usual setups differ, so that any few seeds have the default and another value.
             let is_varied = stream(seed, &format!("varied param {name}")).ratio(1, 2) != is_fresh;

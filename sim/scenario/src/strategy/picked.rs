@@ -32,11 +32,11 @@ impl Strategy for PickedKinds {
         }
         let (share, duration) = (draft.plan.swarm_shape.fault_free, draft.plan.duration);
         let drawn = draft.faults.split_off(first);
-        let period = |it| fault_free::disrupted_period(it, duration);
+        let period = |occurrence| fault_free::disrupted_period(occurrence, duration);
         let periods = Vec::from_iter(drawn.iter().map(period));
         let keep = fault_free::select(&periods, share, duration, draft.seed);
-        let kept = drawn.into_iter().zip(keep).filter(|it| it.1);
-        draft.faults.extend(kept.map(|it| it.0));
+        let kept = drawn.into_iter().zip(keep).filter(|(_, is_kept)| *is_kept);
+        draft.faults.extend(kept.map(|(occurrence, _)| occurrence));
         draft.may_lack_causes |= share.numerator > 0;
     }
 }

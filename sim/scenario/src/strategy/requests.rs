@@ -27,16 +27,19 @@ impl Strategy for Requests {
     fn branch(&self, scenario: &Scenario, seed: u64, share: &Share<'_>) -> Option<Scenario> {
         let mut run = share(&recording_run(scenario));
         let cases = scenario.cases.as_ref();
-        let Some((cases, mut resend)) = cases.and_then(|it| Some((it, it.resend(seed)?))) else {
+        let Some((cases, mut resend)) = cases.and_then(|cases| Some((cases, cases.resend(seed)?)))
+        else {
             return Some(run);
         };
         // The seeds of one round share their timing, and therefore their undisturbed runs.
-        run.world_seed = run.world_seed.map(|it| it.wrapping_add(seed / cases.total));
+        run.world_seed = run
+            .world_seed
+            .map(|world_seed| world_seed.wrapping_add(seed / cases.total));
         if resend.takeover().is_some() && run.has_setup_phase() {
             // The tests run in the setup phase, so another one would have to repeat them.
             run.setup_seed = scenario.setup_seed.or(Some(seed / cases.total));
         }
-        let [request, with] = resend.pair()?.map(|it| it.name());
+        let [request, with] = resend.pair()?.map(|step| step.name());
         run.about = match resend.with {
             Some(_) => format!("{request} is sent together with {with}"),
             None => format!("{request} is cut at one of its calls"),
@@ -53,7 +56,7 @@ impl Strategy for Requests {
                 .push(ScheduledFault::new(Some("stalls"), start, fault));
         }
         let section = scenario.requests.as_ref().filter(|_| resend.with.is_some());
-        resend.except = section.map(|it| it.except.clone());
+        resend.except = section.map(|section| section.except.clone());
         run.resend = Some(resend.into());
         Some(run)
     }
@@ -77,13 +80,13 @@ impl Scenario {
         let (Some(cases), Some(steps)) = (&self.cases, own.pair()) else {
             return vec![];
         };
-        let names = steps.map(|it| it.name());
+        let names = steps.map(|step| step.name());
         let is_other = |seed: &u64| {
-            let resend = cases.resend(*seed).filter(|it| it.with.is_some());
+            let resend = cases.resend(*seed).filter(|resend| resend.with.is_some());
             let Some(pair) = resend.as_ref().and_then(Resend::pair) else {
                 return false;
             };
-            let [first, second] = pair.map(|it| it.name());
+            let [first, second] = pair.map(|step| step.name());
             let has_write = |index| !own.is_read(index) && [first, second].contains(&names[index]);
             // The same endpoint may be sent by another user.
             let is_copy = pair[0].send == pair[1].send
@@ -96,7 +99,11 @@ impl Scenario {
 
     /// Returns seeds that send the pair `own` while threads are stalled, if a sweep has such a case.
     pub fn seeds_of_stalled_pair(&self, own: &Resend) -> Vec<u64> {
-        let names = |it: &Resend| it.pair().map(|pair| pair.map(|it| it.name().to_string()));
+        let names = |resend: &Resend| {
+            resend
+                .pair()
+                .map(|pair| pair.map(|step| step.name().to_string()))
+        };
         let Some(cases) = self
             .cases
             .as_ref()
@@ -104,7 +111,7 @@ impl Scenario {
         else {
             return vec![];
         };
-        let is_stalled = |it: Resend| it.interrupt.is_none() && names(&it) == names(own);
+        let is_stalled = |other: Resend| other.interrupt.is_none() && names(&other) == names(own);
         let first = (0..cases.total).find(|seed| cases.resend(*seed).is_some_and(is_stalled));
         let rounds = |seed| (0..STALLED_TIMINGS).map(move |round| seed + round * cases.total);
         first.into_iter().flat_map(rounds).collect()

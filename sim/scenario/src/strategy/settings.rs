@@ -77,7 +77,7 @@ struct Focus<'f> {
 /// Returns whether neither the file, `vary` nor a condition determines the setting at `path`.
 fn is_open(plan: &Scenario, path: &str) -> bool {
     let is_chosen = |preset: &Preset| match preset {
-        Preset::Varied(word, _) => plan.swarm.iter().any(|it| it.vary.0.contains(word)),
+        Preset::Varied(word, _) => plan.swarm.iter().any(|swarm| swarm.vary.0.contains(word)),
         Preset::Under(word, ..) => plan.swarm_shape.conditions.0.contains(word),
         Preset::Chains(_) => false,
     };
@@ -122,8 +122,8 @@ pub(super) fn draw_condition(draft: &mut Draft<'_>, condition: Condition) {
 pub(super) fn draw_size(draft: &mut Draft<'_>, chain: Option<Chain>) {
     use Chain::*;
     let mut binary = draft.plan.profile.binary.iter();
-    let may_grow =
-        binary.all(|it| it.lists_peers && it.roles.is_empty()) && (2..=5).contains(&draft.nodes);
+    let may_grow = binary.all(|binary| binary.lists_peers && binary.roles.is_empty())
+        && (2..=5).contains(&draft.nodes);
     let is_useful = matches!(
         chain,
         None | Some(Failover | StaleLeader | NextLeader | Election | Action | Random)
@@ -144,7 +144,7 @@ pub(super) fn draw_open(
     (pace.due, pace.fault) = due.unzip();
     if let Some(site) = &pace.due {
         // Values of this size reach every site that depends on bytes within a few dozen writes.
-        let bytes = pace.sites.iter().filter_map(|it| it.bytes).max();
+        let bytes = pace.sites.iter().filter_map(|site| site.bytes).max();
         let padding = bytes.filter(|_| rng.ratio(3, 4)).unwrap_or(0) / 32;
         pace.value_size = site.value_size.max(padding);
     }

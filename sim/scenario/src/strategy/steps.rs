@@ -52,7 +52,9 @@ impl Unrolled {
         let (count, _) = self.counts.entry(step.id.clone()).or_default();
         *count += 1;
         let id = format!("{}-{count}", step.id);
-        let is_own = |it: &&ScheduledFault| it.when.is_step() && it.id.as_ref() == Some(&step.id);
+        let is_own = |scheduled: &&ScheduledFault| {
+            scheduled.when.is_step() && scheduled.id.as_ref() == Some(&step.id)
+        };
         if let Some(fault) = scenario.faults.iter().find(is_own) {
             draft.add(fault, &format!("of step {id}"));
             draft.rename_last(&id);
@@ -72,7 +74,8 @@ impl Unrolled {
             let first = std::mem::replace(ended, *count) + 1;
             return Vec::from_iter((first..=*count).map(|number| format!("{id}-{number}")));
         }
-        let is_occurrence = |it: &&str| *it == id || FaultRef::from_planned_id(it).name() == id;
+        let is_occurrence =
+            |planned: &&str| *planned == id || FaultRef::from_planned_id(planned).name() == id;
         let ids = draft.fault_ids().filter(is_occurrence);
         ids.map(String::from).collect()
     }

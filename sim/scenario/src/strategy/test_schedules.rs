@@ -28,7 +28,7 @@ impl Strategy for TestSchedules {
 
     fn draw_settings(&self, draft: &mut Draft<'_>) {
         // An interpreter runs one thread at a time anyway, and its runs share their start-up.
-        if (draft.plan.places.as_ref()).is_some_and(|it| it.is_interpreted()) {
+        if (draft.plan.places.as_ref()).is_some_and(|places| places.is_interpreted()) {
             return;
         }
         let cpus = *draft.stream("test cpus").pick(&CPUS);
@@ -39,7 +39,7 @@ impl Strategy for TestSchedules {
         let mut kinds = picked::kinds(draft).into_iter();
         let kind = kinds.find(|kind| kind.requires(Requirement::MachineCode));
         let binary = draft.plan.profile.binary.as_ref();
-        let Some((kind, max)) = kind.zip(binary.and_then(|it| it.test_stall)) else {
+        let Some((kind, max)) = kind.zip(binary.and_then(|binary| binary.test_stall)) else {
             return;
         };
         let places = draft.plan.places.clone().unwrap_or_default();

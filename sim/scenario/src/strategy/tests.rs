@@ -50,7 +50,7 @@ fn a_registered_strategy_adds_its_faults_and_changes_nothing_else() {
         let index = rest
             .faults
             .iter()
-            .position(|it| it.id.as_deref() == Some("slow-start"));
+            .position(|scheduled| scheduled.id.as_deref() == Some("slow-start"));
         pauses.insert(rest.faults.remove(index.unwrap()).fault.label());
         assert_eq!(rest.to_yaml_text(), plan(&used, seed).to_yaml_text());
     }

@@ -34,7 +34,8 @@ pub(super) struct UnseenRestarts;
 /// Returns whether the swarm may draw faults of this kind.
 fn allows(scenario: &Scenario, name: &str) -> bool {
     let is_unlimited = |swarm: &Swarm| swarm.kinds.0.is_empty() && swarm.families.0.is_empty();
-    (scenario.swarm.iter().any(is_unlimited) || scenario.swarm_kinds().any(|it| it.name == name))
+    (scenario.swarm.iter().any(is_unlimited)
+        || scenario.swarm_kinds().any(|kind| kind.name == name))
         && faults::find(name).is_some_and(|kind| scenario.why_not_drawn(kind).is_none())
 }
 
@@ -91,7 +92,7 @@ fn draw(
         restarts * 3
     };
     let executions = (budget / pace.operation_cost.max(1)).clamp(restarts + 1, most);
-    let is_parallel = |it: &&CommandOp| it.phase == Schedule::During;
+    let is_parallel = |command: &&CommandOp| command.phase == Schedule::During;
     let clients = plan.command_clients().len() as u32;
     let cycle = (pace.operation + pace.think).max(Duration::from_millis(1));
     let (rounds, round) = match plan.chosen_commands().iter().any(is_parallel) {
@@ -127,11 +128,11 @@ fn draw(
 /// Returns the event for a response that follows a write to the file that changes most often, if
 /// the load makes the service write at all.
 fn response_to_write(plan: &Scenario, pace: &Pace) -> Option<Event> {
-    let writes = pace.sites.iter().filter(|it| {
-        it.call == FileCall::Write
-            && it.cause == SiteCause::Load
-            && it.writes <= 1
-            && it.path.is_some()
+    let writes = pace.sites.iter().filter(|site| {
+        site.call == FileCall::Write
+            && site.cause == SiteCause::Load
+            && site.writes <= 1
+            && site.path.is_some()
     });
     // In a stack, the node that writes need not be the one that responds. The restart itself waits for
     // the next response.
@@ -139,6 +140,6 @@ fn response_to_write(plan: &Scenario, pace: &Pace) -> Option<Event> {
         true => CallPoint::Reply(Side::After),
         false => CallPoint::File(Side::After, FileCall::Write),
     });
-    filter.path = writes.min_by_key(|it| it.writes)?.path.clone();
+    filter.path = writes.min_by_key(|site| site.writes)?.path.clone();
     Some(filter.into_event())
 }

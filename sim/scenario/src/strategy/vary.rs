@@ -20,7 +20,13 @@ impl Strategy for VariedSettings {
 
     fn draw_settings(&self, draft: &mut Draft<'_>) {
         shorten(draft);
-        let mut words = Vec::from_iter(draft.plan.swarm.iter().flat_map(|it| it.vary.0.clone()));
+        let mut words = Vec::from_iter(
+            draft
+                .plan
+                .swarm
+                .iter()
+                .flat_map(|swarm| swarm.vary.0.clone()),
+        );
         // The client timeout depends on the latency and the sync time.
         words.dyn_sort_by_key(|word| (*word >= Vary::ClientTimeout).then_some(*word));
         for word in words {
@@ -77,7 +83,8 @@ fn shorten(draft: &mut Draft<'_>) {
 fn supports_faults(plan: &Scenario) -> bool {
     let events = plan.possible_events();
     let is_missing = |party: &Party| matches!(party, Party::Client(id) if id.0 > plan.clients());
-    plan.faults.iter().all(|it| {
-        !it.when.waits_in_vain(&events) && !faults::named(&*it.fault).iter().any(is_missing)
+    plan.faults.iter().all(|scheduled| {
+        !scheduled.when.waits_in_vain(&events)
+            && !faults::named(&*scheduled.fault).iter().any(is_missing)
     })
 }

@@ -85,14 +85,18 @@ pub(super) fn is_fresh(draft: &Draft<'_>) -> bool {
 
 /// A script or a `never` rule describes the whole history.
 fn may_write(scenario: &Scenario) -> bool {
-    scenario.workloads.iter().all(|it| it.last_at().is_none()) && scenario.never.is_empty()
+    scenario
+        .workloads
+        .iter()
+        .all(|workload| workload.last_at().is_none())
+        && scenario.never.is_empty()
 }
 
 fn full_load(scenario: &Scenario) -> Option<(Box<dyn Workload>, Depth)> {
     let load = scenario
         .workloads
         .iter()
-        .find(|it| scenario.stores_data(&***it))?;
+        .find(|workload| scenario.stores_data(&***workload))?;
     Some(fit(scenario, &**load))
 }
 
@@ -104,15 +108,21 @@ pub(super) fn writes_to_rotation(draft: &Draft<'_>, cycle: u64) -> Option<u64> {
         return None;
     }
     let is_warm = WarmSetups.applies(scenario) && may_write(scenario);
-    let depth = full_load(scenario).filter(|_| is_warm).map(|it| it.1);
-    let mut sizes = draft.plan.workloads.iter().map(|it| value_size(&**it));
+    let depth = full_load(scenario)
+        .filter(|_| is_warm)
+        .map(|(_, depth)| depth);
+    let mut sizes = draft
+        .plan
+        .workloads
+        .iter()
+        .map(|workload| value_size(&**workload));
     Some(match depth {
         // A rotation that depends on bytes is far away for a run with smaller values.
         Some(Depth {
             rest: Some(rest),
             size,
             ..
-        }) if sizes.any(|it| it * 2 >= size) => rest,
+        }) if sizes.any(|own_size| own_size * 2 >= size) => rest,
         _ => cycle,
     })
 }
@@ -134,12 +144,16 @@ fn fit(scenario: &Scenario, workload: &dyn Workload) -> (Box<dyn Workload>, Dept
     if size > value_size(workload) {
         load = with(&*load, SharedArgument::ValueSize(size, size)).unwrap_or(load);
     }
-    if let Some(most) = scenario.calibration().and_then(|it| it.max_keys) {
+    if let Some(most) = scenario
+        .calibration()
+        .and_then(|calibration| calibration.max_keys)
+    {
         load = with(&*load, SharedArgument::Keys(most.min(KEYS_MAX as u32))).unwrap_or(load);
     } else if is_open("keys") {
         // A retired key keeps its value, which soon exists only in a snapshot.
         let rotation = SharedArgument::RotateAfter(writes.div_ceil(KEYS_MAX).max(8) as u32);
-        let rotating = with(&*load, rotation).and_then(|it| with(&*it, SharedArgument::Keys(1)));
+        let rotating =
+            with(&*load, rotation).and_then(|rotating| with(&*rotating, SharedArgument::Keys(1)));
         load = rotating.unwrap_or(load);
     }
     if load
@@ -167,11 +181,13 @@ fn only_writes(workload: &dyn Workload) -> Box<dyn Workload> {
 /// Returns the writes that pass the rarest affordable file operation.
 fn depth(scenario: &Scenario, own_size: u64, may_pad: bool) -> Depth {
     let measured = scenario.calibration();
-    let cost = measured.map_or(0, |it| it.calls_per_operation).max(1);
+    let cost = measured
+        .map_or(0, |calibration| calibration.calls_per_operation)
+        .max(1);
     let limit = |size: u64| WRITES_MAX.min(COST_MAX / cost).min(BYTES_MAX / size.max(1));
     // The runs of a single node are cheap enough to reach its rotations by themselves.
     let of_cluster = measured.filter(|_| scenario.cluster.smallest() > 1);
-    let sites = of_cluster.iter().flat_map(|it| &it.sites);
+    let sites = of_cluster.iter().flat_map(|calibration| &calibration.sites);
     let reachable = sites
         .filter(|site| site.cause == SiteCause::Load && (may_pad || site.value_size <= own_size))
         .filter_map(|site| {

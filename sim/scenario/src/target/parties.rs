@@ -150,9 +150,9 @@ fn list<T: PartialEq + std::fmt::Display>(
 
 /// Decodes a list of nodes and clients, such as `[n1, c3]`.
 pub(super) fn parties(decoder: &mut Decoder, node: &Node) -> Option<Vec<Party>> {
-    let is_role = |it: &&Node| {
+    let is_role = |node: &&Node| {
         let is_role = |text: &str| text.contains("leader") || text.contains("follower");
-        it.get("as").or(it.get("follower")).is_some() || it.as_text().is_some_and(is_role)
+        node.get("as").or(node.get("follower")).is_some() || node.as_text().is_some_and(is_role)
     };
     if let crate::yaml::Kind::List(items) = &node.kind
         && let Some(role) = items.iter().find(is_role)

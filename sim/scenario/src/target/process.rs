@@ -29,7 +29,7 @@ impl Value for ProcessPattern {
     fn read(decoder: &mut Decoder, node: &Node) -> Option<Self> {
         let text = decoder.text(node, "a regular expression or `any`")?;
         let binary = decoder.scope.profile.binary.as_ref();
-        let (message, help) = match binary.map(|it| (it.is_match)(text, "")) {
+        let (message, help) = match binary.map(|binary| (binary.is_match)(text, "")) {
             None | Some(Ok(false)) => return Some(ProcessPattern(text.to_string())),
             Some(Ok(true)) => (
                 "this pattern matches even an empty name".to_string(),

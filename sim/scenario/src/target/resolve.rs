@@ -159,7 +159,7 @@ impl Target {
         };
         let mut ids: Vec<Party> = (1..=nodes).map(|id| Party::Node(NodeId(id))).collect();
         rng.shuffle(&mut ids);
-        ids.dyn_sort_by_key(|it| matches!(it, Party::Node(id) if idle.contains(id)));
+        ids.dyn_sort_by_key(|party| matches!(party, Party::Node(id) if idle.contains(id)));
         ids.truncate(count as usize);
         ids.dyn_sort();
         PlannedTarget::Named(ids)

@@ -165,7 +165,7 @@ impl Value for Target {
                         )
                     });
                     let binary = decoder.scope.profile.binary.clone();
-                    let roles = binary.iter().flat_map(|it| role_words(&it.roles));
+                    let roles = binary.iter().flat_map(|binary| role_words(&binary.roles));
                     let all = Vec::from_iter(WORDS.iter().cloned().chain(holders).chain(roles));
                     let words: Vec<(&str, usize)> = all
                         .iter()

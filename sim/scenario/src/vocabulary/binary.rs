@@ -122,7 +122,7 @@ impl BinarySystem {
     pub(crate) fn actions(&self) -> impl Iterator<Item = &CommandSpec> {
         self.commands
             .iter()
-            .filter(|it| it.phase == CommandPhase::Action)
+            .filter(|command| command.phase == CommandPhase::Action)
     }
 
     /// Returns a command whose node a cluster of `size` nodes lacks, and that node.

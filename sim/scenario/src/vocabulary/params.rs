@@ -94,15 +94,22 @@ impl AllowedParams {
         other_fix: &str,
     ) -> Result<String, (String, String)> {
         let allowed = self.require(name)?;
-        let mut matching =
-            Vec::from_iter(allowed.iter().filter(|it| it.eq_ignore_ascii_case(value)));
+        let mut matching = Vec::from_iter(
+            allowed
+                .iter()
+                .filter(|candidate| candidate.eq_ignore_ascii_case(value)),
+        );
         if matching.len() > 1 {
-            matching.retain(|it| *it == value);
+            matching.retain(|candidate| *candidate == value);
         }
         if let Some(found) = matching.first() {
             return Ok(found.to_string());
         }
-        let listed = Vec::from_iter(allowed.iter().map(|it| format!("`{}`", excerpt(it))));
+        let listed = Vec::from_iter(
+            allowed
+                .iter()
+                .map(|candidate| format!("`{}`", excerpt(candidate))),
+        );
         Err((
             format!("the parameter `{name}` cannot be `{}`", excerpt(value)),
             format!("use {}{other_fix}", listed.join(" or ")),

@@ -72,10 +72,10 @@ impl Profile {
                 true => Framing::Http2,
                 false => Framing::Opaque,
             },
-            unsupported_faults: file.map_or(vec![], |it| it.unsupported_faults.clone()),
-            opt_in_faults: file.map_or(vec![], |it| it.opt_in_faults.clone()),
+            unsupported_faults: file.map_or(vec![], |file| file.unsupported_faults.clone()),
+            opt_in_faults: file.map_or(vec![], |file| file.opt_in_faults.clone()),
             params: AllowedParams::default(),
-            guarantees: file.map(|it| it.guarantees.clone()).unwrap_or_default(),
+            guarantees: file.map(|file| file.guarantees.clone()).unwrap_or_default(),
             binary,
             methods: None,
         }
@@ -84,7 +84,7 @@ impl Profile {
     /// Returns whether a graceful restart of `node`, in a cluster of `size` nodes, is guaranteed to
     /// drop no request.
     pub fn restarts_gracefully(&self, node: NodeId, size: u32) -> bool {
-        let roles = self.binary.as_ref().map_or(&[][..], |it| &it.roles);
+        let roles = self.binary.as_ref().map_or(&[][..], |binary| &binary.roles);
         let roles = assign_roles(roles, size);
         let role = roles.iter().find(|(_, nodes)| nodes.contains(&node));
         let name = role.map(|(role, _)| role.name.as_str());
@@ -94,12 +94,14 @@ impl Profile {
     /// Returns whether `--set` fixes the parameter `name`.
     pub(crate) fn overrides_param(&self, name: &str) -> bool {
         let mut binary = self.binary.iter();
-        binary.any(|it| it.param_overrides.contains_key(name))
+        binary.any(|binary| binary.param_overrides.contains_key(name))
     }
 
     /// Returns the parameters of the system file if there is one, and otherwise the system's own.
     pub(crate) fn allowed_params(&self) -> &AllowedParams {
-        self.binary.as_ref().map_or(&self.params, |it| &it.params)
+        self.binary
+            .as_ref()
+            .map_or(&self.params, |binary| &binary.params)
     }
 }
 

@@ -59,7 +59,7 @@ impl SharedArgument {
         let kind = kinds.find(|kind| kind.name == workload.kind())?;
         let changed = kind.decode(&mut decoder, &Node::of(&arguments))?;
         let mut binary = profile.binary.iter();
-        let is_supported = binary.all(|it| it.why_unsupported(&*changed).is_none());
+        let is_supported = binary.all(|binary| binary.why_unsupported(&*changed).is_none());
         (decoder.mistakes.is_empty() && is_supported).then_some(changed)
     }
 }
@@ -104,9 +104,9 @@ pub(crate) fn with_weights(
 
 /// Returns whether the workload's clients can hold an exclusive resource, such as a lock.
 pub(crate) fn may_hold(workload: &dyn Workload, service: &Service) -> bool {
-    let acquires = |event| service.holder.is_some_and(|it| it.comes == event);
-    let mut events = service.events.iter().filter(|it| acquires(it.event));
-    events.any(|it| (it.never)(&workload.asks()).is_none())
+    let acquires = |event| service.holder.is_some_and(|holder| holder.comes == event);
+    let mut events = service.events.iter().filter(|entry| acquires(entry.event));
+    events.any(|entry| (entry.never)(&workload.asks()).is_none())
 }
 
 /// Returns whether the operation at this index of the workload's `mix` may write.

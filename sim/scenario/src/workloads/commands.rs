@@ -98,7 +98,7 @@ impl Value for TemplateName {
             .profile
             .binary
             .as_ref()
-            .map(|it| it.templates())
+            .map(|binary| binary.templates())
         {
             Some(known) if known.is_empty() => "add `templates` to the system file".to_string(),
             Some(known) if !known.contains(&&*name) => suggest(&name, &known),

@@ -23,19 +23,26 @@ pub(in crate::model) fn check(
         d.mistakes.push(Diagnostic::new(*place, text).help(help));
     };
     let steps = scenario.steps();
-    let fault_of = |id: &str| (scenario.faults.iter()).find(|it| it.id.as_deref() == Some(id));
+    let fault_of =
+        |id: &str| (scenario.faults.iter()).find(|scheduled| scheduled.id.as_deref() == Some(id));
     // Two faults with one id are reported elsewhere.
     let faults_with = |id: &str| {
         scenario
             .faults
             .iter()
-            .filter(|it| it.id.as_deref() == Some(id))
+            .filter(|scheduled| scheduled.id.as_deref() == Some(id))
             .count()
     };
     let has_times = (scenario.faults.iter())
-        .any(|it| !matches!(it.when, When::On(it) if it.within.is_none()))
-        || scenario.never.iter().any(|it| !it.last_time().is_zero())
-        || scenario.workloads.iter().any(|it| it.last_at().is_some());
+        .any(|scheduled| !matches!(scheduled.when, When::On(trigger) if trigger.within.is_none()))
+        || scenario
+            .never
+            .iter()
+            .any(|never| !never.last_time().is_zero())
+        || scenario
+            .workloads
+            .iter()
+            .any(|workload| workload.last_at().is_some());
     if let Some(place) = places
         .first()
         .filter(|_| has_times && scenario.ends_with_steps())
@@ -45,41 +52,54 @@ pub(in crate::model) fn check(
         report(place, text.to_string(), "add `duration`");
     }
     if let Some(place) = places.first()
-        && scenario.awaited_events().any(|it| it == STEPS_COMPLETED)
+        && scenario
+            .awaited_events()
+            .any(|event| event == STEPS_COMPLETED)
     {
         let text = "only `sometimes` and `never` can name `steps-completed`".to_string();
         report(place, text, "to act after the steps, add another step");
     }
     let mut awaited = Vec::new();
     for (index, (step, place)) in steps.iter().zip(places).enumerate() {
-        awaited.extend(step.wait.map(|it| (it.0, place)));
-        let own = fault_of(&step.id).filter(|it| it.when.is_step());
+        awaited.extend(step.wait.map(|(event, _)| (event, place)));
+        let own = fault_of(&step.id).filter(|scheduled| scheduled.when.is_step());
         let is_like = |id: &str| id == step.id || FaultRef::from_planned_id(id).name() == step.id;
-        let mut others = scenario.faults.iter().filter(|it| !it.when.is_step());
-        if others.any(|it| it.id.as_deref().is_some_and(is_like))
-            || (steps[..index].iter().any(|it| it.id == step.id) && faults_with(&step.id) < 2)
+        let mut others = scenario
+            .faults
+            .iter()
+            .filter(|scheduled| !scheduled.when.is_step());
+        if others.any(|scheduled| scheduled.id.as_deref().is_some_and(is_like))
+            || (steps[..index].iter().any(|earlier| earlier.id == step.id)
+                && faults_with(&step.id) < 2)
         {
             let text = format!("the id `{}` is not unique", step.id);
             report(place, text, "give this step another `id`");
         }
-        let has_subject =
-            |it: &&crate::model::Step| it.wait.is_some_and(|it| it.0.subject().is_some());
-        let latest_wait = steps[..=index].iter().rfind(|it| it.wait.is_some());
-        if own.is_some_and(|it| faults::targets(&*it.fault).contains(&Target::SUBJECT))
+        let has_subject = |step: &&crate::model::Step| {
+            step.wait
+                .is_some_and(|(event, _)| event.subject().is_some())
+        };
+        let latest_wait = steps[..=index].iter().rfind(|step| step.wait.is_some());
+        if own
+            .is_some_and(|scheduled| faults::targets(&*scheduled.fault).contains(&Target::SUBJECT))
             && !latest_wait.is_some_and(has_subject)
         {
             let text = "`subject` needs a `when` whose event is about a node or a client".into();
             report(place, text, "add one to this step, or to an earlier one");
         }
         for id in &step.ends {
-            match fault_of(id).map(|it| why_endless(&*it.fault)) {
+            match fault_of(id).map(|scheduled| why_endless(&*scheduled.fault)) {
                 Some(None) => {}
                 Some(Some((reason, help))) => {
                     report(place, format!("the fault `{id}` {reason}"), help)
                 }
                 None => {
-                    let ids =
-                        Vec::from_iter(scenario.faults.iter().flat_map(|it| it.id.as_deref()));
+                    let ids = Vec::from_iter(
+                        scenario
+                            .faults
+                            .iter()
+                            .flat_map(|scheduled| scheduled.id.as_deref()),
+                    );
                     let help = format!("`end` takes the `id` of a fault: {}", suggest(id, &ids));
                     report(place, format!("no fault has the id `{id}`"), &help);
                 }

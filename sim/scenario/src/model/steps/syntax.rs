@@ -52,7 +52,7 @@ fn read_list(
         let text = format!("a list of steps needs a step, and can be nested {DEPTH_MAX} times");
         return d.error(Diagnostic::new(node.place, text));
     }
-    let all = Vec::from_iter(items.iter().map(|it| read_item(d, it, depth + 1)));
+    let all = Vec::from_iter(items.iter().map(|item| read_item(d, item, depth + 1)));
     all.into_iter().collect()
 }
 
@@ -69,7 +69,7 @@ fn read_item(d: &mut Decoder, node: &Node, depth: usize) -> Option<Item<Located<
     let found = fields.one_of(d, &["steps", "one_of"]);
     let inner = found.and_then(|(key, list)| Some((key, read_list(d, list, depth)?)));
     fields.finish(d);
-    Some(match (inner?, rounds?.map(|it| it.to_u32())) {
+    Some(match (inner?, rounds?.map(|rounds| rounds.to_u32())) {
         (("steps", all), rounds) => Item::Group(rounds.unwrap_or(1), all),
         ((_, all), None) => Item::Choice(all),
         ((_, all), Some(rounds)) => Item::Group(rounds, vec![Item::Choice(all)]),
@@ -106,14 +106,16 @@ fn read_step(d: &mut Decoder, node: &Node) -> Option<WrittenStep> {
     reject_schedule(d, &mut fields);
     let id = optional::<Name>(d, &mut fields, "id");
     let when = fields.optional("when");
-    let trigger = when.map_or(Some(None), |it| EventTrigger::read_trigger(d, it).map(Some));
+    let trigger = when.map_or(Some(None), |when| {
+        EventTrigger::read_trigger(d, when).map(Some)
+    });
     let timeout = optional::<Duration>(d, &mut fields, "timeout");
     let after = optional::<Span>(d, &mut fields, "after");
     let ends = fields
         .optional("end")
-        .map_or(Some(vec![]), |it| match it.as_text() {
-            Some(_) => Name::read(d, it).map(|it| vec![it]),
-            None => List::<Name>::read(d, it).map(|it| it.0),
+        .map_or(Some(vec![]), |end| match end.as_text() {
+            Some(_) => Name::read(d, end).map(|name| vec![name]),
+            None => List::<Name>::read(d, end).map(|names| names.0),
         });
     let (bind, until) = (
         optional::<Name>(d, &mut fields, "as"),
@@ -121,11 +123,13 @@ fn read_step(d: &mut Decoder, node: &Node) -> Option<WrittenStep> {
     );
     let has_fault = fields.first_remaining().is_some();
     let fault = has_fault.then(|| read_kind(d, &mut fields)).flatten();
-    let until = until.and_then(|it| read_until(d, it, fault.as_deref()));
+    let until = until.and_then(|until| read_until(d, until, fault.as_deref()));
     fields.finish(d);
     let (id, trigger, timeout, after, ends) = (id?, trigger?, timeout?, after?, ends?);
-    let id = id.map_or(String::new(), |it| it.0);
-    let inner_delay = trigger.map(|it| it.after).filter(|it| !it.max.is_zero());
+    let id = id.map_or(String::new(), |name| name.0);
+    let inner_delay = trigger
+        .map(|trigger| trigger.after)
+        .filter(|delay| !delay.max.is_zero());
     let problem = match (trigger, timeout) {
         _ if d.mistakes.len() > errors => return None,
         (None, Some(_)) => "`timeout` needs `when`. For a delay, write `after`".to_string(),
@@ -134,7 +138,7 @@ fn read_step(d: &mut Decoder, node: &Node) -> Option<WrittenStep> {
         _ if !has_fault && until.is_some() => "`until` needs a fault in the same step".to_string(),
         _ if !has_fault
             && bind != Some(None)
-            && trigger.is_none_or(|it| it.event.subject().is_none()) =>
+            && trigger.is_none_or(|trigger| trigger.event.subject().is_none()) =>
         {
             "`as` needs a fault, or a `when` whose event is about a node or a client".to_string()
         }
@@ -150,16 +154,16 @@ fn read_step(d: &mut Decoder, node: &Node) -> Option<WrittenStep> {
         return d.error(Diagnostic::new(node.place, problem));
     }
     let (bind, when) = (
-        bind?.map(|it| it.0),
+        bind?.map(|name| name.0),
         When::once(STEP_DUE, 1, Duration::ZERO, None),
     );
     Some(WrittenStep {
         step: Step {
             id,
-            wait: trigger.map(|it| (it.event, it.count)),
+            wait: trigger.map(|trigger| (trigger.event, trigger.count)),
             timeout,
             after: after.or(inner_delay).unwrap_or(Span::fixed(Duration::ZERO)),
-            ends: ends.into_iter().map(|it| it.0).collect(),
+            ends: ends.into_iter().map(|name| name.0).collect(),
             bind: bind.clone().filter(|_| !has_fault),
         },
         fault: fault.map(|fault| FaultEntry {
@@ -191,22 +195,22 @@ fn write_item(item: &Item<Located<WrittenStep>>) -> Yaml {
                 (
                     "as",
                     fault
-                        .map_or(&step.bind, |it| &it.bind)
+                        .map_or(&step.bind, |scheduled| &scheduled.bind)
                         .as_deref()
                         .map(Into::into),
                 ),
                 ("when", when),
-                ("timeout", step.timeout.map(|it| it.write())),
+                ("timeout", step.timeout.map(|timeout| timeout.write())),
                 ("after", has_delay.then(|| step.after.write())),
                 ("end", (!step.ends.is_empty()).then_some(ends)),
             ];
             entries.extend(
                 fault
-                    .map(|it| entry_of(&*it.fault))
-                    .map(|it| (it.0, Some(it.1))),
+                    .map(|scheduled| entry_of(&*scheduled.fault))
+                    .map(|(kind, arguments)| (kind, Some(arguments))),
             );
-            let until = fault.and_then(|it| it.until);
-            entries.push(("until", until.map(|it| Selected(it).write())));
+            let until = fault.and_then(|entry| entry.until);
+            entries.push(("until", until.map(|event| Selected(event).write())));
             entries
         }
     };
@@ -251,7 +255,7 @@ impl Value for WrittenSteps {
             ]
             .map(|(key, schema)| (key.to_string(), schema)),
         );
-        let kinds = faults::REGISTRY.iter().map(|it| it.keys().0);
+        let kinds = faults::REGISTRY.iter().map(|kind| kind.keys().0);
         for key in kinds.chain(["id", "as", "when", "until", "repeat"]) {
             keys.insert(key.to_string(), of_fault(key));
         }
@@ -263,22 +267,24 @@ impl Value for WrittenSteps {
 impl WrittenSteps {
     /// Returns the ids that the file gives.
     pub(in crate::model) fn ids(&self) -> impl Iterator<Item = &str> {
-        singles(&self.0).into_iter().map(|it| &*it.value.step.id)
+        singles(&self.0)
+            .into_iter()
+            .map(|written| &*written.value.step.id)
     }
 
     /// Returns a time within which the steps and their faults are over. `timeout` is that of a step
     /// without one.
     pub(in crate::model) fn longest(&self, timeout: Duration) -> Duration {
-        let length = |it: &Located<WrittenStep>| {
-            let (step, mut lasts) = (&it.value.step, Duration::ZERO);
-            for entry in it.value.fault.iter() {
+        let length = |written: &Located<WrittenStep>| {
+            let (step, mut lasts) = (&written.value.step, Duration::ZERO);
+            for entry in written.value.fault.iter() {
                 entry.fault.boxed().parts(&mut |_, part| match part {
                     Part::Span(span) if span.max < DURATION_MAX => lasts += span.max,
                     _ => {}
                 });
             }
-            let ends = |it: &FaultEntry| it.until.or(it.fault.until()).is_some();
-            lasts += timeout * u32::from(it.value.fault.as_ref().is_some_and(ends));
+            let ends = |entry: &FaultEntry| entry.until.or(entry.fault.until()).is_some();
+            lasts += timeout * u32::from(written.value.fault.as_ref().is_some_and(ends));
             let wait = step.wait.map(|_| step.timeout.unwrap_or(timeout));
             (wait.unwrap_or_default() + step.after.max + lasts).as_millis()
         };
@@ -293,7 +299,7 @@ pub(in crate::model) fn assemble(
     faults: &mut Vec<Located<FaultEntry>>,
 ) -> (Vec<Item<Step>>, Vec<SourceLocation>) {
     let mut places = Vec::new();
-    let items = written.map_or(&[][..], |it| &it.0);
+    let items = written.map_or(&[][..], |written| &written.0);
     let steps = map(items, &mut |Located { place, value }| {
         let (mut step, place) = (value.step.clone(), *place);
         places.push(place);
@@ -311,16 +317,16 @@ pub(in crate::model) fn assemble(
 
 /// Returns the `faults` and the `steps` of a scenario's file.
 pub(in crate::model) fn to_written(scenario: &Scenario) -> (Vec<FaultEntry>, Option<WrittenSteps>) {
-    let entries = scenario.faults.iter().map(|it| FaultEntry {
-        scheduled: it.clone(),
-        until: it.id.as_ref().and_then(|id| scenario.ending_of(id)),
+    let entries = scenario.faults.iter().map(|scheduled| FaultEntry {
+        scheduled: scheduled.clone(),
+        until: scheduled.id.as_ref().and_then(|id| scenario.ending_of(id)),
     });
-    let (own, others): (Vec<_>, Vec<_>) = entries.partition(|it| it.when.is_step());
-    let own = BTreeMap::from_iter(own.iter().map(|it| (it.id.as_deref(), it)));
+    let (own, others): (Vec<_>, Vec<_>) = entries.partition(|entry| entry.when.is_step());
+    let own = BTreeMap::from_iter(own.iter().map(|entry| (entry.id.as_deref(), entry)));
     let items = map(&scenario.steps, &mut |step| {
         let (mut step, fault) = (step.clone(), own.get(&Some(&*step.id)).copied().cloned());
         // An edit of the plan may have delayed the fault.
-        if let Some(When::On(trigger)) = fault.as_ref().map(|it| it.when) {
+        if let Some(When::On(trigger)) = fault.as_ref().map(|entry| entry.when) {
             step.after.min += trigger.after.min;
             step.after.max += trigger.after.max;
         }

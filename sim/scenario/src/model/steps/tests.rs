@@ -22,16 +22,18 @@ fn planned(text: &str, seed: u64) -> Plan {
 
 fn errors(rest: &str) -> String {
     let result = parse("x", &format!("{START}{rest}\n"));
-    result.err().map_or(String::new(), |it| it.to_string())
+    result
+        .err()
+        .map_or(String::new(), |error| error.to_string())
 }
 
 #[test]
 fn each_round_draws_anew_and_ends_the_round_before() {
     let plan = planned(&format!("{START}{ROUNDS}"), 1);
     let steps = plan.steps();
-    let cuts = Vec::from_iter(steps.iter().filter(|it| it.id.starts_with("cut-")));
+    let cuts = Vec::from_iter(steps.iter().filter(|step| step.id.starts_with("cut-")));
     assert_eq!(
-        BTreeSet::from_iter(cuts.iter().map(|it| it.after.min)).len(),
+        BTreeSet::from_iter(cuts.iter().map(|step| step.after.min)).len(),
         20
     );
     assert!(
@@ -41,7 +43,7 @@ fn each_round_draws_anew_and_ends_the_round_before() {
     let count = |kind| {
         plan.faults
             .iter()
-            .filter(|it| it.fault.kind() == kind)
+            .filter(|scheduled| scheduled.fault.kind() == kind)
             .count()
     };
     assert!(count("kill") > 2 && count("send") > 2 && count("kill") + count("send") == 20);

@@ -38,7 +38,10 @@ fn outages_outlast_the_failover_time() {
                 let scenario = scenario(&swarm, profile).unwrap();
                 let faults =
                     (0..4).flat_map(|seed| plan(&scenario, seed).planned_faults().to_vec());
-                faults.map(|it| it.fault.max_duration()).max().unwrap()
+                faults
+                    .map(|scheduled| scheduled.fault.max_duration())
+                    .max()
+                    .unwrap()
             };
             assert!(longest(&Profile::default()).as_secs() <= 5, "{kind}{more}");
             assert!(longest(&failover(20)).as_secs() > 20, "{kind}{more}");
@@ -73,7 +76,10 @@ fn wiped(profile: &Profile) -> String {
     let wipe = |n| format!("{{ id: w{n}, at: {n}s, wipe: {{ target: n{n} }} }}");
     let faults = format!("faults: [{}]", [1, 2, 3, 4, 5].map(wipe).join(", "));
     let plan = plan(&scenario(&faults, profile).unwrap(), 1);
-    plan.planned_faults().iter().map(|it| &it.id[1..]).collect()
+    plan.planned_faults()
+        .iter()
+        .map(|planned| &planned.id[1..])
+        .collect()
 }
 
 #[test]

@@ -67,9 +67,9 @@ impl Probes<'_, '_> {
                         "`keys` is limited to {keys}, because with {MANY_KEYS} {reason}"
                     ));
                 }
-                Unfit::Broke(it) => {
-                    self.values.max_keys = it.is_outage.then_some(keys);
-                    self.report(&format!("{MANY_KEYS} keys"), &it, Keys(keys));
+                Unfit::Broke(failed) => {
+                    self.values.max_keys = failed.is_outage.then_some(keys);
+                    self.report(&format!("{MANY_KEYS} keys"), &failed, Keys(keys));
                 }
             }
         }
@@ -90,11 +90,11 @@ impl Probes<'_, '_> {
             ValueSize(_, max) => format!("0..{max}"),
             _ => flow(&limit.entry().1),
         };
-        let open = scenario.workloads.iter().filter(|it| {
-            let changed = limit.apply(&***it, &scenario.service, &scenario.profile);
-            changed.is_some() && !self.is_stated(it.kind(), key)
+        let open = scenario.workloads.iter().filter(|workload| {
+            let changed = limit.apply(&***workload, &scenario.service, &scenario.profile);
+            changed.is_some() && !self.is_stated(workload.kind(), key)
         });
-        let entries = open.map(|it| format!("{}: {{ {key}: {value} }}", it.kind()));
+        let entries = open.map(|workload| format!("{}: {{ {key}: {value} }}", workload.kind()));
         let entries = Vec::from_iter(BTreeSet::from_iter(entries)).join(", ");
         // `workload_options` applies only to `workloads: all`, and only to the generic workloads.
         let has_options = !scenario.stated.binds_probes("workloads") && scenario.system == GENERIC;
@@ -135,14 +135,18 @@ impl Probes<'_, '_> {
 
     /// Returns whether the two values of an argument give different loads.
     fn can_vary(&self, arguments: [SharedArgument; 2]) -> bool {
-        let [one, other] = arguments.map(|it| self.with_open(&self.base, it).0.workloads);
+        let [one, other] =
+            arguments.map(|argument| self.with_open(&self.base, argument).0.workloads);
         one != other
     }
 
     /// Returns a run in which one client of each workload writes, up to this total.
     fn sequential(&self, writes: u64) -> Draft {
         let mut draft = self.busy().with(Clients(1));
-        draft.0.workloads.retain(|it| it.last_at().is_none());
+        draft
+            .0
+            .workloads
+            .retain(|workload| workload.last_at().is_none());
         draft.0.set_calibration(self.values.clone());
         let load = (self.values.latency + Duration::from_millis(1)) * writes as u32 * 2;
         draft.0.duration = draft
@@ -171,7 +175,9 @@ impl Probes<'_, '_> {
         both.0.workloads.splice(..0, plain.0.workloads.clone());
         for seed in 0..HEAD_STARTS {
             match self.check(plan(&both.0, seed)) {
-                (Err(Unfit::Broke(it)), _) if !it.is_undecided => return Err(Unfit::Broke(it)),
+                (Err(Unfit::Broke(failed)), _) if !failed.is_undecided => {
+                    return Err(Unfit::Broke(failed));
+                }
                 (_, true) => break,
                 (_, false) => {}
             }
@@ -242,16 +248,16 @@ impl Probes<'_, '_> {
                 Err(Unfit::Rejected(reason)) => {
                     note = Some(format!("values of {size} bytes are not used: {reason}"));
                 }
-                Err(Unfit::Broke(it)) => broken = Some((size, it)),
+                Err(Unfit::Broke(failed)) => broken = Some((size, failed)),
             }
         }
         self.notes.extend(note);
         // A failure that unpadded values cause too has nothing to do with their size.
         if broken.is_some()
             && self.values.max_value_size == 0
-            && let Err(Unfit::Broke(it)) = self.run_checked(&base)
+            && let Err(Unfit::Broke(failed)) = self.run_checked(&base)
         {
-            self.report_plain_load(&it);
+            self.report_plain_load(&failed);
             return None;
         }
         let (size, breakage) = broken?;
@@ -268,7 +274,7 @@ impl Probes<'_, '_> {
 
     /// Records that the workloads break the service with no fault and no special load.
     fn report_plain_load(&mut self, breakage: &Breakage) {
-        let seed = |it: &FailedProbe| it.seed == "probe-writes";
+        let seed = |probe: &FailedProbe| probe.seed == "probe-writes";
         if !breakage.is_undecided && !self.values.failed_probes.iter().any(seed) {
             let about = format!(
                 "writes without faults break the service ({})",
@@ -291,7 +297,7 @@ impl Probes<'_, '_> {
         let works = |keys: &u32| (self.run_checked(&self.with_open(&base, Keys(*keys)))).is_ok();
         match (FEW_KEYS.into_iter().find(works), unfit) {
             (Some(keys), unfit) => return Some((keys, unfit)),
-            (None, Unfit::Broke(it)) => self.report_plain_load(&it),
+            (None, Unfit::Broke(failed)) => self.report_plain_load(&failed),
             (None, Unfit::Rejected(_)) => {}
         }
         None
@@ -303,12 +309,16 @@ fn rejection(run: &Observed, end: Duration) -> Option<String> {
     let Some(first) = run.acknowledged(1).filter(|at| *at < end) else {
         return Some("no write succeeded".to_string());
     };
-    let failed = run.failed_writes.iter().filter(|it| **it > first).count();
+    let failed = run
+        .failed_writes
+        .iter()
+        .filter(|time| **time > first)
+        .count();
     (failed * 20 > run.writes.len()).then(|| format!("{failed} writes failed"))
 }
 
 /// Returns whether a write succeeded after one had failed in a service that had `started`.
 fn resumes_writes(run: &Observed, started: Duration) -> bool {
-    let failure = run.failed_writes.iter().find(|it| **it > started);
+    let failure = run.failed_writes.iter().find(|time| **time > started);
     failure.is_some_and(|at| run.writes_from(*at).next().is_some())
 }

@@ -179,7 +179,11 @@ impl Survey {
     /// Surveys a failing run of `plan`, which is a reduction of `original`. Returns `None` if the
     /// operations have fixed times.
     pub(super) fn new(original: &Plan, plan: &Plan, run: &FailingRun) -> Option<Survey> {
-        if plan.workloads.iter().any(|it| it.last_at().is_some()) {
+        if plan
+            .workloads
+            .iter()
+            .any(|workload| workload.last_at().is_some())
+        {
             return None;
         }
         let evidence = Evidence::new(plan, run);
@@ -204,7 +208,10 @@ impl Survey {
             When::On(trigger) => trigger.within.map_or(Duration::ZERO, |within| within.min),
             _ => Duration::ZERO,
         };
-        let has_witness = evidence.workloads.iter().any(|it| it.is_involved);
+        let has_witness = evidence
+            .workloads
+            .iter()
+            .any(|workload| workload.is_involved);
         let workloads = plan.workloads.iter().zip(&evidence.workloads);
         let workloads = workloads.map(|(workload, activity)| {
             let prior = match (activity.is_involved, has_witness) {
@@ -280,16 +287,16 @@ impl Survey {
         let counts = std::iter::successors(Some(0), |count| Some(count + 1 + count / 3));
         for count in counts.take_while(|count| 2 * count <= total) {
             for removed in [count, total - count] {
-                add(&|it| it.faults = removed);
-                add(&|it| it.late_faults = removed);
+                add(&|edited| edited.faults = removed);
+                add(&|edited| edited.late_faults = removed);
             }
         }
         for level in 0..=QUIET_LIMITS.len() {
-            (0..from.quiet.len()).for_each(|period| add(&|it| it.quiet[period] = level));
+            (0..from.quiet.len()).for_each(|period| add(&|edited| edited.quiet[period] = level));
         }
-        (0..self.workloads.len()).for_each(|count| add(&|it| it.workloads = count));
-        (0..=CLIENT_LIMITS.len()).for_each(|level| add(&|it| it.clients = level));
-        add(&|it| it.has_fewer_nodes = self.may_remove_nodes && !it.has_fewer_nodes);
+        (0..self.workloads.len()).for_each(|count| add(&|edited| edited.workloads = count));
+        (0..=CLIENT_LIMITS.len()).for_each(|level| add(&|edited| edited.clients = level));
+        add(&|edited| edited.has_fewer_nodes = self.may_remove_nodes && !edited.has_fewer_nodes);
         all
     }
 
@@ -318,7 +325,7 @@ impl Survey {
         let is_prefix = kept
             .iter()
             .enumerate()
-            .all(|(i, it)| *it == (i, Duration::ZERO));
+            .all(|(i, entry)| *entry == (i, Duration::ZERO));
         let keeps_timing = is_prefix
             && self.moments.first().is_none_or(|first| *first < end)
             && (&clients, nodes) == (&self.clients, self.size.nodes);
@@ -366,7 +373,11 @@ impl Survey {
             let all = QUIET_LIMITS[..levels[period as usize]].iter();
             all.map(|(millis, prior)| (Duration::from_millis(*millis), *prior))
         };
-        let limit = |period| limits(period).next_back().map_or(Duration::MAX, |it| it.0);
+        let limit = |period| {
+            limits(period)
+                .next_back()
+                .map_or(Duration::MAX, |(limit, _)| limit)
+        };
         let (mut kept, mut longest) = (Vec::new(), [Duration::ZERO; 3]);
         let (mut shift, mut busy_until) = (Duration::ZERO, self.evidence.ready.min(self.end));
         let mut last = busy_until;
@@ -389,7 +400,8 @@ impl Survey {
         longest[Quiet::Tail as usize] = tail;
         for period in [Quiet::Lead, Quiet::Gaps, Quiet::Tail] {
             let applied = limits(period).enumerate();
-            for (level, (limit, prior)) in applied.filter(|(_, it)| it.0 < longest[period as usize])
+            for (level, (limit, prior)) in
+                applied.filter(|(_, (limit, _))| *limit < longest[period as usize])
             {
                 // A witness that follows the faults closely is probably their immediate effect.
                 let aftermath = last + limit..busy_until + Duration::from_secs(1);
@@ -468,10 +480,15 @@ impl Survey {
                 .iter()
                 .map(|(i, shift)| (&self.events[*i], *shift))
         };
-        let is_bound =
-            |name: &str| kept().any(|(it, _)| plan.faults[it.index].bind.as_deref() == Some(name));
+        let is_bound = |name: &str| {
+            kept().any(|(suspect, _)| plan.faults[suspect.index].bind.as_deref() == Some(name))
+        };
         // Without the earlier faults, another node may be the leader.
-        let may_differ = outline.kept.iter().enumerate().any(|(i, it)| it.0 != i);
+        let may_differ = outline
+            .kept
+            .iter()
+            .enumerate()
+            .any(|(i, (index, _))| *index != i);
         let knows_leader = kept().all(|(event, _)| event.first.leader.is_some())
             && (plan.profile.capabilities.leaders || plan.infers_leader());
         let mut faults = Vec::new();
@@ -546,7 +563,7 @@ fn events(
     for suspect in evidence
         .suspects
         .iter()
-        .filter(|it| it.firings[0].at <= end)
+        .filter(|suspect| suspect.firings[0].at <= end)
     {
         let length = length_of(&plan.faults[suspect.index]);
         let kind = plan.faults[suspect.index].fault.kind();
@@ -561,11 +578,14 @@ fn events(
                 firing.at.saturating_sub(*at) + at.saturating_sub(firing.at + length)
             };
             let nearest = moments.iter().map(distance).min();
-            let closeness = nearest.map_or(1.0, |it| 1.0 / (1.0 + it.as_secs_f64()));
+            let closeness = nearest.map_or(1.0, |distance| 1.0 / (1.0 + distance.as_secs_f64()));
             importance * firing.severity * (closeness * closeness + 0.02)
         };
         let id = &plan.planned_faults()[suspect.index].id;
-        let number = original.planned_faults().iter().position(|it| it.id == *id);
+        let number = original
+            .planned_faults()
+            .iter()
+            .position(|planned| planned.id == *id);
         let starts = suspect.firings.iter().map(|firing| firing.at);
         all.push(Event {
             index: suspect.index,

@@ -51,10 +51,13 @@ impl<'p> Rounds<'p> {
         let steps = plan.steps();
         let waits_for = |wait| {
             let all = steps.iter().enumerate();
-            Vec::from_iter(all.filter(|it| it.1.wait == Some(wait)).map(|it| it.0))
+            Vec::from_iter(
+                all.filter(|(_, step)| step.wait == Some(wait))
+                    .map(|(index, _)| index),
+            )
         };
-        let waits = steps.iter().filter_map(|it| it.wait);
-        let starts = waits.map(waits_for).find(|it| it.len() > 1)?;
+        let waits = steps.iter().filter_map(|step| step.wait);
+        let starts = waits.map(waits_for).find(|starts| starts.len() > 1)?;
         plan.ends_with_steps().then_some(Rounds {
             plan,
             steps,
@@ -67,7 +70,7 @@ impl<'p> Rounds<'p> {
         let end = self
             .starts
             .get(rounds.end)
-            .map_or(self.steps.len(), |it| *it);
+            .map_or(self.steps.len(), |start| *start);
         let kept = [
             &self.steps[..self.starts[0]],
             &self.steps[self.starts[rounds.start]..end],
@@ -79,7 +82,7 @@ impl<'p> Rounds<'p> {
             wait: None,
             timeout: None,
             after: Span::fixed(Duration::ZERO),
-            ends: Vec::from_iter(self.steps[end..].iter().flat_map(|it| it.ends.clone())),
+            ends: Vec::from_iter(self.steps[end..].iter().flat_map(|step| step.ends.clone())),
             bind: None,
         }));
         let steps = steps.into_iter().map(Item::Single).collect();
@@ -98,8 +101,11 @@ impl<'p> Rounds<'p> {
                 EntryKind::Healed { .. } => break,
                 EntryKind::Invoke { op, .. } if run.ops.contains(op) => involved = begun,
                 EntryKind::Effect(effect) => {
-                    let step = self.steps.iter().position(|it| *it.id == *effect.fault.id);
-                    begun = begun.max(self.starts.partition_point(|it| Some(*it) <= step));
+                    let step = self
+                        .steps
+                        .iter()
+                        .position(|step| *step.id == *effect.fault.id);
+                    begun = begun.max(self.starts.partition_point(|start| Some(*start) <= step));
                 }
                 _ => {}
             }
@@ -119,14 +125,14 @@ impl Shrinker<'_> {
         let mut is_changed = self.drop_late_rounds(run);
         while self.offer_rounds(|rounds| {
             let count = rounds.starts.len();
-            let shorter = ENDINGS.into_iter().filter(|it| it.0 < count);
+            let shorter = ENDINGS.into_iter().filter(|ending| ending.0 < count);
             (shorter.map(|(kept, timing)| (count - kept..count, timing))).collect()
         }) {
             is_changed = true;
         }
         let smaller = (self.best.nodes() > NODES && self.best.roles(NODES).is_empty())
             .then(|| to_candidate(without_orphans(with_nodes(&self.best, NODES))));
-        self.offer_once(Vec::from_iter(smaller.flatten().map(|it| (it, 0)))) || is_changed
+        self.offer_once(Vec::from_iter(smaller.flatten().map(|plan| (plan, 0)))) || is_changed
     }
 
     /// Finds the round that did the damage by bisection, and ends the plan with it.

@@ -25,7 +25,10 @@ fn long() -> Plan {
 }
 
 fn time_of(plan: &Plan, id: &str) -> Option<Duration> {
-    let fault = plan.faults.iter().find(|it| it.id.as_deref() == Some(id))?;
+    let fault = plan
+        .faults
+        .iter()
+        .find(|scheduled| scheduled.id.as_deref() == Some(id))?;
     match fault.when {
         When::At(at) => Some(at),
         _ => None,
@@ -155,14 +158,18 @@ steps:
 fn remaining_steps(needed: &[&str], least_timing: usize) -> Vec<String> {
     let original = plan(&parse("rounds", ROUNDS).unwrap(), 1);
     let fails = |plan: &Plan, timing| {
-        let has = |id: &&str| plan.faults.iter().any(|it| it.id.as_deref() == Some(id));
+        let has = |id: &&str| {
+            plan.faults
+                .iter()
+                .any(|scheduled| scheduled.id.as_deref() == Some(id))
+        };
         needed.iter().all(has) && (has(&"cut-1") || timing >= least_timing)
     };
     let mut oracle = Counting(fails, vec![]);
     let mut shrinker = Shrinker::new(&original, &run_of(&original), &mut oracle);
     shrinker.descend(&run_of(&original));
     let steps = shrinker.best.steps();
-    let ended = Vec::from_iter(steps.iter().flat_map(|it| &it.ends));
+    let ended = Vec::from_iter(steps.iter().flat_map(|step| &step.ends));
     for fault in &shrinker.best.faults {
         assert!(
             ended.contains(&fault.id.as_ref().unwrap()),
@@ -170,7 +177,7 @@ fn remaining_steps(needed: &[&str], least_timing: usize) -> Vec<String> {
             fault.id
         );
     }
-    steps.iter().map(|it| it.id.clone()).collect()
+    steps.iter().map(|step| step.id.clone()).collect()
 }
 
 #[test]

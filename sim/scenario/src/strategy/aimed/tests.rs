@@ -140,7 +140,7 @@ fn sequences_name_no_roles_if_the_system_has_no_leaders() {
     Arc::make_mut(&mut scenario.profile).capabilities.leaders = false;
     let sequences = (0..40).flat_map(|seed| super::draw(&scenario, seed, 5, 100));
     let targets: Vec<Target> = sequences
-        .flat_map(|it| faults::targets(&*it.fault))
+        .flat_map(|scheduled| faults::targets(&*scheduled.fault))
         .collect();
     assert!(targets.contains(&Target::One));
     assert!(!targets.contains(&Target::LEADER) && !targets.contains(&Target::OneFollower));
@@ -168,7 +168,9 @@ fn sequences_arm_only_the_listed_failpoints() {
         let faults = (0..20).flat_map(|seed| super::draw(&scenario, seed, 3, 100));
         let point =
             |fault: &dyn faults::Fault| Some(fault.to_yaml().get("point")?.as_str()?.to_string());
-        faults.filter_map(|it| point(&*it.fault)).collect()
+        faults
+            .filter_map(|scheduled| point(&*scheduled.fault))
+            .collect()
     };
     assert!(armed("{ aimed: {} }").len() > 1);
     assert_eq!(

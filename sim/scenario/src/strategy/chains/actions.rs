@@ -38,12 +38,16 @@ enum Disturbance {
 /// Returns the requests that the scenario's chains may make.
 pub(super) fn requests(scenario: &Scenario) -> Vec<Request<'_>> {
     let kinds = allowed_kinds(scenario).into_iter().filter_map(faults::find);
-    let kinds = kinds.filter(|it| matches!(it.family, Family::Admin | Family::Membership));
+    let kinds = kinds.filter(|kind| matches!(kind.family, Family::Admin | Family::Membership));
     let mut all = Vec::new();
-    for kind in kinds.filter(|it| scenario.why_not_drawn(it).is_none()) {
-        let declared = scenario.profile.binary.iter().flat_map(|it| it.actions());
+    for kind in kinds.filter(|kind| scenario.why_not_drawn(kind).is_none()) {
+        let declared = scenario
+            .profile
+            .binary
+            .iter()
+            .flat_map(|binary| binary.actions());
         match kind.name == Action::NAME {
-            true => all.extend(declared.map(|it| Request::Declared(&it.name))),
+            true => all.extend(declared.map(|action| Request::Declared(&action.name))),
             false => all.push(Request::BuiltIn(kind)),
         }
     }

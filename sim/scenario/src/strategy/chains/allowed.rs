@@ -11,7 +11,7 @@ use crate::{
 /// Returns whether the system lets chains use a kind that the swarm selects.
 fn is_usable(scenario: &Scenario, kind: &FaultKind) -> bool {
     let mut binary = scenario.profile.binary.iter();
-    let has_templates = binary.any(|it| !it.templates().is_empty());
+    let has_templates = binary.any(|binary| !binary.templates().is_empty());
     scenario.why_no_effect(kind).is_none()
         && (!has_templates || scenario.why_not_drawn(kind).is_none())
         && kind.includes.iter().all(|other| scenario.supports(other))
@@ -24,7 +24,7 @@ fn selected_kinds(scenario: &Scenario) -> Vec<&'static FaultKind> {
         true => Vec::from_iter(
             faults::REGISTRY
                 .iter()
-                .filter(|it| it.name != faults::PROMOTE),
+                .filter(|kind| kind.name != faults::PROMOTE),
         ),
         false => scenario.swarm_kinds().collect(),
     }
@@ -33,7 +33,11 @@ fn selected_kinds(scenario: &Scenario) -> Vec<&'static FaultKind> {
 /// Returns the kinds of fault that chains may use.
 pub(super) fn allowed_kinds(scenario: &Scenario) -> Vec<&'static str> {
     let kinds = selected_kinds(scenario).into_iter();
-    let mut all = Vec::from_iter(kinds.filter(|it| is_usable(scenario, it)).map(|it| it.name));
+    let mut all = Vec::from_iter(
+        kinds
+            .filter(|kind| is_usable(scenario, kind))
+            .map(|kind| kind.name),
+    );
     // A single operation is the smallest burst.
     all.extend(all.contains(&Spike::NAME).then_some(SendOps::NAME));
     all
@@ -44,5 +48,5 @@ pub(crate) fn allows(scenario: &Scenario, name: &str) -> bool {
     let kinds = selected_kinds(scenario);
     kinds
         .iter()
-        .any(|it| it.name == name && is_usable(scenario, it))
+        .any(|kind| kind.name == name && is_usable(scenario, kind))
 }

@@ -20,7 +20,9 @@ fn kinds(scenario: &Scenario, nodes: u32) -> Vec<&'static str> {
 }
 
 fn sites(scenario: &Scenario) -> &[AssertionSite] {
-    scenario.calibration().map_or(&[], |it| &it.assertions)
+    scenario
+        .calibration()
+        .map_or(&[], |calibration| &calibration.assertions)
 }
 
 /// Returns the reason why the chain does not apply, if any.
@@ -89,8 +91,8 @@ impl Timeline<'_> {
     /// Restarts the node of `site`, because a process reports only its first pass. Returns false if
     /// the fault should instead aim at the first pass of the run.
     fn restart_reporter(&mut self, site: &AssertionSite) -> bool {
-        let node = site.node.map(|it| it.to_u32());
-        let Some(node) = node.filter(|it| *it <= self.nodes && self.allows(Kill::NAME)) else {
+        let node = site.node.map(|node| node.to_u32());
+        let Some(node) = node.filter(|node| *node <= self.nodes && self.allows(Kill::NAME)) else {
             return false;
         };
         if self.is_empty() && self.one_in(3) {

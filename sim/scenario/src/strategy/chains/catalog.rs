@@ -47,14 +47,20 @@ impl Chain {
             Chain::AtAssertion => entry(5, None, Timeline::at_assertion),
             Chain::Deploy => entry(3, Some(Stop::NAME), Timeline::deploy),
             // These also have seeds of their own, in `StackCases`.
-            Chain::Dependency => entry(1, None, |it| it.any_stack_case(Chain::Dependency)),
-            Chain::BetweenCalls => entry(1, None, |it| it.any_stack_case(Chain::BetweenCalls)),
+            Chain::Dependency => entry(1, None, |timeline| {
+                timeline.any_stack_case(Chain::Dependency)
+            }),
+            Chain::BetweenCalls => entry(1, None, |timeline| {
+                timeline.any_stack_case(Chain::BetweenCalls)
+            }),
             Chain::LongTail => entry(3, partition, Timeline::long_tail),
             Chain::Stall => entry(2, None, Timeline::stall),
             Chain::AbsentClient => entry(3, Some(Pause::NAME), Timeline::absent_client),
             Chain::Action => entry(5, None, Timeline::action),
             // The swarm's picked kinds fill this time.
-            Chain::Random => entry(1, None, |it| it.wait(it.pace.failover * 8)),
+            Chain::Random => entry(1, None, |timeline| {
+                timeline.wait(timeline.pace.failover * 8)
+            }),
         }
     }
 
@@ -107,7 +113,7 @@ impl Chain {
             && !scenario
                 .workloads
                 .iter()
-                .any(|it| may_hold(&**it, &scenario.service))
+                .any(|workload| may_hold(&**workload, &scenario.service))
         {
             return Some("it needs a workload whose clients hold locks".to_string());
         }
@@ -135,9 +141,9 @@ impl Chain {
 pub(in crate::strategy) fn turns(scenario: &Scenario, nodes: u32) -> Vec<(Chain, u32)> {
     use Chain::*;
     let chains = scenario.swarm_shape.chains.iter().flat_map(Chains::list);
-    let chains = Vec::from_iter(chains.filter(|it| it.why_unfit(scenario, nodes).is_none()));
+    let chains = Vec::from_iter(chains.filter(|chain| chain.why_unfit(scenario, nodes).is_none()));
     let is_named = scenario.swarm_shape.chains != Some(Chains::All);
-    let has_rounds = !is_named && chains.iter().any(|it| it.has_rounds());
+    let has_rounds = !is_named && chains.iter().any(|chain| chain.has_rounds());
     let turns = |chain: Chain| {
         let count = match chain {
             // Each chain that a scenario names matters to it.

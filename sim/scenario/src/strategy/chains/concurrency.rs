@@ -34,7 +34,11 @@ pub(super) fn ways_to_stall(scenario: &Scenario) -> Vec<&'static str> {
         (FailpointFault::NAME, 7),
         (Slow::NAME, 2),
     ];
-    let has_points = scenario.service.failpoints.iter().any(|it| !it.only_moves);
+    let has_points = scenario
+        .service
+        .failpoints
+        .iter()
+        .any(|point| !point.only_moves);
     let is_usable = |kind| allows(scenario, kind) && (has_points || kind != FailpointFault::NAME);
     let allowed = all.into_iter().filter(|(kind, _)| is_usable(*kind));
     allowed
@@ -126,7 +130,7 @@ impl Timeline<'_> {
                     .service
                     .failpoints
                     .iter()
-                    .filter(|it| !it.only_moves);
+                    .filter(|point| !point.only_moves);
                 let point = *self.pick(&Vec::from_iter(points));
                 (
                     point.name.to_string(),
@@ -239,7 +243,7 @@ mod tests {
     #[test]
     fn every_kind_of_place_is_drawn() {
         for (word, kind) in StallPoint::WORDS {
-            assert!(PLACES.iter().any(|it| it.contains(kind)), "{word}");
+            assert!(PLACES.iter().any(|place| place.contains(kind)), "{word}");
         }
     }
 }

@@ -97,8 +97,8 @@ impl Timeline<'_> {
     /// Crashes a node at a file operation, within the step that it belongs to, or soon after it.
     pub(super) fn crash_at_call(&mut self) {
         let due = self.due_site();
-        let site =
-            (due.clone()).unwrap_or_else(|| self.any_site(|it| it.cause != SiteCause::Recovery));
+        let site = (due.clone())
+            .unwrap_or_else(|| self.any_site(|site| site.cause != SiteCause::Recovery));
         if site.cause == SiteCause::Recovery {
             return self.crash_twice(Some(site));
         }
@@ -137,7 +137,7 @@ impl Timeline<'_> {
         let is_near = |other: &Site| {
             other.cause == site.cause && (other.writes..=other.writes * 4).contains(&site.writes)
         };
-        let near = self.pace.sites.iter().filter(|it| is_near(it)).count() as u32;
+        let near = self.pace.sites.iter().filter(|site| is_near(site)).count() as u32;
         let rounds = (near / self.nodes).clamp(1, self.pick(&[1, 2, 3]));
         let more = (self.pace.restart + self.pace.failover / 2) * (rounds - 1);
         for index in 0..rounds * self.nodes {

@@ -15,15 +15,19 @@ impl Timeline<'_> {
     /// Fails a call, lets the service work with the consequences, and then usually ends its process.
     /// A seed with a turn fails either reads or changes, so that a bug in one cannot hide the others.
     pub(super) fn disk_error(&mut self) {
-        let turn = self.pace.fault.filter(|it| it.chain() == Chain::DiskError);
-        let reads = turn.map_or_else(|| self.one_in(5), |it| it == SiteFault::ReadError);
+        let turn = self
+            .pace
+            .fault
+            .filter(|fault| fault.chain() == Chain::DiskError);
+        let reads = turn.map_or_else(|| self.one_in(5), |turn| turn == SiteFault::ReadError);
         let fault = [SiteFault::Error, SiteFault::ReadError][usize::from(reads)];
         match self.due_site() {
             Some(site) => self.fail_at(&site, fault),
             None if reads && self.one_in(2) => self.fail_first_reads(),
             None => {
                 let is_frequent = !self.one_in(3);
-                let site = self.any_site(|it| fault.fits(it) && (it.is_frequent() || !is_frequent));
+                let site =
+                    self.any_site(|site| fault.fits(site) && (site.is_frequent() || !is_frequent));
                 self.fail_at(&site, fault);
             }
         }

@@ -108,9 +108,9 @@ impl Timeline<'_> {
         self.add_now(build::kill(&followers[1], window + failover / 2));
         let other = self.name_targets();
         self.wait(failover / 4);
-        let site = self.site(|it| {
+        let site = self.site(|site| {
             matches!(
-                it.cause,
+                site.cause,
                 SiteCause::CatchUp | SiteCause::Failover | SiteCause::Recovery
             )
         });

@@ -124,11 +124,11 @@ pub(super) fn play(timeline: &mut Timeline<'_>, main: Chain, budget: u64) {
     timeline.begin_steps();
     // A leader is inferred from a few writes.
     timeline.rush(timeline.time_for(10));
-    let own = MOVES.iter().filter(|it| it.2.contains(&main));
+    let own = MOVES.iter().filter(|odds| odds.2.contains(&main));
     let mut rounds = Rounds {
         favourites: own
             .chain([timeline.rng.pick(MOVES)])
-            .map(|it| it.0)
+            .map(|odds| odds.0)
             .collect(),
         timeline,
         away: VecDeque::new(),
@@ -158,7 +158,10 @@ pub(super) fn play(timeline: &mut Timeline<'_>, main: Chain, budget: u64) {
 
 impl Rounds<'_, '_> {
     fn plays(&mut self, what: Move) -> bool {
-        let odds = MOVES.iter().find(|it| it.0 == what).map_or(1, |it| it.1);
+        let odds = MOVES
+            .iter()
+            .find(|odds| odds.0 == what)
+            .map_or(1, |odds| odds.1);
         match self.favourites.contains(&what) {
             true => self.rng.ratio(3, 4),
             false => self.one_in(odds),
@@ -211,7 +214,7 @@ impl Rounds<'_, '_> {
             .pace
             .sites
             .iter()
-            .any(|it| it.cause == SiteCause::Failover);
+            .any(|site| site.cause == SiteCause::Failover);
         let point = match saves || (self.plan.profile.capabilities.durable && !self.one_in(3)) {
             true => self.any_change(Side::After),
             false => CallPoint::Send(Side::Before),
@@ -239,14 +242,14 @@ impl Rounds<'_, '_> {
     fn depose(&mut self, leader: Target, holds_messages: bool) {
         let mut others = self.followers();
         others.push(self.leader());
-        others.retain(|it| *it != leader);
+        others.retain(|node| *node != leader);
         let (leader, follower) = (&leader, &others[0]);
         if holds_messages && !self.one_in(3) {
             self.hold_messages([leader, follower]);
         }
         let (mut ids, is_due) = (vec![], std::mem::take(&mut self.is_due));
         if !is_due && !self.plays(Move::Quiet) {
-            ids = self.ids_of(|it| it.limit_reach(leader, follower));
+            ids = self.ids_of(|timeline| timeline.limit_reach(leader, follower));
             self.start_writes(leader);
         }
         if self.plays(Move::Tail) {
@@ -254,7 +257,7 @@ impl Rounds<'_, '_> {
                 build::isolate(leader, From, self.pace.failover * LONG),
                 self.pace.operation,
             );
-            ids.extend(self.ids_of(|it| it.add_now(mute)));
+            ids.extend(self.ids_of(|timeline| timeline.add_now(mute)));
             let (batches, count) = self.pick(&[(1, 1), (1, 3), (1, 8), (1, 8), (3, 8)]);
             for _ in 0..batches {
                 self.send(true, leader, count);
@@ -266,9 +269,9 @@ impl Rounds<'_, '_> {
             // The next quorum depends on what the leader has stored.
             self.bounce(leader);
             self.end(ids);
-            ids = self.ids_of(|it| it.remove(follower, isolates));
+            ids = self.ids_of(|timeline| timeline.remove(follower, isolates));
         } else {
-            ids.extend(self.ids_of(|it| it.remove(leader, isolates)));
+            ids.extend(self.ids_of(|timeline| timeline.remove(leader, isolates)));
         }
         if self.plays(Move::Forget) {
             self.bounce(&Target::All);

@@ -39,7 +39,7 @@ impl Timeline<'_> {
 
     /// Delays whatever comes next, if that is a step.
     pub(super) fn delay_step(&mut self, time: Duration) {
-        if self.steps.last().is_some_and(|it| !it.ends.is_empty()) {
+        if self.steps.last().is_some_and(|step| !step.ends.is_empty()) {
             self.open_step();
         }
         if let Some(step) = self.steps.last_mut() {
@@ -67,7 +67,7 @@ impl Timeline<'_> {
 
     /// Names the subject of the event that was awaited last.
     pub(super) fn name_subject(&mut self, name: &str) {
-        let wait = self.steps.iter_mut().rfind(|it| it.wait.is_some());
+        let wait = self.steps.iter_mut().rfind(|step| step.wait.is_some());
         wait.expect("a step waits").bind = Some(name.to_string());
     }
 
@@ -75,6 +75,10 @@ impl Timeline<'_> {
     pub(super) fn ids_of(&mut self, draw: impl FnOnce(&mut Self)) -> Vec<String> {
         let first = self.faults.len();
         draw(self);
-        Vec::from_iter(self.faults[first..].iter().flat_map(|it| it.id.clone()))
+        Vec::from_iter(
+            self.faults[first..]
+                .iter()
+                .flat_map(|occurrence| occurrence.id.clone()),
+        )
     }
 }

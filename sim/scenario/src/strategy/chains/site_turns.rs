@@ -20,13 +20,13 @@ pub(crate) fn combinations(scenario: &Scenario) -> Vec<(Site, SiteFault)> {
     }
     let chains = turns(scenario, scenario.cluster.smallest());
     let mut faults = Vec::from(SiteFault::ALL);
-    faults.retain(|it| chains.iter().any(|(chain, _)| *chain == it.chain()));
-    faults.retain(|it| *it != SiteFault::Stall || allows(scenario, Preempt::NAME));
+    faults.retain(|fault| chains.iter().any(|(chain, _)| *chain == fault.chain()));
+    faults.retain(|fault| *fault != SiteFault::Stall || allows(scenario, Preempt::NAME));
     let has_leader = scenario.cluster.smallest() > 1
         && scenario.can_target_leader()
-        && scenario
-            .calibration()
-            .is_some_and(|it| it.leader.is_some() && it.dependencies.is_empty());
+        && scenario.calibration().is_some_and(|calibration| {
+            calibration.leader.is_some() && calibration.dependencies.is_empty()
+        });
     let mut all = Vec::new();
     for site in sites_of(scenario) {
         // The other sites occur while roles change, or in only one role.
@@ -35,7 +35,7 @@ pub(crate) fn combinations(scenario: &Scenario) -> Vec<(Site, SiteFault)> {
             false => &[None],
         };
         for on in roles.iter().copied() {
-            let fitting = faults.iter().filter(|it| it.fits(&site));
+            let fitting = faults.iter().filter(|fault| fault.fits(&site));
             all.extend(fitting.map(|fault| (Site { on, ..site.clone() }, *fault)));
         }
     }
@@ -53,7 +53,7 @@ pub(super) fn due_site(draft: &Draft<'_>, chain: Chain) -> Option<(Site, SiteFau
         draft.turn as usize % turns.len(),
     );
     let order = order(turns, round);
-    let count = |of: &[Chain]| of.iter().filter(|it| **it == chain).count() as u64;
+    let count = |of: &[Chain]| of.iter().filter(|other| **other == chain).count() as u64;
     // Most seeds of `stall` hold up threads that change no file.
     let period = if chain == Chain::Stall {
         1 + u64::from(draft.nodes)

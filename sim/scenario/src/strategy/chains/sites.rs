@@ -23,7 +23,7 @@ impl Timeline<'_> {
 
     /// Returns the site whose turn it is, once, if the run's values reach it.
     pub(super) fn due_site(&mut self) -> Option<Site> {
-        (self.pace.due.take()).filter(|it| it.value_size <= self.pace.value_size)
+        (self.pace.due.take()).filter(|site| site.value_size <= self.pace.value_size)
     }
 
     /// Like [`site`](Self::site), but falls back to any file, since the probes can miss sites.
@@ -36,7 +36,7 @@ impl Timeline<'_> {
 
     /// Draws a site of this call that the load reaches often.
     pub(super) fn common_site(&mut self, call: FileCall) -> Site {
-        self.any_site(|it| it.cause == SiteCause::Load && it.call == call && it.writes < 50)
+        self.any_site(|site| site.cause == SiteCause::Load && site.call == call && site.writes < 50)
     }
 
     /// Makes a node reach `site`, and returns the trigger for that call.
@@ -93,7 +93,7 @@ impl Timeline<'_> {
     pub(super) fn writes_until(&self, site: &Site) -> u64 {
         let by_bytes = site
             .bytes
-            .and_then(|it| it.checked_div(self.pace.value_size));
+            .and_then(|bytes| bytes.checked_div(self.pace.value_size));
         let measured = by_bytes.unwrap_or(u64::MAX).min(site.writes) * 5 / 4 + 12;
         // Larger values are costly.
         let affordable = self.pace.budget(self.nodes) / self.pace.operation_cost / 2;

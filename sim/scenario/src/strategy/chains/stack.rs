@@ -83,29 +83,38 @@ fn cases(scenario: &Scenario, chain: Chain) -> Vec<StackCase> {
     let (dependencies, mut all) = (scenario.dependencies(), Vec::<StackCase>::new());
     let mut add = |words: &[&str], step| {
         let name = words.join(" ");
-        if all.iter().all(|it| it.name != name) {
+        if all.iter().all(|case| case.name != name) {
             all.push(StackCase { name, step });
         }
     };
     if chain == Chain::Dependency {
         for (failure, word, kinds) in FAILURES {
             let is_allowed = kinds.iter().any(|kind| allows(scenario, kind));
-            for it in dependencies.iter().filter(|_| is_allowed) {
+            for dependency in dependencies.iter().filter(|_| is_allowed) {
                 add(
-                    &[&it.callee.0, word],
-                    Step::Fail(it.callee.clone(), failure),
+                    &[&dependency.callee.0, word],
+                    Step::Fail(dependency.callee.clone(), failure),
                 );
             }
         }
     } else if allows(scenario, Kill::NAME) {
-        let longest = dependencies.iter().map(|it| it.requests.to_u32()).max();
+        let longest = dependencies
+            .iter()
+            .map(|dependency| dependency.requests.to_u32())
+            .max();
         for first in (1..=longest.unwrap_or(0)).step_by(KILLS as usize) {
-            for it in dependencies {
-                let requests = Vec::from_iter((first..=it.requests.to_u32()).take(KILLS as usize));
+            for dependency in dependencies {
+                let requests =
+                    Vec::from_iter((first..=dependency.requests.to_u32()).take(KILLS as usize));
                 if let Some(last) = requests.last() {
                     let range = format!("{first}-{last}");
-                    let words = [&it.caller.0, "killed at", &it.callee.0, &range];
-                    add(&words, Step::Kill(it.clone(), requests));
+                    let words = [
+                        &dependency.caller.0,
+                        "killed at",
+                        &dependency.callee.0,
+                        &range,
+                    ];
+                    add(&words, Step::Kill(dependency.clone(), requests));
                 }
             }
         }
@@ -191,7 +200,7 @@ pub(in crate::strategy) fn stack_turn(slots: &[Option<Chain>], seed: u64) -> (Op
         seed / slots.len() as u64,
         (seed % slots.len() as u64) as usize,
     );
-    let count = |part: &[Option<Chain>]| part.iter().filter(|it| **it == slots[index]).count();
+    let count = |part: &[Option<Chain>]| part.iter().filter(|slot| **slot == slots[index]).count();
     let earlier = round * count(slots) as u64 + count(&slots[..index]) as u64;
     (slots[index], earlier)
 }
@@ -221,7 +230,7 @@ fn draw_load(draft: &mut Draft<'_>, chain: Chain, case: &StackCase) -> Pace {
         arguments.push(SharedArgument::Keys(1));
         plan.stated.keep("workloads.*.mix");
     }
-    if !plan.faults.is_empty() || plan.swarm.iter().any(|it| !it.vary.0.is_empty()) {
+    if !plan.faults.is_empty() || plan.swarm.iter().any(|swarm| !swarm.vary.0.is_empty()) {
         arguments.clear();
     }
     for argument in arguments {
@@ -284,8 +293,11 @@ impl Timeline<'_> {
     }
 
     fn has_leader(&self, role: &RoleName) -> bool {
-        let leader = self.plan.calibration().and_then(|it| it.leader);
-        leader.is_some_and(|it| self.plan.nodes_of(role, self.nodes).contains(&it))
+        let leader = self
+            .plan
+            .calibration()
+            .and_then(|calibration| calibration.leader);
+        leader.is_some_and(|leader| self.plan.nodes_of(role, self.nodes).contains(&leader))
     }
 
     fn fail(&mut self, target: &Target, failure: Failure, round: u64) {
@@ -306,7 +318,7 @@ impl Timeline<'_> {
                 let (period, way) = (self.pace.operation * 2, (Direction::To, Links::Peers));
                 let length = (period * LATE_PERIODS).min(self.time_for(200));
                 let starts = (0..LATE_PERIODS).map(|index| period * index);
-                for start in starts.filter(|it| *it < length) {
+                for start in starts.filter(|start| *start < length) {
                     let late = build::delay(target, way, Span::fixed(period), period / 4);
                     self.add(self.here().after(start), late);
                 }
@@ -321,7 +333,7 @@ impl Timeline<'_> {
                 }
                 let down = self.moment();
                 let mut caches = self.plan.caches(self.nodes).into_iter();
-                match caches.any(|it| target.named().contains(&Party::Node(it))) {
+                match caches.any(|cache| target.named().contains(&Party::Node(cache))) {
                     true => self.cut_power(self.here(), target, down),
                     false => self.crash(self.here(), target, down),
                 }
@@ -351,9 +363,11 @@ impl Timeline<'_> {
     /// Loses the response to each request of each caller's series in turn.
     fn lose_replies(&mut self, role: &RoleName) {
         let all = self.plan.dependencies().iter();
-        for it in all.filter(|it| it.callee == *role) {
-            for request in 1..=it.requests.to_u32() {
-                if let Some(start) = self.await_send(Side::Before, [role, &it.caller], request) {
+        for dependency in all.filter(|dependency| dependency.callee == *role) {
+            for request in 1..=dependency.requests.to_u32() {
+                if let Some(start) =
+                    self.await_send(Side::Before, [role, &dependency.caller], request)
+                {
                     let (target, links) = (Target::SUBJECT, Links::Peers);
                     self.add(start, Box::new(ResetConnections { target, links }));
                 }
@@ -363,8 +377,12 @@ impl Timeline<'_> {
     }
 
     /// Kills a caller after it has sent a request, which therefore is the last one to take effect.
-    fn kill_caller(&mut self, it: &Dependency, request: u32) {
-        if let Some(start) = self.await_send(Side::After, [&it.caller, &it.callee], request) {
+    fn kill_caller(&mut self, dependency: &Dependency, request: u32) {
+        if let Some(start) = self.await_send(
+            Side::After,
+            [&dependency.caller, &dependency.callee],
+            request,
+        ) {
             let down = self.moment();
             self.add(start, build::kill(&Target::SUBJECT, down));
             self.cost += self.pace.restart_cost;

@@ -27,7 +27,7 @@ impl Timeline<'_> {
             self.plan.finished_jobs(self.nodes),
             Vec::from_iter(1..=self.nodes),
         );
-        all.dyn_sort_by_key(|id| jobs.iter().any(|it| it.0 == *id));
+        all.dyn_sort_by_key(|id| jobs.iter().any(|job| job.0 == *id));
         Target::node(all[index as usize])
     }
 
@@ -50,7 +50,7 @@ impl Timeline<'_> {
     /// Returns the target for the leader or, equally often, for another node.
     pub(super) fn any_node(&mut self) -> Target {
         let (jobs, mut others) = (self.plan.finished_jobs(self.nodes), self.followers());
-        others.retain(|other| jobs.iter().all(|it| Target::node(it.0) != *other));
+        others.retain(|other| jobs.iter().all(|job| Target::node(job.0) != *other));
         let follower = others.pop().filter(|_| self.one_in(2));
         follower.unwrap_or_else(|| self.leader())
     }
@@ -58,7 +58,7 @@ impl Timeline<'_> {
     /// Returns the target for a role that serves no clients, or else for one follower.
     pub(super) fn coordinator(&mut self) -> Target {
         let binary = self.plan.profile.binary.as_ref();
-        let roles = binary.map_or(&[][..], |it| &it.roles);
+        let roles = binary.map_or(&[][..], |binary| &binary.roles);
         let indexes = Vec::from_iter(
             (0..roles.len()).filter(|i| !roles[*i].serves_clients && !roles[*i].is_job),
         );
@@ -70,7 +70,12 @@ impl Timeline<'_> {
 
     /// Draws one of the `choices` whose `kind` of fault is allowed.
     fn pick_allowed<T: Copy>(&mut self, choices: &[T], kind: fn(T) -> &'static str) -> T {
-        let allowed = Vec::from_iter(choices.iter().copied().filter(|it| self.allows(kind(*it))));
+        let allowed = Vec::from_iter(
+            choices
+                .iter()
+                .copied()
+                .filter(|choice| self.allows(kind(*choice))),
+        );
         match allowed.is_empty() {
             true => self.pick(choices),
             false => self.pick(&allowed),
@@ -134,7 +139,7 @@ impl Timeline<'_> {
         let minority = [leader, others.remove(0)];
         let pairs = minority
             .iter()
-            .flat_map(|it| others.iter().map(|other| [it.clone(), other.clone()]));
+            .flat_map(|party| others.iter().map(|other| [party.clone(), other.clone()]));
         self.add_now(build::partition(
             Shape::Cut(pairs.collect()),
             Direction::Both,

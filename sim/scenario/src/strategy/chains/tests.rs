@@ -71,10 +71,14 @@ fn links_flap_no_faster_than_a_plan_allows() {
     let faults = Vec::from_iter(
         plans(&[fast, swarm], 30)
             .iter()
-            .flat_map(|it| it.faults.clone()),
+            .flat_map(|plan| plan.faults.clone()),
     );
-    assert!(faults.iter().any(|it| it.fault.kind() == "flap"));
-    assert!(faults.iter().all(|it| it.fault.is_sound()));
+    assert!(
+        faults
+            .iter()
+            .any(|scheduled| scheduled.fault.kind() == "flap")
+    );
+    assert!(faults.iter().all(|scheduled| scheduled.fault.is_sound()));
 }
 
 #[test]
@@ -93,7 +97,7 @@ fn chains_use_only_the_swarms_kinds() {
     let kinds: BTreeSet<_> = plans
         .iter()
         .flat_map(|plan| &plan.faults)
-        .map(|it| it.fault.kind())
+        .map(|scheduled| scheduled.fault.kind())
         .collect();
     assert_eq!(kinds, ["partition", "pause"].into());
 }
@@ -106,7 +110,7 @@ fn without_the_kinds_that_lose_data_crashes_are_plain_kills() {
         let swarm = format!("swarm: {{ chains: all, aimed: {{}}, kinds: [{kinds}] }}");
         let text: String = plans(&[&swarm, CALIBRATION], 60)
             .iter()
-            .map(|it| it.to_yaml_text())
+            .map(|plan| plan.to_yaml_text())
             .collect();
         assert!(text.contains("kill:"));
         [
@@ -115,7 +119,7 @@ fn without_the_kinds_that_lose_data_crashes_are_plain_kills() {
             "lose-unsynced",
             "torn-write",
         ]
-        .map(|it| text.contains(it))
+        .map(|word| text.contains(word))
     };
     assert_eq!(cuts_power(""), [false; 4]);
     assert!(cuts_power(", disk-torn-write")[0]);
@@ -127,13 +131,13 @@ fn an_error_can_hit_a_read_and_precede_a_graceful_stop() {
     let texts = Vec::from_iter(
         plans(&[swarm, CALIBRATION], 20)
             .iter()
-            .map(|it| it.to_yaml_text()),
+            .map(|plan| plan.to_yaml_text()),
     );
-    assert!(texts.iter().any(|it| it.contains("operations: [read]")));
+    assert!(texts.iter().any(|text| text.contains("operations: [read]")));
     assert!(
         texts
             .iter()
-            .any(|it| it.contains("io-error:") && it.contains("stop:"))
+            .any(|text| text.contains("io-error:") && text.contains("stop:"))
     );
 }
 
@@ -142,10 +146,10 @@ fn slow_disks(plan: &Plan) -> Vec<[Duration; 3]> {
     let slow = plan
         .faults
         .iter()
-        .filter(|it| it.fault.kind() == "disk-slow");
-    let times = |it: &crate::ScheduledFault| {
-        let mut all = [it.when.earliest(); 3];
-        (*it.fault.boxed()).parts(&mut |key, part| match (key, part) {
+        .filter(|scheduled| scheduled.fault.kind() == "disk-slow");
+    let times = |scheduled: &crate::ScheduledFault| {
+        let mut all = [scheduled.when.earliest(); 3];
+        (*scheduled.fault.boxed()).parts(&mut |key, part| match (key, part) {
             ("latency", Part::Span(span)) => all[1] = span.min,
             ("for", Part::Span(span)) => all[2] = span.min,
             _ => {}
@@ -170,11 +174,14 @@ fn the_power_fails_before_a_long_sync_ends() {
     for plan in plans(&[swarm, CALIBRATION], 20) {
         let long = slow_disks(&plan)
             .into_iter()
-            .filter(|it| it[1].as_secs() > 10);
+            .filter(|times| times[1].as_secs() > 10);
         for [start, _, length] in long {
             let period = start + Duration::from_secs(5)..start + length;
-            let mut kills = plan.faults.iter().filter(|it| it.fault.kind() == "kill");
-            assert!(kills.any(|it| period.contains(&it.when.earliest())));
+            let mut kills = plan
+                .faults
+                .iter()
+                .filter(|scheduled| scheduled.fault.kind() == "kill");
+            assert!(kills.any(|kill| period.contains(&kill.when.earliest())));
             count += 1;
         }
     }
@@ -184,11 +191,15 @@ fn the_power_fails_before_a_long_sync_ends() {
 #[test]
 fn administrative_requests_are_common_and_meet_faults() {
     let swarm = "swarm: { chains: all, kinds: [kill, partition, transfer-leader] }";
-    let has = |plan: &Plan, kind| plan.faults.iter().any(|it| it.fault.kind() == kind);
+    let has = |plan: &Plan, kind| {
+        plan.faults
+            .iter()
+            .any(|scheduled| scheduled.fault.kind() == kind)
+    };
     let plans = plans(&[swarm], 80);
     let both = plans
         .iter()
-        .filter(|it| has(it, "transfer-leader") && has(it, "partition"));
+        .filter(|plan| has(plan, "transfer-leader") && has(plan, "partition"));
     let count = both.count();
     assert!(count * 5 >= plans.len(), "{count}");
 }
@@ -215,12 +226,16 @@ fn an_outline_agrees_with_its_plan() {
             Some(outline.chain),
             main_chain(&scenario, 3, seed).map(Chain::name)
         );
-        assert!(outliner.seeds_of(outline.chain, 0..40).any(|it| it == seed));
+        assert!(
+            outliner
+                .seeds_of(outline.chain, 0..40)
+                .any(|found| found == seed)
+        );
         let features = outline
             .features
             .unwrap_or_else(|| ["power-loss".into()].into());
-        let mut needs = plan.faults.iter().map(|it| it.fault.need());
-        assert!(features.contains("power-loss") || needs.all(|it| it != "power-loss"));
+        let mut needs = plan.faults.iter().map(|scheduled| scheduled.fault.need());
+        assert!(features.contains("power-loss") || needs.all(|need| need != "power-loss"));
     }
 }
 
@@ -260,7 +275,7 @@ fn outages_outlast_the_measured_failover() {
         let longest = plan
             .planned_faults()
             .iter()
-            .map(|it| it.fault.max_duration())
+            .map(|planned| planned.fault.max_duration())
             .max();
         assert!(longest > Some(Duration::from_secs(20)), "{longest:?}");
     }
@@ -284,8 +299,8 @@ fn only_runs_of_their_own_chain_have_faults_on_messages() {
     let mut kinds = BTreeSet::new();
     for seed in 0..40 {
         let plan = plan(&scenario, seed);
-        let all = plan.faults.iter().map(|it| it.fault.kind());
-        let own = Vec::from_iter(all.filter(|it| it.starts_with("message-")));
+        let all = plan.faults.iter().map(|scheduled| scheduled.fault.kind());
+        let own = Vec::from_iter(all.filter(|kind| kind.starts_with("message-")));
         let is_main = main_chain(&scenario, plan.nodes(), seed) == Some(Chain::OneMessage);
         assert!(own.is_empty() || is_main, "{}", plan.to_yaml_text());
         kinds.extend(own);
@@ -322,12 +337,14 @@ const ROUNDS: &str = "swarm: { chains: [failover, stale-leader, next-leader, ele
 fn rounds_wait_for_events_and_end_each_removal() {
     for plan in plans(&[ROUNDS, CALIBRATION, "cluster: { nodes: 3 }"], 20) {
         assert!(plan.ends_with_steps());
-        assert!(plan.faults.iter().all(|it| it.when.is_step()));
+        assert!(plan.faults.iter().all(|scheduled| scheduled.when.is_step()));
         let (steps, text) = (plan.steps(), plan.to_yaml_text());
         assert!(text.contains("when: leader-elected"), "{text}");
-        let ended = BTreeSet::from_iter(steps.iter().flat_map(|it| &it.ends));
+        let ended = BTreeSet::from_iter(steps.iter().flat_map(|step| &step.ends));
         let faults = plan.planned_faults().iter();
-        for fault in faults.filter(|it| it.fault.max_duration() >= Duration::from_secs(12)) {
+        for fault in
+            faults.filter(|scheduled| scheduled.fault.max_duration() >= Duration::from_secs(12))
+        {
             assert!(ended.contains(&fault.id), "{} in {text}", fault.id);
         }
     }
@@ -348,8 +365,8 @@ fn rounds_aim_at_a_candidate_because_an_inferred_leader_is_known_late() {
 fn rounds_send_single_operations_only_if_clients_can_choose_a_node() {
     let sends = |clients| {
         let plans = plans(&[ROUNDS, clients], 5);
-        let mut faults = plans.iter().flat_map(|it| &it.faults);
-        faults.any(|it| it.fault.kind() == "send")
+        let mut faults = plans.iter().flat_map(|plan| &plan.faults);
+        faults.any(|scheduled| scheduled.fault.kind() == "send")
     };
     assert!(sends("clients: { timeout: 1s }"));
     assert!(!sends("clients: { sticky: each }"));
@@ -360,10 +377,13 @@ fn a_scenario_keeps_its_own_steps() {
     let steps = "steps: [{ id: own, after: 1s, pause: { target: n1, for: 1s } }]";
     for plan in plans(&[steps, "duration: 20s"], 40) {
         assert_eq!(
-            Vec::from_iter(plan.steps().iter().map(|it| &*it.id)),
+            Vec::from_iter(plan.steps().iter().map(|step| &*step.id)),
             ["own-1"]
         );
-        let due = plan.faults.iter().filter(|it| it.when.is_step());
+        let due = plan
+            .faults
+            .iter()
+            .filter(|scheduled| scheduled.when.is_step());
         assert_eq!(due.count(), 1);
     }
 }
@@ -372,8 +392,11 @@ fn a_scenario_keeps_its_own_steps() {
 fn rounds_that_cannot_send_get_a_steady_load() {
     let swarm = "swarm: { chains: [stale-leader], kinds: [kill, partition] }";
     for plan in plans(&[swarm, CALIBRATION], 20) {
-        let first = plan.steps().into_iter().take_while(|it| it.wait.is_none());
-        let idle: Duration = first.map(|it| it.after.max).sum();
+        let first = plan
+            .steps()
+            .into_iter()
+            .take_while(|step| step.wait.is_none());
+        let idle: Duration = first.map(|step| step.after.max).sum();
         assert!(idle < Duration::from_secs(6), "{}", plan.to_yaml_text());
     }
 }

@@ -159,7 +159,7 @@ impl<'p> Timeline<'p> {
     pub(super) fn keep_power(&mut self) {
         self.cuts_power = false;
         self.allowed
-            .retain(|it| ![LoseUnsynced::NAME, TornWrite::NAME].contains(it));
+            .retain(|name| ![LoseUnsynced::NAME, TornWrite::NAME].contains(name));
     }
 
     pub(super) fn cuts_power(&self) -> bool {
@@ -168,13 +168,18 @@ impl<'p> Timeline<'p> {
 
     /// States the purpose of the next fault, apart from changes of load. See [`Aim::parts`].
     pub(super) fn aim(&mut self, parts: &[&str]) {
-        let mut parts = Vec::from_iter(parts.iter().map(|it| it.to_string()));
+        let mut parts = Vec::from_iter(parts.iter().map(|part| part.to_string()));
         let (is_large, is_pinned) = (
             self.pace.value_size > 0,
             self.plan.client_options.sticky.is_some(),
         );
         // A place that was tried under one load is worth trying under another.
-        let kinds = self.plan.workloads.iter().map(|it| it.kind()).collect_set();
+        let kinds = self
+            .plan
+            .workloads
+            .iter()
+            .map(|workload| workload.kind())
+            .collect_set();
         let load = format!("{kinds:?}, large {is_large}, pinned {is_pinned}");
         parts.insert(1, format!("{} nodes, {load}", self.nodes));
         self.aims.push(Aim {
@@ -191,7 +196,7 @@ impl<'p> Timeline<'p> {
 
     /// Returns whether an aim of this run starts with `place`.
     pub(super) fn has_aimed_at(&self, place: &str) -> bool {
-        self.aims.iter().any(|it| it.parts[0] == place)
+        self.aims.iter().any(|aim| aim.parts[0] == place)
     }
 
     pub(super) fn allows(&self, kind: &str) -> bool {

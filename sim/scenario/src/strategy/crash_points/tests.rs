@@ -41,7 +41,10 @@ fn crashes(mut scenario: Scenario) -> Vec<String> {
     let points = scenario.measurements().unwrap().crash_points().unwrap();
     let crash = |(state, id): (usize, &String)| {
         let plan = plan(&scenario, (state * points.len()) as u64);
-        let entry = plan.faults.iter().find(|it| it.id.as_ref() == Some(id));
+        let entry = plan
+            .faults
+            .iter()
+            .find(|scheduled| scheduled.id.as_ref() == Some(id));
         let fault = &entry.unwrap().fault;
         format!("{id} {} {}", fault.kind(), flow(&fault.to_yaml()))
     };
@@ -59,8 +62,8 @@ fn a_name_means_the_same_for_a_service_and_a_test_program() {
         "point1-random kill { target: n1, power_loss: true, restart_after: 10ms }",
     ];
     assert_eq!(crashes(parse(1, states, |_| {}).unwrap()), expected);
-    let test = parse(1, states, |it| {
-        it.test_stall = Some(Duration::from_millis(1))
+    let test = parse(1, states, |binary| {
+        binary.test_stall = Some(Duration::from_millis(1))
     });
     assert_eq!(crashes(test.unwrap()), expected);
 }
@@ -88,8 +91,8 @@ fn invalid_states_are_rejected() {
             "the state `torn` needs the fault `disk-torn-write`",
         ),
     ] {
-        let result = parse(1, states, |it| {
-            it.unsupported_faults.push(("disk-torn-write", ""))
+        let result = parse(1, states, |binary| {
+            binary.unsupported_faults.push(("disk-torn-write", ""))
         });
         let error = result.unwrap_err().to_string();
         assert!(error.contains(expected), "{error}");

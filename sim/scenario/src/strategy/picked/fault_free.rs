@@ -11,15 +11,19 @@ use std::time::Duration;
 
 /// Returns the period in which a timed fault disrupts the network, a process or a disk, in a run
 /// that ends at `end`.
-pub(super) fn disrupted_period(it: &Occurrence, end: Duration) -> Option<Span> {
-    let PlannedStart::At(min) = it.start else {
+pub(super) fn disrupted_period(occurrence: &Occurrence, end: Duration) -> Option<Span> {
+    let PlannedStart::At(min) = occurrence.start else {
         return None;
     };
-    let max = match it.fault.written().stays_down() {
+    let max = match occurrence.fault.written().stays_down() {
         true => end,
-        false => end.min(min + it.fault.max_duration()),
+        false => end.min(min + occurrence.fault.max_duration()),
     };
-    it.fault.family().causes_outages().then_some(span(min, max))
+    occurrence
+        .fault
+        .family()
+        .causes_outages()
+        .then_some(span(min, max))
 }
 
 /// Returns, for each fault, whether to keep it. The `periods` of the kept faults leave at least

@@ -55,20 +55,27 @@ pub(super) fn subset(focus: &mut Focus<'_>) {
     focus.rng.shuffle(all);
     if focus.chain == Chain::TornWrite {
         let padding = SharedArgument::ValueSize(700, 700);
-        all.dyn_sort_by_key(|it| padding.apply(&**it, &plan.service, &plan.profile).is_none());
+        all.dyn_sort_by_key(|workload| {
+            padding
+                .apply(&**workload, &plan.service, &plan.profile)
+                .is_none()
+        });
     }
     if focus.chain == Chain::AbsentClient {
-        all.dyn_sort_by_key(|it| !may_hold(&**it, &plan.service));
+        all.dyn_sort_by_key(|workload| !may_hold(&**workload, &plan.service));
     }
     // Each of many workloads would otherwise meet few chains.
     if all.len() > 2 && focus.nodes > 1 && shares_run(focus.chain) && focus.rng.ratio(1, 2) {
         return;
     }
-    let mut asks = all.iter().map(|it| it.asks());
+    let mut asks = all.iter().map(|workload| workload.asks());
     let first = asks.position(|ops| ops.iter().any(Op::may_write));
     let rest = all.split_off(all.len().min(first.unwrap_or(0) + 1));
     // A final command may need the files of the others.
-    all.extend(rest.into_iter().filter(|it| Commands::of(&**it).is_some()));
+    all.extend(
+        rest.into_iter()
+            .filter(|workload| Commands::of(&**workload).is_some()),
+    );
 }
 
 /// Returns whether the chain's faults are as effective with several workloads as with one.
@@ -93,17 +100,24 @@ fn shares_run(chain: Chain) -> bool {
 pub(super) fn arguments(focus: &mut Focus<'_>) {
     let mut load = Load::draw(focus);
     let (plan, pace, chain, nodes) = (&mut *focus.plan, &mut focus.pace, focus.chain, focus.nodes);
-    if let Some(most) = plan.calibration().and_then(|it| it.max_keys) {
+    if let Some(most) = plan
+        .calibration()
+        .and_then(|calibration| calibration.max_keys)
+    {
         (load.keys, load.is_write_once, load.rotate_after) = (load.keys.min(most), false, 0);
         if chain.tests_storage() {
             // A loss must be read before the next write hides it.
             (load.keys, load.mix) = (most, (1, 2));
         }
     }
-    let mut all = Vec::from_iter(plan.workloads.iter().map(|it| load.apply(plan, it.clone())));
+    let mut all = Vec::from_iter(
+        plan.workloads
+            .iter()
+            .map(|workload| load.apply(plan, workload.clone())),
+    );
     if load.has_readers {
         all.extend(Vec::from_iter(
-            all.iter().filter_map(|it| readers(plan, &**it)),
+            all.iter().filter_map(|workload| readers(plan, &**workload)),
         ));
     }
     pace.think = mean(load.think);
@@ -114,11 +128,19 @@ pub(super) fn arguments(focus: &mut Focus<'_>) {
             }
         });
     }
-    let largest = all.iter().map(|it| value_size(&**it)).max().unwrap_or(0);
+    let largest = all
+        .iter()
+        .map(|workload| value_size(&**workload))
+        .max()
+        .unwrap_or(0);
     pace.operation_cost += largest * u64::from(nodes) / BYTES_PER_CALL;
     pace.value_size = largest;
     pace.sites.retain(|site| site.value_size <= largest);
-    pace.writers = all.iter().map(|it| writers(&**it)).sum::<f64>().max(0.5);
+    pace.writers = all
+        .iter()
+        .map(|workload| writers(&**workload))
+        .sum::<f64>()
+        .max(0.5);
     plan.workloads = all;
 }
 
@@ -162,7 +184,9 @@ impl Load {
             _ if plan.client_options.sticky.is_some() => nodes * *rng.pick(&[1, 2, 2, 3]),
             _ => *rng.pick(&[2, 3, 4, 6]),
         };
-        let largest = plan.calibration().map_or(0, |it| it.max_value_size);
+        let largest = plan
+            .calibration()
+            .map_or(0, |calibration| calibration.max_value_size);
         let needed = pace.sites.iter().map(|site| site.value_size).max();
         let value_size = match chain {
             TornWrite => *rng.pick(&[700, 1500, 6000, largest]),
@@ -190,7 +214,7 @@ impl Load {
         let may_overlap = plan
             .chosen_commands()
             .iter()
-            .any(|it| it.phase == Schedule::During);
+            .any(|command| command.phase == Schedule::During);
         let (clients, operations) = match plan.workloads[..] {
             _ if pace.is_suite && may_overlap => (2, operations),
             _ if pace.is_suite => (1, operations),

@@ -237,9 +237,10 @@ pub(super) fn chain_sticky(focus: &mut Focus<'_>) {
 
 /// Estimates the total size of one request from every client.
 fn burst(plan: &Scenario) -> u64 {
-    let request = |it| value_size(it).max(SMALL_VALUE_BYTES) + REQUEST_BYTES;
+    let request = |workload| value_size(workload).max(SMALL_VALUE_BYTES) + REQUEST_BYTES;
     let all = plan.workloads.iter();
-    all.map(|it| u64::from(it.clients()) * request(&**it)).sum()
+    all.map(|workload| u64::from(workload.clients()) * request(&**workload))
+        .sum()
 }
 
 /// Lengthens the clients' timeout to the time that a write needs, as far as it also applies after

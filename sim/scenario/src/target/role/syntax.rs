@@ -38,7 +38,7 @@ impl RoleTarget {
         fields.finish(decoder);
         let (name, share) = (
             name?,
-            share.map_or(Some(Share::All), |it| Share::read(decoder, it)),
+            share.map_or(Some(Share::All), |share| Share::read(decoder, share)),
         );
         let index = RoleTarget::read_index(decoder, name)?;
         let roles = decoder.scope.profile.binary.as_ref()?.roles.clone();
@@ -60,9 +60,14 @@ impl RoleTarget {
     /// Decodes the name of a role, and returns its position in the system file.
     pub(crate) fn read_index(decoder: &mut Decoder, name: &Node) -> Option<usize> {
         let text = decoder.text(name, "the name of a role")?;
-        let roles = decoder.scope.profile.binary.iter().flat_map(|it| &it.roles);
+        let roles = decoder
+            .scope
+            .profile
+            .binary
+            .iter()
+            .flat_map(|binary| &binary.roles);
         let names: Vec<&str> = roles.map(|role| role.name.as_str()).collect();
-        if let Some(index) = names.iter().position(|it| *it == text) {
+        if let Some(index) = names.iter().position(|name| *name == text) {
             return Some(index);
         }
         let help = match names[..] {

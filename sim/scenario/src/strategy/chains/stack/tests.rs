@@ -35,8 +35,8 @@ fn plans(calibration: &str, swarm: &str, seeds: u64) -> Vec<Plan> {
 }
 
 fn names(plans: &[Plan]) -> Vec<&str> {
-    let all = plans.iter().map(|it| it.about.as_str());
-    all.filter(|it| !it.is_empty()).collect()
+    let all = plans.iter().map(|plan| plan.about.as_str());
+    all.filter(|about| !about.is_empty()).collect()
 }
 
 #[test]
@@ -46,7 +46,7 @@ fn the_first_seeds_take_every_case_and_their_plans_can_be_read_back() {
         db down, web slow, worker killed at db 1-2, db slow, web lost-reply, web killed at db 4-4, \
         db lost-reply, web restarted, proxy killed at web 1-1, db restarted";
     assert_eq!(names(&plans).join(", "), expected);
-    for text in plans.iter().map(|it| it.to_yaml_text()) {
+    for text in plans.iter().map(|plan| plan.to_yaml_text()) {
         let back = parse(&text).unwrap_or_else(|error| panic!("{error}\n{text}"));
         assert_eq!(Plan::try_from(back).unwrap().to_yaml_text(), text);
     }
@@ -56,13 +56,16 @@ fn the_first_seeds_take_every_case_and_their_plans_can_be_read_back() {
 fn the_callers_of_a_failed_dependency_stay_up() {
     for plan in plans(STACK, "chains: [dependency]", 30) {
         let faults = plan.faults.iter();
-        let named = Vec::from_iter(faults.flat_map(|it| crate::faults::named(&*it.fault)));
+        let named =
+            Vec::from_iter(faults.flat_map(|scheduled| crate::faults::named(&*scheduled.fault)));
         let allowed = match plan.about.split(' ').next() {
             Some("web") => "n2 n3",
             Some("db") => "n5 n6 n7",
             _ => continue,
         };
-        let is_allowed = named.iter().all(|it| allowed.contains(&it.to_string()));
+        let is_allowed = named
+            .iter()
+            .all(|party| allowed.contains(&party.to_string()));
         assert!(is_allowed, "{}", plan.to_yaml_text());
     }
 }
@@ -72,7 +75,7 @@ fn only_a_stack_with_replicas_gets_the_chains_for_leaders() {
     let has_failovers = |calibration: &str| {
         let scenario = scenario(calibration, "chains: all").unwrap();
         let turns = super::super::catalog::turns(&scenario, 7);
-        turns.iter().any(|it| it.0 == super::Chain::Failover)
+        turns.iter().any(|turn| turn.0 == super::Chain::Failover)
     };
     let replicated = format!("{STACK}, replicas: [db], leader: 5");
     assert!(has_failovers(&replicated) && !has_failovers(STACK));
@@ -86,8 +89,8 @@ fn cases_use_only_the_swarms_kinds() {
     let plans = plans(STACK, "chains: all, kinds: [partition, delay]", 12);
     let kinds = plans
         .iter()
-        .flat_map(|it| &it.faults)
-        .map(|it| it.fault.kind());
+        .flat_map(|plan| &plan.faults)
+        .map(|scheduled| scheduled.fault.kind());
     assert_eq!(BTreeSet::from_iter(kinds), ["delay", "partition"].into());
     let expected = ["db silent", "db slow", "web silent", "web slow"];
     assert_eq!(BTreeSet::from_iter(names(&plans)), expected.into());
