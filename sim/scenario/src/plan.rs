@@ -122,17 +122,23 @@ impl Plan {
         let seed = self
             .has_setup_phase()
             .then(|| self.setup_seed.unwrap_or(0))?;
-        let (mut plan, default) = (self.with_world_seed(seed), crate::Cluster::default());
+        let mut plan = self.with_world_seed(seed);
+        let default = crate::Cluster::default();
         let written = &mut plan.written;
-        (plan.faults, written.faults, written.steps) = (vec![], vec![], vec![]);
+        plan.faults = vec![];
+        written.faults = vec![];
+        written.steps = vec![];
         if self
             .resend()
             .is_none_or(|resend| resend.takeover().is_none())
         {
-            (plan.workloads, written.workloads) = (vec![], vec![]);
-            (written.cluster.network, written.cluster.disk) = (default.network, default.disk);
+            plan.workloads = vec![];
+            written.workloads = vec![];
+            written.cluster.network = default.network;
+            written.cluster.disk = default.disk;
         }
-        (written.bandwidth, written.quorum_writes) = (None, None);
+        written.bandwidth = None;
+        written.quorum_writes = None;
         written.what_if = Default::default();
         Some(plan)
     }
@@ -141,9 +147,12 @@ impl Plan {
     pub fn for_loss_run(&self, run: LossRun, duration: Duration) -> Plan {
         let mut plan = self.clone();
         if let LossRun::Control(_) = run {
-            (plan.faults, plan.written.faults, plan.written.steps) = (vec![], vec![], vec![]);
+            plan.faults = vec![];
+            plan.written.faults = vec![];
+            plan.written.steps = vec![];
         }
-        (plan.loss_run, plan.written.duration) = (Some(run), duration);
+        plan.loss_run = Some(run);
+        plan.written.duration = duration;
         plan
     }
 
@@ -305,8 +314,12 @@ pub(crate) fn plan_with(registry: &[&dyn Strategy], scenario: &Scenario, seed: u
 
 /// Orders and names the faults, and removes those that must not or cannot fire.
 fn finish(draft: Draft<'_>, workloads: Vec<Box<dyn PlannedWorkload>>) -> Plan {
-    let (mut plan, mut drawn, nodes) = (draft.plan, draft.faults, draft.nodes);
-    (plan.swarm, plan.swarm_shape, plan.calibration) = (None, SwarmShape::default(), None);
+    let mut plan = draft.plan;
+    let mut drawn = draft.faults;
+    let nodes = draft.nodes;
+    plan.swarm = None;
+    plan.swarm_shape = SwarmShape::default();
+    plan.calibration = None;
     plan.places = None;
     // Sort by start time, with event-triggered faults first.
     drawn.dyn_sort_by_key(|fault| match fault.start {
@@ -343,7 +356,8 @@ fn enforce_damage_budget(plan: &mut Scenario, nodes: u32, faults: &mut Vec<Plann
     if plan.allow_data_loss {
         return;
     }
-    let (mut damaged, mut dropped) = (Voters::new(), Vec::new());
+    let mut damaged = Voters::new();
+    let mut dropped = Vec::new();
     faults.retain(|fault| {
         if !fault.fault.destroys() {
             return true;
@@ -409,9 +423,12 @@ fn remove_orphans(plan: &mut Scenario, faults: &mut Vec<PlannedFault>) {
 /// number.
 fn assign_ids(drawn: Vec<Occurrence>) -> Vec<PlannedFault> {
     let taken: BTreeSet<String> = drawn.iter().filter_map(|f| f.id.clone()).collect_set();
-    let (mut counts, mut used) = (BTreeMap::<&str, u32>::new(), BTreeSet::new());
+    let mut counts = BTreeMap::<&str, u32>::new();
+    let mut used = BTreeSet::new();
     let name = |occurrence: Occurrence| {
-        let (bind, start, fault) = (occurrence.bind, occurrence.start, occurrence.fault);
+        let bind = occurrence.bind;
+        let start = occurrence.start;
+        let fault = occurrence.fault;
         let id = match occurrence.id {
             // Ids can collide: the first occurrence of `a` is `a-1`, which another fault may have
             // as its explicit id.

@@ -134,7 +134,8 @@ impl Scenario {
 /// describe them, and notes. A probe that fails leaves default values and a note. If it has broken the service,
 /// its plan becomes part of the measurements.
 pub fn measure(scenario: &mut Scenario, run: &mut Runner<'_>) -> (Vec<String>, Vec<String>) {
-    let (mut lines, mut notes) = (Vec::new(), Vec::new());
+    let mut lines = Vec::new();
+    let mut notes = Vec::new();
     if scenario.calibration == Some(CalibrationSetting::Auto) {
         let measure = |run: &mut Runner<'_>| calibrate::calibrate(scenario, run);
         let (mut values, failed);

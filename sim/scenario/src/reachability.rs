@@ -359,7 +359,8 @@ impl Scenario {
 
 /// Returns the reason why faults of this family cannot affect the system, or `None` if they can.
 fn why_inapplicable(family: Family, scenario: &Scenario) -> Option<&'static str> {
-    let (service, gives) = (&scenario.service, scenario.profile.capabilities);
+    let service = &scenario.service;
+    let gives = scenario.profile.capabilities;
     match family {
         Family::Load if scenario.workloads.is_empty() => Some("there is no workload"),
         Family::Shards if !gives.shards => Some("this system has no shards"),
@@ -736,10 +737,8 @@ mod tests {
     #[test]
     fn targets_and_families_need_capabilities() {
         let reads = "notes: { clients: 1, write: false }";
-        let (all, none) = (
-            possible(reads, "", Capabilities::EVERYTHING),
-            possible(reads, "", Capabilities::NOTHING),
-        );
+        let all = possible(reads, "", Capabilities::EVERYTHING);
+        let none = possible(reads, "", Capabilities::NOTHING);
         let keeper = Target::Chosen(PlannedTarget::Holder("keeper"));
         for (target, here, there) in [
             (Target::LEADER, true, false),

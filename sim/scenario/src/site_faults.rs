@@ -42,7 +42,8 @@ impl Site {
     /// Returns the filter that selects this side of the call.
     pub(crate) fn calls(&self, side: Side) -> CallFilter {
         let mut filter = CallFilter::new(CallPoint::File(side, self.call));
-        (filter.path, filter.on) = (self.path.clone(), self.on);
+        filter.path = self.path.clone();
+        filter.on = self.on;
         filter.during = Some(match self.cause {
             SiteCause::Recovery => Period::Recovery,
             _ => Period::Service,

@@ -147,7 +147,8 @@ impl Topology {
         }
         // A client may query a monitor for the address of a server that the monitor also calls.
         let is_behind = |front: Role, role: Role| {
-            let (own, other) = (&self.roles[front], &self.roles[role]);
+            let own = &self.roles[front];
+            let other = &self.roles[role];
             !other.serves_clients || !(self.fronts.contains(&role) || own.shares_program(other))
         };
         let mut calls = self.calls.iter();

@@ -132,7 +132,8 @@ impl AimContext<'_> {
         } else {
             outage
         };
-        let (mut aimed, once) = (None, rng.ratio(3, 4));
+        let mut aimed = None;
+        let once = rng.ratio(3, 4);
         fault.parts(&mut |key, part| match (key, part) {
             (_, Part::Target(old)) if aimed.is_none() => {
                 aimed = Some(std::mem::replace(old, target.clone()))

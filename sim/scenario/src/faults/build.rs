@@ -57,7 +57,10 @@ const PEERS: LinkSelector = LinkSelector {
 pub(crate) fn with_times(mut fault: Built, round: fn(Duration) -> Duration) -> Built {
     (*fault).parts(&mut |_, part| match part {
         Part::Time(time) => *time = round(*time),
-        Part::Span(span) => (span.min, span.max) = (round(span.min), round(span.max)),
+        Part::Span(span) => {
+            span.min = round(span.min);
+            span.max = round(span.max);
+        }
         _ => {}
     });
     fault
@@ -97,7 +100,8 @@ impl CrashState {
 
 /// Crashes the targets. Without `down`, they stay down.
 pub(crate) fn crash(state: CrashState, target: &Target, down: Option<Duration>) -> Built {
-    let (target, restart_after) = (NodeTarget(target.clone()), down.map(Span::fixed));
+    let target = NodeTarget(target.clone());
+    let restart_after = down.map(Span::fixed);
     match state {
         CrashState::Killed | CrashState::Random => Box::new(Kill {
             target: target.0,
@@ -121,7 +125,9 @@ pub(crate) fn crash(state: CrashState, target: &Target, down: Option<Duration>) 
 /// Returns the power loss that undoes everything which `fault` may undo by chance, or `None` if
 /// `fault` is no such power loss or the system does not support the other.
 pub fn with_total_loss(profile: &Profile, fault: &dyn Fault) -> Option<Box<dyn Fault>> {
-    let (mut is_power_loss, mut down, mut target) = (false, None, None);
+    let mut is_power_loss = false;
+    let mut down = None;
+    let mut target = None;
     (*fault.boxed()).parts(&mut |key, part| match (key, part) {
         ("power_loss", Part::Flag(flag)) => is_power_loss = *flag,
         ("restart_after", Part::Span(span)) => down = Some(span.min),
@@ -362,7 +368,8 @@ pub(crate) fn io_error(target: &Target, access: DiskAccess, length: Duration) ->
 }
 
 pub(crate) fn clock_jump(target: &Target, nanos: i64) -> Built {
-    let (target, by) = (target.clone(), Shift(Range::fixed(nanos)));
+    let target = target.clone();
+    let by = Shift(Range::fixed(nanos));
     Box::new(Jump { target, by })
 }
 

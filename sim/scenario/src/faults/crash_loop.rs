@@ -73,7 +73,9 @@ impl Kind for CrashLoop {
 
 impl PlannedEffects for PlannedCrashLoop {
     fn effects(&self, view: &ClusterView) -> Vec<(Duration, Effect)> {
-        let (nodes, mut at, mut effects) = (self.target.nodes(view), Duration::ZERO, Vec::new());
+        let nodes = self.target.nodes(view);
+        let mut at = Duration::ZERO;
+        let mut effects = Vec::new();
         for _ in 0..CRASHES_MAX {
             for &node in &nodes {
                 effects.push((at, kill_effect(node, self.power_loss)));

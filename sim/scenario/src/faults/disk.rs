@@ -295,7 +295,9 @@ impl PlannedEffects for PlannedFull {
 
 impl PlannedEffects for PlannedIoError {
     fn effects(&self, view: &ClusterView) -> Vec<(Duration, Effect)> {
-        let (on, errno, rate) = (self.fails.0.clone(), self.errno, self.rate);
+        let on = self.fails.0.clone();
+        let errno = self.errno;
+        let rate = self.rate;
         let mut change = if self.once {
             DiskChange::SingleError { on, errno, rate }
         } else {

@@ -230,7 +230,8 @@ impl Kind for FailpointFault {
                     .restart_after
                     .take()
                     .filter(|downtime| !downtime.min.is_zero())?;
-                (weaker.action, weaker.by) = (Action::Pause, Some(downtime));
+                weaker.action = Action::Pause;
+                weaker.by = Some(downtime);
             }
             Action::Pause | Action::Delay => return None,
         }
@@ -238,7 +239,8 @@ impl Kind for FailpointFault {
     }
 
     fn aim(rng: &mut SeededStream, context: &AimContext<'_>, target: &Target) -> Option<Strike> {
-        let (min, max) = (context.failover * 2, context.failover * 4);
+        let min = context.failover * 2;
+        let max = context.failover * 4;
         draw_armed(rng, context, target, Span { min, max })
     }
 }
@@ -261,7 +263,8 @@ pub(crate) fn draw_armed(
     } else {
         target
     };
-    let (hold, downtime) = (context.outage(rng, true), context.outage(rng, false));
+    let hold = context.outage(rng, true);
+    let downtime = context.outage(rng, false);
     let actions: &[Action] = match point {
         Failpoint {
             only_late: true, ..
@@ -308,7 +311,8 @@ impl PlannedEffects for PlannedFailpointFault {
             Action::Delay => FailpointAction::Delay(by),
             Action::Error => FailpointAction::Error(self.errno.unwrap_or(Errno::Eio)),
         };
-        let (skip, times) = (self.skip.to_u32(), self.times.to_u32());
+        let skip = self.skip.to_u32();
+        let times = self.times.to_u32();
         let armed = ArmedFailpoint {
             point: self.point.0.name.to_string(),
             strike,

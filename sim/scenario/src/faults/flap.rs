@@ -54,7 +54,8 @@ impl Kind for Flap {
 
     fn draw(rng: &mut SeededStream, _service: &Service) -> Self {
         let mut time = || Duration::from_millis(*rng.pick(&[20, 100, 300, 1_000]));
-        let (down, up) = (time(), time());
+        let down = time();
+        let up = time();
         let (target, reach) = links::draw(rng);
         Flap {
             target,
@@ -72,7 +73,8 @@ impl PlannedEffects for PlannedFlap {
         if links.is_empty() {
             return vec![];
         }
-        let (mut effects, mut at) = (Vec::new(), Duration::ZERO);
+        let mut effects = Vec::new();
+        let mut at = Duration::ZERO;
         while at < self.duration {
             effects.push((at, Effect::Cut(links.clone())));
             effects.push((

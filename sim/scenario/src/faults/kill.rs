@@ -117,7 +117,9 @@ impl Kind for Kill {
 
     fn limit_to(&mut self, process: ProcessTarget) {
         if !self.target.includes_clients() {
-            (self.process, self.power_loss, self.restart_after) = (Some(process), false, None);
+            self.process = Some(process);
+            self.power_loss = false;
+            self.restart_after = None;
         }
     }
 

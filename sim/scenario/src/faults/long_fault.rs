@@ -132,7 +132,8 @@ fn draw_on_messages(
     if named.is_empty() || !profile.capabilities.leaders {
         return None;
     }
-    let (kind, by) = (*rng.pick(&named), Span::millis(100, 2_000).draw(rng));
+    let kind = *rng.pick(&named);
+    let by = Span::millis(100, 2_000).draw(rng);
     // A delay outlasts its `for`.
     let selects_for = match kind {
         DelayMessages::NAME => duration - by,

@@ -246,7 +246,8 @@ impl PlannedSelector {
                     .collect()
             }
         };
-        let (senders, receivers) = (resolve(&self.from), resolve(&self.to));
+        let senders = resolve(&self.from);
+        let receivers = resolve(&self.to);
         let links = senders
             .iter()
             .flat_map(|from| receivers.iter().map(|to| (*from, *to)));

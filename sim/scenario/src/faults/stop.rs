@@ -59,7 +59,8 @@ impl Kind for Stop {
     }
 
     fn limit_to(&mut self, process: ProcessTarget) {
-        (self.process, self.restart_after) = (Some(process), None);
+        self.process = Some(process);
+        self.restart_after = None;
     }
 
     fn stays_down(&self) -> bool {

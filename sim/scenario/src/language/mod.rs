@@ -295,7 +295,8 @@ impl<'c> Check<'c> {
 /// # Panics
 /// Panics if an argument is required.
 pub fn default_arguments<A: Arguments>() -> A {
-    let (mut decoder, place) = (Decoder::default(), SourceLocation::START);
+    let mut decoder = Decoder::default();
+    let place = SourceLocation::START;
     let empty = Node {
         place,
         kind: Kind::Map(vec![]),

@@ -52,7 +52,8 @@ impl BinarySystem {
     /// Returns the settings that the binaries cannot honour. A setting with its default value
     /// counts only if `is_given` returns true for its key.
     fn conflicts(&self, cluster: &Cluster, is_given: impl Fn(&str) -> bool) -> Vec<Conflict> {
-        let (default, name) = (Cluster::default(), &self.name);
+        let default = Cluster::default();
+        let name = &self.name;
         let mut all = Vec::new();
         let mut report = |key, message: String, help: String| {
             all.push(Conflict { key, message, help });
@@ -90,8 +91,8 @@ impl BinarySystem {
             }
         }
         if self.settings.contains(&"election_timeout") {
-            let (timeouts, shortest) =
-                (cluster.election_timeouts(), self.shortest_election(cluster));
+            let timeouts = cluster.election_timeouts();
+            let shortest = self.shortest_election(cluster);
             if timeouts.min < shortest {
                 report(
                     "election_timeout",

@@ -110,7 +110,8 @@ mod tests {
         let text = "format: 1\nname: x\nduration: 1s\nworkloads: [notes: {}]\n\
                     cluster: { network: { bandwidth: 4Mbit/s } }";
         let scenario = parse("x", text).unwrap();
-        let (base, ms) = (Capacity::of(&scenario), Duration::from_millis);
+        let base = Capacity::of(&scenario);
+        let ms = Duration::from_millis;
         assert!(base.carries(64 << 10, ms(1_000)));
         assert!(!base.carries(64 << 10, ms(900)), "writes time out");
         assert!(!base.carries(96 << 10, ms(9_000)), "heartbeats are late");

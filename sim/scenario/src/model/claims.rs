@@ -48,8 +48,10 @@ impl Scenario {
                 false => reason,
             };
             if all.iter().all(|claim| claim.name != name) {
-                let (name, reason) = (name.to_string(), reason.to_string());
-                all.push(RequiredClaim { name, reason });
+                all.push(RequiredClaim {
+                    name: name.to_string(),
+                    reason: reason.to_string(),
+                });
             }
         };
         if self.requests.is_some() {

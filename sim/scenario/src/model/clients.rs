@@ -104,10 +104,8 @@ impl ClientOptions {
         }
         (self.timeout != ClientOptions::default().timeout && self.timeout * 2 > liveness.within)
             .then(|| {
-                let (timeout, within) = (
-                    format_duration(self.timeout),
-                    format_duration(liveness.within),
-                );
+                let timeout = format_duration(self.timeout);
+                let within = format_duration(liveness.within);
                 format!(
                     "`clients.timeout` must be at most half of `liveness.within` ({within}), \
                  found {timeout}"

@@ -98,7 +98,8 @@ fn check_zones(args: &Zones, check: &mut Check<'_>) {
 
 fn check(args: &Cluster, check: &mut Check<'_>) {
     // Election clocks count whole milliseconds.
-    let (timeouts, heartbeat) = (args.election_timeouts(), args.heartbeat);
+    let timeouts = args.election_timeouts();
+    let heartbeat = args.heartbeat;
     if heartbeat.as_millis() == 0 {
         check.error("heartbeat", "`heartbeat` must be at least 1ms");
     } else if timeouts.min.as_millis() <= heartbeat.as_millis() {
@@ -107,10 +108,11 @@ fn check(args: &Cluster, check: &mut Check<'_>) {
         } else {
             "heartbeat"
         };
-        let (timeout, heartbeat) = (format_duration(timeouts.min), format_duration(heartbeat));
+        let timeout = format_duration(timeouts.min);
+        let interval = format_duration(heartbeat);
         let text = format!(
             "the shortest `election_timeout` ({timeout}) must be at least 1ms longer than \
-             `heartbeat` ({heartbeat})"
+             `heartbeat` ({interval})"
         );
         check.error(key, text).help =
             Some("for example 300ms..600ms with a heartbeat of 100ms".to_string());

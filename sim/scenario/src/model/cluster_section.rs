@@ -102,7 +102,8 @@ impl Arguments for Settings {
     fn describe(into: &mut Vec<Argument>) {
         Cluster::describe(into);
         for network in into.iter_mut().filter(|field| field.name == NETWORK) {
-            (network.form, network.schema) = (NetworkSection::form(), NetworkSection::schema);
+            network.form = NetworkSection::form();
+            network.schema = NetworkSection::schema;
         }
     }
 

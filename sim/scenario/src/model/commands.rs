@@ -76,7 +76,8 @@ impl Scenario {
     /// Returns the commands that a plan runs, in the order of the system file.
     pub fn chosen_commands(&self) -> Vec<&CommandOp> {
         use Schedule::{During, Eventually, Finally, First, Serial, Singleton};
-        let (mut all, seed) = (self.possible_commands(), self.command_seed());
+        let mut all = self.possible_commands();
+        let seed = self.command_seed();
         retain_one(&mut all, seed, "template", CommandOp::template);
         retain_one(&mut all, seed, "first", |command| {
             (command.phase == First).then_some(&*command.name)

@@ -72,7 +72,8 @@ impl Scenario {
 
     /// Returns a list that has the states to try at each crash point, and no points yet.
     pub(crate) fn empty_point_list(&self) -> PointList {
-        let (named, mut list) = (self.named_crash_states(), PointList::default());
+        let named = self.named_crash_states();
+        let mut list = PointList::default();
         let crashes = self.crashes(named);
         list.states = match self
             .crash_points
@@ -104,7 +105,8 @@ pub(super) fn check(d: &mut Decoder, scenario: &Scenario, tree: &Node) {
         .flatten()
         .find(|state| !scenario.can_inject(state.kind()));
     let unsupported = unsupported.map(|state| {
-        let (name, kind) = (state.name(), state.kind());
+        let name = state.name();
+        let kind = state.kind();
         format!("the state `{name}` needs the fault `{kind}`, which the system does not support")
     });
     let unfit = if scenario.profile.binary.is_none() {

@@ -335,10 +335,11 @@ fn check_document(args: &Document, check: &mut Check<'_>) {
         .filter(|last| *last >= whole)
         && (args.duration.is_some() || args.phases.is_some())
     {
-        let (last, end) = (format_duration(last), format_duration(whole));
+        let start = format_duration(last);
+        let end = format_duration(whole);
         check.error(
             "workloads",
-            format!("a script has an operation at {last}, but workloads and faults end at {end}"),
+            format!("a script has an operation at {start}, but workloads and faults end at {end}"),
         );
     }
     if let Some(swarm) = args

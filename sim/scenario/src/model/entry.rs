@@ -49,7 +49,8 @@ pub(super) fn open_ended(entry: &Node) -> Node {
         {
             let [mut key, mut value] =
                 ["for".into(), DURATION_MAX.write()].map(|value| Node::of(&value));
-            (key.place, value.place) = (arguments.place, arguments.place);
+            key.place = arguments.place;
+            value.place = arguments.place;
             entries.push((key, value));
         }
     }
@@ -157,7 +158,8 @@ pub(super) fn split(
     entries: Vec<Located<FaultEntry>>,
 ) -> (Vec<(SourceLocation, ScheduledFault)>, Endings) {
     let mut taken = BTreeSet::from_iter(entries.iter().filter_map(|entry| entry.value.id.clone()));
-    let (mut faults, mut endings) = (Vec::new(), Endings::new());
+    let mut faults = Vec::new();
+    let mut endings = Endings::new();
     for Located { place, value } in entries {
         let mut scheduled = value.scheduled;
         if let Some(event) = value.until {

@@ -38,7 +38,8 @@ impl ScheduledFault {
     }
 
     fn bad_time(&self, end: Option<Duration>) -> Option<String> {
-        let (end, text) = (end?, format_duration);
+        let end = end?;
+        let text = format_duration;
         let earliest = self.when.earliest();
         if earliest >= end {
             return Some(format!(
@@ -209,10 +210,11 @@ pub(crate) fn check_names(
                 && last < first
                 && !is_plan
             {
-                let (last, first) = (format_duration(last), format_duration(first));
+                let latest = format_duration(last);
+                let earliest = format_duration(first);
                 let text = format!(
-                    "this fault starts at {last} or earlier, but the fault with `as: {name}` \
-                     does not start before {first}"
+                    "this fault starts at {latest} or earlier, but the fault with `as: {name}` \
+                     does not start before {earliest}"
                 );
                 d.mistakes.push(
                     Diagnostic::new(*place, text)

@@ -62,7 +62,8 @@ impl Growth {
             }
             // The seed chooses which nodes are replaced, but not how many.
             let action = scheduled.fault.plan(&rng);
-            let (count, duration) = (action.newcomers(), action.max_duration());
+            let count = action.newcomers();
+            let duration = action.max_duration();
             // A fault with a target replaces those nodes, all at once.
             let enlarges = action.target().is_none();
             let spread = if enlarges { duration } else { Duration::ZERO };
@@ -133,18 +134,17 @@ impl Growth {
                 ));
             };
             if let Some(latest) = latest.filter(|latest| *latest < join.earliest) {
-                let (latest, earliest) = (format_duration(latest), format_duration(join.earliest));
+                let start = format_duration(latest);
+                let earliest = format_duration(join.earliest);
                 let text = format!(
-                    "this fault starts at {latest} or earlier, but {party} does not join before \
+                    "this fault starts at {start} or earlier, but {party} does not join before \
                      {earliest}"
                 );
                 return Some((text, "start the fault after the node has joined"));
             }
         }
-        let (needed, size) = (
-            scheduled.fault.least_nodes(),
-            self.initial + self.added(latest),
-        );
+        let needed = scheduled.fault.least_nodes();
+        let size = self.initial + self.added(latest);
         let text = || {
             format!(
                 "this fault needs {needed} nodes, but the cluster may have only {size} when \

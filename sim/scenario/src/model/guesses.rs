@@ -168,7 +168,8 @@ fn kinds_for(name: &str) -> Vec<&'static FaultKind> {
 
 /// Returns `arguments` with the keys that `kind` has for them.
 fn translated(kind: &FaultKind, arguments: &Node) -> Node {
-    let (known, mut node) = (kind.arguments(), arguments.clone());
+    let known = kind.arguments();
+    let mut node = arguments.clone();
     let has = |key: &str| known.iter().any(|field| field.name == key);
     let Kind::Map(entries) = &mut node.kind else {
         return node;
@@ -244,7 +245,8 @@ fn completions(name: &str, arguments: &Node) -> Vec<Node> {
         }
     }
     let target = ("target", if changes_members { "one" } else { "all" });
-    let (duration, rate) = (("for", "2s"), ("rate", "20%"));
+    let duration = ("for", "2s");
+    let rate = ("rate", "20%");
     let additions = [
         &[][..],
         &[duration],
@@ -279,7 +281,8 @@ pub(super) fn explain_group(d: &mut Decoder, group: &str, fields: &Fields<'_>) -
             Some(help) => help,
             None => {
                 // A fault of that name may exist outside of the group, with fewer keys.
-                let (known, mut reduced) = (faults::find(name)?.arguments(), arguments.clone());
+                let known = faults::find(name)?.arguments();
+                let mut reduced = arguments.clone();
                 let Kind::Map(entries) = &mut reduced.kind else {
                     return None;
                 };
@@ -301,7 +304,8 @@ pub(super) fn explain_group(d: &mut Decoder, group: &str, fields: &Fields<'_>) -
 
 /// Returns the error for an event that is written as a mapping where only a name is allowed.
 pub(super) fn guessed_event(d: &mut Decoder, node: &Node) -> Option<Diagnostic> {
-    let (event, before) = (node.get("event")?, d.mistakes.len());
+    let event = node.get("event")?;
+    let before = d.mistakes.len();
     let is_valid = Event::read(d, event).is_some();
     d.mistakes.truncate(before);
     let help = match is_valid {
@@ -337,7 +341,8 @@ pub(super) fn explain_shares(d: &mut Decoder, kind: &WorkloadKind, arguments: &N
             (number * if is_fraction { 100.0 } else { 1.0 }).round() as u64,
         ))
     };
-    let (reads, writes) = (share("read"), share("write"));
+    let reads = share("read");
+    let writes = share("write");
     let weight = |own: Option<(usize, u64)>, other: Option<(usize, u64)>| {
         own.map(|(_, share)| share)
             .or_else(|| 100u64.checked_sub(other?.1))

@@ -165,7 +165,8 @@ struct Move<'t> {
 impl Move<'_> {
     /// Returns the help text. `repaired` is the document after all moves.
     fn help(&self, repaired: &mut Node) -> Option<String> {
-        let (item, (key, value)) = (item_of(&self.to), self.entry);
+        let item = item_of(&self.to);
+        let (key, value) = self.entry;
         let name = |step: &Step<'_>| match step {
             Step::Key(key) => Some(key.to_string()),
             Step::Item(_) => None,
@@ -210,7 +211,9 @@ pub(super) fn explain(
         mappings.extend(matches!(node.kind, Kind::Map(_)).then(|| (path.clone(), node)));
     });
     let is_at = |errors: &[Diagnostic], place| errors.iter().any(|error| error.place == place);
-    let (mut repaired, mut moves, mut solved) = (tree.clone(), Vec::new(), Vec::new());
+    let mut repaired = tree.clone();
+    let mut moves = Vec::new();
+    let mut solved = Vec::new();
     for (from, mapping) in &mappings {
         let Kind::Map(entries) = &mapping.kind else {
             continue;
@@ -226,11 +229,12 @@ pub(super) fn explain(
                 let scope = Some(item_of(&to))
                     .filter(|item| !item.is_empty())
                     .unwrap_or(&to);
-                let (scope, own) = (places(reach(&mut changed, scope)?), places(&entry.1));
+                let in_scope = places(reach(&mut changed, scope)?);
+                let own = places(&entry.1);
                 let is_caused = |error: &Diagnostic| {
                     error.place == key.place
                         || own.contains(&error.place)
-                        || (scope.contains(&error.place) && !is_at(errors, error.place))
+                        || (in_scope.contains(&error.place) && !is_at(errors, error.place))
                 };
                 // A mapping that accepts any key, or that is not decoded at all, shows nothing.
                 let is_checked = || {
@@ -238,10 +242,14 @@ pub(super) fn explain(
                     control.is_some_and(|control| is_at(&errors_of(&control), key.place))
                 };
                 (!remaining.iter().any(is_caused) && is_checked())
-                    .then_some((to, changed, scope, remaining))
+                    .then_some((to, changed, in_scope, remaining))
             });
-            if let Some((to, changed, scope, remaining)) = found {
-                solved.extend(scope.into_iter().filter(|place| !is_at(&remaining, *place)));
+            if let Some((to, changed, in_scope, remaining)) = found {
+                solved.extend(
+                    in_scope
+                        .into_iter()
+                        .filter(|place| !is_at(&remaining, *place)),
+                );
                 moves.push(Move {
                     entry,
                     from: from.clone(),

@@ -95,7 +95,8 @@ pub(crate) fn flatten(
     phases: &[Located<Phase>],
     bounds: RunBounds,
 ) -> (Duration, Vec<Located<FaultEntry>>) {
-    let (mut start, mut all) = (Duration::ZERO, Vec::new());
+    let mut start = Duration::ZERO;
+    let mut all = Vec::new();
     for Located {
         place,
         value: phase,
@@ -120,8 +121,10 @@ pub(crate) fn flatten(
         };
         if let Some(times) = times {
             let fault = faults::load(times, phase.duration);
-            let (scheduled, until) = (ScheduledFault::new(None, When::At(start), fault), None);
-            let (place, value) = (*place, FaultEntry { scheduled, until });
+            let scheduled = ScheduledFault::new(None, When::At(start), fault);
+            let until = None;
+            let place = *place;
+            let value = FaultEntry { scheduled, until };
             all.push(Located { place, value });
         }
         for mut fault in phase.faults.0.iter().cloned() {

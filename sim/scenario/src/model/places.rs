@@ -215,7 +215,8 @@ impl Places {
         if let Some(chosen) = &self.chosen {
             return chosen.clone();
         }
-        let (rng, all) = (&mut stream(seed, "test holds"), &self.profile.places);
+        let rng = &mut stream(seed, "test holds");
+        let all = &self.profile.places;
         // Consecutive seeds start from different places, so few of them cover all the likely ones.
         let mut indexes = Vec::from_iter(self.weighted(seed.wrapping_mul(GOLDEN_STEP)));
         for _ in 1..*rng.pick(&DEPTHS) {
@@ -342,7 +343,8 @@ mod tests {
 
     #[test]
     fn a_schedule_has_one_to_three_places_and_sometimes_the_exit() {
-        let (all, mut shapes) = (places(10, 10), BTreeSet::new());
+        let all = places(10, 10);
+        let mut shapes = BTreeSet::new();
         for seed in 0..100 {
             let holds = all.for_seed(seed).holds(seed);
             let exits = holds.iter().filter(|hold| hold.at == EXIT_PLACE).count();

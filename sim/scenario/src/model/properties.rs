@@ -170,10 +170,8 @@ impl LatencyBound {
     /// half of `liveness.within`.
     pub(crate) fn conflict(&self, liveness: &Liveness) -> Option<String> {
         (self.client_timeout() * 2 > liveness.within).then(|| {
-            let (client_timeout, within) = (
-                format_duration(self.client_timeout()),
-                format_duration(liveness.within),
-            );
+            let client_timeout = format_duration(self.client_timeout());
+            let within = format_duration(liveness.within);
             format!(
                 "`latency_bound` makes clients wait {client_timeout} for a response, which \
                  is more than half of `liveness.within` ({within})"

@@ -86,10 +86,14 @@ pub fn parse_with_profiles(
 /// Returns the system named by the document's `system` key, or the default system if the key is
 /// absent. Returns `None` if no system has that name.
 fn service_of(tree: &Node, vocabulary: &Vocabulary) -> Option<Arc<Service>> {
-    let Some(name) = tree.get("system").filter(|name| !name.is_explicit_null()) else {
+    let Some(system) = tree
+        .get("system")
+        .filter(|system| !system.is_explicit_null())
+    else {
         return vocabulary.services.first().cloned();
     };
-    let (name, all) = (name.as_text()?, &vocabulary.services);
+    let name = system.as_text()?;
+    let all = &vocabulary.services;
     all.iter()
         .find(|service| service.name == name)
         .or_else(|| all.iter().find(|service| is_same_word(service.name, name)))

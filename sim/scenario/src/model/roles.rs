@@ -21,16 +21,21 @@ use squall_history::NodeId;
 /// The nodes are not renumbered, because their numbers also select random streams and addresses.
 fn check_recorded(d: &mut Decoder, scenario: &Scenario, tree: &Node) {
     let current = scenario.role_of_each_node(scenario.cluster.smallest());
-    let changes = (1..).zip(&scenario.recorded_roles).filter_map(|(id, old)| {
-        let (node, old) = (NodeId(id), &old.0);
-        match current.get(id as usize - 1) {
-            Some(new) if new.0 != *old => {
-                Some(format!("{node} was `{old}` and is now `{}`", new.0))
+    let changes = (1..)
+        .zip(&scenario.recorded_roles)
+        .filter_map(|(id, recorded)| {
+            let node = NodeId(id);
+            let old = &recorded.0;
+            match current.get(id as usize - 1) {
+                Some(new) if new.0 != *old => {
+                    Some(format!("{node} was `{old}` and is now `{}`", new.0))
+                }
+                None if current.is_empty() => {
+                    Some(format!("{node} was `{old}` and now has no role"))
+                }
+                Some(_) | None => None,
             }
-            None if current.is_empty() => Some(format!("{node} was `{old}` and now has no role")),
-            Some(_) | None => None,
-        }
-    });
+        });
     let changes = Vec::from_iter(changes).join(", ");
     if !changes.is_empty() {
         let message = format!("the nodes have other roles than when the plan was made: {changes}");
@@ -76,7 +81,8 @@ pub(super) fn check(d: &mut Decoder, scenario: &Scenario, binary: &BinarySystem,
     check_recorded(d, scenario, tree);
     let mut sizes = scenario.cluster.nodes.0.iter();
     if let Some(size) = sizes.find(|size| !binary.accepts_size(**size)) {
-        let (name, needed) = (&binary.name, binary.smallest_size());
+        let name = &binary.name;
+        let needed = binary.smallest_size();
         let (bound, help) = match binary.has_fixed_size() {
             true if binary.roles.is_empty() => ("", "remove it: a test runs on one node"),
             true => (
@@ -215,9 +221,8 @@ impl Scenario {
 
     /// Returns the node that all clients are pinned to, if its role may not serve clients.
     pub(crate) fn unreachable_sticky_node(&self) -> Option<NodeId> {
-        let (Some(binary), Some(Sticky::To(node))) =
-            (&self.profile.binary, self.client_options.sticky)
-        else {
+        let binary = self.profile.binary.as_ref()?;
+        let Some(Sticky::To(node)) = self.client_options.sticky else {
             return None;
         };
         let mut sizes = self.cluster.nodes.0.iter();

@@ -168,7 +168,8 @@ impl Scenario {
 
     /// Removes the faults, and makes a run measure the requests of `level` at its end.
     pub fn into_control(mut self, level: ErrorLevel) -> Scenario {
-        (self.faults, self.steps) = (vec![], vec![]);
+        self.faults = vec![];
+        self.steps = vec![];
         self.errors_to_measure = Some(Arc::new(level));
         self
     }
@@ -230,7 +231,8 @@ impl Scenario {
     /// Returns the numbers of the clients that `send` can give a write, or else a read. Others wait
     /// in their operations, or have fixed ones.
     pub fn senders(&self, is_write: bool) -> Vec<u32> {
-        let (mut all, mut last) = (Vec::new(), 0);
+        let mut all = Vec::new();
+        let mut last = 0;
         for workload in &self.workloads {
             let ops = workload.asks();
             let is_wanted = |op: &Op| {

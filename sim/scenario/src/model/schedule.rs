@@ -184,15 +184,16 @@ pub(super) fn read_kind(d: &mut Decoder, fields: &mut Fields<'_>) -> Option<Box<
         Some(found) => found,
         None => {
             if let Some(key @ (name, place)) = fields.first_remaining().filter(|_| !has_kind) {
-                let (value, is_shape) = (fields.peek(name)?, faults::SHAPE_KEYS.contains(&name));
+                let value = fields.peek(name)?;
+                let is_shape = faults::SHAPE_KEYS.contains(&name);
                 let guessed =
                     unknown_fault(d, key, value).filter(|_| !is_shape || value.as_text().is_none());
                 let error = d.mistakes.last_mut()?;
                 if let Some(guessed) = guessed {
                     *error = guessed;
                 } else if is_shape {
-                    (error.place, error.help) =
-                        (place, Some(format!("write `partition: {{ {name}: ... }}`")));
+                    error.place = place;
+                    error.help = Some(format!("write `partition: {{ {name}: ... }}`"));
                 }
             }
             // The unknown key has been reported. Discard it so that it is not reported again.

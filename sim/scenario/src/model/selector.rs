@@ -95,7 +95,8 @@ impl Selector {
             filter.message = self.message.clone().map(|message| message.0);
             filter.set_messages(self.messages.filter());
             filter.path = self.path.clone().map(|path| path.0);
-            (filter.during, filter.on) = (self.during, self.on);
+            filter.during = self.during;
+            filter.on = self.on;
             filter.follows = self.follows.clone().map(|call| call.0);
             return Some(filter.into_event());
         }

@@ -55,7 +55,8 @@ impl Value for ChosenParams {
     }
 
     fn read(decoder: &mut Decoder, node: &Node) -> Option<Self> {
-        let (mut fields, mut params) = (decoder.fields(node, "`params`")?, Params::new());
+        let mut fields = decoder.fields(node, "`params`")?;
+        let mut params = Params::new();
         while let Some((name, place)) = fields.first_remaining() {
             let value = decoder.text(fields.peek(name)?, "one value of the parameter")?;
             let checked = match &decoder.scope.profile.binary {
@@ -127,10 +128,8 @@ pub(super) fn check(d: &mut Decoder, scenario: &Scenario, tree: &Node) {
         d.mistakes
             .push(error.help("remove it, or add `setup: []` to the system file"));
     }
-    let (binary, size) = (
-        scenario.profile.binary.as_ref(),
-        scenario.cluster.smallest(),
-    );
+    let binary = scenario.profile.binary.as_ref();
+    let size = scenario.cluster.smallest();
     if let Some((command, node)) = binary.and_then(|binary| binary.misplaced_command(size)) {
         let message =
             format!("the system file's {command} runs on {node}, but the last node is n{size}");

@@ -15,10 +15,14 @@ pub(super) fn check(
     swarm: Option<SourceLocation>,
     places: &[SourceLocation],
 ) {
-    let (Some(short), Some(swarm)) = (&scenario.swarm_shape.short_runs, swarm) else {
+    let Some(short) = &scenario.swarm_shape.short_runs else {
         return;
     };
-    let (end, longest) = (short.duration.0.min, short.duration.0.max);
+    let Some(swarm) = swarm else {
+        return;
+    };
+    let end = short.duration.0.min;
+    let longest = short.duration.0.max;
     if longest > scenario.duration {
         let text = format!(
             "a short run lasts up to {}, which is longer than the scenario's {}",

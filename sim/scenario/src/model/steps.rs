@@ -106,7 +106,10 @@ impl Scenario {
             .map(|number| format!("start-{number}"))
             .find(|candidate| !is_taken(candidate));
         if let Some(id) = id.filter(|_| !self.steps.is_empty()) {
-            let (wait, timeout, after, ends) = (None, None, Span::fixed(by), vec![]);
+            let wait = None;
+            let timeout = None;
+            let after = Span::fixed(by);
+            let ends = vec![];
             let step = Step {
                 id,
                 wait,

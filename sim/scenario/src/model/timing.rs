@@ -61,7 +61,8 @@ fn latency_to_majority(cluster: &Cluster, nodes: u32) -> Duration {
 /// plus the voter's disk sync) takes at least as long as a candidate waits. A candidate waits no
 /// longer than the shortest election timeout.
 fn check_elections(cluster: &Cluster, check: &mut Check<'_>) {
-    let (timeout, sync) = (cluster.election_timeout.0.min, cluster.disk.sync.0.min);
+    let timeout = cluster.election_timeout.0.min;
+    let sync = cluster.disk.sync.0.min;
     // With `eager_elections`, at least a third of the timeout is reserved for the old leader.
     let (limit, share) = if cluster.prompt_elections {
         (timeout / 3 * 2, "two thirds of ")

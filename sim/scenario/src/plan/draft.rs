@@ -73,7 +73,9 @@ pub(crate) struct Draft<'s> {
 impl<'s> Draft<'s> {
     pub(super) fn new(scenario: &'s Scenario, turn: u64, seed: u64) -> Draft<'s> {
         let mut plan = scenario.clone();
-        (plan.bites, plan.bitten, plan.seed) = (None, None, Some(turn.to_string()));
+        plan.bites = None;
+        plan.bitten = None;
+        plan.seed = Some(turn.to_string());
         // All tests of a program share one setup phase.
         if plan.has_setup_phase() && !plan.runs_test() {
             let spacing = match plan.swarm_shape.feedback {
@@ -135,9 +137,11 @@ impl<'s> Draft<'s> {
             workloads.push(load.plan(&self.rng(format!("workload {} {number}", load.kind()))));
         }
         self.plan.workloads = workloads.iter().map(|load| load.written()).collect();
-        let (growth, mut seen) = (Growth::of(scenario), BTreeMap::<String, u32>::new());
+        let growth = Growth::of(scenario);
+        let mut seen = BTreeMap::<String, u32>::new();
         for entry in scenario.faults.iter().filter(|entry| !entry.when.is_step()) {
-            let (fault, when) = (&entry.fault, entry.when);
+            let fault = &entry.fault;
+            let when = entry.when;
             let describe = || format!("{} {} {}", fault.kind(), when.to_text(), fault.label());
             let mut label = entry.id.clone().unwrap_or_else(describe);
             let twin = seen.entry(label.clone()).or_default();
@@ -157,7 +161,8 @@ impl<'s> Draft<'s> {
 
     /// Adds the occurrences of a fault. The labels of their streams contain `label`.
     pub(crate) fn add(&mut self, entry: &ScheduledFault, label: &str) {
-        let (arguments, end) = (self.rng(format!("fault {label}")), self.plan.duration);
+        let arguments = self.rng(format!("fault {label}"));
+        let end = self.plan.duration;
         let until = entry.id.as_ref().and_then(|id| self.scenario.ending_of(id));
         // The span may include the end of the run, but no fault may start then.
         let draw = |span: Span| match span.draw(&mut arguments.at("at").stream()) {
@@ -185,14 +190,17 @@ impl<'s> Draft<'s> {
                 return self.faults.extend(all.into_iter().zip(1..).map(
                     |(mut occurrence, ordinal)| {
                         occurrence.id = entry.id.as_ref().map(|id| format!("{id}-{ordinal}"));
-                        (occurrence.bind, occurrence.until) = (entry.bind.clone(), until);
+                        occurrence.bind = entry.bind.clone();
+                        occurrence.until = until;
                         occurrence
                     },
                 ));
             }
         };
         let mut fault = Occurrence::new(start, entry.fault.plan(&arguments));
-        (fault.id, fault.bind, fault.until) = (entry.id.clone(), entry.bind.clone(), until);
+        fault.id = entry.id.clone();
+        fault.bind = entry.bind.clone();
+        fault.until = until;
         self.faults.push(fault);
     }
 
@@ -227,10 +235,12 @@ impl<'s> Draft<'s> {
         make: impl Fn(u32) -> Box<dyn PlannedAction>,
     ) -> Vec<Occurrence> {
         let period = within.unwrap_or(span(Duration::ZERO, self.plan.duration));
-        let (mut all, mut at) = (Vec::new(), period.min + gap.draw(&mut times));
+        let mut all = Vec::new();
+        let mut at = period.min + gap.draw(&mut times);
         let limit = limit.unwrap_or(u32::MAX).min(self.room() as u32);
         while at < period.max.min(self.plan.duration) && all.len() < limit as usize {
-            let (start, fault) = (PlannedStart::At(at), make(all.len() as u32 + 1));
+            let start = PlannedStart::At(at);
+            let fault = make(all.len() as u32 + 1);
             // Delay the next occurrence if it would overlap this one.
             let shortest = fault.max_duration() + Duration::from_millis(1);
             at += gap.draw(&mut times).max(shortest);

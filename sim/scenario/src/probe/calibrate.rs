@@ -197,7 +197,8 @@ impl Probes<'_, '_> {
             .iter()
             .flat_map(|workload| workload.asks())
             .find(Op::may_write)?;
-        let (mut draft, pause) = (self.base.with(Think(Span::millis(10, 50))), SECOND * 3 / 2);
+        let mut draft = self.base.with(Think(Span::millis(10, 50)));
+        let pause = SECOND * 3 / 2;
         draft.idle(
             after_writes("idle", self.first_writes(), AT_ONCE),
             pause + Duration::from_millis(2),
@@ -255,7 +256,8 @@ impl Probes<'_, '_> {
 
     /// Runs and restarts a service that has no writes to wait for.
     fn find_assertions(&mut self) {
-        let (mut draft, half) = (self.base.clone(), self.values.startup + SECOND * 5);
+        let mut draft = self.base.clone();
+        let half = self.values.startup + SECOND * 5;
         draft.0.duration = half * 2;
         draft.add(draft::at(half), build::kill(&Target::All, INSTANT));
         self.run("assertion", &draft, &self.stop(half));
@@ -288,19 +290,19 @@ impl Probes<'_, '_> {
 
     /// Finds the sites of steady load, of a graceful stop, and of the recovery that follows.
     fn load(&mut self) -> Option<()> {
-        let (known, grace) = (self.values.sites.clone(), SECOND * 2);
+        let known = self.values.sites.clone();
+        let grace = SECOND * 2;
         let stores = self.stores();
         for factor in [1, 4] {
-            let (mut draft, writes) = (self.busy(), self.affordable_writes() * factor);
+            let mut draft = self.busy();
+            let writes = self.affordable_writes() * factor;
             draft.idle(
                 after_writes("idle", writes, AT_ONCE),
                 grace + self.values.restart,
             );
             let schedule = after_writes(LAST, writes, AT_ONCE);
-            let (fault, stop) = (
-                (schedule, build::stop(&Target::All, grace)),
-                self.stop(grace),
-            );
+            let fault = (schedule, build::stop(&Target::All, grace));
+            let stop = self.stop(grace);
             let (run, has_fault) = self.run_ending_with("load", draft, fault, &stop)?;
             let reached = run.acknowledged(writes as usize);
             let end = reached.or(run.acknowledged(run.writes.len()))?;
@@ -412,8 +414,10 @@ impl Probes<'_, '_> {
         };
         let writes =
             self.first_writes() * 2 + sites::cycle(&self.values.sites).unwrap_or(0) * 5 / 4;
-        let (mut draft, pause) = (self.busy(), self.values.restart + SECOND);
-        let (leaves, name) = (after_writes(LAG, self.first_writes(), AT_ONCE), "lagging");
+        let mut draft = self.busy();
+        let pause = self.values.restart + SECOND;
+        let leaves = after_writes(LAG, self.first_writes(), AT_ONCE);
+        let name = "lagging";
         let kill = draft.add(leaves, build::crash(CrashState::Killed, &target, None))?;
         kill.bind = Some(name.to_string());
         let lagging = Target::bound(name);

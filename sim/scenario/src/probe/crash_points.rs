@@ -54,7 +54,8 @@ pub(super) fn list(scenario: &Scenario, run: &mut Runner<'_>) -> (PointList, Vec
         .unwrap_or_default();
     finder.add_gaps(&steady, None);
     list.startup = steady.acknowledged(1).unwrap_or_default();
-    let (mut notes, mut outage) = (Vec::new(), list.startup);
+    let mut notes = Vec::new();
+    let mut outage = list.startup;
     for (name, first) in finder.first_crashes(warm) {
         let mut probe = shared.clone();
         let end = first.at + WAIT.max(shared.liveness.within);

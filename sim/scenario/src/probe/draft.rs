@@ -52,7 +52,8 @@ impl Draft {
             draft.calibration,
             draft.crash_points,
         ) = Default::default();
-        (draft.requests, draft.cases) = (None, None);
+        draft.requests = None;
+        draft.cases = None;
         (draft.available, draft.quorum_writes, draft.prompt) = Default::default();
         draft.expect = Expect::Valid;
         draft.cluster.nodes = Nodes(vec![scenario.cluster.smallest()]);

@@ -23,13 +23,15 @@ impl FailedProbe {
         kind: &str,
         about: String,
     ) -> Option<FailedProbe> {
-        let (mut scenario, seed) = (plan.clone().into_scenario(), format!("probe-{name}"));
+        let mut scenario = plan.clone().into_scenario();
+        let seed = format!("probe-{name}");
         // A probe has no planted bug, so it cannot catch a canary that enables one.
         if let Some(checker) = tested.expect.checker().filter(|_| tested.bugs.is_empty()) {
             (kind.split('/').next() == Some(checker)).then_some(())?;
             scenario.expect = tested.expect.clone();
         }
-        (scenario.seed, scenario.about) = (Some(seed.clone()), about.clone());
+        scenario.seed = Some(seed.clone());
+        scenario.about = about.clone();
         let plan = Plan::try_from(scenario).expect("a plan needs no particular name");
         Some(FailedProbe {
             seed,
@@ -49,7 +51,9 @@ pub(super) fn collect<T>(
     run: &mut Runner<'_>,
     measure: impl FnOnce(&mut Runner<'_>) -> T,
 ) -> (T, Vec<FailedProbe>) {
-    let (mut failed, mut kinds, mut count) = (Vec::new(), Vec::new(), 0);
+    let mut failed = Vec::new();
+    let mut kinds = Vec::new();
+    let mut count = 0;
     let result = measure(&mut |plan, stop| {
         let observed = run(plan, stop)?;
         count += 1;

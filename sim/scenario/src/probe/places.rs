@@ -15,7 +15,9 @@ const RUNS: u64 = 3;
 /// Returns the undisturbed run `number` of a test, whose history has a profile.
 pub fn profile_plan(scenario: &Scenario, number: u64) -> Plan {
     let mut calm = scenario.clone();
-    (calm.swarm, calm.crash_points, calm.crash_list) = (None, None, None);
+    calm.swarm = None;
+    calm.crash_points = None;
+    calm.crash_list = None;
     let fault = build::holds(vec![], None, calm.duration);
     let start = When::At(Duration::ZERO);
     calm.faults = vec![ScheduledFault::new(Some("profile"), start, fault)];

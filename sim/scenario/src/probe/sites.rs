@@ -75,7 +75,8 @@ pub(super) fn add_load(sites: &mut Vec<Site>, run: &Observed, end: Duration, val
         }
     }
     let period = |times: &Vec<Duration>| {
-        let (count, total) = (times.len() as u64, run.writes_until(end));
+        let count = times.len() as u64;
+        let total = run.writes_until(end);
         let until_last = run.writes_until(times[times.len() - 1]);
         let is_periodic = total - until_last <= 2 * until_last / count;
         (if is_periodic { until_last } else { total }) / count

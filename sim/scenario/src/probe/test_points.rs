@@ -67,13 +67,11 @@ fn point(name: String, at: Duration, trigger: Cue) -> Point {
 }
 
 fn points(run: &Observed) -> Vec<Point> {
-    let (mut all, mut prints) = (
-        Vec::new(),
-        (1..)
-            .zip(&run.prints)
-            .skip_while(|(_, print)| **print == 0)
-            .peekable(),
-    );
+    let mut all = Vec::new();
+    let mut prints = (1..)
+        .zip(&run.prints)
+        .skip_while(|(_, print)| **print == 0)
+        .peekable();
     for (number, change) in (1..).zip(&run.changes) {
         let (call, path) = &change.site;
         let name = format!("before file call {number}, {} `{path}`", call.name());

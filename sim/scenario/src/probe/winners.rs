@@ -57,7 +57,8 @@ pub(super) fn pattern(
             let with_it = lines.iter().filter(|line| line.2.contains(&phrase));
             let with_it = Vec::from_iter(with_it.take(LINES_MAX + 1));
             let (before, after) = with_it.split_at(with_it.partition_point(|line| line.0 <= lost));
-            let (first, second) = (before.last()?, after.first()?);
+            let first = before.last()?;
+            let second = after.first()?;
             let is_of_winners = with_it.len() <= LINES_MAX
                 && first.1 == old
                 && after.len() == 1

@@ -69,7 +69,8 @@ pub(super) fn of(
     for (request, is_unusual) in
         unmatched.chain(recording.left_out.iter().map(|request| (request, true)))
     {
-        let (name, reason) = (general_endpoint(&request.line), request.reason.clone());
+        let name = general_endpoint(&request.line);
+        let reason = request.reason.clone();
         if request.line.starts_with("GET ") && !request.has_changes {
             endpoints.entry(name).or_insert(RequestUse::Omitted(reason));
             continue;

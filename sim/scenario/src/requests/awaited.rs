@@ -21,7 +21,8 @@ arguments! {
 impl Awaited {
     /// Returns whether the method and the path in `name` are those of this request.
     pub(super) fn matches(&self, name: &str) -> bool {
-        let (mut wanted, mut found) = (self.request.0.split('/'), name.split('/'));
+        let mut wanted = self.request.0.split('/');
+        let mut found = name.split('/');
         wanted.all(|part| {
             found
                 .next()

@@ -227,7 +227,9 @@ impl Lister<'_> {
         let Some(script) = script.filter(|_| !points.is_empty()) else {
             return;
         };
-        let (key, within, first) = (self.scripts.len(), self.within, script.first);
+        let key = self.scripts.len();
+        let within = self.within;
+        let first = script.first;
         let names = script
             .resend
             .pair()
@@ -309,7 +311,8 @@ impl Lister<'_> {
     /// Returns whether the request `first` is worth pairing with `second`, which follows it.
     fn may_race(&self, first: usize, second: usize) -> bool {
         let suite = self.builder.suite;
-        let (own, other) = (&suite.requests[first], &suite.requests[second]);
+        let own = &suite.requests[first];
+        let other = &suite.requests[second];
         // A limit that the second exceeds may belong to data that neither names.
         let is_over_limit = other.endpoint == own.endpoint && !other.is_accepted;
         // In a live suite, a path with a number names its record even without a key.
@@ -340,7 +343,8 @@ impl Lister<'_> {
     /// Pairs the request `first` with the later ones of its test.
     fn neighbours(&mut self, first: usize) {
         let suite = self.builder.suite;
-        let (all, own) = (&suite.requests, &suite.requests[first]);
+        let all = &suite.requests;
+        let own = &suite.requests[first];
         let nearby = first + 1..all.len().min(first + 1 + DISTANCE_MAX);
         let mut later = Vec::from_iter(nearby.filter(|second| self.may_race(first, *second)));
         later.dyn_sort_by_key(|index| all[*index].endpoint != own.endpoint);
@@ -374,8 +378,10 @@ impl Lister<'_> {
     /// Pairs the write `first` with writes that other tests make to the same kind of resource. `kinds`
     /// has one write of each kind, including `first`.
     fn other_tests(&mut self, first: usize, kinds: &[usize]) {
-        let (builder, all) = (&self.builder, &self.builder.suite.requests);
-        let (own, slice) = (&all[first], builder.slice(first, None).unwrap_or_default());
+        let builder = &self.builder;
+        let all = &self.builder.suite.requests;
+        let own = &all[first];
+        let slice = builder.slice(first, None).unwrap_or_default();
         let is_on_same_record = |other: &Request| {
             let mut shared = other.needs.intersection(&own.needs).map(|need| need.name());
             shared.any(|name| {
@@ -430,7 +436,8 @@ impl Cases {
             uses: Uses::default(),
             has_cuts: false,
         };
-        let (all, mut seen) = (&suite.requests, BTreeSet::new());
+        let all = &suite.requests;
+        let mut seen = BTreeSet::new();
         let tested = Vec::from_iter(
             (0..all.len()).filter(|index| all[*index].is_accepted && !all[*index].is_exempt),
         );
@@ -492,9 +499,11 @@ impl Cases {
                 .collect(),
             scripts: lister.scripts,
         };
-        let (requests, writes, total) = (all.len(), writes.len(), cases.total);
+        let requests = all.len();
+        let kinds = writes.len();
+        let total = cases.total;
         let line =
-            format!("requests: {requests}, kinds of write: {writes}, pairs and cuts: {total}");
+            format!("requests: {requests}, kinds of write: {kinds}, pairs and cuts: {total}");
         (cases, line, notes(recording, &suite, section))
     }
 
@@ -540,7 +549,8 @@ impl Cases {
                     .1,
             );
             resend.background = case.is_background;
-            (resend.call, resend.count_reads) = (Number(*call), *count_reads);
+            resend.call = Number(*call);
+            resend.count_reads = *count_reads;
         }
         Some(resend)
     }

@@ -11,7 +11,8 @@ pub(super) fn identity(request: &Request) -> String {
     let words = calls.flat_map(|call| call.text.split([' ', '/', '(', ':']).take(3));
     let words = words.filter(|word| !word.contains(|c: char| c.is_ascii_digit()));
     let headers = Vec::from_iter(request.step.headers.0.iter().map(|header| &header.0));
-    let (endpoint, words) = (&request.endpoint, Vec::from_iter(words));
+    let endpoint = &request.endpoint;
+    let words = Vec::from_iter(words);
     let body = serde_json::from_str::<serde_json::Map<_, _>>(&replace(
         &request.step.body.0,
         &mut |_, _| Some("0".into()),
@@ -21,7 +22,8 @@ pub(super) fn identity(request: &Request) -> String {
             .flat_map(|fields| fields.keys())
             .filter(|key| !has_digit(key)),
     );
-    let (is_accepted, has_background) = (request.is_accepted, request.background > 0);
+    let is_accepted = request.is_accepted;
+    let has_background = request.background > 0;
     // Reads differ in their filters, and only a write's words are worth a pair of their own.
     let selectors = request.is_write.then_some(&request.operation.words);
     let files = Vec::from_iter(request.file_calls.iter().filter(|call| !has_digit(call)));

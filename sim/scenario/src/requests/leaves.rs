@@ -109,7 +109,8 @@ pub fn header_leaves(headers: &[(String, String)]) -> Vec<Leaf> {
 pub fn sent_leaves(line: &str, headers: &[(String, String)], body: &str) -> Vec<Leaf> {
     let mut all = Vec::new();
     let mut add = |path: String, value: &str| {
-        let (path, value) = (format!("{SENT}{path}"), value.to_string());
+        let path = format!("{SENT}{path}");
+        let value = value.to_string();
         all.push(Leaf { path, value });
     };
     let (path, query) = line.split_once('?').unwrap_or((line, ""));

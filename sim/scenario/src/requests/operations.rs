@@ -45,7 +45,9 @@ fn graphql(document: &str) -> Option<(String, bool)> {
     let lines = document
         .lines()
         .filter(|line| !line.trim_start().starts_with('#'));
-    let (mut outline, mut parentheses, mut braces) = (String::new(), 0_i32, 0_i32);
+    let mut outline = String::new();
+    let mut parentheses = 0_i32;
+    let mut braces = 0_i32;
     // The outline has the words outside parentheses and nested selections.
     for character in Vec::from_iter(lines).join(" ").chars() {
         parentheses += i32::from(character == '(') - i32::from(character == ')');
@@ -156,7 +158,8 @@ pub(super) fn learn(requests: &[(&str, [&Recorded; 2])]) -> Vec<Operation> {
         data.extend(calls.map(String::from));
     }
     let operation = |(_, [own, twin]): &(&str, [&Recorded; 2])| {
-        let (mut words, repeated) = (fields(own), fields(twin));
+        let mut words = fields(own);
+        let repeated = fields(twin);
         words.retain(|name, word| {
             is_word(word)
                 && repeated.get(name) == Some(word)

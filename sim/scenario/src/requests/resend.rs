@@ -241,7 +241,8 @@ impl Resend {
             Some(_) => &[HoldCall, HoldReply, HoldCall, HoldReply],
             None => &[LoseCall, LoseReply, if may_kill { Kill } else { LoseReply }],
         };
-        let (count, [calls, start]) = (kinds.len() as u64, self.window());
+        let count = kinds.len() as u64;
+        let [calls, start] = self.window();
         let (mut varied, start) = match self.with.is_some() && index % count >= 2 {
             true => (self.clone().swapped(), 1),
             false => (self.clone(), start),

@@ -47,7 +47,8 @@ pub(super) struct Builder<'s> {
 
 impl<'s> Builder<'s> {
     pub(super) fn new(suite: &'s Suite) -> Builder<'s> {
-        let (all, mut seen) = (&suite.requests, BTreeSet::new());
+        let all = &suite.requests;
+        let mut seen = BTreeSet::new();
         let accepted = || (0..all.len()).filter(|index| all[*index].is_accepted);
         let fixtures = accepted().filter(|index| all[*index].is_write && suite.is_unplaced(*index));
         Builder {
@@ -66,7 +67,8 @@ impl<'s> Builder<'s> {
     /// Returns the requests that must precede `first` and, if it is given, the later `second`. Returns
     /// `None` if `second` needs the response to `first`.
     pub(super) fn slice(&self, first: usize, second: Option<usize>) -> Option<BTreeSet<usize>> {
-        let (suite, all) = (self.suite, &self.suite.requests);
+        let suite = self.suite;
+        let all = &self.suite.requests;
         // A read that makes a change may follow a link, but must not fill the cache of one in the pair.
         let prepares = |request: &Request| {
             let mut pair = [first].into_iter().chain(second);
@@ -163,7 +165,8 @@ impl<'s> Builder<'s> {
 
     /// Returns the write with this index as a user of another test makes it, to the same data.
     pub(super) fn by_stranger(&self, index: usize, slice: &BTreeSet<usize>) -> Option<Request> {
-        let (suite, own) = (self.suite, &self.suite.requests[index]);
+        let suite = self.suite;
+        let own = &self.suite.requests[index];
         let mut needs = own.needs.iter();
         let user = needs.find(|need| !own.step.send.0.contains(&need.name()))?;
         let is_data = |key: &Key| {
@@ -225,7 +228,8 @@ impl<'s> Builder<'s> {
     ) -> Option<Request> {
         let mut renamed = Vec::new();
         for need in std::mem::take(&mut request.needs) {
-            let (producer, path) = (choose(&need)?, need.path.clone());
+            let producer = choose(&need)?;
+            let path = need.path.clone();
             let analog = Variable { producer, path };
             renamed.push((need.name(), analog.name()));
             request.needs.insert(analog);
@@ -305,7 +309,8 @@ impl<'s> Builder<'s> {
     /// Returns the reads that may show the result of `pair`, the most promising first. `known` has
     /// the requests that precede them.
     fn reads(&self, first: usize, pair: &[&Item], known: &BTreeSet<usize>) -> Vec<Item> {
-        let (suite, all) = (self.suite, &self.suite.requests);
+        let suite = self.suite;
+        let all = &self.suite.requests;
         // Among the operations at one URL, only the calls show which ones read.
         let has_visible_writes = all.iter().any(|request| request.has_changes);
         let is_silent = |request: &Request| {
@@ -377,15 +382,15 @@ impl<'s> Builder<'s> {
 
     /// Returns the next writes of the test, and the reads that need their responses.
     fn rest_of_test(&self, first: usize, known: &BTreeSet<usize>) -> Vec<Item> {
-        let (suite, all) = (self.suite, &self.suite.requests);
-        let (mut later, mut rest) = (BTreeSet::new(), Vec::new());
+        let suite = self.suite;
+        let all = &self.suite.requests;
+        let mut later = BTreeSet::new();
+        let mut rest = Vec::new();
         for index in
             (first + 1..(first + TEST_LENGTH).min(all.len())).filter(|index| !known.contains(index))
         {
-            let (request, producers) = (
-                &all[index],
-                all[index].needs.iter().map(|need| need.producer),
-            );
+            let request = &all[index];
+            let producers = all[index].needs.iter().map(|need| need.producer);
             let is_wanted = match request.is_write {
                 true => later.len() < LATER_WRITES_MAX && suite.share_data(first, index),
                 false => {
@@ -413,7 +418,8 @@ impl<'s> Builder<'s> {
             .as_ref()
             .and_then(|(index, _)| *index)
             .filter(|index| *index != first);
-        let (mut slice, request) = (self.slice(first, second)?, self.item(first));
+        let mut slice = self.slice(first, second)?;
+        let request = self.item(first);
         for need in partner.iter().flat_map(|(_, request)| &request.needs) {
             if slice.insert(need.producer) {
                 slice.extend(self.slice(need.producer, None)?);
@@ -456,10 +462,8 @@ impl<'s> Builder<'s> {
             }
         };
         let preparing = |item: &Item| {
-            let (mut step, cookies) = (
-                step(item),
-                item.1.needs.iter().filter(|need| need.is_cookie()),
-            );
+            let mut step = step(item);
+            let cookies = item.1.needs.iter().filter(|need| need.is_cookie());
             step.keep
                 .0
                 .extend(cookies.map(|need| Keep(need.name(), need.path.clone())));
@@ -541,6 +545,7 @@ fn with_shared_parts(mut script: Resend) -> Resend {
         step.headers.0.retain(|header| !shared.contains(header));
         step.to.take_if(|address| Some(*address) == first.to);
     }
-    (script.to, script.headers) = (first.to, List(shared));
+    script.to = first.to;
+    script.headers = List(shared);
     script
 }

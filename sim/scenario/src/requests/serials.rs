@@ -75,7 +75,8 @@ impl Serial {
 impl Serials {
     /// Adds the response to the accepted write with this index.
     pub(super) fn add(&mut self, producer: usize, endpoint: &str, request: &Recorded) {
-        let (is_created, parts) = (request.status.0 == CREATED, segments(&request.line));
+        let is_created = request.status.0 == CREATED;
+        let parts = segments(&request.line);
         let mut all = [
             header_leaves(&request.response_headers),
             leaves(&request.response),
@@ -98,7 +99,8 @@ impl Serials {
         };
         // The record's own key must come last, because the latest candidate is preferred.
         all.sort_by_key(|leaf| (is_id(leaf), is_key(leaf), !leaf.path.len()));
-        let (sent, words) = (leaves(&request.body), segments(endpoint));
+        let sent = leaves(&request.body);
+        let words = segments(endpoint);
         let kind = words.iter().rfind(|word| !["", "*"].contains(word));
         for leaf in all {
             let is_number = leaf.value.parse::<u64>().is_ok();
@@ -114,12 +116,13 @@ impl Serials {
                 && !is_echo
                 && leaf.value != "null"
             {
-                let (is_id, Leaf { path, value }) = (is_id(&leaf), leaf);
+                let is_known_id = is_id(&leaf);
+                let Leaf { path, value } = leaf;
                 self.by_text.entry(value).or_default().push(Serial {
                     variable: Variable { producer, path },
                     endpoint: endpoint.to_string(),
                     kind: kind.unwrap_or(&"").to_string(),
-                    is_id,
+                    is_id: is_known_id,
                 });
             }
         }
@@ -132,7 +135,8 @@ impl Serials {
             let all = tokens(&own);
             for (place, (at, word)) in all.iter().enumerate().rev() {
                 let before = place.checked_sub(1).map_or("", |previous| all[previous].1);
-                let (start, rest) = (&own[..*at], &own[at + word.len()..]);
+                let start = &own[..*at];
+                let rest = &own[at + word.len()..];
                 let is_segment = is_line
                     && start.ends_with('/')
                     && (rest.is_empty() || rest.starts_with(['/', '?']));

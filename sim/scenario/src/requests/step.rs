@@ -191,7 +191,8 @@ impl Step {
 
     /// Returns the request with the values of its variables, or `None` if one has no value.
     pub fn filled(&self, variables: &BTreeMap<String, Option<String>>) -> Option<Step> {
-        let (mut step, mut is_complete) = (self.clone(), true);
+        let mut step = self.clone();
+        let mut is_complete = true;
         for text in step.texts() {
             *text = replace(text, &mut |name, suffix| {
                 let value = variables.get(name)?.as_deref();

@@ -100,7 +100,8 @@ fn outline(request: &Recorded) -> String {
 /// Returns the requests without those that only poll for the result of the next.
 fn without_polls(all: &[Recorded]) -> Vec<&Recorded> {
     let is_poll = |index: usize| {
-        let (this, next) = (&all[index], all.get(index + 1));
+        let this = &all[index];
+        let next = all.get(index + 1);
         this.line.starts_with("GET ")
             && next.is_some_and(|next| (&next.line, &next.headers) == (&this.line, &this.headers))
     };
@@ -187,12 +188,14 @@ fn generated(both: [&Recorded; 2], step: &Step) -> Vec<Leaf> {
 }
 
 fn endpoint_of([own, twin]: [&Recorded; 2]) -> String {
-    let (own, twin) = (segments(&own.line), segments(&twin.line));
-    let part = |(index, segment): (usize, &&'_ str)| match twin.get(index) == Some(segment) {
+    let own_segments = segments(&own.line);
+    let twin_segments = segments(&twin.line);
+    let part = |(index, segment): (usize, &&'_ str)| match twin_segments.get(index) == Some(segment)
+    {
         true if segment.parse::<u64>().is_err() => segment.to_string(),
         _ => "*".to_string(),
     };
-    Vec::from_iter(own.iter().enumerate().map(part)).join("/")
+    Vec::from_iter(own_segments.iter().enumerate().map(part)).join("/")
 }
 
 /// Returns the endpoint of a request that only one execution has.
@@ -246,14 +249,17 @@ impl Suite {
     }
 
     fn with_mode(recording: &Recording, except: &[Prose], is_live: bool) -> Suite {
-        let ((twins, unmatched), mut values) = (twins(recording), Values::default());
-        let (mut requests, mut serials) = (Vec::new(), Serials::default());
+        let (twins, unmatched) = twins(recording);
+        let mut values = Values::default();
+        let mut requests = Vec::new();
+        let mut serials = Serials::default();
         let urls = Vec::from_iter(twins.iter().copied().map(endpoint_of));
         let operations = operations::learn(&Vec::from_iter(
             urls.iter().map(String::as_str).zip(twins.iter().copied()),
         ));
         for (index, operation) in operations.into_iter().enumerate() {
-            let (both, url) = (twins[index], &urls[index]);
+            let both = twins[index];
+            let url = &urls[index];
             let [mut step, mut twin] = both.map(step_of);
             let endpoint = operation
                 .name

@@ -25,7 +25,8 @@ const VALUE_MIN: usize = 6;
 /// Returns whether a script that takes over at `first` can reach the server of `request`. Each test
 /// may start its own, but two that are in use at the same time are different services.
 pub(super) fn can_send(suite: &Suite, first: usize, request: &Request) -> bool {
-    let (all, to) = (&suite.requests, request.step.to);
+    let all = &suite.requests;
+    let to = request.step.to;
     let is_own = |request: &Request| request.step.to.is_some_and(|to| to.0 == OWN_SERVER);
     let is_used = |others: &[Request]| others.iter().any(|request| request.step.to == to);
     let nearby = [

@@ -43,7 +43,8 @@ fn request(line: String, header: String, body: String, response: String) -> Reco
 /// Returns one execution of a suite with a shared login. Each test has its own endpoints, and all
 /// have the same ids.
 fn execution(number: usize, tests: usize) -> Vec<Recorded> {
-    let (token, id) = (format!("a/b+c={number}-secret"), 5 + number);
+    let token = format!("a/b+c={number}-secret");
+    let id = 5 + number;
     let login = format!(r#"{{"token": "{token}"}}"#);
     let mut all = vec![request(
         "POST /login".into(),
@@ -278,7 +279,8 @@ fn the_number_of_requests_to_send_is_linear_in_the_suite() {
             .map(|resend| resend.steps().count())
             .sum::<usize>()
     };
-    let (short, long) = (sent(20), sent(200));
+    let short = sent(20);
+    let long = sent(200);
     assert!(
         (8 * short..11 * short).contains(&long),
         "{short} and {long}"
@@ -403,7 +405,8 @@ fn the_cases_of_a_live_suite_grow_linearly_and_take_two_passes_through_it() {
             bodies.iter().map(String::as_str).flat_map(test),
         ))
     };
-    let (few, many) = (cases(20), cases(200));
+    let few = cases(20);
+    let many = cases(200);
     assert!(
         many.len() <= 11 * few.len(),
         "{} and {}",

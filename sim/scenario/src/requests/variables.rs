@@ -175,9 +175,11 @@ impl Values {
             let Some(other) = twin.remove(path).filter(|other| *other != value) else {
                 continue;
             };
-            let (texts, path) = ([value.clone(), other.clone()], path.clone());
+            let texts = [value.clone(), other.clone()];
+            let path = path.clone();
             let is_own_id = is_write && path.matches('/').count() <= 2 && path.ends_with("/id");
-            let (meaning, is_length) = (format!("{endpoint} {path}"), path.ends_with('#'));
+            let meaning = format!("{endpoint} {path}");
+            let is_length = path.ends_with('#');
             let mut variable = Variable { producer, path };
             // A cookie that every response renews stays one variable, or each request would need all
             // earlier ones. Its first renewal may be a login.

@@ -56,7 +56,8 @@ impl Varying {
         let field_name =
             |variable: &Variable| Some(field_of(&pattern_of(&variable.path))?.to_string());
         let mut identifiers = BTreeSet::from_iter(sent.filter_map(field_name));
-        let (mut known, mut shown) = (BTreeSet::new(), BTreeSet::new());
+        let mut known = BTreeSet::new();
+        let mut shown = BTreeSet::new();
         // Several endpoints may draw from one sequence.
         let writes = requests.iter().filter(|request| request.is_write).count();
         for request in requests {
@@ -88,7 +89,8 @@ impl Varying {
                 && first.line == second.line
                 && (request.is_write || first.body == second.body);
             let is_amount = |index: usize| {
-                let ((field, old), new) = (&own[index], &twin[index].1);
+                let (field, old) = &own[index];
+                let new = &twin[index].1;
                 let is_handed_out = request.is_write && is_sequence(old, new, writes);
                 new.parse::<f64>().is_ok_and(f64::is_finite)
                     && !identifiers.contains(field)

@@ -102,7 +102,8 @@ impl Shrinker<'_> {
             });
         }
         let original = self.best.clone();
-        let (mut beliefs, mut latest) = (Beliefs::default(), None);
+        let mut beliefs = Beliefs::default();
+        let mut latest = None;
         loop {
             let survey = Survey::new(&original, &self.best, latest.as_ref().unwrap_or(run));
             let Some(cheaper) = survey.and_then(|survey| self.find_cheaper(&survey, &mut beliefs))
@@ -125,10 +126,12 @@ impl Shrinker<'_> {
 
     /// Runs the most valuable candidates until one fails.
     fn find_cheaper(&mut self, survey: &Survey, beliefs: &mut Beliefs) -> Option<Plan> {
-        let (mut runs, mut turn) = (BTreeMap::<String, usize>::new(), 0);
+        let mut runs = BTreeMap::<String, usize>::new();
+        let mut turn = 0;
         while !self.oracle.is_spent() {
             // Each candidate is chosen on the assumption that the earlier ones pass.
-            let (mut batch, mut before) = (Vec::new(), Vec::new());
+            let mut batch = Vec::new();
+            let mut before = Vec::new();
             while batch.len() < BATCH
                 && let Some(outline) = beliefs.choose(survey)
             {
@@ -136,7 +139,8 @@ impl Shrinker<'_> {
                     let earlier = runs.entry(candidate.to_yaml_text()).or_default();
                     batch.push((candidate, *earlier % self.oracle.trials()));
                     before.push(beliefs.clone());
-                    (*earlier, turn) = (*earlier + 1, turn + 1);
+                    *earlier = *earlier + 1;
+                    turn = turn + 1;
                 }
                 beliefs.note_pass(&outline);
             }

@@ -39,7 +39,8 @@ pub(super) fn draw(
     let suspects = choose_suspects(&evidence.suspects, limits.faults, rng);
     // Without the other faults, a trigger may never fire, and another node may be the leader.
     let odds = if limits.compress { 2 } else { 5 };
-    let (at_fixed_times, by_role) = (rng.ratio(1, odds), rng.ratio(1, odds));
+    let at_fixed_times = rng.ratio(1, odds);
+    let by_role = rng.ratio(1, odds);
     let mut starts = Vec::new();
     let mut candidate = plan.clone();
     candidate.faults.clear();
@@ -253,7 +254,9 @@ impl Timeline {
         faults.push((end, Duration::ZERO));
         let quiet_max = Duration::from_millis(*rng.pick(&[500, 1_000, 1_000, 2_500]));
         let gap_max = *rng.pick(&[ready + Duration::from_secs(3), Duration::MAX]);
-        let (mut old, mut new, mut busy_until) = (Duration::ZERO, Duration::ZERO, ready);
+        let mut old = Duration::ZERO;
+        let mut new = Duration::ZERO;
+        let mut busy_until = ready;
         let mut anchors = vec![(old, new)];
         for (start, length) in faults {
             let busy = busy_until.saturating_sub(old);
@@ -272,8 +275,8 @@ impl Timeline {
             let (last, new) = self.anchors[self.anchors.len() - 1];
             return new + (old - last);
         };
-        let ((anchor, new), (_, floor)) =
-            (self.anchors[next], self.anchors[next.saturating_sub(1)]);
+        let (anchor, new) = self.anchors[next];
+        let (_, floor) = self.anchors[next.saturating_sub(1)];
         round(
             new.saturating_sub(anchor - old).max(floor),
             Duration::from_micros(1),

@@ -121,7 +121,8 @@ fn valid_faults(plan: &Scenario) -> Vec<bool> {
 /// removed fault, or a node that no longer joins.
 pub(super) fn without_orphans(mut plan: Scenario) -> Scenario {
     loop {
-        let (mut valid, before) = (valid_faults(&plan).into_iter(), plan.faults.len());
+        let mut valid = valid_faults(&plan).into_iter();
+        let before = plan.faults.len();
         plan.faults.retain(|_| valid.next() == Some(true));
         if plan.faults.len() == before {
             return plan;

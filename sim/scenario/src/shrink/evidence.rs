@@ -84,7 +84,8 @@ impl Evidence {
         involved.extend(servers.map(|node| Party::Node(*node)));
 
         let mut workloads = vec![Activity::default(); plan.workloads.len()];
-        let (mut ready, mut has_snapshot) = (None, false);
+        let mut ready = None;
+        let mut has_snapshot = false;
         let loaded_s = violated.min(plan.duration).as_secs_f64().max(0.1);
         for entry in after_warm_up(&run.history) {
             let at = Duration::from_nanos(entry.t.0);
@@ -209,8 +210,10 @@ fn suspects(plan: &Plan, run: &FailingRun, involved: &BTreeSet<Party>) -> Vec<Su
 fn recorded_firings(plan: &Plan, run: &FailingRun) -> Option<BTreeMap<usize, Vec<Firing>>> {
     let faults = plan.planned_faults();
     let indexes: BTreeMap<&str, usize> = faults.iter().map(|f| &*f.id).zip(0..).collect_map();
-    let (mut all, mut has_effects) = (BTreeMap::<usize, Vec<Firing>>::new(), false);
-    let (mut leader, mut leader_before) = (None, None);
+    let mut all = BTreeMap::<usize, Vec<Firing>>::new();
+    let mut has_effects = false;
+    let mut leader = None;
+    let mut leader_before = None;
     let mut now = None;
     for entry in &run.history {
         // A fault that kills the leader is recorded at the same time as the leader's exit.
@@ -244,10 +247,8 @@ fn recorded_firings(plan: &Plan, run: &FailingRun) -> Option<BTreeMap<usize, Vec
         if entry.t > run.at || effect.is_end() {
             continue;
         }
-        let (at, firings) = (
-            Duration::from_nanos(entry.t.0),
-            all.entry(index).or_default(),
-        );
+        let at = Duration::from_nanos(entry.t.0);
+        let firings = all.entry(index).or_default();
         let repeats = matches!(plan.faults[index].when, When::On(trigger) if trigger.repeat > 1);
         let is_over = |last: &Firing| {
             repeats

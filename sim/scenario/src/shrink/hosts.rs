@@ -31,7 +31,8 @@ pub(super) fn with_client_counts(plan: &Scenario, counts: &[u32]) -> Scenario {
             continue;
         }
         let smaller = with_number(&**workload, "clients", |now| now.min((*count).into()));
-        let (before, left) = (candidate.clients(), smaller.clients());
+        let before = candidate.clients();
+        let left = smaller.clients();
         new_ids.extend((0..workload.clients()).map(|i| Some(ClientId(before + i % left + 1))));
         candidate.workloads.push(smaller);
     }

@@ -18,7 +18,8 @@ impl Shrinker<'_> {
     pub(super) fn drop_idle_faults(&mut self, run: &FailingRun) -> Option<FailingRun> {
         let idle = idle_faults(&self.best, &run.history);
         let without_last = |count: usize| {
-            let (mut edited, mut indexes) = (self.best.clone().into_scenario(), 0..);
+            let mut edited = self.best.clone().into_scenario();
+            let mut indexes = 0..;
             let removed = &idle[idle.len() - count..];
             edited
                 .faults

@@ -515,7 +515,8 @@ impl<'o> Shrinker<'o> {
     /// because changing the clients changes the timing, so the full threshold would reject half of
     /// the equally good plans.
     fn fewest_clients(&mut self) {
-        let (score, before) = (self.oracle.score(&self.best), self.best.clients());
+        let score = self.oracle.score(&self.best);
+        let before = self.best.clients();
         let least = (2 * score / 3).max(2);
         if score < least || self.oracle.is_spent() {
             return;

@@ -268,7 +268,8 @@ fn repetitions(plan: &Scenario, i: usize) -> Vec<Scenario> {
         let id = (2..)
             .map(|n| format!("{}-{n}", fault.fault.kind()))
             .find(|id| !taken(id));
-        (fault.when, fault.id) = (crate::When::At(later), id);
+        fault.when = crate::When::At(later);
+        fault.id = id;
         twice.faults.insert(i + 1, fault);
         twice.duration = twice.duration.max(later + Duration::from_millis(500));
         twice

@@ -41,7 +41,8 @@ pub(super) fn merged(plan: &Scenario) -> Vec<Scenario> {
 /// Returns the plan with `ops` spread over `clients` clients. The old clients are mapped to the new
 /// ones round-robin, in the order of their first operations.
 fn renumbered(plan: &Scenario, ops: &[ScriptOp], clients: u32) -> Scenario {
-    let (mut ops, mut names) = (ops.to_vec(), BTreeMap::new());
+    let mut ops = ops.to_vec();
+    let mut names = BTreeMap::new();
     for line in &mut ops {
         let next = names.len() as u32;
         line.client = *names.entry(line.client).or_insert(next % clients + 1);

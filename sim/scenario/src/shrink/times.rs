@@ -64,7 +64,8 @@ pub(super) fn map_windows(plan: &mut Scenario, map: impl Fn(Duration) -> Duratio
         else {
             return true;
         };
-        (within.min, within.max) = (map(within.min), map(within.max).min(end));
+        within.min = map(within.min);
+        within.max = map(within.max).min(end);
         within.min < within.max
     });
 }
@@ -170,7 +171,8 @@ pub(super) fn round_fault(fault: &mut dyn Fault, step: Duration) {
     fault.parts(&mut |_, part| match part {
         Part::Time(time) if *time >= step => *time = round(*time, step),
         Part::Span(span) if span.is_fixed() && span.min >= step => {
-            (span.min, span.max) = (round(span.min, step), round(span.max, step));
+            span.min = round(span.min, step);
+            span.max = round(span.max, step);
         }
         _ => {}
     });

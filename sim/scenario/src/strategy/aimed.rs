@@ -253,7 +253,8 @@ impl Planner<'_> {
     /// election.
     fn delay(&self, rng: &mut SeededStream) -> Duration {
         let cluster = &self.plan.cluster;
-        let (sync, trip) = (cluster.disk.sync.0.max, cluster.network.latency.0.max * 2);
+        let sync = cluster.disk.sync.0.max;
+        let trip = cluster.network.latency.0.max * 2;
         let scales = [
             Duration::ZERO,
             Duration::ZERO,

@@ -80,7 +80,8 @@ impl Strategy for FocusedChains {
 /// Returns the chain that `seed` concentrates on, or `None` if the scenario has no chains.
 fn main_chain(scenario: &Scenario, nodes: u32, seed: u64) -> Option<Chain> {
     let turns = turns(scenario, nodes);
-    let (round, count) = (seed.checked_div(turns.len() as u64)?, turns.len() as u64);
+    let round = seed.checked_div(turns.len() as u64)?;
+    let count = turns.len() as u64;
     Some(order(turns, round)[(seed % count) as usize])
 }
 
@@ -91,7 +92,8 @@ fn draw(draft: &mut Draft<'_>, main: Chain) {
     let due = site_turns::due_site(draft, main);
     let pace = settings::draw_open(draft, main, due, &mut rng);
     draft.chain = Some(main);
-    let (plan, nodes) = (&draft.plan, draft.nodes);
+    let plan = &draft.plan;
+    let nodes = draft.nodes;
     let is_full = plan.needs_whole_run() || plan.available.is_some();
     let mut timeline = Timeline::new(plan, pace, nodes, draft.stream("swarm chains"));
     timeline.rotation = warm_up::writes_to_rotation(draft, timeline.pace.cycle());
@@ -130,7 +132,8 @@ fn draw(draft: &mut Draft<'_>, main: Chain) {
 /// Repeats `main`, mixed with other chains, until the run has cost `budget` or its time is up.
 fn draw_several(timeline: &mut Timeline<'_>, main: Chain, budget: u64, rng: &mut SeededStream) {
     use Chain::*;
-    let (plan, nodes) = (timeline.plan, timeline.nodes);
+    let plan = timeline.plan;
+    let nodes = timeline.nodes;
     let mut others = turns(plan, nodes);
     let has_actions = others.iter().any(|(chain, _)| *chain == Action);
     others.retain(|(chain, _)| !matches!(chain, Random | Soak | Deploy | LongTail));
@@ -141,7 +144,8 @@ fn draw_several(timeline: &mut Timeline<'_>, main: Chain, budget: u64, rng: &mut
         others.retain(|(chain, _)| !chain.tests_storage() && *chain != Race);
     }
     timeline.work();
-    let (start, mut chain) = (timeline.now, main);
+    let start = timeline.now;
+    let mut chain = main;
     timeline.lag_across_rotation(main);
     for _ in 0..CHAINS_MAX {
         let begun = timeline.now;

@@ -40,7 +40,8 @@ impl Strategy for Conditions {
 
     fn draw_faults(&self, draft: &mut Draft<'_>) {
         let recovery = draft.plan.stretch(RECOVERY, DURATION_MAX);
-        let (duration, end) = (draft.plan.duration, draft.faults_end());
+        let duration = draft.plan.duration;
+        let end = draft.faults_end();
         if let Some(mut rng) = select(draft, Condition::Idle, 2) {
             let idle = Span::millis(3_000, 6_000).draw(&mut rng);
             append(draft, duration, idle + recovery, &*faults::idle(idle));
@@ -48,7 +49,8 @@ impl Strategy for Conditions {
         let always = select(draft, Condition::QuorumFault, 1);
         let is_always = always.is_some();
         if let Some(mut rng) = always.or_else(|| select(draft, Condition::LongFault, 2)) {
-            let (plan, nodes) = (&draft.plan, draft.nodes);
+            let plan = &draft.plan;
+            let nodes = draft.nodes;
             let deadline = plan.quorum_writes.as_ref().map(|property| property.within);
             let length = deadline.unwrap_or(plan.liveness.within) + OVERTIME;
             let kinds = plan.swarm.iter().flat_map(|swarm| &swarm.kinds.0);

@@ -39,7 +39,8 @@ impl Strategy for CrashPoints {
 /// Returns the scenario of the run that all seeds share up to their crash.
 pub(crate) fn without_crash(scenario: &Scenario) -> Scenario {
     let mut shared = scenario.clone();
-    (shared.crash_points, shared.crash_list) = (None, None);
+    shared.crash_points = None;
+    shared.crash_list = None;
     shared
 }
 
@@ -81,12 +82,15 @@ pub(crate) fn add_first_crash(plan: &mut Scenario, id: &str, moment: &Occurrence
 fn add_faults(plan: &mut Scenario, scenario: &Scenario, seed: u64) -> Option<()> {
     let list = scenario.crash_list.as_ref()?;
     let (index, point) = list.point(seed)?;
-    let (visit, count) = (seed / list.total, point.occurrences.len() as u64);
-    let (round, number) = (visit.checked_div(list.states)?, visit % list.states);
+    let visit = seed / list.total;
+    let count = point.occurrences.len() as u64;
+    let round = visit.checked_div(list.states)?;
+    let number = visit % list.states;
     let moment = &point.occurrences[round.checked_rem(count)? as usize];
     let crashes = plan.crashes(scenario.named_crash_states());
     let crash = *crashes.get(number as usize)?;
-    let (mut id, total) = (list.fault_id(index, number), list.total);
+    let mut id = list.fault_id(index, number);
+    let total = list.total;
     plan.about = format!("Crash point {} of {total}: {}", index + 1, point.name);
     if plan.runs_test() {
         // The id seeds the choice of what survives.

@@ -16,8 +16,10 @@ impl Strategy for VariedParams {
 
     fn draw_settings(&self, draft: &mut Draft<'_>) {
         let is_fresh = is_fresh(draft);
-        let (scenario, plan) = (draft.scenario, &mut draft.plan);
-        let (profile, shape) = (&scenario.profile, &scenario.swarm_shape);
+        let scenario = draft.scenario;
+        let plan = &mut draft.plan;
+        let profile = &scenario.profile;
+        let shape = &scenario.swarm_shape;
         // Other values would need another setup phase, so the seeds that share one draw the same.
         let warm_up = plan.warm_up.as_ref().map(|warm_up| warm_up.writes.0);
         let messages = draft.chain == Some(Chain::OneMessage);

@@ -30,7 +30,8 @@ impl Strategy for PickedKinds {
                 draft.faults.extend(repeat(draft, kind));
             }
         }
-        let (share, duration) = (draft.plan.swarm_shape.fault_free, draft.plan.duration);
+        let share = draft.plan.swarm_shape.fault_free;
+        let duration = draft.plan.duration;
         let drawn = draft.faults.split_off(first);
         let period = |occurrence| fault_free::disrupted_period(occurrence, duration);
         let periods = Vec::from_iter(drawn.iter().map(period));
@@ -43,7 +44,8 @@ impl Strategy for PickedKinds {
 
 /// Returns the kinds that this seed picks. There are none if it concentrates on a chain.
 pub(super) fn kinds(draft: &Draft<'_>) -> Vec<&'static FaultKind> {
-    let (plan, size) = (&draft.plan, draft.rng(String::new()).size);
+    let plan = &draft.plan;
+    let size = draft.rng(String::new()).size;
     let Some(swarm) = plan.swarm.as_ref().filter(|_| !draft.is_focused) else {
         return vec![];
     };
@@ -64,7 +66,8 @@ pub(super) fn kinds(draft: &Draft<'_>) -> Vec<&'static FaultKind> {
 
 /// Draws faults of this kind throughout the run.
 fn repeat(draft: &Draft<'_>, kind: &FaultKind) -> Vec<Occurrence> {
-    let (plan, name) = (&draft.plan, kind.name);
+    let plan = &draft.plan;
+    let name = kind.name;
     let mut times = draft.stream(&format!("swarm times of {name}"));
     // Mean gaps of 0.3 s to 9.6 s: each doubling is as likely as the next.
     let mean = Duration::from_millis(300 << times.below(6));

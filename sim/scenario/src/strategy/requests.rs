@@ -65,19 +65,26 @@ impl Strategy for Requests {
 impl Scenario {
     /// Returns a scenario with all pairs of the tests, if this plan is one of them and knows what is exempt.
     pub fn with_all_pairs(&self) -> Option<Scenario> {
-        let (resend, mut all) = (self.resend.as_ref()?, self.clone());
+        let resend = self.resend.as_ref()?;
+        let mut all = self.clone();
         all.requests = Some(RequestsSection {
             except: resend.except.clone()?,
             within: resend.within,
         });
-        (all.resend, all.regression, all.faults) = (None, None, vec![]);
-        (all.seed, all.world_seed) = (None, None);
+        all.resend = None;
+        all.regression = None;
+        all.faults = vec![];
+        all.seed = None;
+        all.world_seed = None;
         Some(all)
     }
 
     /// Returns the seeds whose pair has a write of `own` and another partner.
     pub fn seeds_of_other_pairs(&self, own: &Resend) -> Vec<u64> {
-        let (Some(cases), Some(steps)) = (&self.cases, own.pair()) else {
+        let Some(cases) = &self.cases else {
+            return vec![];
+        };
+        let Some(steps) = own.pair() else {
             return vec![];
         };
         let names = steps.map(|step| step.name());
@@ -121,9 +128,11 @@ impl Scenario {
 /// Returns the scenario of the run in which the tests send their own requests.
 pub(crate) fn recording_run(scenario: &Scenario) -> Scenario {
     let mut run = scenario.clone();
-    (run.requests, run.cases) = (None, None);
+    run.requests = None;
+    run.cases = None;
     run.resend = Some(Resend::empty().into());
     // No workload runs, so the other checkers would have nothing to check.
-    (run.checkers, run.allow_early_faults) = (vec!["no-panic".to_string()], true);
+    run.checkers = vec!["no-panic".to_string()];
+    run.allow_early_faults = true;
     run
 }

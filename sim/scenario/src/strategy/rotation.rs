@@ -39,7 +39,8 @@ impl Rotation {
         &self,
         seeds: Range<u64>,
     ) -> impl Iterator<Item = (u64, Option<Chain>)> {
-        let (count, mut current) = (self.turns.len() as u64, None);
+        let count = self.turns.len() as u64;
+        let mut current = None;
         let mut chain_of = move |seed| {
             let turn = if self.has_unseen {
                 unseen::chain_turn(seed)?

@@ -17,7 +17,8 @@ impl Strategy for Steps {
     }
 
     fn draw_faults(&self, draft: &mut Draft<'_>) {
-        let (mut unrolled, scenario) = (Unrolled::default(), draft.scenario);
+        let mut unrolled = Unrolled::default();
+        let scenario = draft.scenario;
         unrolled.add(draft, &scenario.steps);
         draft.plan.steps = unrolled.steps;
     }

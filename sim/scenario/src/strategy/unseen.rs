@@ -62,7 +62,8 @@ impl Strategy for UnseenRestarts {
         }
         let mut rng = draft.stream("swarm unseen restarts");
         let pace = settings::draw_open(draft, Chain::CrashAfterReply, None, &mut rng);
-        (draft.plan.swarm_shape.chains, draft.is_focused) = (None, true);
+        draft.plan.swarm_shape.chains = None;
+        draft.is_focused = true;
         (draft.pending, draft.plan.duration) = draw(&draft.plan, &pace, draft.nodes, &mut rng);
     }
 
@@ -101,10 +102,8 @@ fn draw(
     };
     let end = build::whole_micros(pace.startup + round * rounds as u32).min(plan.duration);
     // The last restart needs time to receive its responses.
-    let (first, last) = (
-        pace.startup.min(end / 2),
-        end.saturating_sub(round).max(end / 2),
-    );
+    let first = pace.startup.min(end / 2);
+    let last = end.saturating_sub(round).max(end / 2);
     let restart = |index| {
         let slot = (last - first) / restarts as u32;
         let at = build::whole_micros(first + slot * index + rng.duration(Duration::ZERO, slot));

@@ -51,10 +51,14 @@ impl Strategy for VariedSettings {
 
 /// Makes the run short and small if `swarm.short_runs` selects this seed.
 fn shorten(draft: &mut Draft<'_>) {
-    let (mut rng, plan) = (draft.stream("swarm short run"), &mut draft.plan);
+    let mut rng = draft.stream("swarm short run");
+    let plan = &mut draft.plan;
     let default = default_arguments::<ShortRuns>().duration;
     let stretched = plan.stretch_span(default.0);
-    let (Some(short), Some(swarm)) = (&plan.swarm_shape.short_runs, &mut plan.swarm) else {
+    let Some(short) = &plan.swarm_shape.short_runs else {
+        return;
+    };
+    let Some(swarm) = &mut plan.swarm else {
         return;
     };
     draft.may_lack_causes = true;
@@ -65,7 +69,8 @@ fn shorten(draft: &mut Draft<'_>) {
         true => stretched.draw(&mut rng),
         false => short.duration.0.draw(&mut rng),
     };
-    (draft.is_short, draft.nodes) = (true, plan.cluster.smallest());
+    draft.is_short = true;
+    draft.nodes = plan.cluster.smallest();
     let fewest = u32::from(plan.swarm_shape.aimed.is_none());
     swarm.pick = KindCount(fewest, swarm.pick.1.min(2));
     if plan

@@ -162,7 +162,8 @@ fn fit(scenario: &Scenario, workload: &dyn Workload) -> (Box<dyn Workload>, Dept
         .is_some()
     {
         // Each write needs a final read.
-        (depth.writes, depth.rest) = (writes.min(WRITES_MIN), None);
+        depth.writes = writes.min(WRITES_MIN);
+        depth.rest = None;
     }
     (load, depth)
 }

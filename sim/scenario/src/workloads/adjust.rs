@@ -45,7 +45,8 @@ impl SharedArgument {
         service: &Arc<Service>,
         profile: &Profile,
     ) -> Option<Box<dyn Workload>> {
-        let ((key, value), mut arguments) = (self.entry(), workload.to_yaml());
+        let (key, value) = self.entry();
+        let mut arguments = workload.to_yaml();
         arguments.as_mapping_mut()?.insert(key.into(), value);
         let mut decoder = Decoder {
             scope: Scope {
@@ -92,7 +93,8 @@ pub(crate) fn with_weights(
     workload: &dyn Workload,
     weight: impl Fn(usize) -> u64,
 ) -> Box<dyn Workload> {
-    let (mut changed, mut index) = (workload.boxed(), 0);
+    let mut changed = workload.boxed();
+    let mut index = 0;
     (*changed).parts(&mut |key, part| {
         if let ("mix", Part::Number(old, min, max)) = (key, part) {
             *old = weight(index).clamp(min, max);

@@ -74,7 +74,8 @@ impl Kind for Commands {
 
 impl PlannedKind for PlannedCommands {
     fn source(&self, client: u32, _name: &str) -> Box<dyn OpSource> {
-        let (pace, clients) = (self.pace, self.clients.0);
+        let pace = self.pace;
+        let clients = self.clients.0;
         random_source(self.seed, client, any_command(), move |rng| {
             (pace.pace(rng, clients), any_command())
         })

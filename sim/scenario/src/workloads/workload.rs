@@ -100,7 +100,8 @@ pub(crate) fn with_number(
     key: &str,
     change: impl FnOnce(u64) -> u64,
 ) -> Box<dyn Workload> {
-    let (mut changed, mut change) = (workload.boxed(), Some(change));
+    let mut changed = workload.boxed();
+    let mut change = Some(change);
     (*changed).parts(&mut |name, part| {
         if let Part::Number(number, min, max) = part
             && name == key

@@ -86,8 +86,9 @@ fn read_cut(decoder: &mut Decoder, node: &Node) -> Option<Vec<[Target; 2]>> {
     for item in decoder.list(node, "`cut`")? {
         match decoder.list(item, "each item of `cut`")? {
             [a, b] => {
-                let (a, b) = (Target::read(decoder, a), Target::read(decoder, b));
-                let pair = [a?, b?];
+                let first = Target::read(decoder, a);
+                let second = Target::read(decoder, b);
+                let pair = [first?, second?];
                 if let Some(message) = no_links(&pair) {
                     return decoder.error(Diagnostic::new(item.place, message));
                 }

@@ -61,7 +61,8 @@ fn read_item(d: &mut Decoder, node: &Node, depth: usize) -> Option<Item<Located<
         return Some(Item::Group(1, read_list(d, node, depth)?));
     }
     if node.get("steps").or(node.get("one_of")).is_none() {
-        let (place, value) = (node.place, read_step(d, node)?);
+        let place = node.place;
+        let value = read_step(d, node)?;
         return Some(Item::Single(Located { place, value }));
     }
     let mut fields = d.fields(node, "a group of steps")?;
@@ -101,7 +102,8 @@ fn reject_schedule(d: &mut Decoder, fields: &mut Fields<'_>) {
 }
 
 fn read_step(d: &mut Decoder, node: &Node) -> Option<WrittenStep> {
-    let (node, errors) = (&open_ended(node), d.mistakes.len());
+    let node = &open_ended(node);
+    let errors = d.mistakes.len();
     let mut fields = d.fields(node, "a step")?;
     reject_schedule(d, &mut fields);
     let id = optional::<Name>(d, &mut fields, "id");
@@ -117,16 +119,18 @@ fn read_step(d: &mut Decoder, node: &Node) -> Option<WrittenStep> {
             Some(_) => Name::read(d, end).map(|name| vec![name]),
             None => List::<Name>::read(d, end).map(|names| names.0),
         });
-    let (bind, until) = (
-        optional::<Name>(d, &mut fields, "as"),
-        fields.optional("until"),
-    );
+    let bind = optional::<Name>(d, &mut fields, "as");
+    let until = fields.optional("until");
     let has_fault = fields.first_remaining().is_some();
     let fault = has_fault.then(|| read_kind(d, &mut fields)).flatten();
     let until = until.and_then(|until| read_until(d, until, fault.as_deref()));
     fields.finish(d);
-    let (id, trigger, timeout, after, ends) = (id?, trigger?, timeout?, after?, ends?);
-    let id = id.map_or(String::new(), |name| name.0);
+    let written_id = id?;
+    let trigger = trigger?;
+    let timeout = timeout?;
+    let after = after?;
+    let ends = ends?;
+    let id = written_id.map_or(String::new(), |name| name.0);
     let inner_delay = trigger
         .map(|trigger| trigger.after)
         .filter(|delay| !delay.max.is_zero());
@@ -153,10 +157,8 @@ fn read_step(d: &mut Decoder, node: &Node) -> Option<WrittenStep> {
     if !problem.is_empty() {
         return d.error(Diagnostic::new(node.place, problem));
     }
-    let (bind, when) = (
-        bind?.map(|name| name.0),
-        When::once(STEP_DUE, 1, Duration::ZERO, None),
-    );
+    let bind = bind?.map(|name| name.0);
+    let when = When::once(STEP_DUE, 1, Duration::ZERO, None);
     Some(WrittenStep {
         step: Step {
             id,
@@ -182,7 +184,8 @@ fn write_item(item: &Item<Located<WrittenStep>>) -> Yaml {
         Item::Group(rounds, all) => vec![("repeat", Some((*rounds).into())), ("steps", list(all))],
         Item::Choice(all) => vec![("one_of", list(all))],
         Item::Single(Located { value, .. }) => {
-            let (step, fault) = (&value.step, value.fault.as_ref());
+            let step = &value.step;
+            let fault = value.fault.as_ref();
             let when = step.wait.map(|(event, count)| match count {
                 1 => Selected(event).write(),
                 _ => EventTrigger::new(event, count, Span::fixed(Duration::ZERO)).write(),
@@ -276,7 +279,8 @@ impl WrittenSteps {
     /// without one.
     pub(in crate::model) fn longest(&self, timeout: Duration) -> Duration {
         let length = |written: &Located<WrittenStep>| {
-            let (step, mut lasts) = (&written.value.step, Duration::ZERO);
+            let step = &written.value.step;
+            let mut lasts = Duration::ZERO;
             for entry in written.value.fault.iter() {
                 entry.fault.boxed().parts(&mut |_, part| match part {
                     Part::Span(span) if span.max < DURATION_MAX => lasts += span.max,
@@ -301,7 +305,8 @@ pub(in crate::model) fn assemble(
     let mut places = Vec::new();
     let items = written.map_or(&[][..], |written| &written.0);
     let steps = map(items, &mut |Located { place, value }| {
-        let (mut step, place) = (value.step.clone(), *place);
+        let mut step = value.step.clone();
+        let place = *place;
         places.push(place);
         if step.id.is_empty() {
             step.id = format!("step{}", places.len());
@@ -324,13 +329,15 @@ pub(in crate::model) fn to_written(scenario: &Scenario) -> (Vec<FaultEntry>, Opt
     let (own, others): (Vec<_>, Vec<_>) = entries.partition(|entry| entry.when.is_step());
     let own = BTreeMap::from_iter(own.iter().map(|entry| (entry.id.as_deref(), entry)));
     let items = map(&scenario.steps, &mut |step| {
-        let (mut step, fault) = (step.clone(), own.get(&Some(&*step.id)).copied().cloned());
+        let fault = own.get(&Some(&*step.id)).copied().cloned();
+        let mut step = step.clone();
         // An edit of the plan may have delayed the fault.
         if let Some(When::On(trigger)) = fault.as_ref().map(|entry| entry.when) {
             step.after.min += trigger.after.min;
             step.after.max += trigger.after.max;
         }
-        let (place, value) = (SourceLocation::START, WrittenStep { step, fault });
+        let place = SourceLocation::START;
+        let value = WrittenStep { step, fault };
         Located { place, value }
     });
     (others, (!items.is_empty()).then_some(WrittenSteps(items)))

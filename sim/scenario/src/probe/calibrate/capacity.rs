@@ -84,7 +84,8 @@ impl Probes<'_, '_> {
 
     /// Records that `load` broke the service, which works within `limit`.
     fn report(&mut self, load: &str, breakage: &Breakage, limit: SharedArgument) {
-        let (Draft(scenario), (key, _)) = (&self.base, limit.entry());
+        let Draft(scenario) = &self.base;
+        let (key, _) = limit.entry();
         let value = match limit {
             ValueSize(_, 0) => "0".to_string(),
             ValueSize(_, max) => format!("0..{max}"),
@@ -198,7 +199,8 @@ impl Probes<'_, '_> {
 
     fn assess(&self, plan: Plan, run: Observed) -> Result<Observed, Unfit> {
         let end = plan.duration;
-        let (rejection, started) = (rejection(&run, end), self.values.startup * 2);
+        let rejection = rejection(&run, end);
+        let started = self.values.startup * 2;
         // After `end`, the run tests the recovery with a write that has no padding.
         let serves = run.writes_from(end).next().is_some();
         let kind = match (run.failure(), rejection) {
@@ -237,7 +239,8 @@ impl Probes<'_, '_> {
         if !self.can_vary([ValueSize(1, 1), ValueSize(2, 2)]) {
             return None;
         }
-        let (mut note, mut broken) = (None, None);
+        let mut note = None;
+        let mut broken = None;
         for size in VALUE_SIZES {
             match self.try_load(&base, &self.with_open(&base, ValueSize(size, size))) {
                 Ok(run) => {

@@ -188,7 +188,8 @@ impl Survey {
         }
         let evidence = Evidence::new(plan, run);
         let end = round_up(evidence.violated + SLACK).min(plan.duration);
-        let (mut ops, mut moments) = (Vec::new(), vec![evidence.violated]);
+        let mut ops = Vec::new();
+        let mut moments = vec![evidence.violated];
         for entry in after_warm_up(&run.history) {
             if let EntryKind::Invoke { op, .. } = &entry.what {
                 let at = Duration::from_nanos(entry.t.0);
@@ -260,7 +261,8 @@ impl Survey {
     /// Returns the choices from which to look for the best one. Removing a fault pays only together
     /// with the time around it, so no single start reaches them all.
     pub(super) fn starts(&self) -> [Choice; 4] {
-        let (none, second) = (Choice::default(), QUIET_LIMITS.len() - 2);
+        let none = Choice::default();
+        let second = QUIET_LIMITS.len() - 2;
         let with = |quiet, faults| Choice {
             quiet,
             faults,
@@ -378,8 +380,10 @@ impl Survey {
                 .next_back()
                 .map_or(Duration::MAX, |(limit, _)| limit)
         };
-        let (mut kept, mut longest) = (Vec::new(), [Duration::ZERO; 3]);
-        let (mut shift, mut busy_until) = (Duration::ZERO, self.evidence.ready.min(self.end));
+        let mut kept = Vec::new();
+        let mut longest = [Duration::ZERO; 3];
+        let mut shift = Duration::ZERO;
+        let mut busy_until = self.evidence.ready.min(self.end);
         let mut last = busy_until;
         for (i, event) in self.events.iter().enumerate().filter(|(i, _)| is_kept[*i]) {
             let period = if kept.is_empty() {
@@ -394,7 +398,8 @@ impl Survey {
                 Duration::from_millis(1),
             );
             kept.push((i, shift));
-            (last, busy_until) = (event.first.at, busy_until.max(event.until));
+            last = event.first.at;
+            busy_until = busy_until.max(event.until);
         }
         let tail = self.end - last;
         longest[Quiet::Tail as usize] = tail;
@@ -461,7 +466,8 @@ impl Survey {
     pub(super) fn build(&self, plan: &Plan, outline: &Outline, turn: usize) -> Option<Plan> {
         let mut candidate = plan.clone().into_scenario();
         if outline.keeps_timing {
-            let (late, mut indexes) = (&self.events[outline.kept.len()..], 0..);
+            let late = &self.events[outline.kept.len()..];
+            let mut indexes = 0..;
             let is_late = |index| late.iter().any(|event| event.index == index);
             candidate
                 .faults
@@ -609,7 +615,9 @@ fn events(
 fn measure_rates(events: &mut [Event], ops: &[Duration], end: Duration) -> f64 {
     let before = |time: Duration| ops.partition_point(|at| *at < time) as f64;
     let mut spikes = Vec::from_iter(events.iter_mut().filter(|event| event.kind == SPIKE));
-    let (mut calm_ops, mut calm, mut covered) = (ops.len() as f64, end, Duration::ZERO);
+    let mut calm_ops = ops.len() as f64;
+    let mut calm = end;
+    let mut covered = Duration::ZERO;
     for spike in &spikes {
         let from = spike.first.at.max(covered);
         covered = spike.until.max(from);

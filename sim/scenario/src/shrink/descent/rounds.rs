@@ -94,7 +94,8 @@ impl<'p> Rounds<'p> {
     /// Returns the number of rounds up to the last one in which the violation or an operation of its
     /// witness occurs. The final reads do not count.
     fn involved(&self, run: &FailingRun) -> usize {
-        let (mut begun, mut involved) = (1, 1);
+        let mut begun = 1;
+        let mut involved = 1;
         for entry in after_warm_up(&run.history) {
             match &entry.what {
                 _ if entry.t >= run.at => return begun,
@@ -140,8 +141,10 @@ impl Shrinker<'_> {
         let Some(rounds) = Rounds::of(&self.best) else {
             return false;
         };
-        let (first, count) = (rounds.involved(run), rounds.starts.len());
-        let (mut low, mut high) = (first, count);
+        let first = rounds.involved(run);
+        let count = rounds.starts.len();
+        let mut low = first;
+        let mut high = count;
         while low < high {
             // The damage usually follows the witness closely.
             let end = if low <= first + 1 {

@@ -133,7 +133,8 @@ fn failure_that_needs_its_exact_timing_ends_at_the_violation() {
 
 #[test]
 fn search_ends_if_a_stored_run_no_longer_fails() {
-    let (plan, mut oracle) = (long(), Counting(|_: &Plan, _| false, vec![]));
+    let plan = long();
+    let mut oracle = Counting(|_: &Plan, _| false, vec![]);
     let mut run = run_of(&plan);
     run.is_stored = true;
     assert_eq!(shrink_run(&plan, &run, &mut oracle).faults, plan.faults);

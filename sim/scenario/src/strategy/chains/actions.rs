@@ -72,7 +72,8 @@ impl Timeline<'_> {
 
     /// Adds a request at a random time between `start` and now.
     pub(super) fn add_action_since(&mut self, start: Duration) {
-        let (at, (name, request)) = (self.rng.duration(start, self.now), self.request());
+        let at = self.rng.duration(start, self.now);
+        let (name, request) = self.request();
         self.aim(&[&name, "during another chain", self.chain]);
         self.add(Start::at(at), request);
     }
@@ -84,11 +85,13 @@ impl Timeline<'_> {
         if self.nodes > 1 {
             variants.extend([NodeAway, NodeBehind, Failover, Failover]);
         }
-        let (variant, (name, request)) = (self.pick(&variants), self.request());
+        let variant = self.pick(&variants);
+        let (name, request) = self.request();
         let failover = self.pace.failover;
         match variant {
             NodeAway => {
-                let (node, length) = (self.any_node(), self.failovers(150, 300));
+                let node = self.any_node();
+                let length = self.failovers(150, 300);
                 self.outage(self.here(), &node, length);
                 let leads = [self.operations(0, 4), length - failover / 4];
                 let lead = self.pick(&leads);
@@ -104,7 +107,8 @@ impl Timeline<'_> {
         self.aim(&[&name, &format!("{variant:?}")]);
         self.add_now(request);
         self.burst(self.here(), self.time_for(20));
-        let (soon, down) = (self.here().after(self.operations(0, 4)), self.moment());
+        let soon = self.here().after(self.operations(0, 4));
+        let down = self.moment();
         match variant {
             SecondRequest => {
                 let (_, second) = self.request();
@@ -113,10 +117,8 @@ impl Timeline<'_> {
             Crash => {
                 let point = self.any_change(Side::After);
                 let count = self.rng.in_range(1..=u64::from(self.nodes) * 6) as u32;
-                let (start, target) = (
-                    self.on(call(point), failover).nth(count),
-                    self.subject_or_all(),
-                );
+                let start = self.on(call(point), failover).nth(count);
+                let target = self.subject_or_all();
                 self.crash(start, &target, down);
                 self.recover();
             }

@@ -80,7 +80,8 @@ impl Timeline<'_> {
         }
         if self.nodes > 1 && self.one_in(4) {
             // Some assertions are reached only when a peer fails.
-            let (peer, outage) = (self.any_node(), self.failovers(100, 200));
+            let peer = self.any_node();
+            let outage = self.failovers(100, 200);
             self.outage(self.here(), &peer, outage);
             self.wait(outage);
         }

@@ -26,7 +26,8 @@ struct Entry<'p> {
 
 impl Chain {
     fn entry<'p>(self) -> Entry<'p> {
-        let (kill, partition) = (Some(Kill::NAME), Some(Partition::NAME));
+        let kill = Some(Kill::NAME);
+        let partition = Some(Partition::NAME);
         let entry = |turns, needs, draw: fn(&mut Timeline<'p>)| Entry { turns, needs, draw };
         match self {
             Chain::CrashAtCall => entry(5, kill, Timeline::crash_at_call),
@@ -168,7 +169,10 @@ pub(in crate::strategy) fn order(mut turns: Vec<(Chain, u32)>, round: u64) -> Ve
 /// Reports the named chains, and the other keys of the swarm at `place`, that would have no effect.
 pub(super) fn check(d: &mut Decoder, scenario: &Scenario, place: SourceLocation) {
     let shape = &scenario.swarm_shape;
-    let (Some(Chains::Named(named)), Some(swarm)) = (&shape.chains, &scenario.swarm) else {
+    let Some(Chains::Named(named)) = &shape.chains else {
+        return;
+    };
+    let Some(swarm) = &scenario.swarm else {
         return;
     };
     for chain in &named.0 {

@@ -96,7 +96,8 @@ impl Timeline<'_> {
             return self.restart(&Target::All);
         }
         // Such data is looked up under a lock, or in memory that processes share.
-        let (places, length) = (self.pick(&PLACES[1..5]), self.time_for(affordable));
+        let places = self.pick(&PLACES[1..5]);
+        let length = self.time_for(affordable);
         let length = length.min(max * 20);
         self.aim_at_variant("across rotations", format!("{places:?}"));
         self.add_now(build::preempt(&Target::All, places, stall, length));
@@ -110,11 +111,13 @@ impl Timeline<'_> {
         } else {
             self.leader()
         };
-        let (kind, caught) = (self.pick(&ways_to_stall(self.plan)), self.operations(2, 4));
+        let kind = self.pick(&ways_to_stall(self.plan));
+        let caught = self.operations(2, 4);
         self.fill();
         let (place, fault) = match kind {
             Preempt::NAME => {
-                let (places, stall) = (self.pick(&PLACES), Span::fixed(hold));
+                let places = self.pick(&PLACES);
+                let stall = Span::fixed(hold);
                 (
                     format!("{places:?}"),
                     build::preempt(&node, places, stall, hold + caught),
@@ -175,7 +178,8 @@ impl Timeline<'_> {
         if self.one_in(5) {
             return self.repeat_start_time();
         }
-        let (all, leader) = (&Target::All, &self.leader());
+        let all = &Target::All;
+        let leader = &self.leader();
         let others = &self.if_leader_known(Target::FOLLOWERS, Target::One);
         let steps = [self.failovers(50, 400), Duration::from_secs(90), HOUR];
         let step = self.pick(&steps);

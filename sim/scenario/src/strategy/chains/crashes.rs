@@ -53,12 +53,15 @@ impl Timeline<'_> {
         node: Option<u32>,
         target: &Target,
     ) {
-        let (mut calls, mut longer) = (site.calls(After), Duration::ZERO);
+        let mut calls = site.calls(After);
+        let mut longer = Duration::ZERO;
         match point {
             Point::At(side) => calls = site.calls(side),
             Point::Following(later, _) => {
                 calls.follows = Some((site.call, site.pattern().to_string()));
-                (calls.point, calls.path, longer) = (later, None, self.pace.operation * 4);
+                calls.point = later;
+                calls.path = None;
+                longer = self.pace.operation * 4;
             }
             Point::Later => {}
         }
@@ -102,7 +105,8 @@ impl Timeline<'_> {
         if site.cause == SiteCause::Recovery {
             return self.crash_twice(Some(site));
         }
-        let (point, reached) = (self.crash_point(&site), self.provoke(&site, After));
+        let point = self.crash_point(&site);
+        let reached = self.provoke(&site, After);
         let is_shared =
             self.nodes > 1 && matches!(site.cause, SiteCause::Load | SiteCause::Failover);
         if is_shared && due.is_none() && self.one_in(3) {
@@ -143,7 +147,8 @@ impl Timeline<'_> {
         for index in 0..rounds * self.nodes {
             let node = index % self.nodes + 1;
             let other = self.site(is_near).unwrap_or(site.clone());
-            let (point, reached) = (self.crash_point(&other), reached.longer(more));
+            let point = self.crash_point(&other);
+            let reached = reached.longer(more);
             self.crash_at((&other, point), reached, Some(node), &Target::SUBJECT);
         }
         self.wait(more);
@@ -155,10 +160,12 @@ impl Timeline<'_> {
             return self.crash_in_long_sync();
         }
         let site = self.common_site(FileCall::Sync);
-        let (start, down) = (self.provoke(&site, Before), self.moment());
+        let start = self.provoke(&site, Before);
+        let down = self.moment();
         if self.knows_leader() && self.one_in(2) {
             // A change of leader could rewrite the damaged files.
-            let (followers, delay) = (Target::FOLLOWERS, self.pace.operation * 2);
+            let followers = Target::FOLLOWERS;
+            let delay = self.pace.operation * 2;
             let slow = build::slow_disk(&followers, Span::fixed(delay * 2), delay);
             self.add(start, slow);
             let torn = build::crash(CrashState::Torn, &followers, Some(down));
@@ -178,7 +185,8 @@ impl Timeline<'_> {
     /// Cuts the power during syncs that take so long that the file system has stored the new lengths
     /// of files, but not yet their contents.
     fn crash_in_long_sync(&mut self) {
-        let (latency, down) = (Span::fixed(LONG_SYNC * 2), self.moment());
+        let latency = Span::fixed(LONG_SYNC * 2);
+        let down = self.moment();
         let limit = self.cost + self.pace.budget(self.nodes);
         self.aim_at_variant("long sync", "");
         // Most of these crashes leave ordinary files.
@@ -212,7 +220,8 @@ impl Timeline<'_> {
             false => (FileCall::Sync, Before),
         };
         let site = self.common_site(call);
-        let (side, down) = (self.pick(&[Before, After]), self.moment());
+        let side = self.pick(&[Before, After]);
+        let down = self.moment();
         // Repairs after a torn write may not have occurred in the probes.
         let calls = known.as_ref().map_or_else(
             || {
@@ -226,7 +235,8 @@ impl Timeline<'_> {
         let window = self.time_for(site.writes * 2 + 12) + (down + self.pace.restart * 2) * crashes;
         let again = self.on(calls.into_event(), window);
         let first = self.provoke(&site, when);
-        let (target, mut total) = (self.pick(&[Target::SUBJECT, Target::All]), 0);
+        let target = self.pick(&[Target::SUBJECT, Target::All]);
+        let mut total = 0;
         self.crash(first, &target, down);
         for _ in 0..crashes {
             let count = match known.as_ref().map(|site| site.call) {
@@ -270,7 +280,8 @@ impl Timeline<'_> {
         let count = self.rng.in_range(2..=8);
         let start = self.on(event, window).nth(count as u32);
         let late = order.len() - 1 - forgets;
-        let (down, long) = (self.moment(), self.pace.restart + self.pace.failover);
+        let down = self.moment();
+        let long = self.pace.restart + self.pace.failover;
         for (index, node) in order.iter().enumerate() {
             let is_late = index == late && self.nodes > 1;
             self.cut_power(start, node, if is_late { long } else { down });

@@ -27,7 +27,8 @@ impl Timeline<'_> {
             return;
         };
         if self.nodes > 2 && self.one_in(2) {
-            let (follower, busy) = (self.followers().remove(0), self.time_for(writes));
+            let follower = self.followers().remove(0);
+            let busy = self.time_for(writes);
             // Clients need a moment to leave that node.
             let pause = self.plan.client_options.timeout.min(self.pace.failover);
             self.isolate(self.here(), &follower, pause + busy);

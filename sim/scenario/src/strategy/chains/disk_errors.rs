@@ -50,7 +50,8 @@ impl Timeline<'_> {
             FileCall::Write | FileCall::Truncate | FileCall::Create => DiskAccess::Write,
             FileCall::Sync | FileCall::Rename | FileCall::Remove => DiskAccess::Sync,
         };
-        let (mut target, mut length) = (self.subject_or_all(), self.operations(2, 8));
+        let mut target = self.subject_or_all();
+        let mut length = self.operations(2, 8);
         let odds = if access == DiskAccess::Sync { 2 } else { 5 };
         let is_fatal = fault == SiteFault::Error && self.one_in(odds);
         if is_fatal {
@@ -109,7 +110,8 @@ impl Timeline<'_> {
 
     /// Fails reads in a recovery or just after it, while the service's caches are empty.
     fn fail_first_reads(&mut self) {
-        let (down, in_recovery) = (self.moment(), self.one_in(2));
+        let down = self.moment();
+        let in_recovery = self.one_in(2);
         self.crash_in(CrashState::Killed, self.here(), &Target::All, down);
         let mut length = down + self.pace.restart;
         if !in_recovery {

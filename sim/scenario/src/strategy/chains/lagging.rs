@@ -26,7 +26,8 @@ const STEPS: u32 = 5;
 impl Timeline<'_> {
     /// Removes a node until the others have done this many writes, and returns its target.
     pub(super) fn fall_behind(&mut self, writes: u64) -> Target {
-        let (node, busy) = (self.any_node(), self.time_for(writes));
+        let node = self.any_node();
+        let busy = self.time_for(writes);
         // Even the loss of a follower can stop the service until the cluster notices it.
         let pause = self.pace.failover * 3 / 2;
         self.fill();
@@ -65,7 +66,8 @@ impl Timeline<'_> {
         let delays = [self.operations(0, 4), self.failovers(5, 60), window];
         let start = transfer.filter(|_| self.one_in(2)).unwrap_or(returned);
         let start = start.after(self.pick(&delays));
-        let (down, length) = (self.moment(), self.failovers(150, 250));
+        let down = self.moment();
+        let length = self.failovers(150, 250);
         let way = self.rng.below(3);
         self.aim_at_variant(&format!("behind {way}"), writes);
         match way {
@@ -81,7 +83,8 @@ impl Timeline<'_> {
 
     /// Lets a node return to a leader that has restarted, and so has only its files to send.
     fn return_to_restarted(&mut self, writes: u64) {
-        let (followers, busy) = (self.followers(), self.time_for(writes));
+        let followers = self.followers();
+        let busy = self.time_for(writes);
         let length = busy + self.pace.restart + self.pace.failover;
         self.aim_at_variant("restarted peers", writes);
         self.isolate(self.here(), &followers[0], length);
@@ -96,11 +99,10 @@ impl Timeline<'_> {
     /// Crashes a node while it catches up, together with the leader. The next quorum consists of
     /// that node and one that has not seen it return.
     fn rely_on_half_synced(&mut self, writes: u64) {
-        let (followers, failover) = (self.followers(), self.pace.failover);
-        let (away, window) = (
-            self.time_for(writes) + failover / 2,
-            self.pace.restart + failover * 2,
-        );
+        let followers = self.followers();
+        let failover = self.pace.failover;
+        let away = self.time_for(writes) + failover / 2;
+        let window = self.pace.restart + failover * 2;
         self.add_now(build::kill(&followers[0], away + failover / 4));
         let lagging = self.name_targets();
         self.wait(failover / 2);
@@ -135,15 +137,18 @@ impl Timeline<'_> {
 
     /// Lets a node catch up over a link so slow that faults can interrupt the transfer.
     fn interrupt_transfer(&mut self, writes: u64) {
-        let (node, failover) = (self.fall_behind(writes), self.pace.failover);
+        let node = self.fall_behind(writes);
+        let failover = self.pace.failover;
         let bytes = writes.min(self.pace.cycle()) * (self.pace.value_size + ENTRY_BYTES);
         let limit = (bytes as f64 / (failover * self.pick(&[4, 8])).as_secs_f64()) as u64;
-        let (begun, has_requests) = (self.here(), !requests(self.plan).is_empty());
+        let begun = self.here();
+        let has_requests = !requests(self.plan).is_empty();
         let mut total = self.pace.restart;
         // Each interruption makes the transfer start again.
         for _ in 0..4 {
             total += self.failovers(60, 150);
-            let (start, length) = (begun.after(total), self.failovers(100, 450));
+            let start = begun.after(total);
+            let length = self.failovers(100, 450);
             let way = self.rng.below(if has_requests { 8 } else { 4 });
             self.aim_at_variant("slow transfer", way.min(4));
             match way {
@@ -172,21 +177,24 @@ impl Timeline<'_> {
     /// Lets an isolated leader collect many writes that it cannot commit, and return to a cluster
     /// that has committed fewer, which may already be in a snapshot.
     pub(super) fn long_tail(&mut self) {
-        let (failover, cycle) = (self.pace.failover, self.pace.cycle().min(300));
+        let failover = self.pace.failover;
+        let cycle = self.pace.cycle().min(300);
         let (tail, committed) = self.pick(&[
             (60, 5),
             (cycle * 3, cycle * 3 / 2),
             (cycle * 3, cycle * 3 / 2),
             (30, cycle * 3 / 2),
         ]);
-        let (elected, busy) = (failover * 3 / 2, self.time_for(committed));
+        let elected = failover * 3 / 2;
+        let busy = self.time_for(committed);
         self.fill();
         let end = self.now + elected + busy + self.pace.operation * 4;
         self.isolate_leader(end - self.now);
         self.flood(tail, failover / 2);
         self.rest((end - busy - self.pace.operation * 4).saturating_sub(self.now));
         self.rush(busy);
-        let (variant, down) = (format!("{tail} behind {committed}"), self.moment());
+        let variant = format!("{tail} behind {committed}");
+        let down = self.moment();
         if self.one_in(3) {
             self.wait(end.saturating_sub(self.now));
             // The node with the longer log may win the next election.
@@ -201,7 +209,8 @@ impl Timeline<'_> {
             return self.wait(failover * 3);
         }
         // Without load, only the node that returns changes its files.
-        let (begun, window) = (self.now, end.saturating_sub(self.now) + failover * 2);
+        let begun = self.now;
+        let window = end.saturating_sub(self.now) + failover * 2;
         if !self.one_in(4) {
             self.rest(window + self.pace.restart * STEPS);
             self.aim_at_variant("every step", &variant);

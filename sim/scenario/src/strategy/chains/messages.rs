@@ -28,7 +28,8 @@ impl Timeline<'_> {
                 .duration(Duration::from_secs(1), Duration::from_secs(3)),
         ];
         let hold = self.pick(&holds);
-        let (late, links) = (Span::fixed(hold), self.links());
+        let late = Span::fixed(hold);
+        let links = self.links();
         let direction = self.pick(&[Direction::To, Direction::From]);
         let caught = self.operations(1, 3);
         self.fill();
@@ -52,7 +53,8 @@ impl Timeline<'_> {
         for _ in 0..3 {
             // The time after which a claim expires is unknown.
             let seconds = self.pick(&[2, 4, 8]);
-            let (client, length) = (Target::SomeClients(1), Duration::from_secs(seconds));
+            let client = Target::SomeClients(1);
+            let length = Duration::from_secs(seconds);
             self.aim_at_variant("absent", seconds);
             match self.one_in(4) && self.allows(Kill::NAME) {
                 true => self.add_now(build::kill(&client, length)),
@@ -93,7 +95,8 @@ impl Timeline<'_> {
         };
         self.aim_at_variant(&format!("{variant} {ending}"), "");
         self.add(start.after(silence), build::reset_connections(links));
-        let (down, later) = (self.moment(), silence + self.failovers(30, 80));
+        let down = self.moment();
+        let later = silence + self.failovers(30, 80);
         match ending {
             0 => self.crash(start, &self.leader(), down),
             1 => self.crash(start, &self.leader(), self.pace.failover * 2),

@@ -170,7 +170,8 @@ impl Rounds<'_, '_> {
 
     /// Reads on every node, writes, and reads again, so that the damage so far shows.
     fn show(&mut self) {
-        let (operation, leader) = (self.pace.operation, self.leader());
+        let operation = self.pace.operation;
+        let leader = self.leader();
         if self.one_in(2) {
             self.send(false, &Target::All, 1);
             self.wait(operation);
@@ -202,7 +203,8 @@ impl Rounds<'_, '_> {
 
     /// Waits for one of the first `most` calls at `point` by these nodes.
     fn wait_for_call(&mut self, point: CallPoint, on: Callers, most: u64, usual: Duration) {
-        let (mut calls, count) = (CallFilter::new(point), self.rng.in_range(1..=most));
+        let mut calls = CallFilter::new(point);
+        let count = self.rng.in_range(1..=most);
         calls.on = (on != Callers::Followers || self.knows_leader()).then_some(on);
         let limit = usual + self.pace.failover;
         self.wait_for(calls.into_event(), count as u32, [usual, limit]);
@@ -234,7 +236,8 @@ impl Rounds<'_, '_> {
 
     /// Crashes the targets, and restarts them before any timer expires.
     fn bounce(&mut self, target: &Target) {
-        let (start, down) = (self.here(), self.moment());
+        let start = self.here();
+        let down = self.moment();
         self.crash(start, target, down);
     }
 
@@ -243,20 +246,20 @@ impl Rounds<'_, '_> {
         let mut others = self.followers();
         others.push(self.leader());
         others.retain(|node| *node != leader);
-        let (leader, follower) = (&leader, &others[0]);
+        let leader = &leader;
+        let follower = &others[0];
         if holds_messages && !self.one_in(3) {
             self.hold_messages([leader, follower]);
         }
-        let (mut ids, is_due) = (vec![], std::mem::take(&mut self.is_due));
+        let mut ids = vec![];
+        let is_due = std::mem::take(&mut self.is_due);
         if !is_due && !self.plays(Move::Quiet) {
             ids = self.ids_of(|timeline| timeline.limit_reach(leader, follower));
             self.start_writes(leader);
         }
         if self.plays(Move::Tail) {
-            let (mute, operation) = (
-                build::isolate(leader, From, self.pace.failover * LONG),
-                self.pace.operation,
-            );
+            let mute = build::isolate(leader, From, self.pace.failover * LONG);
+            let operation = self.pace.operation;
             ids.extend(self.ids_of(|timeline| timeline.add_now(mute)));
             let (batches, count) = self.pick(&[(1, 1), (1, 3), (1, 8), (1, 8), (3, 8)]);
             for _ in 0..batches {
@@ -313,7 +316,8 @@ impl Rounds<'_, '_> {
 
     /// Lets less time seem to pass for the leader than for the others.
     fn slow_down_clock(&mut self, leader: &Target) {
-        let (step, length) = (self.failovers(300, 6000), self.pace.failover * 2);
+        let step = self.failovers(300, 6000);
+        let length = self.pace.failover * 2;
         let others = self.if_leader_known(Target::FOLLOWERS, Target::One);
         for (target, sign) in [(leader, -1), (&others, 1)] {
             self.add_now(build::clock_drift(target, sign * 100_000, length));
@@ -327,7 +331,8 @@ impl Rounds<'_, '_> {
     fn elect(&mut self) -> Target {
         let failover = self.pace.failover;
         if self.allows(Delay::NAME) && self.plays(Move::SlowVotes) {
-            let (slowest, length) = (self.failovers(30, 60), self.failovers(150, 300));
+            let slowest = self.failovers(30, 60);
+            let length = self.failovers(150, 300);
             let by = span(slowest / 2, slowest);
             self.add_now(build::delay(&Target::All, (From, Links::Peers), by, length));
             return self.wait_for_leader(length);
@@ -346,7 +351,8 @@ impl Rounds<'_, '_> {
 
     /// Lets the next leader answer reads, or else only send a drawn number of messages.
     fn brief_term(&mut self) -> Target {
-        let (operation, nodes) = (self.pace.operation, self.nodes);
+        let operation = self.pace.operation;
+        let nodes = self.nodes;
         let sends = CallPoint::Send(Side::Before);
         if self.one_in(3) {
             let leader = self.elect();
@@ -376,7 +382,8 @@ impl Rounds<'_, '_> {
 
     /// Lets the next leader serve clients, and often repair the nodes that were away.
     fn term(&mut self) -> Target {
-        let (mut leader, failover) = (self.elect(), self.pace.failover);
+        let mut leader = self.elect();
+        let failover = self.pace.failover;
         let is_stale = self.plays(Move::Stale);
         if is_stale {
             self.show();
@@ -405,7 +412,8 @@ impl Rounds<'_, '_> {
             }
         }
         if !requests(self.plan).is_empty() && self.one_in(5) {
-            let ((name, request), lead) = (self.request(), self.operations(0, 4));
+            let (name, request) = self.request();
+            let lead = self.operations(0, 4);
             self.aim(&[&name, "in a round"]);
             self.add_now(request);
             self.wait(lead);
@@ -417,8 +425,10 @@ impl Rounds<'_, '_> {
 impl Timeline<'_> {
     /// Often keeps the leader's next messages, or the responses, from some nodes or disks.
     fn limit_reach(&mut self, leader: &Target, follower: &Target) {
-        let (brief, hold) = (self.pace.operation * 4, self.failovers(40, 160));
-        let (late, long) = (Span::fixed(hold), self.pace.failover * LONG);
+        let brief = self.pace.operation * 4;
+        let hold = self.failovers(40, 160);
+        let late = Span::fixed(hold);
+        let long = self.pace.failover * LONG;
         match self.rng.below(8) {
             1 => self.add_now(build::isolate(leader, From, long)),
             2 => self.add_now(build::isolate(leader, To, long)),
@@ -434,7 +444,8 @@ impl Timeline<'_> {
 
     /// Removes a node until a later step ends that. Unless this `isolates` it, the way is drawn.
     fn remove(&mut self, node: &Target, isolates: bool) {
-        let (start, long) = (self.here(), self.pace.failover * LONG);
+        let start = self.here();
+        let long = self.pace.failover * LONG;
         let way = self.rng.in_range(if isolates { 11..=15 } else { 0..=15 });
         self.aim_at_variant("removal", way.min(11));
         match way {
@@ -449,7 +460,8 @@ impl Timeline<'_> {
                 self.add_now(build::cut(node, &other, long));
             }
             10 if self.allows(Flap::NAME) && self.one_in(2) => {
-                let (down, up) = (self.failovers(30, 100), self.failovers(10, 50));
+                let down = self.failovers(30, 100);
+                let up = self.failovers(10, 50);
                 self.add_now(build::flap(node, down, up, long / 4));
             }
             10 => {

@@ -59,7 +59,8 @@ impl Timeline<'_> {
     /// Waits for the `count`-th `event`, which should come after `usual`, for at most `timeout`.
     pub(super) fn wait_for(&mut self, event: Event, count: u32, [usual, timeout]: [Duration; 2]) {
         let step = self.open_step();
-        (step.wait, step.timeout) = (Some((event, count)), Some(readable(timeout)));
+        step.wait = Some((event, count));
+        step.timeout = Some(readable(timeout));
         self.close_step("wait");
         self.pass(usual);
         self.slack += timeout;

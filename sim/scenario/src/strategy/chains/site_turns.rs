@@ -48,10 +48,8 @@ pub(super) fn due_site(draft: &Draft<'_>, chain: Chain) -> Option<(Site, SiteFau
     all.retain(|(_, fault)| fault.chain() == chain);
     stream(0, "order of sites").shuffle(&mut all);
     let turns = turns(&draft.plan, draft.nodes);
-    let (round, place) = (
-        draft.turn / turns.len() as u64,
-        draft.turn as usize % turns.len(),
-    );
+    let round = draft.turn / turns.len() as u64;
+    let place = draft.turn as usize % turns.len();
     let order = order(turns, round);
     let count = |of: &[Chain]| of.iter().filter(|other| **other == chain).count() as u64;
     // Most seeds of `stall` hold up threads that change no file.

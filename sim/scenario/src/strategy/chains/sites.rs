@@ -41,7 +41,8 @@ impl Timeline<'_> {
 
     /// Makes a node reach `site`, and returns the trigger for that call.
     pub(super) fn provoke(&mut self, site: &Site, side: Side) -> Start {
-        let (event, failover) = (site.calls(side).into_event(), self.pace.failover);
+        let event = site.calls(side).into_event();
+        let failover = self.pace.failover;
         let length = match site.cause {
             SiteCause::Failover if self.nodes > 1 => {
                 self.fill();
@@ -53,12 +54,14 @@ impl Timeline<'_> {
                 self.pace.restart + failover
             }
             SiteCause::Recovery => {
-                let (node, down) = (self.any_node(), self.moment());
+                let node = self.any_node();
+                let down = self.moment();
                 self.crash(self.here(), &node, down);
                 down + self.pace.restart
             }
             SiteCause::Shutdown => {
-                let (node, grace) = (self.any_node(), failover.max(self.pace.restart));
+                let node = self.any_node();
+                let grace = failover.max(self.pace.restart);
                 self.add_now(build::stop(&node, grace));
                 grace
             }

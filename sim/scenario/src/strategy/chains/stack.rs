@@ -80,7 +80,8 @@ struct StackCase {
 
 /// Returns the cases of `chain`. Every role has a turn before any has its second.
 fn cases(scenario: &Scenario, chain: Chain) -> Vec<StackCase> {
-    let (dependencies, mut all) = (scenario.dependencies(), Vec::<StackCase>::new());
+    let dependencies = scenario.dependencies();
+    let mut all = Vec::<StackCase>::new();
     let mut add = |words: &[&str], step| {
         let name = words.join(" ");
         if all.iter().all(|case| case.name != name) {
@@ -154,10 +155,12 @@ impl Strategy for StackCases {
             return;
         };
         let all = cases(&draft.plan, chain);
-        let (round, index) = (turn / all.len() as u64, turn % all.len() as u64);
+        let round = turn / all.len() as u64;
+        let index = turn % all.len() as u64;
         let case = &all[index as usize];
         let pace = draw_load(draft, chain, case);
-        let (plan, rng) = (&draft.plan, draft.stream("swarm stack"));
+        let plan = &draft.plan;
+        let rng = draft.stream("swarm stack");
         let mut timeline = Timeline::new(plan, pace, draft.nodes, rng);
         timeline.chain = chain.name();
         timeline.work();
@@ -168,7 +171,8 @@ impl Strategy for StackCases {
         };
         (draft.pending, draft.aims, _) = timeline.finish(end);
         draft.plan.duration = end;
-        (draft.plan.swarm_shape.chains, draft.is_focused) = (None, true);
+        draft.plan.swarm_shape.chains = None;
+        draft.is_focused = true;
         draft.plan.about.clone_from(&case.name);
     }
 
@@ -182,7 +186,8 @@ impl Strategy for StackCases {
 
 /// Returns the chains that get consecutive seeds. `None` means the ordinary rotation.
 pub(in crate::strategy) fn stack_slots(scenario: &Scenario) -> Vec<Option<Chain>> {
-    let (fail, kill) = (Some(Chain::Dependency), Some(Chain::BetweenCalls));
+    let fail = Some(Chain::Dependency);
+    let kill = Some(Chain::BetweenCalls);
     let mut slots = match scenario.is_stack_without_peers() {
         true => vec![fail, kill, fail, None],
         // The chains that test replication need their share.
@@ -196,10 +201,8 @@ pub(in crate::strategy) fn stack_slots(scenario: &Scenario) -> Vec<Option<Chain>
 
 /// Returns the slot of a seed, and the number of that slot's earlier turns.
 pub(in crate::strategy) fn stack_turn(slots: &[Option<Chain>], seed: u64) -> (Option<Chain>, u64) {
-    let (round, index) = (
-        seed / slots.len() as u64,
-        (seed % slots.len() as u64) as usize,
-    );
+    let round = seed / slots.len() as u64;
+    let index = (seed % slots.len() as u64) as usize;
     let count = |part: &[Option<Chain>]| part.iter().filter(|slot| **slot == slots[index]).count();
     let earlier = round * count(slots) as u64 + count(&slots[..index]) as u64;
     (slots[index], earlier)
@@ -207,7 +210,8 @@ pub(in crate::strategy) fn stack_turn(slots: &[Option<Chain>], seed: u64) -> (Op
 
 /// Draws the open settings. All workloads run, because each may take another path through the stack.
 fn draw_load(draft: &mut Draft<'_>, chain: Chain, case: &StackCase) -> Pace {
-    let (mut rng, plan) = (draft.stream("swarm stack settings"), &mut draft.plan);
+    let mut rng = draft.stream("swarm stack settings");
+    let plan = &mut draft.plan;
     // A request makes many round trips, so the measured latency holds only on the measured hardware.
     for path in ["workloads", "cluster.network.latency", "cluster.disk.sync"] {
         plan.stated.keep(path);
@@ -237,7 +241,8 @@ fn draw_load(draft: &mut Draft<'_>, chain: Chain, case: &StackCase) -> Pace {
         let key = argument.entry().0;
         for workload in &mut plan.workloads {
             let path = |key| ["workloads", workload.kind(), key].join(".");
-            let (own, rate) = (path(key), path("rate"));
+            let own = path(key);
+            let rate = path("rate");
             if Commands::of(&**workload).is_none()
                 && !plan.stated.has(&own)
                 && !plan.stated.has(&rate)
@@ -258,7 +263,8 @@ fn target_of(nodes: &[NodeId]) -> Target {
 impl Timeline<'_> {
     /// Draws any case of the chain, for a run that mixes it with others.
     pub(super) fn any_stack_case(&mut self, chain: Chain) {
-        let (case, round) = (self.pick(&cases(self.plan, chain)), self.rng.below(6));
+        let case = self.pick(&cases(self.plan, chain));
+        let round = self.rng.below(6);
         self.stack_case(&case, round);
     }
 
@@ -315,7 +321,8 @@ impl Timeline<'_> {
             }
             Failure::Slow => {
                 // Only some requests are late, so that whole operations of others overtake them.
-                let (period, way) = (self.pace.operation * 2, (Direction::To, Links::Peers));
+                let period = self.pace.operation * 2;
+                let way = (Direction::To, Links::Peers);
                 let length = (period * LATE_PERIODS).min(self.time_for(200));
                 let starts = (0..LATE_PERIODS).map(|index| period * index);
                 for start in starts.filter(|start| *start < length) {
@@ -353,7 +360,8 @@ impl Timeline<'_> {
             self.add_now(build::pause(target, length));
             if round % 3 < 2 {
                 // The host has acknowledged the requests, so TCP never learns that it has lost them.
-                let (paused, down) = (self.name_targets(), self.moment());
+                let paused = self.name_targets();
+                let down = self.moment();
                 self.cut_power(self.here().after(length * 15 / 16), &paused, down);
             }
         }
@@ -368,7 +376,8 @@ impl Timeline<'_> {
                 if let Some(start) =
                     self.await_send(Side::Before, [role, &dependency.caller], request)
                 {
-                    let (target, links) = (Target::SUBJECT, Links::Peers);
+                    let target = Target::SUBJECT;
+                    let links = Links::Peers;
                     self.add(start, Box::new(ResetConnections { target, links }));
                 }
             }
@@ -401,7 +410,8 @@ impl Timeline<'_> {
             true => Callers::Leader,
             false => Callers::Node(self.pick(&senders)),
         });
-        (sends.to, sends.during) = (receivers, Some(Period::Service));
+        sends.to = receivers;
+        sends.during = Some(Period::Service);
         // The count must start between two series.
         self.rest(self.pace.operation * 4);
         let length = self.load_rounds();

@@ -23,10 +23,8 @@ impl Timeline<'_> {
 
     /// Returns the node at `index`, in an order in which finished jobs come last.
     fn nth_node(&self, index: u32) -> Target {
-        let (jobs, mut all) = (
-            self.plan.finished_jobs(self.nodes),
-            Vec::from_iter(1..=self.nodes),
-        );
+        let jobs = self.plan.finished_jobs(self.nodes);
+        let mut all = Vec::from_iter(1..=self.nodes);
         all.dyn_sort_by_key(|id| jobs.iter().any(|job| job.0 == *id));
         Target::node(all[index as usize])
     }
@@ -49,7 +47,8 @@ impl Timeline<'_> {
 
     /// Returns the target for the leader or, equally often, for another node.
     pub(super) fn any_node(&mut self) -> Target {
-        let (jobs, mut others) = (self.plan.finished_jobs(self.nodes), self.followers());
+        let jobs = self.plan.finished_jobs(self.nodes);
+        let mut others = self.followers();
         others.retain(|other| jobs.iter().all(|job| Target::node(job.0) != *other));
         let follower = others.pop().filter(|_| self.one_in(2));
         follower.unwrap_or_else(|| self.leader())
@@ -131,7 +130,8 @@ impl Timeline<'_> {
 
     /// Cuts the leader off now. In a cluster of five or more, a follower may stay with it.
     pub(super) fn isolate_leader(&mut self, length: Duration) {
-        let (leader, mut others) = (self.leader(), self.followers());
+        let leader = self.leader();
+        let mut others = self.followers();
         if self.nodes < 5 || self.one_in(4) {
             return self.isolate(self.here(), &leader, length);
         }
@@ -196,7 +196,9 @@ impl Timeline<'_> {
 
     /// Gives some runs a mild fault that lasts from `start` until now.
     pub(super) fn add_background(&mut self, start: Duration) {
-        let (node, length, min) = (self.any_node(), self.now - start, Duration::ZERO);
+        let node = self.any_node();
+        let length = self.now - start;
+        let min = Duration::ZERO;
         let up_to = |max| Span { min, max };
         let fault = match self.rng.below(16) {
             0 | 1 => self.preemption(length),
@@ -211,7 +213,8 @@ impl Timeline<'_> {
 
     /// Cuts the power of all nodes. The followers return first, and have only their own disks.
     pub(super) fn restart_without_leader(&mut self) {
-        let (down, long) = (self.moment(), self.pace.restart + self.pace.failover);
+        let down = self.moment();
+        let long = self.pace.restart + self.pace.failover;
         self.cut_power(self.here(), &Target::FOLLOWERS, down);
         self.cut_power(self.here(), &Target::LEADER, long);
         self.wait(long);

@@ -84,7 +84,8 @@ fn links_flap_no_faster_than_a_plan_allows() {
 #[test]
 fn the_first_seeds_try_every_chain() {
     // The service has no assertions, no guarantee of graceful restarts, and no dependencies.
-    let (scenario, count) = (scenario(&[]), Chain::WORDS.len() - 4);
+    let scenario = scenario(&[]);
+    let count = Chain::WORDS.len() - 4;
     let tried: BTreeSet<_> = (0..count as u64)
         .map(|seed| main_chain(&scenario, 3, seed))
         .collect();
@@ -221,7 +222,8 @@ fn an_outline_agrees_with_its_plan() {
     let scenario = scenario(&[CALIBRATION]);
     let outliner = crate::Outliner::new(scenario.clone());
     for seed in 0..40 {
-        let (outline, plan) = (outliner.outline(seed), plan(&scenario, seed));
+        let outline = outliner.outline(seed);
+        let plan = plan(&scenario, seed);
         assert_eq!(
             Some(outline.chain),
             main_chain(&scenario, 3, seed).map(Chain::name)
@@ -319,7 +321,8 @@ fn a_cluster_writes_past_its_rotation_often_while_a_follower_is_away() {
         ],
         100,
     );
-    let (mut long, mut away) = (0, 0);
+    let mut long = 0;
+    let mut away = 0;
     for plan in plans {
         // Only a long burst limits its failed writes, and this chain has none of its own.
         if let Some((before, _)) = plan.to_yaml_text().split_once("max_failed_writes") {
@@ -338,7 +341,8 @@ fn rounds_wait_for_events_and_end_each_removal() {
     for plan in plans(&[ROUNDS, CALIBRATION, "cluster: { nodes: 3 }"], 20) {
         assert!(plan.ends_with_steps());
         assert!(plan.faults.iter().all(|scheduled| scheduled.when.is_step()));
-        let (steps, text) = (plan.steps(), plan.to_yaml_text());
+        let steps = plan.steps();
+        let text = plan.to_yaml_text();
         assert!(text.contains("when: leader-elected"), "{text}");
         let ended = BTreeSet::from_iter(steps.iter().flat_map(|step| &step.ends));
         let faults = plan.planned_faults().iter();

@@ -38,7 +38,8 @@ pub(super) struct Start {
 
 impl Start {
     pub(super) fn at(time: Duration) -> Start {
-        let (event, count) = (None, 1);
+        let event = None;
+        let count = 1;
         Start { event, count, time }
     }
 
@@ -169,10 +170,8 @@ impl<'p> Timeline<'p> {
     /// States the purpose of the next fault, apart from changes of load. See [`Aim::parts`].
     pub(super) fn aim(&mut self, parts: &[&str]) {
         let mut parts = Vec::from_iter(parts.iter().map(|part| part.to_string()));
-        let (is_large, is_pinned) = (
-            self.pace.value_size > 0,
-            self.plan.client_options.sticky.is_some(),
-        );
+        let is_large = self.pace.value_size > 0;
+        let is_pinned = self.plan.client_options.sticky.is_some();
         // A place that was tried under one load is worth trying under another.
         let kinds = self
             .plan
@@ -206,14 +205,16 @@ impl<'p> Timeline<'p> {
     /// Adds a fault, unless the swarm or the system excludes its kind.
     pub(super) fn add(&mut self, start: Start, fault: Box<dyn Fault>) {
         if self.allows(fault.kind()) {
-            let (mut fault, when) = (build::with_times(fault, readable), start.when());
+            let mut fault = build::with_times(fault, readable);
+            let when = start.when();
             if !self.cuts_power {
                 fault = build::without_power_loss(fault);
             }
             let is_load = [Spike::NAME, Idle::NAME, SendOps::NAME].contains(&fault.kind());
             if let Some(aim) = self.aims.last_mut().filter(|_| self.is_aiming && !is_load) {
                 aim.parts.push(format!("{} {}", fault.kind(), fault.need()));
-                (aim.trigger, self.is_aiming) = (when.call_filter(), false);
+                aim.trigger = when.call_filter();
+                self.is_aiming = false;
             }
             let id = self.close_step(fault.kind());
             let when = match id {
@@ -293,7 +294,8 @@ impl<'p> Timeline<'p> {
 
     /// Lets time pass without load.
     pub(super) fn rest(&mut self, time: Duration) {
-        let (cost, writes) = (self.cost, self.writes);
+        let cost = self.cost;
+        let writes = self.writes;
         self.add_now(faults::idle(time));
         self.wait(time);
         if self.allows(Idle::NAME) {

@@ -17,7 +17,8 @@ use squall_history::{
 use std::{sync::Arc, time::Duration};
 
 fn parse(nodes: u32, states: &str, change: fn(&mut BinarySystem)) -> Result<Scenario, Diagnostics> {
-    let (mut binary, services) = (BinarySystem::new("x", "notes"), vec![Arc::new(service())]);
+    let mut binary = BinarySystem::new("x", "notes");
+    let services = vec![Arc::new(service())];
     change(&mut binary);
     binary.allows_no_workload = true;
     let text = format!(

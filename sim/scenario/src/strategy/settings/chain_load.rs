@@ -99,15 +99,21 @@ fn shares_run(chain: Chain) -> bool {
 /// Draws the workloads' open arguments, and adapts the pace to them.
 pub(super) fn arguments(focus: &mut Focus<'_>) {
     let mut load = Load::draw(focus);
-    let (plan, pace, chain, nodes) = (&mut *focus.plan, &mut focus.pace, focus.chain, focus.nodes);
+    let plan = &mut *focus.plan;
+    let pace = &mut focus.pace;
+    let chain = focus.chain;
+    let nodes = focus.nodes;
     if let Some(most) = plan
         .calibration()
         .and_then(|calibration| calibration.max_keys)
     {
-        (load.keys, load.is_write_once, load.rotate_after) = (load.keys.min(most), false, 0);
+        load.keys = load.keys.min(most);
+        load.is_write_once = false;
+        load.rotate_after = 0;
         if chain.tests_storage() {
             // A loss must be read before the next write hides it.
-            (load.keys, load.mix) = (most, (1, 2));
+            load.keys = most;
+            load.mix = (1, 2);
         }
     }
     let mut all = Vec::from_iter(
@@ -169,8 +175,11 @@ fn writers(workload: &dyn Workload) -> f64 {
 impl Load {
     fn draw(focus: &mut Focus<'_>) -> Load {
         use Chain::*;
-        let (plan, pace, rng) = (&*focus.plan, &focus.pace, &mut *focus.rng);
-        let (chain, nodes) = (focus.chain, focus.nodes);
+        let plan = &*focus.plan;
+        let pace = &focus.pace;
+        let rng = &mut *focus.rng;
+        let chain = focus.chain;
+        let nodes = focus.nodes;
         let tests_storage = chain.tests_storage();
         let has_readers =
             matches!(chain, LateMessages | Stall) && plan.client_options.sticky.is_some();
@@ -294,7 +303,9 @@ impl Load {
         if is_open("mix") {
             workload = self.reweighted(&*workload);
         }
-        let (size, rotation, keys) = (self.value_size, self.rotate_after, is_open("keys"));
+        let size = self.value_size;
+        let rotation = self.rotate_after;
+        let keys = is_open("keys");
         for (argument, applies) in [
             // The scenario's own faults may name clients.
             (Clients(self.clients), plan.faults.is_empty()),
@@ -313,7 +324,8 @@ impl Load {
     }
 
     fn reweighted(&self, workload: &dyn Workload) -> Box<dyn Workload> {
-        let (old, (writes, reads)) = (weights(workload), self.mix);
+        let old = weights(workload);
+        let (writes, reads) = self.mix;
         let has_reads = (0..old.len()).any(|op| old[op] > 0 && !may_write(workload, op));
         let is_rare = |op: usize| old[op] > 0 && old.iter().any(|other| *other > old[op] * 10);
         let scale = match self.keeps_rare && (0..old.len()).any(is_rare) {

@@ -123,7 +123,8 @@ pub(super) fn slow_links(plan: &mut Scenario, rng: &mut SeededStream) {
 }
 
 pub(super) fn sync_and_timers(draft: &mut Draft<'_>, rng: &mut SeededStream) {
-    let (cluster, profile) = (&mut draft.plan.cluster, &draft.plan.profile);
+    let cluster = &mut draft.plan.cluster;
+    let profile = &draft.plan.profile;
     // A short run needs fast elections, to fit several of them.
     let (heartbeat, low) = *rng.pick(match draft.is_short {
         true => &[(50, 150), (50, 150), (50, 150), (100, 300)],
@@ -154,7 +155,8 @@ pub(super) fn slow_disks(plan: &mut Scenario, rng: &mut SeededStream) {
 pub(super) fn chain_sync(focus: &mut Focus<'_>) {
     // With a slow disk, messages overtake syncs.
     let slow = (focus.pace.failover.as_millis() as u64 / 16).clamp(4, 24);
-    let (fast, slow) = (up_to(FAST), up_to(Duration::from_millis(slow)));
+    let fast = up_to(FAST);
+    let slow = up_to(Duration::from_millis(slow));
     let sync = &mut focus.plan.cluster.disk.sync;
     *sync = match focus.chain {
         _ if !focus.plan.profile.capabilities.durable => *sync,
@@ -200,10 +202,12 @@ pub(super) fn client_timeout(draft: &mut Draft<'_>, rng: &mut SeededStream) {
 }
 
 pub(super) fn chain_client_timeout(focus: &mut Focus<'_>) {
-    let (operation, failover) = (focus.pace.operation, focus.pace.failover);
+    let operation = focus.pace.operation;
+    let failover = focus.pace.failover;
     // A short timeout keeps clients sending in an outage. A long one exposes late responses.
     let short = (operation * 10).max(failover / 4);
-    let (medium, long) = (short.max(failover), short.max(failover * 5));
+    let medium = short.max(failover);
+    let long = short.max(failover * 5);
     let timeout = match focus.chain {
         Chain::Race | Chain::LateMessages | Chain::LostReply | Chain::Deploy => long,
         Chain::LongTail => short,

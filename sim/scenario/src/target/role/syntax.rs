@@ -34,16 +34,15 @@ impl RoleTarget {
     pub(crate) fn read(decoder: &mut Decoder, node: &Node) -> Option<RoleTarget> {
         let mut fields = decoder.fields(node, "a target")?;
         let name = fields.require(decoder, "role");
-        let share = fields.optional("nodes");
+        let nodes = fields.optional("nodes");
         fields.finish(decoder);
-        let (name, share) = (
-            name?,
-            share.map_or(Some(Share::All), |share| Share::read(decoder, share)),
-        );
+        let name = name?;
+        let share = nodes.map_or(Some(Share::All), |nodes| Share::read(decoder, nodes));
         let index = RoleTarget::read_index(decoder, name)?;
         let roles = decoder.scope.profile.binary.as_ref()?.roles.clone();
         let text = &roles[index].name;
-        let (share, needed) = (share?, share?.min_nodes());
+        let share = share?;
+        let needed = share.min_nodes();
         if let Some(count) = roles[index].count.filter(|count| *count < needed) {
             let message =
                 format!("this target needs {needed} nodes, but the role `{text}` has only {count}");
