@@ -3,7 +3,7 @@
 use crate::{
     Plan, Scenario, ScheduledFault,
     faults::need,
-    site_faults::{Site, SiteFault},
+    site_faults::{Combination, Site, SiteFault},
     strategy::combinations,
 };
 use squall_history::calls::{CallFilter, CallPoint, Side};
@@ -12,12 +12,13 @@ use std::collections::BTreeSet;
 impl Site {
     /// Returns whether `filter` selects this call in this role, or a call that follows it.
     fn is_aim_of(&self, filter: &CallFilter) -> bool {
-        let aim = match (&filter.follows, filter.point, &filter.path) {
+        let (call, path) = match (&filter.follows, filter.point, &filter.path) {
             (Some((call, path)), ..) => (*call, path),
             (None, CallPoint::File(_, call), Some(path)) => (call, path),
             _ => return false,
         };
-        (aim.0, Some(aim.1)) == (self.call, self.path.as_ref())
+        call == self.call
+            && Some(path) == self.path.as_ref()
             && filter.during == self.calls(Side::After).during
             && self.on.is_none_or(|role| filter.on == Some(role))
     }
@@ -49,18 +50,18 @@ pub fn tried_combinations(
             .as_deref()
             .is_some_and(|id| effective.contains(id))
     });
-    let is_tried = |(site, kind): &&(Site, SiteFault)| {
+    let is_tried = |Combination { site, fault }: &&Combination| {
         let of_kind = faults
             .iter()
-            .filter(|scheduled| SiteFault::of(scheduled) == Some(*kind));
+            .filter(|scheduled| SiteFault::of(scheduled) == Some(*fault));
         (of_kind.filter_map(|scheduled| scheduled.when.call_filter()))
             .any(|filter| site.is_aim_of(filter))
     };
-    let name = |(site, kind): &(Site, SiteFault)| {
+    let name = |Combination { site, fault }: &Combination| {
         let role = site
             .on
             .map_or(String::new(), |callers| format!(" on {callers}"));
-        let kind = match kind {
+        let kind = match fault {
             SiteFault::Crash => "crash",
             SiteFault::Error => "error",
             SiteFault::ReadError => "read error",
@@ -101,7 +102,8 @@ mod tests {
                 .planned_faults()
                 .iter()
                 .map(|planned| planned.id.as_str());
-            tried_combinations(scenario, &plan, &ids.collect()).1
+            let (_, names) = tried_combinations(scenario, &plan, &ids.collect());
+            names
         };
         seeds.flat_map(of_seed).collect()
     }

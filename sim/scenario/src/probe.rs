@@ -8,6 +8,7 @@ mod calibrate;
 mod crash_points;
 mod draft;
 mod failures;
+mod noted;
 mod observed;
 pub(crate) mod places;
 mod requests;
@@ -138,21 +139,27 @@ pub fn measure(scenario: &mut Scenario, run: &mut Runner<'_>) -> (Vec<String>, V
     let mut notes = Vec::new();
     if scenario.calibration == Some(CalibrationSetting::Auto) {
         let measure = |run: &mut Runner<'_>| calibrate::calibrate(scenario, run);
-        let (mut values, failed);
-        ((values, notes), failed) = failures::collect(scenario, "calibration", run, measure);
+        let (measured, failed) = failures::collect(scenario, "calibration", run, measure);
+        let mut values = measured.value;
+        notes.extend(measured.notes);
         // The probes of values and keys explain a failure better.
         for probe in failed {
             if values
                 .failed_probes
                 .iter()
-                .all(|failed| failed.kind != probe.kind)
+                .all(|known| known.kind != probe.kind)
             {
                 values.failed_probes.push(probe);
             }
         }
         lines.extend(summary::describe(&values));
         if let Some(Chains::Named(named)) = &scenario.swarm_shape.chains {
-            notes.extend(named.0.iter().filter_map(|kind| note_unfit(*kind, &values)));
+            notes.extend(
+                named
+                    .0
+                    .iter()
+                    .filter_map(|chain| note_unfit(*chain, &values)),
+            );
         }
         scenario.set_calibration(values);
     }
@@ -167,18 +174,22 @@ pub fn measure(scenario: &mut Scenario, run: &mut Runner<'_>) -> (Vec<String>, V
         );
     }
     if scenario.runs_test() && scenario.swarm.is_some() && scenario.places.is_none() {
-        let (found, note) = places::profile(scenario, run);
-        lines.push(format!("{} places at which to hold threads", found.len()));
-        notes.extend(note);
-        places::set_places(scenario, found);
+        let found = places::profile(scenario, run);
+        lines.push(format!(
+            "{} places at which to hold threads",
+            found.value.len()
+        ));
+        notes.extend(found.notes);
+        places::set_places(scenario, found.value);
     }
     if scenario.crash_points.is_some() && scenario.crash_list.is_none() {
         let measure = |run: &mut Runner<'_>| crash_points::list(scenario, run);
-        let ((mut list, more_notes), failed) = match scenario.runs_test() {
+        let (measured, failed) = match scenario.runs_test() {
             // The last crash point follows the exit, so its seeds repeat the whole probe.
             true => (test_points::list(scenario, run), vec![]),
             false => failures::collect(scenario, "crash-points", run, measure),
         };
+        let mut list = measured.value;
         list.failed_probes = failed;
         lines.push(format!(
             "{} crash points with {} states each, which the seeds 0..{} cover",
@@ -186,14 +197,14 @@ pub fn measure(scenario: &mut Scenario, run: &mut Runner<'_>) -> (Vec<String>, V
             list.states,
             list.seeds_needed()
         ));
-        notes.extend(more_notes);
+        notes.extend(measured.notes);
         scenario.crash_list = Some(list.into());
     }
     if let (Some(section), None) = (&scenario.requests, &scenario.cases) {
-        let (cases, line, more_notes) = requests::list(scenario, section, run);
-        lines.push(line);
-        notes.extend(more_notes);
-        scenario.cases = Some(cases.into());
+        let listing = requests::list(scenario, section, run);
+        lines.push(listing.summary);
+        notes.extend(listing.notes);
+        scenario.cases = Some(listing.cases.into());
     }
     if !lines.is_empty() {
         let all = scenario.measurements().unwrap_or_default();

@@ -28,7 +28,7 @@ mod variables;
 mod varying;
 
 pub use awaited::Awaited;
-pub(crate) use cases::Cases;
+pub(crate) use cases::{Cases, Listing, UsableFaults};
 pub(crate) use fit::why_unfit;
 pub use leaves::{Leaf, field_of, header_leaves, is_at_or_below, leaves, pattern_of, sent_leaves};
 pub use recording::{Call, CallKind, LeftOut, Recorded, Recording};

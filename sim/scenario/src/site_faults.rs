@@ -83,6 +83,12 @@ pub(crate) enum SiteFault {
     Stall,
 }
 
+/// A fault at a site, which the seeds of a chain take in turn.
+pub(crate) struct Combination {
+    pub(crate) site: Site,
+    pub(crate) fault: SiteFault,
+}
+
 impl SiteFault {
     pub(crate) const ALL: [SiteFault; 4] = [Self::Crash, Self::Error, Self::ReadError, Self::Stall];
 

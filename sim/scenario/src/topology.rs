@@ -21,15 +21,22 @@ use std::collections::{BTreeMap, BTreeSet};
 /// The position of a role in the system file.
 type Role = usize;
 
+/// One direction between two roles.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+struct Link {
+    from: Role,
+    to: Role,
+}
+
 /// The relations between the roles of a system, as far as its traffic has shown them.
 #[derive(Clone, Debug, Default)]
 pub struct Topology {
     roles: Vec<NodeRole>,
     /// The role of each initial node.
     role_of: BTreeMap<NodeId, Role>,
-    calls: BTreeSet<(Role, Role)>,
+    calls: BTreeSet<Link>,
     /// The number of bytes that one role has delivered to another.
-    bytes: BTreeMap<(Role, Role), u64>,
+    bytes: BTreeMap<Link, u64>,
     /// The roles that have responded to a client.
     fronts: BTreeSet<Role>,
     /// For each role that has peers, a number that only those share.
@@ -55,7 +62,7 @@ impl Topology {
     /// Notes that `caller` has opened a connection to `callee`.
     pub fn add_call(&mut self, caller: NodeId, callee: NodeId) {
         if let Some(call) = self.link(caller, callee)
-            && call.0 != call.1
+            && call.from != call.to
             && self.calls.insert(call)
         {
             self.update();
@@ -66,7 +73,7 @@ impl Topology {
     pub fn add_data(&mut self, from: NodeId, to: Party, bytes: usize) {
         let has_changed = match to {
             Party::Client(_) => self.role(from).is_some_and(|role| self.fronts.insert(role)),
-            Party::Node(to) => self.link(from, to).is_some_and(|(from, to)| {
+            Party::Node(to) => self.link(from, to).is_some_and(|Link { from, to }| {
                 let balance = |topology: &Topology| {
                     (
                         topology.sent(from, to) > 0,
@@ -75,7 +82,7 @@ impl Topology {
                     )
                 };
                 let before = balance(self);
-                *self.bytes.entry((from, to)).or_default() += bytes as u64;
+                *self.bytes.entry(Link { from, to }).or_default() += bytes as u64;
                 balance(self) != before
             }),
         };
@@ -101,7 +108,7 @@ impl Topology {
 
     /// Returns the names of the roles of two nodes, unless the nodes are peers.
     pub(crate) fn dependency(&self, caller: NodeId, callee: NodeId) -> Option<[&str; 2]> {
-        let (from, to) = self.link(caller, callee)?;
+        let Link { from, to } = self.link(caller, callee)?;
         let are_peers = self.group(caller).is_some() && self.group(caller) == self.group(callee);
         (from != to && !are_peers).then(|| [from, to].map(|role| &*self.roles[role].name))
     }
@@ -111,13 +118,23 @@ impl Topology {
         self.role_of.get(&node).copied().or_else(of_newcomers)
     }
 
-    fn link(&self, from: NodeId, to: NodeId) -> Option<(Role, Role)> {
+    fn link(&self, from: NodeId, to: NodeId) -> Option<Link> {
         let service = |node| self.role(node).filter(|role| !self.roles[*role].is_job);
-        service(from).zip(service(to)).filter(|_| from != to)
+        if from == to {
+            return None;
+        }
+        Some(Link {
+            from: service(from)?,
+            to: service(to)?,
+        })
+    }
+
+    fn has_call(&self, from: Role, to: Role) -> bool {
+        self.calls.contains(&Link { from, to })
     }
 
     fn sent(&self, from: Role, to: Role) -> u64 {
-        self.bytes.get(&(from, to)).copied().unwrap_or(0)
+        self.bytes.get(&Link { from, to }).copied().unwrap_or(0)
     }
 
     fn feeds(&self, from: Role, to: Role) -> bool {
@@ -125,9 +142,12 @@ impl Topology {
     }
 
     fn is_standby(&self, role: Role, primary: Role) -> bool {
-        let allows = |&(caller, callee): &(Role, Role)| {
+        let allows = |&Link {
+                          from: caller,
+                          to: callee,
+                      }: &Link| {
             (caller != role || callee == primary)
-                && (callee != role || self.calls.contains(&(caller, primary)))
+                && (callee != role || self.has_call(caller, primary))
         };
         self.roles[role].shares_program(&self.roles[primary])
             && self.feeds(primary, role)
@@ -138,8 +158,12 @@ impl Topology {
     fn update(&mut self) {
         let replicated = (0..self.roles.len()).filter(|role| self.sent(*role, *role) > 0);
         let mut groups = replicated.map(|role| (role, role)).collect_map();
-        for &(caller, callee) in &self.calls {
-            if self.calls.contains(&(callee, caller)) || self.is_standby(caller, callee) {
+        for &Link {
+            from: caller,
+            to: callee,
+        } in &self.calls
+        {
+            if self.has_call(callee, caller) || self.is_standby(caller, callee) {
                 let [old, new] = [caller, callee].map(|role| *groups.entry(role).or_insert(role));
                 let members = groups.values_mut().filter(|group| **group == old);
                 members.for_each(|group| *group = new);
@@ -153,7 +177,7 @@ impl Topology {
         };
         let mut calls = self.calls.iter();
         self.is_stack = self.fronts.iter().all(|role| !groups.contains_key(role))
-            && calls.any(|&(from, to)| self.fronts.contains(&from) && is_behind(from, to));
+            && calls.any(|&Link { from, to }| self.fronts.contains(&from) && is_behind(from, to));
         self.groups = groups;
     }
 }

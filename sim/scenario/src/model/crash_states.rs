@@ -1,6 +1,7 @@
 //! The ways in which `crash_points` crashes nodes, and the checks that a scenario allows them.
 
 use super::{
+    Obstacle,
     crash_points::{PointList, States},
     scenario::Scenario,
 };
@@ -22,14 +23,33 @@ pub(crate) struct Crash {
     pub(crate) hits_all: bool,
 }
 
-/// The states of which a number selects the first ones, and whether each hits all nodes.
-const STATES: [(CrashState, bool); 4] =
-    [(Killed, false), (Lost, true), (Torn, false), (Random, true)];
+/// The crashes of which a number selects the first ones.
+const STATES: [Crash; 4] = [
+    Crash {
+        state: Killed,
+        hits_all: false,
+    },
+    Crash {
+        state: Lost,
+        hits_all: true,
+    },
+    Crash {
+        state: Torn,
+        hits_all: false,
+    },
+    Crash {
+        state: Random,
+        hits_all: true,
+    },
+];
 
 /// The numbered states of a test program. Each of its crashes makes its own random choices.
-const TEST_STATES: [(CrashState, bool); 8] = {
+const TEST_STATES: [Crash; 8] = {
     let [killed, lost, torn, random] = STATES;
-    let data_lost = (DataLost, true);
+    let data_lost = Crash {
+        state: DataLost,
+        hits_all: true,
+    };
     [
         lost, data_lost, killed, torn, random, random, random, random,
     ]
@@ -56,18 +76,21 @@ impl Scenario {
     /// A cluster has each state with one node and with all.
     pub(crate) fn crashes(&self, named: Option<&[CrashState]>) -> Vec<Crash> {
         let mut all = match named {
-            Some(states) => Vec::from_iter(states.iter().map(|state| (*state, false))),
+            Some(states) => Vec::from_iter(states.iter().map(|state| Crash {
+                state: *state,
+                hits_all: false,
+            })),
             None if self.runs_test() => TEST_STATES.to_vec(),
             None => STATES.to_vec(),
         };
         if self.cluster.smallest() > 1 {
-            all.extend(all.clone().into_iter().map(|(state, all)| (state, !all)));
+            all.extend(all.clone().into_iter().map(|crash| Crash {
+                hits_all: !crash.hits_all,
+                ..crash
+            }));
         }
-        all.retain(|(state, _)| self.can_inject(state.kind()));
-        Vec::from_iter(
-            all.into_iter()
-                .map(|(state, hits_all)| Crash { state, hits_all }),
-        )
+        all.retain(|crash| self.can_inject(crash.state.kind()));
+        all
     }
 
     /// Returns a list that has the states to try at each crash point, and no points yet.
@@ -98,7 +121,10 @@ impl Scenario {
 /// Reports a `calibration`, `crash_points`, `requests` or `resend` section that cannot apply.
 pub(super) fn check(d: &mut Decoder, scenario: &Scenario, tree: &Node) {
     let is_plan = scenario.world_seed.is_some() && scenario.swarm.is_none();
-    let in_plan = is_plan.then_some(("a plan's faults and deadlines are fixed", "remove it"));
+    let in_plan = is_plan.then_some(Obstacle {
+        reason: "a plan's faults and deadlines are fixed",
+        help: "remove it",
+    });
     let named = scenario.named_crash_states();
     let unsupported = named
         .into_iter()
@@ -110,25 +136,25 @@ pub(super) fn check(d: &mut Decoder, scenario: &Scenario, tree: &Node) {
         format!("the state `{name}` needs the fault `{kind}`, which the system does not support")
     });
     let unfit = if scenario.profile.binary.is_none() {
-        Some((
-            "only the system calls of binaries are crash points",
-            "pass `--system FILE`, or use `failpoint` faults",
-        ))
+        Some(Obstacle {
+            reason: "only the system calls of binaries are crash points",
+            help: "pass `--system FILE`, or use `failpoint` faults",
+        })
     } else if scenario.swarm.is_some() || scenario.cluster.nodes.0.len() > 1 {
-        Some((
-            "all seeds must share one run up to their crash",
-            "use one cluster size and no `swarm`",
-        ))
+        Some(Obstacle {
+            reason: "all seeds must share one run up to their crash",
+            help: "use one cluster size and no `swarm`",
+        })
     } else if let Some(reason) = &unsupported {
-        Some((
-            &**reason,
-            "remove it from `states`, or shorten `unsupported_faults`",
-        ))
+        Some(Obstacle {
+            reason,
+            help: "remove it from `states`, or shorten `unsupported_faults`",
+        })
     } else if scenario.empty_point_list().states > scenario.crashes(named).len() as u64 {
-        Some((
-            "the cluster and its supported faults give too few disk states",
-            "lower `states`, or shorten `unsupported_faults`",
-        ))
+        Some(Obstacle {
+            reason: "the cluster and its supported faults give too few disk states",
+            help: "lower `states`, or shorten `unsupported_faults`",
+        })
     } else {
         None
     };
@@ -139,7 +165,7 @@ pub(super) fn check(d: &mut Decoder, scenario: &Scenario, tree: &Node) {
         ("resend", why_unfit(scenario)),
     ] {
         let node = tree.get(key).filter(|node| !node.is_explicit_null());
-        if let Some((node, (reason, help))) = node.zip(problem) {
+        if let Some((node, Obstacle { reason, help })) = node.zip(problem) {
             let message = format!("`{key}` is not supported here: {reason}");
             d.mistakes
                 .push(Diagnostic::new(node.place, message).help(help));

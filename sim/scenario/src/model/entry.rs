@@ -1,6 +1,8 @@
 //! An item of `faults`: a scheduled fault, and the event that ends it early.
 
-use super::{limits::DURATION_MAX, names::Located, schedule::ScheduledFault, selector::Selected};
+use super::{
+    Obstacle, limits::DURATION_MAX, names::Located, schedule::ScheduledFault, selector::Selected,
+};
 use crate::{
     Decoder, Vocabulary,
     faults::{self, Fault},
@@ -39,7 +41,7 @@ pub(super) fn open_ended(entry: &Node) -> Node {
     let mut entry = entry.clone();
     for kind in faults::REGISTRY {
         let (key, nested) = kind.keys();
-        let mut arguments = entry.entry_mut(key).map(|(_, value)| &mut value);
+        let mut arguments = entry.entry_mut(key).map(|(_, value)| value);
         if let Some(nested) = nested {
             arguments = arguments.and_then(|outer| Some(&mut outer.entry_mut(nested)?.1));
         }
@@ -58,7 +60,7 @@ pub(super) fn open_ended(entry: &Node) -> Node {
 }
 
 /// Returns the reason why nothing can end `fault` early, and the fix.
-pub(super) fn why_endless(fault: &dyn Fault) -> Option<(&'static str, &'static str)> {
+pub(super) fn why_endless(fault: &dyn Fault) -> Option<Obstacle<'static>> {
     let mut lasts = fault.stays_down();
     fault.boxed().parts(&mut |key, part| {
         let is_time = matches!(part, Part::Span(_) | Part::Time(_));
@@ -66,17 +68,23 @@ pub(super) fn why_endless(fault: &dyn Fault) -> Option<(&'static str, &'static s
     });
     let planned = fault.planned();
     if fault.kind() == "preempt" || planned.is_some_and(|planned| planned.unseen().is_some()) {
-        return Some(("cannot end early", "let it end by itself"));
+        return Some(Obstacle {
+            reason: "cannot end early",
+            help: "let it end by itself",
+        });
     }
     let lasts = lasts || faults::find(fault.kind()).is_some_and(|kind| kind.is_rolling);
-    (!lasts).then_some(("is over at once", "only a fault that lasts can be ended"))
+    (!lasts).then_some(Obstacle {
+        reason: "is over at once",
+        help: "only a fault that lasts can be ended",
+    })
 }
 
 /// Decodes the `until` of `fault`.
 pub(super) fn read_until(d: &mut Decoder, node: &Node, fault: Option<&dyn Fault>) -> Option<Event> {
     let event = Selected::read(d, node)?.0;
     match fault.and_then(why_endless) {
-        Some((reason, help)) => {
+        Some(Obstacle { reason, help }) => {
             let text = format!("`until` has no effect, because this fault {reason}");
             d.error(Diagnostic::new(node.place, text).help(help))
         }

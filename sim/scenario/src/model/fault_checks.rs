@@ -159,8 +159,9 @@ pub(crate) fn check_nodes(
 ) {
     let growth = Growth::new(initial, all.iter().map(|(_, fault)| fault), end);
     for (place, fault) in all {
-        if let Some((text, help)) = growth.missing(fault, is_plan) {
-            d.mistakes.push(Diagnostic::new(*place, text).help(help));
+        if let Some(shortage) = growth.missing(fault, is_plan) {
+            d.mistakes
+                .push(Diagnostic::new(*place, shortage.text).help(shortage.help));
         }
     }
 }

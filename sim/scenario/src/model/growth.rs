@@ -38,6 +38,12 @@ fn adds_nodes(kind: &str) -> bool {
     })
 }
 
+/// A fault's lack of nodes, as an error message and its fix.
+pub(crate) struct Shortage {
+    pub(crate) text: String,
+    pub(crate) help: &'static str,
+}
+
 impl Growth {
     /// Determines the nodes that these faults add to a cluster of `initial` nodes. `end` is the
     /// time at which faults end.
@@ -98,15 +104,11 @@ impl Growth {
             .count() as u32
     }
 
-    /// Returns an error message and a hint if a fault needs nodes that the run does not have.
+    /// Returns the shortage if a fault needs nodes that the run does not have.
     ///
     /// A plan's times were drawn at random, so a fault in a plan may fire before its target node
     /// joins. The fault then matches nothing, which is not an error.
-    pub(crate) fn missing(
-        &self,
-        scheduled: &ScheduledFault,
-        is_plan: bool,
-    ) -> Option<(String, &'static str)> {
+    pub(crate) fn missing(&self, scheduled: &ScheduledFault, is_plan: bool) -> Option<Shortage> {
         let latest = scheduled.when.latest().filter(|_| !is_plan);
         let mut named = Vec::from_iter(faults::named(&*scheduled.fault));
         if let Some(Callers::Node(node)) = scheduled.when.call_filter().and_then(|filter| filter.on)
@@ -128,10 +130,10 @@ impl Growth {
                 let total = self.initial + self.joins.len() as u32;
                 let text =
                     format!("this fault names {party}, but the nodes may only go up to n{total}");
-                return Some((
+                return Some(Shortage {
                     text,
-                    "raise `cluster.nodes`, or add the node with a `grow` fault",
-                ));
+                    help: "raise `cluster.nodes`, or add the node with a `grow` fault",
+                });
             };
             if let Some(latest) = latest.filter(|latest| *latest < join.earliest) {
                 let start = format_duration(latest);
@@ -140,7 +142,10 @@ impl Growth {
                     "this fault starts at {start} or earlier, but {party} does not join before \
                      {earliest}"
                 );
-                return Some((text, "start the fault after the node has joined"));
+                return Some(Shortage {
+                    text,
+                    help: "start the fault after the node has joined",
+                });
             }
         }
         let needed = scheduled.fault.least_nodes();
@@ -151,11 +156,9 @@ impl Growth {
                  it starts"
             )
         };
-        (needed > size).then(|| {
-            (
-                text(),
-                "raise `cluster.nodes`, or put a `grow` fault before it",
-            )
+        (needed > size).then(|| Shortage {
+            text: text(),
+            help: "raise `cluster.nodes`, or put a `grow` fault before it",
         })
     }
 }

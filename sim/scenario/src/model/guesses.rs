@@ -13,38 +13,92 @@ use serde_yaml::Value as Yaml;
 use squall_history::Event;
 use squall_input::excerpt;
 
+/// Names that users guess, and the one that Squall has for them.
+struct Synonyms {
+    guesses: &'static [&'static str],
+    ours: &'static str,
+}
+
+/// Keys that users guess, and the keys that they may mean, the likeliest first.
+struct KeySynonyms {
+    guesses: &'static [&'static str],
+    ours: &'static [&'static str],
+}
+
 /// Words in the name of a fault, and the word that Squall has for them. An empty one adds nothing.
-const WORDS: &[(&[&str], &str)] = &[
-    (
-        &[
+const WORDS: &[Synonyms] = &[
+    Synonyms {
+        guesses: &[
             "packet", "packets", "network", "net", "node", "process", "link", "fault", "inject",
         ],
-        "",
-    ),
-    (
-        &["messages", "msg", "rpc", "request", "response"],
-        "message",
-    ),
-    (&["start", "begin"], ""),
-    (&["crash"], "kill"),
-    (&["reboot"], "restart"),
-    (&["freeze", "hang", "suspend"], "pause"),
-    (&["shutdown", "terminate"], "stop"),
-    (&["latency", "lag"], "delay"),
-    (&["throttle"], "bandwidth"),
-    (&["split", "netsplit", "isolate", "disconnect"], "partition"),
-    (&["lose", "block"], "drop"),
-    (&["repeat", "replay", "resend"], "duplicate"),
-    (&["time"], "clock"),
-    (&["fsync", "storage"], "disk"),
-    (&["fill"], "full"),
+        ours: "",
+    },
+    Synonyms {
+        guesses: &["messages", "msg", "rpc", "request", "response"],
+        ours: "message",
+    },
+    Synonyms {
+        guesses: &["start", "begin"],
+        ours: "",
+    },
+    Synonyms {
+        guesses: &["crash"],
+        ours: "kill",
+    },
+    Synonyms {
+        guesses: &["reboot"],
+        ours: "restart",
+    },
+    Synonyms {
+        guesses: &["freeze", "hang", "suspend"],
+        ours: "pause",
+    },
+    Synonyms {
+        guesses: &["shutdown", "terminate"],
+        ours: "stop",
+    },
+    Synonyms {
+        guesses: &["latency", "lag"],
+        ours: "delay",
+    },
+    Synonyms {
+        guesses: &["throttle"],
+        ours: "bandwidth",
+    },
+    Synonyms {
+        guesses: &["split", "netsplit", "isolate", "disconnect"],
+        ours: "partition",
+    },
+    Synonyms {
+        guesses: &["lose", "block"],
+        ours: "drop",
+    },
+    Synonyms {
+        guesses: &["repeat", "replay", "resend"],
+        ours: "duplicate",
+    },
+    Synonyms {
+        guesses: &["time"],
+        ours: "clock",
+    },
+    Synonyms {
+        guesses: &["fsync", "storage"],
+        ours: "disk",
+    },
+    Synonyms {
+        guesses: &["fill"],
+        ours: "full",
+    },
 ];
 
 /// Verbs that name a fault only if their object is one of [`MEMBERS`] or absent, and that fault.
-const MEMBER_VERBS: &[(&[&str], &str)] = &[
-    (&["add", "join", "new", "grow"], "grow"),
-    (
-        &[
+const MEMBER_VERBS: &[Synonyms] = &[
+    Synonyms {
+        guesses: &["add", "join", "new", "grow"],
+        ours: "grow",
+    },
+    Synonyms {
+        guesses: &[
             "remove",
             "delete",
             "leave",
@@ -52,10 +106,16 @@ const MEMBER_VERBS: &[(&[&str], &str)] = &[
             "decommission",
             "shrink",
         ],
-        "shrink",
-    ),
-    (&["promote"], "promote"),
-    (&["replace", "swap"], "replace"),
+        ours: "shrink",
+    },
+    Synonyms {
+        guesses: &["promote"],
+        ours: "promote",
+    },
+    Synonyms {
+        guesses: &["replace", "swap"],
+        ours: "replace",
+    },
 ];
 
 const MEMBERS: &[&str] = &[
@@ -63,47 +123,70 @@ const MEMBERS: &[&str] = &[
 ];
 
 /// Whole names of faults in other tools, without separators, and Squall's names for them.
-const NAMES: &[(&[&str], &str)] = &[
-    (&["scaleup", "scaleout"], "grow"),
-    (&["scaledown", "scalein"], "shrink"),
-    (
-        &[
+const NAMES: &[Synonyms] = &[
+    Synonyms {
+        guesses: &["scaleup", "scaleout"],
+        ours: "grow",
+    },
+    Synonyms {
+        guesses: &["scaledown", "scalein"],
+        ours: "shrink",
+    },
+    Synonyms {
+        guesses: &[
             "moveleader",
             "changeleader",
             "stepdown",
             "transferleadership",
             "leadershiptransfer",
         ],
-        "transfer-leader",
-    ),
+        ours: "transfer-leader",
+    },
 ];
 
-/// Keys that users guess, and the keys that they may mean, the likeliest first.
-const KEYS: &[(&[&str], &[&str])] = &[
-    (
-        &["node", "nodes", "host", "member", "targets", "target", "on"],
-        &["target", "isolate", "to"],
-    ),
-    (&["duration", "for", "length"], &["for", "restart_after"]),
-    (&["restart", "downtime", "down_for"], &["restart_after"]),
-    (
-        &[
+const KEYS: &[KeySynonyms] = &[
+    KeySynonyms {
+        guesses: &["node", "nodes", "host", "member", "targets", "target", "on"],
+        ours: &["target", "isolate", "to"],
+    },
+    KeySynonyms {
+        guesses: &["duration", "for", "length"],
+        ours: &["for", "restart_after"],
+    },
+    KeySynonyms {
+        guesses: &["restart", "downtime", "down_for"],
+        ours: &["restart_after"],
+    },
+    KeySynonyms {
+        guesses: &[
             "message", "messages", "method", "path", "rpc", "type", "requests",
         ],
-        &["request"],
-    ),
-    (&["reply", "responses"], &["response"]),
-    (&["sender", "source", "src"], &["from"]),
-    (&["receiver", "destination", "dest", "dst"], &["to"]),
-    (
-        &["latency", "delay", "offset", "amount", "skew", "by"],
-        &["by", "latency"],
-    ),
-    (
-        &["probability", "percent", "loss", "rate"],
-        &["rate", "limit"],
-    ),
-    (&["times", "limit"], &["count"]),
+        ours: &["request"],
+    },
+    KeySynonyms {
+        guesses: &["reply", "responses"],
+        ours: &["response"],
+    },
+    KeySynonyms {
+        guesses: &["sender", "source", "src"],
+        ours: &["from"],
+    },
+    KeySynonyms {
+        guesses: &["receiver", "destination", "dest", "dst"],
+        ours: &["to"],
+    },
+    KeySynonyms {
+        guesses: &["latency", "delay", "offset", "amount", "skew", "by"],
+        ours: &["by", "latency"],
+    },
+    KeySynonyms {
+        guesses: &["probability", "percent", "loss", "rate"],
+        ours: &["rate", "limit"],
+    },
+    KeySynonyms {
+        guesses: &["times", "limit"],
+        ours: &["count"],
+    },
 ];
 
 /// The names of steps that end a fault in other tools.
@@ -121,8 +204,8 @@ fn words(name: &str) -> Vec<&str> {
     let ours = |word| {
         WORDS
             .iter()
-            .find(|(guesses, _)| guesses.contains(&word))
-            .map_or(word, |(_, term)| *term)
+            .find(|synonyms| synonyms.guesses.contains(&word))
+            .map_or(word, |synonyms| synonyms.ours)
     };
     name.split(['-', '_', ' '])
         .map(ours)
@@ -147,11 +230,11 @@ fn kinds_for(name: &str) -> Vec<&'static FaultKind> {
     let verbs = Vec::from_iter(guessed.iter().filter(|word| !MEMBERS.contains(word)));
     let by_verb = MEMBER_VERBS
         .iter()
-        .find(|(verbs_meant, _)| matches!(verbs[..], [verb] if verbs_meant.contains(verb)));
+        .find(|synonyms| matches!(verbs[..], [verb] if synonyms.guesses.contains(verb)));
     let by_name = NAMES
         .iter()
-        .find(|(guesses, _)| guesses.contains(&&*guessed.concat()));
-    if let Some((_, ours)) = by_verb.or(by_name) {
+        .find(|synonyms| synonyms.guesses.contains(&&*guessed.concat()));
+    if let Some(Synonyms { ours, .. }) = by_verb.or(by_name) {
         return Vec::from_iter(faults::find(ours));
     }
     let is_same = |ours: &str| {
@@ -191,8 +274,8 @@ fn translated(kind: &FaultKind, arguments: &Node) -> Node {
         let guessed = key.as_text().filter(|name| !has(name)).unwrap_or_default();
         let mut meant = KEYS
             .iter()
-            .filter(|(guesses, _)| guesses.contains(&guessed))
-            .flat_map(|(_, keys)| *keys);
+            .filter(|synonyms| synonyms.guesses.contains(&guessed))
+            .flat_map(|synonyms| synonyms.ours);
         if let Some(ours) = meant.find(|candidate| has(candidate)) {
             *key = text(ours);
         }
@@ -261,9 +344,9 @@ fn completions(name: &str, arguments: &Node) -> Vec<Node> {
 fn with_defaults(node: &Node, defaults: &[(&str, &str)]) -> Node {
     let mut completed = node.clone();
     if let Kind::Map(entries) = &mut completed.kind {
-        let lacking = defaults.iter().filter(|(key, _)| node.get(*key).is_none());
+        let lacking = defaults.iter().filter(|(key, _)| node.get(key).is_none());
         entries
-            .extend(lacking.map(|(key, value)| (Node::of(&key.into()), Node::of(&value.into()))));
+            .extend(lacking.map(|&(key, value)| (Node::of(&key.into()), Node::of(&value.into()))));
     }
     completed
 }
@@ -315,6 +398,14 @@ pub(super) fn guessed_event(d: &mut Decoder, node: &Node) -> Option<Diagnostic> 
     Some(invalid(node, "an event").help(help))
 }
 
+/// A share of reads or writes that a workload was given under an unknown key.
+#[derive(Clone, Copy)]
+struct Share {
+    /// The index of the error at that key.
+    error: usize,
+    percent: u64,
+}
+
 /// Adds the `mix` to write to the errors of a workload whose `arguments` give shares of reads or writes.
 pub(super) fn explain_shares(d: &mut Decoder, kind: &WorkloadKind, arguments: &Node) -> Option<()> {
     let Kind::Map(entries) = &arguments.kind else {
@@ -336,16 +427,16 @@ pub(super) fn explain_shares(d: &mut Decoder, kind: &WorkloadKind, arguments: &N
         let text = value.as_text()?;
         let number: f64 = text.trim_end_matches('%').parse().ok()?;
         let is_fraction = text.contains('.') && !text.ends_with('%');
-        Some((
+        Some(Share {
             error,
-            (number * if is_fraction { 100.0 } else { 1.0 }).round() as u64,
-        ))
+            percent: (number * if is_fraction { 100.0 } else { 1.0 }).round() as u64,
+        })
     };
     let reads = share("read");
     let writes = share("write");
-    let weight = |own: Option<(usize, u64)>, other: Option<(usize, u64)>| {
-        own.map(|(_, share)| share)
-            .or_else(|| 100u64.checked_sub(other?.1))
+    let weight = |own: Option<Share>, other: Option<Share>| {
+        own.map(|share| share.percent)
+            .or_else(|| 100u64.checked_sub(other?.percent))
     };
     let weights = [weight(reads, writes)?, weight(writes, reads)?];
     let mut mixes = [
@@ -369,7 +460,7 @@ pub(super) fn explain_shares(d: &mut Decoder, kind: &WorkloadKind, arguments: &N
         (kind.read)(d, &Node::of(&single_entry("mix", mix.clone())));
         d.mistakes.drain(before..).next().is_none()
     })?;
-    for (error, _) in reads.into_iter().chain(writes) {
+    for Share { error, .. } in reads.into_iter().chain(writes) {
         d.mistakes[error].help = Some(format!("write `mix: {}`", flow(&mix)));
     }
     Some(())

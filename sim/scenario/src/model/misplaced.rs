@@ -107,12 +107,12 @@ fn destinations<'t>(mappings: &[(Path<'t>, &Node)], from: &Path<'t>) -> Vec<Path
 }
 
 /// Returns `tree` with the entry of `key` moved from one mapping to another, under the key `name`.
-fn moved(tree: &Node, (key, name): (&Node, &str), from: &Path<'_>, to: &Path<'_>) -> Option<Node> {
+fn moved(tree: &Node, key: &Node, name: &str, from: &Path<'_>, to: &Path<'_>) -> Option<Node> {
     let mut tree = tree.clone();
     let Kind::Map(entries) = &mut reach(&mut tree, from)?.kind else {
         return None;
     };
-    let (mut key, value) = entries.remove(entries.iter().position(|(name, _)| *name == *key)?);
+    let (mut key, value) = entries.remove(entries.iter().position(|(other, _)| *other == *key)?);
     key.kind = Kind::Scalar(name.to_string());
     let Kind::Map(entries) = &mut reach(&mut tree, to)?.kind else {
         return None;
@@ -218,19 +218,19 @@ pub(super) fn explain(
         let Kind::Map(entries) = &mapping.kind else {
             continue;
         };
-        for entry @ (key, _) in entries.iter().filter(|(key, _)| is_at(errors, key.place)) {
+        for entry @ (key, value) in entries.iter().filter(|(key, _)| is_at(errors, key.place)) {
             let Some(name) = key.as_text().filter(|_| attempts > 0) else {
                 continue;
             };
             let found = destinations(&mappings, from).into_iter().find_map(|to| {
                 attempts = attempts.checked_sub(1)?;
-                let mut changed = moved(&repaired, (key, name), from, &to)?;
+                let mut changed = moved(&repaired, key, name, from, &to)?;
                 let remaining = errors_of(&changed);
                 let scope = Some(item_of(&to))
                     .filter(|item| !item.is_empty())
                     .unwrap_or(&to);
                 let in_scope = places(reach(&mut changed, scope)?);
-                let own = places(&entry.1);
+                let own = places(value);
                 let is_caused = |error: &Diagnostic| {
                     error.place == key.place
                         || own.contains(&error.place)
@@ -238,7 +238,7 @@ pub(super) fn explain(
                 };
                 // A mapping that accepts any key, or that is not decoded at all, shows nothing.
                 let is_checked = || {
-                    let control = moved(&repaired, (key, "no such key"), from, &to);
+                    let control = moved(&repaired, key, "no such key", from, &to);
                     control.is_some_and(|control| is_at(&errors_of(&control), key.place))
                 };
                 (!remaining.iter().any(is_caused) && is_checked())
@@ -261,8 +261,8 @@ pub(super) fn explain(
     }
     let mut explained = Vec::new();
     for found in moves {
-        let place = found.entry.0.place;
-        if let Some(error) = errors.iter().rfind(|error| error.place == place) {
+        let (key, _) = found.entry;
+        if let Some(error) = errors.iter().rfind(|error| error.place == key.place) {
             explained.push(error.clone().maybe_help(found.help(&mut repaired)));
         }
     }

@@ -71,13 +71,16 @@ impl Value for Window {
 
 /// An item of `never`: an event that must not occur, or must not occur too often in a period.
 #[derive(Clone, Debug, PartialEq)]
-pub struct Never(NeverArguments, Event);
+pub struct Never {
+    arguments: NeverArguments,
+    event: Event,
+}
 
 impl Never {
     /// Returns the latest time that the limit names, or zero if it names none.
     pub(super) fn last_time(&self) -> Duration {
-        let end = self.0.within.map(|window| window.0.max);
-        end.or(self.0.after).unwrap_or_default()
+        let end = self.arguments.within.map(|window| window.0.max);
+        end.or(self.arguments.after).unwrap_or_default()
     }
 
     pub(super) fn at_all(event: Event) -> Never {
@@ -87,15 +90,15 @@ impl Never {
             within: None,
             at_most: Number(0),
         };
-        Never(arguments, event)
+        Never { arguments, event }
     }
 
     /// Returns the limit that a run records in its history for the `never` checker.
     pub fn limit(&self) -> EventLimit {
-        let Never(args, event) = self;
+        let args = &self.arguments;
         let from = args.after.or(args.within.map(|window| window.0.min));
         EventLimit {
-            event: *event,
+            event: self.event,
             from: SimTime(0) + from.unwrap_or_default(),
             until: args.within.map(|window| SimTime(0) + window.0.max),
             at_most: args.at_most.to_u32(),
@@ -112,17 +115,17 @@ impl Value for Never {
                 let mut arguments = NeverArguments::read(decoder, node)?;
                 let event = arguments.selector.event(decoder, node)?;
                 arguments.selector = Selector::of(event);
-                Some(Never(arguments, event))
+                Some(Never { arguments, event })
             }
             _ => Selected::read(decoder, node).map(|selected| Never::at_all(selected.0)),
         }
     }
 
     fn write(&self) -> Yaml {
-        if *self == Never::at_all(self.1) {
-            Selected(self.1).write()
+        if *self == Never::at_all(self.event) {
+            Selected(self.event).write()
         } else {
-            self.0.write()
+            self.arguments.write()
         }
     }
 

@@ -88,13 +88,16 @@ impl Value for Load {
     }
 }
 
-/// Converts phases into faults whose times count from the start of the run. Returns the total
-/// duration and the faults.
-pub(crate) fn flatten(
-    d: &mut Decoder,
-    phases: &[Located<Phase>],
-    bounds: RunBounds,
-) -> (Duration, Vec<Located<FaultEntry>>) {
+/// The faults of all phases, with times that count from the start of the run.
+#[derive(Default)]
+pub(crate) struct Flattened {
+    /// The total duration of the phases.
+    pub(crate) duration: Duration,
+    pub(crate) faults: Vec<Located<FaultEntry>>,
+}
+
+/// Converts phases into faults.
+pub(crate) fn flatten(d: &mut Decoder, phases: &[Located<Phase>], bounds: RunBounds) -> Flattened {
     let mut start = Duration::ZERO;
     let mut all = Vec::new();
     for Located {
@@ -133,5 +136,8 @@ pub(crate) fn flatten(
         }
         start = end;
     }
-    (start, all)
+    Flattened {
+        duration: start,
+        faults: all,
+    }
 }

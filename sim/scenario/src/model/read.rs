@@ -226,15 +226,15 @@ fn assemble(d: &mut Decoder, document: Document, tree: &Node) -> Scenario {
         clients: Some(clients),
         end: None,
     };
-    let (of_phases, mut entries) = match &document.phases {
+    let flattened = match &document.phases {
         Some(phases) => phases::flatten(d, &phases.0, bounds),
-        None => (Duration::ZERO, vec![]),
+        None => phases::Flattened::default(),
     };
     let of_steps = document
         .steps
         .as_ref()
         .map(|steps| steps.longest(liveness.within));
-    let duration = document.duration.or(of_steps).unwrap_or(of_phases);
+    let duration = document.duration.or(of_steps).unwrap_or(flattened.duration);
     // An invalid duration has already been reported, so do not check faults against it.
     let end = Some(duration)
         .filter(|end| (!end.is_zero() || document.duration.is_some()) && *end <= DURATION_MAX)
@@ -243,6 +243,7 @@ fn assemble(d: &mut Decoder, document: Document, tree: &Node) -> Scenario {
     never_checks::check(d, &document, tree, end);
     let never_places: Vec<SourceLocation> =
         document.never.0.iter().map(|never| never.place).collect();
+    let mut entries = flattened.faults;
     let of_phases = entries.len();
     let (steps, step_places) = steps::assemble(document.steps.as_ref(), &mut entries);
     fault_checks::check(d, &entries[of_phases..], bounds);

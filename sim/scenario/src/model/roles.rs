@@ -137,7 +137,7 @@ impl Scenario {
     /// Returns a warning if this plan lacks `node_roles`, although its system has several roles.
     pub fn unrecorded_roles_warning(&self) -> Option<String> {
         let roles = self.roles_to_record()?.0;
-        let roles = Vec::from_iter(roles.iter().map(|(role, _)| role));
+        let roles = Vec::from_iter(roles.iter().map(|role| &role.0));
         (self.recorded_roles.is_empty() && roles.iter().any(|role| *role != roles[0])).then(|| {
             format!(
                 "the plan `{}` does not record the roles of its nodes. If their order has changed, \

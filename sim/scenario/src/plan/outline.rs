@@ -55,7 +55,7 @@ impl Outliner {
     /// Returns those of `seeds` that concentrate on `chain`, in the scenario's smallest cluster.
     pub fn seeds_of(&self, chain: &str, seeds: Range<u64>) -> impl Iterator<Item = u64> {
         let all = self.rotation.chains_of(seeds);
-        all.filter_map(move |(seed, turn)| (name(turn) == chain).then_some(seed))
+        all.filter_map(move |(seed, due)| (name(due) == chain).then_some(seed))
     }
 
     /// Returns the outline of the plan for `seed`.
@@ -75,7 +75,7 @@ impl Outliner {
         let kinds = draft
             .pending
             .iter()
-            .map(|occurrence| occurrence.fault.kind())
+            .map(|scheduled| scheduled.fault.kind())
             .collect_set();
         let aim = |kind| Aim {
             parts: vec![format!("fault {kind}")],
@@ -83,7 +83,7 @@ impl Outliner {
         };
         draft.aims.extend(kinds.into_iter().map(aim));
         Outline {
-            chain: name(chain.and_then(|turn| turn.1)),
+            chain: name(chain.and_then(|(_, chain)| chain)),
             features: draft.is_focused.then(|| features(&draft)),
             aims: draft.aims,
             cost: draft.cost,
@@ -96,10 +96,7 @@ fn name(chain: Option<Chain>) -> &'static str {
 }
 
 fn features(draft: &Draft<'_>) -> BTreeSet<String> {
-    let needs = draft
-        .pending
-        .iter()
-        .map(|occurrence| occurrence.fault.need());
+    let needs = draft.pending.iter().map(|scheduled| scheduled.fault.need());
     let mut names = needs.filter(|need| *need != LOAD).collect_set();
     if names.contains(POWER_LOSS) {
         names.insert(KILL);

@@ -6,6 +6,7 @@ mod capacity;
 use super::{
     assertions,
     draft::{self, CLIENTS, Draft, Schedule, after_writes},
+    noted::Noted,
     observed::{LAG, LAST, Observed, Runner, Stop},
     sites,
 };
@@ -42,7 +43,7 @@ const SECOND: Duration = Duration::from_secs(1);
 const AT_ONCE: Duration = Duration::ZERO;
 
 /// Returns the scenario's calibration, and notes about the values that could not be measured.
-pub(super) fn calibrate(scenario: &Scenario, run: &mut Runner<'_>) -> (Calibration, Vec<String>) {
+pub(super) fn calibrate(scenario: &Scenario, run: &mut Runner<'_>) -> Noted<Calibration> {
     let assumed = rounded(scenario.failover());
     let mut probes = Probes {
         base: Draft::new(scenario),
@@ -75,7 +76,17 @@ pub(super) fn calibrate(scenario: &Scenario, run: &mut Runner<'_>) -> (Calibrati
         }
     }
     probes.notes.dedup();
-    (probes.values, probes.notes)
+    Noted {
+        value: probes.values,
+        notes: probes.notes,
+    }
+}
+
+/// A run that was meant to end with a fault.
+struct Ended {
+    run: Observed,
+    /// False if the run had to do without the fault.
+    has_fault: bool,
 }
 
 /// Rounds a time up to two significant digits, within the range that a calibration allows.
@@ -159,22 +170,27 @@ impl Probes<'_, '_> {
     }
 
     /// Runs `draft` with a last fault. If that is unsupported or aborts the run, runs it without.
-    /// The flag is true if the run had the fault.
     fn run_ending_with(
         &mut self,
         name: &str,
         mut draft: Draft,
         (schedule, fault): (Schedule, Box<dyn Fault>),
         stop: &Stop,
-    ) -> Option<(Observed, bool)> {
+    ) -> Option<Ended> {
         let mut with_fault = draft.clone();
         if with_fault.add(schedule, fault).is_some()
             && let Some(run) = self.run(name, &with_fault, stop)
         {
-            return Some((run, true));
+            return Some(Ended {
+                run,
+                has_fault: true,
+            });
         }
         draft.idle(schedule, Duration::from_millis(1));
-        Some((self.run(name, &draft, stop)?, false))
+        Some(Ended {
+            run: self.run(name, &draft, stop)?,
+            has_fault: false,
+        })
     }
 
     /// Returns a run whose clients work without pause once the service has started.
@@ -213,7 +229,7 @@ impl Probes<'_, '_> {
             silence: Some(self.wait * 2),
             ..Stop::default()
         };
-        let (run, has_fault) = self.run_ending_with("startup", draft, fault, &stop)?;
+        let Ended { run, has_fault } = self.run_ending_with("startup", draft, fault, &stop)?;
 
         let first = run.acknowledged(1)?;
         let writes = run.writes.iter().take(self.first_writes() as usize);
@@ -303,7 +319,7 @@ impl Probes<'_, '_> {
             let schedule = after_writes(LAST, writes, AT_ONCE);
             let fault = (schedule, build::stop(&Target::All, grace));
             let stop = self.stop(grace);
-            let (run, has_fault) = self.run_ending_with("load", draft, fault, &stop)?;
+            let Ended { run, has_fault } = self.run_ending_with("load", draft, fault, &stop)?;
             let reached = run.acknowledged(writes as usize);
             let end = reached.or(run.acknowledged(run.writes.len()))?;
             self.measure_operations(&run, end);
@@ -391,7 +407,10 @@ impl Probes<'_, '_> {
         self.values.sites.retain(|site| {
             let mut changes = run.changes.iter().filter(|change| change.at > at);
             site.cause != SiteCause::Shutdown
-                || !changes.any(|later| later.site.0 == site.call && later.site.1 == site.path)
+                || !changes.any(|later| {
+                    let (call, path) = &later.site;
+                    *call == site.call && *path == site.path
+                })
         });
         sites::add(&mut self.values.sites, run, SiteCause::Failover, |change| {
             change.at > at

@@ -5,6 +5,7 @@
 
 use super::{
     draft::shared_run,
+    noted::Noted,
     observed::{Change, LAST, Observed, Runner, Stop},
 };
 use crate::{
@@ -37,12 +38,12 @@ const WAIT: Duration = Duration::from_secs(60);
 const COUNT_MAX: u32 = 1_000_000;
 
 /// Returns the scenario's crash points, and notes about the probes that failed.
-pub(super) fn list(scenario: &Scenario, run: &mut Runner<'_>) -> (PointList, Vec<String>) {
+pub(super) fn list(scenario: &Scenario, run: &mut Runner<'_>) -> Noted<PointList> {
     let shared = shared_run(scenario);
     let mut list = scenario.empty_point_list();
     let steady = match run(&plan(&with_leader_query(&shared), 0), &Stop::default()) {
         Ok(steady) => steady,
-        Err(reason) => return (list, vec![format!("the probe was aborted: {reason}")]),
+        Err(reason) => return Noted::aborted(list, &reason),
     };
     let mut finder = Finder {
         shared: &shared,
@@ -83,7 +84,7 @@ pub(super) fn list(scenario: &Scenario, run: &mut Runner<'_>) -> (PointList, Vec
     list.recovery = outage + (warm - list.startup) + Duration::from_millis(100);
     list.points = (0..).zip(finder.sampled(warm)).collect();
     list.total = list.points.len() as u64;
-    (list, notes)
+    Noted { value: list, notes }
 }
 
 /// Appends a fault whose effect names the leader, unless other faults may have changed it.
@@ -108,12 +109,14 @@ fn spread<T: Clone>(items: &[T], limit: usize) -> Vec<T> {
 }
 
 fn site_name(change: &Change) -> String {
-    format!("{} `{}`", change.site.0.name(), change.site.1)
+    let (call, path) = &change.site;
+    format!("{} `{path}`", call.name())
 }
 
 /// Returns the cue for one side of a change, which is its node's `count`-th such call.
 fn cue(change: &Change, side: Side, count: u32) -> Cue {
-    let mut filter = CallFilter::new(CallPoint::File(side, change.site.0));
+    let (call, _) = change.site;
+    let mut filter = CallFilter::new(CallPoint::File(side, call));
     filter.on = Some(Callers::Node(change.node));
     filter.during = Some(match change.in_recovery {
         true => Period::Recovery,
@@ -164,9 +167,8 @@ impl Finder<'_> {
         let mut previous: BTreeMap<NodeId, (&Change, u32)> = BTreeMap::new();
         for change in &run.changes {
             let node = change.node;
-            let count = counts
-                .entry((node, change.site.0, change.in_recovery))
-                .or_insert(0);
+            let (call, _) = change.site;
+            let count = counts.entry((node, call, change.in_recovery)).or_insert(0);
             *count += 1;
             if *count > COUNT_MAX
                 || first.is_some_and(|first| !change.in_recovery || change.at <= first.at)
@@ -226,8 +228,8 @@ impl Finder<'_> {
         let points = self.sampled(warm).into_iter();
         let mut all =
             Vec::from_iter(points.map(|point| (point.name, point.occurrences[0].clone())));
-        if all.iter().any(|(_, change)| change.at >= warm) {
-            all.retain(|(_, change)| change.at >= warm);
+        if all.iter().any(|(_, occurrence)| occurrence.at >= warm) {
+            all.retain(|(_, occurrence)| occurrence.at >= warm);
         }
         spread(&all, FIRST_CRASHES_MAX)
     }

@@ -94,7 +94,9 @@ impl Draft {
         Schedule(id, when): Schedule,
         fault: Box<dyn Fault>,
     ) -> Option<&mut ScheduledFault> {
-        self.0.can_inject(fault.kind()).then_some(())?;
+        if !self.0.can_inject(fault.kind()) {
+            return None;
+        }
         let fault = build::with_times(fault, build::whole_micros);
         self.0.faults.push(ScheduledFault::new(id, when, fault));
         self.0.faults.last_mut()

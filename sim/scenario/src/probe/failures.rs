@@ -27,7 +27,9 @@ impl FailedProbe {
         let seed = format!("probe-{name}");
         // A probe has no planted bug, so it cannot catch a canary that enables one.
         if let Some(checker) = tested.expect.checker().filter(|_| tested.bugs.is_empty()) {
-            (kind.split('/').next() == Some(checker)).then_some(())?;
+            if kind.split('/').next() != Some(checker) {
+                return None;
+            }
             scenario.expect = tested.expect.clone();
         }
         scenario.seed = Some(seed.clone());
@@ -104,13 +106,15 @@ fn suspect_part(scenario: &Scenario, plan: &Plan, stop: &Stop, run: &Observed) -
         // The run has no history, so its time of failure is unknown. It ends there by itself.
         return Some(plan.clone());
     }
-    let fired = |fault: &ScheduledFault| Some(run.effect(fault.id.as_ref()?)?.0);
+    let fired = |fault: &ScheduledFault| run.effect(fault.id.as_ref()?).map(|(at, _)| at);
     let at = match &run.violation {
         Some(violation) => violation.at,
         None => {
             let (start, end) = *run.writes.last()?;
             let has_failures = run.failed_writes.last().is_some_and(|time| *time >= start);
-            (has_failures && run.end >= end + STALL).then_some(())?;
+            if !has_failures || run.end < end + STALL {
+                return None;
+            }
             plan.faults
                 .iter()
                 .filter_map(fired)
@@ -128,7 +132,9 @@ fn suspect_part(scenario: &Scenario, plan: &Plan, stop: &Stop, run: &Observed) -
             || (is_crash && !is_power_loss(fault))
     };
     let mut faults = plan.faults.iter().filter(|scheduled| has_fired(scheduled));
-    faults.all(is_fair).then_some(())?;
+    if !faults.all(is_fair) {
+        return None;
+    }
     // Only the probes of `crash_points` have the scenario's own faults.
     if stop.silence.is_none() && scenario.needs_whole_run() {
         return Some(plan.clone());

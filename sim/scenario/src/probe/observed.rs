@@ -261,9 +261,11 @@ impl Observed {
     /// Adds the output of the nodes, after the whole history.
     pub fn add_output(&mut self, lines: Vec<(SimTime, NodeId, String)>) {
         if let (Some((lost, Some(old))), Some(outage)) = (self.effect(LAST), self.outage()) {
-            let lines = lines
-                .into_iter()
-                .map(|line| (elapsed(line.0), line.1, line.2));
+            let lines = lines.into_iter().map(|(at, node, text)| winners::Line {
+                at: elapsed(at),
+                node,
+                text,
+            });
             let period = [lost, lost + outage];
             self.winner_pattern = winners::pattern(lines.collect(), period, old, self.successor);
         }
@@ -293,14 +295,14 @@ impl Observed {
 
     /// Returns the node that the fault [`LAST`] took for the leader, unless that was a guess.
     pub(super) fn leader(&self, scenario: &Scenario) -> Option<NodeId> {
-        self.effect(LAST)?
-            .1
-            .filter(|_| self.has_inferred_leader || !scenario.can_infer_leader())
+        let (_, node) = self.effect(LAST)?;
+        node.filter(|_| self.has_inferred_leader || !scenario.can_infer_leader())
     }
 
     /// Returns the time at which `count` writes had been acknowledged.
     pub(super) fn acknowledged(&self, count: usize) -> Option<Duration> {
-        Some(self.writes.get(count.checked_sub(1)?)?.1)
+        let (_, end) = self.writes.get(count.checked_sub(1)?)?;
+        Some(*end)
     }
 
     pub(super) fn writes_until(&self, time: Duration) -> u64 {
@@ -311,8 +313,8 @@ impl Observed {
     pub(super) fn writes_from(&self, time: Duration) -> impl Iterator<Item = Duration> {
         self.writes
             .iter()
-            .filter(move |write| write.0 > time)
-            .map(|write| write.1)
+            .filter(move |(start, _)| *start > time)
+            .map(|(_, end)| *end)
     }
 
     /// Returns the time from the fault [`LAST`] until a later write was acknowledged.

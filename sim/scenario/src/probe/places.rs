@@ -1,6 +1,9 @@
 //! Profiles a test program, to find the places at which its threads can be held.
 
-use super::observed::{Runner, Stop};
+use super::{
+    noted::Noted,
+    observed::{Runner, Stop},
+};
 use crate::{
     Plan, Scenario,
     faults::build,
@@ -30,16 +33,19 @@ pub fn set_places(scenario: &mut Scenario, places: Places) {
 }
 
 /// Returns the places of a test, and a note if a probe was aborted.
-pub(super) fn profile(scenario: &Scenario, run: &mut Runner<'_>) -> (Places, Option<String>) {
+pub(super) fn profile(scenario: &Scenario, run: &mut Runner<'_>) -> Noted<Places> {
     let mut places = Places::default();
     for number in 0..RUNS {
         match run(&profile_plan(scenario, number), &Stop::default()) {
             Ok(observed) => places.merge(observed.places),
-            Err(reason) => return (places, Some(format!("the probe was aborted: {reason}"))),
+            Err(reason) => return Noted::aborted(places, &reason),
         }
         if !places.is_concurrent() {
             break;
         }
     }
-    (places, None)
+    Noted {
+        value: places,
+        notes: vec![],
+    }
 }

@@ -6,7 +6,7 @@ use crate::{
     faults::build::{Kind, Preempt},
     model::Prose,
     plan,
-    requests::{Cases, Recording, RequestsSection},
+    requests::{Cases, Listing, Recording, RequestsSection, UsableFaults},
     strategy::requests::recording_run,
 };
 
@@ -40,18 +40,22 @@ pub(super) fn list(
     scenario: &Scenario,
     section: &RequestsSection,
     run: &mut Runner<'_>,
-) -> (Cases, String, Vec<String>) {
+) -> Listing {
     match record(scenario, &section.except.0, run) {
         Ok(recording) => {
-            let faults = [
-                scenario.may_kill_in_request(),
-                scenario.can_inject(Preempt::NAME),
-            ];
+            let faults = UsableFaults {
+                may_kill: scenario.may_kill_in_request(),
+                may_stall: scenario.can_inject(Preempt::NAME),
+            };
             Cases::of(&recording, section, faults)
         }
         Err(reason) => {
             let reason = format!("the run that records the requests was aborted: {reason}");
-            (Cases::none(reason), "no requests".to_string(), vec![])
+            Listing {
+                cases: Cases::none(reason),
+                summary: "no requests".to_string(),
+                notes: vec![],
+            }
         }
     }
 }

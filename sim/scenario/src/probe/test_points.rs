@@ -3,6 +3,7 @@
 
 use super::{
     draft::shared_run,
+    noted::Noted,
     observed::{Observed, Runner, Stop},
 };
 use crate::{
@@ -19,11 +20,11 @@ use std::time::Duration;
 const POINTS_MAX: usize = 100_000;
 
 /// Returns the scenario's crash points, and notes about what they cannot test.
-pub(super) fn list(scenario: &Scenario, run: &mut Runner<'_>) -> (PointList, Vec<String>) {
+pub(super) fn list(scenario: &Scenario, run: &mut Runner<'_>) -> Noted<PointList> {
     let mut list = scenario.empty_point_list();
     let observed = match run(&plan(&shared_run(scenario), 0), &Stop::default()) {
         Ok(observed) => observed,
-        Err(reason) => return (list, vec![format!("the probe was aborted: {reason}")]),
+        Err(reason) => return Noted::aborted(list, &reason),
     };
     let all = points(&observed);
     if all.len() > POINTS_MAX {
@@ -31,12 +32,18 @@ pub(super) fn list(scenario: &Scenario, run: &mut Runner<'_>) -> (PointList, Vec
             "the program has {} crash points, but the limit is {POINTS_MAX}. Give it less work",
             all.len()
         );
-        return (list, vec![note]);
+        return Noted {
+            value: list,
+            notes: vec![note],
+        };
     }
     list.total = all.len() as u64;
     list.points = (0..).zip(all).collect();
     let note = output_note(&observed).filter(|_| list.total > 0);
-    (list, Vec::from_iter(note.map(String::from)))
+    Noted {
+        value: list,
+        notes: Vec::from_iter(note.map(String::from)),
+    }
 }
 
 /// Explains why the check cannot learn from the output which writes were acknowledged.

@@ -12,8 +12,18 @@ const LINES_MAX: usize = 6;
 /// Words that make one of several such phrases the likeliest.
 const TITLES: [&str; 5] = ["leader", "primary", "master", "won", "elected"];
 
-/// A line of output, with its time and its node.
-pub(super) type Line = (Duration, NodeId, String);
+/// A line of a node's output.
+pub(super) struct Line {
+    pub(super) at: Duration,
+    pub(super) node: NodeId,
+    pub(super) text: String,
+}
+
+struct Proposal {
+    pattern: String,
+    /// True if it has one of the [`TITLES`].
+    has_title: bool,
+}
 
 /// Returns the runs of two or more words in `line` that only single spaces separate.
 fn phrases(line: &str) -> Vec<String> {
@@ -29,8 +39,9 @@ fn phrases(line: &str) -> Vec<String> {
 
 /// Returns the number that follows `phrase` in `line`.
 fn number_after(phrase: &str, line: &str) -> Option<u64> {
-    let rest = line.split_once(phrase)?.1.strip_prefix(' ')?;
-    rest.split(|c: char| !c.is_ascii_digit())
+    let (_, rest) = line.split_once(phrase)?;
+    rest.strip_prefix(' ')?
+        .split(|c: char| !c.is_ascii_digit())
         .next()?
         .parse()
         .ok()
@@ -44,36 +55,43 @@ pub(super) fn pattern(
     old: NodeId,
     new: Option<NodeId>,
 ) -> Option<String> {
-    lines.dyn_sort_by_key(|line| line.0);
+    lines.dyn_sort_by_key(|line| line.at);
     let [lost, served] = outage;
     let during = lines
         .iter()
-        .filter(|line| lost < line.0 && line.0 <= served);
+        .filter(|line| lost < line.at && line.at <= served);
     let mut seen = BTreeSet::new();
-    let candidates = during.flat_map(|line| phrases(&line.2));
+    let candidates = during.flat_map(|line| phrases(&line.text));
     let proposals = candidates
         .filter(|phrase| seen.insert(phrase.clone()))
         .filter_map(|phrase| {
-            let with_it = lines.iter().filter(|line| line.2.contains(&phrase));
-            let with_it = Vec::from_iter(with_it.take(LINES_MAX + 1));
-            let (before, after) = with_it.split_at(with_it.partition_point(|line| line.0 <= lost));
+            let matching = lines.iter().filter(|line| line.text.contains(&phrase));
+            let matching = Vec::from_iter(matching.take(LINES_MAX + 1));
+            let (before, after) =
+                matching.split_at(matching.partition_point(|line| line.at <= lost));
             let first = before.last()?;
             let second = after.first()?;
-            let is_of_winners = with_it.len() <= LINES_MAX
-                && first.1 == old
+            let is_of_winners = matching.len() <= LINES_MAX
+                && first.node == old
                 && after.len() == 1
-                && new.is_none_or(|winner| winner == second.1);
-            let terms = [first, second].map(|line| number_after(&phrase, &line.2));
+                && new.is_none_or(|winner| winner == second.node);
+            let terms = [first, second].map(|line| number_after(&phrase, &line.text));
             let has_term = phrase.ends_with("term") && terms[0].is_some() && terms[0] < terms[1];
             let group = if has_term { r" (?<term>\d+)" } else { "" };
             let lowercase = phrase.to_lowercase();
             let has_title = lowercase.split(' ').any(|word| TITLES.contains(&word));
-            is_of_winners.then(|| (has_title, phrase + group))
+            is_of_winners.then(|| Proposal {
+                pattern: phrase + group,
+                has_title,
+            })
         });
     // Without a title, the last is the safest, because a candidate that loses prints the earlier ones.
     let all = Vec::from_iter(proposals);
-    let best = all.iter().find(|candidate| candidate.0).or(all.last());
-    best.map(|candidate| candidate.1.clone())
+    let best = all
+        .iter()
+        .find(|proposal| proposal.has_title)
+        .or(all.last());
+    best.map(|proposal| proposal.pattern.clone())
 }
 
 #[cfg(test)]
@@ -81,8 +99,10 @@ mod tests {
     use super::*;
 
     fn proposed(lines: &[(u64, u32, &str)]) -> Option<String> {
-        let line = |(second, node, text): &(u64, u32, &str)| {
-            (Duration::from_secs(*second), NodeId(*node), text.into())
+        let line = |&(second, node, text): &(u64, u32, &str)| Line {
+            at: Duration::from_secs(second),
+            node: NodeId(node),
+            text: text.into(),
         };
         let outage = [10, 20].map(Duration::from_secs);
         pattern(

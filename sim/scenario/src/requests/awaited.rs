@@ -32,7 +32,7 @@ impl Awaited {
 
     /// Returns the index of this request among the `names` of all that the tests have sent.
     pub fn find<'n>(&self, names: impl Iterator<Item = &'n str>) -> Option<usize> {
-        let mut matching = names.enumerate().filter(|(_, name)| self.matches(*name));
+        let mut matching = names.enumerate().filter(|(_, name)| self.matches(name));
         matching
             .nth(self.number.0 as usize - 1)
             .map(|(index, _)| index)

@@ -110,6 +110,49 @@ pub(crate) struct Cases {
     pub(crate) why_none: Option<String>,
 }
 
+/// The faults that a scenario allows its cases.
+pub(crate) struct UsableFaults {
+    pub(crate) may_kill: bool,
+    pub(crate) may_stall: bool,
+}
+
+/// The cases of a recording, with the texts that report them.
+pub(crate) struct Listing {
+    pub(crate) cases: Cases,
+    /// A line that describes the cases.
+    pub(crate) summary: String,
+    /// Notes on the `requests` section.
+    pub(crate) notes: Vec<String>,
+}
+
+/// One way to disturb a script, which makes one case.
+struct Disturbance {
+    round: Round,
+    /// True if the script's second request is the interrupted one.
+    is_swapped: bool,
+    /// Without a point, threads are stalled.
+    point: Option<Point>,
+}
+
+/// A case, with what determines its place in the order.
+struct Listed {
+    round: Round,
+    /// The index of its first request.
+    first: usize,
+    case: RequestCase,
+}
+
+/// What distinguishes pairs that probably behave differently.
+#[derive(PartialEq, Eq, PartialOrd, Ord)]
+struct PairKind {
+    /// The sorted identities of the two requests.
+    identities: [String; 2],
+    is_copy: bool,
+    /// False if the partner was adapted from another test.
+    is_from_suite: bool,
+    is_same_user: bool,
+}
+
 /// Returns the effects of the calls with which `request` makes changes.
 fn changes(request: &Request) -> Vec<CallKind> {
     let kinds = request.calls.iter().map(|call| call.kind);
@@ -165,8 +208,8 @@ fn holds(request: &Request, is_write: bool) -> Vec<Point> {
     points
 }
 
-/// Returns the points at which the write `request` is cut.
-fn cuts(request: &Request, may_kill: bool) -> Vec<(Round, Point)> {
+/// Returns the ways in which the write `request` is cut.
+fn cuts(request: &Request, may_kill: bool) -> Vec<Disturbance> {
     let changes = changes(request);
     let numbers = |is_wanted: fn(CallKind) -> bool| {
         Vec::from_iter((1..=changes.len()).filter(|number| is_wanted(changes[number - 1])))
@@ -184,7 +227,11 @@ fn cuts(request: &Request, may_kill: bool) -> Vec<(Round, Point)> {
     };
     let mut points = Vec::new();
     let mut add = |round, how, numbers| {
-        points.extend(spread(numbers).map(|call| (round, Point::at_change(how, call))))
+        points.extend(spread(numbers).map(|call| Disturbance {
+            round,
+            is_swapped: false,
+            point: Some(Point::at_change(how, call)),
+        }))
     };
     add(Round::CutsBetweenChanges, LoseCall, follows(&lasting));
     if let [earlier @ .., last] = &lasting[..] {
@@ -214,17 +261,16 @@ struct Lister<'s> {
     may_stall: bool,
     within: Duration,
     scripts: BTreeMap<usize, String>,
-    /// The cases, each with its round and the index of its first request.
-    cases: Vec<(Round, usize, RequestCase)>,
-    /// The identities of the pairs so far, with whether they are copies, both from the suite, and by one user.
-    pairs: BTreeSet<([String; 2], [bool; 3])>,
+    cases: Vec<Listed>,
+    /// The kinds of the pairs so far.
+    pairs: BTreeSet<PairKind>,
     uses: Uses,
     has_cuts: bool,
 }
 
 impl Lister<'_> {
-    fn add(&mut self, script: Option<Script>, points: Vec<(Round, bool, Option<Point>)>) {
-        let Some(script) = script.filter(|_| !points.is_empty()) else {
+    fn add(&mut self, script: Option<Script>, disturbances: Vec<Disturbance>) {
+        let Some(script) = script.filter(|_| !disturbances.is_empty()) else {
             return;
         };
         let key = self.scripts.len();
@@ -251,31 +297,35 @@ impl Lister<'_> {
         };
         self.scripts
             .insert(key, flow(&script.undisturbed().write()));
-        self.cases
-            .extend(points.into_iter().map(|(round, is_swapped, point)| {
-                let point = point.map(Point::stored);
-                (
-                    round,
-                    first,
-                    RequestCase {
-                        script: key,
-                        is_swapped,
-                        is_background: matches!(round, Round::Background | Round::BackgroundKills),
-                        point,
-                    },
-                )
-            }));
+        for Disturbance {
+            round,
+            is_swapped,
+            point,
+        } in disturbances
+        {
+            let case = RequestCase {
+                script: key,
+                is_swapped,
+                is_background: matches!(round, Round::Background | Round::BackgroundKills),
+                point: point.map(Point::stored),
+            };
+            self.cases.push(Listed { round, first, case });
+        }
     }
 
     /// Adds the cases of the request `first` with `partner`, unless a like pair has them.
     fn pair(&mut self, round: Round, first: usize, partner: Item) {
-        let both = [&self.builder.suite.requests[first], &partner.1];
+        let both = [&self.builder.suite.requests[first], &partner.request];
         let mut identities = both.map(identity);
         identities.dyn_sort();
-        let is_same_user = partner.0.is_some() || both[0].step.has_user_of(&both[1].step);
-        let traits = [round == Round::Copies, partner.0.is_some(), is_same_user];
-        let identities = (identities, traits);
-        if self.pairs.contains(&identities) {
+        let is_same_user = partner.index.is_some() || both[0].step.has_user_of(&both[1].step);
+        let kind = PairKind {
+            identities,
+            is_copy: round == Round::Copies,
+            is_from_suite: partner.index.is_some(),
+            is_same_user,
+        };
+        if self.pairs.contains(&kind) {
             return;
         }
         let mut points = Vec::new();
@@ -293,18 +343,22 @@ impl Lister<'_> {
             }
             let rounds =
                 std::iter::once(round).chain(std::iter::repeat(round.max(Round::OtherCalls)));
-            points.extend(
-                rounds
-                    .zip(all)
-                    .map(|(round, interruption)| (round, side == 1, Some(interruption))),
-            );
+            points.extend(rounds.zip(all).map(|(round, point)| Disturbance {
+                round,
+                is_swapped: side == 1,
+                point: Some(point),
+            }));
         }
         // Data in memory or in an embedded database is often locked before the first call.
         if points.is_empty() || (is_local(both[0]) && round == Round::Copies && self.may_stall) {
-            points.push((round.max(Round::Stalls), false, None));
+            points.push(Disturbance {
+                round: round.max(Round::Stalls),
+                is_swapped: false,
+                point: None,
+            });
         }
         let script = self.builder.script(first, Some(partner));
-        self.pairs.extend(script.is_some().then_some(identities));
+        self.pairs.extend(script.is_some().then_some(kind));
         self.add(script, points);
     }
 
@@ -413,22 +467,22 @@ impl Lister<'_> {
         }
         partners.extend(others.map(|other| (Round::OtherTests, other)));
         for (round, partner) in partners {
-            self.pair(round, first, (None, partner));
+            self.pair(round, first, Item::unindexed(partner));
         }
     }
 }
 
 impl Cases {
-    /// Returns the cases of a recording, a line that describes them, and notes on the section.
+    /// Lists the cases of a recording.
     pub(crate) fn of(
         recording: &Recording,
         section: &RequestsSection,
-        [may_kill, may_stall]: [bool; 2],
-    ) -> (Cases, String, Vec<String>) {
+        faults: UsableFaults,
+    ) -> Listing {
         let suite = Suite::of(recording, &section.except.0);
         let mut lister = Lister {
             builder: Builder::new(&suite),
-            may_stall,
+            may_stall: faults.may_stall,
             within: section.within,
             scripts: BTreeMap::new(),
             cases: Vec::new(),
@@ -449,21 +503,20 @@ impl Cases {
         for &index in &writes {
             lister.pair(Round::Copies, index, lister.builder.item(index));
             // A change that every read makes is not worth a restart.
-            let may_kill = may_kill && (all[index].is_write || !suite.has_noisy_reads);
+            let may_kill = faults.may_kill && (all[index].is_write || !suite.has_noisy_reads);
             // The tests' own server would take them with it.
             let may_kill = may_kill
                 && all[index]
                     .step
                     .to
                     .is_some_and(|address| address.0 != OWN_SERVER);
-            let points = cuts(&all[index], may_kill).into_iter();
-            let points = points.map(|(round, point)| (round, false, Some(point)));
+            let cuts = cuts(&all[index], may_kill);
             // Only later requests can show what a cut has done.
             let script = lister
                 .builder
                 .script(index, None)
                 .filter(|script| !script.observers.is_empty());
-            lister.add(script, points.collect());
+            lister.add(script, cuts);
         }
         tested.iter().for_each(|index| lister.neighbours(*index));
         let meant = Vec::from_iter(writes.iter().copied().filter(|index| all[*index].is_write));
@@ -475,14 +528,14 @@ impl Cases {
             for &index in tested.iter().filter(|index| all[**index].is_write) {
                 let slice = lister.builder.slice(index, None).unwrap_or_default();
                 if let Some(partner) = find_partner(&lister.builder, index, &slice) {
-                    lister.pair(Round::OtherTests, index, (None, partner));
+                    lister.pair(Round::OtherTests, index, Item::unindexed(partner));
                 }
             }
         }
         // A worker's tests can only advance, so each pass through a live suite costs one execution.
         lister
             .cases
-            .dyn_sort_by_key(|(round, first, _)| match suite.is_live {
+            .dyn_sort_by_key(|Listed { round, first, .. }| match suite.is_live {
                 true => (*round > Round::Neighbours, *first, *round),
                 false => (false, 0, *round),
             });
@@ -495,16 +548,20 @@ impl Cases {
             total: lister.cases.len() as u64,
             has_cuts: lister.has_cuts,
             cases: (0..)
-                .zip(lister.cases.into_iter().map(|number| number.2))
+                .zip(lister.cases.into_iter().map(|listed| listed.case))
                 .collect(),
             scripts: lister.scripts,
         };
         let requests = all.len();
         let kinds = writes.len();
         let total = cases.total;
-        let line =
+        let summary =
             format!("requests: {requests}, kinds of write: {kinds}, pairs and cuts: {total}");
-        (cases, line, notes(recording, &suite, section))
+        Listing {
+            cases,
+            summary,
+            notes: notes(recording, &suite, section),
+        }
     }
 
     /// Returns the cases of a suite that could not be recorded, for this `reason`.
@@ -542,12 +599,8 @@ impl Cases {
             script
         };
         if let Some((name, call, count_reads)) = &case.point {
-            resend.interrupt = Some(
-                Interruption::WORDS
-                    .iter()
-                    .find(|(word, _)| *word == name)?
-                    .1,
-            );
+            let (_, interruption) = Interruption::WORDS.iter().find(|(word, _)| *word == name)?;
+            resend.interrupt = Some(*interruption);
             resend.background = case.is_background;
             resend.call = Number(*call);
             resend.count_reads = *count_reads;

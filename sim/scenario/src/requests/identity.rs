@@ -1,6 +1,10 @@
 //! Decides which requests count as the same kind.
 
-use super::{leaves::has_digit, step::replace, suite::Request};
+use super::{
+    leaves::has_digit,
+    step::{Header, replace},
+    suite::Request,
+};
 
 /// Returns what distinguishes requests that probably run different code.
 pub(super) fn identity(request: &Request) -> String {
@@ -10,7 +14,7 @@ pub(super) fn identity(request: &Request) -> String {
         .filter(|call| call.kind.is_on_dependency());
     let words = calls.flat_map(|call| call.text.split([' ', '/', '(', ':']).take(3));
     let words = words.filter(|word| !word.contains(|c: char| c.is_ascii_digit()));
-    let headers = Vec::from_iter(request.step.headers.0.iter().map(|header| &header.0));
+    let headers = Vec::from_iter(request.step.headers.0.iter().map(|Header(name, _)| name));
     let endpoint = &request.endpoint;
     let words = Vec::from_iter(words);
     let body = serde_json::from_str::<serde_json::Map<_, _>>(&replace(

@@ -36,12 +36,33 @@ pub(super) struct Operation {
     pub(super) words: BTreeMap<String, String>,
 }
 
+/// A request in both executions.
+pub(super) struct Repeated<'r> {
+    pub(super) endpoint: &'r str,
+    pub(super) own: &'r Recorded,
+    pub(super) twin: &'r Recorded,
+}
+
+/// An operation as its protocol states it.
+#[derive(PartialEq)]
+struct Stated {
+    name: String,
+    /// True if it only reads.
+    is_query: bool,
+}
+
+/// An accepted request to an endpoint, with its [`behaviour`].
+struct Sample<'o> {
+    operation: &'o Operation,
+    behaviour: String,
+}
+
 fn object(request: &Recorded) -> Map<String, Value> {
     serde_json::from_str(&request.body).unwrap_or_default()
 }
 
 /// Returns the first field that a GraphQL document selects, and whether it is a query.
-fn graphql(document: &str) -> Option<(String, bool)> {
+fn graphql(document: &str) -> Option<Stated> {
     let lines = document
         .lines()
         .filter(|line| !line.trim_start().starts_with('#'));
@@ -85,7 +106,10 @@ fn graphql(document: &str) -> Option<(String, bool)> {
             .next()?,
         None => first,
     };
-    (!name.is_empty()).then(|| (name.to_string(), is_query))
+    (!name.is_empty()).then(|| Stated {
+        name: name.to_string(),
+        is_query,
+    })
 }
 
 fn is_word(text: &str) -> bool {
@@ -96,14 +120,17 @@ fn is_word(text: &str) -> bool {
             .all(|character| character.is_ascii_alphanumeric() || "_-.:/".contains(character))
 }
 
-/// Returns the operation that the request's protocol states, and whether that only reads.
-fn stated(request: &Recorded) -> Option<(String, bool)> {
+/// Returns the operation that the request's protocol states.
+fn stated(request: &Recorded) -> Option<Stated> {
     let body = object(request);
     let word = |key: &str| body.get(key)?.as_str().filter(|text| is_word(text));
     let is_call = body.contains_key("params") || body.contains_key("jsonrpc");
     let named = word("method").filter(|_| is_call).or(word("operationName"));
     let document = body.get("query").and_then(Value::as_str).and_then(graphql);
-    document.or(named.map(|name| (name.to_string(), false)))
+    document.or(named.map(|name| Stated {
+        name: name.to_string(),
+        is_query: false,
+    }))
 }
 
 /// Returns the names and the texts of the request's parameters, top-level fields and own headers.
@@ -122,11 +149,8 @@ fn fields(request: &Recorded) -> BTreeMap<String, String> {
         .headers
         .iter()
         .map(|(name, value)| (&**name, value.trim_matches('"')));
-    let headers = headers.filter(|header| {
-        !GENERAL_HEADERS
-            .iter()
-            .any(|start| header.0.starts_with(start))
-    });
+    let headers =
+        headers.filter(|(name, _)| !GENERAL_HEADERS.iter().any(|start| name.starts_with(start)));
     let all = pairs.chain(members).chain(headers);
     all.map(|(name, value)| (name.to_string(), value.to_string()))
         .collect()
@@ -146,10 +170,10 @@ fn behaviour(request: &Recorded) -> String {
     )
 }
 
-/// Returns the operation of each request, which is given with its endpoint in both executions.
-pub(super) fn learn(requests: &[(&str, [&Recorded; 2])]) -> Vec<Operation> {
+/// Returns the operation of each request.
+pub(super) fn learn(requests: &[Repeated<'_>]) -> Vec<Operation> {
     let mut data = BTreeSet::new();
-    for (_, [request, _]) in requests {
+    for Repeated { own: request, .. } in requests {
         data.extend(leaves(&request.response).into_iter().map(|leaf| leaf.value));
         let calls = request
             .calls
@@ -157,7 +181,7 @@ pub(super) fn learn(requests: &[(&str, [&Recorded; 2])]) -> Vec<Operation> {
             .flat_map(|call| call.text.split([' ', ',', '(', ')', '\'', '"']));
         data.extend(calls.map(String::from));
     }
-    let operation = |(_, [own, twin]): &(&str, [&Recorded; 2])| {
+    let operation = |Repeated { own, twin, .. }: &Repeated<'_>| {
         let mut words = fields(own);
         let repeated = fields(twin);
         words.retain(|name, word| {
@@ -166,28 +190,28 @@ pub(super) fn learn(requests: &[(&str, [&Recorded; 2])]) -> Vec<Operation> {
                 && !data.contains(word)
                 && !suggests_credential(name)
         });
-        let (name, is_query) = stated(own)
-            .filter(|operation| stated(twin).as_ref() == Some(operation))
-            .unzip();
+        let agreed = stated(own).filter(|operation| stated(twin).as_ref() == Some(operation));
         Operation {
-            name,
-            is_query: is_query == Some(true),
+            is_query: agreed.as_ref().is_some_and(|stated| stated.is_query),
+            name: agreed.map(|stated| stated.name),
             words,
         }
     };
     let mut all = Vec::from_iter(requests.iter().map(operation));
     let mut by_endpoint = BTreeMap::<&str, Vec<usize>>::new();
-    for (index, (endpoint, [request, _])) in requests.iter().enumerate() {
-        if !request.line.starts_with("GET ") && all[index].name.is_none() {
-            by_endpoint.entry(endpoint).or_default().push(index);
+    for (index, request) in requests.iter().enumerate() {
+        if !request.own.line.starts_with("GET ") && all[index].name.is_none() {
+            by_endpoint.entry(request.endpoint).or_default().push(index);
         }
     }
     for indexes in by_endpoint.values() {
         let accepted = indexes
             .iter()
-            .filter(|index| requests[**index].1[0].status.is_success());
-        let accepted =
-            Vec::from_iter(accepted.map(|index| (&all[*index], behaviour(requests[*index].1[0]))));
+            .filter(|index| requests[**index].own.status.is_success());
+        let accepted = Vec::from_iter(accepted.map(|index| Sample {
+            operation: &all[*index],
+            behaviour: behaviour(requests[*index].own),
+        }));
         if let Some(field) = selector(&accepted) {
             for index in indexes {
                 all[*index].name = all[*index].words.get(&field).cloned();
@@ -198,10 +222,14 @@ pub(super) fn learn(requests: &[(&str, [&Recorded; 2])]) -> Vec<Operation> {
 }
 
 /// Returns the field that all requests to an endpoint have, and with whose word their behaviour changes.
-fn selector(requests: &[(&Operation, String)]) -> Option<String> {
+fn selector(requests: &[Sample<'_>]) -> Option<String> {
     let selects = |field: &&String| {
         let mut behaviours = BTreeMap::<&str, BTreeSet<&str>>::new();
-        for (operation, behaviour) in requests {
+        for Sample {
+            operation,
+            behaviour,
+        } in requests
+        {
             let Some(word) = operation.words.get(*field) else {
                 return false;
             };
@@ -212,7 +240,13 @@ fn selector(requests: &[(&Operation, String)]) -> Option<String> {
             .values()
             .any(|other| first.is_some_and(|first| first.is_disjoint(other)))
     };
-    requests.first()?.0.words.keys().find(selects).cloned()
+    requests
+        .first()?
+        .operation
+        .words
+        .keys()
+        .find(selects)
+        .cloned()
 }
 
 #[cfg(test)]
@@ -237,7 +271,9 @@ mod tests {
         ] {
             let found = graphql(document);
             assert_eq!(
-                found.as_ref().map(|(name, is_query)| (&**name, *is_query)),
+                found
+                    .as_ref()
+                    .map(|stated| (&*stated.name, stated.is_query)),
                 expected,
                 "{document}"
             );

@@ -25,8 +25,22 @@ const WARMING_READS_MAX: usize = 3;
 /// The headers that belong to one write, and so are not copied to a read.
 const OF_WRITES: [&str; 3] = ["content-", "if-", "idempotency"];
 
-/// A request of a script, and its index in the suite unless it was adapted from another test.
-pub(super) type Item = (Option<usize>, Request);
+/// A request of a script.
+pub(super) struct Item {
+    /// Its index in the suite, unless it was adapted from another test or is repeated.
+    pub(super) index: Option<usize>,
+    pub(super) request: Request,
+}
+
+impl Item {
+    /// Returns an item that has no index, and so sets no variables.
+    pub(super) fn unindexed(request: Request) -> Item {
+        Item {
+            index: None,
+            request,
+        }
+    }
+}
 
 /// The requests around a pair or a cut.
 pub(super) struct Script {
@@ -61,7 +75,10 @@ impl<'s> Builder<'s> {
     }
 
     pub(super) fn item(&self, index: usize) -> Item {
-        (Some(index), self.suite.requests[index].clone())
+        Item {
+            index: Some(index),
+            request: self.suite.requests[index].clone(),
+        }
     }
 
     /// Returns the requests that must precede `first` and, if it is given, the later `second`. Returns
@@ -95,10 +112,9 @@ impl<'s> Builder<'s> {
                 continue;
             }
             let producers = all[index].needs.iter().map(|need| need.producer);
-            producers
-                .clone()
-                .all(|producer| producer != first)
-                .then_some(())?;
+            if producers.clone().any(|producer| producer == first) {
+                return None;
+            }
             open.extend(producers);
             for key in &all[index].keys {
                 let users = suite.users[key].iter().copied();
@@ -139,7 +155,9 @@ impl<'s> Builder<'s> {
                 && self.suite.users[key][0] != example
                 && !available.contains(&self.suite.users[key][0])
         };
-        (!request.keys.iter().any(is_foreign)).then_some(())?;
+        if request.keys.iter().any(is_foreign) {
+            return None;
+        }
         let line = request.step.send.0.clone();
         self.with_producers(request, &|need| {
             let is_in_line = line.contains(&format!("${{{}", need.name()));
@@ -173,7 +191,9 @@ impl<'s> Builder<'s> {
             !matches!(key, Key::Variable(variable) if variable.producer == user.producer)
                 && slice.contains(&suite.users[key][0])
         };
-        own.keys.iter().any(is_data).then_some(())?;
+        if !own.keys.iter().any(is_data) {
+            return None;
+        }
         let nearby = BTreeSet::from_iter(
             (index.saturating_sub(TEST_LENGTH)..suite.requests.len().min(index + TEST_LENGTH))
                 .filter(|index| !slice.contains(index) && suite.requests[*index].is_accepted),
@@ -202,13 +222,14 @@ impl<'s> Builder<'s> {
                 .iter()
                 .filter(|header| header.is_credential())
         };
-        let other =
-            |need: &Variable| match credentials().any(|header| header.1.contains(&need.name())) {
-                true => self
-                    .alike(need.producer, slice)
-                    .find(|other| *other != need.producer),
-                false => Some(need.producer),
-            };
+        let other = |need: &Variable| match credentials()
+            .any(|Header(_, value)| value.contains(&need.name()))
+        {
+            true => self
+                .alike(need.producer, slice)
+                .find(|other| *other != need.producer),
+            false => Some(need.producer),
+        };
         let changed = self.with_producers(write.clone(), &other);
         changed.filter(|changed| changed.step != write.step)
     }
@@ -254,11 +275,13 @@ impl<'s> Builder<'s> {
             .take_while(|(a, b)| a == b)
             .count();
         let fits = wanted[..shared].contains(&"*") && !wanted[shared..].contains(&"*");
-        (fits && read.step.is_safe() && path.len() == pattern.len()).then_some(())?;
+        if !fits || !read.step.is_safe() || path.len() != pattern.len() {
+            return None;
+        }
         let mut headers = write.step.headers.clone();
         headers
             .0
-            .retain(|header| !OF_WRITES.iter().any(|start| header.0.contains(start)));
+            .retain(|Header(name, _)| !OF_WRITES.iter().any(|part| name.contains(part)));
         let step = Step {
             send: Line(
                 [&wanted[..1], &path[1..shared], &wanted[shared..]]
@@ -287,12 +310,15 @@ impl<'s> Builder<'s> {
             .needs
             .iter()
             .all(|need| !other.step.body.0.contains(&need.name()));
-        (wanted[1..] == pattern[1..] && is_record && is_independent).then_some(())?;
-        let is_own = |header: &&Header| header.0.starts_with("content-");
-        let is_shared = |header: &&Header| !OF_WRITES.iter().any(|name| header.0.contains(name));
+        if wanted[1..] != pattern[1..] || !is_record || !is_independent {
+            return None;
+        }
+        let is_own = |Header(name, _): &&Header| name.starts_with("content-");
+        let is_shared =
+            |Header(name, _): &&Header| !OF_WRITES.iter().any(|part| name.contains(part));
         let headers = write.step.headers.0.iter().filter(is_shared);
         let headers = headers.chain(other.step.headers.0.iter().filter(is_own));
-        let target = write.step.send.0.split_once(' ')?.1;
+        let (_, target) = write.step.send.0.split_once(' ')?;
         let step = Step {
             send: Line(format!("{} {target}", other.step.method())),
             headers: List(headers.cloned().collect()),
@@ -337,16 +363,16 @@ impl<'s> Builder<'s> {
                 })
         });
         let examples = || self.examples.iter().copied().filter(is_read);
-        let at_paths = pair.iter().flat_map(|(_, write)| {
-            examples().filter_map(|example| self.at_path_of(example, write))
+        let at_paths = pair.iter().flat_map(|write| {
+            examples().filter_map(|example| self.at_path_of(example, &write.request))
         });
         let adapted = [0, 1]
             .map(|rank| examples().filter_map(move |example| self.adapted(example, known, rank)));
         let mut adapted = Vec::from_iter(adapted.into_iter().flatten());
         let is_on_pair = |need: &Variable, read: &Request| {
             read.step.send.0.contains(&need.name())
-                && pair.iter().any(|(index, write)| {
-                    *index == Some(need.producer) || write.needs.contains(need)
+                && pair.iter().any(|write| {
+                    write.index == Some(need.producer) || write.request.needs.contains(need)
                 })
         };
         let root = |request: &Request| {
@@ -357,24 +383,24 @@ impl<'s> Builder<'s> {
         adapted.dyn_sort_by_key(|read| {
             (
                 !read.needs.iter().any(|need| is_on_pair(need, read)),
-                root(read) != root(&pair[0].1),
+                root(read) != root(&pair[0].request),
             )
         });
         let mut seen = BTreeSet::new();
-        let all = (own.map(|index| self.item(index)))
-            .chain(at_paths.chain(adapted).map(|read| (None, read)));
-        let all = all.filter(|(_, read)| takeover::can_send(suite, first, read));
-        let distinct = all.filter(|(_, read)| {
+        let all =
+            (own.map(|index| self.item(index))).chain(at_paths.chain(adapted).map(Item::unindexed));
+        let all = all.filter(|read| takeover::can_send(suite, first, &read.request));
+        let distinct = all.filter(|Item { request: read, .. }| {
             let login = read
                 .step
                 .headers
                 .0
                 .iter()
-                .find(|header| header.0 == "authorization" || header.0 == "cookie");
+                .find(|Header(name, _)| name == "authorization" || name == "cookie");
             seen.insert((
                 read.step.send.0.clone(),
                 read.step.body.0.clone(),
-                login.map(|header| header.1.clone()),
+                login.map(|Header(_, value)| value.clone()),
             ))
         });
         distinct.take(READS_MAX).collect()
@@ -416,11 +442,11 @@ impl<'s> Builder<'s> {
     pub(super) fn script(&self, first: usize, partner: Option<Item>) -> Option<Script> {
         let second = partner
             .as_ref()
-            .and_then(|(index, _)| *index)
+            .and_then(|partner| partner.index)
             .filter(|index| *index != first);
         let mut slice = self.slice(first, second)?;
         let request = self.item(first);
-        for need in partner.iter().flat_map(|(_, request)| &request.needs) {
+        for need in partner.iter().flat_map(|item| &item.request.needs) {
             if slice.insert(need.producer) {
                 slice.extend(self.slice(need.producer, None)?);
             }
@@ -429,29 +455,35 @@ impl<'s> Builder<'s> {
         let known = BTreeSet::from_iter(slice.iter().copied().chain([first]).chain(second));
         let reads = self.reads(first, &pair, &known);
         // A cache must have the data, unless one of the pair is the read that fills it.
-        let warming = reads.iter().filter(|(index, read)| {
-            let fills = read.calls.iter().any(|call| call.kind.is_on_dependency());
-            pair.iter().all(|(_, request)| request.is_write)
-                && read.step.is_safe()
-                && (fills || index.is_some_and(|index| index < first))
-                && index.is_none_or(|index| !slice.contains(&index))
-                && read.needs.iter().all(|need| slice.contains(&need.producer))
-        });
+        let warming = reads.iter().filter(
+            |Item {
+                 index,
+                 request: read,
+             }| {
+                let fills = read.calls.iter().any(|call| call.kind.is_on_dependency());
+                pair.iter().all(|item| item.request.is_write)
+                    && read.step.is_safe()
+                    && (fills || index.is_some_and(|index| index < first))
+                    && index.is_none_or(|index| !slice.contains(&index))
+                    && read.needs.iter().all(|need| slice.contains(&need.producer))
+            },
+        );
         let warming = warming
             .take(WARMING_READS_MAX)
-            .map(|(_, read)| (None, read.clone()));
+            .map(|read| Item::unindexed(read.request.clone()));
         let unprepared = slice.range(if self.suite.is_live { first } else { 0 }..);
         let before = Vec::from_iter(unprepared.map(|index| self.item(*index)).chain(warming));
         let mut sent = before.iter().chain(pair.iter().copied());
-        sent.all(|(_, request)| takeover::can_send(self.suite, first, request))
-            .then_some(())?;
+        if !sent.all(|item| takeover::can_send(self.suite, first, &item.request)) {
+            return None;
+        }
         // A read that is repeated must not replace the variables that it has set before.
-        let reads = reads.into_iter().map(|(_, read)| (None, read));
+        let reads = reads.into_iter().map(|read| Item::unindexed(read.request));
         let after = Vec::from_iter(reads.chain(self.rest_of_test(first, &known)));
 
         let items = before.iter().chain(pair.iter().copied()).chain(&after);
-        let needs = BTreeSet::from_iter(items.flat_map(|(_, request)| &request.needs));
-        let step = |(index, request): &Item| {
+        let needs = BTreeSet::from_iter(items.flat_map(|item| &item.request.needs));
+        let step = |Item { index, request }: &Item| {
             let kept = needs.iter().filter(|need| Some(need.producer) == *index);
             Step {
                 keep: List(
@@ -463,18 +495,18 @@ impl<'s> Builder<'s> {
         };
         let preparing = |item: &Item| {
             let mut step = step(item);
-            let cookies = item.1.needs.iter().filter(|need| need.is_cookie());
+            let cookies = item.request.needs.iter().filter(|need| need.is_cookie());
             step.keep
                 .0
                 .extend(cookies.map(|need| Keep(need.name(), need.path.clone())));
             step
         };
         let compared = |item: &Item| Step {
-            endpoint: Some(Prose(item.1.endpoint.clone())),
+            endpoint: Some(Prose(item.request.endpoint.clone())),
             varying: List(
                 self.suite
                     .varying
-                    .only_at(&item.1.endpoint)
+                    .only_at(&item.request.endpoint)
                     .cloned()
                     .map(Prose)
                     .collect(),
@@ -484,17 +516,17 @@ impl<'s> Builder<'s> {
         let slots = [Slot::Request, Slot::With].into_iter().zip(&pair);
         let longest = pair
             .iter()
-            .map(|(_, request)| request.duration)
+            .map(|item| item.request.duration)
             .max()
             .unwrap_or_default();
         // The ids that the tests have prepared are the same in all runs.
         let sent = before.iter().chain(pair.iter().copied()).chain(&after);
-        let numbered = sent.filter_map(|(_, request)| self.suite.numbered.get(&request.endpoint));
+        let numbered = sent.filter_map(|item| self.suite.numbered.get(&item.request.endpoint));
         let varying = BTreeSet::from_iter(numbered.flatten().chain(&self.suite.varying.everywhere));
         // A read that is paired with its copy, or cut, is tested as a write.
         let is_own = partner
             .as_ref()
-            .is_none_or(|(index, _)| *index == Some(first));
+            .is_none_or(|partner| partner.index == Some(first));
         let resend = Resend {
             hold: whole_micros(longest * 3).clamp(Resend::empty().hold, Duration::from_secs(5)),
             varying: List(varying.into_iter().cloned().map(Prose).collect()),
@@ -503,8 +535,8 @@ impl<'s> Builder<'s> {
             with: partner.as_ref().map(compared),
             reading: List(
                 slots
-                    .filter(|slot| !slot.1.1.is_write && !is_own)
-                    .map(|slot| slot.0)
+                    .filter(|(_, item)| !item.request.is_write && !is_own)
+                    .map(|(slot, _)| slot)
                     .collect(),
             ),
             after: List(
@@ -519,12 +551,12 @@ impl<'s> Builder<'s> {
             ..Resend::empty()
         };
         let resend = with_shared_parts(match self.suite.is_live {
-            true => takeover::adapt(resend, self.suite, (first, &slice), &needs),
+            true => takeover::adapt(resend, self.suite, first, &slice, &needs),
             false => resend,
         });
         let observers = after
             .into_iter()
-            .map(|(_, request)| request.endpoint)
+            .map(|item| item.request.endpoint)
             .collect();
         Some(Script {
             resend,
@@ -537,8 +569,8 @@ impl<'s> Builder<'s> {
 /// Moves the address and the headers that all requests have to the section.
 fn with_shared_parts(mut script: Resend) -> Resend {
     let first = script.request.clone().expect("a script has a request");
-    let is_shared = |header: &Header| {
-        !header.1.contains("${") && script.steps().all(|step| step.headers.0.contains(header))
+    let is_shared = |header @ Header(_, value): &Header| {
+        !value.contains("${") && script.steps().all(|step| step.headers.0.contains(header))
     };
     let shared = Vec::from_iter(first.headers.0.into_iter().filter(is_shared));
     for step in script.steps_mut() {

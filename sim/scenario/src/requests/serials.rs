@@ -8,7 +8,7 @@ use super::{
     leaves::{Leaf, field_of, header_leaves, leaves, pattern_of},
     recording::{Recorded, TEST_LENGTH, segments},
     step::Step,
-    variables::Variable,
+    variables::{Variable, Word},
     varying::CREATED,
 };
 use std::collections::{BTreeMap, BTreeSet};
@@ -48,10 +48,10 @@ fn field(leaf: &Leaf) -> Option<String> {
 }
 
 /// Returns the words of `text` with their offsets. They include dashes and underscores.
-fn tokens(text: &str) -> Vec<(usize, &str)> {
+fn tokens(text: &str) -> Vec<Word<'_>> {
     let all = text.split(|c: char| !c.is_ascii_alphanumeric() && !"-_".contains(c));
     let all = all.filter(|word| !word.is_empty());
-    Vec::from_iter(all.map(|word| (word.as_ptr() as usize - text.as_ptr() as usize, word)))
+    Vec::from_iter(all.map(|word| Word::within(text, word)))
 }
 
 impl Serial {
@@ -133,8 +133,10 @@ impl Serials {
         for (text, is_line) in [(&mut step.send.0, true), (&mut step.body.0, false)] {
             let own = text.clone();
             let all = tokens(&own);
-            for (place, (at, word)) in all.iter().enumerate().rev() {
-                let before = place.checked_sub(1).map_or("", |previous| all[previous].1);
+            for (place, Word { at, text: word }) in all.iter().enumerate().rev() {
+                let before = place
+                    .checked_sub(1)
+                    .map_or("", |previous| all[previous].text);
                 let start = &own[..*at];
                 let rest = &own[at + word.len()..];
                 let is_segment = is_line

@@ -56,7 +56,7 @@ as_line!(
         let node = node.parse().ok().filter(|number| *number > 0)?;
         Some(Address(NodeId(node), port.parse().ok()?))
     },
-    |address| format!("{}:{}", address.0, address.1)
+    |Address(node, port)| format!("{node}:{port}")
 );
 
 /// The method and the target of a request.
@@ -70,7 +70,7 @@ as_line!(
         let is_valid = text.split(' ').count() == 2 && !text.contains(char::is_control);
         is_valid.then(|| Line(text.to_string()))
     },
-    |text| text.0.clone()
+    |Line(text)| text.clone()
 );
 
 /// The name of a header in lower case, and its value.
@@ -86,12 +86,13 @@ as_line!(
             .filter(|_| !text.contains(['\r', '\n']))?;
         Some(Header(name.trim().to_lowercase(), value.trim().to_string()))
     },
-    |header| format!("{}: {}", header.0, header.1)
+    |Header(name, value)| format!("{name}: {value}")
 );
 
 impl Header {
     pub(super) fn is_credential(&self) -> bool {
-        CREDENTIALS.iter().any(|name| self.0.contains(name))
+        let Header(name, _) = self;
+        CREDENTIALS.iter().any(|part| name.contains(part))
     }
 }
 
@@ -109,7 +110,7 @@ as_line!(
             path.strip_prefix(' ').unwrap_or(path).to_string(),
         ))
     },
-    |keep| format!("{} = {}", keep.0, keep.1)
+    |Keep(name, path)| format!("{name} = {path}")
 );
 
 arguments! {
@@ -176,13 +177,14 @@ impl Step {
                 .iter()
                 .filter(|header| header.is_credential())
         });
-        let [own, other] = [own, other].map(|all| BTreeSet::from_iter(all.map(|header| &header.1)));
+        let [own, other] =
+            [own, other].map(|all| BTreeSet::from_iter(all.map(|Header(_, value)| value)));
         own == other || own.is_empty() || other.is_empty()
     }
 
     /// Returns the line, the values of the headers, and the body.
     pub(super) fn texts(&mut self) -> impl Iterator<Item = &mut String> {
-        let headers = self.headers.0.iter_mut().map(|header| &mut header.1);
+        let headers = self.headers.0.iter_mut().map(|Header(_, value)| value);
         [&mut self.send.0]
             .into_iter()
             .chain(headers)

@@ -2,7 +2,7 @@
 
 use super::{
     leaves::{Leaf, has_digit, sent_leaves},
-    operations::{self, Operation},
+    operations::{self, Operation, Repeated},
     recording::{Call, CallKind, LeftOut, Recorded, Recording, TEST_LENGTH, segments},
     serials::Serials,
     step::{Address, Header, Line, Step},
@@ -112,9 +112,15 @@ fn without_polls(all: &[Recorded]) -> Vec<&Recorded> {
     )
 }
 
-/// Pairs each request of the first execution with the one that repeats it. Also returns the lines
-/// of the others.
-fn twins(recording: &Recording) -> (Vec<[&Recorded; 2]>, Vec<LeftOut>) {
+/// The requests of the first execution, divided by whether the second repeats them.
+struct Matching<'r> {
+    /// Each repeated request, and its repetition.
+    twins: Vec<[&'r Recorded; 2]>,
+    unmatched: Vec<LeftOut>,
+}
+
+/// Pairs each request of the first execution with the one that repeats it.
+fn twins(recording: &Recording) -> Matching<'_> {
     let [first, second] = recording
         .executions
         .each_ref()
@@ -127,10 +133,10 @@ fn twins(recording: &Recording) -> (Vec<[&Recorded; 2]>, Vec<LeftOut>) {
         )
     };
     if first.iter().map(method).eq(second.iter().map(method)) && is_same_order(&first, &second) {
-        return (
-            first.into_iter().zip(second).map(Into::into).collect(),
-            vec![],
-        );
+        return Matching {
+            twins: first.into_iter().zip(second).map(Into::into).collect(),
+            unmatched: vec![],
+        };
     }
     let mut waiting = BTreeMap::<String, VecDeque<_>>::new();
     for request in second {
@@ -152,7 +158,10 @@ fn twins(recording: &Recording) -> (Vec<[&Recorded; 2]>, Vec<LeftOut>) {
         .into_iter()
         .zip(twins)
         .filter_map(|(own, twin)| Some([own, twin?]));
-    (pairs.collect(), unmatched)
+    Matching {
+        twins: pairs.collect(),
+        unmatched,
+    }
 }
 
 fn is_same_order(first: &[&Recorded], second: &[&Recorded]) -> bool {
@@ -162,10 +171,11 @@ fn is_same_order(first: &[&Recorded], second: &[&Recorded]) -> bool {
 
 fn step_of(request: &Recorded) -> Step {
     let headers = request.headers.iter().cloned();
+    let (node, port) = request.to;
     Step {
         send: Line(request.line.clone()),
         endpoint: None,
-        to: Some(Address(request.to.0, request.to.1)),
+        to: Some(Address(node, port)),
         headers: List(headers.map(|(name, value)| Header(name, value)).collect()),
         body: Prose(request.body.clone()),
         binary: request.is_binary,
@@ -249,14 +259,20 @@ impl Suite {
     }
 
     fn with_mode(recording: &Recording, except: &[Prose], is_live: bool) -> Suite {
-        let (twins, unmatched) = twins(recording);
+        let Matching { twins, unmatched } = twins(recording);
         let mut values = Values::default();
         let mut requests = Vec::new();
         let mut serials = Serials::default();
         let urls = Vec::from_iter(twins.iter().copied().map(endpoint_of));
-        let operations = operations::learn(&Vec::from_iter(
-            urls.iter().map(String::as_str).zip(twins.iter().copied()),
-        ));
+        let repeated = urls
+            .iter()
+            .zip(&twins)
+            .map(|(endpoint, &[own, twin])| Repeated {
+                endpoint,
+                own,
+                twin,
+            });
+        let operations = operations::learn(&Vec::from_iter(repeated));
         for (index, operation) in operations.into_iter().enumerate() {
             let both = twins[index];
             let url = &urls[index];
@@ -277,7 +293,7 @@ impl Suite {
                 .into_iter()
                 .filter(|_| both[0].to.0 == OWN_SERVER)
             {
-                step.headers.0.retain(|header| header.0 != "host");
+                step.headers.0.retain(|Header(name, _)| name != "host");
             }
             let mut mentions = values.bind(&mut step, &mut twin);
             serials.bind(index, &mut step, &mut mentions.variables);

@@ -7,7 +7,7 @@ use super::{
     awaited::Awaited,
     recording::TEST_LENGTH,
     resend::Resend,
-    step::{Keep, Line, Step},
+    step::{Header, Keep, Line, Step},
     suite::{Request, Suite},
     variables::Variable,
 };
@@ -39,13 +39,15 @@ pub(super) fn can_send(suite: &Suite, first: usize, request: &Request) -> bool {
     !is_own(request) || (is_own(&all[first]) && !is_other_service)
 }
 
+/// A value that the tests have generated, and the variable that takes its place.
+struct SentValue<'s> {
+    text: &'s str,
+    variable: Variable,
+}
+
 /// Returns the values that the tests have generated and sent up to the request `first`, the longest
 /// first. `slice` has the requests that concern its data.
-fn sent_values<'s>(
-    suite: &'s Suite,
-    first: usize,
-    slice: &BTreeSet<usize>,
-) -> Vec<(&'s str, Variable)> {
+fn sent_values<'s>(suite: &'s Suite, first: usize, slice: &BTreeSet<usize>) -> Vec<SentValue<'s>> {
     let earlier = slice.range(..first).copied();
     let mut values = BTreeMap::new();
     for producer in earlier.chain(first.saturating_sub(TEST_LENGTH)..=first) {
@@ -54,19 +56,24 @@ fn sent_values<'s>(
             values.insert(leaf.value.as_str(), Variable { producer, path });
         }
     }
-    let mut values = Vec::from_iter(
+    let mut long = Vec::from_iter(
         values
             .into_iter()
-            .filter(|(value, _)| value.len() >= VALUE_MIN),
+            .map(|(text, variable)| SentValue { text, variable }),
     );
-    values.dyn_sort_by_key(|(value, _)| Reverse(value.len()));
-    values
+    long.retain(|value| value.text.len() >= VALUE_MIN);
+    long.dyn_sort_by_key(|value| Reverse(value.text.len()));
+    long
 }
 
 /// Puts variables in place of the generated values in `step`, and adds them to `used`.
-fn bind(step: &mut Step, values: &[(&str, Variable)], used: &mut BTreeSet<Variable>) {
+fn bind(step: &mut Step, values: &[SentValue<'_>], used: &mut BTreeSet<Variable>) {
     for text in step.texts() {
-        for (value, variable) in values {
+        for SentValue {
+            text: value,
+            variable,
+        } in values
+        {
             if text.contains(value) {
                 *text = text.replace(value, &format!("${{{}}}", variable.name()));
                 used.insert(variable.clone());
@@ -84,7 +91,7 @@ fn awaited(suite: &Suite, index: usize, keep: Vec<Keep>) -> Awaited {
         keep: List(keep),
     };
     let earlier = suite.sent[..request.turn].iter();
-    awaited.number.0 += earlier.filter(|call| awaited.matches(call)).count() as u64;
+    awaited.number.0 += earlier.filter(|line| awaited.matches(line)).count() as u64;
     awaited
 }
 
@@ -92,7 +99,8 @@ fn awaited(suite: &Suite, index: usize, keep: Vec<Keep>) -> Awaited {
 pub(super) fn adapt(
     mut script: Resend,
     suite: &Suite,
-    (first, slice): (usize, &BTreeSet<usize>),
+    first: usize,
+    slice: &BTreeSet<usize>,
     needs: &BTreeSet<&Variable>,
 ) -> Resend {
     let values = sent_values(suite, first, slice);
@@ -104,11 +112,12 @@ pub(super) fn adapt(
         step.to.take_if(|address| address.0 == OWN_SERVER);
         bind(step, &values, &mut used);
         // A token that only a later fixture creates would only be rejected.
-        let foreign = step.headers.0.iter_mut();
-        for header in
-            foreign.filter(|header| header.is_credential() && suite.generated.contains(&header.1))
-        {
-            if let Some(known) = own.headers.0.iter().find(|known| known.0 == header.0) {
+        for header in &mut step.headers.0 {
+            let Header(name, value) = &*header;
+            if header.is_credential()
+                && suite.generated.contains(value)
+                && let Some(known) = own.headers.0.iter().find(|Header(other, _)| other == name)
+            {
                 header.clone_from(known);
             }
         }

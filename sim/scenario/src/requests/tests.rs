@@ -143,7 +143,11 @@ fn cases_of(recording: &Recording) -> Cases {
         except: UniqueList(vec![]),
         within: Duration::ZERO,
     };
-    Cases::of(recording, &section, [true; 2]).0
+    let faults = super::UsableFaults {
+        may_kill: true,
+        may_stall: true,
+    };
+    Cases::of(recording, &section, faults).cases
 }
 
 #[test]

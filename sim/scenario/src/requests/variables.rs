@@ -31,7 +31,7 @@ impl Variable {
 
     /// Returns a name such as `owner_id_12`.
     pub(super) fn name(&self) -> String {
-        let words = Vec::from_iter(words(&self.path).map(|(_, word)| word));
+        let words = Vec::from_iter(words(&self.path).map(|word| word.text));
         let stem = Some(words.join("_")).filter(|stem| !stem.is_empty());
         format!(
             "{}_{}",
@@ -41,11 +41,33 @@ impl Variable {
     }
 }
 
-/// Returns the runs of letters and digits in `text`, with their offsets.
-fn words(text: &str) -> impl Iterator<Item = (usize, &str)> {
+/// A word of a longer text.
+pub(super) struct Word<'t> {
+    /// Its offset in that text, in bytes.
+    pub(super) at: usize,
+    pub(super) text: &'t str,
+}
+
+impl<'t> Word<'t> {
+    /// Locates `text`, which must be a slice of `whole`.
+    pub(super) fn within(whole: &str, text: &'t str) -> Word<'t> {
+        let at = text.as_ptr() as usize - whole.as_ptr() as usize;
+        Word { at, text }
+    }
+}
+
+/// Returns the runs of letters and digits in `text`.
+fn words(text: &str) -> impl Iterator<Item = Word<'_>> {
     let all = text.split(|c: char| !c.is_ascii_alphanumeric());
-    let with_offset = all.map(|word| (word.as_ptr() as usize - text.as_ptr() as usize, word));
-    with_offset.filter(|(_, word)| !word.is_empty())
+    all.filter(|word| !word.is_empty())
+        .map(|word| Word::within(text, word))
+}
+
+/// A variable that has a short value.
+struct Short {
+    variable: Variable,
+    /// The endpoint and the path, which suggest what the value means.
+    meaning: String,
 }
 
 /// A long value as a request would have it in each execution.
@@ -64,8 +86,8 @@ pub(super) struct Values {
     lengths: BTreeMap<Vec<u8>, BTreeSet<usize>>,
     /// The cookies that have replaced one with the same name.
     renewed: BTreeSet<Variable>,
-    /// The short ones, each with the endpoint and the path that suggest its meaning.
-    short: BTreeMap<[String; 2], Vec<(Variable, String)>>,
+    /// The short ones, by their texts in both executions.
+    short: BTreeMap<[String; 2], Vec<Short>>,
     /// The names that the tests have generated in either execution.
     names: BTreeSet<String>,
 }
@@ -81,7 +103,7 @@ pub(super) struct Mentions {
 impl Values {
     /// Returns whether `value` has a part that the tests have generated.
     pub(super) fn has_name(&self, value: &str) -> bool {
-        words(value).any(|(_, word)| self.names.contains(word))
+        words(value).any(|word| self.names.contains(word.text))
     }
 
     /// Puts variables into the request `step`, whose form in the second execution is `twin`.
@@ -118,7 +140,7 @@ impl Values {
         let [mine, theirs] = [&own, other].map(|text| Vec::from_iter(words(text)));
         if mine.len() != theirs.len() {
             let [mine, theirs] =
-                [mine, theirs].map(|all| BTreeSet::from_iter(all.iter().map(|(_, word)| *word)));
+                [mine, theirs].map(|all| BTreeSet::from_iter(all.iter().map(|word| word.text)));
             let names = mine
                 .symmetric_difference(&theirs)
                 .filter(|name| name.len() >= NAME_MIN);
@@ -130,15 +152,18 @@ impl Values {
             }
             return;
         }
-        for (index, ((at, word), (_, twin))) in mine.iter().zip(&theirs).enumerate().rev() {
+        for (index, (Word { at, text: word }, Word { text: twin, .. })) in
+            mine.iter().zip(&theirs).enumerate().rev()
+        {
             let pair = [word, twin].map(|text| text.to_string());
             if let Some(all) = self.short.get(&pair) {
                 // Two tables can have the same ids, but then a word such as `users` precedes this one.
                 let hints = mine[index.saturating_sub(2)..index].iter();
-                let hints = Vec::from_iter(hints.filter_map(|(_, word)| word.get(..4)));
+                let hints = Vec::from_iter(hints.filter_map(|hint| hint.text.get(..4)));
                 let is_meant =
-                    |(_, name): &&(Variable, String)| hints.iter().any(|hint| name.contains(hint));
-                let (variable, _) = all.iter().rfind(is_meant).unwrap_or(&all[all.len() - 1]);
+                    |short: &&Short| hints.iter().any(|hint| short.meaning.contains(hint));
+                let Short { variable, .. } =
+                    all.iter().rfind(is_meant).unwrap_or(&all[all.len() - 1]);
                 text.replace_range(*at..at + word.len(), &format!("${{{}}}", variable.name()));
                 mentions.variables.insert(variable.clone());
             } else if word != twin {
@@ -146,7 +171,7 @@ impl Values {
                 let before = mine[..index].last().filter(|_| word.len() < NAME_MIN);
                 mentions
                     .names
-                    .insert(format!("{}{word}", before.map_or("", |(_, word)| word)));
+                    .insert(format!("{}{word}", before.map_or("", |before| before.text)));
                 self.names
                     .extend(pair.into_iter().filter(|name| name.len() >= NAME_MIN));
             }
@@ -195,10 +220,11 @@ impl Values {
             if value.len() >= LONG && !self.has_name(value) {
                 self.add_long(texts, variable);
             } else if value.len() < LONG && !is_length {
-                let was_sent = words(&both[0].line).any(|(_, word)| word == value);
+                let was_sent = words(&both[0].line).any(|word| word.text == value);
                 let all = self.short.entry(texts).or_default();
                 all.extend(
-                    (all.is_empty() || (is_own_id && !was_sent)).then_some((variable, meaning)),
+                    (all.is_empty() || (is_own_id && !was_sent))
+                        .then_some(Short { variable, meaning }),
                 );
             }
         }

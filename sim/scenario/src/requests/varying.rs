@@ -29,13 +29,23 @@ pub(super) struct Varying {
     by_endpoint: BTreeMap<String, BTreeSet<String>>,
 }
 
-/// Returns the fields of a response with their values, apart from those that the tests have chosen.
-fn fields(request: &Recorded, values: &Values) -> Vec<(String, String)> {
+/// A field of a response.
+#[derive(Clone, PartialEq, Eq, PartialOrd, Ord)]
+struct Field {
+    name: String,
+    value: String,
+}
+
+/// Returns the fields of a response, apart from those whose values the tests have chosen.
+fn fields(request: &Recorded, values: &Values) -> Vec<Field> {
     let all = leaves(&request.response).into_iter();
     let own = all.filter(|leaf| leaf.value != "null" && !values.has_name(&leaf.value));
-    Vec::from_iter(
-        own.filter_map(|leaf| Some((field_of(&pattern_of(&leaf.path))?.into(), leaf.value))),
-    )
+    Vec::from_iter(own.filter_map(|leaf| {
+        Some(Field {
+            name: field_of(&pattern_of(&leaf.path))?.into(),
+            value: leaf.value,
+        })
+    }))
 }
 
 /// Returns whether two values can be those of a sequence after this many writes.
@@ -65,13 +75,15 @@ impl Varying {
             if request.both[0].status.0 == CREATED {
                 let [own, twin] = request.both.map(|execution| fields(execution, values));
                 let numbered = own.into_iter().zip(twin).filter(|(old, new)| {
-                    old.0 == new.0 && old.1 != new.1 && is_sequence(&old.1, &new.1, writes)
+                    old.name == new.name
+                        && old.value != new.value
+                        && is_sequence(&old.value, &new.value, writes)
                 });
-                identifiers.extend(numbered.map(|(old, _)| old.0));
+                identifiers.extend(numbered.map(|(old, _)| old.name));
             }
-            for (field, value) in fields(request.both[0], values) {
-                shown.insert((request.endpoint, field.clone()));
-                known.insert((field, value));
+            for field in fields(request.both[0], values) {
+                shown.insert((request.endpoint, field.name.clone()));
+                known.insert(field);
             }
         }
         let mut varying = Varying::default();
@@ -82,18 +94,18 @@ impl Varying {
             let [own, twin] = request.both.map(|execution| fields(execution, values));
             let is_aligned = own
                 .iter()
-                .map(|(name, _)| name)
-                .eq(twin.iter().map(|(name, _)| name));
+                .map(|field| &field.name)
+                .eq(twin.iter().map(|field| &field.name));
             let is_same_request = is_aligned
                 && !is_fresh
                 && first.line == second.line
                 && (request.is_write || first.body == second.body);
             let is_amount = |index: usize| {
-                let (field, old) = &own[index];
-                let new = &twin[index].1;
+                let Field { name, value: old } = &own[index];
+                let new = &twin[index].value;
                 let is_handed_out = request.is_write && is_sequence(old, new, writes);
                 new.parse::<f64>().is_ok_and(f64::is_finite)
-                    && !identifiers.contains(field)
+                    && !identifiers.contains(name)
                     && !is_handed_out
             };
             let earlier = BTreeSet::from_iter(own.iter().cloned());
@@ -104,7 +116,7 @@ impl Varying {
                 .by_endpoint
                 .entry(request.endpoint.to_string())
                 .or_default();
-            fields.extend(new.map(|index| twin[index].0.clone()));
+            fields.extend(new.map(|index| twin[index].name.clone()));
         }
         varying.everywhere = varying.by_endpoint.values().flatten().cloned().collect();
         // The numbered fields of gRPC mean something else in each method.

@@ -11,7 +11,7 @@ mod rounds;
 
 use super::{Shrinker, oracle::FailingRun};
 use crate::plan::Plan;
-use outline::{Choice, Need, Outline, Survey};
+use outline::{Choice, Need, Outline, Survey, Unmet};
 use squall_history::Entry;
 use std::collections::BTreeMap;
 
@@ -48,14 +48,14 @@ impl Beliefs {
     /// Returns the probability that a run of the candidate fails.
     fn chance(&self, outline: &Outline) -> f64 {
         let unmet = outline.unmet.iter();
-        let survives = unmet.map(|(need, prior)| 1.0 - self.of(*need, *prior));
+        let survives = unmet.map(|unmet| 1.0 - self.of(unmet.need, unmet.prior));
         outline.rate() * survives.product::<f64>()
     }
 
     /// Records that a run of the candidate passed.
     fn note_pass(&mut self, outline: &Outline) {
         let chance = self.chance(outline);
-        for (need, prior) in &outline.unmet {
+        for Unmet { need, prior } in &outline.unmet {
             let absent = 1.0 - self.of(*need, *prior);
             *self.0.entry(*need).or_insert(1.0) *= absent / (absent - chance);
         }
@@ -73,22 +73,30 @@ impl Beliefs {
     /// Finds a candidate of high value, by improving one edit at a time.
     fn choose(&self, survey: &Survey) -> Option<Outline> {
         let order = survey.removal_order(|need, prior| self.of(need, prior));
-        let value = |choice: &Choice| self.value(&survey.outline(choice, &order));
+        let rate = |choice: Choice| Rated {
+            value: self.value(&survey.outline(&choice, &order)),
+            choice,
+        };
+        let by_value = |a: &Rated, b: &Rated| a.value.total_cmp(&b.value);
         let climb = |start: Choice| {
-            let mut best = (value(&start), start);
+            let mut best = rate(start);
             loop {
-                let neighbours = survey.neighbours(&best.1).into_iter();
-                let rated = neighbours.map(|choice| (value(&choice), choice));
-                match rated.max_by(|a, b| a.0.total_cmp(&b.0)) {
-                    Some(better) if better.0 > best.0 => best = better,
+                let neighbours = survey.neighbours(&best.choice).into_iter();
+                match neighbours.map(rate).max_by(by_value) {
+                    Some(better) if better.value > best.value => best = better,
                     _ => return best,
                 }
             }
         };
-        let peaks = survey.starts().into_iter().map(climb);
-        let (value, best) = peaks.max_by(|a, b| a.0.total_cmp(&b.0))?;
-        (value > 0.0).then(|| survey.outline(&best, &order))
+        let best = survey.starts().into_iter().map(climb).max_by(by_value)?;
+        (best.value > 0.0).then(|| survey.outline(&best.choice, &order))
     }
+}
+
+/// A choice of edits, with the [value](Beliefs::value) of its candidate.
+struct Rated {
+    choice: Choice,
+    value: f64,
 }
 
 impl Shrinker<'_> {

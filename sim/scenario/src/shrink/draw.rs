@@ -237,8 +237,15 @@ fn compensate(candidate: &mut Scenario, evidence: &Evidence, rng: &mut SeededStr
 
 /// A mapping from the times of the failing run to those of a shorter run.
 struct Timeline {
-    /// Pairs of an old time and its new time, in ascending order. The last is the end of the run.
-    anchors: Vec<(Duration, Duration)>,
+    /// In ascending order. The last is the end of the run.
+    anchors: Vec<Anchor>,
+}
+
+/// A time of the failing run, and the time that it becomes.
+#[derive(Clone, Copy)]
+struct Anchor {
+    old: Duration,
+    new: Duration,
 }
 
 impl Timeline {
@@ -257,28 +264,28 @@ impl Timeline {
         let mut old = Duration::ZERO;
         let mut new = Duration::ZERO;
         let mut busy_until = ready;
-        let mut anchors = vec![(old, new)];
+        let mut anchors = vec![Anchor { old, new }];
         for (start, length) in faults {
             let busy = busy_until.saturating_sub(old);
             new += start.saturating_sub(old).min(busy + quiet_max).min(gap_max);
             old = old.max(start);
             busy_until = busy_until.max(start + length);
-            anchors.push((old, new));
+            anchors.push(Anchor { old, new });
         }
         Timeline { anchors }
     }
 
     /// Returns the new time for `old`. What remains of a gap is its last part.
     fn map(&self, old: Duration) -> Duration {
-        let next = self.anchors.iter().position(|(anchor, _)| *anchor >= old);
+        let next = self.anchors.iter().position(|anchor| anchor.old >= old);
         let Some(next) = next else {
-            let (last, new) = self.anchors[self.anchors.len() - 1];
-            return new + (old - last);
+            let last = self.anchors[self.anchors.len() - 1];
+            return last.new + (old - last.old);
         };
-        let (anchor, new) = self.anchors[next];
-        let (_, floor) = self.anchors[next.saturating_sub(1)];
+        let anchor = self.anchors[next];
+        let floor = self.anchors[next.saturating_sub(1)].new;
         round(
-            new.saturating_sub(anchor - old).max(floor),
+            anchor.new.saturating_sub(anchor.old - old).max(floor),
             Duration::from_micros(1),
         )
     }
@@ -293,9 +300,9 @@ impl Timeline {
                 _ => {}
             }
         }
-        let (old_end, end) = self.anchors[self.anchors.len() - 1];
-        plan.duration = round_up(end + slack);
-        map_windows(&mut plan, |at| match at < old_end {
+        let end = self.anchors[self.anchors.len() - 1];
+        plan.duration = round_up(end.new + slack);
+        map_windows(&mut plan, |at| match at < end.old {
             true => self.map(at),
             false => Duration::MAX,
         });

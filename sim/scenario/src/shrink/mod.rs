@@ -169,11 +169,18 @@ fn to_candidate(edited: Scenario) -> Option<Plan> {
 struct Shrinker<'o> {
     best: Plan,
     oracle: &'o mut dyn Oracle,
-    /// The plan's fault count, operation count and node count after the last attempt to remove
-    /// operations. The shrinker does not try again until one of these counts changes.
-    size_at_last_drop: Option<(usize, Option<usize>, u32)>,
+    /// The plan's counts after the last attempt to remove operations. The shrinker does not try
+    /// again until one of them changes.
+    size_at_last_drop: Option<Counts>,
     /// True if the original run was [expensive](is_expensive).
     is_expensive: bool,
+}
+
+#[derive(PartialEq)]
+struct Counts {
+    faults: usize,
+    ops: Option<usize>,
+    nodes: u32,
 }
 
 impl<'o> Shrinker<'o> {
@@ -257,7 +264,9 @@ impl<'o> Shrinker<'o> {
             return None;
         }
         let lines = self.best.service.script_syntax()?;
-        self.best.command_clients().is_empty().then_some(())?;
+        if !self.best.command_clients().is_empty() {
+            return None;
+        }
         let history = after_warm_up(history);
         let requests = || history.iter().filter(squall_history::CommandOp::excluded());
         // A script cannot express operations with values that are specific to this run.
@@ -367,9 +376,9 @@ impl<'o> Shrinker<'o> {
     }
 
     fn shorten(&mut self) {
-        for parts in [(1, 2), (3, 4), (9, 10)] {
+        for (kept, parts) in [(1, 2), (3, 4), (9, 10)] {
             loop {
-                let end = round_up(self.best.duration * parts.0 / parts.1);
+                let end = round_up(self.best.duration * kept / parts);
                 if end >= self.best.duration || end.is_zero() || !self.offer(cut(&self.best, end)) {
                     break;
                 }
@@ -470,7 +479,11 @@ impl<'o> Shrinker<'o> {
             return;
         };
         let clients = script.count();
-        let size = |best: &Plan| (best.faults.len(), PlanSize::of(best).ops, best.nodes());
+        let size = |best: &Plan| Counts {
+            faults: best.faults.len(),
+            ops: PlanSize::of(best).ops,
+            nodes: best.nodes(),
+        };
         // Skip the search if it already failed at this size. Changes of times or names are unlikely
         // to help it.
         if self.size_at_last_drop == Some(size(&self.best)) {

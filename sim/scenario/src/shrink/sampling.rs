@@ -77,14 +77,20 @@ enum Strategy {
     Step,
 }
 
-/// The strategies, each with its initial cost in runs of the current plan. The initial cost delays
-/// the strategies that gain less.
-const STRATEGIES: [(Strategy, f64); 5] = [
-    (Strategy::Tiny, 0.0),
-    (Strategy::FewClients, 0.5),
-    (Strategy::FewFaults, 1.0),
-    (Strategy::Half, 1.5),
-    (Strategy::Step, 2.0),
+/// A strategy that competes for the effort. The one that has cost the least draws next.
+struct Contender {
+    strategy: Strategy,
+    /// The cost that it starts with, in runs of the current plan. This delays those that gain less.
+    initial_cost: f64,
+}
+
+#[rustfmt::skip]
+const STRATEGIES: [Contender; 5] = [
+    Contender { strategy: Strategy::Tiny, initial_cost: 0.0 },
+    Contender { strategy: Strategy::FewClients, initial_cost: 0.5 },
+    Contender { strategy: Strategy::FewFaults, initial_cost: 1.0 },
+    Contender { strategy: Strategy::Half, initial_cost: 1.5 },
+    Contender { strategy: Strategy::Step, initial_cost: 2.0 },
 ];
 
 impl Strategy {
@@ -209,13 +215,13 @@ impl Shrinker<'_> {
         } else {
             EFFORT_MAX_SMALL
         };
-        let mut spent = STRATEGIES.map(|(_, initial)| initial);
+        let mut spent = STRATEGIES.map(|contender| contender.initial_cost);
         let mut runs: BTreeMap<String, usize> = BTreeMap::new();
         while spent.iter().sum::<f64>() < effort_max && !self.oracle.is_spent() {
             let mut batch = Vec::new();
             for _ in 0..BATCH {
                 let turn = (0..spent.len()).min_by(|a, b| spent[*a].total_cmp(&spent[*b]))?;
-                let limits = STRATEGIES[turn].0.limits(now, &mut rng);
+                let limits = STRATEGIES[turn].strategy.limits(now, &mut rng);
                 let (candidate, clients) = draw(best, evidence, limits, &mut rng);
                 let candidate = to_candidate(without_orphans(candidate));
                 let mut cost = WASTED_DRAW;
@@ -230,7 +236,8 @@ impl Shrinker<'_> {
                 spent[turn] += cost;
             }
             if let Some(index) = self.oracle.first_once(&batch) {
-                return Some(batch.swap_remove(index).0);
+                let (plan, _) = batch.swap_remove(index);
+                return Some(plan);
             }
         }
         None

@@ -70,10 +70,11 @@ pub(super) fn sketches(plan: &Scenario, violated: Duration, size_max: usize) -> 
             .iter()
             .filter(|line| line.at >= from && line.at <= violated)
             .collect();
-        for (more, ops) in original_op_samples(&near, first) {
+        for Sample { size: more, ops } in original_op_samples(&near, first) {
             all.extend(sketch(plan, last, ops, violated).map(|sketch| (size + more, sketch)));
         }
-        for (more, ops) in simplest_writes(&script, &near, first.unwrap_or(violated)) {
+        for Sample { size: more, ops } in simplest_writes(&script, &near, first.unwrap_or(violated))
+        {
             let slow = sketch(plan, last, ops, violated).map(slower);
             all.extend(
                 slow.iter()
@@ -103,13 +104,16 @@ fn earliest_start(faults: &[ScheduledFault]) -> Option<Duration> {
         .min()
 }
 
+/// The operations of a sketch.
+struct Sample {
+    /// The position of their number in `OPS`.
+    size: usize,
+    ops: Vec<ScriptOp>,
+}
+
 /// Returns subsets of the operations in `near`: evenly spaced operations, the operations around the
-/// first fault, and the last operations. Each subset is paired with the position in `OPS` of its
-/// operation count.
-fn original_op_samples(
-    near: &[&ScriptOp],
-    first_fault: Option<Duration>,
-) -> Vec<(usize, Vec<ScriptOp>)> {
+/// first fault, and the last operations.
+fn original_op_samples(near: &[&ScriptOp], first_fault: Option<Duration>) -> Vec<Sample> {
     let hit = near
         .iter()
         .position(|line| Some(line.at) >= first_fault)
@@ -121,13 +125,13 @@ fn original_op_samples(
         .take_while(|(_, many)| *many <= near.len())
     {
         let mut choose = |indices: &mut dyn Iterator<Item = usize>| {
-            all.push((
+            all.push(Sample {
                 size,
-                indices
+                ops: indices
                     .filter_map(|at| near.get(at))
                     .map(|line| (*line).clone())
                     .collect(),
-            ));
+            });
         };
         choose(&mut (0..many).map(|i| (2 * i + 1) * near.len() / (2 * many)));
         if many > 0 {
@@ -139,17 +143,13 @@ fn original_op_samples(
     all
 }
 
-/// Returns scripts made of the 1, 2, 4 and 8 simplest writes in `near`, each with the index of its
-/// length in `OPS`. A write is simpler if its YAML is shorter. The writes of a script run in quick
-/// succession, and the last one starts at `until`.
+/// Returns scripts made of the 1, 2, 4 and 8 simplest writes in `near`. A write is simpler if its
+/// YAML is shorter. The writes of a script run in quick succession, and the last one starts at
+/// `until`.
 ///
 /// Only simple writes are used, because reads leave no state for a fault to damage, and complex
 /// writes may depend on state that does not exist so early in a run.
-fn simplest_writes(
-    script: &Script,
-    near: &[&ScriptOp],
-    until: Duration,
-) -> Vec<(usize, Vec<ScriptOp>)> {
+fn simplest_writes(script: &Script, near: &[&ScriptOp], until: Duration) -> Vec<Sample> {
     let length = |line: &ScriptOp| {
         (script.ops.lines.write)(&line.op)
             .map_or(usize::MAX, |(_, value)| format!("{value:?}").len())
@@ -176,7 +176,12 @@ fn simplest_writes(
             })
             .collect()
     };
-    sizes.map(|(size, many)| (size, in_turn(many))).collect()
+    sizes
+        .map(|(size, many)| Sample {
+            size,
+            ops: in_turn(many),
+        })
+        .collect()
 }
 
 /// Returns the plan reduced to these faults and operations and the clients that they need. Their

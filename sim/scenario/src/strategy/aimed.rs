@@ -127,8 +127,8 @@ impl Planner<'_> {
             .filter(|event| matches!(event, Event::Own(_)));
         let custom = custom.count() as u64;
         for event in &self.events {
-            let (chances, of) = events::trap_odds(*event, custom);
-            if !rng.ratio(chances, of) {
+            let odds = events::trap_odds(*event, custom);
+            if !rng.ratio(odds.chances, odds.total) {
                 continue;
             }
             let mut when = self.trigger(*event, 1, start, self.plan.duration, rng);

@@ -35,7 +35,7 @@ mod tests;
 mod timeline;
 
 pub(crate) use allowed::allows;
-pub(super) use catalog::{order, turns};
+pub(super) use catalog::{Turn, order, turns};
 pub(crate) use site_turns::combinations;
 pub(super) use stack::{StackCases, stack_slots, stack_turn};
 
@@ -120,10 +120,11 @@ fn draw(draft: &mut Draft<'_>, main: Chain) {
     };
     let size = f64::from(nodes) / f64::from(plan.cluster.smallest());
     draft.cost = timeline.relative_cost() * size;
-    let steps;
-    (draft.pending, draft.aims, steps) = timeline.finish(end);
-    if !steps.is_empty() {
-        draft.plan.steps = steps.into_iter().map(Item::Single).collect();
+    let drawn = timeline.finish(end);
+    draft.pending = drawn.faults;
+    draft.aims = drawn.aims;
+    if !drawn.steps.is_empty() {
+        draft.plan.steps = drawn.steps.into_iter().map(Item::Single).collect();
         draft.plan.ends_with_steps = !is_full;
     }
     draft.plan.duration = end;
@@ -135,13 +136,13 @@ fn draw_several(timeline: &mut Timeline<'_>, main: Chain, budget: u64, rng: &mut
     let plan = timeline.plan;
     let nodes = timeline.nodes;
     let mut others = turns(plan, nodes);
-    let has_actions = others.iter().any(|(chain, _)| *chain == Action);
-    others.retain(|(chain, _)| !matches!(chain, Random | Soak | Deploy | LongTail));
-    others.retain(|(chain, _)| !chain.has_rounds());
-    others.retain(|(chain, _)| *chain != TornWrite || timeline.cuts_power());
+    let has_actions = others.iter().any(|turn| turn.chain == Action);
+    others.retain(|turn| !matches!(turn.chain, Random | Soak | Deploy | LongTail));
+    others.retain(|turn| !turn.chain.has_rounds());
+    others.retain(|turn| turn.chain != TornWrite || timeline.cuts_power());
     if plan.client_options.sticky.is_some() {
         // Most pinned clients may be rejected, which would waste long bursts.
-        others.retain(|(chain, _)| !chain.tests_storage() && *chain != Race);
+        others.retain(|turn| !turn.chain.tests_storage() && turn.chain != Race);
     }
     timeline.work();
     let start = timeline.now;
@@ -164,7 +165,11 @@ fn draw_several(timeline: &mut Timeline<'_>, main: Chain, budget: u64, rng: &mut
             timeline.work();
         }
         let is_other = main != Random && !others.is_empty() && rng.ratio(1, 4);
-        chain = if is_other { rng.pick(&others).0 } else { main };
+        chain = if is_other {
+            rng.pick(&others).chain
+        } else {
+            main
+        };
     }
     if main != Random {
         timeline.add_background(start);

@@ -9,7 +9,7 @@ use std::{collections::BTreeMap, ops::Range};
 pub(crate) struct Rotation {
     has_unseen: bool,
     stack_slots: Vec<Option<Chain>>,
-    turns: Vec<(Chain, u32)>,
+    turns: Vec<chains::Turn>,
 }
 
 impl Rotation {
@@ -25,8 +25,8 @@ impl Rotation {
     pub(crate) fn shares(&self) -> BTreeMap<Option<Chain>, u32> {
         let mut shares = BTreeMap::new();
         for slot in &self.stack_slots {
-            for (chain, _) in &self.turns {
-                *shares.entry(slot.or(Some(*chain))).or_default() += 1;
+            for turn in &self.turns {
+                *shares.entry(slot.or(Some(turn.chain))).or_default() += 1;
             }
         }
         let unseen = shares.values().sum::<u32>() / (unseen::PERIOD as u32 - 1);
@@ -47,12 +47,13 @@ impl Rotation {
             } else {
                 seed
             };
-            let (of_stack, turn) = chains::stack_turn(&self.stack_slots, turn);
-            of_stack.or_else(|| {
-                let round = turn.checked_div(count)?;
+            let of_stack = chains::stack_turn(&self.stack_slots, turn);
+            of_stack.slot.or_else(|| {
+                let round = of_stack.turn.checked_div(count)?;
                 current.take_if(|(drawn, _)| *drawn != round);
                 let draw = || (round, chains::order(self.turns.clone(), round));
-                Some(current.get_or_insert_with(draw).1[(turn % count) as usize])
+                let (_, order) = current.get_or_insert_with(draw);
+                Some(order[(of_stack.turn % count) as usize])
             })
         };
         seeds.map(move |seed| (seed, chain_of(seed)))

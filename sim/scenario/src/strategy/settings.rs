@@ -13,7 +13,7 @@ use crate::{
     Cluster,
     model::{Chain, Condition, Scenario, Vary},
     plan::Draft,
-    site_faults::{Site, SiteFault},
+    site_faults::Combination,
 };
 use squall_history::{SeededStream, stream};
 
@@ -28,38 +28,44 @@ enum Preset {
     Chains(fn(&mut Focus<'_>)),
 }
 
-/// The path of each setting in a scenario, and one way to draw it.
+/// One way to draw a setting.
+struct Setting {
+    /// The path of the setting in a scenario.
+    path: &'static str,
+    preset: Preset,
+}
+
 #[rustfmt::skip]
-const TABLE: &[(&str, Preset)] = {
+const TABLE: &[Setting] = {
     use Preset::*;
     &[
-        ("cluster.nodes", Varied(Vary::Size, cluster::size)),
-        ("cluster.shards", Varied(Vary::Shards, cluster::shards)),
-        ("cluster.eager_elections", Varied(Vary::Elections, cluster::elections)),
-        ("cluster.pre_vote", Chains(cluster::chain_pre_vote)),
-        ("cluster.snapshot_every", Varied(Vary::Snapshots, cluster::snapshots)),
-        ("cluster.network.latency", Varied(Vary::Latency, cluster::latency)),
-        ("cluster.network.latency", Under(Condition::Wan, 3, cluster::wide_area)),
-        ("cluster.network.latency", Chains(cluster::chain_latency)),
-        ("cluster.network.bandwidth", Under(Condition::SlowLinks, 2, cluster::slow_links)),
-        ("cluster.disk.sync", Varied(Vary::Timeouts, cluster::sync_and_timers)),
-        ("cluster.disk.sync", Under(Condition::SlowDisks, 3, cluster::slow_disks)),
-        ("cluster.disk.sync", Chains(cluster::chain_sync)),
-        ("cpus", Chains(cluster::chain_cpus)),
-        ("liveness.heal", Varied(Vary::Heal, cluster::heal)),
-        ("liveness.within", Chains(cluster::chain_deadline)),
-        ("clients.timeout", Varied(Vary::ClientTimeout, cluster::client_timeout)),
-        ("clients.timeout", Chains(cluster::chain_client_timeout)),
-        ("clients.sticky", Varied(Vary::Sticky, cluster::sticky)),
-        ("clients.sticky", Chains(cluster::chain_sticky)),
-        ("workloads", Varied(Vary::Workloads, load::subset)),
-        ("workloads", Chains(chain_load::subset)),
-        ("workloads.*.clients", Varied(Vary::Clients, load::clients)),
-        ("workloads.*.keys", Varied(Vary::Keys, load::keys)),
-        ("workloads.*.think", Varied(Vary::Load, load::pace)),
-        ("workloads.*.mix", Varied(Vary::Mix, load::mix)),
-        ("workloads.*.value_size", Varied(Vary::ValueSize, load::value_size)),
-        ("workloads.*", Chains(chain_load::arguments)),
+        Setting { path: "cluster.nodes", preset: Varied(Vary::Size, cluster::size) },
+        Setting { path: "cluster.shards", preset: Varied(Vary::Shards, cluster::shards) },
+        Setting { path: "cluster.eager_elections", preset: Varied(Vary::Elections, cluster::elections) },
+        Setting { path: "cluster.pre_vote", preset: Chains(cluster::chain_pre_vote) },
+        Setting { path: "cluster.snapshot_every", preset: Varied(Vary::Snapshots, cluster::snapshots) },
+        Setting { path: "cluster.network.latency", preset: Varied(Vary::Latency, cluster::latency) },
+        Setting { path: "cluster.network.latency", preset: Under(Condition::Wan, 3, cluster::wide_area) },
+        Setting { path: "cluster.network.latency", preset: Chains(cluster::chain_latency) },
+        Setting { path: "cluster.network.bandwidth", preset: Under(Condition::SlowLinks, 2, cluster::slow_links) },
+        Setting { path: "cluster.disk.sync", preset: Varied(Vary::Timeouts, cluster::sync_and_timers) },
+        Setting { path: "cluster.disk.sync", preset: Under(Condition::SlowDisks, 3, cluster::slow_disks) },
+        Setting { path: "cluster.disk.sync", preset: Chains(cluster::chain_sync) },
+        Setting { path: "cpus", preset: Chains(cluster::chain_cpus) },
+        Setting { path: "liveness.heal", preset: Varied(Vary::Heal, cluster::heal) },
+        Setting { path: "liveness.within", preset: Chains(cluster::chain_deadline) },
+        Setting { path: "clients.timeout", preset: Varied(Vary::ClientTimeout, cluster::client_timeout) },
+        Setting { path: "clients.timeout", preset: Chains(cluster::chain_client_timeout) },
+        Setting { path: "clients.sticky", preset: Varied(Vary::Sticky, cluster::sticky) },
+        Setting { path: "clients.sticky", preset: Chains(cluster::chain_sticky) },
+        Setting { path: "workloads", preset: Varied(Vary::Workloads, load::subset) },
+        Setting { path: "workloads", preset: Chains(chain_load::subset) },
+        Setting { path: "workloads.*.clients", preset: Varied(Vary::Clients, load::clients) },
+        Setting { path: "workloads.*.keys", preset: Varied(Vary::Keys, load::keys) },
+        Setting { path: "workloads.*.think", preset: Varied(Vary::Load, load::pace) },
+        Setting { path: "workloads.*.mix", preset: Varied(Vary::Mix, load::mix) },
+        Setting { path: "workloads.*.value_size", preset: Varied(Vary::ValueSize, load::value_size) },
+        Setting { path: "workloads.*", preset: Chains(chain_load::arguments) },
     ]
 };
 
@@ -81,7 +87,10 @@ fn is_open(plan: &Scenario, path: &str) -> bool {
         Preset::Under(word, ..) => plan.swarm_shape.conditions.0.contains(word),
         Preset::Chains(_) => false,
     };
-    !plan.stated.has(path) && !TABLE.iter().any(|row| row.0 == path && is_chosen(&row.1))
+    !plan.stated.has(path)
+        && !TABLE
+            .iter()
+            .any(|row| row.path == path && is_chosen(&row.preset))
 }
 
 /// Like [`is_open`], for an argument of one kind of workload.
@@ -93,7 +102,7 @@ fn is_open_in(plan: &Scenario, kind: &str, key: &str) -> bool {
 
 /// Returns the functions that draw a word of `swarm.vary`.
 pub(super) fn varied(vary: Vary) -> impl Iterator<Item = DrawVaried> {
-    TABLE.iter().filter_map(move |row| match row.1 {
+    TABLE.iter().filter_map(move |row| match row.preset {
         Preset::Varied(word, draw) if word == vary => Some(draw),
         _ => None,
     })
@@ -109,7 +118,7 @@ pub(super) fn select(draft: &Draft<'_>, condition: Condition, odds: u64) -> Opti
 /// Draws the settings of a condition, if this seed has it.
 pub(super) fn draw_condition(draft: &mut Draft<'_>, condition: Condition) {
     for row in TABLE {
-        if let Preset::Under(word, odds, draw) = row.1
+        if let Preset::Under(word, odds, draw) = row.preset
             && word == condition
             && let Some(mut rng) = select(draft, condition, odds)
         {
@@ -137,11 +146,12 @@ pub(super) fn draw_size(draft: &mut Draft<'_>, chain: Option<Chain>) {
 pub(super) fn draw_open(
     draft: &mut Draft<'_>,
     chain: Chain,
-    due: Option<(Site, SiteFault)>,
+    due: Option<Combination>,
     rng: &mut SeededStream,
 ) -> Pace {
     let mut pace = Pace::of(&draft.plan, draft.nodes);
-    (pace.due, pace.fault) = due.unzip();
+    pace.fault = due.as_ref().map(|due| due.fault);
+    pace.due = due.map(|due| due.site);
     if let Some(site) = &pace.due {
         // Values of this size reach every site that depends on bytes within a few dozen writes.
         let bytes = pace.sites.iter().filter_map(|site| site.bytes).max();
@@ -156,7 +166,7 @@ pub(super) fn draw_open(
         chain,
         rng,
     };
-    for (path, preset) in TABLE {
+    for Setting { path, preset } in TABLE {
         if let Preset::Chains(draw) = preset
             && is_open(focus.plan, path)
         {

@@ -27,9 +27,16 @@ impl Strategy for Steps {
 #[derive(Default)]
 struct Unrolled {
     steps: Vec<Item<Step>>,
-    /// The number of occurrences of each step so far, and the number that a later step ends.
-    counts: BTreeMap<String, (u32, u32)>,
+    /// The occurrences of each step so far, by its id.
+    counts: BTreeMap<String, Occurrences>,
     choices: u32,
+}
+
+#[derive(Default)]
+struct Occurrences {
+    count: u32,
+    /// The number of them that a later step ends.
+    ended: u32,
 }
 
 impl Unrolled {
@@ -50,7 +57,7 @@ impl Unrolled {
     fn add_step(&mut self, draft: &mut Draft<'_>, step: &Step) {
         let scenario = draft.scenario;
         let ends = Vec::from_iter(step.ends.iter().flat_map(|id| self.take_ended(draft, id)));
-        let (count, _) = self.counts.entry(step.id.clone()).or_default();
+        let Occurrences { count, .. } = self.counts.entry(step.id.clone()).or_default();
         *count += 1;
         let id = format!("{}-{count}", step.id);
         let is_own = |scheduled: &&ScheduledFault| {
@@ -71,7 +78,7 @@ impl Unrolled {
 
     /// Returns the ids of the occurrences of the fault `id` that may still last.
     fn take_ended(&mut self, draft: &Draft<'_>, id: &str) -> Vec<String> {
-        if let Some((count, ended)) = self.counts.get_mut(id) {
+        if let Some(Occurrences { count, ended }) = self.counts.get_mut(id) {
             let first = std::mem::replace(ended, *count) + 1;
             return Vec::from_iter((first..=*count).map(|number| format!("{id}-{number}")));
         }

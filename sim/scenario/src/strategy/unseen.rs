@@ -64,7 +64,9 @@ impl Strategy for UnseenRestarts {
         let pace = settings::draw_open(draft, Chain::CrashAfterReply, None, &mut rng);
         draft.plan.swarm_shape.chains = None;
         draft.is_focused = true;
-        (draft.pending, draft.plan.duration) = draw(&draft.plan, &pace, draft.nodes, &mut rng);
+        let restarts = draw(&draft.plan, &pace, draft.nodes, &mut rng);
+        draft.pending = restarts.faults;
+        draft.plan.duration = restarts.duration;
     }
 
     fn draw_faults(&self, draft: &mut Draft<'_>) {
@@ -75,13 +77,13 @@ impl Strategy for UnseenRestarts {
     }
 }
 
-/// Returns the restarts and the duration of a run.
-fn draw(
-    plan: &Scenario,
-    pace: &Pace,
-    nodes: u32,
-    rng: &mut SeededStream,
-) -> (Vec<ScheduledFault>, Duration) {
+/// The restarts of a run, and its duration.
+struct Restarts {
+    faults: Vec<ScheduledFault>,
+    duration: Duration,
+}
+
+fn draw(plan: &Scenario, pace: &Pace, nodes: u32, rng: &mut SeededStream) -> Restarts {
     let warm_up = (pace.restart.max(pace.failover) * 3).max(Duration::from_secs(2));
     let restart_cost = pace.restart_cost * u64::from(nodes) + pace.second_cost * warm_up.as_secs();
     // Restarts and executions each get a part of the budget, which a single execution may exceed.
@@ -121,7 +123,10 @@ fn draw(
         };
         ScheduledFault::new(None, when, Box::new(fault))
     };
-    ((0..restarts as u32).map(restart).collect(), end)
+    Restarts {
+        faults: (0..restarts as u32).map(restart).collect(),
+        duration: end,
+    }
 }
 
 /// Returns the event for a response that follows a write to the file that changes most often, if

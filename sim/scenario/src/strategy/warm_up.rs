@@ -42,7 +42,7 @@ impl Strategy for WarmSetups {
     fn draw_settings(&self, draft: &mut Draft<'_>) {
         let scenario = draft.scenario;
         let (workload, writes) = match full_load(scenario) {
-            Some((workload, depth)) => (Some(Load(workload)), depth.writes),
+            Some(FullLoad { workload, depth }) => (Some(Load(workload)), depth.writes),
             None => (None, 0),
         };
         // Even a fresh setup waits for its first write, which may take much longer than a start.
@@ -92,7 +92,13 @@ fn may_write(scenario: &Scenario) -> bool {
         && scenario.never.is_empty()
 }
 
-fn full_load(scenario: &Scenario) -> Option<(Box<dyn Workload>, Depth)> {
+/// A workload that only writes, and the depth to which it fills a setup.
+struct FullLoad {
+    workload: Box<dyn Workload>,
+    depth: Depth,
+}
+
+fn full_load(scenario: &Scenario) -> Option<FullLoad> {
     let load = scenario
         .workloads
         .iter()
@@ -110,7 +116,7 @@ pub(super) fn writes_to_rotation(draft: &Draft<'_>, cycle: u64) -> Option<u64> {
     let is_warm = WarmSetups.applies(scenario) && may_write(scenario);
     let depth = full_load(scenario)
         .filter(|_| is_warm)
-        .map(|(_, depth)| depth);
+        .map(|load| load.depth);
     let mut sizes = draft
         .plan
         .workloads
@@ -128,7 +134,7 @@ pub(super) fn writes_to_rotation(draft: &Draft<'_>, cycle: u64) -> Option<u64> {
 }
 
 /// Returns a variant of `workload` that only writes, and its depth.
-fn fit(scenario: &Scenario, workload: &dyn Workload) -> (Box<dyn Workload>, Depth) {
+fn fit(scenario: &Scenario, workload: &dyn Workload) -> FullLoad {
     let is_open = |key: &str| {
         let is_stated = |kind| scenario.stated.has(&format!("workloads.{kind}.{key}"));
         !is_stated(workload.kind()) && !is_stated("*")
@@ -165,7 +171,10 @@ fn fit(scenario: &Scenario, workload: &dyn Workload) -> (Box<dyn Workload>, Dept
         depth.writes = writes.min(WRITES_MIN);
         depth.rest = None;
     }
-    (load, depth)
+    FullLoad {
+        workload: load,
+        depth,
+    }
 }
 
 /// Keeps only the first kind of write, unless the workload has no reads. A queue must not grow.

@@ -180,7 +180,8 @@ impl Value for Target {
                         let error = decoder.mistakes.pop()?;
                         return decoder.error(error.maybe_help(singular_hint(text)));
                     };
-                    Some(all[found].1.clone())
+                    let (_, target) = &all[found];
+                    Some(target.clone())
                 }
             },
             Kind::List(_) => Some(Target::from_parties(parties(decoder, node)?)),

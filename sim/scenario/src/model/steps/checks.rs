@@ -2,7 +2,7 @@
 
 use crate::{
     Decoder, faults,
-    model::{Scenario, When, entry::why_endless},
+    model::{Obstacle, Scenario, When, entry::why_endless},
     target::Target,
     yaml::{Diagnostic, SourceLocation, suggest},
 };
@@ -90,7 +90,7 @@ pub(in crate::model) fn check(
         for id in &step.ends {
             match fault_of(id).map(|scheduled| why_endless(&*scheduled.fault)) {
                 Some(None) => {}
-                Some(Some((reason, help))) => {
+                Some(Some(Obstacle { reason, help })) => {
                     report(place, format!("the fault `{id}` {reason}"), help)
                 }
                 None => {

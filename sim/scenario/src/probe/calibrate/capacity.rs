@@ -39,6 +39,13 @@ enum Unfit {
     Broke(Box<Breakage>),
 }
 
+/// The outcome of a checked run.
+struct Checked {
+    result: Result<Observed, Unfit>,
+    /// False if the run ended without any acknowledged write.
+    has_written: bool,
+}
+
 /// A probe that broke the service.
 struct Breakage {
     plan: Plan,
@@ -67,9 +74,9 @@ impl Probes<'_, '_> {
                         "`keys` is limited to {keys}, because with {MANY_KEYS} {reason}"
                     ));
                 }
-                Unfit::Broke(failed) => {
-                    self.values.max_keys = failed.is_outage.then_some(keys);
-                    self.report(&format!("{MANY_KEYS} keys"), &failed, Keys(keys));
+                Unfit::Broke(breakage) => {
+                    self.values.max_keys = breakage.is_outage.then_some(keys);
+                    self.report(&format!("{MANY_KEYS} keys"), &breakage, Keys(keys));
                 }
             }
         }
@@ -160,12 +167,15 @@ impl Probes<'_, '_> {
 
     /// Runs `draft`, and fails unless the service accepts its writes and returns them.
     fn run_checked(&mut self, draft: &Draft) -> Result<Observed, Unfit> {
-        self.check(draft.plan()).0
+        self.check(draft.plan()).result
     }
 
     /// Like [`Self::run_checked`], for a `load` that is larger than the `plain` one.
     fn try_load(&mut self, plain: &Draft, load: &Draft) -> Result<Observed, Unfit> {
-        let (result, has_written) = self.check(load.plan());
+        let Checked {
+            result,
+            has_written,
+        } = self.check(load.plan());
         if has_written || !matches!(result, Err(Unfit::Rejected(_))) {
             return result;
         }
@@ -175,25 +185,33 @@ impl Probes<'_, '_> {
         let mut both = load.with(Think(pause));
         both.0.workloads.splice(..0, plain.0.workloads.clone());
         for seed in 0..HEAD_STARTS {
-            match self.check(plan(&both.0, seed)) {
-                (Err(Unfit::Broke(failed)), _) if !failed.is_undecided => {
-                    return Err(Unfit::Broke(failed));
-                }
-                (_, true) => break,
-                (_, false) => {}
+            let checked = self.check(plan(&both.0, seed));
+            if let Err(Unfit::Broke(breakage)) = checked.result
+                && !breakage.is_undecided
+            {
+                return Err(Unfit::Broke(breakage));
+            }
+            if checked.has_written {
+                break;
             }
         }
         result
     }
 
-    /// Runs `plan`. The flag is false if the run ended without any acknowledged write.
-    fn check(&mut self, plan: Plan) -> (Result<Observed, Unfit>, bool) {
+    /// Runs `plan` to its end, and assesses the run.
+    fn check(&mut self, plan: Plan) -> Checked {
         match (self.run)(&plan, &Stop::checked()) {
             Ok(run) => {
                 let has_written = !run.writes.is_empty();
-                (self.assess(plan, run), has_written)
+                Checked {
+                    result: self.assess(plan, run),
+                    has_written,
+                }
             }
-            Err(reason) => (Err(Unfit::Rejected(reason)), true),
+            Err(reason) => Checked {
+                result: Err(Unfit::Rejected(reason)),
+                has_written: true,
+            },
         }
     }
 
@@ -251,16 +269,16 @@ impl Probes<'_, '_> {
                 Err(Unfit::Rejected(reason)) => {
                     note = Some(format!("values of {size} bytes are not used: {reason}"));
                 }
-                Err(Unfit::Broke(failed)) => broken = Some((size, failed)),
+                Err(Unfit::Broke(breakage)) => broken = Some((size, breakage)),
             }
         }
         self.notes.extend(note);
         // A failure that unpadded values cause too has nothing to do with their size.
         if broken.is_some()
             && self.values.max_value_size == 0
-            && let Err(Unfit::Broke(failed)) = self.run_checked(&base)
+            && let Err(Unfit::Broke(breakage)) = self.run_checked(&base)
         {
-            self.report_plain_load(&failed);
+            self.report_plain_load(&breakage);
             return None;
         }
         let (size, breakage) = broken?;
@@ -300,7 +318,7 @@ impl Probes<'_, '_> {
         let works = |keys: &u32| (self.run_checked(&self.with_open(&base, Keys(*keys)))).is_ok();
         match (FEW_KEYS.into_iter().find(works), unfit) {
             (Some(keys), unfit) => return Some((keys, unfit)),
-            (None, Unfit::Broke(failed)) => self.report_plain_load(&failed),
+            (None, Unfit::Broke(breakage)) => self.report_plain_load(&breakage),
             (None, Unfit::Rejected(_)) => {}
         }
         None

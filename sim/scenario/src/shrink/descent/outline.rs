@@ -19,22 +19,40 @@ use squall_collections::DynSort;
 use squall_history::{EntryKind, NodeId};
 use std::time::Duration;
 
-/// The limits for a quiet period in milliseconds, each with the probability that a failure needs more
-/// although the previous limit is enough.
-const QUIET_LIMITS: [(u64, f64); 9] = [
-    (128_000, 0.03),
-    (48_000, 0.03),
-    (16_000, 0.03),
-    (8_000, 0.03),
-    (4_000, 0.03),
-    (2_000, 0.05),
-    (1_000, 0.06),
-    (400, 0.12),
-    (100, 0.25),
+/// A limit for the length of a quiet period.
+struct QuietLimit {
+    millis: u64,
+    /// The probability that a failure needs more, although the previous limit is enough.
+    prior: f64,
+}
+
+/// Like [`QuietLimit`], for the number of clients in each workload.
+struct ClientLimit {
+    clients: u32,
+    prior: f64,
+}
+
+#[rustfmt::skip]
+const QUIET_LIMITS: [QuietLimit; 9] = [
+    QuietLimit { millis: 128_000, prior: 0.03 },
+    QuietLimit { millis: 48_000, prior: 0.03 },
+    QuietLimit { millis: 16_000, prior: 0.03 },
+    QuietLimit { millis: 8_000, prior: 0.03 },
+    QuietLimit { millis: 4_000, prior: 0.03 },
+    QuietLimit { millis: 2_000, prior: 0.05 },
+    QuietLimit { millis: 1_000, prior: 0.06 },
+    QuietLimit { millis: 400, prior: 0.12 },
+    QuietLimit { millis: 100, prior: 0.25 },
 ];
 
-/// Like [`QUIET_LIMITS`], for the number of clients in each workload.
-const CLIENT_LIMITS: [(u32, f64); 5] = [(16, 0.1), (8, 0.1), (4, 0.15), (2, 0.3), (1, 0.35)];
+#[rustfmt::skip]
+const CLIENT_LIMITS: [ClientLimit; 5] = [
+    ClientLimit { clients: 16, prior: 0.1 },
+    ClientLimit { clients: 8, prior: 0.1 },
+    ClientLimit { clients: 4, prior: 0.15 },
+    ClientLimit { clients: 2, prior: 0.3 },
+    ClientLimit { clients: 1, prior: 0.35 },
+];
 
 /// The size to which a larger cluster is reduced.
 const NODES: u32 = 3;
@@ -106,17 +124,36 @@ pub(super) struct RemovalOrder {
     workloads: Vec<usize>,
 }
 
+/// A need that a candidate does not meet.
+pub(super) struct Unmet {
+    pub(super) need: Need,
+    /// The prior probability that the failure has this need.
+    pub(super) prior: f64,
+}
+
+/// An [`Event`] that remains in a candidate.
+struct Kept {
+    /// Its index in [`Survey::events`].
+    index: usize,
+    /// The time by which it moves forward.
+    shift: Duration,
+}
+
+/// The remaining events of a candidate, and the end of its run.
+struct Schedule {
+    kept: Vec<Kept>,
+    end: Duration,
+}
+
 /// A candidate that has not been built.
 pub(super) struct Outline {
-    /// The index of each remaining [`Event`], and the time by which it moves forward.
-    kept: Vec<(usize, Duration)>,
+    kept: Vec<Kept>,
     end: Duration,
     clients: Vec<u32>,
     nodes: u32,
     /// True if the run is the same as the failing one until its last fault.
     keeps_timing: bool,
-    /// The needs that the candidate does not meet, each with its prior probability.
-    pub(super) unmet: Vec<(Need, f64)>,
+    pub(super) unmet: Vec<Unmet>,
     /// The estimated cost of a run, in operations.
     pub(super) cost: f64,
     /// The logarithm of the factor by which the cost falls, and a bonus for fewer faults.
@@ -314,10 +351,18 @@ impl Survey {
             .iter()
             .zip(&is_kept)
             .filter(|(_, is_kept)| !**is_kept);
-        let mut unmet = Vec::from_iter(removed.map(|(event, _)| (event.need, event.prior)));
-        let (kept, end) = self.schedule(&is_kept, choice.quiet, &mut unmet);
+        let mut unmet = Vec::from_iter(removed.map(|(event, _)| Unmet {
+            need: event.need,
+            prior: event.prior,
+        }));
+        let Schedule { kept, end } = self.schedule(&is_kept, choice.quiet, &mut unmet);
         let clients = self.choose_clients(choice, order, &mut unmet);
-        unmet.extend(choice.has_fewer_nodes.then_some((Need::Nodes, 0.25)));
+        if choice.has_fewer_nodes {
+            unmet.push(Unmet {
+                need: Need::Nodes,
+                prior: 0.25,
+            });
+        }
         let nodes = if choice.has_fewer_nodes {
             NODES
         } else {
@@ -327,22 +372,24 @@ impl Survey {
         let is_prefix = kept
             .iter()
             .enumerate()
-            .all(|(i, entry)| *entry == (i, Duration::ZERO));
+            .all(|(i, entry)| entry.index == i && entry.shift.is_zero());
         let keeps_timing = is_prefix
             && self.moments.first().is_none_or(|first| *first < end)
-            && (&clients, nodes) == (&self.clients, self.size.nodes);
-        unmet.push((
-            if keeps_timing {
-                Need::Rest
-            } else {
-                Need::Timing
-            },
-            0.05,
-        ));
+            && clients == self.clients
+            && nodes == self.size.nodes;
+        let need = if keeps_timing {
+            Need::Rest
+        } else {
+            Need::Timing
+        };
+        unmet.push(Unmet { need, prior: 0.05 });
         let idle = self.idle.iter().filter(|due| keeps_timing && **due < end);
         let faults = kept.len() + idle.count();
 
-        let unchanged = Vec::from_iter((0..self.events.len()).map(|i| (i, Duration::ZERO)));
+        let unchanged = Vec::from_iter((0..self.events.len()).map(|index| Kept {
+            index,
+            shift: Duration::ZERO,
+        }));
         let before = self.cost(
             &unchanged,
             self.size.duration,
@@ -363,17 +410,11 @@ impl Survey {
         }
     }
 
-    /// Shortens the quiet periods to their limits. Returns the remaining events with their shifts,
-    /// and the end of the run.
-    fn schedule(
-        &self,
-        is_kept: &[bool],
-        levels: [usize; 3],
-        unmet: &mut Vec<(Need, f64)>,
-    ) -> (Vec<(usize, Duration)>, Duration) {
+    /// Shortens the quiet periods to their limits.
+    fn schedule(&self, is_kept: &[bool], levels: [usize; 3], unmet: &mut Vec<Unmet>) -> Schedule {
         let limits = |period: Quiet| {
             let all = QUIET_LIMITS[..levels[period as usize]].iter();
-            all.map(|(millis, prior)| (Duration::from_millis(*millis), *prior))
+            all.map(|QuietLimit { millis, prior }| (Duration::from_millis(*millis), *prior))
         };
         let limit = |period| {
             limits(period)
@@ -397,7 +438,7 @@ impl Survey {
                 quiet.saturating_sub(limit(period)),
                 Duration::from_millis(1),
             );
-            kept.push((i, shift));
+            kept.push(Kept { index: i, shift });
             last = event.first.at;
             busy_until = busy_until.max(event.until);
         }
@@ -412,17 +453,17 @@ impl Survey {
                 let aftermath = last + limit..busy_until + Duration::from_secs(1);
                 let is_cut =
                     period == Quiet::Tail && self.moments.iter().any(|at| aftermath.contains(at));
-                unmet.push((
-                    Need::Time(period, level),
-                    if is_cut { prior.max(0.3) } else { prior },
-                ));
+                unmet.push(Unmet {
+                    need: Need::Time(period, level),
+                    prior: if is_cut { prior.max(0.3) } else { prior },
+                });
             }
         }
         let end = (last + tail.min(limit(Quiet::Tail))).saturating_sub(shift);
-        (
+        Schedule {
             kept,
-            round_up(end.max(Duration::from_millis(1))).min(self.size.duration),
-        )
+            end: round_up(end.max(Duration::from_millis(1))).min(self.size.duration),
+        }
     }
 
     /// Returns the number of clients in each workload.
@@ -430,34 +471,44 @@ impl Survey {
         &self,
         choice: &Choice,
         order: &RemovalOrder,
-        unmet: &mut Vec<(Need, f64)>,
+        unmet: &mut Vec<Unmet>,
     ) -> Vec<u32> {
         let mut clients = self.clients.clone();
         for index in order.workloads.iter().take(choice.workloads) {
             clients[*index] = 0;
-            unmet.extend(self.workloads[*index].map(|prior| (Need::Workload(*index), prior)));
+            unmet.extend(self.workloads[*index].map(|prior| Unmet {
+                need: Need::Workload(*index),
+                prior,
+            }));
         }
-        for (limit, prior) in &CLIENT_LIMITS[..choice.clients] {
+        for ClientLimit {
+            clients: limit,
+            prior,
+        } in &CLIENT_LIMITS[..choice.clients]
+        {
             if clients.iter().any(|count| count > limit) {
                 clients
                     .iter_mut()
                     .for_each(|count| *count = (*count).min(*limit));
-                unmet.push((Need::Clients(*limit), *prior));
+                unmet.push(Unmet {
+                    need: Need::Clients(*limit),
+                    prior: *prior,
+                });
             }
         }
         clients
     }
 
-    fn cost(&self, kept: &[(usize, Duration)], end: Duration, clients: &[u32], nodes: u32) -> f64 {
-        let extra_ops = kept.iter().map(|(i, shift)| {
-            let event = &self.events[*i];
+    fn cost(&self, kept: &[Kept], end: Duration, clients: &[u32], nodes: u32) -> f64 {
+        let extra_ops = kept.iter().map(|Kept { index, shift }| {
+            let event = &self.events[*index];
             let length = event.until.min(end + *shift).saturating_sub(event.first.at);
             event.extra_rate * length.as_secs_f64()
         });
         let ops = self.rate * end.as_secs_f64() + extra_ops.sum::<f64>();
         let share = self.evidence.load(clients) / self.evidence.load(&self.clients).max(1.0);
         let idle = (end.as_secs_f64() + OVERHEAD_S) * f64::from(nodes) * IDLE_COST;
-        let slowdowns = kept.iter().map(|(i, _)| self.events[*i].slowdown());
+        let slowdowns = kept.iter().map(|entry| self.events[entry.index].slowdown());
         (idle + ops * share) * slowdowns.fold(1.0, f64::max)
     }
 
@@ -484,17 +535,17 @@ impl Survey {
             outline
                 .kept
                 .iter()
-                .map(|(i, shift)| (&self.events[*i], *shift))
+                .map(|entry| (&self.events[entry.index], entry.shift))
         };
         let is_bound = |name: &str| {
-            kept().any(|(suspect, _)| plan.faults[suspect.index].bind.as_deref() == Some(name))
+            kept().any(|(event, _)| plan.faults[event.index].bind.as_deref() == Some(name))
         };
         // Without the earlier faults, another node may be the leader.
         let may_differ = outline
             .kept
             .iter()
             .enumerate()
-            .any(|(i, (index, _))| *index != i);
+            .any(|(i, entry)| entry.index != i);
         let knows_leader = kept().all(|(event, _)| event.first.leader.is_some())
             && (plan.profile.capabilities.leaders || plan.infers_leader());
         let mut faults = Vec::new();
@@ -533,7 +584,7 @@ fn nodes_of(plan: &Plan) -> impl Iterator<Item = NodeId> {
 /// Returns the indexes, sorted by their numbers.
 fn ascending(rated: impl Iterator<Item = (usize, f64)>) -> Vec<usize> {
     let mut rated = Vec::from_iter(rated);
-    rated.dyn_sort_by(|a, b| a.1.total_cmp(&b.1));
+    rated.dyn_sort_by(|(_, a), (_, b)| a.total_cmp(b));
     rated.into_iter().map(|(index, _)| index).collect()
 }
 

@@ -19,20 +19,33 @@ use crate::{
 use squall_history::EntryKind;
 use std::{ops::Range, time::Duration};
 
-/// The numbers of last rounds to try, each with the number of its timing. The short ones are cheap.
-const ENDINGS: [(usize, usize); 12] = [
-    (1, 0),
-    (2, 0),
-    (2, 1),
-    (3, 0),
-    (2, 2),
-    (3, 1),
-    (4, 0),
-    (3, 2),
-    (4, 1),
-    (6, 0),
-    (8, 0),
-    (16, 0),
+/// A number of last rounds to keep, and the number of the timing to try them under.
+struct Ending {
+    rounds: usize,
+    timing: usize,
+}
+
+/// The rounds that a candidate keeps, and the number of the timing to try it under.
+struct Excerpt {
+    kept: Range<usize>,
+    timing: usize,
+}
+
+/// The endings to try. The short ones are cheap.
+#[rustfmt::skip]
+const ENDINGS: [Ending; 12] = [
+    Ending { rounds: 1, timing: 0 },
+    Ending { rounds: 2, timing: 0 },
+    Ending { rounds: 2, timing: 1 },
+    Ending { rounds: 3, timing: 0 },
+    Ending { rounds: 2, timing: 2 },
+    Ending { rounds: 3, timing: 1 },
+    Ending { rounds: 4, timing: 0 },
+    Ending { rounds: 3, timing: 2 },
+    Ending { rounds: 4, timing: 1 },
+    Ending { rounds: 6, timing: 0 },
+    Ending { rounds: 8, timing: 0 },
+    Ending { rounds: 16, timing: 0 },
 ];
 
 /// The size to which a larger cluster is reduced.
@@ -126,8 +139,12 @@ impl Shrinker<'_> {
         let mut is_changed = self.drop_late_rounds(run);
         while self.offer_rounds(|rounds| {
             let count = rounds.starts.len();
-            let shorter = ENDINGS.into_iter().filter(|ending| ending.0 < count);
-            (shorter.map(|(kept, timing)| (count - kept..count, timing))).collect()
+            let shorter = ENDINGS.into_iter().filter(|ending| ending.rounds < count);
+            let excerpt = |ending: Ending| Excerpt {
+                kept: count - ending.rounds..count,
+                timing: ending.timing,
+            };
+            shorter.map(excerpt).collect()
         }) {
             is_changed = true;
         }
@@ -152,7 +169,12 @@ impl Shrinker<'_> {
             } else {
                 (low + high) / 2
             };
-            match self.offer_rounds(|_| vec![(0..end, 0)]) {
+            match self.offer_rounds(|_| {
+                vec![Excerpt {
+                    kept: 0..end,
+                    timing: 0,
+                }]
+            }) {
                 true => high = end,
                 false => low = end + 1,
             }
@@ -160,15 +182,15 @@ impl Shrinker<'_> {
         high < count
     }
 
-    /// Offers the best plan with each of these ranges of its rounds, under the timing next to it.
-    fn offer_rounds(&mut self, choose: impl Fn(&Rounds<'_>) -> Vec<(Range<usize>, usize)>) -> bool {
+    /// Offers the best plan with each of these excerpts of its rounds.
+    fn offer_rounds(&mut self, choose: impl Fn(&Rounds<'_>) -> Vec<Excerpt>) -> bool {
         let Some(rounds) = Rounds::of(&self.best) else {
             return false;
         };
         let trials = self.oracle.trials();
         let candidates = (choose(&rounds).into_iter())
-            .filter(|(_, timing)| *timing < trials)
-            .filter_map(|(kept, timing)| Some((rounds.only(kept)?, timing)));
+            .filter(|excerpt| excerpt.timing < trials)
+            .filter_map(|Excerpt { kept, timing }| Some((rounds.only(kept)?, timing)));
         self.offer_once(candidates.collect())
     }
 

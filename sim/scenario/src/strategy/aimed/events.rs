@@ -14,17 +14,24 @@ pub(super) fn needs_no_fault(event: Event) -> bool {
     ) && event != MEMBER_PROMOTED
 }
 
-/// Returns the probability, as a fraction, that a seed sets a trap for this event. The service has
+/// A probability: `chances` out of `total`.
+pub(super) struct Odds {
+    pub(super) chances: u64,
+    pub(super) total: u64,
+}
+
+/// Returns the probability that a seed sets a trap for this event. The service has
 /// `custom` events of its own. Traps for frequent events would fire in every run, and leave no time
 /// for other faults.
-pub(super) fn trap_odds(event: Event, custom: u64) -> (u64, u64) {
+pub(super) fn trap_odds(event: Event, custom: u64) -> Odds {
+    let odds = |chances, total| Odds { chances, total };
     match event {
         LogTruncated | SnapshotInstalled | MembershipTruncated | SpaceExceeded | FailpointHit => {
-            (2, 3)
+            odds(2, 3)
         }
-        MembershipProposed | MemberAdded | MemberRemoved | ShardMoving => (1, 3),
-        ElectionStarted | LeaderChanged | NodeRestarted | ShardMoved => (1, 6),
-        Own(_) => (1, custom + 2),
-        _ => (0, 1),
+        MembershipProposed | MemberAdded | MemberRemoved | ShardMoving => odds(1, 3),
+        ElectionStarted | LeaderChanged | NodeRestarted | ShardMoved => odds(1, 6),
+        Own(_) => odds(1, custom + 2),
+        _ => odds(0, 1),
     }
 }

@@ -17,12 +17,17 @@ use std::time::Duration;
 /// The number of faults to draw before giving up on finding one that fits a target.
 const ATTEMPTS: usize = 50;
 
+/// One of the swarm's fault kinds, with the factor by which a seed favours it.
+struct WeightedKind {
+    kind: &'static FaultKind,
+    factor: u64,
+}
+
 /// The faults that one seed's sequences are made of.
 pub(super) struct Strikes<'p> {
     pub(super) context: AimContext<'p>,
-    /// The swarm's fault kinds, each with the factor by which this seed favours it. A seed that
-    /// nearly omits a kind, such as `kill`, finds the bugs that this kind would hide.
-    kinds: Vec<(&'static FaultKind, u64)>,
+    /// A seed that nearly omits a kind, such as `kill`, finds the bugs that this kind would hide.
+    kinds: Vec<WeightedKind>,
     processes: &'p [ProcessPattern],
 }
 
@@ -39,7 +44,10 @@ impl<'p> Strikes<'p> {
         let kinds: Vec<_> = plan
             .swarm_kinds()
             .filter(|kind| plan.why_not_drawn(kind).is_none())
-            .map(|kind| (kind, *rng.pick(&[1, 10, 10, 10, 30, 100])))
+            .map(|kind| WeightedKind {
+                kind,
+                factor: *rng.pick(&[1, 10, 10, 10, 30, 100]),
+            })
             .collect();
         let aimed = plan.swarm_shape.aimed.iter();
         let mut failpoints: Vec<Failpoint> = aimed
@@ -57,7 +65,7 @@ impl<'p> Strikes<'p> {
             has_learners: plan.profile.binary.is_none(),
             nodes,
             failover: plan.failover(),
-            kinds: kinds.iter().map(|(kind, _)| kind.name).collect(),
+            kinds: kinds.iter().map(|weighted| weighted.kind.name).collect(),
             failpoints,
         };
         Strikes {
@@ -79,7 +87,9 @@ impl<'p> Strikes<'p> {
         let at_client = target == Target::SUBJECT && subject == Some(EventSubject::Client);
         let kinds = self.kinds.iter();
         let choices: Vec<_> = kinds
-            .map(|(kind, factor)| (*kind, factor * kind.aim.weights[position as usize]))
+            .map(|WeightedKind { kind, factor }| {
+                (*kind, factor * kind.aim.weights[position as usize])
+            })
             .collect();
         if choices.is_empty() {
             return None;
@@ -118,7 +128,10 @@ impl<'p> Strikes<'p> {
         duration: Duration,
     ) -> Option<Box<dyn Fault>> {
         let name = *rng.pick(faults::DEGRADATIONS);
-        let (kind, _) = self.kinds.iter().find(|(kind, _)| kind.name == name)?;
+        let WeightedKind { kind, .. } = self
+            .kinds
+            .iter()
+            .find(|weighted| weighted.kind.name == name)?;
         let mut fault = self.draw_kind(rng, kind, &Target::All)?.fault;
         (*fault).parts(&mut |key, part| {
             if let ("for", Part::Span(span)) = (key, part) {

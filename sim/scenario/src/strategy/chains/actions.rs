@@ -54,28 +54,35 @@ pub(super) fn requests(scenario: &Scenario) -> Vec<Request<'_>> {
     all
 }
 
+/// A request whose arguments have been drawn.
+pub(super) struct DrawnRequest {
+    /// Its name in an aim.
+    pub(super) name: String,
+    pub(super) fault: Box<dyn Fault>,
+}
+
 impl Timeline<'_> {
-    /// Draws a request, and returns it with its name.
-    pub(super) fn request(&mut self) -> (String, Box<dyn Fault>) {
+    /// Draws a request.
+    pub(super) fn request(&mut self) -> DrawnRequest {
         let plan = self.plan;
         match self.pick(&requests(plan)) {
-            Request::Declared(name) => (
-                format!("action {name}"),
-                Box::new(Action::declared(name, &plan.profile)),
-            ),
-            Request::BuiltIn(kind) => (
-                kind.name.to_string(),
-                (kind.draw)(&mut self.rng, &plan.service, &plan.profile),
-            ),
+            Request::Declared(name) => DrawnRequest {
+                name: format!("action {name}"),
+                fault: Box::new(Action::declared(name, &plan.profile)),
+            },
+            Request::BuiltIn(kind) => DrawnRequest {
+                name: kind.name.to_string(),
+                fault: (kind.draw)(&mut self.rng, &plan.service, &plan.profile),
+            },
         }
     }
 
     /// Adds a request at a random time between `start` and now.
     pub(super) fn add_action_since(&mut self, start: Duration) {
         let at = self.rng.duration(start, self.now);
-        let (name, request) = self.request();
-        self.aim(&[&name, "during another chain", self.chain]);
-        self.add(Start::at(at), request);
+        let request = self.request();
+        self.aim(&[&request.name, "during another chain", self.chain]);
+        self.add(Start::at(at), request.fault);
     }
 
     /// Makes a request under load, and disturbs the cluster before, during or after it.
@@ -86,7 +93,7 @@ impl Timeline<'_> {
             variants.extend([NodeAway, NodeBehind, Failover, Failover]);
         }
         let variant = self.pick(&variants);
-        let (name, request) = self.request();
+        let request = self.request();
         let failover = self.pace.failover;
         match variant {
             NodeAway => {
@@ -104,15 +111,15 @@ impl Timeline<'_> {
             OnlyLoad | SecondRequest | Crash | Restart | Failover => {}
         }
         self.fill();
-        self.aim(&[&name, &format!("{variant:?}")]);
-        self.add_now(request);
+        self.aim(&[&request.name, &format!("{variant:?}")]);
+        self.add_now(request.fault);
         self.burst(self.here(), self.time_for(20));
         let soon = self.here().after(self.operations(0, 4));
         let down = self.moment();
         match variant {
             SecondRequest => {
-                let (_, second) = self.request();
-                self.add(soon, second);
+                let second = self.request();
+                self.add(soon, second.fault);
             }
             Crash => {
                 let point = self.any_change(Side::After);

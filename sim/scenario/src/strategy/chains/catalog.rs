@@ -138,8 +138,16 @@ impl Chain {
     }
 }
 
-/// Returns each applicable chain once for each of its turns, with the turn's place among them.
-pub(in crate::strategy) fn turns(scenario: &Scenario, nodes: u32) -> Vec<(Chain, u32)> {
+/// One of the seeds that a chain gets in each round.
+#[derive(Clone, Copy)]
+pub(in crate::strategy) struct Turn {
+    pub(in crate::strategy) chain: Chain,
+    /// The place of this turn among those of the chain, in thousandths.
+    place: u32,
+}
+
+/// Returns the turns of all applicable chains.
+pub(in crate::strategy) fn turns(scenario: &Scenario, nodes: u32) -> Vec<Turn> {
     use Chain::*;
     let chains = scenario.swarm_shape.chains.iter().flat_map(Chains::list);
     let chains = Vec::from_iter(chains.filter(|chain| chain.why_unfit(scenario, nodes).is_none()));
@@ -153,17 +161,20 @@ pub(in crate::strategy) fn turns(scenario: &Scenario, nodes: u32) -> Vec<(Chain,
             CrashAfterReply | LateMessages | LostReply | Clock | LongTail if has_rounds => 1,
             _ => chain.entry().turns,
         };
-        (0..count).map(move |turn| (chain, turn * 1000 / count))
+        (0..count).map(move |turn| Turn {
+            chain,
+            place: turn * 1000 / count,
+        })
     };
     chains.iter().copied().flat_map(turns).collect()
 }
 
 /// Returns the chains of one round of seeds.
-pub(in crate::strategy) fn order(mut turns: Vec<(Chain, u32)>, round: u64) -> Vec<Chain> {
+pub(in crate::strategy) fn order(mut turns: Vec<Turn>, round: u64) -> Vec<Chain> {
     stream(round, "swarm order of chains").shuffle(&mut turns);
     // Each chain has a turn before any has its second, and the others are spread evenly.
-    turns.dyn_sort_by_key(|(_, turn)| *turn);
-    turns.into_iter().map(|(chain, _)| chain).collect()
+    turns.dyn_sort_by_key(|turn| turn.place);
+    turns.into_iter().map(|turn| turn.chain).collect()
 }
 
 /// Reports the named chains, and the other keys of the swarm at `place`, that would have no effect.

@@ -48,7 +48,8 @@ impl Timeline<'_> {
     /// Crashes the targets at `point`, in the period of the trigger `reached`.
     fn crash_at(
         &mut self,
-        (site, point): (&Site, Point),
+        site: &Site,
+        point: Point,
         reached: Start,
         node: Option<u32>,
         target: &Target,
@@ -113,7 +114,7 @@ impl Timeline<'_> {
             // If every node crashes at the same point, none can repair the others.
             let reached = reached.longer(self.pace.failover * 2);
             for node in 1..=self.nodes {
-                self.crash_at((&site, point), reached, Some(node), &Target::SUBJECT);
+                self.crash_at(&site, point, reached, Some(node), &Target::SUBJECT);
             }
             self.wait(self.pace.failover * 2);
         } else {
@@ -123,7 +124,7 @@ impl Timeline<'_> {
             } else {
                 Target::SUBJECT
             };
-            self.crash_at((&site, point), reached, None, &target);
+            self.crash_at(&site, point, reached, None, &target);
             if !is_alone {
                 self.crash_at_several(&site, reached);
             }
@@ -149,7 +150,7 @@ impl Timeline<'_> {
             let other = self.site(is_near).unwrap_or(site.clone());
             let point = self.crash_point(&other);
             let reached = reached.longer(more);
-            self.crash_at((&other, point), reached, Some(node), &Target::SUBJECT);
+            self.crash_at(&other, point, reached, Some(node), &Target::SUBJECT);
         }
         self.wait(more);
     }

@@ -158,8 +158,8 @@ impl Timeline<'_> {
                 // The sender gives up, and the receiver later finds all that was sent.
                 3 => self.add(start, build::pause(&node, length)),
                 _ => {
-                    let (_, request) = self.request();
-                    self.add(start, request);
+                    let request = self.request();
+                    self.add(start, request.fault);
                 }
             }
             total += if (1..=3).contains(&way) {

@@ -71,22 +71,31 @@ enum Move {
     Bounce,
 }
 
-/// The odds of each move, and the chains that favour it.
-const MOVES: &[(Move, u64, &[Chain])] = {
+/// How often a move is played.
+struct Odds {
+    action: Move,
+    /// Unless the move is a favourite of the run, it is played once in this many chances.
+    one_in: u64,
+    /// The chains whose runs always have the move as a favourite.
+    favoured_by: &'static [Chain],
+}
+
+#[rustfmt::skip]
+const MOVES: &[Odds] = {
     use {Chain::*, Move::*};
     &[
-        (Quiet, 5, &[StaleLeader, NextLeader]),
-        (Isolate, 3, &[NextLeader]),
-        (Tail, 5, &[NextLeader]),
-        (Swap, 10, &[]),
-        (SlowClock, 20, &[StaleLeader]),
-        (SlowVotes, 20, &[]),
-        (Interrupt, 10, &[]),
-        (Brief, 5, &[NextLeader, Election]),
-        (Forget, 12, &[Election]),
-        (Stale, 2, &[StaleLeader]),
-        (Relapse, 6, &[]),
-        (Bounce, 6, &[]),
+        Odds { action: Quiet, one_in: 5, favoured_by: &[StaleLeader, NextLeader] },
+        Odds { action: Isolate, one_in: 3, favoured_by: &[NextLeader] },
+        Odds { action: Tail, one_in: 5, favoured_by: &[NextLeader] },
+        Odds { action: Swap, one_in: 10, favoured_by: &[] },
+        Odds { action: SlowClock, one_in: 20, favoured_by: &[StaleLeader] },
+        Odds { action: SlowVotes, one_in: 20, favoured_by: &[] },
+        Odds { action: Interrupt, one_in: 10, favoured_by: &[] },
+        Odds { action: Brief, one_in: 5, favoured_by: &[NextLeader, Election] },
+        Odds { action: Forget, one_in: 12, favoured_by: &[Election] },
+        Odds { action: Stale, one_in: 2, favoured_by: &[StaleLeader] },
+        Odds { action: Relapse, one_in: 6, favoured_by: &[] },
+        Odds { action: Bounce, one_in: 6, favoured_by: &[] },
     ]
 };
 
@@ -124,11 +133,11 @@ pub(super) fn play(timeline: &mut Timeline<'_>, main: Chain, budget: u64) {
     timeline.begin_steps();
     // A leader is inferred from a few writes.
     timeline.rush(timeline.time_for(10));
-    let own = MOVES.iter().filter(|odds| odds.2.contains(&main));
+    let own = MOVES.iter().filter(|odds| odds.favoured_by.contains(&main));
     let mut rounds = Rounds {
         favourites: own
             .chain([timeline.rng.pick(MOVES)])
-            .map(|odds| odds.0)
+            .map(|odds| odds.action)
             .collect(),
         timeline,
         away: VecDeque::new(),
@@ -160,8 +169,8 @@ impl Rounds<'_, '_> {
     fn plays(&mut self, what: Move) -> bool {
         let odds = MOVES
             .iter()
-            .find(|odds| odds.0 == what)
-            .map_or(1, |odds| odds.1);
+            .find(|odds| odds.action == what)
+            .map_or(1, |odds| odds.one_in);
         match self.favourites.contains(&what) {
             true => self.rng.ratio(3, 4),
             false => self.one_in(odds),
@@ -412,10 +421,10 @@ impl Rounds<'_, '_> {
             }
         }
         if !requests(self.plan).is_empty() && self.one_in(5) {
-            let (name, request) = self.request();
+            let request = self.request();
             let lead = self.operations(0, 4);
-            self.aim(&[&name, "in a round"]);
-            self.add_now(request);
+            self.aim(&[&request.name, "in a round"]);
+            self.add_now(request.fault);
             self.wait(lead);
         }
         leader

@@ -9,18 +9,18 @@ use crate::{
     faults::build::{Kind, Preempt},
     model::{Chain, Scenario},
     plan::Draft,
-    site_faults::{Site, SiteFault, sites_of},
+    site_faults::{Combination, Site, SiteFault, sites_of},
 };
 use squall_history::{calls::Callers, stream};
 
 /// Returns the combinations that the scenario's chains take in turn.
-pub(crate) fn combinations(scenario: &Scenario) -> Vec<(Site, SiteFault)> {
+pub(crate) fn combinations(scenario: &Scenario) -> Vec<Combination> {
     if scenario.calibration().is_none() {
         return Vec::new();
     }
     let chains = turns(scenario, scenario.cluster.smallest());
     let mut faults = Vec::from(SiteFault::ALL);
-    faults.retain(|fault| chains.iter().any(|(chain, _)| *chain == fault.chain()));
+    faults.retain(|fault| chains.iter().any(|turn| turn.chain == fault.chain()));
     faults.retain(|fault| *fault != SiteFault::Stall || allows(scenario, Preempt::NAME));
     let has_leader = scenario.cluster.smallest() > 1
         && scenario.can_target_leader()
@@ -36,16 +36,19 @@ pub(crate) fn combinations(scenario: &Scenario) -> Vec<(Site, SiteFault)> {
         };
         for on in roles.iter().copied() {
             let fitting = faults.iter().filter(|fault| fault.fits(&site));
-            all.extend(fitting.map(|fault| (Site { on, ..site.clone() }, *fault)));
+            all.extend(fitting.map(|fault| Combination {
+                site: Site { on, ..site.clone() },
+                fault: *fault,
+            }));
         }
     }
     all
 }
 
 /// Returns the site and the fault whose turn it is. The seeds of `chain` take all that it has in turn.
-pub(super) fn due_site(draft: &Draft<'_>, chain: Chain) -> Option<(Site, SiteFault)> {
+pub(super) fn due_site(draft: &Draft<'_>, chain: Chain) -> Option<Combination> {
     let mut all = combinations(draft.scenario);
-    all.retain(|(_, fault)| fault.chain() == chain);
+    all.retain(|combination| combination.fault.chain() == chain);
     stream(0, "order of sites").shuffle(&mut all);
     let turns = turns(&draft.plan, draft.nodes);
     let round = draft.turn / turns.len() as u64;
@@ -59,6 +62,9 @@ pub(super) fn due_site(draft: &Draft<'_>, chain: Chain) -> Option<(Site, SiteFau
         1
     };
     let turn = round * count(&order) + count(&order[..place]);
-    let turn = turn.is_multiple_of(period).then_some(turn / period)?;
-    Some(all.swap_remove(turn.checked_rem(all.len() as u64)? as usize))
+    if !turn.is_multiple_of(period) {
+        return None;
+    }
+    let index = (turn / period).checked_rem(all.len() as u64)?;
+    Some(all.swap_remove(index as usize))
 }

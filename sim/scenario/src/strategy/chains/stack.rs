@@ -53,13 +53,41 @@ enum Failure {
     Restarted,
 }
 
-/// Each failure in the order of its turn, with its name and the kinds of fault that can cause it.
-const FAILURES: [(Failure, &str, &[&str]); 5] = [
-    (Failure::Silent, "silent", &[Pause::NAME, Partition::NAME]),
-    (Failure::Down, "down", &[Kill::NAME]),
-    (Failure::Slow, "slow", &[Delay::NAME]),
-    (Failure::LostReply, "lost-reply", &[ResetConnections::NAME]),
-    (Failure::Restarted, "restarted", &[Kill::NAME]),
+struct FailureKind {
+    failure: Failure,
+    /// The word for it in the name of a case.
+    name: &'static str,
+    /// The kinds of fault that can cause it.
+    causes: &'static [&'static str],
+}
+
+/// The failures, in the order of their turns.
+const FAILURES: [FailureKind; 5] = [
+    FailureKind {
+        failure: Failure::Silent,
+        name: "silent",
+        causes: &[Pause::NAME, Partition::NAME],
+    },
+    FailureKind {
+        failure: Failure::Down,
+        name: "down",
+        causes: &[Kill::NAME],
+    },
+    FailureKind {
+        failure: Failure::Slow,
+        name: "slow",
+        causes: &[Delay::NAME],
+    },
+    FailureKind {
+        failure: Failure::LostReply,
+        name: "lost-reply",
+        causes: &[ResetConnections::NAME],
+    },
+    FailureKind {
+        failure: Failure::Restarted,
+        name: "restarted",
+        causes: &[Kill::NAME],
+    },
 ];
 
 #[derive(Clone)]
@@ -89,11 +117,16 @@ fn cases(scenario: &Scenario, chain: Chain) -> Vec<StackCase> {
         }
     };
     if chain == Chain::Dependency {
-        for (failure, word, kinds) in FAILURES {
-            let is_allowed = kinds.iter().any(|kind| allows(scenario, kind));
+        for FailureKind {
+            failure,
+            name,
+            causes,
+        } in FAILURES
+        {
+            let is_allowed = causes.iter().any(|kind| allows(scenario, kind));
             for dependency in dependencies.iter().filter(|_| is_allowed) {
                 add(
-                    &[&dependency.callee.0, word],
+                    &[&dependency.callee.0, name],
                     Step::Fail(dependency.callee.clone(), failure),
                 );
             }
@@ -148,8 +181,8 @@ impl Strategy for StackCases {
     }
 
     fn draw_settings(&self, draft: &mut Draft<'_>) {
-        let (chain, turn) = stack_turn(&stack_slots(&draft.plan), draft.turn);
-        let Some(chain) = chain else {
+        let StackTurn { slot, turn } = stack_turn(&stack_slots(&draft.plan), draft.turn);
+        let Some(chain) = slot else {
             // The other seeds still take consecutive turns among all chains.
             draft.turn = turn;
             return;
@@ -169,7 +202,9 @@ impl Strategy for StackCases {
             true => plan.duration,
             false => timeline.now.min(plan.duration),
         };
-        (draft.pending, draft.aims, _) = timeline.finish(end);
+        let drawn = timeline.finish(end);
+        draft.pending = drawn.faults;
+        draft.aims = drawn.aims;
         draft.plan.duration = end;
         draft.plan.swarm_shape.chains = None;
         draft.is_focused = true;
@@ -199,13 +234,24 @@ pub(in crate::strategy) fn stack_slots(scenario: &Scenario) -> Vec<Option<Chain>
     slots
 }
 
-/// Returns the slot of a seed, and the number of that slot's earlier turns.
-pub(in crate::strategy) fn stack_turn(slots: &[Option<Chain>], seed: u64) -> (Option<Chain>, u64) {
+/// The place of a seed among the slots of a stack.
+pub(in crate::strategy) struct StackTurn {
+    /// The chain whose case the seed takes, or `None` if the seed is left to all chains.
+    pub(in crate::strategy) slot: Option<Chain>,
+    /// The number of that slot's earlier turns.
+    pub(in crate::strategy) turn: u64,
+}
+
+/// Returns the slot and the turn of a seed.
+pub(in crate::strategy) fn stack_turn(slots: &[Option<Chain>], seed: u64) -> StackTurn {
     let round = seed / slots.len() as u64;
     let index = (seed % slots.len() as u64) as usize;
     let count = |part: &[Option<Chain>]| part.iter().filter(|slot| **slot == slots[index]).count();
     let earlier = round * count(slots) as u64 + count(&slots[..index]) as u64;
-    (slots[index], earlier)
+    StackTurn {
+        slot: slots[index],
+        turn: earlier,
+    }
 }
 
 /// Draws the open settings. All workloads run, because each may take another path through the stack.

@@ -27,20 +27,36 @@ const FAILED_WRITES_MAX: u32 = 64;
 /// The most executions of a suite in one burst.
 const SUITE_BURST: u32 = 3;
 
+/// An event, and the period in which it counts.
+#[derive(Clone, Copy)]
+struct Awaited {
+    event: Event,
+    from: Duration,
+    to: Duration,
+}
+
+/// The contents of a finished [`Timeline`].
+pub(super) struct Drawn {
+    pub(super) faults: Vec<ScheduledFault>,
+    pub(super) aims: Vec<Aim>,
+    pub(super) steps: Vec<Step>,
+}
+
 /// The start of a fault: a time, or a delay after an event.
 #[derive(Clone, Copy)]
 pub(super) struct Start {
-    /// The event, and the period in which it counts.
-    event: Option<(Event, Duration, Duration)>,
+    awaited: Option<Awaited>,
     count: u32,
     time: Duration,
 }
 
 impl Start {
     pub(super) fn at(time: Duration) -> Start {
-        let event = None;
-        let count = 1;
-        Start { event, count, time }
+        Start {
+            awaited: None,
+            count: 1,
+            time,
+        }
     }
 
     /// Waits for the `count`-th occurrence of the event.
@@ -55,20 +71,30 @@ impl Start {
 
     /// Returns a trigger for the first `event`, in a period that is `longer` than this one's.
     pub(super) fn with_event(self, event: Event, longer: Duration) -> Start {
-        let event = self.event.map(|(_, from, to)| (event, from, to + longer));
-        Start { event, ..self }.nth(1)
+        let awaited = self.awaited.map(|old| Awaited {
+            event,
+            from: old.from,
+            to: old.to + longer,
+        });
+        Start { awaited, ..self }.nth(1)
     }
 
     /// Extends the trigger's period by this time.
     pub(super) fn longer(self, time: Duration) -> Start {
-        let event = self.event.map(|(event, from, to)| (event, from, to + time));
-        Start { event, ..self }
+        let awaited = self.awaited.map(|old| Awaited {
+            to: old.to + time,
+            ..old
+        });
+        Start { awaited, ..self }
     }
 
     /// Extends the trigger's period back to the start of the run.
     pub(super) fn since_time_zero(self) -> Start {
-        let event = self.event.map(|(event, _, to)| (event, Duration::ZERO, to));
-        Start { event, ..self }
+        let awaited = self.awaited.map(|old| Awaited {
+            from: Duration::ZERO,
+            ..old
+        });
+        Start { awaited, ..self }
     }
 
     pub(super) fn after(self, delay: Duration) -> Start {
@@ -77,7 +103,7 @@ impl Start {
     }
 
     fn when(self) -> When {
-        let Some((event, from, to)) = self.event else {
+        let Some(Awaited { event, from, to }) = self.awaited else {
             return When::At(readable(self.time));
         };
         let [delay, min, max] = [self.time, from, to].map(readable);
@@ -255,7 +281,11 @@ impl<'p> Timeline<'p> {
     /// Returns a trigger for the first `event` between two times.
     pub(super) fn between(&self, event: Event, from: Duration, to: Duration) -> Start {
         Start {
-            event: Some((event, from, to.max(from + Duration::from_millis(1)))),
+            awaited: Some(Awaited {
+                event,
+                from,
+                to: to.max(from + Duration::from_millis(1)),
+            }),
             ..Start::at(Duration::ZERO)
         }
     }
@@ -392,7 +422,7 @@ impl<'p> Timeline<'p> {
     }
 
     /// Returns the faults that fit into a run that ends at `end`, their aims and their steps.
-    pub(super) fn finish(mut self, end: Duration) -> (Vec<ScheduledFault>, Vec<Aim>, Vec<Step>) {
+    pub(super) fn finish(mut self, end: Duration) -> Drawn {
         let bounds = RunBounds {
             clients: Some(self.plan.clients()),
             end: Some(end),
@@ -405,6 +435,10 @@ impl<'p> Timeline<'p> {
             }
             entry.bounds_error(bounds).is_none() && entry.fault.least_nodes() <= self.nodes
         });
-        (self.faults, self.aims, self.steps)
+        Drawn {
+            faults: self.faults,
+            aims: self.aims,
+            steps: self.steps,
+        }
     }
 }

@@ -24,6 +24,19 @@ const RICH_MIX: usize = 6;
 /// The most operations on one key. The cost of a set that is never replaced grows with their square.
 const OPERATIONS_PER_KEY_MAX: u32 = 500;
 
+/// The weights of writes and of reads.
+#[derive(Clone, Copy)]
+struct Mix {
+    writes: u64,
+    reads: u64,
+}
+
+impl Mix {
+    fn writes_to_reads(writes: u64, reads: u64) -> Mix {
+        Mix { writes, reads }
+    }
+}
+
 /// The load of one run.
 struct Load {
     clients: u32,
@@ -35,8 +48,7 @@ struct Load {
     has_plain_writes: bool,
     /// The number of operations after which a key is retired, or 0 for no limit.
     rotate_after: u32,
-    /// The weights of writes and of reads.
-    mix: (u64, u64),
+    mix: Mix,
     /// A bit for each operation of a [rich](RICH_MIX) mix that is omitted.
     omitted: u64,
     /// Whether operations that are rare by default, such as a compaction, stay rare.
@@ -113,7 +125,7 @@ pub(super) fn arguments(focus: &mut Focus<'_>) {
         if chain.tests_storage() {
             // A loss must be read before the next write hides it.
             load.keys = most;
-            load.mix = (1, 2);
+            load.mix = Mix::writes_to_reads(1, 2);
         }
     }
     let mut all = Vec::from_iter(
@@ -237,6 +249,7 @@ impl Load {
             false => pace.failover * clients / operations,
         };
         let millis = (think.as_millis() as u64).max(1);
+        let mix = Mix::writes_to_reads;
         Load {
             clients: match plan.workloads.len() as u32 {
                 count @ 3.. => clients.div_ceil(count).max(2),
@@ -273,11 +286,11 @@ impl Load {
                     _ => rng.ratio(2, 3),
                 },
             mix: match chain {
-                Race => *rng.pick(&[(2, 1), (1, 2), (1, 3)]),
-                Stall if nodes == 1 => (1, 1),
-                _ if tests_storage => *rng.pick(&[(8, 1), (8, 1), (3, 1)]),
-                CrashAfterReply => *rng.pick(&[(3, 1), (1, 1), (1, 3)]),
-                _ => *rng.pick(&[(3, 1), (3, 1), (1, 1)]),
+                Race => *rng.pick(&[mix(2, 1), mix(1, 2), mix(1, 3)]),
+                Stall if nodes == 1 => mix(1, 1),
+                _ if tests_storage => *rng.pick(&[mix(8, 1), mix(8, 1), mix(3, 1)]),
+                CrashAfterReply => *rng.pick(&[mix(3, 1), mix(1, 1), mix(1, 3)]),
+                _ => *rng.pick(&[mix(3, 1), mix(3, 1), mix(1, 1)]),
             },
             // A read returns a whole set, and a dequeue with an unknown outcome can hide a later loss.
             rotate_after: match value_size {
@@ -325,7 +338,7 @@ impl Load {
 
     fn reweighted(&self, workload: &dyn Workload) -> Box<dyn Workload> {
         let old = weights(workload);
-        let (writes, reads) = self.mix;
+        let Mix { writes, reads } = self.mix;
         let has_reads = (0..old.len()).any(|op| old[op] > 0 && !may_write(workload, op));
         let is_rare = |op: usize| old[op] > 0 && old.iter().any(|other| *other > old[op] * 10);
         let scale = match self.keeps_rare && (0..old.len()).any(is_rare) {

@@ -154,9 +154,9 @@ pub(super) fn slow_disks(plan: &mut Scenario, rng: &mut SeededStream) {
 
 pub(super) fn chain_sync(focus: &mut Focus<'_>) {
     // With a slow disk, messages overtake syncs.
-    let slow = (focus.pace.failover.as_millis() as u64 / 16).clamp(4, 24);
+    let slow_ms = (focus.pace.failover.as_millis() as u64 / 16).clamp(4, 24);
     let fast = up_to(FAST);
-    let slow = up_to(Duration::from_millis(slow));
+    let slow = up_to(Duration::from_millis(slow_ms));
     let sync = &mut focus.plan.cluster.disk.sync;
     *sync = match focus.chain {
         _ if !focus.plan.profile.capabilities.durable => *sync,

@@ -75,7 +75,9 @@ fn only_a_stack_with_replicas_gets_the_chains_for_leaders() {
     let has_failovers = |calibration: &str| {
         let scenario = scenario(calibration, "chains: all").unwrap();
         let turns = super::super::catalog::turns(&scenario, 7);
-        turns.iter().any(|turn| turn.0 == super::Chain::Failover)
+        turns
+            .iter()
+            .any(|turn| turn.chain == super::Chain::Failover)
     };
     let replicated = format!("{STACK}, replicas: [db], leader: 5");
     assert!(has_failovers(&replicated) && !has_failovers(STACK));
