@@ -95,7 +95,7 @@ pub fn is_archive(path: &Path) -> bool {
     path.is_file()
         && path
             .extension()
-            .is_some_and(|it| it.eq_ignore_ascii_case("zip"))
+            .is_some_and(|extension| extension.eq_ignore_ascii_case("zip"))
 }
 
 /// Returns whether the entry `name` belongs to the saved run, as opposed to the host.
@@ -144,7 +144,8 @@ impl UnpackedPrograms {
         if input::is_stream(path) || (path.exists() && !is_archive(path)) {
             return Err(no_programs());
         }
-        let (file, dir) = (File::open(path).map_err(Error::io(path))?, Scratch::new()?);
+        let file = File::open(path).map_err(Error::io(path))?;
+        let dir = Scratch::new()?;
         unpack(file, dir.path(), |name| !is_of_run(name))
             .map_err(|error| Error::invalid_file(path, error))?;
         let manifest = File::open(dir.path().join(MANIFEST)).map_err(|_| no_programs())?;
@@ -213,11 +214,10 @@ pub fn export(saved: &SavedRun, out: Option<&Path>) -> Result<Archive, Error> {
 
 pub(crate) fn require_plan(saved: &SavedRun) -> Result<(), Error> {
     let path = saved.dir().to_path_buf();
-    saved
-        .plan_path()
-        .exists()
-        .then_some(())
-        .ok_or(Error::NotASavedRun { path })
+    if !saved.plan_path().exists() {
+        return Err(Error::NotASavedRun { path });
+    }
+    Ok(())
 }
 
 /// Returns `out`, or else the default path of the archive of `saved`.
@@ -245,7 +245,7 @@ fn entries(dir: &Path, programs: Option<&Programs>) -> io::Result<Vec<(String, P
             entries.push((name.display().to_string(), entry.path().into()));
         }
     }
-    let files = programs.iter().flat_map(|it| &it.files);
+    let files = programs.iter().flat_map(|program| &program.files);
     entries.extend(files.map(|path| (format!("{HOST_DIR}{}", path.display()), path.clone())));
     Ok(entries)
 }
@@ -271,7 +271,8 @@ pub(crate) fn write_draft(
         zip.start_file(MANIFEST, options)?;
         zip.write_all(programs.manifest.as_bytes())?;
     }
-    let (mut total, mut count) = (0, 0);
+    let mut total = 0;
+    let mut count = 0;
     for (name, path) in &entries {
         let file = File::open(path)?;
         let size = file.metadata()?.len();

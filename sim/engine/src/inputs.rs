@@ -58,7 +58,7 @@ fn with_overrides(pack: &dyn Pack) -> Environment {
     for (name, value) in pack
         .binary_system()
         .iter()
-        .flat_map(|it| &it.param_overrides)
+        .flat_map(|system| &system.param_overrides)
     {
         environment.insert(format!("--set `{name}`"), value.clone());
     }
@@ -91,7 +91,8 @@ impl Record {
     /// Returns the value of `loaded` in `run.json`: the hashes and listings that `environment` lacks.
     pub(crate) fn to_loaded(&self, environment: &Environment) -> BTreeMap<&String, &String> {
         let is_loaded = |(key, state): &(&String, &String)| {
-            matches!(Aspect::of(key).0, Aspect::Contents | Aspect::Names)
+            let (aspect, _) = Aspect::of(key);
+            matches!(aspect, Aspect::Contents | Aspect::Names)
                 && environment.values().all(|known| known != *state)
         };
         self.states.iter().filter(is_loaded).collect()
@@ -126,7 +127,7 @@ impl Record {
 
     /// Returns false if runs may have observed several versions of an input.
     pub(crate) fn is_settled(&self) -> bool {
-        self.states.values().all(|it| it != UNSETTLED)
+        self.states.values().all(|state| state != UNSETTLED)
     }
 }
 
@@ -134,8 +135,14 @@ impl Record {
 pub(crate) struct Host<'a> {
     /// `None` if an archive replaces the host. Nothing is then recorded or compared.
     views: Option<Vec<Box<dyn HostView + 'a>>>,
-    /// The start of the runs, and the inputs that count as unsettled if they have changed since.
-    guard: Option<(SystemTime, Scope)>,
+    guard: Option<Guard>,
+}
+
+/// The inputs that count as unsettled if they have changed since the start of the runs.
+#[derive(Clone, Copy)]
+struct Guard {
+    start: SystemTime,
+    scope: Scope,
 }
 
 impl<'a> Host<'a> {
@@ -150,7 +157,9 @@ impl<'a> Host<'a> {
     /// Like [`Host::of`], but the states are those that earlier releases stored.
     pub(crate) fn of_hashes(pack: &'a dyn Pack) -> Host<'a> {
         let view: Box<dyn HostView> = Box::new(FileHashes(pack));
-        let is_replaced = pack.host_inputs().is_some_and(|it| it.views().is_none());
+        let is_replaced = pack
+            .host_inputs()
+            .is_some_and(|inputs| inputs.views().is_none());
         Host {
             views: (!is_replaced).then(|| vec![view]),
             guard: None,
@@ -158,46 +167,57 @@ impl<'a> Host<'a> {
     }
 
     pub(crate) fn of_all(packs: &'a [Arc<dyn Pack>]) -> Host<'a> {
-        let packs = packs.iter().filter(|it| it.runs_binaries());
-        let views: Option<Vec<_>> = packs.map(|it| Host::of(&**it).views).collect();
+        let packs = packs.iter().filter(|pack| pack.runs_binaries());
+        let views: Option<Vec<_>> = packs.map(|pack| Host::of(&**pack).views).collect();
         Host {
-            views: views.map(|it| it.into_iter().flatten().collect()),
+            views: views.map(|views| views.into_iter().flatten().collect()),
             guard: None,
         }
     }
 
     /// Makes [`Host::record`] mark the inputs in `scope` that have changed since `start`.
     pub(crate) fn since(mut self, start: SystemTime, scope: Scope) -> Host<'a> {
-        self.guard = Some((start, scope));
+        self.guard = Some(Guard { start, scope });
         self
     }
 
     /// Returns the present states of the inputs `keys`, and of those that every run has.
     pub(crate) fn record<'k>(&self, keys: impl IntoIterator<Item = &'k String>) -> Record {
-        let (mut record, Some(views)) = (Record::default(), &self.views) else {
+        let Some(views) = &self.views else {
             return Record::default();
         };
-        let implied = views.iter().flat_map(|it| it.implied());
+        let mut record = Record::default();
+        let implied = views.iter().flat_map(|view| view.implied());
         for key in keys.into_iter().cloned().chain(implied) {
-            let found = Vec::from_iter(views.iter().filter_map(|it| it.observe(&key)));
-            let mut states = Vec::from_iter(found.iter().map(|it| it.state.as_str()));
-            if states.iter().all(|it| *it == states[0]) {
+            let found = Vec::from_iter(views.iter().filter_map(|view| view.observe(&key)));
+            let mut states =
+                Vec::from_iter(found.iter().map(|observation| observation.state.as_str()));
+            if states.iter().all(|state| *state == states[0]) {
                 states.truncate(1);
             }
             let state = match states.is_empty() {
-                _ if found.iter().any(|it| self.is_unsettled(&key, it)) => UNSETTLED.to_string(),
+                _ if found
+                    .iter()
+                    .any(|observation| self.is_unsettled(&key, observation)) =>
+                {
+                    UNSETTLED.to_string()
+                }
                 true => ABSENT.to_string(),
                 false => states.join(" | "),
             };
-            let path = Aspect::of(&key).1;
+            let (_, path) = Aspect::of(&key);
             let names = found
                 .iter()
-                .filter_map(|it| user_name(it.file.as_ref()?, path));
+                .filter_map(|observation| user_name(observation.file.as_ref()?, path));
             let names = Vec::from_iter(BTreeSet::from_iter(names));
             if !names.is_empty() {
                 record.files.insert(path.to_string(), names.join(" or "));
             }
-            let secret = Vec::from_iter(found.iter().filter_map(|it| it.secret_hash));
+            let secret = Vec::from_iter(
+                found
+                    .iter()
+                    .filter_map(|observation| observation.secret_hash),
+            );
             if !secret.is_empty() {
                 let hash = KeyedHash::of(&key, secret.as_flattened());
                 record.secrets.insert(key.clone(), hash);
@@ -208,11 +228,13 @@ impl<'a> Host<'a> {
     }
 
     fn is_unsettled(&self, key: &str, found: &Observation) -> bool {
-        let is_recent = |((start, scope), changed): ((SystemTime, Scope), SystemTime)| {
-            // A time in the future comes from the clock of a file server.
-            scope.has(key) && (start..crate::clock::now()).contains(&changed)
+        let Some(guard) = self.guard else {
+            return false;
         };
-        self.guard.zip(found.stable_since).is_some_and(is_recent)
+        // A time in the future comes from the clock of a file server.
+        found.stable_since.is_some_and(|changed| {
+            guard.scope.has(key) && (guard.start..crate::clock::now()).contains(&changed)
+        })
     }
 
     /// Returns the inputs of `record` within `scope` that have another state now.
@@ -233,7 +255,7 @@ fn user_name(file: &Path, path: &str) -> Option<String> {
         relative if relative.is_relative() => relative.as_os_str(),
         _ => file
             .file_name()
-            .filter(|it| file.is_file() && !Path::new(path).ends_with(it))?,
+            .filter(|name| file.is_file() && !Path::new(path).ends_with(name))?,
     };
     Some(name.to_string_lossy().into_owned())
 }

@@ -115,14 +115,18 @@ fn split<'c>(
     checked: &'c CheckedRun,
     checker: &Checker,
 ) -> Box<dyn Iterator<Item = Vec<Entry>> + 'c> {
-    let (own, history) = (checked.pack.checkers(), &checked.run.history);
+    let own = checked.pack.checkers();
+    let history = &checked.run.history;
     match parts(history)
         .filter(|parts| parts.own.len() > 1 && own.iter().any(|own| own.name == checker.name))
     {
         Some(Parts { own, shared }) => Box::new(own.into_values().map(move |mut indexes| {
             indexes.extend(&shared);
             indexes.dyn_sort();
-            indexes.into_iter().map(|it| history[it].clone()).collect()
+            indexes
+                .into_iter()
+                .map(|index| history[index].clone())
+                .collect()
         })),
         None => Box::new(std::iter::once(history.to_vec())),
     }
@@ -138,7 +142,8 @@ struct Parts {
 
 /// Returns `None` if an operation has no part.
 fn parts(history: &[Entry]) -> Option<Parts> {
-    let (mut parts, mut names) = (Parts::default(), BTreeMap::<OpId, String>::new());
+    let mut parts = Parts::default();
+    let mut names = BTreeMap::<OpId, String>::new();
     for (index, entry) in history.iter().enumerate() {
         if let EntryKind::Invoke { op, ask, .. } = &entry.what {
             names.insert(*op, ask.independent_part()?);

@@ -62,11 +62,14 @@ impl fmt::Display for Results {
 }
 
 fn not_repeated(replay: &Replay<'_>, path: &Path) -> Error {
-    let build = replay.build_mismatch.iter().map(|it| format!("\n{it}"));
+    let build = replay
+        .build_mismatch
+        .iter()
+        .map(|mismatch| format!("\n{mismatch}"));
     let environment = replay
         .environment_mismatch
         .iter()
-        .map(|it| format!("\n{it}"));
+        .map(|mismatch| format!("\n{mismatch}"));
     Error::Usage(format!(
         "{} does not repeat here. Export it where it was saved, or save a new run with `{}`{}",
         path.display(),

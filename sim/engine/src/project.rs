@@ -45,7 +45,7 @@ pub fn path(name: impl AsRef<Path>) -> PathBuf {
 pub(crate) fn relocate(stored: &Path) -> PathBuf {
     let parts = stored.components();
     let moved = path(PathBuf::from_iter(
-        parts.skip_while(|it| *it == Component::ParentDir),
+        parts.skip_while(|part| *part == Component::ParentDir),
     ));
     match root().is_some() && !stored.exists() && moved.exists() {
         true => moved,

@@ -73,7 +73,8 @@ pub fn write_pages(systems: &Systems, dir: &Path) -> Result<usize, Error> {
 
 /// Moves every heading one level down. Comments in code blocks are left alone.
 fn demote_headings(text: &str) -> String {
-    let (mut demoted, mut in_code) = (String::new(), false);
+    let mut demoted = String::new();
+    let mut in_code = false;
     for line in text.split_inclusive('\n') {
         in_code ^= line.starts_with("```");
         if !in_code && line.starts_with('#') {

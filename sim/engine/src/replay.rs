@@ -90,10 +90,11 @@ pub struct Snapshot {
 impl Snapshot {
     /// Returns the snapshot in a form that can be printed as text or JSON.
     pub fn moment(&self) -> Moment<'_> {
+        let (state, in_flight) = &self.inside;
         Moment {
             at: self.at,
             history: &self.history,
-            inside: Some((&self.inside.0, &self.inside.1)),
+            inside: Some((state, in_flight)),
         }
     }
 }
@@ -236,7 +237,9 @@ impl<'a> Replay<'a> {
     pub fn changed_inputs(&self) -> Option<String> {
         let exact = SavedRun::new(&self.input.path).mismatch(&*self.pack, Scope::Exact);
         let mismatch = exact.as_ref().or(self.environment_mismatch.as_ref());
-        let lines = mismatch.map(|it| it.changes.to_string()).into_iter();
+        let lines = mismatch
+            .map(|mismatch| mismatch.changes.to_string())
+            .into_iter();
         lines.chain(self.changed_params()).reduce(|a, b| a + &b)
     }
 
@@ -325,14 +328,21 @@ impl<'a> Replay<'a> {
         }
         let log = Arc::new(StackLog::default());
         let snapshot = self.run_to(at, Some(log.clone()))?;
-        let mut dumps = log.dumps(&|it| it.reason == DumpReason::Requested);
-        dumps.dyn_sort_by_key(|it| (it.host.starts_with('c'), it.host.len(), it.host.clone()));
+        let mut dumps = log.dumps(&|dump| dump.reason == DumpReason::Requested);
+        dumps.dyn_sort_by_key(|dump| {
+            (
+                dump.host.starts_with('c'),
+                dump.host.len(),
+                dump.host.clone(),
+            )
+        });
         Ok((snapshot, dumps))
     }
 
     fn run_to(&self, at: SimTime, stacks: Option<Arc<StackLog>>) -> Result<Snapshot, Error> {
         let (run, inside) = simulate::up_to(&self.plan, self.pack.clone(), at, stacks)?;
-        let (requested, end) = (at, end_time(&run));
+        let requested = at;
+        let end = end_time(&run);
         Ok(Snapshot {
             at,
             history: run.history,
@@ -373,7 +383,8 @@ impl<'a> Replay<'a> {
         recording: &Recording,
     ) -> Result<CheckedRun, Error> {
         let mut checked = recording.run_traced(&self.plan, window, self.systems)?;
-        let (requested, end) = (window.0, end_time(&checked.run));
+        let (requested, _) = window;
+        let end = end_time(&checked.run);
         if requested > end {
             return Err(ReplayError::AfterEnd { requested, end }.into());
         }
@@ -399,7 +410,8 @@ impl<'a> Replay<'a> {
         for line in recording.calls()?.into_iter().flatten() {
             on_call(&line.map_err(Error::io(&std::env::temp_dir()))?);
         }
-        let (requested, end) = (from, end_time(&result?.0));
+        let requested = from;
+        let end = end_time(&result?.0);
         if requested > end {
             return Err(ReplayError::AfterEnd { requested, end }.into());
         }

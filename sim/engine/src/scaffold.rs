@@ -38,7 +38,7 @@ pub fn create_scenario(path: &Path, systems: &Systems) -> Result<(), Error> {
             false => "",
         };
         let workload = binary.all_workloads.first().map(String::as_str);
-        let workload = workload.or(pack.workloads().first().map(|it| it.example));
+        let workload = workload.or(pack.workloads().first().map(|first| first.example));
         let workload = workload.ok_or_else(no_workloads)?;
         let system = serde_json::Value::from(binary.name.as_str());
         fill(
@@ -67,7 +67,13 @@ pub fn create_scenario(path: &Path, systems: &Systems) -> Result<(), Error> {
 
 /// Replaces each of the [`PLACEHOLDERS`] in `template` by the value at the same position.
 fn fill(template: &str, values: [&str; PLACEHOLDERS.len()]) -> String {
-    let value = |piece| Some(values[PLACEHOLDERS.iter().position(|it| *it == piece)?]);
+    let value = |piece| {
+        Some(
+            values[PLACEHOLDERS
+                .iter()
+                .position(|placeholder| *placeholder == piece)?],
+        )
+    };
     let pieces = template.split('@');
     pieces.map(|piece| value(piece).unwrap_or(piece)).collect()
 }

@@ -32,7 +32,7 @@ impl LoadedScenario {
     pub fn failed_probes(&self, systems: &Systems) -> Result<Vec<LoadedScenario>, Error> {
         let measurements = self.scenario.measurements().unwrap_or_default();
         let all = measurements.failed_probes();
-        all.map(|it| parse_unmeasured(&it.seed, &it.plan, systems))
+        all.map(|failure| parse_unmeasured(&failure.seed, &failure.plan, systems))
             .collect()
     }
 

@@ -25,7 +25,8 @@ pub(super) fn unpack(
             "this is not a complete zip file ({error}). Copy or export it again"
         ))
     };
-    let (mut zip, mut used) = (ZipArchive::new(archive).map_err(damaged)?, 0u64);
+    let mut zip = ZipArchive::new(archive).map_err(damaged)?;
+    let mut used = 0u64;
     for index in 0..zip.len() {
         let mut entry = zip.by_index(index)?;
         let name = entry.name()?.into_owned();
@@ -39,8 +40,12 @@ pub(super) fn unpack(
         if entry.is_dir() || entry.is_symlink() || !is_wanted(path) {
             continue;
         }
-        let (target, size) = (dir.join(path), entry.size());
-        let created = target.ancestors().take_while(|it| !it.exists()).count() as u64;
+        let target = dir.join(path);
+        let size = entry.size();
+        let created = target
+            .ancestors()
+            .take_while(|ancestor| !ancestor.exists())
+            .count() as u64;
         used = size.saturating_add(used + created * ENTRY_SIZE);
         if used > SIZE_MAX {
             return Err(too_large());

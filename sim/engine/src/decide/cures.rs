@@ -6,14 +6,14 @@
 
 use super::{
     fault_periods::{pauses, service_faults},
-    loss_control,
+    loss_control::{self, LossTrial},
 };
 use crate::{
     Error, Systems,
     lab::{change::Change, executor::Job, further_runs, simulate},
 };
 use serde::{Deserialize, Serialize};
-use squall_history::{Entry, EntryKind, Loss, LossStep, Notice, SimTime};
+use squall_history::{Entry, EntryKind, Notice, SimTime};
 use squall_judge::{CURABLE, LOST_TOLERANCE, Verdict, check_history, describe_lost_tolerance};
 use squall_run::{Run, Trial};
 use squall_scenario::Plan;
@@ -29,13 +29,23 @@ const LEAD: Duration = Duration::from_millis(1);
 
 /// A rerun whose faults end at this time.
 #[derive(Serialize, Deserialize)]
-pub(crate) struct CutOffJob(SimTime, Change);
+pub(crate) struct CutOffJob {
+    at: SimTime,
+    change: Change,
+}
+
+/// A violation that a later fault could cure.
+#[derive(Serialize, Deserialize)]
+struct Curable {
+    kind: String,
+    summary: String,
+}
 
 #[derive(Serialize, Deserialize)]
 pub(crate) struct CutOffResult {
-    /// The kind and the summary of a violation that needs no further run.
-    violation: Option<(String, String)>,
-    trials: Vec<(Loss, LossStep)>,
+    /// A violation that needs no further run.
+    violation: Option<Curable>,
+    trials: Vec<LossTrial>,
     cpu: Duration,
 }
 
@@ -44,7 +54,7 @@ impl Job for CutOffJob {
     type Output = CutOffResult;
 
     fn execute(self, plan: &Plan, systems: &Systems) -> Result<CutOffResult, Error> {
-        let run = simulate::unchecked(&plan.cut_off_at(Some(self.0)), &self.1, systems)?;
+        let run = simulate::unchecked(&plan.cut_off_at(Some(self.at)), &self.change, systems)?;
         Ok(CutOffResult {
             violation: stuck_node(&run.history),
             trials: loss_control::steps(&run.history).collect(),
@@ -53,15 +63,20 @@ impl Job for CutOffJob {
     }
 }
 
-/// Returns the kind and the summary of a violation that a later fault could cure.
-fn stuck_node(history: &[Entry]) -> Option<(String, String)> {
+fn stuck_node(history: &[Entry]) -> Option<Curable> {
     let results = check_history(history, &[CHECKER.to_string()], &[]);
-    results.verdicts.into_iter().find_map(|it| match it {
-        (CHECKER, Verdict::Invalid(it)) if CURABLE.contains(&it.kind) => {
-            Some((it.kind.to_string(), it.summary))
-        }
-        _ => None,
-    })
+    results
+        .verdicts
+        .into_iter()
+        .find_map(|verdict| match verdict {
+            (CHECKER, Verdict::Invalid(witness)) if CURABLE.contains(&witness.kind) => {
+                Some(Curable {
+                    kind: witness.kind.to_string(),
+                    summary: witness.summary,
+                })
+            }
+            _ => None,
+        })
 }
 
 /// Adds to `run` the first violation that such a rerun has, and the CPU time of all of them.
@@ -71,8 +86,9 @@ pub(crate) fn decide(
     run: &mut Run,
     systems: &Systems,
 ) -> Result<(), Error> {
-    let is_checked = plan.checkers.is_empty() || plan.checkers.iter().any(|it| it == CHECKER);
-    let has_ended = (run.history.last()).is_some_and(|it| it.what == EntryKind::End);
+    let is_checked =
+        plan.checkers.is_empty() || plan.checkers.iter().any(|checker| checker == CHECKER);
+    let has_ended = (run.history.last()).is_some_and(|entry| entry.what == EntryKind::End);
     if !(is_checked && has_ended) || plan.nodes() == 1 || change.trial != Trial::default() {
         return Ok(());
     }
@@ -82,17 +98,21 @@ pub(crate) fn decide(
     }
     for pause in all.into_iter().rev().take(PAUSES_MAX) {
         let at = pause.end - LEAD;
-        let rerun = further_runs::launch(CutOffJob(at, change.clone()), plan, systems)?;
+        let job = CutOffJob {
+            at,
+            change: change.clone(),
+        };
+        let rerun = further_runs::launch(job, plan, systems)?;
         let plan = plan.cut_off_at(Some(at));
         let trials = loss_control::conclude_all(&plan, change, rerun.trials, |_| None, systems)?;
         run.cpu += rerun.cpu + trials.cpu;
-        let lost = trials.steps.last().and_then(|(loss, step)| {
-            Some((
-                LOST_TOLERANCE.to_string(),
-                describe_lost_tolerance(loss, *step)?,
-            ))
+        let lost = trials.steps.last().and_then(|trial| {
+            Some(Curable {
+                kind: LOST_TOLERANCE.to_string(),
+                summary: describe_lost_tolerance(&trial.loss, trial.step)?,
+            })
         });
-        if let Some((kind, summary)) = rerun.violation.or(lost) {
+        if let Some(Curable { kind, summary }) = rerun.violation.or(lost) {
             further_runs::append(run, vec![Notice::Cured { at, kind, summary }]);
             break;
         }

@@ -11,20 +11,29 @@ use squall_run::Run;
 use squall_scenario::Plan;
 use std::time::Duration;
 
-/// A rerun without faults that repeats the requests of this level. It returns its own level, unless
-/// it did not get that far, and its CPU time.
+/// A rerun without faults that repeats the requests of this level.
 #[derive(Serialize, Deserialize)]
 pub(crate) struct ErrorControlJob(ErrorLevel);
 
+#[derive(Serialize, Deserialize)]
+pub(crate) struct ErrorControlResult {
+    /// The rerun's own level, unless it did not get that far.
+    level: Option<ErrorLevel>,
+    cpu: Duration,
+}
+
 impl Job for ErrorControlJob {
     const NAME: &'static str = "error-control";
-    type Output = (Option<ErrorLevel>, Duration);
+    type Output = ErrorControlResult;
 
     fn execute(self, plan: &Plan, systems: &Systems) -> Result<Self::Output, Error> {
         let control = plan.clone().into_scenario().into_control(self.0);
         let plan = Plan::try_from(control).expect("a plan without its faults is a plan");
         let run = simulate::unchecked(&plan, &Change::default(), systems)?;
-        Ok((error_level(&run.history).map(|(_, level)| level), run.cpu))
+        Ok(ErrorControlResult {
+            level: error_level(&run.history).map(|(_, level)| level),
+            cpu: run.cpu,
+        })
     }
 }
 
@@ -34,10 +43,11 @@ pub(crate) fn decide(plan: &Plan, run: &mut Run, systems: &Systems) -> Result<()
     let Some((index, level)) = error_level(&run.history) else {
         return Ok(());
     };
-    let (control, cpu) = further_runs::launch(ErrorControlJob(level), plan, systems)?;
-    run.cpu += cpu;
-    if let Some(control) = control {
-        let (t, what) = (run.history[index].t, Notice::Errors(control).into_entry());
+    let rerun = further_runs::launch(ErrorControlJob(level), plan, systems)?;
+    run.cpu += rerun.cpu;
+    if let Some(control) = rerun.level {
+        let t = run.history[index].t;
+        let what = Notice::Errors(control).into_entry();
         run.history.insert(index + 1, Entry { t, what });
     }
     Ok(())

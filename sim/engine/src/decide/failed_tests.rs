@@ -145,7 +145,8 @@ fn examine(
         if finding.ruling.is_violation() {
             return Ok(finding);
         }
-        let is_worse = |it: &TestRuling| it.ruling.is_explained() && !finding.ruling.is_explained();
+        let is_worse =
+            |other: &TestRuling| other.ruling.is_explained() && !finding.ruling.is_explained();
         if worst.as_ref().is_none_or(is_worse) {
             worst = Some(finding);
         }

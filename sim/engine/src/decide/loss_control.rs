@@ -23,7 +23,14 @@ use std::time::Duration;
 /// The duration of the load in a control run. It is the plan's own if that proves too short.
 const CONTROL_LOAD: Duration = Duration::from_secs(1);
 
-/// A further run. It returns the last step of its trial, if that began, and its CPU time.
+/// A step that the trial of a loss has reached.
+#[derive(Serialize, Deserialize)]
+pub(super) struct LossTrial {
+    pub(super) loss: Loss,
+    pub(super) step: LossStep,
+}
+
+/// A further run.
 #[derive(Serialize, Deserialize)]
 pub(crate) struct LossJob {
     run: LossRun,
@@ -33,28 +40,36 @@ pub(crate) struct LossJob {
     cut_off: Option<SimTime>,
 }
 
+#[derive(Serialize, Deserialize)]
+pub(crate) struct LossResult {
+    /// The last step of the run's trial, if that began.
+    step: Option<LossStep>,
+    cpu: Duration,
+}
+
 impl Job for LossJob {
     const NAME: &'static str = "loss";
-    type Output = (Option<LossStep>, Duration);
+    type Output = LossResult;
 
     fn execute(self, plan: &Plan, systems: &Systems) -> Result<Self::Output, Error> {
         let plan = (plan.cut_off_at(self.cut_off)).for_loss_run(self.run.clone(), self.duration);
         let run = simulate::unchecked(&plan, &self.change, systems)?;
-        let last = steps(&run.history)
-            .last()
-            .filter(|(loss, _)| match &self.run {
-                LossRun::Control(_) => true,
-                LossRun::Extended(stalled) | LossRun::Postponed(stalled) => loss == stalled,
-            });
-        Ok((last.map(|(_, step)| step), run.cpu))
+        let last = steps(&run.history).last().filter(|trial| match &self.run {
+            LossRun::Control(_) => true,
+            LossRun::Extended(stalled) | LossRun::Postponed(stalled) => trial.loss == *stalled,
+        });
+        Ok(LossResult {
+            step: last.map(|trial| trial.step),
+            cpu: run.cpu,
+        })
     }
 }
 
-pub(super) fn steps(history: &[Entry]) -> impl Iterator<Item = (Loss, LossStep)> {
+pub(super) fn steps(history: &[Entry]) -> impl Iterator<Item = LossTrial> {
     history
         .iter()
         .filter_map(|entry| match Notice::of(&entry.what)? {
-            Notice::Loss { loss, step } => Some((loss, step)),
+            Notice::Loss { loss, step } => Some(LossTrial { loss, step }),
             _ => None,
         })
 }
@@ -70,14 +85,14 @@ pub(crate) fn decide(
     if run
         .history
         .last()
-        .is_none_or(|it| it.what != EntryKind::End)
+        .is_none_or(|entry| entry.what != EntryKind::End)
     {
         return Ok(());
     }
     let known = |loss: &Loss| systems.memo().take_loss(&run.digest, loss);
     let own = steps(&run.history).collect();
     let concluded = conclude_all(plan, change, own, known, systems)?;
-    let notice = |(loss, step)| Notice::Loss { loss, step };
+    let notice = |LossTrial { loss, step }| Notice::Loss { loss, step };
     further_runs::append(run, concluded.steps.into_iter().map(notice).collect());
     run.cpu += concluded.cpu;
     concluded.result
@@ -85,7 +100,7 @@ pub(crate) fn decide(
 
 /// The conclusions about the stalled trials of one run, up to the first violation.
 pub(super) struct Concluded {
-    pub(super) steps: Vec<(Loss, LossStep)>,
+    pub(super) steps: Vec<LossTrial>,
     pub(super) cpu: Duration,
     /// The first error of a further run.
     pub(super) result: Result<(), Error>,
@@ -95,12 +110,14 @@ pub(super) struct Concluded {
 pub(super) fn conclude_all(
     plan: &Plan,
     change: &Change,
-    steps: Vec<(Loss, LossStep)>,
+    steps: Vec<LossTrial>,
     known: impl Fn(&Loss) -> Option<LossStep>,
     systems: &Systems,
 ) -> Result<Concluded, Error> {
-    let (mut conclusions, mut cpu, mut result) = (Vec::new(), Duration::ZERO, Ok(()));
-    for (loss, step) in steps {
+    let mut conclusions = Vec::new();
+    let mut cpu = Duration::ZERO;
+    let mut result = Ok(());
+    for LossTrial { loss, step } in steps {
         if !matches!(
             step,
             LossStep::Stalled(_) | LossStep::Busy(_) | LossStep::StillBusy(_)
@@ -118,13 +135,13 @@ pub(super) fn conclude_all(
                 change,
                 cut_off: plan.cut_off(),
             };
-            let (step, time) = further_runs::launch(job, plan, systems)?;
-            cpu += time;
-            Ok(step)
+            let rerun = further_runs::launch(job, plan, systems)?;
+            cpu += rerun.cpu;
+            Ok(rerun.step)
         };
-        match known(&loss).map_or_else(|| conclude((&loss, step), plan.duration, further), Ok) {
+        match known(&loss).map_or_else(|| conclude(&loss, step, plan.duration, further), Ok) {
             Ok(step) => {
-                conclusions.push((loss, step));
+                conclusions.push(LossTrial { loss, step });
                 if step.is_violation() {
                     break;
                 }
@@ -132,7 +149,10 @@ pub(super) fn conclude_all(
             Err(Error::Interrupted) => return Err(Error::Interrupted),
             Err(error) => {
                 result = result.and(Err(error));
-                conclusions.push((loss, LossStep::Undecided));
+                conclusions.push(LossTrial {
+                    loss,
+                    step: LossStep::Undecided,
+                });
             }
         }
     }
@@ -166,7 +186,8 @@ fn controls(loss: &Loss) -> Vec<Loss> {
 }
 
 fn conclude(
-    (loss, first): (&Loss, LossStep),
+    loss: &Loss,
+    first: LossStep,
     duration: Duration,
     mut further: impl FnMut(LossRun, Duration) -> Result<Option<LossStep>, Error>,
 ) -> Result<LossStep, Error> {
@@ -216,14 +237,16 @@ mod tests {
         ] {
             let further = |run: LossRun, _: Duration| {
                 Ok(Some(match run {
-                    LossRun::Control(it) if primary.is_none_or(|id| it.needed.contains(&id)) => {
+                    LossRun::Control(control)
+                        if primary.is_none_or(|id| control.needed.contains(&id)) =>
+                    {
                         LossStep::Survived(1)
                     }
                     _ => LossStep::Stalled(1),
                 }))
             };
             assert_eq!(
-                conclude((&loss, LossStep::Stalled(1)), CONTROL_LOAD, further).ok(),
+                conclude(&loss, LossStep::Stalled(1), CONTROL_LOAD, further).ok(),
                 Some(expected)
             );
         }
@@ -253,7 +276,7 @@ mod tests {
                 })
             };
             assert_eq!(
-                conclude((&loss, first), CONTROL_LOAD, further).ok(),
+                conclude(&loss, first, CONTROL_LOAD, further).ok(),
                 Some(expected)
             );
         }

@@ -52,14 +52,14 @@ pub(crate) fn decide(
 ) -> Result<(), Error> {
     let Some((resend, (record, None))) = plan
         .resend()
-        .and_then(|it| Some((it, resent(&run.history)?)))
+        .and_then(|resend| Some((resend, resent(&run.history)?)))
     else {
         return Ok(());
     };
     let mut reruns = ReferenceReruns::new(plan, change, systems);
     let comparison = match systems.memo().take_conclusion(&run.digest) {
         Some(comparison) => Ok(comparison),
-        None => conclude(&mut |it| reruns.run(it), resend, &record),
+        None => conclude(&mut |plan| reruns.run(plan), resend, &record),
     };
     run.cpu += reruns.cpu;
     further_runs::append(run, vec![Notice::Compared(comparison?.into())]);
@@ -115,10 +115,12 @@ fn compare_with_references(
     let mut references = examine(run_again, resend, record, false)?;
     let mut shown = record;
     // More time can only change the later responses.
-    let may_converge = references.iter().all(|it| it.difference.is_some())
+    let may_converge = references
+        .iter()
+        .all(|reference| reference.difference.is_some())
         && references
             .iter()
-            .any(|it| matches!(it.difference, Some(Difference::Later { .. })));
+            .any(|reference| matches!(reference.difference, Some(Difference::Later { .. })));
     let patient = Control {
         is_patient: true,
         ..Control::default()
@@ -131,27 +133,30 @@ fn compare_with_references(
                 &format!("a later response differed, but in a second run, {reason}"),
             ));
         }
-        (references, shown) = (examine(run_again, resend, rerun, true)?, rerun);
+        references = examine(run_again, resend, rerun, true)?;
+        shown = rerun;
     }
-    let matches = references.iter().filter(|it| it.difference.is_none());
-    let matching = matches.min_by_key(|it| it.doubt.is_some());
-    if let Some(reason) = matching.and_then(|it| it.doubt.as_ref()) {
+    let matches = references
+        .iter()
+        .filter(|reference| reference.difference.is_none());
+    let matching = matches.min_by_key(|reference| reference.doubt.is_some());
+    if let Some(reason) = matching.and_then(|reference| reference.doubt.as_ref()) {
         return Ok(account::doubtful(resend, reason));
     }
     // A reference that the tests have ended differs from every run.
     let abandoned = references
         .iter()
-        .find(|it| it.record.tests_waited.is_some());
+        .find(|reference| reference.record.tests_waited.is_some());
     if let (None, Some(reason)) = (
         matching,
-        abandoned.and_then(|it| it.record.unreached.as_ref()),
+        abandoned.and_then(|reference| reference.record.unreached.as_ref()),
     ) {
         let reason = format!("in an undisturbed run, {reason}");
         return Ok(account::doubtful(resend, &reason));
     }
     let mut renumbered = references
         .iter()
-        .filter_map(|it| compare::renumbering(resend, shown, it));
+        .filter_map(|reference| compare::renumbering(resend, shown, reference));
     if let (None, Some(reason)) = (matching, renumbered.next()) {
         return Ok(account::doubtful(resend, &reason));
     }
@@ -171,9 +176,17 @@ fn compare_with_references(
 
 /// Returns whether one of a pair has had a server error, although the first serial order has none.
 fn has_own_error(record: &ResendRecord, references: &[Reference]) -> bool {
-    let has_error =
-        |it: &ResendRecord| it.answers.iter().flatten().any(|it| it.status.is_unknown());
-    has_error(record) && references.first().is_some_and(|it| !has_error(&it.record))
+    let has_error = |record: &ResendRecord| {
+        record
+            .answers
+            .iter()
+            .flatten()
+            .any(|answer| answer.status.is_unknown())
+    };
+    has_error(record)
+        && references
+            .first()
+            .is_some_and(|reference| !has_error(&reference.record))
 }
 
 /// Compares `record` with the references that can explain it, up to the first that does so without a doubt.
@@ -183,7 +196,8 @@ fn examine(
     record: &ResendRecord,
     is_patient: bool,
 ) -> Result<Vec<Reference>, Error> {
-    let (mut all, mut noise) = (Vec::<Reference>::new(), Noise::default());
+    let mut all = Vec::<Reference>::new();
+    let mut noise = Noise::default();
     let orders = orders::candidates(resend, record, is_patient);
     // Most runs match a reference as it is, so the noise is learned only in a second pass.
     for learns in [false, true] {

@@ -50,7 +50,9 @@ pub(crate) struct Undisturbed<'a> {
 }
 
 fn has(record: &RunResult, kind: IncidentKind) -> bool {
-    record.violations().any(|it| it.kind == kind.name())
+    record
+        .violations()
+        .any(|violation| violation.kind == kind.name())
 }
 
 impl Undisturbed<'_> {
@@ -65,7 +67,8 @@ impl Undisturbed<'_> {
             .files
             .scenario(UNDISTURBED, test, launcher.executor.systems())?;
         let mut request = Request::of_loaded(&loaded, None, 0);
-        (request.cutoff, request.task.returns_output) = (cutoff, true);
+        request.cutoff = cutoff;
+        request.task.returns_output = true;
         launcher.run_once(&request)
     }
 
@@ -73,7 +76,8 @@ impl Undisturbed<'_> {
     pub(crate) fn run(
         &self,
         launcher: &Launcher<'_>,
-        (scope, number): (&Scope, u64),
+        scope: &Scope,
+        number: u64,
         cutoff: Option<Duration>,
     ) -> Result<(SeedRun, UndisturbedOutcome), Error> {
         let loaded = self
@@ -152,7 +156,7 @@ impl Undisturbed<'_> {
             ));
         }
         let test = scope.test().filter(|_| self.files.shares_process)?;
-        let cutoff = cutoff.map(|it| it.max(WHOLE_MIN));
+        let cutoff = cutoff.map(|cutoff| cutoff.max(WHOLE_MIN));
         let whole = self
             .whole
             .get_or_init(|| self.output_of(launcher, None, cutoff).ok());
@@ -160,7 +164,7 @@ impl Undisturbed<'_> {
         // The runner does not see the other kinds of failure.
         let runner = self.files.runner.filter(|_| has(IncidentKind::FailedTest));
         let has_passed = whole.record.verdict == RunStatus::Valid
-            || runner.is_some_and(|it| it.reports_pass(&whole.test.output, test));
+            || runner.is_some_and(|runner| runner.reports_pass(&whole.test.output, test));
         has_passed.then_some(UndisturbedOutcome::DependsOnOrder)
     }
 }

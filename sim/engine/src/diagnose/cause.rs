@@ -56,7 +56,7 @@ pub(crate) struct Investigation {
 
 /// Returns false if the user has turned the experiments off for all commands.
 pub(crate) fn is_enabled() -> bool {
-    std::env::var_os("SQUALL_CAUSES").is_none_or(|it| it != "0")
+    std::env::var_os("SQUALL_CAUSES").is_none_or(|value| value != "0")
 }
 
 /// Returns the hash by which a stored cause names the plan that was reduced.
@@ -96,7 +96,8 @@ fn on_bench<T>(
 /// the violation, or if the budget allows no run.
 pub(super) fn investigate(
     lab: &mut Lab<'_>,
-    (plan, target): (&Plan, &Target),
+    plan: &Plan,
+    target: &Target,
     budget: Budget<'_>,
     dir: Option<&Path>,
     adjust: impl FnOnce(&mut Cause),
@@ -106,8 +107,8 @@ pub(super) fn investigate(
         adjust(&mut found.cause);
         if !budget.is_cancelled() {
             // An archive or a shared directory may be read-only.
-            let dir = dir.filter(|it| tempfile::tempfile_in(it).is_ok());
-            bench.conclude(&mut found, dir.map(|it| it.join(Cause::DIR)).as_deref());
+            let dir = dir.filter(|dir| tempfile::tempfile_in(dir).is_ok());
+            bench.conclude(&mut found, dir.map(|dir| dir.join(Cause::DIR)).as_deref());
         }
         Some(found)
     })
@@ -125,14 +126,15 @@ pub(super) fn weaken(
         bench.wants_history = false;
         // Each step so far has left a plan that fails.
         _ = reduction.find_classes(bench);
-        Some(reduction.plan).filter(|it| it.faults != plan.faults)
+        Some(reduction.plan).filter(|reduced| reduced.faults != plan.faults)
     })
 }
 
 /// Returns whether the violation `target` of `plan` has any part of `place`, unless `budget` ends first.
 pub(crate) fn shares_place(
     lab: &mut Lab<'_>,
-    (plan, target): (&Plan, &Target),
+    plan: &Plan,
+    target: &Target,
     place: &[Place],
     budget: Budget<'_>,
 ) -> Result<Option<bool>, Error> {
@@ -210,13 +212,14 @@ fn inquire(
                 ..cause.clone()
             };
             if place::note_failed_calls(bench, &refined, &mut details).is_ok() {
-                (reduction, cause) = (refined, details);
+                reduction = refined;
+                cause = details;
             }
         }
         bench.ration = ration;
         cause.message = messages::needed(bench, &reduction).ok().flatten();
         let lateness = lateness::shortest(bench, &reduction).ok().flatten();
-        cause.late_ns = lateness.map(|it| it.as_nanos() as u64);
+        cause.late_ns = lateness.map(|lateness| lateness.as_nanos() as u64);
         cause.earlier_kill = window::latest_harmless(bench, &reduction).ok().flatten();
         bench.ration = None;
         break;
@@ -227,7 +230,10 @@ fn inquire(
         cause.add_requests(comparison);
     }
     // The run passes if only the data survives, whatever the other timings do.
-    let mut losses = cause.faults.iter_mut().filter(|it| it.need == POWER_LOSS);
+    let mut losses = cause
+        .faults
+        .iter_mut()
+        .filter(|fault| fault.need == POWER_LOSS);
     if let (Some(loss), None) = (losses.next(), losses.next()) {
         loss.is_certain |= !cause.signature.files.is_empty();
     }

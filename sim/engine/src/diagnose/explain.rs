@@ -106,7 +106,11 @@ impl Explanation {
                 plural(self.uncounted, "run")
             );
         }
-        text.extend(self.warnings.iter().map(|it| format!("Warning: {it}\n")));
+        text.extend(
+            self.warnings
+                .iter()
+                .map(|warning| format!("Warning: {warning}\n")),
+        );
         if let Some((from, to)) = self.damage {
             // Given an archive, `replay` would run the original plan.
             let (first_step, plan) = match self.origin {
@@ -196,7 +200,8 @@ pub fn explain(
     let saved = SavedRun::of_plan(&path).filter(|_| !is_unpacked);
     let reduced = match reduce(
         &mut runner.lab,
-        (&plan, saved.as_ref()),
+        &plan,
+        saved.as_ref(),
         &failure.exact,
         runner.budget,
     ) {
@@ -204,10 +209,11 @@ pub fn explain(
         other => other?,
     };
     // The further experiments name times, so they need a plan that the user can replay.
-    let smaller = (reduced.as_ref().zip(saved)).filter(|(it, saved)| {
-        it.cause.is_saved && path == saved.plan_path() && !budget.is_cancelled()
+    let smaller = (reduced.as_ref().zip(saved)).filter(|(reduced, saved)| {
+        reduced.cause.is_saved && path == saved.plan_path() && !budget.is_cancelled()
     });
-    let (mut shown, original) = (origin, plan.clone());
+    let mut shown = origin;
+    let original = plan.clone();
     if let Some((reduced, saved)) = smaller
         && let Some(found) = find_failure(
             &executor,
@@ -216,9 +222,11 @@ pub fn explain(
         )?
     {
         let file = cause_run(&saved).plan_path();
-        (plan, (failure, history), name) =
-            (reduced.plan.clone(), found, file.display().to_string());
-        (shown, runner.lab.runs) = (PlanOrigin::File, runner.lab.runs + 1);
+        plan = reduced.plan.clone();
+        (failure, history) = found;
+        name = file.display().to_string();
+        shown = PlanOrigin::File;
+        runner.lab.runs += 1;
     }
     runner.report(Finding::Plan {
         name: single_line(&name),
@@ -229,7 +237,7 @@ pub fn explain(
         at: failure.at,
         summary: failure.summary.clone(),
     });
-    let cause = reduced.map(|it| it.cause);
+    let cause = reduced.map(|reduced| reduced.cause);
     response::trace_response(&mut runner, &plan, Response::of(&failure, &history))?;
     experiments::report_cause(&mut runner, &original, cause.as_ref());
     let reused = experiments::measure_rate(&mut runner, &original, store)?;

@@ -31,7 +31,7 @@ pub(crate) fn stored(
     let summary = FailureSummary::from_json(&input::read(&run.summary_path()).ok()?).ok()?;
     let (_, cause) = summary
         .tested_cause()
-        .filter(|it| it.0 == target.violation.checker)?;
+        .filter(|(checker, _)| *checker == target.violation.checker)?;
     Some(Investigation {
         cause: Cause {
             is_saved: true,
@@ -56,7 +56,8 @@ fn still_fails(lab: &mut Lab<'_>, found: &Investigation, target: &Target) -> boo
 /// Returns the stored cause of `plan`, or of the plan of `saved` from which that was shrunk, if it is
 /// that of the present programs.
 pub(crate) fn confirmed(
-    (plan, saved): (&Plan, &SavedRun),
+    plan: &Plan,
+    saved: &SavedRun,
     target: &Target,
     systems: &Systems,
 ) -> Option<Investigation> {
@@ -72,28 +73,36 @@ pub(crate) fn confirmed(
 /// or if the budget allows no run.
 pub(crate) fn reduce(
     lab: &mut Lab<'_>,
-    (plan, saved): (&Plan, Option<&SavedRun>),
+    plan: &Plan,
+    saved: Option<&SavedRun>,
     target: &Target,
     budget: Budget<'_>,
 ) -> Result<Option<Investigation>, Error> {
     if !is_enabled() {
         return Ok(None);
     }
-    let (systems, hash) = (lab.executor.systems(), Some(plan_hash(plan)));
-    let earlier = saved.and_then(|it| stored(it, target, systems));
-    let is_finished = |it: &Investigation| {
-        it.cause.extent == Extent::Complete
-            && it.cause.untested.is_empty()
-            && saved.is_some_and(|saved| is_current(&cause_run(saved), &it.plan, systems))
+    let systems = lab.executor.systems();
+    let hash = Some(plan_hash(plan));
+    let earlier = saved.and_then(|saved| stored(saved, target, systems));
+    let is_finished = |investigation: &Investigation| {
+        investigation.cause.extent == Extent::Complete
+            && investigation.cause.untested.is_empty()
+            && saved
+                .is_some_and(|saved| is_current(&cause_run(saved), &investigation.plan, systems))
     };
     // The result for a shrunk plan does not replace that for the original one.
-    let is_foreign = |it: &Investigation| it.cause.plan_sha256 != hash && is_finished(it);
-    let is_own = |it: &&SavedRun| {
-        it.load_plan(systems)
-            .is_ok_and(|it| Some(plan_hash(&it)) == hash)
+    let is_foreign = |investigation: &Investigation| {
+        investigation.cause.plan_sha256 != hash && is_finished(investigation)
     };
-    let dir = saved.filter(|it| is_own(it) || !earlier.as_ref().is_some_and(is_foreign));
-    let earlier = earlier.filter(|it| it.cause.plan_sha256 == hash && still_fails(lab, it, target));
+    let is_own = |saved: &&SavedRun| {
+        saved
+            .load_plan(systems)
+            .is_ok_and(|saved_plan| Some(plan_hash(&saved_plan)) == hash)
+    };
+    let dir = saved.filter(|saved| is_own(saved) || !earlier.as_ref().is_some_and(is_foreign));
+    let earlier = earlier.filter(|investigation| {
+        investigation.cause.plan_sha256 == hash && still_fails(lab, investigation, target)
+    });
     let (start, harmless) = match earlier {
         Some(earlier) if is_finished(&earlier) => return Ok(Some(earlier)),
         Some(earlier) => (earlier.plan, earlier.cause.harmless),
@@ -101,7 +110,8 @@ pub(crate) fn reduce(
     };
     investigate(
         lab,
-        (&start, target),
+        &start,
+        target,
         budget,
         dir.map(SavedRun::dir),
         |cause| {

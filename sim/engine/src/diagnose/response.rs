@@ -33,8 +33,11 @@ pub(super) fn traffic(
     systems: &Systems,
 ) -> Result<Traffic, Error> {
     let mut options = RunOptions::default();
-    (options.trace, options.until) = (Some(window), Some(window.1));
-    Ok(simulate::from_start(plan, systems.get(&plan.system)?, options)?.1)
+    options.trace = Some(window);
+    let (_, end) = window;
+    options.until = Some(end);
+    let (_, traffic) = simulate::from_start(plan, systems.get(&plan.system)?, options)?;
+    Ok(traffic)
 }
 
 impl Response {
@@ -63,10 +66,8 @@ impl Response {
     /// Runs `plan`, which has this response, in this process.
     pub(super) fn trace(&self, plan: &Plan, systems: &Systems) -> Result<ResponseTrace, Error> {
         let end = self.responded + std::time::Duration::from_micros(1);
-        let (events, client) = (
-            traffic(plan, (self.invoked, end), systems)?.events,
-            Party::Client(self.client),
-        );
+        let events = traffic(plan, (self.invoked, end), systems)?.events;
+        let client = Party::Client(self.client);
         let indexes = causal_chain(&events, client, self.responded);
         let chain = Vec::from_iter(indexes.iter().map(|index| &events[*index]));
         let leaves_node = chain.iter().any(|event| {

@@ -148,7 +148,8 @@ impl fmt::Display for ShrinkReport {
             (Some(_), false) => "",
         };
         let rate = describe_rate(self.tally());
-        let (runs, cpu_s) = (plural(self.runs as usize, "run"), self.cpu_s);
+        let runs = plural(self.runs as usize, "run");
+        let cpu_s = self.cpu_s;
         writeln!(f, "{rate}; {runs}, {cpu_s:.1} CPU-seconds{note}")?;
         write!(f, "{}", CommandLine::replay(&self.path))
     }
@@ -184,7 +185,8 @@ pub fn shrink(
     if !bundle::is_archive(path) {
         return shrink_within(path, options, systems, budget, on_progress);
     }
-    let (input, mut options) = (RunInput::open(path)?, options.clone());
+    let input = RunInput::open(path)?;
+    let mut options = options.clone();
     options
         .out
         .get_or_insert_with(|| path.with_extension("min.yaml"));
@@ -204,7 +206,8 @@ pub(crate) fn shrink_within(
     budget: Budget<'_>,
     on_progress: &(dyn Fn(ShrinkProgress) + Sync),
 ) -> Result<ShrinkReport, Error> {
-    let (path, cancel) = (plan_path(path), budget.cancel);
+    let path = plan_path(path);
+    let cancel = budget.cancel;
     if options.out.is_none() && !path.ends_with("plan.yaml") {
         // In a directory of scenarios, sweeps would run the shrunk plan under the scenario's name.
         return Err(Error::Usage(format!(
@@ -223,11 +226,14 @@ pub(crate) fn shrink_within(
         })
     };
     let mut origin = Origin::saved(&path, &plan, &selection, systems).map_or_else(fresh, Ok)?;
-    let (mut failure, mut runs) = (origin.failure.clone(), u64::from(!origin.is_stored));
-    let (cause, is_weakest) = origin.cause(&path, systems).unzip();
-    let mut has_weakest_faults = is_weakest == Some(true);
-    let mut plan_of_cause = cause.as_ref().map(|it| it.plan.clone());
-    origin = cause.unwrap_or(origin);
+    let mut failure = origin.failure.clone();
+    let mut runs = u64::from(!origin.is_stored);
+    let cause = origin.cause(&path, systems);
+    let mut has_weakest_faults = cause.as_ref().is_some_and(|cause| cause.is_weakest);
+    let mut plan_of_cause = cause.as_ref().map(|cause| cause.origin.plan.clone());
+    if let Some(cause) = cause {
+        origin = cause.origin;
+    }
     let (
         mut shrunk,
         Found {
@@ -251,7 +257,8 @@ pub(crate) fn shrink_within(
             }
             runs += 1;
         }
-        (origin, has_weakest_faults) = (fresh()?, false);
+        origin = fresh()?;
+        has_weakest_faults = false;
         failure = origin.failure.clone();
     };
     let target = failure.exact.clone();
@@ -270,7 +277,10 @@ pub(crate) fn shrink_within(
         })
     };
     let mut lab = Lab::new(&executor, &on_progress);
-    let may_weaken = shrunk.faults.iter().any(|it| it.fault.weaker().is_some());
+    let may_weaken = shrunk
+        .faults
+        .iter()
+        .any(|fault| fault.fault.weaker().is_some());
     if !has_weakest_faults && may_weaken && cause::is_enabled() {
         match cause::weaken(&mut lab, &shrunk, &target, budget.share(WEAKENING_SHARE)) {
             Ok(Some(weaker)) => shrunk = weaker,
@@ -284,7 +294,8 @@ pub(crate) fn shrink_within(
     let mut sample = Sample::new(&shrunk, Timings::AfterSetup, !target.is_plain());
     let measured = lab.measure(
         &target,
-        (&shrunk, &mut sample),
+        &shrunk,
+        &mut sample,
         VALIDATION_SEEDS,
         budget,
         |_| false,
@@ -348,16 +359,21 @@ fn run_from_scratch(
     if !shrunk.has_setup_phase() && budget.is_spent() {
         return Ok(None);
     }
-    let job = SaveTracedJob(saved.map(|saved| saved.dir().into()), target.clone());
+    let job = SaveTracedJob {
+        dir: saved.map(|saved| saved.dir().into()),
+        target: target.clone(),
+    };
     match lab.run(job, shrunk) {
         Err(Error::Interrupted) => Ok(None),
         Err(error) => Err(error),
-        Ok((false, _)) if shrunk.has_setup_phase() => Err(Error::NonDeterminism(
-            "the shrunk plan failed in a clone, but not from scratch. Set SQUALL_CLONES=0 and \
+        Ok(traced) if !traced.has_violation && shrunk.has_setup_phase() => {
+            Err(Error::NonDeterminism(
+                "the shrunk plan failed in a clone, but not from scratch. Set SQUALL_CLONES=0 and \
              shrink again"
-                .to_string(),
-        )),
-        Ok((_, own)) => {
+                    .to_string(),
+            ))
+        }
+        Ok(TracedRun { own, .. }) => {
             lab.trust(&own);
             Ok(Some(own))
         }
@@ -387,22 +403,32 @@ fn describe_size(size: &PlanSize) -> String {
 }
 
 /// A job that runs a plan and saves the run in the given directory, including the messages sent
-/// during the final [`TRACE_WINDOW`]. It returns whether the run has the violation, and the run.
+/// during the final [`TRACE_WINDOW`].
 #[derive(Serialize, Deserialize)]
-pub(crate) struct SaveTracedJob(Option<OsString>, Target);
+pub(crate) struct SaveTracedJob {
+    dir: Option<OsString>,
+    target: Target,
+}
+
+#[derive(Serialize, Deserialize)]
+pub(crate) struct TracedRun {
+    has_violation: bool,
+    own: OwnRun,
+}
 
 impl Job for SaveTracedJob {
     const NAME: &'static str = "save-traced";
-    type Output = (bool, OwnRun);
+    type Output = TracedRun;
 
     fn execute(self, plan: &Plan, systems: &Systems) -> Result<Self::Output, Error> {
         let from = SimTime(0) + plan.duration.saturating_sub(TRACE_WINDOW);
         let recording = Recording::new(plan, systems)?;
         let checked = recording.run_traced(plan, (from, SimTime::MAX), systems)?;
-        if let Some(dir) = &self.0 {
+        if let Some(dir) = &self.dir {
             save_recorded_to(plan, None, &checked, &recording, Path::new(dir))?;
         }
         let own = OwnRun::recorded(plan, &checked, &recording);
-        Ok((self.1.find(&checked).is_some(), own))
+        let has_violation = self.target.find(&checked).is_some();
+        Ok(TracedRun { has_violation, own })
     }
 }

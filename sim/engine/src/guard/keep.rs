@@ -108,7 +108,8 @@ impl Default for MeasureOptions {
 /// }
 /// ```
 pub fn keep(path: &Path, options: &KeepOptions, systems: &Systems) -> Result<PathBuf, Error> {
-    let (limits, cancel) = (MeasureOptions::default(), AtomicBool::new(false));
+    let limits = MeasureOptions::default();
+    let cancel = AtomicBool::new(false);
     Ok(keep_measured(path, options, &limits, systems, &cancel, &|_| {})?.path)
 }
 
@@ -128,22 +129,21 @@ pub fn keep_measured(
     let budget = Budget::start(limits.budget, cancel).with_work(systems.work_budget);
     let opened = RunInput::open(path)?;
     let file = regression::observant_plan_path(&opened.path, systems)?;
-    let (plan, source) = (load_plan(&file, systems)?, input::read(&file)?);
+    let plan = load_plan(&file, systems)?;
+    let source = input::read(&file)?;
     if regression::lacks_observers(&plan, &source) {
         return Err(Error::invalid_file(&file, regression::NO_OBSERVERS));
     }
-    let (name, out) = destination(&plan, options)?;
+    let Destination { name, path: out } = destination(&plan, options)?;
 
     let store = Store::open(&file, &source)?;
-    let recorded = regression::recorded(&plan, (&file, &source), &store)?;
+    let recorded = regression::recorded(&plan, &file, &source, &store)?;
     let saved = saved_target(&file)?
         .or_else(|| Target::of_regression(&recorded).filter(|_| !recorded.except.is_empty()));
     let finds_later = saved.iter().any(|target| !target.is_plain());
 
-    let (executor, stored) = (
-        Executor::new(systems, limits.jobs, cancel),
-        without_regression(plan),
-    );
+    let executor = Executor::new(systems, limits.jobs, cancel);
+    let stored = without_regression(plan);
     let mut lab = Lab::new(&executor, on_progress);
     let own = lab.run_own(&stored, finds_later)?;
     let choose = |number: u64, result: &RunResult| {
@@ -152,15 +152,16 @@ pub fn keep_measured(
             .or_else(|| main_target(&stored, &recorded, result));
         Some((
             number,
-            target.filter(|it| it.is_in(result))?,
+            target.filter(|target| target.is_in(result))?,
             result.clone(),
         ))
     };
     // The plan's own timing fails, unless the code has changed since the plan was saved.
-    let (mut found, mut number) = (choose(0, &own.result), 0);
+    let mut found = choose(0, &own.result);
+    let mut number = 0;
     let experiment = Experiment::from(stored.clone());
     if found.is_none() {
-        let others = (1..recorded.attempts).map(|it| experiment.under(Timings::Whole, it));
+        let others = (1..recorded.attempts).map(|timing| experiment.under(Timings::Whole, timing));
         lab.results(others, finds_later, budget, |result| {
             number += 1;
             found = choose(number, &result);
@@ -172,7 +173,8 @@ pub fn keep_measured(
     let own_target = main_target(&stored, &any, &own.result).filter(|_| saved.is_none());
     let found = found.or_else(|| Some((0, own_target?, own.result.clone())));
     let Some((number, target, first)) = found else {
-        let (name, operation) = (opened.display_name(&file), "keep");
+        let name = opened.display_name(&file);
+        let operation = "keep";
         return Err(match lab.missing_file {
             _ if budget.is_cancelled() => Error::Interrupted,
             Some(aborted) => Error::Aborted(aborted),
@@ -201,7 +203,8 @@ pub fn keep_measured(
     let reduce = || {
         reduce::reduce(
             &mut lab,
-            (&given.plan, run.as_ref()),
+            &given.plan,
+            run.as_ref(),
             &target,
             budget.share(REDUCTION_SHARE),
         )
@@ -210,15 +213,18 @@ pub fn keep_measured(
         Err(Error::Interrupted) => None,
         other => other?.flatten(),
     };
-    let lost = reduced.as_ref().map_or(vec![], |it| it.cause.lost.clone());
-    let smaller = reduced.as_ref().map(|it| it.plan.clone());
-    let smaller = smaller.filter(|it| !is_small && !is_same_load(it, &given.plan));
-    let mut better = smaller.map(|it| candidate(it, KeptPlan::Reduced));
+    let lost = reduced
+        .as_ref()
+        .map_or(vec![], |reduced| reduced.cause.lost.clone());
+    let smaller = reduced.as_ref().map(|reduced| reduced.plan.clone());
+    let smaller = smaller.filter(|plan| !is_small && !is_same_load(plan, &given.plan));
+    let mut better = smaller.map(|plan| candidate(plan, KeptPlan::Reduced));
     let cause = reduced
-        .or_else(|| reduce::confirmed((&given.plan, run.as_ref()?), &target, systems))
-        .map(|it| it.cause);
-    let harmless = cause.as_ref().map_or(&[][..], |it| &it.harmless);
-    let (mut alternatives, shrunk) = (Vec::new(), is_small.then(|| fault_ids(&stored)));
+        .or_else(|| reduce::confirmed(&given.plan, run.as_ref()?, &target, systems))
+        .map(|reduced| reduced.cause);
+    let harmless = cause.as_ref().map_or(&[][..], |cause| &cause.harmless);
+    let mut alternatives = Vec::new();
+    let shrunk = is_small.then(|| fault_ids(&stored));
     if !limits.exact {
         let original = plan_path(&opened.path);
         if original != file && original.exists() {
@@ -250,20 +256,18 @@ pub fn keep_measured(
     // A replacement must have failed under at least one other timing.
     let better = aimed
         .or(better)
-        .filter(|it| it.sample.tally(&target).failed > 0);
+        .filter(|candidate| candidate.sample.tally(&target).failed > 0);
     store.save(&stored, Some(&own), &given.sample, systems);
 
-    let (kept, own_run) = (
-        better.as_ref().unwrap_or(&given),
-        better.is_none().then_some(&first),
-    );
+    let kept = better.as_ref().unwrap_or(&given);
+    let own_run = better.is_none().then_some(&first);
     let runs: Vec<&RunResult> = kept.sample.results.iter().chain(own_run).collect();
     let attempt_cpu_s = runs.iter().map(|run| run.cpu_s).sum::<f64>() / runs.len() as f64;
     let attempt_work = runs.iter().map(|run| run.cost()).sum::<u64>() / runs.len().max(1) as u64;
     let (failing, others): (Vec<_>, Vec<_>) = runs.into_iter().partition(|run| target.is_in(run));
     let by_work = limits
         .max_work
-        .map_or(u64::MAX, |it| it / attempt_work.max(1));
+        .map_or(u64::MAX, |max_work| max_work / attempt_work.max(1));
     let affordable = by_work.min((limits.max_cost.as_secs_f64() / attempt_cpu_s) as u64);
     let mut regression = settings(kept, &target, &failing, affordable);
     let sufficient = cause
@@ -274,14 +278,14 @@ pub fn keep_measured(
     require_only_needed(&mut regression, &fault_ids(&kept.plan), sufficient);
     let place = cause
         .iter()
-        .flat_map(|it| &it.signature.place)
-        .filter(|it| it.is_testable());
+        .flat_map(|cause| &cause.signature.place)
+        .filter(|part| part.is_testable());
     regression.place = place.map(ToString::to_string).collect();
     if may_vary && timed.profile().binary.is_some() && !timed.runs_test() && !budget.is_cancelled()
     {
         // Without faults, the calls depend only on the amount of work.
         let survey = with_faults(&timed, |_| false).and_then(|calm| Survey::of(&calm, &mut lab));
-        regression.calls = survey.map_or(vec![], |it| it.rare_calls());
+        regression.calls = survey.map_or(vec![], |survey| survey.rare_calls());
     }
 
     let mut scenario = regression::with_reduced(kept.plan.clone(), false).into_scenario();
@@ -293,7 +297,8 @@ pub fn keep_measured(
             .all(|run| run.events.contains_key(event.name()))
     };
     scenario.sometimes.retain(is_reached);
-    (scenario.name, scenario.regression) = (name, Some(regression.clone()));
+    scenario.name = name;
+    scenario.regression = Some(regression.clone());
     let text = comments(&source, kept) + &scenario.to_yaml_text();
     fs::create_dir_all(&options.dir).map_err(Error::io(&options.dir))?;
     atomic::create(&out, &text).map_err(Error::io(&out))?;
@@ -304,16 +309,17 @@ pub fn keep_measured(
     let ids = anchors::groups(&timed)
         .concat()
         .into_iter()
-        .map(|(index, _)| &timed.planned_faults()[index].id);
+        .map(|fault| &timed.planned_faults()[fault.index].id);
     let triggers =
         Vec::from_iter(ids.filter_map(|id| regression::describe_trigger(&kept.plan, id)));
     // The regression does not distinguish the symptoms of one violation.
     let recorded = Target::of_regression(&regression);
     let others = others
         .iter()
-        .filter(|run| !recorded.iter().any(|it| it.is_in(run)));
+        .filter(|run| !recorded.iter().any(|target| target.is_in(run)));
     let fingerprints = others.filter_map(|run| run.fingerprint.as_deref());
-    let variations = regression::variations(&kept.plan, &regression).map_or(0, |it| it.1);
+    let variations =
+        regression::variations(&kept.plan, &regression).map_or(0, |varied| varied.count);
     Ok(KeepReport {
         path: out,
         regression,
@@ -339,12 +345,12 @@ fn without_faults(plan: &Plan, ids: &[String]) -> Plan {
 }
 
 fn fault_ids(plan: &Plan) -> Vec<String> {
-    Vec::from_iter(plan.planned_faults().iter().map(|it| it.id.clone()))
+    Vec::from_iter(plan.planned_faults().iter().map(|fault| fault.id.clone()))
 }
 
 /// Returns the ids of the faults that were left when the search for `cause` ended.
 fn sufficient_faults(cause: &Cause) -> Vec<String> {
-    let needed = cause.faults.iter().map(|it| &it.id);
+    let needed = cause.faults.iter().map(|fault| &fault.id);
     needed.chain(&cause.untested).cloned().collect()
 }
 
@@ -371,8 +377,13 @@ fn is_same_load(a: &Plan, b: &Plan) -> bool {
         == (&b.faults, &b.workloads, b.duration, b.warm_up_key())
 }
 
+struct Destination {
+    name: String,
+    path: PathBuf,
+}
+
 /// Returns the regression's name and path. Fails if the name is invalid or taken.
-fn destination(plan: &Plan, options: &KeepOptions) -> Result<(String, PathBuf), Error> {
+fn destination(plan: &Plan, options: &KeepOptions) -> Result<Destination, Error> {
     let default_name = || format!("{}-{}", plan.name, plan.seed.as_deref().unwrap_or("plan"));
     let name = options.name.clone().unwrap_or_else(default_name);
     if !is_valid_name(&name) {
@@ -382,17 +393,17 @@ fn destination(plan: &Plan, options: &KeepOptions) -> Result<(String, PathBuf), 
     if path.exists() {
         return Err(Error::RegressionExists { path });
     }
-    Ok((name, path))
+    Ok(Destination { name, path })
 }
 
 /// Returns the violation to keep, given the result of an attempt.
 fn main_target(plan: &Plan, recorded: &Regression, result: &RunResult) -> Option<Target> {
     let is_recorded = |violation: String| recorded.violation == Some(violation);
     // The first finding is the run's main one.
-    let main = result.violations().min_by_key(|it| {
+    let main = result.violations().min_by_key(|finding| {
         (
-            !is_recorded(it.violation()),
-            plan.expect.checker() != Some(&it.checker),
+            !is_recorded(finding.violation()),
+            plan.expect.checker() != Some(&finding.checker),
         )
     })?;
     // Another timing may expose an unrelated bug.
@@ -428,7 +439,7 @@ fn settings(
         .filter(|_| conditions.is_empty())
         .cloned();
     let variations = affordable.saturating_sub(regression.attempts) / nearby::COST;
-    regression.variations = Some(variations).filter(|it| *it < regression::VARIATIONS);
+    regression.variations = Some(variations).filter(|count| *count < regression::VARIATIONS);
     if !kept.plan.faults.is_empty() {
         let waits = kept.plan.wait_ids().into_iter().map(String::from);
         let ids = fault_ids(&kept.plan).into_iter().chain(waits);
@@ -484,11 +495,12 @@ mod tests {
             (&["c", "a"], "a"),
         ] {
             let mut regression = Regression::new(1);
-            (regression.faults, regression.after_startup) = (Some(ids("a b")), true);
+            regression.faults = Some(ids("a b"));
+            regression.after_startup = true;
             require_only_needed(
                 &mut regression,
                 &ids("a b"),
-                sufficient.iter().map(|it| ids(it)),
+                sufficient.iter().map(|names| ids(names)),
             );
             assert_eq!(regression.faults, Some(ids(required)), "{sufficient:?}");
             assert_eq!(regression.after_startup, !required.is_empty());

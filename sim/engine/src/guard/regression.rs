@@ -59,19 +59,28 @@ pub fn describe_attempt(plan: &Plan, regression: &Regression, number: u64) -> St
     }
 }
 
-/// Returns the violation that a regression's variations look for, and their number in a sweep.
-pub(crate) fn variations(plan: &Plan, regression: &Regression) -> Option<(Target, u64)> {
+/// The variations of a regression in a sweep.
+pub(crate) struct Variations {
+    /// The violation that they look for.
+    target: Target,
+    pub(crate) count: u64,
+}
+
+/// Returns the variations of a regression, unless it has no violation that allows them.
+pub(crate) fn variations(plan: &Plan, regression: &Regression) -> Option<Variations> {
     let mut current = regression.clone();
-    current.violation = (current.violation).map(|it| current_fingerprint(&it).into_owned());
-    let target = Target::of_regression(&current).filter(|it| may_vary(plan, Some(it)))?;
-    Some((target, regression.variations.unwrap_or(VARIATIONS)))
+    current.violation =
+        (current.violation).map(|fingerprint| current_fingerprint(&fingerprint).into_owned());
+    let target = Target::of_regression(&current).filter(|target| may_vary(plan, Some(target)))?;
+    let count = regression.variations.unwrap_or(VARIATIONS);
+    Some(Variations { target, count })
 }
 
 /// Returns the checker that must reach a verdict to show that the bug is gone. Assertions and crashes
 /// count even without theirs.
 pub(crate) fn guarding_checker(regression: &Regression) -> Option<&str> {
     let (checker, _) = regression.violation.as_deref()?.split_once('/')?;
-    Some(checker).filter(|it| *it != "no-panic")
+    Some(checker).filter(|checker| *checker != "no-panic")
 }
 
 /// Returns true if the faults that the bug needs all took effect in `run`, and its checker tested it.
@@ -83,7 +92,7 @@ pub(crate) fn has_situation(plan: &Plan, regression: &Regression, run: &RunResul
         && invariant::why_untested(regression, std::slice::from_ref(run)).is_none()
         && match &regression.faults {
             Some(required) => required.iter().all(took_effect),
-            None => all.is_empty() || all.iter().any(|it| took_effect(&it.id)),
+            None => all.is_empty() || all.iter().any(|fault| took_effect(&fault.id)),
         }
 }
 
@@ -91,22 +100,23 @@ pub(crate) fn has_situation(plan: &Plan, regression: &Regression, run: &RunResul
 /// whether its event came.
 pub(crate) fn has_occurred(plan: &Plan, run: &RunResult, id: &str) -> bool {
     match plan.wait_ids().contains(&id) {
-        true => run.missed.iter().all(|it| it != id),
+        true => run.missed.iter().all(|missed| missed != id),
         false => run.named.contains_key(id),
     }
 }
 
 /// Describes what the fault with this id waits for, if it has a trigger.
 pub(crate) fn describe_trigger(plan: &Plan, id: &str) -> Option<String> {
-    if let Some(step) = plan.steps().into_iter().find(|it| it.id == id) {
+    if let Some(step) = plan.steps().into_iter().find(|step| step.id == id) {
         let event = single_line(step.wait?.0.name());
         return Some(format!("`{id}` waits for {event}"));
     }
-    let fault = plan.planned_faults().iter().find(|it| it.id == id)?;
+    let fault = plan.planned_faults().iter().find(|fault| fault.id == id)?;
     let PlannedStart::On(trigger) = fault.start else {
         return None;
     };
-    let (event, count) = (single_line(trigger.event.name()), trigger.count);
+    let event = single_line(trigger.event.name());
+    let count = trigger.count;
     let delay = (!trigger.after.is_zero())
         .then(|| format!(", and then {}", format_duration(trigger.after)));
     Some(format!(
@@ -134,13 +144,17 @@ pub(crate) const NO_OBSERVERS: &str = "this plan may have lost requests that wou
 
 /// Returns whether `plan`, whose text is `source`, may have lost requests that would expose a wrong fix.
 pub(crate) fn lacks_observers(plan: &Plan, source: &str) -> bool {
-    let pair = plan.resend().filter(|it| it.request.is_some());
-    pair.is_some_and(|it| it.reduced.unwrap_or_else(|| header::is_reduced(source)))
+    let pair = plan.resend().filter(|resend| resend.request.is_some());
+    pair.is_some_and(|resend| resend.reduced.unwrap_or_else(|| header::is_reduced(source)))
 }
 
 /// States in a pair or a cut whether it [`lacks_observers`].
 pub(crate) fn with_reduced(plan: Plan, is_reduced: bool) -> Plan {
-    let Some(mut resend) = plan.resend().filter(|it| it.request.is_some()).cloned() else {
+    let Some(mut resend) = plan
+        .resend()
+        .filter(|resend| resend.request.is_some())
+        .cloned()
+    else {
         return plan;
     };
     resend.reduced = Some(is_reduced);
@@ -150,7 +164,8 @@ pub(crate) fn with_reduced(plan: Plan, is_reduced: bool) -> Plan {
 
 /// Returns the smallest plan file at `path`, except that a saved pair or cut has all its requests.
 pub(crate) fn observant_plan_path(path: &Path, systems: &Systems) -> Result<PathBuf, Error> {
-    let (smallest, own) = (smallest_plan_path(path)?, plan_path(path));
+    let smallest = smallest_plan_path(path)?;
+    let own = plan_path(path);
     let is_replaced =
         own != smallest && own.exists() && load_plan(&smallest, systems)?.resend().is_some();
     Ok(if is_replaced { own } else { smallest })
@@ -160,7 +175,8 @@ pub(crate) fn observant_plan_path(path: &Path, systems: &Systems) -> Result<Path
 /// `regression` section, or else its samples, or else its comments. The violation has its current name.
 pub(crate) fn recorded(
     plan: &Plan,
-    (file, source): (&Path, &str),
+    file: &Path,
+    source: &str,
     store: &Store,
 ) -> Result<Regression, Error> {
     let mut recorded = plan
@@ -202,7 +218,9 @@ pub fn settings(loaded: &LoadedScenario, path: &Path) -> Option<Regression> {
 /// regression.
 pub(crate) fn runs(loaded: &LoadedScenario, path: &Path) -> Option<u64> {
     let settings = settings(loaded, path)?;
-    Some(settings.attempts + variations(&loaded.plan(0), &settings).map_or(0, |it| it.1))
+    Some(
+        settings.attempts + variations(&loaded.plan(0), &settings).map_or(0, |varied| varied.count),
+    )
 }
 
 /// Returns true if the attempts are known to detect the bug with less than 99% probability.
@@ -280,7 +298,7 @@ pub(crate) fn why_untested(
              `regression.faults`",
             idle.join("`, `"),
             plural(attempts.len(), "timing"),
-            trigger.map_or(String::new(), |it| format!(": {it}"))
+            trigger.map_or(String::new(), |trigger| format!(": {trigger}"))
         )
     })
 }
@@ -290,11 +308,11 @@ fn missing_check<'r>(plan: &Plan, regression: &'r Regression) -> Option<&'r str>
     regression
         .violation
         .as_ref()
-        .filter(|it| *it == "no-panic/failed-check")?;
+        .filter(|violation| *violation == "no-panic/failed-check")?;
     let mut checks = plan
         .commands()
         .iter()
-        .filter(|it| it.phase == CommandPhase::Check);
+        .filter(|command| command.phase == CommandPhase::Check);
     let name = regression.cause.as_deref();
     let exists = checks.any(|check| name.is_none_or(|name| name == check.name));
     (!exists).then(|| name.unwrap_or("?"))
@@ -305,11 +323,11 @@ fn missing_command<'r>(plan: &Plan, regression: &'r Regression) -> Option<&'r st
     regression
         .violation
         .as_ref()
-        .filter(|it| *it == "no-panic/failed-command")?;
+        .filter(|violation| *violation == "no-panic/failed-command")?;
     let name = regression.cause.as_deref()?;
     plan.chosen_commands()
         .iter()
-        .all(|it| it.name != name)
+        .all(|command| command.name != name)
         .then_some(name)
 }
 
@@ -341,12 +359,13 @@ pub(crate) fn sweep_attempts(
     let varied = variations(plan, regression).filter(|_| !results.iter().any(is_decisive));
     for (target, index) in varied
         .iter()
-        .flat_map(|it| (0..it.1).map(move |n| (&it.0, n)))
+        .flat_map(|varied| (0..varied.count).map(move |n| (&varied.target, n)))
     {
         let Some(mut result) = attempt(nearby::FIRST + index)? else {
             return Ok(None);
         };
-        (cpu_s, work) = (cpu_s + result.cpu_s, work + result.work);
+        cpu_s += result.cpu_s;
+        work += result.work;
         if target.is_in(&result) {
             let about = describe_attempt(plan, regression, nearby::FIRST + index);
             let note = result.notes.entry("harness".to_string());
@@ -362,9 +381,11 @@ pub(crate) fn sweep_attempts(
     }
     let mut made = results[0].made.clone();
     made.iter_mut()
-        .for_each(|it| it.took_s = unix_ms().saturating_sub(it.at) as f64 / 1e3);
+        .for_each(|made| made.took_s = unix_ms().saturating_sub(made.at) as f64 / 1e3);
     let mut result = combine(plan, regression, results, known);
-    (result.made, result.cpu_s, result.work) = (made, round_cpu_s(cpu_s), work);
+    result.made = made;
+    result.cpu_s = round_cpu_s(cpu_s);
+    result.work = work;
     Ok(Some(result))
 }
 
@@ -427,19 +448,23 @@ pub fn run_attempts(
     cancel: &AtomicBool,
     on_progress: &(dyn Fn(AttemptProgress) + Sync),
 ) -> Result<AttemptsOutcome, Error> {
-    let (executor, budget) = (
-        Executor::new(systems, 1, cancel),
-        Budget::start(Duration::MAX, cancel),
-    );
-    let (experiment, mut results) = (Experiment::from(plan.clone()), Vec::new());
+    let executor = Executor::new(systems, 1, cancel);
+    let budget = Budget::start(Duration::MAX, cancel);
+    let experiment = Experiment::from(plan.clone());
+    let mut results = Vec::new();
     let attempts = (0..regression.attempts).map(|number| experiment.under(Timings::Whole, number));
     let mut lab = Lab::new(&executor, on_progress);
     lab.results(attempts, false, budget, |result| {
         results.push(result);
         results.last().is_some_and(is_decisive)
     })?;
-    let mut decisive = results.iter().position(is_decisive).map(|it| it as u64);
-    if let Some((target, count)) = variations(plan, regression).filter(|_| decisive.is_none()) {
+    let mut decisive = results
+        .iter()
+        .position(is_decisive)
+        .map(|index| index as u64);
+    if let Some(Variations { target, count }) =
+        variations(plan, regression).filter(|_| decisive.is_none())
+    {
         let plans = (0..count).map(|index| Experiment::from(nearby::variation(plan, index).plan));
         let mut index = 0;
         lab.results(plans, target.is_narrow(), budget, |result| {

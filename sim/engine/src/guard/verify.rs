@@ -269,11 +269,13 @@ pub fn verify(
         kept if kept.is_file() => kept,
         _ => observant_plan_path(&opened.path, systems)?,
     };
-    let (plan, source) = (load_plan(&file, systems)?, input::read(&file)?);
+    let plan = load_plan(&file, systems)?;
+    let source = input::read(&file)?;
     let store = Store::open(&file, &source)?;
-    let before = recorded(&plan, (&file, &source), &store)?;
+    let before = recorded(&plan, &file, &source, &store)?;
     moved::place_of(&before)?;
-    let (target, earlier) = (Target::of_regression(&before), Tally::of_rate(before.rate));
+    let target = Target::of_regression(&before);
+    let earlier = Tally::of_rate(before.rate);
     let is_reduced = lacks_observers(&plan, &source);
     let has_bug = |result: &RunResult| has_bug(target.as_ref(), result);
     let known = options.known.load(vec![])?;
@@ -301,8 +303,10 @@ pub fn verify(
     };
     let experiments = (0..most).map(|number| experiment.under(Timings::Whole, number));
     let finds_later = !known.is_empty() || target.iter().any(Target::is_narrow);
-    let (executor, mut results) = (Executor::new(systems, options.jobs, cancel), Vec::new());
-    let (mut lab, mut survived) = (Lab::new(&executor, on_progress), 0);
+    let executor = Executor::new(systems, options.jobs, cancel);
+    let mut results = Vec::new();
+    let mut lab = Lab::new(&executor, on_progress);
+    let mut survived = 0;
     let mut warnings = BTreeSet::from_iter(plan.unrecorded_roles_warning());
     lab.results(experiments, finds_later, limit, |mut result| {
         if !has_bug(&result) {
@@ -315,8 +319,8 @@ pub fn verify(
         }
         survived += u64::from(has_survived(&result));
         results.push(result);
-        let is_new = |it: &RunResult| {
-            it.verdict != RunStatus::Valid && !it.is_empty_run() && !it.is_known(&known)
+        let is_new = |result: &RunResult| {
+            result.verdict != RunStatus::Valid && !result.is_empty_run() && !result.is_known(&known)
         };
         let evidence = Evidence {
             runs: results.len(),
@@ -325,7 +329,9 @@ pub fn verify(
             has_bug: results.iter().any(has_bug),
             is_unchanged: earlier.is_certain()
                 && Tally::of(results.iter().map(has_bug)).is_certain(),
-            has_failure: results.iter().any(|it| is_new(it) || it.doubt().is_some()),
+            has_failure: results
+                .iter()
+                .any(|result| is_new(result) || result.doubt().is_some()),
         };
         let is_decided = survived >= enough || evidence.has_failure;
         (results.len() as u64 >= count && is_decided)
@@ -367,13 +373,14 @@ pub fn verify(
             budget
         },
         finds_later,
-        checker: target.as_ref().map(|it| &*it.violation.checker),
+        checker: target.as_ref().map(|target| &*target.violation.checker),
         has_bug: &has_bug,
         has_survived: &has_survived,
     };
-    let variations = (options.timings).map_or(2 * nearby::ROUND, |it| it.max(nearby::ROUND));
+    let variations =
+        (options.timings).map_or(2 * nearby::ROUND, |timings| timings.max(nearby::ROUND));
     let near = match needs_search {
-        true => search.run(&before, (survived, enough), variations)?,
+        true => search.run(&before, survived, enough, variations)?,
         false => Outcome {
             survived,
             ..Outcome::default()
@@ -383,8 +390,12 @@ pub fn verify(
     let failing = failing
         .filter(|(_, run)| has_bug(run))
         .map(|(number, run)| (attempt_plan(&plan, number), run));
-    let failing = failing.chain(near.found.iter().map(|(it, run)| (it.plan.clone(), run)));
-    let other_assertion = moved::other_assertion(&before, failing.clone().map(|it| it.1));
+    let failing = failing.chain(
+        near.found
+            .iter()
+            .map(|(variation, run)| (variation.plan.clone(), run)),
+    );
+    let other_assertion = moved::other_assertion(&before, failing.clone().map(|(_, run)| run));
     let other_cause = match other_assertion {
         Some(assertion) => Some(assertion),
         None => match moved::other_cause(&mut lab, &before, failing, limit) {
@@ -416,10 +427,8 @@ pub fn verify(
     };
 
     // If the bug's rate was not known, these runs have measured it for the next verification.
-    let (mut sample, mut for_next) = (
-        Sample::new(&plan, Timings::Whole, finds_later),
-        before.clone(),
-    );
+    let mut sample = Sample::new(&plan, Timings::Whole, finds_later);
+    let mut for_next = before.clone();
     sample.results.extend(results.iter().skip(1).cloned());
     let now = Tally::of(sample.results.iter().map(has_bug));
     if earlier.failed == 0 && now.failed > 0 {
@@ -432,20 +441,22 @@ pub fn verify(
     let mut nearby = None;
     if let Some((variation, run)) = &near.found {
         // The earlier rate is that of another plan.
-        let (experiment, mut tally) = (Experiment::from(variation.plan.clone()), Tally::default());
+        let experiment = Experiment::from(variation.plan.clone());
+        let mut tally = Tally::default();
         let others = 1..=count.min(TIMINGS_IF_FAILING as u64);
         let others = others.map(|number| experiment.under(Timings::Whole, number));
         lab.results(others, finds_later, limit, |result| {
             tally.add(has_bug(&result));
             false
         })?;
-        (for_next.rate, example) = (tally.rate(), Some((variation.plan.clone(), run)));
+        for_next.rate = tally.rate();
+        example = Some((variation.plan.clone(), run));
         nearby = Some(format!(
             "the bug has moved: the plan fails with {} (other timings: {tally})",
             variation.about
         ));
     }
-    let (example, failing) = (example.as_ref().map(|it| it.1), example.map(|it| it.0));
+    let (failing, example) = example.unzip();
     let save = |failing| {
         let dir = run_dir(&create_report_dir(&options.reports)?, &plan);
         save_plan(
@@ -453,9 +464,12 @@ pub fn verify(
             &dir,
         )
     };
-    let (saved, cpu_s) = (failing.map(save).transpose()?, budget.used_s());
+    let saved = failing.map(save).transpose()?;
+    let cpu_s = budget.used_s();
     let mut result = overall_result(&plan, example, &conclusion);
-    result.kept = saved.as_ref().map(|it| it.dir().display().to_string());
+    result.kept = saved
+        .as_ref()
+        .map(|saved| saved.dir().display().to_string());
     result.cpu_s = round_cpu_s(cpu_s);
     result.set_system(&plan.system, plan.system_file());
     Ok(Verification {

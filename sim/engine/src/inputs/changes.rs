@@ -64,11 +64,11 @@ impl Changes {
     /// Compares the inputs that both records have. Runs do not depend on what they did not observe.
     pub(crate) fn between(old: &Record, new: &Record, scope: Scope) -> Changes {
         let mut changes = Changes::default();
-        for (key, before) in old.states.iter().filter(|it| scope.has(it.0)) {
+        for (key, before) in old.states.iter().filter(|(key, _)| scope.has(key)) {
             let Some(now) = new.states.get(key) else {
                 continue;
             };
-            let path = Aspect::of(key).1;
+            let (_, path) = Aspect::of(key);
             let name = new.files.get(path).or(old.files.get(path));
             let differs = now != before || before == UNSETTLED || has_versions(key, before);
             let [before, now] = match old.secrets.get(key).zip(new.secrets.get(key)) {
@@ -78,15 +78,20 @@ impl Changes {
                     changes.uncertain.insert(name.to_string());
                     continue;
                 }
-                Some((old, new)) if old != new => [old, new].map(|it| format!("hmac:{}", it.hmac)),
+                Some((old, new)) if old != new => {
+                    [old, new].map(|secret| format!("hmac:{}", secret.hmac))
+                }
                 Some(_) | None => continue,
             };
             changes.observed.push([key.clone(), before, now]);
             changes
                 .files
-                .extend(name.map(|it| (path.into(), it.clone())));
+                .extend(name.map(|name| (path.into(), name.clone())));
         }
-        changes.observed.dyn_sort_by_key(|it| Aspect::of(&it[0]).0);
+        changes.observed.dyn_sort_by_key(|[key, ..]| {
+            let (aspect, _) = Aspect::of(key);
+            aspect
+        });
         changes
     }
 
@@ -94,7 +99,8 @@ impl Changes {
     pub(crate) fn with_environments(mut self, old: &Environment, new: &Environment) -> Changes {
         let value = |value: Option<&String>| value.map_or(ABSENT.into(), String::clone);
         for key in old.keys().chain(new.keys()).collect_set() {
-            let (old, new) = (old.get(key), new.get(key));
+            let old = old.get(key);
+            let new = new.get(key);
             if old != new {
                 self.environment.push([key.clone(), value(old), value(new)]);
             }
@@ -106,7 +112,7 @@ impl Changes {
     /// of computer.
     pub(crate) fn of_software(mut self) -> Changes {
         let is_software = |key: &str| DependencyKind::of_key(key) != DependencyKind::Computer;
-        self.environment.retain(|it| is_software(&it[0]));
+        self.environment.retain(|change| is_software(&change[0]));
         self
     }
 
@@ -114,7 +120,7 @@ impl Changes {
     /// [used](is_used), and the sizes of such files. Most are logs and reports, so they get a warning instead of an error.
     pub(crate) fn take_listings(&mut self, records: &[&Record]) -> Changes {
         let is_only_listed = |[key, old, new]: &[String; 3]| match Aspect::of(key) {
-            _ if [old, new].iter().any(|it| *it == UNSETTLED) => false,
+            _ if [old, new].iter().any(|state| *state == UNSETTLED) => false,
             (Aspect::Names, dir) if old != ABSENT && new != ABSENT => {
                 let path = |name: &str| format!("{}/{name}", dir.trim_end_matches('/'));
                 (varying_names(old, new).iter()).all(|name| !is_used(&path(name), records))
@@ -163,13 +169,14 @@ impl Changes {
                 "these results have no common key in Squall's cache, so their secrets were \
                  compared by a checksum that misses 1 edit in 256: {}{}",
                 squall_input::escape(&names),
-                super::keyed_hash::key_problem().map_or(String::new(), |it| format!(". {it}"))
+                super::keyed_hash::key_problem()
+                    .map_or(String::new(), |problem| format!(". {problem}"))
             )
         })
     }
 
     pub(super) fn observed_keys(&self) -> impl Iterator<Item = &String> {
-        self.observed.iter().map(|it| &it[0])
+        self.observed.iter().map(|change| &change[0])
     }
 
     /// Returns one line for each entry of the environment, and for each other path.
@@ -180,13 +187,13 @@ impl Changes {
         let mut paths = BTreeSet::new();
         for [key, old, new] in &self.observed {
             let (aspect, path) = Aspect::of(key);
-            let file = self.files.get(path).filter(|it| *it != ".");
-            let is_named = |it: &[String; 3]| it[1] == *old && it[2] == *new;
+            let file = self.files.get(path).filter(|file| *file != ".");
+            let is_named = |change: &[String; 3]| change[1] == *old && change[2] == *new;
             if !paths.insert(path) || (file.is_none() && self.environment.iter().any(is_named)) {
                 continue;
             }
             let change = match aspect {
-                _ if [old, new].iter().any(|it| *it == UNSETTLED) => {
+                _ if [old, new].iter().any(|state| *state == UNSETTLED) => {
                     "changed while in use".to_string()
                 }
                 Aspect::Names if old != ABSENT && new != ABSENT => changed_names(old, new),
@@ -203,7 +210,7 @@ impl Changes {
                 Aspect::Names => key.clone(),
                 Aspect::Contents | Aspect::Entry | Aspect::Time | Aspect::Cache => path.to_string(),
             };
-            let file = file.map_or(String::new(), |it| format!("{it}, seen as "));
+            let file = file.map_or(String::new(), |file| format!("{file}, seen as "));
             lines.push(format!("{file}{path}: {change}"));
         }
         lines
@@ -226,18 +233,19 @@ impl fmt::Display for Changes {
 /// Returns the permissions in the state of an [`Aspect::Entry`], if that is a regular file.
 fn file_kind(state: &str) -> Option<&str> {
     let (kind, _size) = state.split_once("file of ")?;
-    Some(kind).filter(|it| !it.starts_with("link"))
+    Some(kind).filter(|kind| !kind.starts_with("link"))
 }
 
 fn has_versions(key: &str, state: &str) -> bool {
-    state.contains(VERSIONS) && (Aspect::of(key).0 == Aspect::Names || file_kind(state).is_some())
+    let (aspect, _) = Aspect::of(key);
+    state.contains(VERSIONS) && (aspect == Aspect::Names || file_kind(state).is_some())
 }
 
 /// Returns the distinct versions in two states, oldest first.
 fn versions<'a>(old: &'a str, new: &'a str) -> Vec<&'a str> {
     let mut seen = BTreeSet::new();
     let all = old.split(VERSIONS).chain(new.split(VERSIONS));
-    all.filter(|it| seen.insert(*it)).collect()
+    all.filter(|name| seen.insert(*name)).collect()
 }
 
 /// Returns whether a run has opened or looked up `path`, or anything below it.
@@ -245,7 +253,7 @@ fn versions<'a>(old: &'a str, new: &'a str) -> Vec<&'a str> {
 /// Test runners such as pytest look up each file that they list. In a test's project, a lookup that
 /// found a listed regular file therefore does not count.
 fn is_used(path: &str, records: &[&Record]) -> bool {
-    let listing = Aspect::Names.key(path.rsplit_once('/').map_or("", |it| it.0));
+    let listing = Aspect::Names.key(path.rsplit_once('/').map_or("", |(dir, _)| dir));
     records.iter().any(|record| {
         let is_scanned =
             Path::new(path).starts_with(PROJECT_DIR) && record.states.contains_key(&listing);
@@ -263,14 +271,14 @@ fn is_used(path: &str, records: &[&Record]) -> bool {
 /// Returns the names in a listing, which has a part for each program that sees another directory.
 fn names_in(listing: &str) -> BTreeSet<&str> {
     let parts = listing.split(" | ");
-    parts.flat_map(|it| it.split_terminator('/')).collect()
+    parts.flat_map(|part| part.split_terminator('/')).collect()
 }
 
 /// Returns the names that are in some versions of two listings, but not in all.
 fn varying_names<'a>(old: &'a str, new: &'a str) -> BTreeSet<&'a str> {
     let versions = Vec::from_iter(versions(old, new).into_iter().map(names_in));
     let all = versions.iter().flatten().copied();
-    all.filter(|name| !versions.iter().all(|it| it.contains(name)))
+    all.filter(|name| !versions.iter().all(|version| version.contains(name)))
         .collect()
 }
 
@@ -278,7 +286,7 @@ fn varying_names<'a>(old: &'a str, new: &'a str) -> BTreeSet<&'a str> {
 fn changed_names(old: &str, new: &str) -> String {
     let latest = names_in(new.rsplit(VERSIONS).next().unwrap_or(new));
     let (added, removed): (Vec<_>, Vec<_>) =
-        (varying_names(old, new).into_iter()).partition(|it| latest.contains(it));
+        (varying_names(old, new).into_iter()).partition(|name| latest.contains(name));
     let added = added.iter().map(|name| format!("`{name}` is new"));
     let removed = removed.iter().map(|name| format!("`{name}` is gone"));
     Vec::from_iter(added.chain(removed)).join(", ")

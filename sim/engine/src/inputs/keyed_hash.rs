@@ -33,7 +33,7 @@ pub fn key_problem() -> Option<&'static str> {
 
 /// Returns the user's cache directory.
 pub(crate) fn user_cache() -> Option<PathBuf> {
-    let absolute = |name| Some(PathBuf::from(env::var_os(name)?)).filter(|it| it.is_absolute());
+    let absolute = |name| Some(PathBuf::from(env::var_os(name)?)).filter(|path| path.is_absolute());
     absolute("XDG_CACHE_HOME").or_else(|| Some(absolute("HOME")?.join(".cache")))
 }
 
@@ -52,7 +52,7 @@ fn key_at(path: &Path) -> Result<Key, String> {
     }
     let digits = hex::decode(bytes.trim_ascii())
         .ok()
-        .and_then(|it| it.try_into().ok());
+        .and_then(|decoded| decoded.try_into().ok());
     digits.or(bytes[..].try_into().ok()).ok_or_else(|| {
         problem(format!(
             "it has {} bytes, but a key is 32 bytes or 64 hexadecimal digits. Replace or delete it",
@@ -107,7 +107,7 @@ mod tests {
     #[test]
     fn a_key_is_private_random_and_reused() {
         let dir = tempfile::tempdir().unwrap();
-        let [first, second] = ["a/key", "b/key"].map(|it| dir.path().join(it));
+        let [first, second] = ["a/key", "b/key"].map(|name| dir.path().join(name));
         let key = key_at(&first).unwrap();
         assert_eq!(key_at(&first), Ok(key));
         assert_ne!(key_at(&second).unwrap(), key);

@@ -52,7 +52,7 @@ impl InputLog {
             name.starts_with("inputs") && name.ends_with(".json") && path.is_file()
         };
         let entries = fs::read_dir(dir).map_err(Error::io(dir))?.flatten();
-        let mut paths = Vec::from_iter(entries.map(|it| it.path()).filter(is_log));
+        let mut paths = Vec::from_iter(entries.map(|entry| entry.path()).filter(is_log));
         paths.dyn_sort();
         let mut all = Record::default();
         for path in paths {
@@ -112,7 +112,8 @@ impl InputLog {
     }
 
     fn save(&self, record: &Record) -> Result<(), Error> {
-        let (format, record) = (FORMAT, record.clone());
+        let format = FORMAT;
+        let record = record.clone();
         let json = serde_json::to_string_pretty(&Stored { format, record });
         let json = json.expect("strings serialize to JSON") + "\n";
         atomic::write(&self.path, json).map_err(Error::io(&self.path))

@@ -40,7 +40,7 @@ impl Account {
     }
 
     pub(crate) fn total(&self) -> Cost {
-        self.0.iter().fold(Cost::default(), |sum, it| sum + *it)
+        self.0.iter().fold(Cost::default(), |sum, cost| sum + *cost)
     }
 }
 
@@ -59,9 +59,9 @@ impl fmt::Display for Account {
         let shares = self
             .0
             .iter()
-            .map(|it| 100.0 * it.cpu_s / total_s)
+            .map(|cost| 100.0 * cost.cpu_s / total_s)
             .zip(NAMES);
-        for (index, (percent, name)) in shares.filter(|it| it.0 >= 1.0).enumerate() {
+        for (index, (percent, name)) in shares.filter(|(percent, _)| *percent >= 1.0).enumerate() {
             write!(
                 f,
                 "{} {percent:.0}% {name}",
@@ -78,7 +78,8 @@ mod tests {
 
     #[test]
     fn only_the_purposes_that_took_time_are_shown() {
-        let (mut account, cost) = (Account::default(), |cpu_s| Cost { cpu_s, work: 0 });
+        let mut account = Account::default();
+        let cost = |cpu_s| Cost { cpu_s, work: 0 };
         assert_eq!(account.to_string(), "0 CPU-s");
         account.charge(Purpose::Causes, cost(20.0));
         account.charge(Purpose::Search, cost(60.0));

@@ -103,7 +103,7 @@ impl<'a> Budget<'a> {
     }
 
     pub(crate) fn with_work(self, units: Option<u64>) -> Budget<'a> {
-        let work_limit = units.map(|it| it as f64);
+        let work_limit = units.map(|units| units as f64);
         Budget { work_limit, ..self }
     }
 
@@ -117,7 +117,7 @@ impl<'a> Budget<'a> {
         let earlier = |end: u64| now + (end.saturating_sub(now) as f64 * fraction) as u64;
         Budget {
             limit_s: self.limit_s * fraction,
-            work_limit: self.work_limit.map(|it| it * fraction),
+            work_limit: self.work_limit.map(|limit| limit * fraction),
             deadline: self.deadline.map(earlier),
             ..self
         }
@@ -148,7 +148,9 @@ impl<'a> Budget<'a> {
             0.0 => 1.0 / WORK_PER_SECOND as f64,
             used => self.used_s() / used,
         };
-        let of_work = self.work_limit.map_or(f64::INFINITY, |it| it * per_unit_s);
+        let of_work = self
+            .work_limit
+            .map_or(f64::INFINITY, |limit| limit * per_unit_s);
         self.limit_s.min(of_work)
     }
 

@@ -66,11 +66,17 @@ pub(crate) trait Job: Serialize + DeserializeOwned + Send + 'static {
 
 /// A job with the YAML of its plan.
 #[derive(Serialize, Deserialize)]
-struct Planned<J>(J, String);
+struct Planned<J> {
+    job: J,
+    plan: String,
+}
 
 impl<J> Planned<J> {
     fn new(job: J, plan: &Plan) -> Planned<J> {
-        Planned(job, plan.to_yaml_text())
+        Planned {
+            job,
+            plan: plan.to_yaml_text(),
+        }
     }
 }
 
@@ -79,7 +85,7 @@ impl<J: Job> Task for Planned<J> {
     type Output = J::Output;
 
     fn execute(self, systems: &Systems) -> Result<J::Output, Error> {
-        self.0.execute(&systems.parse_plan(&self.1)?, systems)
+        self.job.execute(&systems.parse_plan(&self.plan)?, systems)
     }
 }
 
@@ -126,10 +132,10 @@ impl<'a> Executor<'a> {
                 is_contained: false,
                 runs_tests: systems
                     .binary_system()
-                    .is_some_and(|it| it.test_stall.is_some()),
-                holds_clusters: systems
-                    .binary_system()
-                    .is_some_and(|it| it.setup_wait.is_some() && it.test_stall.is_none()),
+                    .is_some_and(|system| system.test_stall.is_some()),
+                holds_clusters: systems.binary_system().is_some_and(|system| {
+                    system.setup_wait.is_some() && system.test_stall.is_none()
+                }),
                 cancel,
                 lines_dir: None,
                 on_long_run: None,
@@ -146,7 +152,8 @@ impl<'a> Executor<'a> {
     /// Makes every task run in a worker with these limits, and hides what it prints. Any error of a
     /// task then counts as a crash of that one run.
     pub(crate) fn contained(mut self, limits: Limits) -> Executor<'a> {
-        (self.options.limits, self.options.is_contained) = (limits, true);
+        self.options.limits = limits;
+        self.options.is_contained = true;
         self
     }
 
@@ -215,7 +222,8 @@ impl<'a> Executor<'a> {
         }
         let may_share = self.systems.get(&plan.system)?.may_share_process();
         if self.stays_here(may_share) {
-            let (plan, systems) = (plan.clone(), self.systems.clone());
+            let plan = plan.clone();
+            let systems = self.systems.clone();
             return on_thread(move || job.execute(&plan, &systems), self.options.cancel);
         }
         self.call(Planned::new(job, plan), Isolation::Pooled { may_share })
@@ -230,7 +238,8 @@ impl<'a> Executor<'a> {
     ) -> Option<Result<T, Error>> {
         let may_share = self.systems.get(&plan.system).ok()?.may_share_process();
         self.stays_here(may_share).then(|| {
-            let (plan, systems) = (plan.clone(), self.systems.clone());
+            let plan = plan.clone();
+            let systems = self.systems.clone();
             on_thread(move || work(&plan, &systems), self.options.cancel)
         })
     }
@@ -250,11 +259,13 @@ impl<'a> Executor<'a> {
         on_long_run: Option<OnLongRun<'_>>,
     ) -> Result<T::Output, Error> {
         let (Isolation::Pooled { may_share } | Isolation::Fresh { may_share }) = isolation;
-        let (clones, mut options) = (self.systems.clones(), self.options);
+        let clones = self.systems.clones();
+        let mut options = self.options;
         options.on_long_run = on_long_run;
         let time_limit = options.limits.wall_time;
         if let Some((limit, ignores_load)) = cutoff {
-            (options.limits.wall_time, options.limits.ignores_load) = (Some(limit), ignores_load);
+            options.limits.wall_time = Some(limit);
+            options.limits.ignores_load = ignores_load;
         }
         // The CPU-seconds of a forked process that has exceeded the memory limit.
         let mut abandoned_s = None;
@@ -263,7 +274,8 @@ impl<'a> Executor<'a> {
             return on_thread(move || task.execute(&systems), options.cancel);
         }
         let system = self.systems.binary_system();
-        let may_clone = system.is_some_and(|it| it.setup_wait.is_some() || it.starts_test_early)
+        let may_clone = system
+            .is_some_and(|system| system.setup_wait.is_some() || system.starts_test_early)
             && clones.is_enabled();
         if let Isolation::Pooled { .. } = isolation
             && let Some(mut worker) = self.forking_worker()?
@@ -276,7 +288,7 @@ impl<'a> Executor<'a> {
                 time_limit,
                 livelock_share: self.livelock_share,
             };
-            let result = worker.run(&task, terms, (clones, &self.observed), options);
+            let result = worker.run(&task, terms, clones, &self.observed, options);
             self.idle().extend(worker.is_alive().then_some(worker));
             // A forked process retains freed memory, including that of earlier runs. Only a new
             // process shows whether this run exceeds the limit.
@@ -299,7 +311,7 @@ impl<'a> Executor<'a> {
             livelock_share: self.livelock_share,
         };
         let mut worker = Worker::start(false, options)?;
-        let result = worker.run(&task, terms, (clones, &self.observed), options);
+        let result = worker.run(&task, terms, clones, &self.observed, options);
         let mut result = result.expect("a worker that does not fork is the process of its run");
         if let Some(abandoned_s) = abandoned_s {
             if may_clone && !worker.is_out_of_memory {

@@ -77,7 +77,8 @@ impl From<Plan> for Experiment {
 impl Experiment {
     /// Returns this experiment under the timing `number`.
     pub(crate) fn under(&self, timings: Timings, number: u64) -> Experiment {
-        let (seed, mut change) = (timing_seed(number), self.change.clone());
+        let seed = timing_seed(number);
+        let mut change = self.change.clone();
         let plan = match timings {
             _ if number == 0 => self.plan.clone(),
             Timings::Whole => {
@@ -206,12 +207,16 @@ impl<'a> Lab<'a> {
         &mut self,
         target: &Target,
         experiment: &Experiment,
-        (timings, numbers): (Timings, &[u64]),
+        timings: Timings,
+        numbers: &[u64],
         budget: Budget<'_>,
         is_enough: impl Fn(Tally) -> bool,
     ) -> Tally {
-        let (executor, mut tally) = (self.executor, Tally::default());
-        let experiments = numbers.iter().map(|it| experiment.under(timings, *it));
+        let executor = self.executor;
+        let mut tally = Tally::default();
+        let experiments = numbers
+            .iter()
+            .map(|number| experiment.under(timings, *number));
         let work = |experiment: Experiment| occurs(executor, target, &experiment);
         executor.stream(budget, experiments, work, |result| {
             self.count_run(budget);
@@ -242,7 +247,8 @@ impl<'a> Lab<'a> {
         budget: Budget<'_>,
         mut each: impl FnMut(RunResult) -> bool,
     ) -> Result<(), Error> {
-        let (executor, mut outcome) = (self.executor, Ok(()));
+        let executor = self.executor;
+        let mut outcome = Ok(());
         let work = |Experiment { plan, change }| {
             let job = ResultJob::new(change, finds_later);
             (executor.run(job.clone(), &plan), job, plan)
@@ -267,12 +273,14 @@ impl<'a> Lab<'a> {
     pub(crate) fn measure(
         &mut self,
         target: &Target,
-        (plan, sample): (&Plan, &mut Sample),
+        plan: &Plan,
+        sample: &mut Sample,
         limit: u64,
         budget: Budget<'_>,
         is_enough: impl Fn(Tally) -> bool,
     ) -> Result<Tally, Error> {
-        let (experiment, timings) = (Experiment::from(plan.clone()), sample.timings);
+        let experiment = Experiment::from(plan.clone());
+        let timings = sample.timings;
         let mut tally = sample.tally(target);
         if !is_enough(tally) {
             let numbers = tally.total as u64 + 1..=limit;
@@ -293,7 +301,8 @@ impl<'a> Lab<'a> {
 
     /// Reports the progress, including some `uncounted` runs of a procedure that has not ended.
     pub(crate) fn show_progress(&self, uncounted: usize, budget: Budget<'_>) {
-        let (runs, cpu_s) = (self.runs + uncounted, budget.used_s());
+        let runs = self.runs + uncounted;
+        let cpu_s = budget.used_s();
         (self.on_progress)(AttemptProgress { runs, cpu_s });
     }
 
@@ -349,7 +358,7 @@ impl SystemName {
         let file = systems.get(&plan.system)?.binary_system();
         Ok(SystemName {
             pack: plan.system.to_string(),
-            file: file.map(|it| it.name.clone()),
+            file: file.map(|file| file.name.clone()),
         })
     }
 

@@ -46,7 +46,7 @@ pub(crate) fn launch<J: Job>(job: J, plan: &Plan, systems: &Systems) -> Result<J
 pub(crate) fn append(run: &mut Run, notices: Vec<Notice>) {
     let tail = 1 + usize::from(assertion_summary(&run.history).is_some());
     let index = run.history.len().saturating_sub(tail);
-    if let Some(t) = run.history.get(index).map(|it| it.t) {
+    if let Some(t) = run.history.get(index).map(|entry| entry.t) {
         let entries = notices.into_iter().map(Notice::into_entry);
         run.history
             .splice(index..index, entries.map(|what| Entry { t, what }));

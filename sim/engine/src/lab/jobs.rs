@@ -65,14 +65,14 @@ const fn entry<J: Job>() -> Entry {
 }
 
 pub(crate) fn handlers() -> impl Iterator<Item = Handler> {
-    JOBS.iter().map(|it| it.handler)
+    JOBS.iter().map(|job| job.handler)
 }
 
 /// Executes the request of a [`Launcher`](crate::lab::further_runs::Launcher), and returns the response.
 pub fn serve(request: &str, systems: &Systems) -> Result<String, Error> {
     let (name, job, plan): (String, String, String) =
         serde_json::from_str(request).map_err(malformed)?;
-    let entry = JOBS.iter().find(|it| it.name == name);
+    let entry = JOBS.iter().find(|job| job.name == name);
     let entry = entry.ok_or_else(|| Error::harness(format!("unknown job `{name}`")))?;
     (entry.execute)(&job, &systems.parse_plan(&plan)?, systems)
 }

@@ -47,7 +47,7 @@ impl<K: PartialEq, V> Series<K, V> {
         may_start: impl FnOnce() -> bool,
         execute: impl FnOnce() -> Result<(V, f64), Error>,
     ) -> Result<Arc<V>, Halt> {
-        if let Some((_, result)) = self.done.iter().find(|it| it.0 == change) {
+        if let Some((_, result)) = self.done.iter().find(|(done, _)| *done == change) {
             return result.clone().ok_or(Halt::Aborted);
         } else if self.done.len() >= RUNS_MAX || !may_start() {
             return Err(Halt::Exhausted);
@@ -102,8 +102,8 @@ mod tests {
             ('b', true, Ok(4), Err(Halt::Aborted)),
             ('c', true, Err(Error::harness("second")), Err(Halt::Aborted)),
         ] {
-            let found = series.run(change, || may_start, || result.map(|it| (it, 1.5)));
-            assert_eq!(found.map(|it| *it), expected);
+            let found = series.run(change, || may_start, || result.map(|value| (value, 1.5)));
+            assert_eq!(found.map(|value| *value), expected);
         }
         assert_eq!(series.cost.cpu_s, 1.5);
         assert!(series.error.unwrap().to_string().contains("first"));

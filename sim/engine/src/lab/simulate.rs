@@ -43,7 +43,8 @@ pub(crate) fn captured(plan: &Plan, pack: Arc<dyn Pack>) -> Result<(Run, PacketC
 /// Runs `plan` in a clone of its setup phase, if that is possible.
 pub(crate) fn after_setup(
     plan: &Plan,
-    (change, should_continue): (&Change, Option<ContinueFn>),
+    change: &Change,
+    should_continue: Option<ContinueFn>,
     record: Record,
     pack: &Arc<dyn Pack>,
     systems: &Systems,
@@ -57,13 +58,16 @@ pub(crate) fn after_setup(
 pub(crate) fn monitored(
     plan: &Plan,
     change: &Change,
-    (monitor, by_phases): (&dyn Fn() -> ContinueFn, bool),
+    monitor: &dyn Fn() -> ContinueFn,
+    by_phases: bool,
     systems: &Systems,
 ) -> Result<Run, Error> {
-    let (pack, clones) = (systems.get(&plan.system)?, systems.clones());
+    let pack = systems.get(&plan.system)?;
+    let clones = systems.clones();
     let branch = || {
         let mut branch = change.branch(plan);
-        (branch.should_continue, branch.by_phases) = (Some(monitor()), by_phases);
+        branch.should_continue = Some(monitor());
+        branch.by_phases = by_phases;
         branch
     };
     let whole = || match plan
@@ -106,8 +110,8 @@ pub(crate) fn unchecked(plan: &Plan, change: &Change, systems: &Systems) -> Resu
 /// that anything is absent.
 pub(crate) fn require_finished(run: &Run) -> Result<(), Error> {
     // Only the summary of the assertions and the end can follow an abort.
-    let mut last = incidents(run.history.iter().rev().take(3)).map(|it| it.2);
-    let reason = match last.find(|it| it.kind == IncidentKind::Aborted) {
+    let mut last = incidents(run.history.iter().rev().take(3)).map(|(_, _, incident)| incident);
+    let reason = match last.find(|incident| incident.kind == IncidentKind::Aborted) {
         Some(abort) => abort.message,
         None if run.overflowed => "its history was too long".to_string(),
         None => return Ok(()),

@@ -61,14 +61,17 @@ pub(crate) fn adopt(spent: Spent) {
 /// Calls `procedure`, and also returns the work that it was charged.
 pub(crate) fn metered<T>(procedure: impl FnOnce() -> T) -> (T, Spent) {
     let before = OF_THREAD.get();
-    let (result, after) = (procedure(), OF_THREAD.get());
-    let (own, shared) = (after.own - before.own, after.shared - before.shared);
+    let result = procedure();
+    let after = OF_THREAD.get();
+    let own = after.own - before.own;
+    let shared = after.shared - before.shared;
     (result, Spent { own, shared })
 }
 
 /// Calls `procedure`, and counts all of its work as shared.
 pub(crate) fn shared<T>(procedure: impl FnOnce() -> T) -> T {
-    let ((result, spent), all) = (metered(procedure), OF_THREAD.get());
+    let (result, spent) = metered(procedure);
+    let all = OF_THREAD.get();
     OF_THREAD.set(Spent {
         own: all.own - spent.own,
         shared: all.shared + spent.own,
@@ -79,7 +82,8 @@ pub(crate) fn shared<T>(procedure: impl FnOnce() -> T) -> T {
 /// Calls `simulate`, which runs a plan from its start, and charges that run.
 pub(crate) fn from_start<T>(simulate: impl FnOnce() -> T) -> T {
     take_run_work();
-    let (result, work) = (simulate(), take_run_work());
+    let result = simulate();
+    let work = take_run_work();
     charge_run(0, work.setup + work.prefix + work.rest);
     result
 }
@@ -172,7 +176,10 @@ mod tests {
             rest: 900,
         };
         let charge = |shared| (charge_shared(shared), charge_clone(work));
-        let [first, later] = [work.setup, 0].map(|it| metered(|| charge(it)).1);
+        let [first, later] = [work.setup, 0].map(|units| {
+            let (_, spent) = metered(|| charge(units));
+            spent
+        });
         assert_eq!((first.own, first.shared), (1_000, 9_000));
         assert_eq!((later.own, later.shared), (1_000, 0));
         assert_eq!(runs_per_boot(), 9);

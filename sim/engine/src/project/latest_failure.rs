@@ -30,9 +30,16 @@ pub fn latest_failure(reports: &Path, needs_history: bool) -> Result<PathBuf, Er
     let mut newest_known = None;
     for dir in dirs {
         match best_failure(&dir, &known) {
-            Some((_, run)) if needs_history && !SavedRun::new(&run).history_path().exists() => {}
-            Some((Rank::Known, run)) => _ = newest_known.get_or_insert(run),
-            Some((Rank::Violation | Rank::NoVerdict, run)) => return Ok(run),
+            Some(Ranked { run, .. })
+                if needs_history && !SavedRun::new(&run).history_path().exists() => {}
+            Some(Ranked {
+                rank: Rank::Known,
+                run,
+            }) => _ = newest_known.get_or_insert(run),
+            Some(Ranked {
+                rank: Rank::Violation | Rank::NoVerdict,
+                run,
+            }) => return Ok(run),
             None => {}
         }
     }
@@ -47,30 +54,56 @@ pub fn latest_failure(reports: &Path, needs_history: bool) -> Result<PathBuf, Er
 
 fn subdirectories(dir: &Path) -> Vec<PathBuf> {
     let entries = fs::read_dir(dir).into_iter().flatten().flatten();
-    let mut all = Vec::from_iter(entries.map(|it| it.path()).filter(|it| it.is_dir()));
+    let mut all = Vec::from_iter(
+        entries
+            .map(|entry| entry.path())
+            .filter(|path| path.is_dir()),
+    );
     all.dyn_sort();
     all
 }
 
-/// Splits the name of a report directory into its time and its number within that second.
-fn creation_order(dir: &Path) -> (String, u32) {
+/// The parts of the name of a report directory.
+#[derive(Default, PartialEq, Eq, PartialOrd, Ord)]
+struct CreationOrder {
+    time: String,
+    /// The number of the directory within that second.
+    number: u32,
+}
+
+fn creation_order(dir: &Path) -> CreationOrder {
     let name = dir.file_name().unwrap_or_default().to_string_lossy();
     match name.split_once('Z') {
         Some((time, number)) => {
             let number = number.trim_start_matches('-').parse().unwrap_or(1);
-            (time.to_string(), number)
+            CreationOrder {
+                time: time.to_string(),
+                number,
+            }
         }
-        None => (String::new(), 0),
+        None => CreationOrder::default(),
     }
 }
 
-fn best_failure(dir: &Path, known: &KnownFailures) -> Option<(Rank, PathBuf)> {
+/// The directory of a failed run, with its rank. The best is the least.
+#[derive(PartialEq, Eq, PartialOrd, Ord)]
+struct Ranked {
+    rank: Rank,
+    run: PathBuf,
+}
+
+fn best_failure(dir: &Path, known: &KnownFailures) -> Option<Ranked> {
     let log = fs::read(dir.join("records.jsonl")).ok();
     let Some(log) = log else {
         let runs = subdirectories(dir).into_iter();
         let runs = runs.flat_map(|scenario| subdirectories(&scenario));
         return runs
-            .filter_map(|run| Some((rank_of_files(&run)?, run)))
+            .filter_map(|run| {
+                Some(Ranked {
+                    rank: rank_of_files(&run)?,
+                    run,
+                })
+            })
             .min();
     };
     let lines = log.split(|byte| *byte == b'\n');
@@ -93,7 +126,7 @@ fn best_failure(dir: &Path, known: &KnownFailures) -> Option<(Rank, PathBuf)> {
         // Simulated time approximates the cost, because it is the same on every machine.
         Some((rank, !is_shrunk, (record.sim_s * 1e3) as u64, run))
     });
-    failures.min().map(|(rank, _, _, run)| (rank, run))
+    failures.min().map(|(rank, _, _, run)| Ranked { rank, run })
 }
 
 /// Ranks a run that was saved outside a sweep. Returns `None` if it did not fail.
@@ -107,7 +140,11 @@ fn rank_of_files(run: &Path) -> Option<Rank> {
     };
     let verdicts: serde_json::Value = serde_json::from_slice(&verdicts).ok()?;
     let checkers = verdicts["checkers"].as_object()?;
-    let has = |verdict: &str| checkers.values().any(|it| it["verdict"] == verdict);
+    let has = |verdict: &str| {
+        checkers
+            .values()
+            .any(|checker| checker["verdict"] == verdict)
+    };
     match (has("invalid"), has("unknown")) {
         (true, _) => Some(Rank::Violation),
         (false, true) => Some(Rank::NoVerdict),

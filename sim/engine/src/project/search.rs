@@ -93,7 +93,10 @@ fn find_root(
         let file = dir.join(PROJECT_FILE);
         if file.is_file() {
             let owners = [dir.metadata(), file.metadata(), file.symlink_metadata()];
-            let is_own = owners.iter().flatten().all(|it| it.uid() == user);
+            let is_own = owners
+                .iter()
+                .flatten()
+                .all(|metadata| metadata.uid() == user);
             let reason = if dir.ancestors().any(is_saved_run) {
                 "it is inside a saved run, which must not start programs. If you trust its author, \
                  pass `--system FILE`"
@@ -128,9 +131,10 @@ mod tests {
         for file in files {
             fs::write(top.join(file), "").unwrap();
         }
-        let (user, mut ignored) = (top.metadata().unwrap().uid() + u32::from(!is_owner), vec![]);
+        let user = top.metadata().unwrap().uid() + u32::from(!is_owner);
+        let mut ignored = vec![];
         let root = find_root(&top.join(from), run.map(Path::new), user, &mut ignored);
-        (root, ignored.into_iter().map(|it| it.path).collect())
+        (root, ignored.into_iter().map(|file| file.path).collect())
     }
 
     #[test]
@@ -162,7 +166,9 @@ mod tests {
     #[test]
     fn a_plan_makes_a_saved_run_of_a_directory_that_is_given_as_one() {
         let files = ["a/plan.yaml", "a/squall.toml"];
-        assert_eq!(search(&files, "a", Some("."), true).0, None);
-        assert_eq!(search(&files, "a", None, true).0, Some("".into()));
+        let (root, _) = search(&files, "a", Some("."), true);
+        assert_eq!(root, None);
+        let (root, _) = search(&files, "a", None, true);
+        assert_eq!(root, Some("".into()));
     }
 }

@@ -190,8 +190,8 @@ fn event_keys() -> String {
     let parts = squall_scenario::parts().into_iter();
     sections(
         parts
-            .filter(|it| it.0 == EVENT_KEYS)
-            .map(|it| tables::keys(&it.1)),
+            .filter(|(title, _)| *title == EVENT_KEYS)
+            .map(|(_, keys)| tables::keys(&keys)),
     )
 }
 

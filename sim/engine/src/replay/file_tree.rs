@@ -70,7 +70,11 @@ pub(super) fn write_tree(
         }
     }
     // A directory's mode may deny access to its entries, so those come first.
-    for file in files.iter().rev().filter(|it| created.contains(&*it.path)) {
+    for file in files
+        .iter()
+        .rev()
+        .filter(|file| created.contains(&*file.path))
+    {
         if let (FileContents::Directory | FileContents::Data(..), Some(attributes)) =
             (&file.contents, file.attributes)
         {
@@ -92,7 +96,7 @@ fn create(root: &Path, file: &FileImage, created: &BTreeSet<&str>) -> io::Result
     let path = root.join(relative);
     let is_regular = file
         .attributes
-        .is_none_or(|it| matches!(it.mode & TYPE_BITS, 0 | REGULAR));
+        .is_none_or(|attributes| matches!(attributes.mode & TYPE_BITS, 0 | REGULAR));
     match &file.contents {
         FileContents::Directory => fs::create_dir(path)?,
         FileContents::SymbolicLink(target) => symlink(target, path)?,

@@ -106,7 +106,7 @@ fn write_node(dir: &Path, files: &NodeFiles, plan: &Plan) -> Result<WrittenNode,
     let uses_memory = files
         .memory
         .iter()
-        .any(|it| it.contents != FileContents::Directory);
+        .any(|file| file.contents != FileContents::Directory);
     let memory = || write_tree(dir, format!("{node}.tmpfs"), &files.memory);
     Ok(WrittenNode {
         node,

@@ -21,7 +21,8 @@ pub(crate) fn first_violation(
     systems: &Systems,
 ) -> Result<Option<(Finding, History)>, Error> {
     let pack = systems.get(&plan.system)?;
-    let (pack_checkers, selected) = (pack.checkers(), [checker.to_string()]);
+    let pack_checkers = pack.checkers();
+    let selected = [checker.to_string()];
     let by_phases = change.is_empty();
     let monitor = || -> ContinueFn {
         let (_, mut should_continue) =
@@ -35,7 +36,7 @@ pub(crate) fn first_violation(
             _ => should_continue(entries),
         })
     };
-    let mut run = simulate::monitored(plan, change, (&monitor, by_phases), systems)?;
+    let mut run = simulate::monitored(plan, change, &monitor, by_phases, systems)?;
     follow_up(plan, change, Some(kind), &mut run, systems)?;
     let check = || {
         let view = View::new(&run.history);

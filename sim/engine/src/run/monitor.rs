@@ -66,7 +66,8 @@ impl Monitor {
         let (continue_tx, continue_rx) = mpsc::channel::<bool>();
         let thread = thread::spawn(move || {
             let cpu = squall_run::cpu_clock();
-            let (mut history, mut in_final_reads) = (Vec::new(), false);
+            let mut history = Vec::new();
+            let mut in_final_reads = false;
             while let Ok(entries) = entries_rx.recv() {
                 in_final_reads |= entries.iter().any(|e| e.what == EntryKind::FinalReads);
                 history.extend(entries);

@@ -86,7 +86,7 @@ impl Recording {
         let log = Arc::new(FileCallLog::new(lost));
         self.binaries
             .iter()
-            .for_each(|it| it.stacks().follow_files(log.clone()));
+            .for_each(|binaries| binaries.stacks().follow_files(log.clone()));
         log
     }
 
@@ -109,7 +109,8 @@ impl Recording {
     pub(crate) fn options(&self) -> RunOptions {
         let mut options = RunOptions::default();
         options.binaries.clone_from(&self.binaries);
-        (options.disks, options.trace) = (Some(self.disks.clone()), self.window);
+        options.disks = Some(self.disks.clone());
+        options.trace = self.window;
         if self.window.is_some() {
             options.limit_trace();
         }
@@ -145,16 +146,16 @@ impl Recording {
         report: &RunReport,
         history: &[squall_history::Entry],
     ) -> Vec<StackDump> {
-        self.binaries.as_ref().map_or(vec![], |it| {
-            with_relative_paths(explaining(report, history, it.stacks()))
+        self.binaries.as_ref().map_or(vec![], |binaries| {
+            with_relative_paths(explaining(report, history, binaries.stacks()))
         })
     }
 
     /// Returns the stacks of the program because of which the run was aborted.
     pub(crate) fn stacks_at_abort(&self) -> Vec<StackDump> {
         let is_abort = |dump: &StackDump| dump.reason == DumpReason::Aborted;
-        self.binaries.as_ref().map_or(vec![], |it| {
-            with_relative_paths(it.stacks().dumps(&is_abort))
+        self.binaries.as_ref().map_or(vec![], |binaries| {
+            with_relative_paths(binaries.stacks().dumps(&is_abort))
         })
     }
 
@@ -170,7 +171,7 @@ impl Recording {
     pub(crate) fn inputs(&self) -> BTreeSet<String> {
         self.binaries
             .as_ref()
-            .map(|it| it.inputs())
+            .map(|binaries| binaries.inputs())
             .unwrap_or_default()
     }
 

@@ -23,9 +23,17 @@ pub(crate) struct RerunJob {
     calls: Option<OsString>,
 }
 
+/// A run whose digest is not the expected one.
+#[derive(Default, Serialize, Deserialize)]
+pub(crate) struct DifferentRun {
+    digest: String,
+    /// The encoded history.
+    lines: String,
+}
+
 impl Job for RerunJob {
     const NAME: &'static str = "rerun";
-    type Output = Option<(String, String)>;
+    type Output = Option<DifferentRun>;
 
     fn execute(self, plan: &Plan, systems: &Systems) -> Result<Self::Output, Error> {
         let stop_at = self.fail_fast.then(|| StopAt::first_violation(plan));
@@ -38,7 +46,10 @@ impl Job for RerunJob {
             recording.write_calls(path).map_err(Error::io(path))?;
         }
         let differs = self.expected_digest.as_ref() != Some(&run.digest);
-        Ok(differs.then(|| (run.digest, history::encode(&run.history))))
+        Ok(differs.then(|| DifferentRun {
+            digest: run.digest,
+            lines: history::encode(&run.history),
+        }))
     }
 }
 
@@ -50,7 +61,7 @@ pub fn isolated_history(plan: &Plan, systems: &Systems) -> Result<History, Error
         expected_digest: None,
         calls: None,
     };
-    let (_, lines) = job.run(plan, systems)?.unwrap_or_default();
+    let DifferentRun { lines, .. } = job.run(plan, systems)?.unwrap_or_default();
     history::decode(&lines, &*systems.get(&plan.system)?)
 }
 
@@ -95,10 +106,10 @@ impl Recording {
         }
         let digest = second
             .as_ref()
-            .map_or(&first.run.digest, |(digest, _)| digest);
+            .map_or(&first.run.digest, |second| &second.digest);
         let difference = second
             .as_ref()
-            .and_then(|(_, lines)| history::decode(lines, &*first.pack).ok())
+            .and_then(|second| history::decode(&second.lines, &*first.pack).ok())
             .and_then(|second| history::first_difference(&first.run.history, &second))
             .unwrap_or_default();
         let seed = plan.seed.as_deref().unwrap_or_default();

@@ -188,12 +188,14 @@ impl SeedSearch {
         on_event: &(dyn Fn(SeedsEvent<'_>) + Sync),
         on_result: &dyn Fn(&RunResult),
     ) -> Result<SeedsOutcome, Error> {
-        let (Range { start, mut end }, scenario) = (options.seeds.clone(), &loaded.scenario);
+        let Range { start, mut end } = options.seeds.clone();
+        let scenario = &loaded.scenario;
         // A canary must fail within its number of seeds, so later seeds prove nothing.
         if let Expect::Violation { within_seeds, .. } = scenario.expect {
             end = end.min(start.saturating_add(within_seeds));
         }
-        let (total, pack) = (end.saturating_sub(start), systems.get(&scenario.system)?);
+        let total = end.saturating_sub(start);
+        let pack = systems.get(&scenario.system)?;
         let budget = Budget::start(Duration::MAX, cancel);
         let temporary = std::env::temp_dir();
         // Only a recheck and the confirmation of a clone write histories.
@@ -203,7 +205,8 @@ impl SeedSearch {
         let executor = Executor::new(systems, options.jobs as usize, cancel);
         let launcher = Launcher::new(executor, self.known.load(vec![])?, dir);
 
-        let (measurements, (saved, all_saved)) = (scenario.measurements(), mpsc::channel());
+        let measurements = scenario.measurements();
+        let (saved, all_saved) = mpsc::channel();
         let work = |seed: u64| {
             let mut request = Request::of_loaded(loaded, measurements.as_ref(), seed);
             request.task.save = Save::Below(options.reports.clone().into());
@@ -217,7 +220,8 @@ impl SeedSearch {
             sweep: Sweep::with_known_failures(launcher.known.clone()),
             ..Results::default()
         };
-        let (mut error, executor) = (None, &launcher.executor);
+        let mut error = None;
+        let executor = &launcher.executor;
         executor.stream(budget, start..end, work, |(seed, run)| {
             let added = run.and_then(|mut run| {
                 results.charge(&mut run.record, budget.used_s());
@@ -228,7 +232,8 @@ impl SeedSearch {
                 error = Some(failure);
                 ControlFlow::Break(())
             });
-            let (done, findings) = (results.sweep.runs(), results.findings);
+            let done = results.sweep.runs();
+            let findings = results.findings;
             on_event(SeedsEvent::Progress {
                 done,
                 total,
@@ -245,19 +250,20 @@ impl SeedSearch {
         }
         error.map_or(Ok(()), Err)?;
 
-        let (mut sweep, finding) = (results.sweep, results.finding);
+        let mut sweep = results.sweep;
+        let finding = results.finding;
         let done = sweep.runs() as u64;
         let is_cancelled = budget.is_cancelled() && done < total;
         sweep.selected = vec![expectations(scenario, &options.path, total)];
         sweep.cut_short = is_cancelled.then(|| "interrupted".to_string());
-        let (context, points) = (
-            &mut sweep.context,
-            measurements.and_then(|it| it.crash_points()),
-        );
-        (context.bugs, context.first_seed) = (options.bugs.clone(), start);
-        (context.environment, context.incomplete) = (pack.environment(), sweep.cut_short.clone());
+        let context = &mut sweep.context;
+        let points = measurements.and_then(|measurements| measurements.crash_points());
+        context.bugs = options.bugs.clone();
+        context.first_seed = start;
+        context.environment = pack.environment();
+        context.incomplete = sweep.cut_short.clone();
         context.crash_points = points
-            .map(|it| (scenario.name.clone(), it))
+            .map(|points| (scenario.name.clone(), points))
             .into_iter()
             .collect();
         load_summaries(&mut sweep, &|_| {});
@@ -313,12 +319,14 @@ impl Results {
         reports: &Path,
         on_result: &dyn Fn(&RunResult),
     ) -> Result<ControlFlow<()>, Error> {
-        let (mut result, known) = (run.record, self.sweep.known_failures());
+        let mut result = run.record;
+        let known = self.sweep.known_failures();
         let is_known = result.test_result() == TestResult::Failed && result.is_known(known);
         let is_repeated = is_known && self.sweep.repeats_known(&result);
         result.kept.take_if(|_| is_repeated);
         self.reported.extend(report_dir(&result, reports));
-        let (status, reason) = (result.verdict, result.main_reason().to_string());
+        let status = result.verdict;
+        let reason = result.main_reason().to_string();
         match status {
             RunStatus::Valid | RunStatus::Unknown | RunStatus::Invalid => {}
             _ if is_known => {}

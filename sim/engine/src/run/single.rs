@@ -79,11 +79,12 @@ impl CheckedRun {
 
     /// Returns the details with which a report names the system.
     pub(crate) fn system_details(&self) -> BinaryDetails {
-        let (mut details, file) = (BinaryDetails::default(), self.pack.binary_system());
+        let mut details = BinaryDetails::default();
+        let file = self.pack.binary_system();
         set_system(
             &mut details,
             self.pack.name(),
-            file.as_ref().map(|it| &*it.name),
+            file.as_ref().map(|file| &*file.name),
         );
         details
     }
@@ -101,8 +102,8 @@ impl CheckedRun {
 
     /// Returns whether a limit on time or memory has stopped the run, so that it cannot be repeated.
     pub fn is_cut_short(&self) -> bool {
-        let mut names = self.report.verdicts.iter().map(|it| it.0);
-        self.run.stopped && names.any(|it| it == IncidentKind::Aborted.name())
+        let mut names = self.report.verdicts.iter().map(|(name, _)| *name);
+        self.run.stopped && names.any(|name| name == IncidentKind::Aborted.name())
     }
 
     /// Returns a summary with, for each violation, the violated rule, the likely triggers and the
@@ -128,11 +129,12 @@ pub fn run_until(
 ) -> Result<CheckedRun, Error> {
     run_with(
         plan,
-        (&Change::default(), RunOptions::default()),
+        &Change::default(),
+        RunOptions::default(),
         stop_at,
         systems,
     )
-    .map(|it| it.0)
+    .map(|(checked, _)| checked)
 }
 
 /// Runs a plan with a `change`, in a clone if it can, and checks the history.
@@ -143,7 +145,7 @@ pub(crate) fn run_changed(
 ) -> Result<CheckedRun, Error> {
     match run_in_clone(plan, change, None, systems) {
         Some(cloned) => Ok(cloned.checked),
-        None => run_with(plan, (change, change.options()), None, systems).map(|it| it.0),
+        None => run_with(plan, change, change.options(), None, systems).map(|(checked, _)| checked),
     }
 }
 
@@ -162,12 +164,13 @@ pub(crate) fn run_in_clone(
     stop_at: Option<StopAt>,
     systems: &Systems,
 ) -> Option<ClonedRun> {
-    check_clone(plan, (change, Record::Nothing), stop_at, systems)
+    check_clone(plan, change, Record::Nothing, stop_at, systems)
 }
 
 fn check_clone(
     plan: &Plan,
-    (change, record): (&Change, Record),
+    change: &Change,
+    record: Record,
     stop_at: Option<StopAt>,
     systems: &Systems,
 ) -> Option<ClonedRun> {
@@ -178,7 +181,7 @@ fn check_clone(
     let (monitor, should_continue) = stop_at
         .map(|stop_at| Monitor::start(stop_at, pack.checkers()))
         .unzip();
-    let cloned = simulate::after_setup(plan, (change, should_continue), record, &pack, systems)?;
+    let cloned = simulate::after_setup(plan, change, should_continue, record, &pack, systems)?;
     let mut run = cloned.run;
     let monitor_cpu = monitor.map_or(Duration::ZERO, Monitor::join);
     follow_up(plan, change, None, &mut run, systems).ok()?;
@@ -219,10 +222,10 @@ impl Recording {
         stop_at: Option<StopAt>,
         systems: &Systems,
     ) -> Result<CheckedRun, Error> {
-        let run = || run_with(plan, (&Change::default(), self.options()), stop_at, systems);
+        let run = || run_with(plan, &Change::default(), self.options(), stop_at, systems);
         let (ran, spent) = work::metered(run);
         _ = self.work.set(spent.own);
-        let (checked, traffic) = ran.map_err(|it| self.explain(it))?;
+        let (checked, traffic) = ran.map_err(|error| self.explain(error))?;
         self.keep_traffic(traffic);
         Ok(checked)
     }
@@ -240,10 +243,11 @@ impl Recording {
         let record = Record::All {
             window: self.window,
         };
-        let run = || check_clone(plan, (&Change::default(), record), stop_at, systems);
+        let run = || check_clone(plan, &Change::default(), record, stop_at, systems);
         let (cloned, spent) = work::metered(run);
         let mut cloned = cloned?;
-        let (recording, options) = (cloned.recording.take()?, self.options());
+        let recording = cloned.recording.take()?;
+        let options = self.options();
         if let Some(traffic) =
             recording.deliver(options.binaries.as_deref(), options.disks.as_deref())
         {
@@ -262,8 +266,8 @@ impl Recording {
     ) -> Result<CheckedRun, Error> {
         let mut options = self.options();
         options.trace = Some(window);
-        let ran = run_with(plan, (&Change::default(), options), None, systems);
-        let (mut checked, traffic) = ran.map_err(|it| self.explain(it))?;
+        let ran = run_with(plan, &Change::default(), options, None, systems);
+        let (mut checked, traffic) = ran.map_err(|error| self.explain(error))?;
         checked.report.told = traffic.events;
         Ok(checked)
     }
@@ -272,7 +276,8 @@ impl Recording {
 /// Runs `plan` from the start with `options`, which must apply `change`. Also returns its trace.
 fn run_with(
     plan: &Plan,
-    (change, mut options): (&Change, RunOptions),
+    change: &Change,
+    mut options: RunOptions,
     stop_at: Option<StopAt>,
     systems: &Systems,
 ) -> Result<(CheckedRun, Traffic), Error> {
@@ -331,12 +336,13 @@ fn check(
     if let Some(count) = results.facts.events.get_mut(&Event::WriteAcknowledged) {
         *count = acknowledged_writes(squall_scenario::after_warm_up(&run.history));
     }
-    let evaluated = assertion_summary(&run.history).map_or(0, |it| it.count(Facts::EVALUATED));
+    let evaluated = assertion_summary(&run.history).map_or(0, |facts| facts.count(Facts::EVALUATED));
     if evaluated > 0 {
         results.facts.events.insert(ASSERTION_EVALUATED, evaluated);
     }
     let mut report = RunReport::of(&context, results, &run.digest);
-    (report.owners, report.calls) = (pack.owners(), pack.calls());
+    report.owners = pack.owners();
+    report.calls = pack.calls();
     let checking = check_cpu.elapsed() + monitor_cpu;
     report.checking_s = checking.as_secs_f64();
     report.cpu_s = (run.cpu + checking).as_secs_f64();

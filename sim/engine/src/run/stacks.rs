@@ -13,52 +13,57 @@ pub(super) fn explaining(report: &RunReport, history: &[Entry], log: &StackLog) 
     let mut dumps = Vec::new();
     for (checker, verdict) in &report.verdicts {
         match (*checker, verdict) {
-            (NO_PANIC, Verdict::Invalid(it)) if it.kind == IncidentKind::HungTest.name() => {
-                dumps.extend(stuck(log, it.at, &it.summary))
+            (NO_PANIC, Verdict::Invalid(witness))
+                if witness.kind == IncidentKind::HungTest.name() =>
+            {
+                dumps.extend(stuck(log, witness.at, &witness.summary))
             }
             (NO_PANIC, Verdict::Invalid(witness)) => {
                 dumps.extend(crash(log, &finding_of(NO_PANIC, witness, history)))
             }
-            ("liveness", Verdict::Invalid(it)) => dumps.extend(stuck(log, it.at, &it.summary)),
+            ("liveness", Verdict::Invalid(witness)) => {
+                dumps.extend(stuck(log, witness.at, &witness.summary))
+            }
             ("liveness", Verdict::Unknown(why)) => dumps.extend(stuck(log, SimTime::MAX, why)),
             (name, Verdict::Unknown(_)) if name == IncidentKind::Aborted.name() => {
-                dumps.extend(log.dumps(&|it| it.reason == DumpReason::Aborted))
+                dumps.extend(log.dumps(&|dump| dump.reason == DumpReason::Aborted))
             }
             _ => {}
         }
     }
-    dumps.dyn_sort_by_key(|it| it.reason != DumpReason::Crash);
+    dumps.dyn_sort_by_key(|dump| dump.reason != DumpReason::Crash);
     if report
         .verdicts
         .iter()
-        .any(|it| matches!(it.1, Verdict::Invalid(_)))
+        .any(|(_, verdict)| matches!(verdict, Verdict::Invalid(_)))
     {
-        dumps.extend(log.dumps(&|it| it.reason == DumpReason::Held));
+        dumps.extend(log.dumps(&|dump| dump.reason == DumpReason::Held));
     }
     dumps
 }
 
 fn crash(log: &StackLog, finding: &Finding) -> Option<StackDump> {
-    let (witness, host) = (&finding.witness, finding.host?.to_string());
+    let witness = &finding.witness;
+    let host = finding.host?.to_string();
     // The violation may be recorded a whole window after the crash, by the node's own clock.
-    let dumps = log.dumps(&|it| {
-        it.reason == DumpReason::Crash
-            && it.host == host
-            && (it.at..=it.at + 2 * Incident::EXIT_WINDOW).contains(&witness.at)
+    let dumps = log.dumps(&|dump| {
+        dump.reason == DumpReason::Crash
+            && dump.host == host
+            && (dump.at..=dump.at + 2 * Incident::EXIT_WINDOW).contains(&witness.at)
     });
     if finding.assertion().is_some() {
         // The state of the thread that failed an assertion is the start of the incident.
         return dumps.into_iter().find(|dump| {
             dump.stacks
                 .iter()
-                .flat_map(|it| &it.threads)
-                .any(|it| witness.summary.contains(&it.state))
+                .flat_map(|stack| &stack.threads)
+                .any(|thread| witness.summary.contains(&thread.state))
         });
     }
     let function = finding.function.as_deref();
     dumps.into_iter().max_by_key(|dump| {
-        let mut frames = dump.stacks.iter().flat_map(|it| &it.frames);
-        function.is_some() && frames.any(|it| it.function.as_deref() == function)
+        let mut frames = dump.stacks.iter().flat_map(|stack| &stack.frames);
+        function.is_some() && frames.any(|frame| frame.function.as_deref() == function)
     })
 }
 
@@ -67,14 +72,16 @@ fn stuck(log: &StackLog, at: SimTime, summary: &str) -> Vec<StackDump> {
     let headers = log
         .headers()
         .into_iter()
-        .filter(|it| it.reason == DumpReason::Stuck);
-    let closest = headers.map(|it| it.at).min_by_key(|it| it.0.abs_diff(at.0));
-    let mut dumps = log.dumps(&|it| it.reason == DumpReason::Stuck && Some(it.at) == closest);
+        .filter(|header| header.reason == DumpReason::Stuck);
+    let closest = headers
+        .map(|header| header.at)
+        .min_by_key(|dumped_at| dumped_at.0.abs_diff(at.0));
+    let mut dumps = log.dumps(&|dump| dump.reason == DumpReason::Stuck && Some(dump.at) == closest);
     dumps.dyn_sort_by_key(|dump| {
         let is_named = named_hosts(summary).any(|host| host.to_string() == dump.host);
         (
             !is_named,
-            !dump.stacks.iter().any(|it| it.is_suspect),
+            !dump.stacks.iter().any(|stack| stack.is_suspect),
             dump.host.clone(),
         )
     });

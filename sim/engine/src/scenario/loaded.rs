@@ -16,7 +16,9 @@ impl LoadedScenario {
     /// Adopts the measurements that another process took of the same scenario.
     pub(crate) fn adopt(&mut self, measurements: Option<&Measurements>) -> Result<(), Error> {
         let was_stated = self.scenario.calibration().is_some();
-        measurements.map_or(Ok(()), |it| self.scenario.set_measurements(it))?;
+        measurements.map_or(Ok(()), |measurements| {
+            self.scenario.set_measurements(measurements)
+        })?;
         if !was_stated {
             self.note_calibration();
         }

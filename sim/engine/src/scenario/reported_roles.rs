@@ -10,15 +10,16 @@ const PLANS: [&str; 3] = ["plan.yaml", "plan.min.yaml", "regression.yaml"];
 /// the current ones.
 pub(super) fn with_changed_roles(path: &Path, loaded: &LoadedScenario) -> Option<String> {
     let source = &loaded.source;
-    let has_key = source.lines().any(|it| it.starts_with("node_roles:"));
-    if has_key || !PLANS.iter().any(|it| path.ends_with(it)) {
+    let has_key = source.lines().any(|line| line.starts_with("node_roles:"));
+    if has_key || !PLANS.iter().any(|name| path.ends_with(name)) {
         return None;
     }
     let report = fs::read_to_string(path.with_file_name("report.txt")).ok()?;
     let list = report
         .lines()
-        .find_map(|it| it.strip_prefix("roles       "))?;
-    let (reported, size) = (parse(list)?, loaded.scenario.cluster.smallest());
+        .find_map(|line| line.strip_prefix("roles       "))?;
+    let reported = parse(list)?;
+    let size = loaded.scenario.cluster.smallest();
     let roles = loaded.scenario.roles(size).into_iter();
     let current = roles.flat_map(|(role, nodes)| vec![role.name.as_str(); nodes.len()]);
     // The report does not describe a plan that was shrunk to fewer nodes.

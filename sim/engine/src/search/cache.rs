@@ -75,7 +75,7 @@ impl<'p> Cache<'p> {
             file.ctime_nsec(),
         );
         let is_own = |name: &std::ffi::OsStr| name.as_encoded_bytes().starts_with(b"SQUALL_");
-        let variables = BTreeMap::from_iter(env::vars_os().filter(|it| is_own(&it.0)));
+        let variables = BTreeMap::from_iter(env::vars_os().filter(|(name, _)| is_own(name)));
         Cache::open(
             REGRESSIONS,
             pack,
@@ -84,10 +84,11 @@ impl<'p> Cache<'p> {
     }
 
     fn open(dir: &str, pack: &'p Arc<dyn Pack>, key: &str) -> Option<Cache<'p>> {
-        if env::var_os("SQUALL_CACHE").is_some_and(|it| it == "0") {
+        if env::var_os("SQUALL_CACHE").is_some_and(|value| value == "0") {
             return None;
         }
-        let (dir, opened) = (user_cache()?.join(dir), clock::now());
+        let dir = user_cache()?.join(dir);
+        let opened = clock::now();
         // A response includes the probe's cost, which depends on the build's profile.
         let build = (
             &build_info::current().fingerprint,
@@ -113,7 +114,9 @@ impl<'p> Cache<'p> {
         let text = fs::read_to_string(&path).ok()?;
         let (_, json) = (text.split_once('\n')).filter(|(sum, json)| *sum == hash(json))?;
         let stored: Stored = serde_json::from_str(json).ok()?;
-        Host::of(self.pack).matches(&stored.inputs).then_some(())?;
+        if !Host::of(self.pack).matches(&stored.inputs) {
+            return None;
+        }
         _ = File::open(path).and_then(|file| file.set_modified(clock::now()));
         Some((stored.response, stored.inputs))
     }
@@ -122,7 +125,8 @@ impl<'p> Cache<'p> {
     /// changed since the cache was opened, the run may have read another version.
     pub(crate) fn put(&self, request: &str, response: &str, keys: &[String]) {
         let host = Host::of(self.pack).since(self.opened, Scope::Exact);
-        let (inputs, response) = (host.record(keys), response.to_string());
+        let inputs = host.record(keys);
+        let response = response.to_string();
         if (inputs.is_empty() && self.pack.runs_binaries()) || !inputs.is_settled() {
             return;
         }

@@ -52,7 +52,7 @@ impl DryRuns {
         let has_load = scenario
             .possible_commands()
             .iter()
-            .any(|it| it.phase.is_load());
+            .any(|command| command.phase.is_load());
         if !has_load
             || scenario.world_seed.is_some()
             || scenario.expect != Expect::Valid
@@ -66,9 +66,14 @@ impl DryRuns {
         if !self.0.insert(key) {
             return Ok(());
         }
-        let (pack, text) = (systems.get(&plan.system)?, plan.to_yaml_text());
-        let (cache, request) = (Cache::of_probes(&pack), format!("dry run {text}"));
-        if cache.as_ref().is_some_and(|it| it.get(&request).is_some()) {
+        let pack = systems.get(&plan.system)?;
+        let text = plan.to_yaml_text();
+        let cache = Cache::of_probes(&pack);
+        let request = format!("dry run {text}");
+        if cache
+            .as_ref()
+            .is_some_and(|cache| cache.get(&request).is_some())
+        {
             return Ok(());
         }
         let cancel = crate::interrupt::flag_if_installed();
@@ -81,7 +86,7 @@ impl DryRuns {
             }
             Ok(Finding::Nothing) => cache
                 .iter()
-                .for_each(|it| it.put(&request, "", &executor.observed(|_| true))),
+                .for_each(|cache| cache.put(&request, "", &executor.observed(|_| true))),
             Err(Error::Interrupted) => return Err(Error::Interrupted),
             // The scenario's own runs meet the same error, and are saved with it.
             Err(error) => systems.report_measured(&format!(
@@ -125,46 +130,57 @@ impl Task for DryRunTask {
         });
         let (run, _) = simulate::from_start(&plan, systems.get(&plan.system)?, options)?;
         let mut last = BTreeMap::new();
-        for execution in executions(&run.history).filter(|it| it.command.phase.is_load()) {
+        for execution in
+            executions(&run.history).filter(|execution| execution.command.phase.is_load())
+        {
             last.insert(execution.command.name.clone(), execution);
         }
-        last.retain(|_, it| it.status != ExecutionStatus::Passed && !it.has_hung);
-        Ok(match last.values().find(|it| is_unserved(it)) {
-            Some(unserved) => Finding::Unserved(describe(unserved, &recording.output())),
-            None => last
-                .pop_first()
-                .map_or(Finding::Nothing, |(_, it)| Finding::Failed(it.message)),
-        })
+        last.retain(|_, execution| {
+            execution.status != ExecutionStatus::Passed && !execution.has_hung
+        });
+        Ok(
+            match last.values().find(|execution| is_unserved(execution)) {
+                Some(unserved) => Finding::Unserved(describe(unserved, &recording.output())),
+                None => last.pop_first().map_or(Finding::Nothing, |(_, execution)| {
+                    Finding::Failed(execution.message)
+                }),
+            },
+        )
     }
 }
 
 /// Returns whether a failed execution ended with an error.
 fn is_unserved(execution: &ExecutionRecord) -> bool {
     let last = execution.periods.last();
-    last.is_some_and(|it| it.has(Reply::Error) || it.has(Reply::Refused))
+    last.is_some_and(|period| period.has(Reply::Error) || period.has(Reply::Refused))
 }
 
 fn describe(execution: &ExecutionRecord, output: &[TraceEvent]) -> String {
-    let advice = match execution.periods.iter().any(|it| it.has(Reply::Error)) {
+    let advice = match execution
+        .periods
+        .iter()
+        .any(|period| period.has(Reply::Error))
+    {
         true => "The service responds with errors. Check its setup, such as its migrations",
         false => "Its connections are refused. Check that it uses a node's address and port",
     };
     let mut text = format!("{}\n{advice}.", title(&execution.message));
     let mut add_lines = |label: String, is_wanted: &dyn Fn(&TraceEvent) -> bool| {
-        let lines = Vec::from_iter(output.iter().filter(|it| is_wanted(it)));
+        let lines = Vec::from_iter(output.iter().filter(|line| is_wanted(line)));
         text.extend((!lines.is_empty()).then(|| format!("\nthe last output of {label}:")));
         for line in &lines[lines.len().saturating_sub(LINES_MAX)..] {
             text += &format!("\n  | {}", escape_line(&line.text));
         }
     };
-    add_lines("the tests".to_string(), &|it| {
-        matches!(it.from, Party::Client(_)) && it.at >= execution.start
+    add_lines("the tests".to_string(), &|line| {
+        matches!(line.from, Party::Client(_)) && line.at >= execution.start
     });
     let mut seen = BTreeSet::new();
-    let nodes = output.iter().rev().map(|it| it.from);
-    let nodes = nodes.filter(|it: &Party| matches!(it, Party::Node(_)) && seen.insert(*it));
+    let nodes = output.iter().rev().map(|line| line.from);
+    let nodes =
+        nodes.filter(|party: &Party| matches!(party, Party::Node(_)) && seen.insert(*party));
     for node in nodes.take(NODES_MAX) {
-        add_lines(node.to_string(), &|it| it.from == node);
+        add_lines(node.to_string(), &|line| line.from == node);
     }
     text
 }

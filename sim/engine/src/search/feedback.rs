@@ -70,7 +70,7 @@ pub(crate) fn of_all(
     };
     entries
         .iter()
-        .filter(|it| it.feedback == Some(true))
+        .filter(|entry| entry.feedback == Some(true))
         .map(start)
         .collect()
 }
@@ -122,7 +122,9 @@ pub(crate) struct Feedback {
 fn forms(outline: &Outline, is_reached: impl Fn(&str) -> bool) -> BTreeMap<&[String], bool> {
     let mut all = BTreeMap::new();
     for aim in &outline.aims {
-        let is_reached = aim.trigger.is_none_or(|it| is_reached(&trigger_name(it)));
+        let is_reached = aim
+            .trigger
+            .is_none_or(|trigger| is_reached(&trigger_name(trigger)));
         for length in 1..=aim.parts.len() {
             *all.entry(&aim.parts[..length]).or_default() |= is_reached;
         }
@@ -161,24 +163,26 @@ impl Feedback {
         self.recent
             .iter()
             .take(self.due())
-            .all(|it| it.lesson.is_some())
+            .all(|recent| recent.lesson.is_some())
     }
 
     /// Applies the results that count for the next choice.
     fn catch_up(&mut self) {
         let due = Vec::from_iter(self.recent.drain(..self.due()));
         let (known, awaited): (Vec<_>, Vec<_>) =
-            due.into_iter().partition(|it| it.lesson.is_some());
+            due.into_iter().partition(|recent| recent.lesson.is_some());
         awaited
             .into_iter()
             .rev()
-            .for_each(|it| self.recent.push_front(it));
+            .for_each(|recent| self.recent.push_front(recent));
         for Recent {
             outline, lesson, ..
         } in known
         {
             let Lesson { fired, wasted_on } = lesson.expect("the run has a result");
-            for (form, is_reached) in forms(&outline, |name| fired.iter().any(|it| it == name)) {
+            for (form, is_reached) in
+                forms(&outline, |name| fired.iter().any(|trigger| trigger == name))
+            {
                 self.aims.entry(form.to_vec()).or_default().missed += u32::from(!is_reached);
             }
             if self.repeats.add(outline.features, wasted_on) {
@@ -219,10 +223,10 @@ impl Feedback {
                 .get(chain)
                 .map_or(0.0, |turns| turns / f64::from(*share))
         };
-        let behind = chains
+        let (behind, _) = chains
             .iter()
             .min_by(|a, b| progress(a).total_cmp(&progress(b)))?;
-        let chain = self.dominant_chain(&chains, plain).unwrap_or(behind.0);
+        let chain = self.dominant_chain(&chains, plain).unwrap_or(*behind);
         let outlined = self.outliner.seeds_of(chain, seeds).take(COMPARED);
         let mut all = Vec::from_iter(outlined.map(|seed| (seed, self.outliner.outline(seed))));
         let weights = Vec::from_iter(all.iter().map(|(_, outline)| self.weight(outline)));
@@ -252,7 +256,7 @@ impl Feedback {
 
     /// Estimates how much more a run can show for its cost than a typical one without new aims.
     fn weight(&self, outline: &Outline) -> f64 {
-        let is_open = |form: &&[String]| self.aims.get(*form).is_none_or(|it| it.is_open());
+        let is_open = |form: &&[String]| self.aims.get(*form).is_none_or(|tally| tally.is_open());
         let open = forms(outline, |_| true).into_keys().filter(is_open);
         let gain: f64 = open.filter_map(|form| GAINS.get(form.len() - 1)).sum();
         let avoids = self.repeats.chance_to_avoid(outline.features.as_ref());
@@ -260,8 +264,8 @@ impl Feedback {
     }
 
     fn count(&mut self, seed: u64, outline: Outline) {
-        let new = (outline.aims.iter()).filter(|it| !self.aims.contains_key(&it.parts[..1]));
-        let is_call = new.map(|it| it.trigger.is_some()).max();
+        let new = (outline.aims.iter()).filter(|aim| !self.aims.contains_key(&aim.parts[..1]));
+        let is_call = new.map(|aim| aim.trigger.is_some()).max();
         *self.turns.entry(outline.chain).or_default() += match is_call {
             // A service has many more sites than a chain has variants.
             Some(true) => TURNS_IF_NEW / 2.0,
@@ -284,20 +288,20 @@ impl Feedback {
         let Ok(seed) = result.seed.parse() else {
             return;
         };
-        let is_awaited = |it: &Recent| it.seed == seed && it.lesson.is_none();
+        let is_awaited = |recent: &Recent| recent.seed == seed && recent.lesson.is_none();
         let index = self.recent.iter().position(is_awaited).unwrap_or_else(|| {
             self.catch_up();
             self.count(seed, self.outliner.outline(seed));
             self.recent.len() - 1
         });
         let goals = result.coverage.iter();
-        let fired = goals.filter(|it| it.goal == GoalKind::Trigger && it.count > 0);
+        let fired = goals.filter(|goal| goal.goal == GoalKind::Trigger && goal.count > 0);
         let is_wasted = result.test_result() == TestResult::Failed || result.is_empty_run();
         // The choice of seeds must not depend on when a cause is tested.
         let mut bug = result.bug();
         bug.signature = None;
         self.recent[index].lesson = Some(Lesson {
-            fired: fired.map(|it| it.name.clone()).collect(),
+            fired: fired.map(|goal| goal.name.clone()).collect(),
             wasted_on: is_wasted.then_some(bug),
         });
     }

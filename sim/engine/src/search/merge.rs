@@ -86,7 +86,8 @@ pub fn merge_with_known_failures(
     let dir = create_report_dir(&options.reports)?;
     let path = dir.join("records.jsonl");
     let mut records = BufWriter::new(File::create_new(&path).map_err(Error::io(&path))?);
-    let (mut sweep, mut shards) = (Sweep::with_known_failures(known), BTreeSet::new());
+    let mut sweep = Sweep::with_known_failures(known);
+    let mut shards = BTreeSet::new();
     let any_sharded = inputs.iter().any(|input| input.manifest.shard.is_some());
     let listings_differ = !Changes::between(&observed, &observed, Scope::Checkout).is_empty();
     for input in &inputs {
@@ -99,7 +100,9 @@ pub fn merge_with_known_failures(
     // Early stops are stored per shard. If this result is merged again, they excuse the missing
     // runs of those shards only.
     let mut manifest = inputs[0].manifest.clone();
-    (manifest.shard, manifest.ended, manifest.budget_spent) = (None, None, false);
+    manifest.shard = None;
+    manifest.ended = None;
+    manifest.budget_spent = false;
     manifest.reports = Default::default();
     manifest.ended_after = Some(sweep.runs());
     // JSON cannot hold other paths.
@@ -109,8 +112,12 @@ pub fn merge_with_known_failures(
     for input in &inputs {
         manifest.retain_common_environment(&input.manifest.environment);
     }
-    manifest.untested = inputs.iter().find_map(|it| it.manifest.untested.clone());
-    manifest.hidden = inputs.iter().find_map(|it| it.manifest.hidden.clone());
+    manifest.untested = inputs
+        .iter()
+        .find_map(|input| input.manifest.untested.clone());
+    manifest.hidden = inputs
+        .iter()
+        .find_map(|input| input.manifest.hidden.clone());
     manifest.save(&dir)?;
     InputLog::write(&dir, observed)?;
 

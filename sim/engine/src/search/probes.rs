@@ -65,7 +65,10 @@ fn measure_from(
     systems: &Systems,
     run: &mut CachedRunner<'_>,
 ) -> Result<f64, Error> {
-    let (mut error, mut probes, mut cached, mut cpu_s) = (None, 0, 0, 0.0);
+    let mut error = None;
+    let mut probes = 0;
+    let mut cached = 0;
+    let mut cpu_s = 0.0;
     let was_stated = loaded.scenario.calibration().is_some();
     let name = loaded.scenario.name.clone();
     let is_search = loaded.scenario.swarm.is_some();
@@ -76,7 +79,8 @@ fn measure_from(
             }
             probes += 1;
             let request = serde_json::json!([plan.to_yaml_text(), stop]).to_string();
-            let (response, is_cached) = run(&request).map_err(|it| error.insert(it).to_string())?;
+            let (response, is_cached) =
+                run(&request).map_err(|failure| error.insert(failure).to_string())?;
             cached += u32::from(is_cached);
             let (result, cost): (Result<Observed, String>, f64) =
                 serde_json::from_str(&response?).map_err(|error| error.to_string())?;
@@ -123,7 +127,7 @@ fn measure_from(
 
 /// Describes the cost of a search whose first probe took `first_s` CPU-seconds.
 fn forecast(first_s: f64) -> String {
-    let [probes_s, seed_s] = FORECAST_FACTORS.map(|it| it * first_s);
+    let [probes_s, seed_s] = FORECAST_FACTORS.map(|factor| factor * first_s);
     format!(
         "probe run 1 took {first_s:.0} CPU-s. Expect roughly {probes_s:.0} for all probes if it \
          needs more, and {seed_s:.0} for each seed ({:.0} CPU-minutes for 20)",
@@ -138,20 +142,27 @@ pub(crate) fn measure(
     cancel: &AtomicBool,
 ) -> Result<f64, Error> {
     let pack = systems.get(&loaded.scenario.system)?;
-    let (may_share, mut cache) = (pack.may_share_process(), None);
+    let may_share = pack.may_share_process();
+    let mut cache = None;
     measure_from(loaded, systems, &mut |request| {
         if may_share && require_workers().is_err() {
-            return Ok((Ok(respond(request, process_cpu_s(), systems).0), false));
+            return Ok((
+                Ok(respond(request, process_cpu_s(), systems).response),
+                false,
+            ));
         }
         // Opening the cache hashes the programs, and most scenarios have no probes.
         let cache = cache.get_or_insert_with(|| Cache::of_probes(&pack));
-        if let Some((response, _)) = cache.as_ref().and_then(|it| it.get(request)) {
+        if let Some((response, _)) = cache.as_ref().and_then(|cache| cache.get(request)) {
             return Ok((Ok(response), true));
         }
         let executor = Executor::new(systems, 1, cancel).contained(LIMITS);
         let task = ProbeTask(request.into());
         let response = match executor.call(task, Isolation::Fresh { may_share }) {
-            Ok((response, is_complete)) => {
+            Ok(ProbeReply {
+                response,
+                is_complete,
+            }) => {
                 if let Some(cache) = cache.as_ref().filter(|_| is_complete) {
                     cache.put(request, &response, &executor.observed(|_| true));
                 }
@@ -170,10 +181,17 @@ pub(crate) fn measure(
 #[derive(Serialize, Deserialize)]
 pub(crate) struct ProbeTask(String);
 
+#[derive(Serialize, Deserialize)]
+pub(crate) struct ProbeReply {
+    response: String,
+    /// False if the run was aborted, which may depend on the state of this computer. Only a
+    /// complete response is cached.
+    is_complete: bool,
+}
+
 impl Task for ProbeTask {
     const NAME: &'static str = "probe";
-    /// The response, and whether it may be cached.
-    type Output = (String, bool);
+    type Output = ProbeReply;
 
     fn execute(self, systems: &Systems) -> Result<Self::Output, Error> {
         Ok(respond(&self.0, 0.0, systems))
@@ -182,11 +200,10 @@ impl Task for ProbeTask {
 
 /// Runs a probe that [`measure_with`] requested in this process, and returns the response.
 pub fn serve_probe(request: &str, systems: &Systems) -> String {
-    respond(request, 0.0, systems).0
+    respond(request, 0.0, systems).response
 }
 
-/// Also returns false if the run was aborted, which may depend on the state of this computer.
-fn respond(request: &str, start_s: f64, systems: &Systems) -> (String, bool) {
+fn respond(request: &str, start_s: f64, systems: &Systems) -> ProbeReply {
     let first_line = |error: Error| {
         error
             .to_string()
@@ -202,16 +219,21 @@ fn respond(request: &str, start_s: f64, systems: &Systems) -> (String, bool) {
         result => result.map_err(first_line),
     };
     let response = serde_json::to_string(&(result, process_cpu_s() - start_s));
-    (response.expect("a probe serializes to JSON"), is_complete)
+    ProbeReply {
+        response: response.expect("a probe serializes to JSON"),
+        is_complete,
+    }
 }
 
 fn run_probe(request: &str, systems: &Systems) -> Result<Observed, Error> {
     let (text, stop): (String, Stop) =
         serde_json::from_str(request).map_err(|error| Error::harness(error.to_string()))?;
     let plan = systems.parse_plan(&text)?;
-    let (pack, is_checked) = (systems.get(&plan.system)?, stop.is_checked());
+    let pack = systems.get(&plan.system)?;
+    let is_checked = stop.is_checked();
     let survey = Arc::new(CallSurvey::default());
-    let (mut so_far, calls) = (Observed::default(), survey.clone());
+    let mut so_far = Observed::default();
+    let calls = survey.clone();
     let mut options = RunOptions::default();
     options.calls = Some(survey.clone());
     let mut trial = Trial::default();
@@ -238,8 +260,10 @@ fn run_probe(request: &str, systems: &Systems) -> Result<Observed, Error> {
         let mut safety = verdicts
             .iter()
             .filter(|(checker, _)| *checker != "liveness");
-        observed.is_unsafe = safety.any(|(_, it)| matches!(it, Verdict::Invalid(_)));
-        let failed = verdicts.iter().filter(|(_, it)| *it != Verdict::Valid);
+        observed.is_unsafe = safety.any(|(_, verdict)| matches!(verdict, Verdict::Invalid(_)));
+        let failed = verdicts
+            .iter()
+            .filter(|(_, verdict)| *verdict != Verdict::Valid);
         let failed = failed.min_by_key(|(checker, _)| *checker != "no-panic");
         observed.failed_checker = failed.map(|(checker, _)| checker.to_string());
         // A lack of service comes last, since any other violation may explain it.

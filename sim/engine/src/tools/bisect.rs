@@ -177,14 +177,16 @@ impl Tester<'_> {
             return Err(BisectError::UnusableEnd { end, name, problem }.into());
         }
         on_event(BisectEvent::Searching);
-        let (mut passing, mut skipped) = (vec![good], Vec::new());
+        let mut passing = vec![good];
+        let mut skipped = Vec::new();
         loop {
             let mut range = vec![bad.as_str(), "--not"];
             range.extend(passing.iter().map(String::as_str));
             // The commits that split the range most evenly come first.
             let ranked = git(&[&["rev-list", "--bisect-all"], &range[..]].concat())?;
             let mut commits = ranked.lines().filter_map(|line| line.split(' ').next());
-            let next = commits.find(|it| *it != bad && !skipped.iter().any(|other| other == it));
+            let next = commits
+                .find(|commit| *commit != bad && !skipped.iter().any(|other| other == commit));
             let Some(commit) = next.map(str::to_string) else {
                 if ranked.lines().count() > 1 {
                     let log = git(&[&["log", "--format=%H %s"], &range[..], &["--"]].concat())?;
@@ -249,8 +251,9 @@ impl Tester<'_> {
             let mut lines = output.stdout.split(|byte| *byte == b'\n');
             let record = lines.find_map(|line| Record::from_line(line).ok());
             // A plan may expose a bug during startup, so early faults do not count against it.
-            let is_excused = record.is_some_and(|it| {
-                it.fingerprint.as_deref() == Some("unknown/early-faults") || self.known.covers(&it)
+            let is_excused = record.is_some_and(|record| {
+                record.fingerprint.as_deref() == Some("unknown/early-faults")
+                    || self.known.covers(&record)
             });
             match output.status.code().unwrap_or(-1) {
                 0 => result = Tested::Passes,
@@ -265,11 +268,11 @@ impl Tester<'_> {
 
     fn limit_arguments(&self) -> Vec<OsString> {
         let limits = self.systems.limits;
-        let time = limits.wall_time.map(|it| it.as_millis().max(1));
+        let time = limits.wall_time.map(|limit| limit.as_millis().max(1));
         let time = time.map(|ms| format!("--run-timeout={ms}ms"));
         let memory = limits
             .memory
-            .map(|it| format!("--memory-limit={}KiB", it >> 10));
+            .map(|limit| format!("--memory-limit={}KiB", limit >> 10));
         time.into_iter().chain(memory).map(OsString::from).collect()
     }
 }
@@ -290,9 +293,9 @@ fn write_plans(
     systems: &Systems,
 ) -> Result<Vec<PathBuf>, Error> {
     let mut loaded = scenario::load_unmeasured(path, &[], systems)?;
-    let attempts = regression::settings(&loaded, path).map(|it| it.attempts);
+    let attempts = regression::settings(&loaded, path).map(|settings| settings.attempts);
     let store = Store::open(path, &loaded.source)?;
-    let recorded = regression::recorded(&loaded.plan(0), (path, &loaded.source), &store)?;
+    let recorded = regression::recorded(&loaded.plan(0), path, &loaded.source, &store)?;
     let count = count.unwrap_or_else(|| timings(&recorded, attempts));
     // Older commits would reject this section.
     loaded.scenario.regression = None;
@@ -305,9 +308,15 @@ fn write_plans(
     (0..count).map(write).collect()
 }
 
-/// Returns the hashes of the good and the bad commit. Their names are resolved in the current
+/// The hashes of the good and the bad commit.
+struct CommitRange {
+    good: String,
+    bad: String,
+}
+
+/// Returns the commits between which to search. Their names are resolved in the current
 /// directory, because `HEAD` refers to a different commit in the temporary worktree.
-fn resolve_range(options: &BisectOptions) -> Result<(String, String), BisectError> {
+fn resolve_range(options: &BisectOptions) -> Result<CommitRange, BisectError> {
     let here = Path::new(".");
     let resolve = |name: &str| {
         let commit = format!("{name}^{{commit}}");
@@ -320,8 +329,10 @@ fn resolve_range(options: &BisectOptions) -> Result<(String, String), BisectErro
         ];
         git(here, &args).map_err(|_| BisectError::UnknownCommit(name.to_string()))
     };
-    let (good_hash, bad_hash) = (resolve(&options.good)?, resolve(&options.bad)?);
-    let (good, bad) = (options.good.clone(), options.bad.clone());
+    let good_hash = resolve(&options.good)?;
+    let bad_hash = resolve(&options.bad)?;
+    let good = options.good.clone();
+    let bad = options.bad.clone();
     if good_hash == bad_hash {
         return Err(BisectError::EmptyRange { good, bad });
     }
@@ -333,7 +344,10 @@ fn resolve_range(options: &BisectOptions) -> Result<(String, String), BisectErro
     {
         return Err(BisectError::ReversedRange { good, bad });
     }
-    Ok((good_hash, bad_hash))
+    Ok(CommitRange {
+        good: good_hash,
+        bad: bad_hash,
+    })
 }
 
 #[cfg(test)]

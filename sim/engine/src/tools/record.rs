@@ -57,7 +57,8 @@ pub struct RecordingReport {
 impl Recording {
     /// Checks the history with the client-side checkers, which need no observations from the nodes.
     pub fn check(&self) -> RecordingReport {
-        let (view, checkers) = (View::new(&self.history), self.pack.checkers());
+        let view = View::new(&self.history);
+        let checkers = self.pack.checkers();
         let succeeded = view.ops().iter().filter(|op| op.output().is_some()).count();
         let mut verdicts = Vec::new();
         if succeeded > 0 {
@@ -104,7 +105,8 @@ impl fmt::Display for RecordingReport {
                 }
             }
         }
-        let (operations, succeeded) = (self.operations, self.succeeded);
+        let operations = self.operations;
+        let succeeded = self.succeeded;
         write!(f, "{operations} operations, {succeeded} succeeded")
     }
 }
@@ -179,7 +181,8 @@ async fn run_clients(
         return Err(RecordError::NoEndpoint { node, endpoints }.into());
     }
     let context = {
-        let (endpoints, options) = (endpoints.to_vec(), options.clone());
+        let endpoints = endpoints.to_vec();
+        let options = options.clone();
         move |ordinal, sink| RealContext {
             endpoints: match options.sticky_node(ordinal, nodes) {
                 Some(node) => vec![endpoints[node.0 as usize - 1]],
@@ -221,7 +224,8 @@ async fn run_clients(
     driver.start(plan.planned_workloads(), |_, client| {
         tasks.push(TokioEnv::spawn(client))
     });
-    let (limits_plan, limits_sink) = (plan.clone(), sink.clone());
+    let limits_plan = plan.clone();
+    let limits_sink = sink.clone();
     // The runtime drops this task if the recording ends first.
     let _limits = TokioEnv::spawn(async move {
         let sleep_until = |at: SimTime| TokioEnv::sleep(at.since(limits_sink.now()));

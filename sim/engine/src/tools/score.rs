@@ -178,10 +178,8 @@ pub fn score(
 ) -> Result<ScoreReport, Error> {
     spawn::require_workers()?;
     let first_seeds = first_seeds(options)?;
-    let (earlier, limit) = (
-        earlier::read(&options.against, options)?,
-        Limit::of(options),
-    );
+    let earlier = earlier::read(&options.against, options)?;
+    let limit = Limit::of(options);
     if let Some(stored) = earlier::read(&options.paths, options)? {
         return earlier::report(stored, earlier, options);
     }
@@ -200,7 +198,7 @@ pub fn score(
         )?);
     }
     let bugs = selection::bugs(&sets, &options.bugs, systems)?;
-    let earlier = earlier.map(|it| earlier::rates_of(it, &bugs, options));
+    let earlier = earlier.map(|path| earlier::rates_of(path, &bugs, options));
     let earlier = earlier.transpose()?;
     let classes = match &options.classes {
         Some(path) => classes::read(path, &selection::bugs(&sets, &[], systems)?)?,
@@ -217,11 +215,15 @@ pub fn score(
     for &first_seed in &first_seeds {
         for bug in &bugs {
             let of_each_set = stores.iter().map(|store| store.trial(bug, first_seed));
-            trials.extend(of_each_set.enumerate());
+            trials.extend(
+                of_each_set
+                    .enumerate()
+                    .map(|(set, trial)| Queued { set, trial }),
+            );
         }
     }
     let total = trials.len();
-    trials.retain(|(set, trial)| !trial.is_finished(&sets[*set], limit));
+    trials.retain(|queued| !queued.trial.is_finished(&sets[queued.set], limit));
     let stored = total - trials.len();
     on_event(ScoreEvent::Started { total, stored });
     let queue = Queue {
@@ -238,7 +240,8 @@ pub fn score(
     queue.run(systems, cancel, on_event)?;
 
     let score_of = |set: usize| {
-        let (store, set) = (stores.get(set)?, &sets[set]);
+        let store = stores.get(set)?;
+        let set = &sets[set];
         Some(Score::new(set, store, &bugs, &first_seeds, limit).with_classes(&classes))
     };
     let score = score_of(0).expect("the first set is always loaded");
@@ -288,10 +291,15 @@ fn request(
     Ok(Request::of_probe(step.entry, &probe))
 }
 
+struct Queued {
+    /// The index of the trial's set in [`Queue::sets`] and [`Queue::stores`].
+    set: usize,
+    trial: Trial,
+}
+
 /// The unfinished trials, and the state that the threads which run them share.
 struct Queue<'a> {
-    /// Each trial, with the index of its set in `sets` and `stores`.
-    trials: Vec<(usize, Trial)>,
+    trials: Vec<Queued>,
     next: AtomicUsize,
     done: AtomicUsize,
     total: usize,
@@ -315,7 +323,8 @@ impl Queue<'_> {
             .options
             .jobs
             .map_or_else(cores, |jobs| jobs.max(1) as usize);
-        let (mut threads, mut result) = (0..jobs.min(self.trials.len()), Ok(()));
+        let mut threads = 0..jobs.min(self.trials.len());
+        let mut result = Ok(());
         let work = |_| self.work(systems, cancel, on_event);
         Pool::new(jobs).drive(
             &mut result,
@@ -352,30 +361,37 @@ impl Queue<'_> {
         let is_stopped =
             || cancel.load(Ordering::Relaxed) || self.has_failed.load(Ordering::Relaxed);
         while !is_stopped()
-            && let Some((index, trial)) = self.trials.get(self.next.fetch_add(1, Ordering::Relaxed))
+            && let Some(queued) = self.trials.get(self.next.fetch_add(1, Ordering::Relaxed))
         {
-            let (set, store, mut trial) = (&self.sets[*index], &self.stores[*index], trial.clone());
-            let (bug, mut is_finished) = (trial.bug.clone(), false);
+            let set = &self.sets[queued.set];
+            let store = &self.stores[queued.set];
+            let mut trial = queued.trial.clone();
+            let bug = trial.bug.clone();
+            let mut is_finished = false;
             if set.param.is_some() {
                 launcher.executor.discard_workers();
             }
             let scenarios = match self
                 .measured
-                .scenarios(&mut trial, (set, store), systems, cancel)
+                .scenarios(&mut trial, set, store, systems, cancel)
             {
                 Err(Error::Interrupted) => break,
                 result => result?,
             };
             let mut feedback = trial.feedback(&scenarios, systems)?;
             while !is_finished && !is_stopped() {
-                let (mut step, started) = (trial.next_step(&scenarios), ThreadTime::now());
+                let mut step = trial.next_step(&scenarios);
+                let started = ThreadTime::now();
                 step.choose_seed(&mut feedback);
                 trial.cpu_s += started.elapsed().as_secs_f64();
                 let hits = trial.hits.len();
                 trial.advance(step, |step, bugs| {
                     let search = feedback.get_mut(&step.entry.expected.scenario);
                     let search = search.filter(|_| !bugs.is_empty());
-                    let param = set.param.as_ref().map(|it| it.choice(&bug, bugs.first()));
+                    let param = set
+                        .param
+                        .as_ref()
+                        .map(|param| param.choice(&bug, bugs.first()));
                     let bugs = if param.is_some() { &[] } else { bugs };
                     let request = request(step, bugs, param, systems)?;
                     // The first detection has shown that clones fail as runs from scratch do.
@@ -387,7 +403,7 @@ impl Queue<'_> {
                         Err(Error::Interrupted) => Ok(None),
                         run => {
                             let record = run?.record;
-                            search.into_iter().for_each(|it| it.learn(&record));
+                            search.into_iter().for_each(|search| search.learn(&record));
                             Ok(Some(record))
                         }
                     }
@@ -405,7 +421,7 @@ impl Queue<'_> {
             if is_finished {
                 on_event(ScoreEvent::TrialFinished {
                     trial: &trial.within(set, Limit::of(self.options)),
-                    is_against: *index > 0,
+                    is_against: queued.set > 0,
                     done: self.done.fetch_add(1, Ordering::Relaxed) + 1,
                     total: self.total,
                 });

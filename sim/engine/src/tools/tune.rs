@@ -265,9 +265,11 @@ impl Tuner<'_> {
     fn compare(&self, optimized: &Path, expected_digest: &str) -> Result<Option<f64>, Error> {
         let name = Path::new(project::program_name());
         let current = std::env::current_exe().map_err(Error::io(name))?;
-        let (mut current_cpu_s, mut optimized_cpu_s) = (0.0, 0.0);
+        let mut current_cpu_s = 0.0;
+        let mut optimized_cpu_s = 0.0;
         for _ in 0..COMPARISON_ROUNDS {
-            let (before, after) = (self.sweep(&current, None)?, self.sweep(optimized, None)?);
+            let before = self.sweep(&current, None)?;
+            let after = self.sweep(optimized, None)?;
             if after.records_digest != expected_digest {
                 return Err(Error::NonDeterminism(format!(
                     "{} gives different runs than a build of the same sources without the profile",

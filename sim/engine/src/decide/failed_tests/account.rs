@@ -18,10 +18,11 @@ pub(super) fn incident(
     finding: &TestRuling,
     facts: &Facts,
 ) -> Incident {
-    let (ruling, name) = (finding.ruling, &execution.command.name);
+    let ruling = finding.ruling;
+    let name = &execution.command.name;
     // The run's own output may show only the outage that came first.
-    let hidden = finding.hidden.as_ref().filter(|it| {
-        !it.output.is_empty() && execution.periods.last().is_some_and(Period::is_outage)
+    let hidden = finding.hidden.as_ref().filter(|hidden| {
+        !hidden.output.is_empty() && execution.periods.last().is_some_and(Period::is_outage)
     });
     let shown = hidden.unwrap_or(execution);
     let title = match &finding.test {
@@ -30,7 +31,8 @@ pub(super) fn incident(
         }
         _ => shown.message.clone(),
     };
-    let (op, host) = (execution.op, facts.host.unwrap_or(execution.client));
+    let op = execution.op;
+    let host = facts.host.unwrap_or(execution.client);
     let mut output = shown.output.clone();
     output.push(match hidden {
         Some(_) => format!("This is what {op} prints if it is frozen during the fault. Its output in the run is in the log of {host}."),
@@ -65,11 +67,11 @@ pub(super) fn incident(
 
 fn reason(finding: &TestRuling, execution: &ExecutionRecord) -> &'static str {
     let mut experiments = finding.experiments.iter();
-    let has_twin = experiments.any(|it| {
+    let has_twin = experiments.any(|experiment| {
         matches!(
-            it.variation,
+            experiment.variation,
             Variation::FreezeAlone | Variation::LostRequest
-        ) && !it.has_failed
+        ) && !experiment.has_failed
     });
     match (finding.ruling, finding.doubt) {
         (Ruling::Outage, _) => "The outage alone makes the test fail",

@@ -47,7 +47,7 @@ impl FailureCase<'_, '_> {
     /// Returns whether the test failed in `other`, or `None` if it may not have run.
     pub(super) fn has_failed(&self, other: &ExecutionRecord) -> Option<bool> {
         let has = |record: &ExecutionRecord, name: &Option<String>| {
-            record.failed.iter().any(|it| it.name == *name)
+            record.failed.iter().any(|test| test.name == *name)
         };
         match (other.status, &self.test.name) {
             (ExecutionStatus::Passed, _) => Some(false),
@@ -72,18 +72,18 @@ impl FailureCase<'_, '_> {
     /// whether each of the same command failed the test, apart from those that were cut off.
     fn results(&mut self, from: SimTime, mut trial: Trial) -> Result<Vec<bool>, Halt> {
         let all = self.facts.executions.iter();
-        let count = all.filter(|it| (from..=self.execution.start).contains(&it.start));
+        let count = all.filter(|other| (from..=self.execution.start).contains(&other.start));
         trial.stop = self.is_repeated().then(|| Stop::AfterExecutions {
             from,
             count: count.count() as u32 + SPARE_EXECUTIONS,
         });
         let outcome = self.reruns.run(&trial)?;
-        let all = outcome.executions.iter().filter(|it| {
-            it.command == self.execution.command
-                && (it.start >= from || it.op == self.execution.op)
-                && !it.periods.iter().any(Period::is_cut_off)
+        let all = outcome.executions.iter().filter(|other| {
+            other.command == self.execution.command
+                && (other.start >= from || other.op == self.execution.op)
+                && !other.periods.iter().any(Period::is_cut_off)
         });
-        Ok(all.filter_map(|it| self.has_failed(it)).collect())
+        Ok(all.filter_map(|other| self.has_failed(other)).collect())
     }
 
     /// Like [`Self::results`], but notes and returns whether the test failed at all.
@@ -103,7 +103,8 @@ impl FailureCase<'_, '_> {
 
     /// Classifies a failure that no freeze avoids.
     pub(super) fn judge_lasting_failure(&mut self) -> Result<Ruling, Halt> {
-        let (facts, execution) = (self.facts, self.execution);
+        let facts = self.facts;
+        let execution = self.execution;
         let follows_fault = facts.first_fault.is_some_and(|at| at <= execution.end);
         let start = SimTime(0);
         let mut passes_alone = false;
@@ -125,8 +126,8 @@ impl FailureCase<'_, '_> {
         let mut earlier = facts
             .executions
             .iter()
-            .filter(|it| it.start <= execution.end);
-        let may_race = passes_alone && earlier.any(|it| facts.has_company(it));
+            .filter(|other| other.start <= execution.end);
+        let may_race = passes_alone && earlier.any(|other| facts.has_company(other));
         if !follows_fault {
             return Ok(if may_race {
                 Ruling::Race
@@ -169,13 +170,17 @@ impl FailureCase<'_, '_> {
         let execution = self.execution;
         let since = self.facts.last_pass(execution);
         let mut losses = self.facts.data_losses.iter();
-        let Some(&stop) = losses.find(|it| (since..=execution.end).contains(it)) else {
+        let Some(&stop) = losses.find(|loss| (since..=execution.end).contains(loss)) else {
             return Ok(false);
         };
         // A graceful stop, or the freeze before an unseen restart, starts earlier.
-        let frozen = self.facts.frozen.iter().find(|it| it.contains(&stop));
-        let fault = execution.faults.iter().rfind(|it| **it <= stop);
-        match frozen.map(|it| &it.start).or(fault) {
+        let frozen = self
+            .facts
+            .frozen
+            .iter()
+            .find(|period| period.contains(&stop));
+        let fault = execution.faults.iter().rfind(|fault| **fault <= stop);
+        match frozen.map(|period| &period.start).or(fault) {
             Some(&at) if at > execution.start => {
                 self.passes_without_faults(execution.start, at - LEAD)
             }
@@ -185,26 +190,28 @@ impl FailureCase<'_, '_> {
 
     /// Returns whether the test also fails if an earlier execution meets its outage without the fault.
     fn is_due_to_leftovers(&mut self) -> Result<bool, Halt> {
-        let (facts, execution) = (self.facts, self.execution);
+        let facts = self.facts;
+        let execution = self.execution;
         if !self.is_repeated() {
             return Ok(false);
         }
         let since = facts.last_pass(execution);
-        let has_reached_service = |it: &ExecutionRecord| {
-            let is_refused = |it: &Period| it.signs.iter().all(|it| it.reply == Reply::Refused);
-            (it.periods.iter()).any(|it| !it.is_outage() || !is_refused(it))
+        let has_reached_service = |execution: &ExecutionRecord| {
+            let is_refused =
+                |period: &Period| period.signs.iter().all(|sign| sign.reply == Reply::Refused);
+            (execution.periods.iter()).any(|period| !period.is_outage() || !is_refused(period))
         };
-        let interrupted = facts.executions.iter().rev().filter(|it| {
-            it.op != execution.op
-                && it.start < execution.end
-                && it.end > since
-                && (it.status == ExecutionStatus::Killed
-                    || it.periods.iter().any(Period::is_outage))
-                && has_reached_service(it)
+        let interrupted = facts.executions.iter().rev().filter(|other| {
+            other.op != execution.op
+                && other.start < execution.end
+                && other.end > since
+                && (other.status == ExecutionStatus::Killed
+                    || other.periods.iter().any(Period::is_outage))
+                && has_reached_service(other)
         });
         for earlier in interrupted.take(INTERRUPTED_MAX) {
             let from = earlier.start + Duration::from_nanos(1);
-            let Some((spared, trials)) = interruptions(earlier, facts) else {
+            let Some(Interruptions { spared, trials }) = interruptions(earlier, facts) else {
                 continue;
             };
             for trial in trials {
@@ -221,11 +228,13 @@ impl FailureCase<'_, '_> {
     /// Returns whether the test also fails if an earlier unseen restart is only a freeze. That lets the
     /// service's time pass, and leaves the commands' wall clock behind for a while.
     fn is_due_to_freeze(&mut self) -> Result<bool, Halt> {
-        let (facts, start) = (self.facts, self.execution.start);
-        let Some(frozen) = facts.frozen.iter().rfind(|it| it.end <= start) else {
+        let facts = self.facts;
+        let start = self.execution.start;
+        let Some(frozen) = facts.frozen.iter().rfind(|period| period.end <= start) else {
             return Ok(false);
         };
-        let is_restored = (facts.clock_restored.iter()).any(|it| (frozen.end..=start).contains(it));
+        let is_restored =
+            (facts.clock_restored.iter()).any(|restored| (frozen.end..=start).contains(restored));
         if is_restored && facts.last_pass(self.execution) >= frozen.end {
             return Ok(false);
         }
@@ -252,21 +261,33 @@ fn no_faults_from(time: SimTime) -> Trial {
     }
 }
 
-/// Returns the time from which faults must be removed to spare `execution` its interruption, and the
-/// trials that interrupt it without a fault in the service.
-fn interruptions(execution: &ExecutionRecord, facts: &Facts) -> Option<(SimTime, Vec<Trial>)> {
+/// The ways to avoid and to repeat the interruption of an execution.
+struct Interruptions {
+    /// The time from which faults must be removed to spare the execution.
+    spared: SimTime,
+    /// The trials that interrupt it without a fault in the service.
+    trials: Vec<Trial>,
+}
+
+fn interruptions(execution: &ExecutionRecord, facts: &Facts) -> Option<Interruptions> {
     if execution.status == ExecutionStatus::Killed {
         let killed = no_faults_from(execution.end + LEAD);
-        return Some((execution.end - LEAD, vec![killed]));
+        return Some(Interruptions {
+            spared: execution.end - LEAD,
+            trials: vec![killed],
+        });
     }
     let all = moments(execution, &facts.frozen);
-    let outages = || all.iter().filter(|it| it.next == Next::Outage);
-    let moment = (outages().rfind(|it| it.period.is_cut_off())).or(outages().next_back())?;
+    let outages = || all.iter().filter(|moment| moment.next == Next::Outage);
+    let moment = (outages().rfind(|moment| moment.period.is_cut_off())).or(outages().next_back())?;
     let trial = |loses_reply| Trial {
         cuts: cuts(moment, loses_reply, CLEANUP),
         ..no_faults_from(moment.spared)
     };
     let may_have_arrived = moment.period.signs[0].reply != Reply::Refused;
     let trials = [Some(trial(false)), may_have_arrived.then(|| trial(true))];
-    Some((moment.spared, trials.into_iter().flatten().collect()))
+    Some(Interruptions {
+        spared: moment.spared,
+        trials: trials.into_iter().flatten().collect(),
+    })
 }

@@ -33,7 +33,7 @@ pub(super) struct Facts {
 
 impl Facts {
     pub(super) fn of(plan: &Plan, history: &[Entry]) -> Facts {
-        let all = executions(history).filter(|it| !it.command.phase.is_initial());
+        let all = executions(history).filter(|execution| !execution.command.phase.is_initial());
         let mut facts = Facts {
             executions: all.collect(),
             frozen: frozen_periods(history),
@@ -62,9 +62,9 @@ impl Facts {
                 _ => {}
             }
         }
-        let disturbed = |it: &ExecutionRecord| match it.starts_disturbed {
-            true => Some(it.start),
-            false => it.faults.first().copied(),
+        let disturbed = |execution: &ExecutionRecord| match execution.starts_disturbed {
+            true => Some(execution.start),
+            false => execution.faults.first().copied(),
         };
         facts.first_fault = facts.executions.iter().filter_map(disturbed).min();
         facts
@@ -81,22 +81,23 @@ impl Facts {
         &'f self,
         execution: &'f ExecutionRecord,
     ) -> impl DoubleEndedIterator<Item = &'f ExecutionRecord> {
-        (self.executions.iter()).filter(|it| it.command == execution.command)
+        (self.executions.iter()).filter(|other| other.command == execution.command)
     }
 
     /// Returns the start of the last execution of the same command that had passed before this one.
     pub(super) fn last_pass(&self, execution: &ExecutionRecord) -> SimTime {
         let all = self.alike(execution);
-        let passed =
-            all.filter(|it| it.status == ExecutionStatus::Passed && it.end <= execution.start);
-        passed.map(|it| it.start).max().unwrap_or(SimTime(0))
+        let passed = all.filter(|other| {
+            other.status == ExecutionStatus::Passed && other.end <= execution.start
+        });
+        passed.map(|other| other.start).max().unwrap_or(SimTime(0))
     }
 
     /// Returns whether this was the last execution of a command that never passed after the heal.
     pub(super) fn is_last_chance(&self, execution: &ExecutionRecord) -> bool {
-        let is_late = |it: &ExecutionRecord| self.healed.is_some_and(|at| it.start >= at);
+        let is_late = |other: &ExecutionRecord| self.healed.is_some_and(|at| other.start >= at);
         let has_recovered =
-            |it: &ExecutionRecord| is_late(it) && it.status == ExecutionStatus::Passed;
+            |other: &ExecutionRecord| is_late(other) && other.status == ExecutionStatus::Passed;
         is_late(execution)
             && self.alike(execution).next_back() == Some(execution)
             && !self.alike(execution).any(has_recovered)
@@ -105,18 +106,20 @@ impl Facts {
     /// Returns whether another execution ran at the same time.
     pub(super) fn has_company(&self, execution: &ExecutionRecord) -> bool {
         let mut all = self.executions.iter();
-        all.any(|it| it.op != execution.op && it.start < execution.end && execution.start < it.end)
+        all.any(|other| {
+            other.op != execution.op && other.start < execution.end && execution.start < other.end
+        })
     }
 
     /// Returns the last time within `period` at which a fault ended or a node started.
     pub(super) fn last_recovery(&self, period: Range<SimTime>) -> Option<SimTime> {
-        let ends = self.service_faults.iter().map(|it| it.end);
+        let ends = self.service_faults.iter().map(|fault| fault.end);
         ends.filter(|at| period.contains(at)).max()
     }
 
     /// Returns whether no fault has affected the service itself since the command last passed.
     pub(super) fn is_service_spared(&self, execution: &ExecutionRecord) -> bool {
         let since = self.last_pass(execution);
-        (self.service_faults.iter()).all(|it| it.end < since || it.start > execution.end)
+        (self.service_faults.iter()).all(|fault| fault.end < since || fault.start > execution.end)
     }
 }

@@ -108,7 +108,8 @@ impl<'i, 'l> Inquiry<'i, 'l> {
     }
 
     pub(super) fn conclude(mut self) -> Result<TestRuling, Error> {
-        let (facts, execution) = (self.case.facts, self.case.execution);
+        let facts = self.case.facts;
+        let execution = self.case.execution;
         let ruling = match self.locate() {
             Ok(Ruling::Outage | Ruling::Leftovers) if facts.is_last_chance(execution) => {
                 self.unclear(Doubt::NeverPassedAgain)
@@ -139,10 +140,11 @@ impl<'i, 'l> Inquiry<'i, 'l> {
 
     /// Searches for the stretch that made the test fail, and classifies it.
     fn locate(&mut self) -> Result<Ruling, Halt> {
-        let (execution, ended) = (self.case.execution, self.case.test.ended);
+        let execution = self.case.execution;
+        let ended = self.case.test.ended;
         let mut all = moments(execution, &self.case.facts.frozen);
-        all.retain(|it| ended.is_none_or(|end| it.at < end));
-        if let Some(last) = all.last().filter(|it| it.next == Next::Outage)
+        all.retain(|moment| ended.is_none_or(|end| moment.at < end));
+        if let Some(last) = all.last().filter(|moment| moment.next == Next::Outage)
             && self.case.reruns.fragile.contains(&execution.command.name)
             && self.without_fault(last)?.passes()
         {
@@ -157,13 +159,14 @@ impl<'i, 'l> Inquiry<'i, 'l> {
             all.clear();
         }
         // The test passes if it is frozen before `from`, and fails if it is frozen at `to`.
-        let (mut from, mut to) = (0_usize, all.len());
+        let mut from = 0_usize;
+        let mut to = all.len();
         loop {
             let before = from.checked_sub(1).map(|index| &all[index]);
             let is_cut_off =
-                |it: &usize| all[*it].next == Next::Outage && all[*it].period.is_cut_off();
+                |index: &usize| all[*index].next == Next::Outage && all[*index].period.is_cut_off();
             let outages = Vec::from_iter((from..to).filter(is_cut_off));
-            if let Some(moment) = before.filter(|it| it.next == Next::Outage)
+            if let Some(moment) = before.filter(|moment| moment.next == Next::Outage)
                 && outages.is_empty()
                 && (from == all.len()
                     || self.cut_off(moment, false, Duration::ZERO)?.has_failed == Some(true))
@@ -188,16 +191,21 @@ impl<'i, 'l> Inquiry<'i, 'l> {
                 }
                 continue;
             }
-            if let Some(moment) = before.filter(|it| it.next == Next::Outage) {
+            if let Some(moment) = before.filter(|moment| moment.next == Next::Outage) {
                 return self.judge_outage(moment);
             }
-            let cause = all.get(to).map(|it| self.compare(it, before.is_some()));
+            let cause = all
+                .get(to)
+                .map(|moment| self.compare(moment, before.is_some()));
             match cause.transpose()? {
                 Some(Blame::Decided(ruling)) => return Ok(ruling),
                 Some(Blame::Freeze) if all[to].next == Next::UnseenRestart => {
                     return Ok(Ruling::Outage);
                 }
-                Some(Blame::Freeze) => (from, to) = (to + 1, all.len()),
+                Some(Blame::Freeze) => {
+                    from = to + 1;
+                    to = all.len();
+                }
                 Some(Blame::Earlier) | None => {
                     return match before {
                         Some(moment) => self.judge_responses(moment),
@@ -219,7 +227,8 @@ impl<'i, 'l> Inquiry<'i, 'l> {
             return Ok(false);
         }
         // A freeze also delays the later requests, so it must be as short as possible.
-        let (first, served) = (outage.period.from, next.period.from);
+        let first = outage.period.from;
+        let served = next.period.from;
         let recovered = self.case.facts.last_recovery(first..served);
         let soon = recovered.map(|at| at + STARTUP).filter(|at| *at < served);
         for resumed in soon.into_iter().chain([served]) {
@@ -248,19 +257,22 @@ impl<'i, 'l> Inquiry<'i, 'l> {
     /// and so does not concern its data. A service that notices a dead connection only when it uses
     /// it has such errors. The `liveness` checker requires that they end.
     fn hits_any_test(&mut self, moment: &Moment<'_>, hidden: &Observed) -> Result<bool, Halt> {
-        let (facts, execution) = (self.case.facts, self.case.execution);
+        let facts = self.case.facts;
+        let execution = self.case.execution;
         let thawed = hidden.outcome.thawed.unwrap_or(moment.until);
-        let Some(error) = (hidden.outages()).find(|it| it.until >= thawed && is_failed_request(it))
+        let Some(error) =
+            (hidden.outages()).find(|outage| outage.until >= thawed && is_failed_request(outage))
         else {
             return Ok(false);
         };
         if execution.command.phase.is_final() {
-            let has_passed = |it: &ExecutionRecord| it.status == ExecutionStatus::Passed;
+            let has_passed =
+                |execution: &ExecutionRecord| execution.status == ExecutionStatus::Passed;
             return Ok(facts.alike(execution).any(has_passed));
         }
-        let (is_passed_on, is_kept) = self.lose_request(moment, error.from, error.from + RESET)?;
-        if is_passed_on || !is_kept {
-            return Ok(is_passed_on);
+        let lost = self.lose_request(moment, error.from, error.from + RESET)?;
+        if lost.is_passed_on || !lost.is_kept {
+            return Ok(lost.is_passed_on);
         }
         // A test that sends the request again gets the error itself, so it must start after the fault.
         if execution.faults.iter().any(|at| *at <= moment.until) {
@@ -275,9 +287,8 @@ impl<'i, 'l> Inquiry<'i, 'l> {
             }
         }
         // A brief reset misses a request whose connection is not open yet.
-        Ok(self
-            .lose_request(moment, error.from, error.until.max(error.from + RESET))?
-            .0)
+        let until = error.until.max(error.from + RESET);
+        Ok(self.lose_request(moment, error.from, until)?.is_passed_on)
     }
 
     /// Returns whether the freeze at `moment` began within a response that the test needs. The end of
@@ -289,10 +300,11 @@ impl<'i, 'l> Inquiry<'i, 'l> {
         twin: &Observed,
         thaw: SimTime,
     ) -> Result<bool, Halt> {
-        let spans_freeze =
-            |it: &Period| it.is_unclassified && it.from <= moment.at && it.until >= thaw;
+        let spans_freeze = |period: &Period| {
+            period.is_unclassified && period.from <= moment.at && period.until >= thaw
+        };
         if moment.next != Next::Outage
-            || !(twin.record.iter()).any(|it| it.periods.iter().any(spans_freeze))
+            || !(twin.record.iter()).any(|execution| execution.periods.iter().any(spans_freeze))
         {
             return Ok(false);
         }
@@ -345,10 +357,10 @@ impl<'i, 'l> Inquiry<'i, 'l> {
             let spared = self.without_fault(moment)?;
             // A fault that had begun before the last response cannot be removed.
             let is_inseparable = twin.has_outage_after_thaw()
-                && (spared.outages()).any(|it| {
-                    (is_avoidable || it.is_cut_off())
-                        && it.until >= moment.spared
-                        && it.from <= moment.until
+                && (spared.outages()).any(|outage| {
+                    (is_avoidable || outage.is_cut_off())
+                        && outage.until >= moment.spared
+                        && outage.from <= moment.until
                 });
             if !spared.passes() && !is_inseparable {
                 return Ok(Blame::Earlier);
@@ -366,7 +378,7 @@ impl<'i, 'l> Inquiry<'i, 'l> {
         } else if is_unserved && self.needs_rest_of_response(moment, &hidden, &twin, thaw)? {
             // A test that continues may have repeated a request that had already taken effect.
             let rest = moment.period.until..self.case.test.ended.unwrap_or(SimTime::MAX);
-            let continues = |it: &Period| !it.is_outage() && rest.contains(&it.from);
+            let continues = |period: &Period| !period.is_outage() && rest.contains(&period.from);
             return Ok(match self.case.execution.periods.iter().any(continues) {
                 true => Blame::Decided(self.unclear(Doubt::UnknownProtocol)),
                 false => Blame::Freeze,
@@ -394,18 +406,20 @@ impl<'i, 'l> Inquiry<'i, 'l> {
     /// Classifies a failure that an outage caused, although the test continued and survives the
     /// loss of the request.
     fn judge_outage(&mut self, moment: &Moment<'_>) -> Result<Ruling, Halt> {
-        let (period, hidden) = (moment.period, self.hide(moment)?.record);
+        let period = moment.period;
+        let hidden = self.hide(moment)?.record;
         let lost = self.cut_off(moment, false, Duration::ZERO)?;
         if !lost.has_ended() && !self.case.execution.declares_outage {
             return Ok(self.unclear(Doubt::ExperimentAborted));
         }
-        let known = hidden.map_or(Vec::new(), |it| it.failed);
-        let is_new = |it: &FailedTest| known.iter().all(|other| other.name != it.name);
+        let known = hidden.map_or(Vec::new(), |hidden| hidden.failed);
+        let is_new = |test: &FailedTest| known.iter().all(|other| other.name != test.name);
         // A suite that gives up on a request cannot know whether it has taken effect.
-        let mut new = (lost.record.iter()).flat_map(|it| it.failed.iter().filter(|it| is_new(it)));
+        let mut new = (lost.record.iter())
+            .flat_map(|execution| execution.failed.iter().filter(|test| is_new(test)));
         let has_new_failure = new.clone().next().is_some();
         let execution = self.case.execution;
-        let gave_up = new.any(|new| execution.failed.iter().any(|it| it.name == new.name));
+        let gave_up = new.any(|new| execution.failed.iter().any(|test| test.name == new.name));
         if gave_up || lost.has_failed == Some(true) || execution.declares_outage {
             return Ok(Ruling::Outage);
         } else if has_new_failure || !lost.passes() {
@@ -414,7 +428,8 @@ impl<'i, 'l> Inquiry<'i, 'l> {
         } else if lost.outages().next().is_none() {
             return Ok(self.unclear(Doubt::TimingsDisagree));
         }
-        let (first, has_error) = (period.signs[0].reply, period.has(Reply::Error));
+        let first = period.signs[0].reply;
+        let has_error = period.has(Reply::Error);
         let may_have_arrived = first == Reply::Error || (first != Reply::Refused && !has_error);
         if may_have_arrived && self.cut_off(moment, true, Duration::ZERO)?.has_failed == Some(true)
         {
@@ -445,7 +460,7 @@ impl<'i, 'l> Inquiry<'i, 'l> {
         if let Some(slow) = moment
             .period
             .slow
-            .filter(|it| it.last + it.delay > moment.at)
+            .filter(|slow| slow.last + slow.delay > moment.at)
         {
             let from = slow.from.max(moment.at) - LEAD;
             let cut = Cut {

@@ -43,18 +43,22 @@ pub(super) fn moments<'e>(
     execution: &'e ExecutionRecord,
     frozen: &[Range<SimTime>],
 ) -> Vec<Moment<'e>> {
-    let is_seen = |at: &SimTime| !(frozen.iter()).any(|it| (it.start - LEAD..=it.end).contains(at));
+    let is_seen = |at: &SimTime| {
+        !(frozen.iter()).any(|freeze| (freeze.start - LEAD..=freeze.end).contains(at))
+    };
     let faults = Vec::from_iter(execution.faults.iter().copied().filter(is_seen));
-    let (mut all, mut previous) = (Vec::new(), None::<&Period>);
+    let mut all = Vec::new();
+    let mut previous = None::<&Period>;
     for period in &execution.periods {
-        let since = previous.map_or(execution.start, |it| it.last);
+        let since = previous.map_or(execution.start, |previous| previous.last);
         let end = match period.is_outage() {
             true => period.until,
             false => period.last.max(period.until),
         };
         let within = |at: &SimTime| since < *at && *at <= end;
         let own = Vec::from_iter(faults.iter().copied().filter(within));
-        let restarts = (frozen.iter()).filter(|it| within(&it.start) && !interrupts(execution, it));
+        let restarts = (frozen.iter())
+            .filter(|freeze| within(&freeze.start) && !interrupts(execution, freeze));
         let moment = |next, at: SimTime, spared: SimTime, until: SimTime| Moment {
             next,
             at: (at - LEAD).max(execution.start),
@@ -63,33 +67,35 @@ pub(super) fn moments<'e>(
             period,
         };
         let first = all.len();
-        all.extend(restarts.map(|it| Moment {
-            at: SimTime(it.start.0 - 1),
-            spared: SimTime(it.start.0 - 1),
-            ..moment(Next::UnseenRestart, it.start, it.start, it.end)
+        all.extend(restarts.map(|freeze| Moment {
+            at: SimTime(freeze.start.0 - 1),
+            spared: SimTime(freeze.start.0 - 1),
+            ..moment(Next::UnseenRestart, freeze.start, freeze.start, freeze.end)
         }));
         if period.is_outage() {
             // A connection that an unseen restart has closed is part of that restart.
             if all.len() == first || !own.is_empty() {
-                let (fault, read) = (own.first().copied(), previous.map(|it| it.until));
+                let fault = own.first().copied();
+                let read = previous.map(|previous| previous.until);
                 // A pool checks its connections before a request, so the freeze must precede that.
                 let idle = fault.max(read).unwrap_or(period.from).min(period.from);
                 let spared = fault.or(read).unwrap_or(period.from);
                 all.push(moment(Next::Outage, idle, spared, end));
             }
         } else {
-            let later = Vec::from_iter(own.into_iter().filter(|it| {
+            let later = Vec::from_iter(own.into_iter().filter(|start| {
                 // A fault just before an outage belongs to that outage.
-                (previous.is_none() || *it > period.from)
-                    && (*it <= period.last || execution.periods.last() == Some(period))
+                (previous.is_none() || *start > period.from)
+                    && (*start <= period.last || execution.periods.last() == Some(period))
             }));
-            let ends = |index: usize| later.get(index).map_or(end, |it| *it - 2 * LEAD);
+            let ends = |index: usize| later.get(index).map_or(end, |start| *start - 2 * LEAD);
             if let Some(outage) = previous {
                 // A timeout must fire before the freeze, even if the next request follows at once.
                 let is_close = outage.has(Reply::Unanswered) && period.from < outage.until + RESET;
                 let at = period.from + if is_close { 2 * LEAD } else { Duration::ZERO };
                 all.push(moment(Next::Responses, at, at, ends(0).max(at)));
-            } else if execution.starts_disturbed && later.first().is_none_or(|it| *it > period.from)
+            } else if execution.starts_disturbed
+                && later.first().is_none_or(|start| *start > period.from)
             {
                 all.push(moment(Next::Start, period.from, period.from, ends(0)));
             }
@@ -98,34 +104,38 @@ pub(super) fn moments<'e>(
         }
         previous = Some(period);
     }
-    all.dyn_sort_by_key(|it| it.at);
-    all.dedup_by_key(|it| (it.at, it.next));
+    all.dyn_sort_by_key(|moment| moment.at);
+    all.dedup_by_key(|moment| (moment.at, moment.next));
     all
 }
 
 /// Returns whether an unseen restart has cut off a request in flight, such as a stream. It is then an
 /// ordinary outage.
 fn interrupts(execution: &ExecutionRecord, frozen: &Range<SimTime>) -> bool {
-    let mut signs = execution.periods.iter().flat_map(|it| &it.signs);
-    signs.any(|it| it.reply != Reply::Error && it.from < frozen.start && it.until >= frozen.end)
+    let mut signs = execution.periods.iter().flat_map(|period| &period.signs);
+    signs.any(|sign| {
+        sign.reply != Reply::Error && sign.from < frozen.start && sign.until >= frozen.end
+    })
 }
 
 /// Returns whether an outage consists of one request that lost its connection.
 pub(super) fn is_one_reset(period: &Period) -> bool {
-    period.from == period.last && period.signs.iter().all(|it| it.reply == Reply::Lost)
+    period.from == period.last && period.signs.iter().all(|sign| sign.reply == Reply::Lost)
 }
 
 /// Returns the cuts that give the commands the outage that follows `moment`, for `extra` time longer.
 /// The first request either never arrives, or loses its reply.
 pub(super) fn cuts(moment: &Moment<'_>, loses_reply: bool, extra: Duration) -> Vec<Cut> {
-    let (period, mut cuts) = (moment.period, Vec::<Cut>::new());
+    let period = moment.period;
+    let mut cuts = Vec::<Cut>::new();
     for (index, sign) in period.signs.iter().enumerate() {
         let kind = match sign.reply {
             Reply::Unanswered => CutKind::Silence,
             _ => CutKind::Refuse,
         };
-        let (loses_reply, until) = (loses_reply && index == 0, sign.until + extra);
-        if let Some(cut) = (cuts.iter_mut()).find(|it| (it.node, it.kind) == (sign.node, kind)) {
+        let loses_reply = loses_reply && index == 0;
+        let until = sign.until + extra;
+        if let Some(cut) = (cuts.iter_mut()).find(|cut| (cut.node, cut.kind) == (sign.node, kind)) {
             cut.until = cut.until.max(until);
             continue;
         }
@@ -156,8 +166,8 @@ pub(super) fn pause_period(
     execution: &ExecutionRecord,
     frozen: &[Range<SimTime>],
 ) -> Range<SimTime> {
-    let start = |it: &Moment<'_>| {
-        let faults_end = Some(it.at.min(it.spared));
+    let start = |moment: &Moment<'_>| {
+        let faults_end = Some(moment.at.min(moment.spared));
         Trial {
             faults_end,
             ..Trial::default()
@@ -166,7 +176,10 @@ pub(super) fn pause_period(
     };
     let end = moments(execution, frozen).iter().map(start).min();
     let end = end.unwrap_or(execution.start);
-    let requests = execution.periods.iter().flat_map(|it| [it.from, it.last]);
+    let requests = execution
+        .periods
+        .iter()
+        .flat_map(|period| [period.from, period.last]);
     let known = requests.chain([execution.start]).filter(|at| *at < end);
     known.max().unwrap_or(end).max(SimTime(1))..end
 }

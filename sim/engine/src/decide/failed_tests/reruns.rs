@@ -28,10 +28,10 @@ pub(crate) struct Outcome {
 
 impl Outcome {
     fn of(run: Run) -> Outcome {
-        let thawed = frozen_periods(&run.history).pop().map(|it| it.end);
+        let thawed = frozen_periods(&run.history).pop().map(|period| period.end);
         Outcome {
             executions: executions(&run.history).collect(),
-            thawed: thawed.filter(|it| *it != SimTime::MAX),
+            thawed: thawed.filter(|end| *end != SimTime::MAX),
             cpu: run.cpu,
         }
     }

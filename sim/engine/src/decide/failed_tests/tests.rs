@@ -358,7 +358,8 @@ impl MadeUp {
 
 impl TrialRunner for MadeUp {
     fn run(&mut self, trial: &Trial) -> Result<Outcome, Error> {
-        let (index, rerun) = (self.log.len(), Rerun::of(trial));
+        let index = self.log.len();
+        let rerun = Rerun::of(trial);
         self.log.push(rerun);
         if let Some((_, error)) = self.error.take_if(|(failing, _)| *failing == index) {
             return Err(error);

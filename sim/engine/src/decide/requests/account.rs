@@ -22,7 +22,7 @@ fn endpoints(resend: &Resend, last: usize) -> Vec<String> {
     let names = resend
         .pair()
         .into_iter()
-        .flat_map(|it| [it[last].name(), it[1 - last].name()]);
+        .flat_map(|steps| [steps[last].name(), steps[1 - last].name()]);
     let count = if resend.with.is_some() { 2 } else { 1 };
     names.take(count).map(single_line).collect()
 }
@@ -57,7 +57,9 @@ pub(super) fn note_time_limit(comparison: &mut Comparison, limit: Duration) {
 /// Returns the name of a pair's second request, if its line and its body are those of the first.
 fn name_of_twin(resend: &Resend) -> Option<&'static str> {
     let [own, other] = resend.pair()?;
-    ((&own.send, &own.body) == (&other.send, &other.body)).then_some(())?;
+    if own.send != other.send || own.body != other.body {
+        return None;
+    }
     Some(match own.has_user_of(other) {
         false => "the same request from another user",
         true if own.headers == other.headers => "its copy",
@@ -70,14 +72,14 @@ fn statuses(record: &ResendRecord, separator: &str) -> String {
         .answers
         .iter()
         .flatten()
-        .map(|it| it.status.to_string());
+        .map(|answer| answer.status.to_string());
     Vec::from_iter(all).join(separator)
 }
 
 fn shown(values: &[String]) -> String {
-    let short = |it: &String| match it.is_empty() {
+    let short = |value: &String| match value.is_empty() {
         true => "\"\"".to_string(),
-        false => String::from_iter(it.chars().take(VALUE_MAX)),
+        false => String::from_iter(value.chars().take(VALUE_MAX)),
     };
     let mut all = Vec::from_iter(values.iter().take(VALUES_MAX).map(short));
     all.extend((values.len() > VALUES_MAX).then(|| "...".to_string()));
@@ -130,18 +132,25 @@ fn contrast(record: &ResendRecord, reference: &Reference) -> Option<[String; 2]>
 
 /// Like [`contrast`], for a later response. Only the run's part names the request.
 fn later_contrast(record: &ResendRecord, reference: &Reference) -> Option<[String; 2]> {
-    let Difference::Later { index, values } = reference.difference.as_ref()? else {
+    let Difference::Later {
+        index,
+        field: different,
+    } = reference.difference.as_ref()?
+    else {
         return None;
     };
-    let answers = [record, &reference.record].map(|it| it.after[*index].as_ref());
+    let answers = [record, &reference.record].map(|record| record.after[*index].as_ref());
     let request = &answers[0].or(answers[1])?.request;
-    let [own, other] = match values {
-        Some((pattern, values)) => values
+    let [own, other] = match different {
+        Some(different) => different
+            .values
             .each_ref()
-            .map(|it| format!("has {}", field(pattern, it))),
-        None => {
-            answers.map(|it| it.map_or("cannot be sent".into(), |it| format!("gets {}", it.status)))
-        }
+            .map(|values| format!("has {}", field(&different.pattern, values))),
+        None => answers.map(|answer| {
+            answer.map_or("cannot be sent".into(), |answer| {
+                format!("gets {}", answer.status)
+            })
+        }),
     };
     Some([format!("{request} {own}"), other])
 }
@@ -157,23 +166,27 @@ fn with_user(resend: &Resend, request: &str) -> String {
 fn pair_summary(resend: &Resend, record: &ResendRecord, references: &[Reference]) -> String {
     let names = endpoints(resend, 0);
     let partner = name_of_twin(resend).map_or_else(|| with_user(resend, &names[1]), String::from);
-    let serial = references.iter().filter(|it| it.order.sends == [true; 2]);
+    let serial = references
+        .iter()
+        .filter(|reference| reference.order.sends == [true; 2]);
     let closest = serial
         .clone()
-        .find_map(|it| Some((it, contrast(record, it)?)));
+        .find_map(|reference| Some((reference, contrast(record, reference)?)));
     let (own, in_turn) = match closest {
         Some((reference, [own, other])) => (
             format!(", {own}"),
             vec![format!("{}, {other}", statuses(&reference.record, " and "))],
         ),
         None => {
-            let mut all = Vec::from_iter(serial.map(|it| statuses(&it.record, " and ")));
+            let mut all =
+                Vec::from_iter(serial.map(|reference| statuses(&reference.record, " and ")));
             all.truncate(if resend.request == resend.with { 1 } else { 2 });
             all.dedup();
             (String::new(), all)
         }
     };
-    let (together, in_turn) = (statuses(record, " and "), in_turn.join(", or "));
+    let together = statuses(record, " and ");
+    let in_turn = in_turn.join(", or ");
     format!(
         "{} with {partner}: together: {together}{own}; in turn: {in_turn}",
         names[0]
@@ -201,11 +214,9 @@ fn cut_summary(resend: &Resend, record: &ResendRecord, references: &[Reference])
     let [first, retry] = record
         .answers
         .each_ref()
-        .map(|it| it.as_ref().map(|it| it.status));
-    let (name, first) = (
-        &endpoints(resend, 0)[0],
-        first.unwrap_or(Status::UNANSWERED),
-    );
+        .map(|answer| answer.as_ref().map(|answer| answer.status));
+    let name = &endpoints(resend, 0)[0];
+    let first = first.unwrap_or(Status::UNANSWERED);
     let outcome = match retry {
         None => format!("it succeeds with {first}, but the data is not as after the write"),
         Some(retry) if retry.is_success() => format!(
@@ -216,7 +227,9 @@ fn cut_summary(resend: &Resend, record: &ResendRecord, references: &[Reference])
              the write nor as after it"
         ),
     };
-    let sign = references.iter().find_map(|it| later_contrast(record, it));
+    let sign = references
+        .iter()
+        .find_map(|reference| later_contrast(record, reference));
     let sign = sign.map(|[own, _]| format!(": {own}"));
     format!(
         "{name} is interrupted: {outcome}{}",
@@ -242,7 +255,7 @@ fn cause(resend: &Resend, record: &ResendRecord) -> String {
 fn signs(record: &ResendRecord, references: &[Reference]) -> Vec<(usize, String, Vec<String>)> {
     let answers = Vec::from_iter(record.answers.iter().chain(&record.after));
     let status = |index: usize| {
-        let status = answers[index].as_ref().map_or(0, |it| it.status.0);
+        let status = answers[index].as_ref().map_or(0, |answer| answer.status.0);
         (index, String::new(), vec![status.to_string()])
     };
     let mut all = BTreeSet::from([status(0), status(1)]);
@@ -250,12 +263,13 @@ fn signs(record: &ResendRecord, references: &[Reference]) -> Vec<(usize, String,
         match &reference.difference {
             Some(Difference::Repeated { pattern, values }) => {
                 let own = &values[1 - reference.record.last];
-                all.extend([0, 1].map(|it| (it, pattern.clone(), vec![own.clone()])));
+                all.extend([0, 1].map(|side| (side, pattern.clone(), vec![own.clone()])));
             }
-            Some(Difference::Later { index, values }) => {
-                let own = values
-                    .clone()
-                    .map(|(pattern, [own, _])| (index + 2, pattern, own));
+            Some(Difference::Later { index, field }) => {
+                let own = field.clone().map(|field| {
+                    let [own, _] = field.values;
+                    (index + 2, field.pattern, own)
+                });
                 all.extend(own.into_iter().chain([status(index + 2)]));
             }
             Some(Difference::Stored { .. }) => return vec![],
@@ -288,13 +302,22 @@ pub(super) fn comparison(
         comparison.signs = signs(record, references);
     }
     if matches!(agreement, Agreement::Race | Agreement::HalfDone) {
-        let sent = |it: &Answer| format!("{} {}", it.request, it.sent).trim_end().to_string();
-        let [first, second] = record.answers.each_ref().map(|it| it.as_ref().map(sent));
-        let second = second.map(|it| match resend.with {
+        let sent = |answer: &Answer| {
+            format!("{} {}", answer.request, answer.sent)
+                .trim_end()
+                .to_string()
+        };
+        let [first, second] = record
+            .answers
+            .each_ref()
+            .map(|answer| answer.as_ref().map(sent));
+        let second = second.map(|request| match resend.with {
             None => "its retry".to_string(),
-            Some(_) => name_of_twin(resend).map_or_else(|| with_user(resend, &it), String::from),
+            Some(_) => {
+                name_of_twin(resend).map_or_else(|| with_user(resend, &request), String::from)
+            }
         });
-        let second = second.map_or(String::new(), |it| format!(", and B is {it}"));
+        let second = second.map_or(String::new(), |request| format!(", and B is {request}"));
         let requests = format!("A is {}{second}", first.unwrap_or_default());
         let states = match resend.with {
             Some(_) => vec![],
@@ -305,10 +328,11 @@ pub(super) fn comparison(
                 .into_iter()
                 .chain(calls)
                 .chain(&states)
-                .map(|it| single_line(it))
+                .map(|line| single_line(line))
                 .collect()
         };
-        (comparison.details, comparison.brief) = (lines(&record.calls), lines(&record.main_calls));
+        comparison.details = lines(&record.calls);
+        comparison.brief = lines(&record.main_calls);
         comparison.cause = single_line(&cause(resend, record));
     }
     comparison

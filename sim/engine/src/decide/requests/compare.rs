@@ -33,11 +33,19 @@ pub(super) enum Difference {
         pattern: String,
         values: [String; 2],
     },
-    /// A later response has another status or, at this pattern, other values. The run's come first.
+    /// A later response has another status, or a field with other values.
     Later {
         index: usize,
-        values: Option<(String, [Vec<String>; 2])>,
+        field: Option<DifferentField>,
     },
+}
+
+/// A field of a response that has other values in the run than in the reference.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(super) struct DifferentField {
+    pub(super) pattern: String,
+    /// The run's come first.
+    pub(super) values: [Vec<String>; 2],
 }
 
 /// The parts of responses that a later start has changed. The pair has the indexes 0 and 1, and the
@@ -52,22 +60,23 @@ fn fields(answer: &Answer) -> Fields {
             .or_default()
             .push(leaf.value);
     }
-    all.values_mut().for_each(|it| it.dyn_sort());
+    all.values_mut().for_each(|values| values.dyn_sort());
     all
 }
 
 fn status(answer: &Option<Answer>) -> Option<Status> {
-    answer.as_ref().map(|it| it.status)
+    answer.as_ref().map(|answer| answer.status)
 }
 
 impl Noise {
     /// Adds the differences between two correct runs.
     pub(super) fn learn(&mut self, one: &ResendRecord, other: &ResendRecord) {
-        let [one, other] = [one, other].map(|it| it.answers.iter().chain(&it.after));
+        let [one, other] = [one, other].map(|record| record.answers.iter().chain(&record.after));
         for (index, (one, other)) in one.zip(other).enumerate() {
             let patterns = self.0.entry(index).or_default();
             patterns.extend((status(one) != status(other)).then(String::new));
-            let [one, other] = [one, other].map(|it| it.as_ref().map(fields).unwrap_or_default());
+            let [one, other] =
+                [one, other].map(|answer| answer.as_ref().map(fields).unwrap_or_default());
             for pattern in one.keys().chain(other.keys()) {
                 match (one.get(pattern), other.get(pattern)) {
                     (Some(a), Some(b)) => patterns.extend((a != b).then(|| pattern.clone())),
@@ -75,8 +84,8 @@ impl Noise {
                     _ => {
                         let parent = pattern
                             .rsplit_once('/')
-                            .map(|it| it.0)
-                            .filter(|it| !it.is_empty());
+                            .map(|(parent, _)| parent)
+                            .filter(|parent| !parent.is_empty());
                         patterns.insert(parent.unwrap_or(pattern).to_string());
                     }
                 }
@@ -86,13 +95,13 @@ impl Noise {
 
     fn covers(&self, index: usize, pattern: &str) -> bool {
         let mut patterns = self.0.get(&index).into_iter().flatten();
-        patterns.any(|it| it.is_empty() || is_at_or_below(pattern, it))
+        patterns.any(|ancestor| ancestor.is_empty() || is_at_or_below(pattern, ancestor))
     }
 }
 
 fn is_generated(resend: &Resend, step: &Step, pattern: &str) -> bool {
     let mut names = resend.varying.0.iter().chain(&step.varying.0);
-    field_of(pattern).is_some_and(|field| names.any(|it| it.0 == field))
+    field_of(pattern).is_some_and(|field| names.any(|name| name.0 == field))
 }
 
 /// Returns the first difference between a run and a reference, if there is one.
@@ -114,43 +123,48 @@ pub(super) fn difference(
         .zip(&resend.after.0)
         .enumerate();
     let later = answers.find_map(|(index, ((own, other), step))| {
-        (!noise.covers(index + 2, "")).then_some(())?;
+        if noise.covers(index + 2, "") {
+            return None;
+        }
         if status(own) != status(other) {
-            return Some(Difference::Later {
-                index,
-                values: None,
-            });
+            return Some(Difference::Later { index, field: None });
         }
         let [own, other] = [
-            own.as_ref().filter(|it| it.status.is_success())?,
+            own.as_ref().filter(|answer| answer.status.is_success())?,
             other.as_ref()?,
         ]
         .map(fields);
         // Lengths come first, because an additional item changes all fields of a list.
         let mut patterns = Vec::from_iter(own.keys().chain(other.keys()));
-        let is_shared = |it: &String| own.contains_key(it) && other.contains_key(it);
-        patterns.dyn_sort_by_key(|it| (!is_shared(it), field_of(it).is_some()));
-        let values = patterns.into_iter().find_map(|pattern| {
-            let mut values = [&own, &other].map(|it| it.get(pattern).cloned().unwrap_or_default());
+        let is_shared = |pattern: &String| own.contains_key(pattern) && other.contains_key(pattern);
+        patterns.dyn_sort_by_key(|pattern| (!is_shared(pattern), field_of(pattern).is_some()));
+        let field = patterns.into_iter().find_map(|pattern| {
+            let mut values =
+                [&own, &other].map(|fields| fields.get(pattern).cloned().unwrap_or_default());
             // Of a generated value, only its absence means something.
             if is_generated(resend, step, pattern) {
                 values
                     .iter_mut()
-                    .for_each(|all| all.retain(|it| it == "null"));
+                    .for_each(|all| all.retain(|value| value == "null"));
             }
-            (values[0] != values[1] && !noise.covers(index + 2, pattern))
-                .then(|| (pattern.clone(), values))
+            (values[0] != values[1] && !noise.covers(index + 2, pattern)).then(|| DifferentField {
+                pattern: pattern.clone(),
+                values,
+            })
         });
         Some(Difference::Later {
             index,
-            values: Some(values?),
+            field: Some(field?),
         })
     });
     later
         .or_else(|| repeated_number(resend, run, reference, noise))
         .or_else(|| {
-            let (kind, counts) = repeats::certain(resend, run, reference)?;
-            Some(Difference::Stored { kind, counts })
+            let repeated = repeats::certain(resend, run, reference)?;
+            Some(Difference::Stored {
+                kind: repeated.kind.clone(),
+                counts: repeated.counts.map(|count| count.certain),
+            })
         })
 }
 
@@ -158,29 +172,41 @@ pub(super) fn difference(
 /// own response for that also gives it to a later read, which cannot have a conflict.
 fn is_gone(resend: &Resend, reference: &ResendRecord, refusal: &Answer) -> bool {
     let later = resend.after.0.iter().zip(&reference.after);
-    let mut reads = later.filter_map(|it| it.1.as_ref().filter(|_| it.0.method() == "GET"));
+    let mut reads =
+        later.filter_map(|(step, answer)| answer.as_ref().filter(|_| step.method() == "GET"));
     let is_refusal = !refusal.status.is_success() && !refusal.body.is_empty();
     GONE.contains(&refusal.status.0)
         || LOGGED_OUT.contains(&refusal.status.0)
-        || (is_refusal && reads.any(|it| (it.status, &it.body) == (refusal.status, &refusal.body)))
+        || (is_refusal
+            && reads.any(|read| (read.status, &read.body) == (refusal.status, &refusal.body)))
 }
 
 /// True if two copies have only taken something away, so that neither has gained from the other's delay.
 /// `refusal` is the response that one of them gets in turn. A logout may also mark its session as ended.
 fn have_only_removed(resend: &Resend, run: &ResendRecord, refusal: Status) -> bool {
-    let (Some(step), [Some(one), Some(other)]) = (&resend.request, &run.answers) else {
+    let Some(step) = &resend.request else {
         return false;
     };
-    let earlier = Vec::from_iter(resend.before.0.iter().map(|it| &it.body.0));
-    let stored = BTreeSet::from_iter(earlier.iter().flat_map(|it| leaves(it)).map(|it| it.value));
+    let [Some(one), Some(other)] = &run.answers else {
+        return false;
+    };
+    let earlier = Vec::from_iter(resend.before.0.iter().map(|step| &step.body.0));
+    let stored = BTreeSet::from_iter(
+        earlier
+            .iter()
+            .flat_map(|body| leaves(body))
+            .map(|leaf| leaf.value),
+    );
     // A short value, such as `ok`, is a part of many texts.
     let is_stored = |value: &String| {
-        stored.contains(value) || (value.len() > 3 && earlier.iter().any(|it| it.contains(value)))
+        stored.contains(value)
+            || (value.len() > 3 && earlier.iter().any(|body| body.contains(value)))
     };
     let hands_out = run.sets_cookie
-        || leaves(&one.body).iter().any(|it| {
-            is_generated(resend, step, &pattern_of(&it.path))
-                || (is_stored(&it.value) && !["", "null", "true", "false"].contains(&&*it.value))
+        || leaves(&one.body).iter().any(|leaf| {
+            is_generated(resend, step, &pattern_of(&leaf.path))
+                || (is_stored(&leaf.value)
+                    && !["", "null", "true", "false"].contains(&&*leaf.value))
         });
     let is_logout = step.body.0.is_empty() && LOGGED_OUT.contains(&refusal.0);
     resend.request == resend.with
@@ -225,10 +251,17 @@ fn repeated_number(
         .with
         .as_ref()
         .filter(|_| resend.request == resend.with)?;
-    ["POST", "PATCH"].contains(&step.method()).then_some(())?;
-    let accepted =
-        |it: &Option<Answer>| it.as_ref().filter(|it| it.status.is_success()).map(fields);
-    let [[a, b], [first, second]] = [run, reference].map(|it| it.answers.each_ref().map(accepted));
+    if !["POST", "PATCH"].contains(&step.method()) {
+        return None;
+    }
+    let accepted = |answer: &Option<Answer>| {
+        answer
+            .as_ref()
+            .filter(|answer| answer.status.is_success())
+            .map(fields)
+    };
+    let [[a, b], [first, second]] =
+        [run, reference].map(|record| record.answers.each_ref().map(accepted));
     let [a, b, first, second] = [a?, b?, first?, second?];
     a.iter().find_map(|(pattern, own)| {
         let values = [first.get(pattern)?, second.get(pattern)?];
@@ -236,7 +269,7 @@ fn repeated_number(
             return None;
         };
         let number = |text: &str| {
-            String::from_iter(text.matches(|it: char| it.is_ascii_digit()))
+            String::from_iter(text.matches(|character: char| character.is_ascii_digit()))
                 .parse::<u64>()
                 .ok()
         };
@@ -259,30 +292,30 @@ pub(super) fn renumbering(
     run: &ResendRecord,
     reference: &Reference,
 ) -> Option<String> {
-    let (step, Some(Difference::Later { values, .. })) =
-        (resend.request.as_ref()?, &reference.difference)
-    else {
+    let step = resend.request.as_ref()?;
+    let Some(Difference::Later { field, .. }) = &reference.difference else {
         return None;
     };
-    let (pattern, [own, other]) = values.as_ref().filter(|_| resend.takeover().is_some())?;
-    let field = field_of(pattern)?;
+    let different = field.as_ref().filter(|_| resend.takeover().is_some())?;
+    let [own, other] = &different.values;
+    let name = field_of(&different.pattern)?;
     let ids = |record: &ResendRecord| {
         let all = record
             .answers
             .iter()
             .flatten()
-            .flat_map(|it| leaves(&it.body));
-        let all = all.filter(|it| is_generated(resend, step, &pattern_of(&it.path)));
-        BTreeSet::from_iter(all.map(|it| it.value))
+            .flat_map(|answer| leaves(&answer.body));
+        let all = all.filter(|leaf| is_generated(resend, step, &pattern_of(&leaf.path)));
+        BTreeSet::from_iter(all.map(|leaf| leaf.value))
     };
     let [own_ids, other_ids] = [run, &reference.record].map(ids);
     let rest = |values: &[String], ids: &BTreeSet<String>| {
-        Vec::from_iter(values.iter().filter(|it| !ids.contains(*it)).cloned())
+        Vec::from_iter(values.iter().filter(|value| !ids.contains(*value)).cloned())
     };
     let [new, old] = [&own_ids - &other_ids, &other_ids - &own_ids];
     (own.len() == other.len() && rest(own, &new) == rest(other, &old)).then(|| {
         format!(
-            "`{field}` differs just as the id from {} does, so it may refer to that record",
+            "`{name}` differs just as the id from {} does, so it may refer to that record",
             step.name()
         )
     })
@@ -290,28 +323,35 @@ pub(super) fn renumbering(
 
 /// Returns the reason why the references cannot show a bug, if the first is enough to see that.
 pub(super) fn why_blind(resend: &Resend, references: &[Reference]) -> Option<String> {
-    let (record, steps) = (&references.first()?.record, resend.pair()?);
+    let record = &references.first()?.record;
+    let steps = resend.pair()?;
     if let Some(reason) = &record.unreached {
         return Some(format!("in an undisturbed run, {reason}"));
     }
-    let is_accepted = |it: &Option<Answer>| status(it).is_some_and(Status::is_success);
-    let mut writes = (0..2).filter(|it| !resend.is_read(*it));
-    if !writes.clone().any(|it| is_accepted(&record.answers[it])) {
-        let status = writes.find_map(|it| status(&record.answers[it]))?;
+    let is_accepted = |answer: &Option<Answer>| status(answer).is_some_and(Status::is_success);
+    let mut writes = (0..2).filter(|index| !resend.is_read(*index));
+    if !writes
+        .clone()
+        .any(|index| is_accepted(&record.answers[index]))
+    {
+        let status = writes.find_map(|index| status(&record.answers[index]))?;
         return Some(format!(
             "{} got {status} even when it was undisturbed",
             steps[0].name()
         ));
     }
     // After a deletion, a refusal is what a read should show. A pair can also differ in its statuses.
-    let is_refused = |it: &Option<Answer>| status(it).is_some_and(|it| !it.is_success());
-    let is_decided = steps.iter().any(|it| it.method() == "DELETE")
+    let is_refused =
+        |answer: &Option<Answer>| status(answer).is_some_and(|status| !status.is_success());
+    let is_decided = steps.iter().any(|step| step.method() == "DELETE")
         || (resend.with.is_some()
             && (resend.after.0.is_empty() || record.answers.iter().any(is_refused)))
         || references
             .iter()
-            .any(|it| it.record.after.iter().any(is_accepted))
-        || references.iter().all(|it| it.difference.is_some());
+            .any(|reference| reference.record.after.iter().any(is_accepted))
+        || references
+            .iter()
+            .all(|reference| reference.difference.is_some());
     (!is_decided).then(|| {
         format!(
             "no request after {} succeeded, so its effect is unknown",

@@ -15,20 +15,26 @@ const BYTES_MAX: usize = 64 << 20;
 pub(crate) struct Concluded {
     digest: String,
     comparison: Option<Box<Comparison>>,
-    losses: Vec<(Loss, LossStep)>,
+    losses: Vec<ConcludedLoss>,
+}
+
+#[derive(Clone, Serialize, Deserialize)]
+struct ConcludedLoss {
+    loss: Loss,
+    step: LossStep,
 }
 
 impl Concluded {
     pub(crate) fn of(digest: &str, history: &[Entry]) -> Option<Concluded> {
         let conclusion = |entry: &Entry| match Notice::of(&entry.what)? {
             Notice::Loss { loss, step } if step.is_conclusion() && step != LossStep::Undecided => {
-                Some((loss, step))
+                Some(ConcludedLoss { loss, step })
             }
             _ => None,
         };
         let concluded = Concluded {
             digest: digest.to_string(),
-            comparison: resent(history).and_then(|it| it.1),
+            comparison: resent(history).and_then(|(_, comparison)| comparison),
             losses: history.iter().filter_map(conclusion).collect(),
         };
         (concluded.comparison.is_some() || !concluded.losses.is_empty()).then_some(concluded)
@@ -59,15 +65,24 @@ impl Memo {
 
     pub(super) fn take_conclusion(&self, digest: &str) -> Option<Comparison> {
         let mut known = self.lock();
-        let concluded = known.concluded.as_mut().filter(|it| it.digest == digest)?;
-        concluded.comparison.take().map(|it| *it)
+        let concluded = known
+            .concluded
+            .as_mut()
+            .filter(|concluded| concluded.digest == digest)?;
+        concluded.comparison.take().map(|comparison| *comparison)
     }
 
     pub(crate) fn take_loss(&self, digest: &str, loss: &Loss) -> Option<LossStep> {
         let mut known = self.lock();
-        let concluded = known.concluded.as_mut().filter(|it| it.digest == digest)?;
-        let index = concluded.losses.iter().position(|it| it.0 == *loss)?;
-        Some(concluded.losses.remove(index).1)
+        let concluded = known
+            .concluded
+            .as_mut()
+            .filter(|concluded| concluded.digest == digest)?;
+        let index = concluded
+            .losses
+            .iter()
+            .position(|other| other.loss == *loss)?;
+        Some(concluded.losses.remove(index).step)
     }
 
     pub(super) fn find(&self, key: &[u8]) -> Option<Arc<ResendRecord>> {
@@ -80,7 +95,7 @@ impl Memo {
             .after
             .iter()
             .flatten()
-            .map(|it| it.body.len())
+            .map(|answer| answer.body.len())
             .sum::<usize>();
         if known.bytes > BYTES_MAX {
             (known.records, known.bytes) = Default::default();

@@ -16,16 +16,16 @@ pub(super) fn candidates(resend: &Resend, record: &ResendRecord, is_patient: boo
     let statuses = record
         .answers
         .each_ref()
-        .map(|it| it.as_ref().map(|it| it.status));
-    let succeeded = statuses.map(|it| it.is_some_and(Status::is_success));
+        .map(|answer| answer.as_ref().map(|answer| answer.status));
+    let succeeded = statuses.map(|status| status.is_some_and(Status::is_success));
     if resend.with.is_none() {
         let plain = of_cut(succeeded);
         // A kill also loses sessions and the like, whenever it comes. Restarts are costly, though.
-        let killed = plain.iter().map(|it| Order {
+        let killed = plain.iter().map(|order| Order {
             killed: record.killed,
-            ..*it
+            ..*order
         });
-        let killed = Vec::from_iter(killed.filter(|it| it.killed.is_some()));
+        let killed = Vec::from_iter(killed.filter(|order| order.killed.is_some()));
         return if is_patient && !killed.is_empty() {
             killed
         } else {
@@ -34,7 +34,7 @@ pub(super) fn candidates(resend: &Resend, record: &ResendRecord, is_patient: boo
     }
     let mut all = vec![sending([true; 2])];
     // Copies differ only in which of them the later requests refer to.
-    if resend.request != resend.with || resend.request.iter().any(|it| !it.keep.0.is_empty()) {
+    if resend.request != resend.with || resend.request.iter().any(|step| !step.keep.0.is_empty()) {
         all.push(Order {
             is_swapped: true,
             ..all[0]
@@ -46,7 +46,7 @@ pub(super) fn candidates(resend: &Resend, record: &ResendRecord, is_patient: boo
     for sends in [[true, false], [false, true], [false, false]] {
         all.extend(
             (0..2)
-                .all(|it| sends[it] || is_refused(it))
+                .all(|index| sends[index] || is_refused(index))
                 .then(|| sending(sends)),
         );
     }

@@ -13,14 +13,15 @@ use squall_history::{Answer, ResendRecord, Status, StoreCount};
 use squall_scenario::requests::Resend;
 
 fn has_additional_success(resend: &Resend, run: &ResendRecord, reference: &ResendRecord) -> bool {
-    let [together, in_turn] = [run, reference].map(|it| {
-        it.answers
+    let [together, in_turn] = [run, reference].map(|record| {
+        record
+            .answers
             .each_ref()
-            .map(|it| it.as_ref().map(|it| it.status))
+            .map(|answer| answer.as_ref().map(|answer| answer.status))
     });
     let is_additional = |status: Status| {
-        let [together, in_turn] =
-            [together, in_turn].map(|all| all.iter().filter(|it| **it == Some(status)).count());
+        let [together, in_turn] = [together, in_turn]
+            .map(|all| all.iter().filter(|other| **other == Some(status)).count());
         status.is_success() && together > in_turn
     };
     let mut steps = resend.pair().into_iter().flatten().zip(together);
@@ -31,17 +32,23 @@ fn has_additional_success(resend: &Resend, run: &ResendRecord, reference: &Resen
         })
 }
 
+/// A kind of change, with its counts in the run and in the reference.
+pub(super) struct Counted<'r> {
+    pub(super) kind: &'r String,
+    pub(super) counts: [StoreCount; 2],
+}
+
 /// Returns the first kind of change whose counts in the run and in the reference satisfy `is_repeated`.
 fn find(
     [run, reference]: [&ResendRecord; 2],
     is_repeated: fn([StoreCount; 2]) -> bool,
-) -> Option<(&String, [StoreCount; 2])> {
+) -> Option<Counted<'_>> {
     let in_turn = |kind| reference.stores.get(kind).copied().unwrap_or_default();
-    let mut all = run
-        .stores
-        .iter()
-        .map(|(kind, own)| (kind, [*own, in_turn(kind)]));
-    all.find(|it| is_repeated(it.1))
+    let mut all = run.stores.iter().map(|(kind, own)| Counted {
+        kind,
+        counts: [*own, in_turn(kind)],
+    });
+    all.find(|counted| is_repeated(counted.counts))
 }
 
 fn is_repeated([own, other]: [StoreCount; 2]) -> bool {
@@ -61,15 +68,16 @@ fn may_be_left_over([own, other]: [StoreCount; 2]) -> bool {
     own.certain > other.certain && !has_only_moved
 }
 
-/// Returns a kind of change that has certainly been repeated, with its counts in the run and in the reference.
-pub(super) fn certain(
+/// Returns a kind of change that has certainly been repeated.
+pub(super) fn certain<'r>(
     resend: &Resend,
-    run: &ResendRecord,
-    reference: &ResendRecord,
-) -> Option<(String, [usize; 2])> {
-    has_additional_success(resend, run, reference).then_some(())?;
-    let (kind, counts) = find([run, reference], is_repeated)?;
-    Some((kind.clone(), counts.map(|it| it.certain)))
+    run: &'r ResendRecord,
+    reference: &'r ResendRecord,
+) -> Option<Counted<'r>> {
+    if !has_additional_success(resend, run, reference) {
+        return None;
+    }
+    find([run, reference], is_repeated)
 }
 
 /// Returns the reason why a run that matches `reference` may still have repeated a change.
@@ -78,19 +86,25 @@ pub(super) fn doubt(
     run: &ResendRecord,
     reference: &ResendRecord,
 ) -> Option<String> {
-    let mut names = resend.pair()?.map(|it| it.name()).to_vec();
+    let mut names = resend.pair()?.map(|step| step.name()).to_vec();
     names.dedup();
     let names = names.join(" with ");
     if has_additional_success(resend, run, reference) {
-        let (kind, _) = find([run, reference], may_be_repeated)?;
+        let Counted { kind, .. } = find([run, reference], may_be_repeated)?;
         return Some(format!(
             "{names} got a success status that it does not get in turn, and `{kind}` may have \
              repeated a change. Check that call, or reject the request that loses"
         ));
     }
-    let has_failed = |it: &Answer| !it.status.is_success();
-    (resend.with.is_some() && run.answers.iter().flatten().any(has_failed)).then_some(())?;
-    let Some((kind, [own, other])) = find([run, reference], may_be_left_over) else {
+    let has_failed = |answer: &Answer| !answer.status.is_success();
+    if resend.with.is_none() || !run.answers.iter().flatten().any(has_failed) {
+        return None;
+    }
+    let Some(Counted {
+        kind,
+        counts: [own, other],
+    }) = find([run, reference], may_be_left_over)
+    else {
         let counts = |(path, own): (&String, &usize)| {
             Some((path.clone(), *own, *reference.file_writes.get(path)?))
         };
@@ -98,7 +112,7 @@ pub(super) fn doubt(
             .file_writes
             .iter()
             .filter_map(counts)
-            .find(|it| it.1 > it.2)?;
+            .find(|(_, own, other)| own > other)?;
         return Some(format!(
             "{names} had a request that failed, and more writes to `{path}` than in turn ({own} instead \
              of {other}). Unless that file is a log, check whether the failed request has left a change behind"

@@ -13,20 +13,28 @@ use squall_run::{Control, Trial};
 use squall_scenario::Plan;
 use std::{sync::Arc, time::Duration};
 
-/// A rerun with a control. It returns its record and its CPU time.
+/// A rerun with a control.
 #[derive(Serialize, Deserialize)]
-pub(crate) struct ResendJob(Change);
+pub(crate) struct ResendJob {
+    change: Change,
+}
+
+#[derive(Serialize, Deserialize)]
+pub(crate) struct ResendResult {
+    record: Box<ResendRecord>,
+    cpu: Duration,
+}
 
 impl Job for ResendJob {
     const NAME: &'static str = "resend";
-    type Output = (Box<ResendRecord>, Duration);
+    type Output = ResendResult;
 
     fn execute(self, plan: &Plan, systems: &Systems) -> Result<Self::Output, Error> {
-        let mut run = simulate::unchecked(plan, &self.0, systems)?;
+        let mut run = simulate::unchecked(plan, &self.change, systems)?;
         let (mut record, _) =
             resent(&run.history).ok_or_else(|| Error::harness("it sent no requests"))?;
         // This run takes the place of the plan's own, which has ended before its checks.
-        if self.0.trial.control.is_as_planned() && record.unreached.is_none() {
+        if self.change.trial.control.is_as_planned() && record.unreached.is_none() {
             // Its requests are compared later, so they must not keep the checkers from a verdict.
             let resend = plan.resend().expect("the plan has requests");
             let comparison = Comparison {
@@ -34,7 +42,8 @@ impl Job for ResendJob {
                 ..account::untested(resend, "")
             };
             further_runs::append(&mut run, vec![Notice::Compared(comparison.into())]);
-            let (view, pack) = (View::new(&run.history), systems.get(&plan.system)?);
+            let view = View::new(&run.history);
+            let pack = systems.get(&plan.system)?;
             let verdicts = check_all(&view, &plan.checkers, pack.checkers());
             record.other_failure = verdicts.into_iter().find_map(|(_, verdict)| match verdict {
                 Verdict::Invalid(witness) => Some(witness.summary),
@@ -42,7 +51,10 @@ impl Job for ResendJob {
                 Verdict::Valid => None,
             });
         }
-        Ok((record, run.cpu))
+        Ok(ResendResult {
+            record,
+            cpu: run.cpu,
+        })
     }
 }
 
@@ -91,8 +103,8 @@ impl<'r> ReferenceReruns<'r> {
         if let Some(known) = self.systems.memo().find(&key) {
             return Ok(known);
         }
-        let launch = || further_runs::launch(ResendJob(change), plan, self.systems);
-        let (record, cpu) = work::shared(launch)?;
+        let launch = || further_runs::launch(ResendJob { change }, plan, self.systems);
+        let ResendResult { record, cpu } = work::shared(launch)?;
         let record = Arc::<ResendRecord>::from(record);
         self.cpu += cpu;
         self.systems.memo().store(key, record.clone());

@@ -14,7 +14,7 @@ fn record(statuses: [u16; 2], read: &str) -> ResendRecord {
         })
     };
     ResendRecord {
-        answers: statuses.map(|it| answer(it, "")),
+        answers: statuses.map(|status| answer(status, "")),
         after: vec![answer(200, read)],
         ..ResendRecord::default()
     }
@@ -31,7 +31,7 @@ fn agreement(run: &ResendRecord, in_turn: &ResendRecord, patient: &ResendRecord)
 
 #[test]
 fn a_differing_read_passes_only_if_a_rerun_of_the_same_pair_converges() {
-    let [stale, fresh] = [r#"{"n": 1}"#, r#"{"n": 2}"#].map(|it| record([200, 200], it));
+    let [stale, fresh] = [r#"{"n": 1}"#, r#"{"n": 2}"#].map(|body| record([200, 200], body));
     let missed = ResendRecord {
         unreached: Some("it made no such call".to_string()),
         ..fresh.clone()
@@ -49,7 +49,8 @@ fn a_change_that_no_reference_makes_is_undecided_if_a_request_has_failed() {
         ([201, 409], 0, Agreement::Same),
         ([201, 201], 1, Agreement::Same),
     ] {
-        let (in_turn, possible) = (record(statuses, ""), 1);
+        let in_turn = record(statuses, "");
+        let possible = 1;
         let run = ResendRecord {
             stores: [(
                 "insert into fees".into(),
@@ -69,7 +70,8 @@ fn a_change_that_no_reference_makes_is_undecided_if_a_request_has_failed() {
 #[test]
 fn a_change_is_accepted_if_any_matching_order_makes_it() {
     let script = "{ to: 'n1:80', request: { send: POST /a }, with: { send: GET /a }, reading: [with], after: [{ send: GET /a }] }";
-    let (certain, possible) = (1, 1);
+    let certain = 1;
+    let possible = 1;
     let read_first = ResendRecord {
         stores: [(
             "incr".into(),

@@ -44,6 +44,13 @@ pub(crate) enum SweepBudget {
     Work(u64),
 }
 
+/// The budget of all jobs, in seconds.
+#[derive(Clone, Copy)]
+pub(super) struct BudgetSeconds {
+    pub(super) all_s: f64,
+    pub(super) left_s: f64,
+}
+
 /// A request for an experiment, with all that decides it.
 #[derive(Clone, Copy)]
 pub(super) struct Claim {
@@ -51,9 +58,8 @@ pub(super) struct Claim {
     pub(super) account: Account,
     /// The share of the cost that causes may take.
     pub(super) share: f64,
-    /// The whole and the remaining budget of all jobs, in seconds.
-    pub(super) budget_s: Option<(f64, f64)>,
-    /// True if those are measured seconds.
+    pub(super) budget_s: Option<BudgetSeconds>,
+    /// True if the budget is in measured seconds.
     pub(super) is_timed: bool,
     /// True if the failure cannot repeat any bug whose cause has been found.
     pub(super) is_first: bool,
@@ -71,10 +77,8 @@ impl Claim {
             true => cost.cpu_s,
             false => cost.usual_s(),
         };
-        let (search, causes) = (
-            self.account.of(Purpose::Search),
-            self.account.of(Purpose::Causes),
-        );
+        let search = self.account.of(Purpose::Search);
+        let causes = self.account.of(Purpose::Causes);
         // Confirmations never count, or a service with more bugs would get fewer causes. Whether
         // probes and regressions run at all depends on a cache.
         let total_s = match self.is_timed {
@@ -86,23 +90,26 @@ impl Claim {
         let spares_search = total_s - seconds(search) < (self.share + OVERHEAD) * total_s;
         // Repeats get half of the share, so that a later bug is still tested.
         let half_s = self.share * total_s / 2.0;
-        let is_earned =
-            is_in_share && spares_search && self.repeats.is_none_or(|it| seconds(it) < half_s);
-        let is_modest = self.repeats.is_none_or(|it| match self.is_timed {
-            true => it.cpu_s < REPEATS_S + half_s,
-            false => it.usual_s() < half_s || it.is_within(REPEATS_S + half_s),
+        let is_earned = is_in_share
+            && spares_search
+            && self.repeats.is_none_or(|repeats| seconds(repeats) < half_s);
+        let is_modest = self.repeats.is_none_or(|repeats| match self.is_timed {
+            true => repeats.cpu_s < REPEATS_S + half_s,
+            false => repeats.usual_s() < half_s || repeats.is_within(REPEATS_S + half_s),
         });
         let has_floor = (self.rank < MANIFESTATIONS_MAX || causes.is_within(CHEAP_S))
             && self.manifestation.is_within(FINISH_S);
         match (self.stage, self.budget_s) {
             _ if self.share == 0.0 => false,
-            (_, Some((_, left_s))) if left_s <= 0.0 => false,
+            (_, Some(BudgetSeconds { left_s, .. })) if left_s <= 0.0 => false,
             (Stage::Searching, None) => is_earned,
             // Nothing may follow a budget, so its last part finishes the causes.
-            (Stage::Searching, Some((all_s, left_s))) => {
+            (Stage::Searching, Some(BudgetSeconds { all_s, left_s })) => {
                 is_earned || (self.is_first && causes_s + left_s < (self.share + OVERHEAD) * all_s)
             }
-            (Stage::Finishing, Some((all_s, _))) => causes_s < self.share * all_s && is_modest,
+            (Stage::Finishing, Some(BudgetSeconds { all_s, .. })) => {
+                causes_s < self.share * all_s && is_modest
+            }
             (Stage::Finishing, None) => (is_in_share || has_floor) && is_modest,
         }
     }
@@ -142,13 +149,16 @@ mod tests {
             } else {
                 &[0.3, 1.0, 2.9]
             };
-            for (slowdown, confirmations) in slowdowns.iter().flat_map(|it| [(it, 0), (it, 500)]) {
+            for (slowdown, confirmations) in slowdowns
+                .iter()
+                .flat_map(|slowdown| [(slowdown, 0), (slowdown, 500)])
+            {
                 let cost = |seconds: u32| Cost {
                     cpu_s: f64::from(seconds) * slowdown,
                     work: u64::from(seconds) * WORK_PER_SECOND,
                 };
-                let ([search, calibration, causes], mut account) =
-                    (seconds.map(cost), Account::default());
+                let [search, calibration, causes] = seconds.map(cost);
+                let mut account = Account::default();
                 account.charge(Purpose::Search, search);
                 account.charge(Purpose::Calibration, calibration);
                 account.charge(Purpose::Confirmations, cost(confirmations));
@@ -157,7 +167,10 @@ mod tests {
                     stage,
                     account,
                     share: 0.25,
-                    budget_s: left_s.map(|it| (100.0, f64::from(it))),
+                    budget_s: left_s.map(|seconds| BudgetSeconds {
+                        all_s: 100.0,
+                        left_s: f64::from(seconds),
+                    }),
                     is_timed: left_s.is_some(),
                     is_first,
                     rank,

@@ -19,6 +19,13 @@ use squall_report::{Cause, LogTemplates};
 use squall_scenario::Plan;
 use std::{path::Path, sync::Arc};
 
+/// A plan, and its run with the violation.
+#[derive(Clone)]
+pub(super) struct FailedPlan {
+    pub(super) plan: Plan,
+    pub(super) run: Arc<Observed>,
+}
+
 /// The experiments on one violation so far.
 #[derive(Default)]
 pub(super) struct Notes {
@@ -26,7 +33,7 @@ pub(super) struct Notes {
     /// The plans that did not have the violation.
     passing: Vec<Plan>,
     /// The plan with the least work and its run, once those experiments have ended.
-    pub(super) cheapest: Option<(Plan, Arc<Observed>)>,
+    pub(super) cheapest: Option<FailedPlan>,
     pub(super) runs: u32,
     /// The work that has counted towards a [ration](Bench::ration).
     rationed: u64,
@@ -112,29 +119,34 @@ impl<'a> Bench<'a> {
         Ok(self.observe(experiment)?.fails())
     }
 
-    fn execute(&mut self, mut it: Experiment, question: Question) -> Result<Arc<Observed>, Halt> {
+    fn execute(
+        &mut self,
+        mut experiment: Experiment,
+        question: Question,
+    ) -> Result<Arc<Observed>, Halt> {
         if self.skips_overtime {
-            it.plan = it.plan.without_overtime();
+            experiment.plan = experiment.plan.without_overtime();
         }
         let is_check = matches!(question, Question::Fails | Question::History);
         let key = format!(
             "{:?} {} {:?} {}",
             (!is_check).then_some(&question),
             self.is_broad,
-            it.change,
-            it.plan.to_yaml_text()
+            experiment.change,
+            experiment.plan.to_yaml_text()
         );
         let job = ObserveJob {
             target: match self.is_broad {
                 true => self.target.violation.clone().into(),
                 false => self.target.clone(),
             },
-            change: it.change.clone(),
+            change: experiment.change.clone(),
             question,
             alike: self.alike.clone(),
         };
-        let (used, notes) = (self.used(), &mut *self.notes);
-        let is_rationed_out = self.ration.is_some_and(|it| notes.rationed >= it);
+        let used = self.used();
+        let notes = &mut *self.notes;
+        let is_rationed_out = self.ration.is_some_and(|ration| notes.rationed >= ration);
         let may_start = || {
             if is_rationed_out {
                 return false;
@@ -143,13 +155,13 @@ impl<'a> Bench<'a> {
             !self.is_paused
         };
         notes.series.run(key, may_start, || {
-            let (observed, spent) = metered(|| self.executor.run(job, &it.plan));
+            let (observed, spent) = metered(|| self.executor.run(job, &experiment.plan));
             let observed = Observed {
                 work: spent.own,
                 ..observed?
             };
-            if !observed.fails() && is_check && it.change.is_empty() {
-                notes.passing.push(it.plan);
+            if !observed.fails() && is_check && experiment.change.is_empty() {
+                notes.passing.push(experiment.plan);
             }
             notes.runs += 1;
             notes.rationed += self.ration.map_or(0, |_| observed.work);
@@ -190,7 +202,7 @@ impl<'a> Bench<'a> {
         let shared = |plan: &&Plan| {
             plan.faults
                 .iter()
-                .filter(|it| failing.faults.contains(it))
+                .filter(|fault| failing.faults.contains(fault))
                 .count()
         };
         let closest = self
@@ -207,7 +219,8 @@ impl<'a> Bench<'a> {
 
     /// Notes the cost so far in `cause`.
     pub(super) fn charge(&self, cause: &mut Cause) {
-        (cause.runs, cause.cpu_s) = (self.notes.runs, round_cpu_s(self.notes.series.cost.cpu_s));
+        cause.runs = self.notes.runs;
+        cause.cpu_s = round_cpu_s(self.notes.series.cost.cpu_s);
     }
 
     /// Returns the first error of an experiment.

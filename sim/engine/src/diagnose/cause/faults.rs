@@ -16,7 +16,7 @@
 //! Costly runs are not spent on timings that could hardly fail, and so could decide nothing.
 
 use super::{
-    bench::{Bench, under},
+    bench::{Bench, FailedPlan, under},
     jobs::Observed,
     own_restarts,
     signature::{class_of, is_on_ladder, rank, replaced, weakened, without},
@@ -96,9 +96,17 @@ pub(super) fn id_of(fault: &ScheduledFault) -> &str {
     fault.id.as_deref().unwrap_or_default()
 }
 
-/// Returns the failure rate of `plan` under other timings, and the numbers of those that fail.
-pub(super) fn control(bench: &mut Bench<'_>, plan: &Plan) -> Result<(Tally, Vec<u64>), Halt> {
-    let (mut tally, mut failing) = (Tally::default(), Vec::new());
+/// The results of a plan under other timings.
+pub(super) struct Control {
+    rate: Tally,
+    /// The numbers of the timings that fail.
+    pub(super) failing: Vec<u64>,
+}
+
+/// Runs `plan` under other timings.
+pub(super) fn control(bench: &mut Bench<'_>, plan: &Plan) -> Result<Control, Halt> {
+    let mut tally = Tally::default();
+    let mut failing = Vec::new();
     for number in 1..=CONTROL_TIMINGS {
         let run = bench.observe(under(plan, number))?;
         tally.add(run.fails());
@@ -108,7 +116,10 @@ pub(super) fn control(bench: &mut Bench<'_>, plan: &Plan) -> Result<(Tally, Vec<
             break;
         }
     }
-    Ok((tally, failing))
+    Ok(Control {
+        rate: tally,
+        failing,
+    })
 }
 
 /// Returns the number of timings, up to `limit`, that would show a failure with this rate.
@@ -132,10 +143,13 @@ impl Reduction {
             bench.skip_overtime(&plan, false);
         }
         let run = bench.observe(plan.clone())?;
-        let has_fired = |it: &&ScheduledFault| run.fault(id_of(it)).is_some();
+        let has_fired = |fault: &&ScheduledFault| run.fault(id_of(fault)).is_some();
         let mut fired = plan.faults.iter().filter(has_fired);
-        let original = fired.clone().map(|it| id_of(it).to_string()).collect();
-        let had_power_loss = fired.any(|it| class_of(it) == POWER_LOSS);
+        let original = fired
+            .clone()
+            .map(|fault| id_of(fault).to_string())
+            .collect();
+        let had_power_loss = fired.any(|fault| class_of(fault) == POWER_LOSS);
         Ok(run.fails().then(|| Reduction {
             plan: plan.clone(),
             run: run.clone(),
@@ -144,7 +158,7 @@ impl Reduction {
             planned: (plan
                 .faults
                 .iter()
-                .map(|it| (id_of(it).to_string(), it.fault.need())))
+                .map(|fault| (id_of(fault).to_string(), fault.fault.need())))
             .collect(),
             by_class: BTreeMap::new(),
             by_id: BTreeMap::new(),
@@ -159,9 +173,14 @@ impl Reduction {
     /// Makes the plan cheap, and then [finds the classes](Reduction::find_classes).
     pub(super) fn reduce(&mut self, bench: &mut Bench<'_>) -> Result<(), Halt> {
         self.try_shortcuts(bench)?;
-        let mut best = (self.plan.clone(), self.run.clone());
+        let mut best = FailedPlan {
+            plan: self.plan.clone(),
+            run: self.run.clone(),
+        };
         let reduced = work::reduce(bench, &mut best);
-        ((self.plan, self.run), bench.wants_history) = (best, false);
+        self.plan = best.plan;
+        self.run = best.run;
+        bench.wants_history = false;
         reduced.and_then(|()| self.find_classes(bench))
     }
 
@@ -183,14 +202,14 @@ impl Reduction {
         while let Some(class) = self.untested_class() {
             // Most failures need one class, and a rare one takes many timings to show that.
             if !self.by_class.is_empty() && !std::mem::replace(&mut has_tried_rest, true) {
-                let is_rest = |it: &str| it != LOAD && !self.by_class.contains_key(it);
+                let is_rest = |class: &str| class != LOAD && !self.by_class.contains_key(class);
                 let rest = self
                     .fired()
                     .map(class_of)
-                    .filter(|it| is_rest(it))
+                    .filter(|class| is_rest(class))
                     .collect_set();
                 if !rest.is_empty() {
-                    let smaller = self.without(|it| rest.contains(class_of(it)));
+                    let smaller = self.without(|fault| rest.contains(class_of(fault)));
                     self.search(bench, smaller, JOINT_TIMINGS_MAX)?;
                     continue;
                 }
@@ -199,10 +218,10 @@ impl Reduction {
                 // Such a kill is a new fault, so it is tried only if the class is needed at all.
                 weaker if !is_on_ladder(class) => {
                     let mut evidence =
-                        self.insist(bench, self.without(|it| class_of(it) == class))?;
+                        self.insist(bench, self.without(|fault| class_of(fault) == class))?;
                     let restarts =
-                        own_restarts::in_place_of(&self.plan, &self.run.own_restarts, |it| {
-                            class_of(it) == class
+                        own_restarts::in_place_of(&self.plan, &self.run.own_restarts, |fault| {
+                            class_of(fault) == class
                         });
                     for substitute in [restarts, weaker].into_iter().flatten() {
                         if evidence.is_some() {
@@ -213,15 +232,20 @@ impl Reduction {
                     evidence
                 }
                 Some(weaker) => match self.insist(bench, Some(weaker))? {
-                    Some(_) if self.offer(bench, self.without(|it| class_of(it) == class))? => None,
+                    Some(_)
+                        if self.offer(bench, self.without(|fault| class_of(fault) == class))? =>
+                    {
+                        None
+                    }
                     evidence => evidence,
                 },
-                None => self.insist(bench, self.without(|it| class_of(it) == class))?,
+                None => self.insist(bench, self.without(|fault| class_of(fault) == class))?,
             };
-            self.by_class.extend(evidence.map(|it| (class, it)));
+            self.by_class
+                .extend(evidence.map(|evidence| (class, evidence)));
         }
         // Of all places, only that of a failed call depends on which faults of a class remain.
-        if self.is_costly && self.classes().filter(|it| !is_on_ladder(it)).count() < 2 {
+        if self.is_costly && self.classes().filter(|class| !is_on_ladder(class)).count() < 2 {
             return Ok(());
         }
         self.remove_harmless(bench)
@@ -229,7 +253,7 @@ impl Reduction {
 
     /// Removes the faults that one run shows to be harmless.
     fn remove_harmless(&mut self, bench: &mut Bench<'_>) -> Result<(), Halt> {
-        self.offer(bench, self.without(|it| class_of(it) == LOAD))?;
+        self.offer(bench, self.without(|fault| class_of(fault) == LOAD))?;
         self.remove_in_chunks(bench)?;
         self.has_removed_harmless = true;
         self.offer(bench, self.without(|_| false)).map(drop)
@@ -242,19 +266,22 @@ impl Reduction {
         }
         self.shorten_schedules(bench)?;
         self.find_function(bench)?;
-        let is_stop = |it: &ScheduledFault| it.fault.need() == STOP;
+        let is_stop = |fault: &ScheduledFault| fault.fault.need() == STOP;
         self.offer(
             bench,
-            replaced(&self.plan, |it| it.fault.weaker().filter(|_| is_stop(it))),
+            replaced(&self.plan, |fault| {
+                fault.fault.weaker().filter(|_| is_stop(fault))
+            }),
         )?;
-        if self.fired().any(|it| class_of(it) == LOAD) {
-            let evidence = self.insist(bench, self.without(|it| class_of(it) == LOAD))?;
-            self.by_class.extend(evidence.map(|it| (LOAD, it)));
+        if self.fired().any(|fault| class_of(fault) == LOAD) {
+            let evidence = self.insist(bench, self.without(|fault| class_of(fault) == LOAD))?;
+            self.by_class
+                .extend(evidence.map(|evidence| (LOAD, evidence)));
         }
         while let Some(id) = (self.redundant().into_iter()).find(|id| !self.by_id.contains_key(id))
         {
-            let evidence = self.insist(bench, self.without(|it| id_of(it) == id))?;
-            self.by_id.extend(evidence.map(|it| (id, it)));
+            let evidence = self.insist(bench, self.without(|fault| id_of(fault) == id))?;
+            self.by_id.extend(evidence.map(|evidence| (id, evidence)));
         }
         Ok(())
     }
@@ -266,8 +293,11 @@ impl Reduction {
 
     /// Returns the faults that took effect, in the order in which they did.
     pub(super) fn fired(&self) -> impl DoubleEndedIterator<Item = &ScheduledFault> {
-        let planned = |id: &str| self.plan.faults.iter().find(|it| id_of(it) == id);
-        self.run.fired.iter().filter_map(move |it| planned(&it.id))
+        let planned = |id: &str| self.plan.faults.iter().find(|fault| id_of(fault) == id);
+        self.run
+            .fired
+            .iter()
+            .filter_map(move |fired| planned(&fired.id))
     }
 
     fn untested_class(&self) -> Option<&'static str> {
@@ -280,10 +310,10 @@ impl Reduction {
     fn redundant(&self) -> Vec<String> {
         let peers = |fault| {
             self.fired()
-                .filter(move |it| class_of(it) == class_of(fault))
+                .filter(move |peer| class_of(peer) == class_of(fault))
         };
-        let all = self.fired().rev().filter(|it| peers(it).count() > 1);
-        all.map(|it| id_of(it).to_string()).collect()
+        let all = self.fired().rev().filter(|fault| peers(fault).count() > 1);
+        all.map(|fault| id_of(fault).to_string()).collect()
     }
 
     fn remove_in_chunks(&mut self, bench: &mut Bench<'_>) -> Result<(), Halt> {
@@ -291,11 +321,12 @@ impl Reduction {
         // Single faults of a long list are left to `refine`, because the signature does not need them.
         while size > self.redundant().len() / CHUNKS_MAX {
             for chunk in self.redundant().chunks(size) {
-                let smaller = self.without(|it| chunk.iter().any(|id| id == id_of(it)));
+                let smaller = self.without(|fault| chunk.iter().any(|id| id == id_of(fault)));
                 let has_class = |plan: &Plan, fault| {
-                    (plan.faults.iter()).any(|it| class_of(it) == class_of(fault))
+                    (plan.faults.iter()).any(|other| class_of(other) == class_of(fault))
                 };
-                let smaller = smaller.filter(|plan| self.fired().all(|it| has_class(plan, it)));
+                let smaller =
+                    smaller.filter(|plan| self.fired().all(|fault| has_class(plan, fault)));
                 self.offer(bench, smaller)?;
             }
             size /= 2;
@@ -305,12 +336,13 @@ impl Reduction {
 
     /// Removes and simplifies the holds that faults list, for as long as the failure remains.
     fn shorten_schedules(&mut self, bench: &mut Bench<'_>) -> Result<(), Halt> {
-        let holds = |it: &ScheduledFault| it.fault.planned()?.preemption()?.holds().map(<[_]>::len);
-        let simpler = |it: &ScheduledFault, index: usize| {
-            holds(it).and_then(|_| it.fault.leaner().into_iter().nth(index))
+        let holds =
+            |fault: &ScheduledFault| fault.fault.planned()?.preemption()?.holds().map(<[_]>::len);
+        let simpler = |fault: &ScheduledFault, index: usize| {
+            holds(fault).and_then(|_| fault.fault.leaner().into_iter().nth(index))
         };
         let mut index = 0;
-        while let Some(candidate) = replaced(&self.plan, |it| simpler(it, index)) {
+        while let Some(candidate) = replaced(&self.plan, |fault| simpler(fault, index)) {
             index += 1;
             for number in 0..FUNCTION_TIMINGS {
                 if self.offer(bench, Some(under(&candidate, number)))? {
@@ -319,7 +351,7 @@ impl Reduction {
                 }
             }
         }
-        self.has_shortest_schedule = self.plan.faults.iter().any(|it| holds(it).is_some());
+        self.has_shortest_schedule = self.plan.faults.iter().any(|fault| holds(fault).is_some());
         Ok(())
     }
 
@@ -327,7 +359,7 @@ impl Reduction {
     pub(super) fn find_function(&mut self, bench: &mut Bench<'_>) -> Result<(), Halt> {
         let untried = self.function.is_none().then(|| self.run.stalled.clone());
         for name in untried.unwrap_or_default() {
-            let Some(limited) = replaced(&self.plan, |it| it.fault.in_function(&name)) else {
+            let Some(limited) = replaced(&self.plan, |fault| fault.fault.in_function(&name)) else {
                 break;
             };
             for number in 0..FUNCTION_TIMINGS {
@@ -344,21 +376,24 @@ impl Reduction {
     /// triggers can no longer fire.
     fn without(&self, is_removed: impl Fn(&ScheduledFault) -> bool) -> Option<Plan> {
         let is_idle =
-            |it: &ScheduledFault| it.bind.is_none() && self.run.fault(id_of(it)).is_none();
-        let is_removed = |it: &ScheduledFault| is_removed(it) || is_idle(it);
+            |fault: &ScheduledFault| fault.bind.is_none() && self.run.fault(id_of(fault)).is_none();
+        let is_removed = |fault: &ScheduledFault| is_removed(fault) || is_idle(fault);
         without(&self.plan, is_removed).or_else(|| {
-            let lacking =
-                |ids: &[&str]| without(&self.plan, |it| is_removed(it) || ids.contains(&id_of(it)));
+            let lacking = |ids: &[&str]| {
+                without(&self.plan, |fault| {
+                    is_removed(fault) || ids.contains(&id_of(fault))
+                })
+            };
             let waiting = self
                 .plan
                 .faults
                 .iter()
-                .filter(|it| matches!(it.when, When::On(_)));
+                .filter(|fault| matches!(fault.when, When::On(_)));
             let mut orphans = Vec::from_iter(waiting.map(id_of));
             // One that is restored may cause the event of another.
             while let Some(fewer) = (0..orphans.len())
                 .map(|index| [&orphans[..index], &orphans[index + 1..]].concat())
-                .find(|it| lacking(it).is_some())
+                .find(|ids| lacking(ids).is_some())
             {
                 orphans = fewer;
             }
@@ -369,15 +404,16 @@ impl Reduction {
     /// Returns `candidate` with fixed times for the faults that wait for a recovery. Returns `None` if
     /// it has none.
     fn without_waiting(&self, candidate: &Plan) -> Option<Plan> {
-        let (mut scenario, mut is_changed) = (candidate.clone().into_scenario(), false);
+        let mut scenario = candidate.clone().into_scenario();
+        let mut is_changed = false;
         for fault in &mut scenario.faults {
             let waits = fault
                 .when
                 .call_filter()
-                .is_some_and(|it| it.during == Some(Period::Recovery));
+                .is_some_and(|filter| filter.during == Some(Period::Recovery));
             if let Some(fired) = self.run.fault(id_of(fault)).filter(|_| waits) {
-                (fault.when, is_changed) =
-                    (When::At(Duration::from_micros(fired.at_ns / 1_000)), true);
+                fault.when = When::At(Duration::from_micros(fired.at_ns / 1_000));
+                is_changed = true;
             }
         }
         without(
@@ -394,7 +430,8 @@ impl Reduction {
         let run = bench.observe(plan.clone())?;
         let fails = run.fails();
         if fails {
-            (self.plan, self.run) = (plan, run);
+            self.plan = plan;
+            self.run = run;
         } else {
             self.is_costly = run.is_costly();
         }
@@ -411,7 +448,8 @@ impl Reduction {
     ) -> Result<Option<Evidence>, Halt> {
         // Another fault refers to one that was removed.
         let Some(candidate) = candidate else {
-            let (runs, is_certain) = (0, false);
+            let runs = 0;
+            let is_certain = false;
             return Ok(Some(Evidence { runs, is_certain }));
         };
         // A fault may serve only to set off the trigger of another.
@@ -421,10 +459,11 @@ impl Reduction {
             }
         }
         if self.is_rare {
-            let (runs, is_certain) = (1, false);
+            let runs = 1;
+            let is_certain = false;
             return Ok(Some(Evidence { runs, is_certain }));
         }
-        let (rate, failing) = control(bench, &self.plan)?;
+        let Control { rate, failing } = control(bench, &self.plan)?;
         self.is_rare = self.is_costly && rate.failed == 0;
         let enough = enough_timings(rate, limit);
         let count = enough.unwrap_or(match rate.failed {
@@ -453,23 +492,24 @@ impl Reduction {
         candidate: Option<Plan>,
     ) -> Result<Option<Evidence>, Halt> {
         let evidence = self.search(bench, candidate.clone(), TIMINGS_MAX)?;
-        let (
-            Some(Evidence {
-                runs,
-                is_certain: false,
-            }),
-            Some(candidate),
-        ) = (evidence, candidate)
+        let Some(Evidence {
+            runs,
+            is_certain: false,
+        }) = evidence
         else {
             return Ok(evidence);
         };
-        let changed = self.fired().find(|it| !candidate.faults.contains(it));
-        let Some(changed) = changed.and_then(|it| self.run.fault(id_of(it))) else {
+        let Some(candidate) = candidate else {
+            return Ok(evidence);
+        };
+        let changed = self.fired().find(|fault| !candidate.faults.contains(fault));
+        let Some(changed) = changed.and_then(|fault| self.run.fault(id_of(fault))) else {
             return Ok(evidence);
         };
         let timings = Timings::After(SimTime(changed.at_ns.saturating_sub(1)));
         let mut tally = |plan: &Plan, count: u64, stop_at: bool| {
-            let (experiment, mut tally) = (Experiment::from(plan.clone()), Tally::default());
+            let experiment = Experiment::from(plan.clone());
+            let mut tally = Tally::default();
             for number in 1..=count {
                 let fails = bench.fails(experiment.under(timings, number))?;
                 tally.add(fails);
@@ -494,13 +534,20 @@ impl Reduction {
 
     /// Returns the remaining classes that the failure needs beyond doubt.
     pub(super) fn certain_classes(&self) -> impl Iterator<Item = &'static str> {
-        self.classes()
-            .filter(|class| self.by_class.get(class).is_some_and(|it| it.is_certain))
+        self.classes().filter(|class| {
+            self.by_class
+                .get(class)
+                .is_some_and(|evidence| evidence.is_certain)
+        })
     }
 
     /// Returns whether a fault besides a power loss may be harmless, for all the timings have shown.
     pub(super) fn has_doubts(&self) -> bool {
-        let is_doubtful = |class| self.by_class.get(class).is_some_and(|it| !it.is_certain);
+        let is_doubtful = |class| {
+            self.by_class
+                .get(class)
+                .is_some_and(|evidence| !evidence.is_certain)
+        };
         self.classes()
             .any(|class| class != POWER_LOSS && is_doubtful(class))
     }
@@ -515,14 +562,14 @@ impl Reduction {
             return Ok(false);
         }
         self.by_class
-            .retain(|class, it| it.is_certain || *class == POWER_LOSS);
+            .retain(|class, evidence| evidence.is_certain || *class == POWER_LOSS);
         self.is_rare = false;
         self.try_shortcuts(bench)?;
         self.find_classes(bench).map(|()| true)
     }
 
     pub(super) fn has_power_loss(&self) -> bool {
-        self.fired().any(|it| class_of(it) == POWER_LOSS)
+        self.fired().any(|fault| class_of(fault) == POWER_LOSS)
     }
 
     /// Lists the needed, harmless and untested faults in `cause`.
@@ -530,14 +577,16 @@ impl Reduction {
         let redundant = self.redundant();
         for (fault, fired) in self
             .fired()
-            .filter_map(|it| Some((it, self.run.fault(id_of(it))?)))
+            .filter_map(|fault| Some((fault, self.run.fault(id_of(fault))?)))
         {
             let evidence = match redundant.contains(&fired.id) {
                 // The latest fault of a class carries the doubt about all of them.
                 true => self.by_id.get(&fired.id).or_else(|| {
-                    let latest = self.fired().rfind(|it| class_of(it) == class_of(fault));
+                    let latest = self
+                        .fired()
+                        .rfind(|other| class_of(other) == class_of(fault));
                     let of_class = self.by_class.get(class_of(fault));
-                    of_class.filter(|it| !it.is_certain && latest == Some(fault))
+                    of_class.filter(|evidence| !evidence.is_certain && latest == Some(fault))
                 }),
                 false => self.by_class.get(class_of(fault)),
             };
@@ -545,14 +594,15 @@ impl Reduction {
                 cause.untested.push(fired.id.clone());
                 continue;
             };
-            let function =
-                (self.function.as_ref()).filter(|it| fault.fault.in_function(it).is_some());
-            let mut text =
-                function.map_or(fired.text.clone(), |it| format!("stall threads in {it}"));
+            let function = (self.function.as_ref())
+                .filter(|function| fault.fault.in_function(function).is_some());
+            let mut text = function.map_or(fired.text.clone(), |function| {
+                format!("stall threads in {function}")
+            });
             if let Some(need) = self
                 .planned
                 .get(&fired.id)
-                .filter(|it| **it != fault.fault.need())
+                .filter(|need| **need != fault.fault.need())
             {
                 let need = if *need == STOP { "graceful stop" } else { need };
                 text += &format!(", in place of the planned {}", need.replace('-', " "));
@@ -572,9 +622,9 @@ impl Reduction {
         let is_gone = |id: &&String| self.run.fault(id).is_none();
         cause.harmless = self.original.iter().filter(is_gone).cloned().collect();
         cause.has_shortest_schedule = self.has_shortest_schedule;
-        let has_kill = cause.faults.iter().any(|it| it.need == KILL);
+        let has_kill = cause.faults.iter().any(|fault| fault.need == KILL);
         let was_stop =
-            |it: &NeededFault| it.need == KILL && self.planned.get(&it.id) == Some(&STOP);
+            |fault: &NeededFault| fault.need == KILL && self.planned.get(&fault.id) == Some(&STOP);
         cause.any_restart = cause.faults.iter().any(was_stop);
         cause.kill_is_enough = self.had_power_loss && has_kill && !self.has_power_loss();
     }

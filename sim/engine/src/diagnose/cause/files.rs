@@ -59,8 +59,10 @@ pub fn assumption(plan: &Plan) -> Option<String> {
         names,
         ext4,
     } = plan.what_if();
-    let contents = contents.iter().map(|it| format!("the contents of `{it}`"));
-    let names = names.iter().map(|it| format!("the name of `{it}`"));
+    let contents = contents
+        .iter()
+        .map(|path| format!("the contents of `{path}`"));
+    let names = names.iter().map(|path| format!("the name of `{path}`"));
     let sites = Vec::from_iter(contents.chain(names)).join(" and ");
     let sites = (!sites.is_empty()).then(|| format!("no power loss undoes {sites}"));
     let parts = Vec::from_iter(
@@ -87,15 +89,16 @@ pub(super) fn resolve_doubts(
         return Ok(());
     };
     let mut fired = reduction.run.fired.iter();
-    let aimed = fired.rfind(|it| it.at_ns <= lost.power_loss.0);
+    let aimed = fired.rfind(|fault| fault.at_ns <= lost.power_loss.0);
     let mut retested = reduction.clone();
     if retested.restart_from(
         bench,
-        aimed.and_then(|it| following(&reduction.plan, &it.id, lost)),
+        aimed.and_then(|fault| following(&reduction.plan, &fault.id, lost)),
     )? && retested.has_power_loss()
         && let Some(lost) = guilty_in(bench, &retested.plan, &cause.signature.files)?
     {
-        (*reduction, cause.lost) = (retested, lost);
+        *reduction = retested;
+        cause.lost = lost;
     }
     Ok(())
 }
@@ -109,18 +112,16 @@ pub(super) fn find_cure(
     if !reduction.has_power_loss() {
         return Ok(());
     }
-    let (plan, run) = (
-        &reduction.plan,
-        bench.query(&reduction.plan, Question::Files)?,
-    );
-    let sites = Vec::from_iter(run.lost.iter().map(|it| it.0.clone()).collect_set());
+    let plan = &reduction.plan;
+    let run = bench.query(&reduction.plan, Question::Files)?;
+    let sites = Vec::from_iter(run.lost.iter().map(|lost| lost.site.clone()).collect_set());
     if sites.is_empty() {
         return Ok(());
     }
     let mut plans = vec![plan.clone()];
     if sites.len() > 1 {
         // A harmless file can prevent one failure by shifting its timing, but hardly several.
-        let others = control(bench, plan)?.1.into_iter().take(2);
+        let others = control(bench, plan)?.failing.into_iter().take(2);
         plans.extend(others.map(|number| under(plan, number)));
     }
     // A survivor that only turns zeros into an empty file has cured nothing. Another symptom may
@@ -175,15 +176,23 @@ pub(super) fn guilty_in(
         return Ok(None);
     }
     let run = bench.query(plan, Question::Files)?;
-    let guilty = run.lost.iter().filter(|(site, _)| sites.contains(site));
+    let guilty = run.lost.iter().filter(|lost| sites.contains(&lost.site));
     let mut lost = Vec::from_iter(guilty);
-    lost.dyn_sort_by_key(|(_, it)| (Reverse(it.power_loss), it.at));
+    lost.dyn_sort_by_key(|lost| (Reverse(lost.operation.power_loss), lost.operation.at));
     // Each site must be listed, however many operations the others have.
     let mut counts = BTreeMap::new();
-    lost.retain(|(site, _)| {
-        *counts.entry(site).and_modify(|it| *it += 1).or_insert(1) <= LISTED_MAX
+    lost.retain(|lost| {
+        *counts
+            .entry(lost.site.clone())
+            .and_modify(|count| *count += 1)
+            .or_insert(1)
+            <= LISTED_MAX
     });
-    Ok(Some(lost.into_iter().map(|it| it.1.clone()).collect()))
+    Ok(Some(
+        lost.into_iter()
+            .map(|lost| lost.operation.clone())
+            .collect(),
+    ))
 }
 
 /// Returns a minimal part of `candidates` that `cures` together with `given`, preferring early
@@ -226,8 +235,10 @@ fn following(plan: &Plan, id: &str, lost: &LostOperation) -> Option<Plan> {
     let fault = scenario
         .faults
         .iter_mut()
-        .find(|it| it.id.as_deref() == Some(id));
-    fault.filter(|it| matches!(it.when, When::At(_)))?.when = When::On(Trigger {
+        .find(|fault| fault.id.as_deref() == Some(id));
+    fault
+        .filter(|fault| matches!(fault.when, When::At(_)))?
+        .when = When::On(Trigger {
         event: filter.into_event(),
         count: 1,
         after: Span::fixed(micros(lost.power_loss.since(lost.at))),
@@ -243,7 +254,7 @@ pub(super) fn test_ext4(
     plan: &Plan,
     lost: &[LostOperation],
 ) -> Result<Option<Ext4Test>, Halt> {
-    let Some(from) = lost.iter().map(|it| it.power_loss).min() else {
+    let Some(from) = lost.iter().map(|change| change.power_loss).min() else {
         return Ok(None);
     };
     let ext4 = WhatIf {
@@ -282,8 +293,8 @@ mod tests {
     fn finds_exactly_the_needed_elements_of_every_subset() {
         let all = Vec::from_iter(0..7);
         for mask in 1..1u32 << all.len() {
-            let needed = Vec::from_iter(all.iter().copied().filter(|it| mask >> it & 1 == 1));
-            let mut cures = |set: &[u32]| Ok(needed.iter().all(|it| set.contains(it)));
+            let needed = Vec::from_iter(all.iter().copied().filter(|site| mask >> site & 1 == 1));
+            let mut cures = |set: &[u32]| Ok(needed.iter().all(|site| set.contains(site)));
             assert_eq!(smallest(&[], &all, &mut cures).ok(), Some(needed.clone()));
         }
     }

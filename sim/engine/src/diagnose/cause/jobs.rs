@@ -1,6 +1,9 @@
 //! The runs that the experiments on a cause consist of.
 
-use super::{own_restarts, requests::request_names};
+use super::{
+    own_restarts::{self, OwnRestart},
+    requests::request_names,
+};
 use crate::{
     Error, Systems,
     artifacts::save_recorded_to,
@@ -17,7 +20,7 @@ use crate::{
 use serde::{Deserialize, Serialize};
 use squall_collections::Collect;
 use squall_history::{
-    Comparison, Entry, EntryKind, FileCallRecord, LostOperation, NodeId, Party, SimTime, View,
+    Comparison, Entry, EntryKind, FileCallRecord, LostOperation, Party, SimTime, View,
     calls::site_pattern, resent, stacks::DumpReason,
 };
 use squall_judge::{Verdict, check_all};
@@ -37,8 +40,8 @@ pub(crate) struct Observed {
     /// The time of the violation, if the run has it.
     pub(super) violated_at: Option<SimTime>,
     pub(super) fired: Vec<FiredFault>,
-    /// The nodes that Squall itself restarted before the violation, with the times.
-    pub(super) own_restarts: Vec<(NodeId, SimTime)>,
+    /// The nodes that Squall itself restarted before the violation.
+    pub(super) own_restarts: Vec<OwnRestart>,
     /// The functions in which threads were stalled shortly before the violation.
     pub(super) stalled: Vec<String>,
     /// The read that missed a write, unless that write is known to be lost.
@@ -48,7 +51,7 @@ pub(crate) struct Observed {
     /// The violation and the encoded history, for [`Question::History`].
     pub(super) history: Option<(Failure, String)>,
     /// The operations that power losses undid, and the calls that failed, for [`Question::Files`].
-    pub(super) lost: Vec<(FileSite, LostOperation)>,
+    pub(super) lost: Vec<LostAtSite>,
     pub(super) failed_calls: Vec<FileCallRecord>,
     /// The answer to [`Question::IsLocal`].
     pub(super) is_local: bool,
@@ -58,6 +61,13 @@ pub(crate) struct Observed {
     /// The units of work of the run, which its bench counts.
     #[serde(skip)]
     pub(super) work: u64,
+}
+
+/// An operation that a power loss undid, and the site of its file.
+#[derive(Serialize, Deserialize)]
+pub(super) struct LostAtSite {
+    pub(super) site: FileSite,
+    pub(super) operation: LostOperation,
 }
 
 impl Observed {
@@ -71,7 +81,7 @@ impl Observed {
     }
 
     pub(super) fn fault(&self, id: &str) -> Option<&FiredFault> {
-        self.fired.iter().find(|it| it.id == id)
+        self.fired.iter().find(|fault| fault.id == id)
     }
 }
 
@@ -90,7 +100,10 @@ fn key_patterns(history: &[Entry]) -> BTreeSet<String> {
 fn site_of(lost: &LostOperation, keys: &BTreeSet<String>) -> FileSite {
     let mut site = FileSite::of(lost);
     let (FileSite::Contents(pattern) | FileSite::Name(pattern)) = &mut site;
-    if let Some((dir, _)) = pattern.rsplit_once('/').filter(|it| keys.contains(it.1)) {
+    if let Some((dir, _)) = pattern
+        .rsplit_once('/')
+        .filter(|(_, name)| keys.contains(*name))
+    {
         *pattern = format!("{dir}/*");
     }
     site
@@ -108,7 +121,10 @@ pub(super) enum Question {
     /// Whether a node gives this response without contacting another.
     IsLocal(Response),
     /// Which requests are sent in this period, in either direction of these links.
-    Requests((SimTime, SimTime), Vec<(Party, Party)>),
+    Requests {
+        window: (SimTime, SimTime),
+        links: Vec<(Party, Party)>,
+    },
 }
 
 /// A job that runs a plan for one experiment.
@@ -129,7 +145,9 @@ impl ObserveJob {
             Some(alike) => {
                 let checked = run_changed(plan, &self.change, systems)?;
                 let result = RunResult::of(&checked.report, &checked.run.history);
-                let is_alike = result.violations().any(|it| it.manifestation() == alike);
+                let is_alike = result
+                    .violations()
+                    .any(|finding| finding.manifestation() == alike);
                 let own = Selection::Matching(self.target.clone()).choose(plan, &checked);
                 if own.is_none() && !is_alike {
                     require_finished(&checked.run)?;
@@ -139,18 +157,20 @@ impl ObserveJob {
             }
         };
         // Another test of the same command would be another bug.
-        let is_same =
-            |it: &(Failure, _)| self.target.test.is_none() || it.0.exact.test == self.target.test;
+        let is_same = |(failure, _): &(Failure, _)| {
+            self.target.test.is_none() || failure.exact.test == self.target.test
+        };
         if let Some((failure, history)) = found.filter(is_same) {
             observed.violated_at = Some(failure.at);
             observed.fired = fired_faults(&history);
             observed.own_restarts = own_restarts::find(&history, failure.at);
-            observed.comparison = resent(&history).and_then(|it| it.1);
+            observed.comparison = resent(&history).and_then(|(_, comparison)| comparison);
             observed.stalled = stalled_functions(&history, failure.at, failure.ops.clone());
             if Place::may_be_local(&failure.exact.violation.checker, failure.exact.family())
                 && !failure.is_loss
             {
-                observed.stale_read = Response::of(&failure, &history).filter(|it| it.is_read);
+                observed.stale_read =
+                    Response::of(&failure, &history).filter(|response| response.is_read);
             }
             let wants_history = matches!(self.question, Question::History);
             observed.history = wants_history.then(|| (failure, history::encode(&history)));
@@ -172,14 +192,20 @@ impl Job for ObserveJob {
                 let calls = recording.follow_files(vec![]);
                 let history = recording.run_until(plan, None, systems)?.run.history;
                 let keys = key_patterns(&history);
-                (observed.fired, observed.failed_calls) = (fired_faults(&history), calls.failed());
+                observed.fired = fired_faults(&history);
+                observed.failed_calls = calls.failed();
                 let lost = recording.lost_operations().into_iter();
-                observed.lost = lost.map(|it| (site_of(&it, &keys), it)).collect();
+                observed.lost = lost
+                    .map(|change| LostAtSite {
+                        site: site_of(&change, &keys),
+                        operation: change,
+                    })
+                    .collect();
             }
             Question::IsLocal(response) => {
                 observed.is_local = response.trace(plan, systems)?.is_local
             }
-            Question::Requests(window, links) => {
+            Question::Requests { window, links } => {
                 observed.requests = request_names(&traffic(plan, *window, systems)?, links);
             }
         }
@@ -213,7 +239,8 @@ impl Job for OutputJob {
 
 /// Returns the history up to the first entry at the time `at` with which it breaks a rule of `checker`.
 fn breaking_step<'r>(checked: &'r CheckedRun, checker: &str, at: SimTime) -> Option<&'r [Entry]> {
-    let (history, selected) = (&checked.run.history, [checker.to_string()]);
+    let history = &checked.run.history;
+    let selected = [checker.to_string()];
     let holds = |last: &usize| {
         let verdicts = check_all(
             &View::new(&history[..=*last]),
@@ -222,9 +249,9 @@ fn breaking_step<'r>(checked: &'r CheckedRun, checker: &str, at: SimTime) -> Opt
         );
         !verdicts
             .iter()
-            .any(|it| it.0 == checker && matches!(it.1, Verdict::Invalid(_)))
+            .any(|(name, verdict)| *name == checker && matches!(verdict, Verdict::Invalid(_)))
     };
-    let candidates = Vec::from_iter((0..history.len()).filter(|it| history[*it].t == at));
+    let candidates = Vec::from_iter((0..history.len()).filter(|index| history[*index].t == at));
     Some(&history[..=*candidates.get(candidates.partition_point(holds))?])
 }
 
@@ -243,22 +270,23 @@ impl Job for SaveCauseJob {
     type Output = (Option<Vec<CodePlace>>, f64);
 
     fn execute(self, plan: &Plan, systems: &Systems) -> Result<Self::Output, Error> {
-        let (mut cause, checker) = (self.cause, &self.target.violation.checker);
+        let mut cause = self.cause;
+        let checker = &self.target.violation.checker;
         let run = |stop_at| {
             let recording = Recording::new(plan, systems)?;
             let calls = recording.follow_files(cause.lost.clone());
             let checked = recording.run_until(plan, stop_at, systems)?;
             Ok::<_, Error>((recording, calls, checked))
         };
-        let mut whole = run(None)?;
+        let (mut recording, mut calls, mut checked) = run(None)?;
         // A checker may report the later harm in place of the violation.
-        if self.target.find(&whole.2).is_none() {
-            whole = run(Some(StopAt::violation(
+        if self.target.find(&checked).is_none() {
+            (recording, calls, checked) = run(Some(StopAt::violation(
                 checker,
                 &self.target.violation.kind,
             )))?;
         }
-        let (mut recording, calls, checked) = whole;
+
         let Some(witness) = self.target.find(&checked) else {
             return Ok((None, job_cpu_s(checked.report.cpu_s)));
         };
@@ -273,9 +301,11 @@ impl Job for SaveCauseJob {
             .failure_summary()
             .with_stacks(stacks)
             .stacks(&self.target.violation.to_string());
-        let needs_stall = cause.faults.iter().any(|it| it.need == STALL);
-        stacks.retain(|it| it.reason != DumpReason::Held || (needs_stall && it.at <= witness.at));
-        let function = cause.signature.place.iter().find_map(|it| match it {
+        let needs_stall = cause.faults.iter().any(|fault| fault.need == STALL);
+        stacks.retain(|dump| {
+            dump.reason != DumpReason::Held || (needs_stall && dump.at <= witness.at)
+        });
+        let function = cause.signature.place.iter().find_map(|part| match part {
             Place::Race(function) => Some(function.as_str()),
             _ => None,
         });
@@ -288,8 +318,8 @@ impl Job for SaveCauseJob {
         if let Some(dir) = &self.dir {
             cause.code.clone_from(&code);
             let is_secondary = cause.is_secondary;
-            (recording.passing_output, recording.cause) =
-                (self.passing_output, Some((checker.clone(), cause)));
+            recording.passing_output = self.passing_output;
+            recording.cause = Some((checker.clone(), cause));
             save_recorded_to(plan, None, &checked, &recording, Path::new(dir))?;
             if is_secondary {
                 self.target.save_in(Path::new(dir))?;

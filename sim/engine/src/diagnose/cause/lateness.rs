@@ -9,9 +9,9 @@ const STEPS: [u64; 10] = [10, 12, 15, 20, 25, 30, 40, 50, 60, 80];
 
 /// Returns the round times from 10 µs up to `limit`, which is not included.
 fn round_times(limit: Duration) -> Vec<Duration> {
-    let all = (0..10).flat_map(|power| STEPS.map(|it| it * 10_u64.pow(power)));
+    let all = (0..10).flat_map(|power| STEPS.map(|step| step * 10_u64.pow(power)));
     let all = all.map(Duration::from_micros);
-    all.take_while(|it| *it < limit).collect()
+    all.take_while(|wait| *wait < limit).collect()
 }
 
 /// Returns the `wait` of the plan's only hold, if that is its only fault.
@@ -38,11 +38,14 @@ pub(super) fn shortest(
     let times = round_times(enough);
     let mut open = &times[..];
     while let (shorter, [middle, longer @ ..]) = open.split_at(open.len() / 2) {
-        let Some(plan) = replaced(&reduction.plan, |it| it.fault.with_wait(*middle)) else {
+        let Some(plan) = replaced(&reduction.plan, |fault| fault.fault.with_wait(*middle)) else {
             return Ok(None);
         };
         match bench.fails(plan)? {
-            true => (enough, open) = (*middle, shorter),
+            true => {
+                enough = *middle;
+                open = shorter;
+            }
             false => open = longer,
         }
     }

@@ -1,7 +1,7 @@
 //! Gives the failures of a sweep their causes, within the sweep's budget for experiments.
 
 use super::{
-    allowance::{Claim, FINISH_S, MANIFESTATIONS_MAX, Stage, SweepBudget},
+    allowance::{BudgetSeconds, Claim, FINISH_S, MANIFESTATIONS_MAX, Stage, SweepBudget},
     bench::{Bench, Notes},
     bill::Bill,
     faults::ending_after,
@@ -86,6 +86,13 @@ struct Spending {
     cost: Cost,
 }
 
+/// A number of saved runs, and their work.
+#[derive(Default)]
+struct Saved {
+    count: usize,
+    work: u64,
+}
+
 #[derive(Default)]
 struct State {
     account: Account,
@@ -98,8 +105,8 @@ struct State {
     /// The part of their cost that went into possible repeats.
     repeats: Cost,
     bugs: BTreeSet<BugKey>,
-    /// The number of saved runs with each appearance, and their work.
-    saved: BTreeMap<String, (usize, u64)>,
+    /// The saved runs with each appearance.
+    saved: BTreeMap<String, Saved>,
     /// The appearances at an endpoint whose run is saved, or about to be.
     claimed: BTreeSet<String>,
 }
@@ -136,15 +143,16 @@ pub(crate) struct Ledger {
 
 /// Returns the index of the first violation that is not known, if it has no cause yet.
 fn open_finding(result: &RunResult, known: &KnownFailures) -> Option<usize> {
-    let is_open = |it: &RunFinding| it.class == FindingClass::Violation && it.cause.is_none();
+    let is_open =
+        |finding: &RunFinding| finding.class == FindingClass::Violation && finding.cause.is_none();
     let index = result.first_new_finding(known)?;
     (result.test_result() == TestResult::Failed && is_open(&result.findings[index]))
         .then_some(index)
 }
 
 fn signatures<'b>(bugs: impl IntoIterator<Item = &'b BugKey>, of: &RunFinding) -> Vec<Signature> {
-    let alike = bugs.into_iter().filter(|it| of.resembles(it));
-    let mut all = Vec::from_iter(alike.filter_map(|it| it.signature.clone()));
+    let alike = bugs.into_iter().filter(|bug| of.resembles(bug));
+    let mut all = Vec::from_iter(alike.filter_map(|bug| bug.signature.clone()));
     all.dyn_sort_by_key(order);
     all
 }
@@ -162,7 +170,7 @@ fn repeat_of(signature: &Signature) -> Cause {
 fn listed(known: &KnownFailures, finding: &RunFinding) -> Vec<Signature> {
     let mut all = signatures(&known.bugs(), finding);
     // A rule needs no experiment, so another condition of such an entry is not met.
-    all.retain(|it| !it.place.contains(&Place::Rule));
+    all.retain(|signature| !signature.place.contains(&Place::Rule));
     all
 }
 
@@ -191,7 +199,8 @@ impl Ledger {
         let Some(stage) = stage else {
             return false;
         };
-        let (is_first, state) = (self.is_first(finding), self.state());
+        let is_first = self.is_first(finding);
+        let state = self.state();
         let mut account = state.account;
         account += bill.account;
         account.charge(Purpose::Causes, own);
@@ -205,11 +214,17 @@ impl Ledger {
                 let seconds = |ms: u64| ms as f64 / 1e3 * jobs as f64;
                 let end = deadline.max(state.postponed_end);
                 let left_ms = end.saturating_sub(unix_ms() + state.reserved_ms);
-                (seconds(length_ms), seconds(left_ms))
+                BudgetSeconds {
+                    all_s: seconds(length_ms),
+                    left_s: seconds(left_ms),
+                }
             }
             SweepBudget::Work(work) => {
                 let all_s = Cost { cpu_s: 0.0, work }.usual_s();
-                (all_s, all_s - account.total().usual_s())
+                BudgetSeconds {
+                    all_s,
+                    left_s: all_s - account.total().usual_s(),
+                }
             }
         });
         let claim = Claim {
@@ -240,7 +255,7 @@ impl Ledger {
 
     /// Returns whether `finding` cannot repeat any bug whose cause has been found.
     pub(crate) fn is_first(&self, finding: &RunFinding) -> bool {
-        self.state().bugs.iter().all(|it| !finding.may_have(it))
+        self.state().bugs.iter().all(|bug| !finding.may_have(bug))
     }
 
     /// Returns false if the user has turned the experiments off.
@@ -250,7 +265,11 @@ impl Ledger {
 
     /// Returns the bugs found so far that the survival of some files cures.
     pub(crate) fn curable_bugs(&self) -> Vec<BugKey> {
-        let is_curable = |bug: &&BugKey| bug.signature.iter().any(|it| !it.lost_sites().is_empty());
+        let is_curable = |bug: &&BugKey| {
+            bug.signature
+                .iter()
+                .any(|signature| !signature.lost_sites().is_empty())
+        };
         self.state()
             .bugs
             .iter()
@@ -316,11 +335,14 @@ impl Ledger {
 
     /// Notes the bug of a finished run, which may be one from before the sweep was resumed.
     pub(crate) fn note_bugs(&self, result: &RunResult) {
-        let tested = result.findings.iter().filter(|it| it.cause.is_some());
+        let tested = result
+            .findings
+            .iter()
+            .filter(|finding| finding.cause.is_some());
         let tested = tested.map(RunFinding::bug);
         self.state()
             .bugs
-            .extend(tested.filter(|it| it.signature.is_some()));
+            .extend(tested.filter(|finding| finding.signature.is_some()));
     }
 
     /// Like [`Ledger::note_bugs`], and pays for the run and counts it if it is saved.
@@ -331,10 +353,8 @@ impl Ledger {
         let mut state = self.state();
         if result.kept.is_some() {
             let saved = state.saved.entry(Ledger::appearance(result)).or_default();
-            *saved = (
-                saved.0 + if is_at_endpoint(result) { SAVED_MIN } else { 1 },
-                saved.1 + work,
-            );
+            saved.count += if is_at_endpoint(result) { SAVED_MIN } else { 1 };
+            saved.work += work;
         }
     }
 
@@ -349,7 +369,11 @@ impl Ledger {
     /// Returns the manifestation of a failure, and all checkers that report it. A further checker is
     /// a sign of another bug, whose run should be saved even if no experiment tests it.
     pub(crate) fn appearance(result: &RunResult) -> String {
-        let checkers = result.findings.iter().map(|it| &it.checker).collect_set();
+        let checkers = result
+            .findings
+            .iter()
+            .map(|finding| &finding.checker)
+            .collect_set();
         format!("{} {checkers:?}", result.bug().manifestation)
     }
 
@@ -359,11 +383,11 @@ impl Ledger {
 
     /// Returns the appearances whose runs need saving only if they have a new bug.
     pub(crate) fn saved_enough(&self) -> Vec<String> {
-        let is_enough = |(count, work): (usize, u64)| {
-            self.options.cheap_repeats && (count >= SAVED_MIN || work >= SAVED_WORK_MAX)
+        let is_enough = |saved: &Saved| {
+            self.options.cheap_repeats && (saved.count >= SAVED_MIN || saved.work >= SAVED_WORK_MAX)
         };
         let state = self.state();
-        let all = state.saved.iter().filter(|(_, saved)| is_enough(**saved));
+        let all = state.saved.iter().filter(|(_, saved)| is_enough(saved));
         all.map(|(name, _)| name.clone()).collect()
     }
 
@@ -402,14 +426,14 @@ impl Ledger {
             let listed = listed(known, finding);
             let mut found = self.found(finding, progress.ignores_bugs);
             // Only an investigation finds the needs that an entry of release 75e0ba9b names.
-            if listed.iter().any(|it| it.place.is_empty()) {
+            if listed.iter().any(|signature| signature.place.is_empty()) {
                 found.clear();
             }
-            found.retain(|it| !listed.contains(it) && restricted(plan, it).is_some());
-            let (manifestation, terms) = (
-                finding.manifestation().to_string(),
-                (progress.stage, progress.is_new),
-            );
+            found.retain(|signature| {
+                !listed.contains(signature) && restricted(plan, signature).is_some()
+            });
+            let manifestation = finding.manifestation().to_string();
+            let terms = (progress.stage, progress.is_new);
             // A known failure decides the verdict, so its test does not depend on the budget.
             let unpaid = progress.bill.clone();
             let may_run = |own: Cost| {
@@ -427,7 +451,8 @@ impl Ledger {
             let plan = shorter.as_ref().unwrap_or(plan);
             let earlier_runs = bench.notes.runs;
             let mut all = listed.iter().chain(&found);
-            let matched = all.find(|it| has_signature(&mut bench, plan, it).unwrap_or(false));
+            let matched =
+                all.find(|signature| has_signature(&mut bench, plan, signature).unwrap_or(false));
             assert!(
                 progress.stage.is_some() || !listed.is_empty() || bench.notes.runs == earlier_runs,
                 "without a stage, experiments only test whether a failure is known"
@@ -471,19 +496,21 @@ impl Ledger {
         let Some(index) = open_finding(result, known) else {
             return Ok(());
         };
-        let (finding, stage) = (&result.findings[index].clone(), progress.stage);
+        let finding = &result.findings[index].clone();
+        let stage = progress.stage;
         let may_be_known = !listed(known, finding).is_empty();
-        let (unpaid, ignores_bugs) = (progress.bill.clone(), progress.ignores_bugs);
+        let unpaid = progress.bill.clone();
+        let ignores_bugs = progress.ignores_bugs;
         let may_run = |own: Cost| {
             self.allows(finding, (stage, true), (&unpaid, own))
                 || (may_be_known && own.is_within(FINISH_S))
         };
         let target = Target::of_finding(finding);
         let mut bench = Bench::new(executor, &target, &may_run, &mut progress.reduction);
-        let is_new = |it: &Signature| {
+        let is_new = |signature: &Signature| {
             !self
                 .found(finding, ignores_bugs)
-                .contains(&Signature::at(it.place.clone()))
+                .contains(&Signature::at(signature.place.clone()))
         };
         let found = inquire(&mut bench, plan, self.ration(), is_new);
         progress.is_paused = bench.is_paused;
@@ -533,6 +560,7 @@ impl Ledger {
         (plan, whole): (&Plan, &mut CauseProgress),
         result: &mut RunResult,
     ) -> Result<(), Error> {
+        let (_, known) = context;
         // Once a violation has proved to be known, the next one needs its test.
         for _ in 0..result.findings.len() {
             let mut progress = CauseProgress {
@@ -540,9 +568,9 @@ impl Ledger {
                 ..CauseProgress::default()
             };
             let mut test = || -> Result<bool, Error> {
-                if !self.may_test(result, context.1, &progress)
+                if !self.may_test(result, known, &progress)
                     || !self.match_repeats(context, (plan, &mut progress), result)?
-                    || !self.may_test(result, context.1, &progress)
+                    || !self.may_test(result, known, &progress)
                 {
                     return Ok(false);
                 }
@@ -561,8 +589,8 @@ impl Ledger {
 
 /// Returns whether a failure belongs to an endpoint. All such failures of one endpoint are one bug.
 fn is_at_endpoint(result: &RunResult) -> bool {
-    let mut subjects = result.findings.iter().map(|it| &it.subject);
-    subjects.any(|it| matches!(it, Some(Subject::Endpoint(_))))
+    let mut subjects = result.findings.iter().map(|finding| &finding.subject);
+    subjects.any(|subject| matches!(subject, Some(Subject::Endpoint(_))))
 }
 
 #[cfg(test)]

@@ -26,18 +26,25 @@ const LEAD: Duration = Duration::from_millis(500);
 const BRIEF: Duration = Duration::from_millis(100);
 
 /// Some senders and their receivers.
-type Group = (Vec<Party>, Vec<Party>);
+struct Group {
+    from: Vec<Party>,
+    to: Vec<Party>,
+}
 
 /// Joins the senders that have the same receivers.
 fn groups(links: &[(Party, Party)]) -> Vec<Group> {
-    let (mut receivers, mut senders) = (BTreeMap::<_, Vec<_>>::new(), BTreeMap::<_, Vec<_>>::new());
+    let mut receivers = BTreeMap::<_, Vec<_>>::new();
+    let mut senders = BTreeMap::<_, Vec<_>>::new();
     for (from, to) in std::collections::BTreeSet::from_iter(links) {
         receivers.entry(*from).or_default().push(*to);
     }
     for (from, to) in receivers {
         senders.entry(to).or_default().push(from);
     }
-    senders.into_iter().map(|(to, from)| (from, to)).collect()
+    senders
+        .into_iter()
+        .map(|(to, from)| Group { from, to })
+        .collect()
 }
 
 /// A needed fault that faults on messages may replace.
@@ -59,7 +66,7 @@ impl Outage<'_> {
         groups: &[Group],
         filter: Option<&MessageFilter>,
     ) -> Result<bool, Halt> {
-        let Some(rest) = without(self.plan, |it| it.id == self.fault.id) else {
+        let Some(rest) = without(self.plan, |other| other.id == self.fault.id) else {
             return Ok(false);
         };
         let mut scenario = rest.into_scenario();
@@ -71,7 +78,12 @@ impl Outage<'_> {
                     id: Some(format!("{}-messages-{number}", id_of(self.fault))),
                     bind: None,
                     when: self.fault.when,
-                    fault: on_messages(group.clone(), filter, self.duration, self.drops()),
+                    fault: on_messages(
+                        (group.from.clone(), group.to.clone()),
+                        filter,
+                        self.duration,
+                        self.drops(),
+                    ),
                 }),
         );
         // The system may have no faults on messages.
@@ -88,35 +100,41 @@ impl Outage<'_> {
 
 /// Describes the fewest messages that can replace the last needed outage of `reduction`.
 pub(super) fn needed(bench: &mut Bench<'_>, reduction: &Reduction) -> Result<Option<String>, Halt> {
-    let (plan, mut faults) = (&reduction.plan, reduction.fired());
-    let is_needed = |class| reduction.certain_classes().any(|it| it == class);
-    let fault =
-        faults.rfind(|it| [OUTAGE, RESET].contains(&class_of(it)) && is_needed(class_of(it)));
-    let fault = fault.filter(|it| plan.nodes() > 1 && !selects_messages(&*it.fault));
-    let Some((fault, fired)) = fault.and_then(|it| Some((it, reduction.run.fault(id_of(it))?)))
+    let plan = &reduction.plan;
+    let mut faults = reduction.fired();
+    let is_needed = |class| reduction.certain_classes().any(|certain| certain == class);
+    let fault = faults
+        .rfind(|fault| [OUTAGE, RESET].contains(&class_of(fault)) && is_needed(class_of(fault)));
+    let fault = fault.filter(|fault| plan.nodes() > 1 && !selects_messages(&*fault.fault));
+    let Some((fault, fired)) =
+        fault.and_then(|fault| Some((fault, reduction.run.fault(id_of(fault))?)))
     else {
         return Ok(None);
     };
-    let nodes = || (1..=plan.nodes()).map(|it| Party::Node(NodeId(it)));
-    let of_pause =
-        |host: &Party| Vec::from_iter(nodes().filter(|it| it != host).map(|it| (*host, it)));
+    let nodes = || (1..=plan.nodes()).map(|number| Party::Node(NodeId(number)));
+    let of_pause = |host: &Party| {
+        Vec::from_iter(
+            nodes()
+                .filter(|peer| peer != host)
+                .map(|peer| (*host, peer)),
+        )
+    };
     let mut links = fired.links.clone();
     links.extend(fired.paused.iter().flat_map(of_pause));
     if !fired.paused.is_empty() || class_of(fault) == RESET {
         links.extend(links.clone().into_iter().map(|(a, b)| (b, a)));
     }
-    links.retain(|it| matches!(it, (Party::Node(_), Party::Node(_))));
-    let (start, end) = (SimTime(fired.at_ns), SimTime(0) + plan.duration);
+    links.retain(|link| matches!(link, (Party::Node(_), Party::Node(_))));
+    let start = SimTime(fired.at_ns);
+    let end = SimTime(0) + plan.duration;
     let length = fired.until_ns.map_or(end, SimTime).max(start).since(start);
     let duration = Duration::from_millis(length.as_millis() as u64).max(BRIEF);
-    let (outage, all) = (
-        Outage {
-            plan,
-            fault,
-            duration,
-        },
-        groups(&links),
-    );
+    let outage = Outage {
+        plan,
+        fault,
+        duration,
+    };
+    let all = groups(&links);
     if all.is_empty() || !outage.is_enough(bench, &all, None)? {
         return Ok(None);
     }
@@ -124,14 +142,14 @@ pub(super) fn needed(bench: &mut Bench<'_>, reduction: &Reduction) -> Result<Opt
         SimTime(start.0.saturating_sub(LEAD.as_nanos() as u64)),
         start + duration,
     );
-    let names = bench.query(plan, Question::Requests(window, links))?;
+    let names = bench.query(plan, Question::Requests { window, links })?;
     let names = names
         .requests
         .iter()
         .take(NAMES_MAX)
         .map(String::as_str)
         .chain([ANY_METHOD]);
-    for (name, is_response) in names.flat_map(|it| [(it, false), (it, true)]) {
+    for (name, is_response) in names.flat_map(|name| [(name, false), (name, true)]) {
         let filter = MessageFilter {
             is_response,
             patterns: vec![name.to_string()],
@@ -149,11 +167,9 @@ pub(super) fn needed(bench: &mut Bench<'_>, reduction: &Reduction) -> Result<Opt
         let list = |hosts: &[Party]| Vec::from_iter(hosts.iter().map(Party::to_string)).join(", ");
         let routes = fewest
             .iter()
-            .map(|(from, to)| format!("from {} to {}", list(from), list(to)));
-        let (routes, verb) = (
-            Vec::from_iter(routes).join(" and "),
-            if outage.drops() { "lose" } else { "hold back" },
-        );
+            .map(|Group { from, to }| format!("from {} to {}", list(from), list(to)));
+        let routes = Vec::from_iter(routes).join(" and ");
+        let verb = if outage.drops() { "lose" } else { "hold back" };
         return Ok(Some(format!(
             "it is enough to {verb} the {filter} {routes}"
         )));

@@ -5,6 +5,7 @@
 //! need the error. An experiment therefore plans those restarts, and leaves the error out.
 
 use super::signature::without;
+use serde::{Deserialize, Serialize};
 use squall_history::{EffectChange, Entry, EntryKind, NodeId, Party, SimTime};
 use squall_scenario::{Plan, ScheduledFault, When, instant_restart};
 use std::time::Duration;
@@ -15,18 +16,27 @@ const ID: &str = "own-restart-";
 /// The time before the end of the faults at which a later restart is planned.
 const LEAD: Duration = Duration::from_millis(1);
 
-/// Returns the nodes that Squall has killed on its own up to the time `until`, with the times.
-pub(super) fn find(history: &[Entry], until: SimTime) -> Vec<(NodeId, SimTime)> {
+/// A kill of a node that Squall has made on its own.
+#[derive(Serialize, Deserialize)]
+pub(super) struct OwnRestart {
+    node: NodeId,
+    at: SimTime,
+}
+
+/// Returns Squall's own restarts up to the time `until`.
+pub(super) fn find(history: &[Entry], until: SimTime) -> Vec<OwnRestart> {
     let restart = |entry: &Entry| match &entry.what {
-        EntryKind::Effect(it) if it.fault.is_heal() && it.change == EffectChange::Kill => {
-            match it.on[..] {
-                [Party::Node(node)] => Some((node, entry.t)),
+        EntryKind::Effect(effect)
+            if effect.fault.is_heal() && effect.change == EffectChange::Kill =>
+        {
+            match effect.on[..] {
+                [Party::Node(node)] => Some(OwnRestart { node, at: entry.t }),
                 _ => None,
             }
         }
         _ => None,
     };
-    let earlier = history.iter().take_while(|it| it.t <= until);
+    let earlier = history.iter().take_while(|entry| entry.t <= until);
     earlier.filter_map(restart).collect()
 }
 
@@ -39,7 +49,7 @@ pub(super) fn is_stand_in(id: &str) -> bool {
 /// `restarts` in its run. Returns `None` if there are none.
 pub(super) fn in_place_of(
     plan: &Plan,
-    restarts: &[(NodeId, SimTime)],
+    restarts: &[OwnRestart],
     is_removed: impl Fn(&ScheduledFault) -> bool,
 ) -> Option<Plan> {
     if restarts.is_empty() {
@@ -47,10 +57,10 @@ pub(super) fn in_place_of(
     }
     let mut scenario = without(plan, is_removed)?.into_scenario();
     let last = plan.duration.saturating_sub(LEAD);
-    for (node, at) in restarts {
+    for OwnRestart { node, at } in restarts {
         let at = Duration::from_micros(at.0 / 1_000).min(last);
         let id = Some(format!("{ID}{node}-{}", at.as_millis()));
-        if scenario.faults.iter().all(|it| it.id != id) {
+        if scenario.faults.iter().all(|fault| fault.id != id) {
             scenario.faults.push(ScheduledFault {
                 id,
                 bind: None,

@@ -44,7 +44,7 @@ fn leads_to(class: &str, place: &Place) -> bool {
         Place::Lost(_) => class == POWER_LOSS,
         Place::Damage => DAMAGE.contains(&class),
         Place::Race(_) => class == STALL,
-        Place::Needs(needed) => names_of(class).any(|it| it == *needed),
+        Place::Needs(needed) => names_of(class).any(|name| name == *needed),
         Place::Test(_)
         | Place::Request(_)
         | Place::LocalRead
@@ -64,8 +64,8 @@ fn names_of(class: &str) -> impl Iterator<Item = &str> {
     };
     let failed = accesses(class)
         .iter()
-        .filter_map(|it| Place::Failed(*it, None).class());
-    [own].into_iter().chain(failed.map(|it| -> &str { it }))
+        .filter_map(|access| Place::Failed(*access, None).class());
+    [own].into_iter().chain(failed.map(|name| -> &str { name }))
 }
 
 /// Adds the classes of the faults of `plan` that `has_fired` selects by their ids to the violations of `result`.
@@ -78,15 +78,15 @@ pub(crate) fn note_fault_classes(
         return;
     }
     let mut classes = BTreeSet::new();
-    for fault in plan.faults.iter().filter(|it| has_fired(id_of(it))) {
-        let weaker = std::iter::successors(fault.fault.weaker(), |it| it.weaker());
+    for fault in plan.faults.iter().filter(|fault| has_fired(id_of(fault))) {
+        let weaker = std::iter::successors(fault.fault.weaker(), |weaker| weaker.weaker());
         let needs = [fault.fault.need()]
             .into_iter()
-            .chain(weaker.map(|it| it.need()));
+            .chain(weaker.map(|weaker| weaker.need()));
         classes.extend(needs.map(class).flat_map(names_of).map(String::from));
     }
     // A checker can have a thousand later violations without a subject.
-    let is_named = |it: &&mut RunFinding| !it.is_later || it.subject.is_some();
+    let is_named = |finding: &&mut RunFinding| !finding.is_later || finding.subject.is_some();
     for finding in result.findings.iter_mut().filter(is_named) {
         finding.fault_classes = (finding.class == FindingClass::Violation).then(|| classes.clone());
     }
@@ -103,25 +103,25 @@ fn by_faults(reduction: &Reduction, failed_calls: &[FileCallRecord]) -> BTreeSet
     let named = |class: &str| {
         let call = failed_calls
             .iter()
-            .find(|it| accesses(class).contains(&it.access()));
+            .find(|call| accesses(class).contains(&call.access()));
         let name = call
-            .and_then(|it| place_of(it).class())
+            .and_then(|call| place_of(call).class())
             .or(names_of(class).next())?;
         Place::CLASSES
             .into_iter()
-            .find(|it| *it == name)
+            .find(|known| *known == name)
             .map(Place::Needs)
     };
     // Restarts come with most faults on disks, and no pause can replace that of a single node.
     let on_disk = reduction
         .classes()
-        .filter(|it| is_on_disk(it))
+        .filter(|class| is_on_disk(class))
         .collect_set();
     let is_alone = |class: &&str| *class == RESTART && reduction.plan.nodes() == 1;
     let others = reduction
         .certain_classes()
         .chain(reduction.classes().filter(is_alone));
-    let others = others.filter(|it| *it != RESTART || on_disk.is_empty());
+    let others = others.filter(|class| *class != RESTART || on_disk.is_empty());
     let mut place = on_disk
         .iter()
         .copied()
@@ -172,8 +172,8 @@ fn failed_calls(
         .clone()
         .into_iter();
     let (short, failed): (Vec<_>, Vec<_>) = all
-        .filter(|it| Some(it.at) <= until)
-        .partition(|it| it.transferred.is_some());
+        .filter(|call| Some(call.at) <= until)
+        .partition(|call| call.transferred.is_some());
     Ok([short, failed].concat())
 }
 
@@ -197,7 +197,7 @@ pub(super) fn note_failed_calls(
 ) -> Result<(), Halt> {
     let classes = reduction
         .classes()
-        .filter(|it| !accesses(it).is_empty())
+        .filter(|class| !accesses(class).is_empty())
         .collect_set();
     let calls = match classes.is_empty() {
         true => vec![],
@@ -206,7 +206,7 @@ pub(super) fn note_failed_calls(
     let first = |class: &&str| {
         calls
             .iter()
-            .find(|it| accesses(class).contains(&it.access()))
+            .find(|call| accesses(class).contains(&call.access()))
     };
     cause.failed_calls = classes.iter().filter_map(first).cloned().collect();
     cause.failed_calls.dedup();
@@ -220,7 +220,8 @@ pub(super) fn find(
     cause: &mut Cause,
 ) -> Result<(), Halt> {
     note_failed_calls(bench, reduction, cause)?;
-    let (certain, mut place) = (reduction.certain_classes().collect_set(), BTreeSet::new());
+    let certain = reduction.certain_classes().collect_set();
+    let mut place = BTreeSet::new();
     // With replicas, data that survives also shifts the timing of the others, and so can cure by chance.
     let is_replicated =
         reduction.plan.nodes() > 1 && reduction.plan.roles(reduction.plan.nodes()).len() <= 1;
@@ -231,7 +232,7 @@ pub(super) fn find(
         let mut calls = cause
             .failed_calls
             .iter()
-            .filter(|it| accesses(class).contains(&it.access()));
+            .filter(|call| accesses(class).contains(&call.access()));
         place.extend(match accesses(class) {
             [] => DAMAGE.contains(class).then_some(Place::Damage),
             [only] if reduction.plan.system_file().is_none() => Some(Place::Failed(*only, None)),
@@ -248,7 +249,7 @@ pub(super) fn find(
             reduction
                 .function
                 .clone()
-                .filter(|it| !it.contains("+0x"))
+                .filter(|function| !function.contains("+0x"))
                 .map(Place::Race),
         );
     }
@@ -258,7 +259,7 @@ pub(super) fn find(
             false => by_faults(reduction, &cause.failed_calls),
         };
     }
-    cause.signature.place = evident(bench.target, reduction).map_or(place, |it| [it].into());
+    cause.signature.place = evident(bench.target, reduction).map_or(place, |part| [part].into());
     Ok(())
 }
 
@@ -267,7 +268,7 @@ pub(super) fn implied(place: &BTreeSet<Place>) -> Signature {
     let mut signature = Signature::at(place.clone());
     let classes = place.iter().filter_map(Place::class);
     signature.needs = classes
-        .filter(|it| *it != Place::DAMAGE)
+        .filter(|class| *class != Place::DAMAGE)
         .map(String::from)
         .collect();
     signature.files = signature.lost_sites();
@@ -277,13 +278,15 @@ pub(super) fn implied(place: &BTreeSet<Place>) -> Signature {
 /// Returns `plan` with each fault that could give a failure another place weakened or else removed.
 /// Returns `None` if the plan cannot lead to `place`.
 pub(super) fn restricted(plan: &Plan, place: &BTreeSet<Place>) -> Option<Plan> {
-    let has_fault = |place: &Place| plan.faults.iter().any(|it| leads_to(class_of(it), place));
-    let needs_fault = |it: &&Place| it.is_testable() && !matches!(it, Place::Test(_));
-    place
-        .iter()
-        .filter(needs_fault)
-        .all(has_fault)
-        .then_some(())?;
+    let has_fault = |place: &Place| {
+        plan.faults
+            .iter()
+            .any(|fault| leads_to(class_of(fault), place))
+    };
+    let needs_fault = |part: &&Place| part.is_testable() && !matches!(part, Place::Test(_));
+    if !place.iter().filter(needs_fault).all(has_fault) {
+        return None;
+    }
     let is_by_faults = place.iter().any(Place::is_by_faults);
     let is_vague =
         is_by_faults || place.contains(&Place::Unknown) || place.contains(&Place::LocalRead);
@@ -292,10 +295,12 @@ pub(super) fn restricted(plan: &Plan, place: &BTreeSet<Place>) -> Option<Plan> {
         (is_on_disk(class)
             || (is_vague && class == STALL)
             || (is_by_faults && Place::CLASSES.contains(&class)))
-            && !place.iter().any(|it| leads_to(class, it))
+            && !place.iter().any(|part| leads_to(class, part))
     };
     let mut plan = plan.clone();
-    while let Some(weaker) = replaced(&plan, |it| it.fault.weaker().filter(|_| is_foreign(it))) {
+    while let Some(weaker) = replaced(&plan, |fault| {
+        fault.fault.weaker().filter(|_| is_foreign(fault))
+    }) {
         plan = weaker;
     }
     without(&plan, is_foreign)
@@ -326,29 +331,29 @@ fn has_vague_place(bench: &mut Bench<'_>, plan: &Plan, is_local: bool) -> Result
 
 /// Returns whether the failure of `plan` has this part of a place.
 pub(super) fn has_part(bench: &mut Bench<'_>, plan: &Plan, part: &Place) -> Result<bool, Halt> {
-    let is_own = |it: &ScheduledFault| leads_to(class_of(it), part);
+    let is_own = |fault: &ScheduledFault| leads_to(class_of(fault), part);
     let is_needed = |bench: &mut Bench<'_>| {
-        let rest = without(plan, is_own).filter(|it| it.faults != plan.faults);
-        if rest.map_or(Ok(true), |it| bench.fails(it))? {
+        let rest = without(plan, is_own).filter(|rest| rest.faults != plan.faults);
+        if rest.map_or(Ok(true), |rest| bench.fails(rest))? {
             return Ok(false);
         } else if !matches!(part, Place::Failed(..)) {
             return Ok(true);
         }
         let run = bench.observe(plan.clone())?;
         let restarted = own_restarts::in_place_of(plan, &run.own_restarts, is_own);
-        restarted.map_or(Ok(true), |it| Ok(!bench.fails(it)?))
+        restarted.map_or(Ok(true), |restarted| Ok(!bench.fails(restarted)?))
     };
     Ok(match part {
         Place::Failed(access, Some(_)) if is_needed(bench)? => {
             let until = bench.observe(plan.clone())?.violated_at;
             let calls = failed_calls(bench, plan, until)?;
-            let first = calls.iter().find(|it| it.access() == *access);
-            first.is_some_and(|it| place_of(it) == *part)
+            let first = calls.iter().find(|call| call.access() == *access);
+            first.is_some_and(|call| place_of(call) == *part)
         }
         // The callers test all lost sites together.
         Place::Failed(_, Some(_)) | Place::Lost(_) => false,
         Place::Failed(_, None) | Place::Damage => is_needed(bench)?,
-        Place::Race(function) => match replaced(plan, |it| it.fault.in_function(function)) {
+        Place::Race(function) => match replaced(plan, |fault| fault.fault.in_function(function)) {
             Some(limited) => is_needed(bench)? && failing(bench, &limited)?.is_some(),
             None => false,
         },
@@ -359,7 +364,7 @@ pub(super) fn has_part(bench: &mut Bench<'_>, plan: &Plan, part: &Place) -> Resu
         Place::General | Place::Unknown => has_vague_place(bench, plan, false)?,
         Place::Needs(class) => {
             let weaker = weakened(plan, class).filter(|_| *class == RESTART);
-            match weaker.or_else(|| without(plan, |it| leads_to(class_of(it), part))) {
+            match weaker.or_else(|| without(plan, |fault| leads_to(class_of(fault), part))) {
                 Some(rest) if rest.faults != plan.faults => {
                     has_vague_place(bench, plan, false)? && failing(bench, &rest)?.is_none()
                 }
@@ -382,7 +387,7 @@ pub(super) fn has_place(
     // Only an investigation shows whether such a fault leads to a place in the program.
     if place
         .iter()
-        .any(|it| matches!(it, Place::Needs(class) if is_on_disk(class)))
+        .any(|part| matches!(part, Place::Needs(class) if is_on_disk(class)))
     {
         return Ok(false);
     }
@@ -399,7 +404,7 @@ pub(super) fn has_place(
     if !sites.is_empty() && bench.fails(surviving(plan, &sites))? {
         return Ok(false);
     }
-    for part in place.iter().filter(|it| !matches!(it, Place::Lost(_))) {
+    for part in place.iter().filter(|part| !matches!(part, Place::Lost(_))) {
         if !has_part(bench, &narrow, part)? {
             return Ok(false);
         }

@@ -33,7 +33,7 @@ fn lacking(plan: &Plan, class: &str) -> Option<Plan> {
     while let Some(weaker) = weakened(&plan, class).filter(|_| is_on_ladder(class)) {
         plan = weaker;
     }
-    without(&plan, |it| is_of(it, class))
+    without(&plan, |fault| is_of(fault, class))
 }
 
 /// Returns `plan` without the faults that would give it another signature, or `None` if it then
@@ -44,23 +44,25 @@ pub(super) fn restricted(plan: &Plan, signature: &Signature) -> Option<Plan> {
     } else if !signature.place.is_empty() {
         return place::restricted(plan, &signature.place);
     }
-    let ladder = signature.needs.iter().filter(|it| is_on_ladder(it));
-    let highest = ladder.map(|it| rank(it)).max().unwrap_or(rank(LOAD));
-    let is_listed = |it: &ScheduledFault| signature.needs.iter().any(|class| is_of(it, class));
+    let ladder = signature.needs.iter().filter(|class| is_on_ladder(class));
+    let highest = ladder.map(|class| rank(class)).max().unwrap_or(rank(LOAD));
+    let is_listed =
+        |fault: &ScheduledFault| signature.needs.iter().any(|class| is_of(fault, class));
     let mut plan = plan.clone();
     for class in [POWER_LOSS, RESTART] {
         if rank(class) > highest && (class != RESTART || plan.nodes() > 1) {
-            let weaker = |it: &ScheduledFault| {
-                it.fault
+            let weaker = |fault: &ScheduledFault| {
+                fault
+                    .fault
                     .weaker()
-                    .filter(|_| class_of(it) == class && !is_listed(it))
+                    .filter(|_| class_of(fault) == class && !is_listed(fault))
             };
             plan = replaced(&plan, weaker).unwrap_or(plan);
         }
     }
-    let is_foreign = |it: &ScheduledFault| rank(class_of(it)) > highest && !is_listed(it);
+    let is_foreign = |fault: &ScheduledFault| rank(class_of(fault)) > highest && !is_listed(fault);
     let plan = without(&plan, is_foreign)?;
-    let has = |class: &String| plan.faults.iter().any(|it| is_of(it, class));
+    let has = |class: &String| plan.faults.iter().any(|fault| is_of(fault, class));
     signature.needs.iter().all(has).then_some(plan)
 }
 
@@ -104,10 +106,12 @@ pub(super) fn has_signature(
 /// Returns the order in which signatures are tested. A cure by files takes one run, and excludes the
 /// others. Among those, a run is filed under the weakest.
 pub(super) fn order(signature: &Signature) -> impl Ord + use<> {
-    let (ranks, sites) = (
-        signature.needs.iter().map(|it| rank(it)),
-        signature.lost_sites(),
-    );
-    let parts = signature.place.iter().filter(|it| it.is_testable()).count();
+    let ranks = signature.needs.iter().map(|class| rank(class));
+    let sites = signature.lost_sites();
+    let parts = signature
+        .place
+        .iter()
+        .filter(|part| part.is_testable())
+        .count();
     (sites.is_empty(), ranks.sum::<usize>(), parts, sites.len())
 }

@@ -26,6 +26,6 @@ pub(super) fn request_names(traffic: &Traffic, links: &[(Party, Party)]) -> Vec<
         }
     }
     let mut all = Vec::from_iter(counts);
-    all.dyn_sort_by_key(|it| Reverse(it.1));
-    all.into_iter().map(|it| it.0).collect()
+    all.dyn_sort_by_key(|(_, count)| Reverse(*count));
+    all.into_iter().map(|(name, _)| name).collect()
 }

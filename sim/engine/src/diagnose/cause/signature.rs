@@ -27,7 +27,7 @@ pub(super) fn class(need: &str) -> &str {
 
 /// Returns the position of a class on the ladder. All other classes have one rank above it.
 pub(super) fn rank(class: &str) -> usize {
-    let position = LADDER.iter().position(|it| *it == class);
+    let position = LADDER.iter().position(|rung| *rung == class);
     position.unwrap_or(LADDER.len())
 }
 
@@ -38,9 +38,9 @@ pub(super) fn is_on_ladder(class: &str) -> bool {
 /// Returns the classes in the signature of a run with these needs. Of those on the ladder, only the
 /// highest counts: the others vary between runs with one bug, because they only set the scene.
 pub(super) fn classes<'n>(needs: impl IntoIterator<Item = &'n str>) -> BTreeSet<String> {
-    let all = needs.into_iter().map(class).filter(|it| *it != LOAD);
-    let (ladder, others): (Vec<_>, Vec<_>) = all.partition(|it| is_on_ladder(it));
-    let highest = ladder.into_iter().max_by_key(|it| rank(it));
+    let all = needs.into_iter().map(class).filter(|class| *class != LOAD);
+    let (ladder, others): (Vec<_>, Vec<_>) = all.partition(|class| is_on_ladder(class));
+    let highest = ladder.into_iter().max_by_key(|class| rank(class));
     others
         .into_iter()
         .chain(highest)
@@ -62,10 +62,12 @@ pub(super) fn replaced(
     plan: &Plan,
     replace: impl Fn(&ScheduledFault) -> Option<Box<dyn Fault>>,
 ) -> Option<Plan> {
-    let (mut scenario, mut is_changed) = (plan.clone().into_scenario(), false);
+    let mut scenario = plan.clone().into_scenario();
+    let mut is_changed = false;
     for scheduled in &mut scenario.faults {
         if let Some(fault) = replace(scheduled) {
-            (scheduled.fault, is_changed) = (fault, true);
+            scheduled.fault = fault;
+            is_changed = true;
         }
     }
     without(
@@ -80,8 +82,8 @@ pub(super) fn weakened(plan: &Plan, class: &str) -> Option<Plan> {
     if class == RESTART && plan.nodes() == 1 {
         return None;
     }
-    replaced(plan, |it| {
-        it.fault.weaker().filter(|_| class_of(it) == class)
+    replaced(plan, |fault| {
+        fault.fault.weaker().filter(|_| class_of(fault) == class)
     })
 }
 

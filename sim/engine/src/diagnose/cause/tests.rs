@@ -193,8 +193,8 @@ fn a_known_cause_does_not_cover_another_violation_of_its_run() {
 
 /// Returns the runs that the cause of a failure takes, if only its own plan has it and a run costs `units`.
 fn runs_for_a_rare_failure(units: u64, ration: Option<u64>) -> u32 {
-    let kills = (1..7).map(|it| {
-        format!("{{ id: k{it}, at: {it}00ms, kill: {{ target: n1, restart_after: 9ms }} }}")
+    let kills = (1..7).map(|number| {
+        format!("{{ id: k{number}, at: {number}00ms, kill: {{ target: n1, restart_after: 9ms }} }}")
     });
     let faults = Vec::from_iter(kills).join(", ");
     let text = plan_text(
@@ -209,7 +209,8 @@ fn runs_for_a_rare_failure(units: u64, ration: Option<u64>) -> u32 {
             Ok(is_unchanged && *own.get_or_init(|| plan.to_yaml_text()) == plan.to_yaml_text())
         })
     });
-    let (plan, cancel) = (systems.parse_plan(&text).unwrap(), AtomicBool::new(false));
+    let plan = systems.parse_plan(&text).unwrap();
+    let cancel = AtomicBool::new(false);
     let executor = Executor::new(&systems, 1, &cancel);
     let target = Target::of_finding(&invalid(&["durable/lost"]).findings[0]);
     let mut notes = Notes::default();
@@ -218,7 +219,7 @@ fn runs_for_a_rare_failure(units: u64, ration: Option<u64>) -> u32 {
     assert!(cause.extent == Extent::Complete && !bench.is_paused);
     assert_eq!(cause.faults.len() + cause.untested.len(), 7);
     // No experiment has shown that a kill is needed, whether or not each was tested.
-    assert!((cause.faults.iter()).any(|it| it.need == "kill" && !it.is_certain));
+    assert!((cause.faults.iter()).any(|fault| fault.need == "kill" && !fault.is_certain));
     cause.runs
 }
 
@@ -234,10 +235,11 @@ fn a_class_that_the_details_remove_is_not_needed() {
         let fails = has(plan, "pause") && (has(plan, "kill") || !has_load);
         let mut output = observed(job, plan, || Ok(fails))?;
         let run = output.downcast_mut::<Observed>().unwrap();
-        run.fired.retain(|it| has_load || it.id != "kill");
+        run.fired.retain(|fault| has_load || fault.id != "kill");
         Ok(output)
     });
-    let (plan, cancel) = (systems.parse_plan(&text).unwrap(), AtomicBool::new(false));
+    let plan = systems.parse_plan(&text).unwrap();
+    let cancel = AtomicBool::new(false);
     let executor = Executor::new(&systems, 1, &cancel);
     let target = Target::of_finding(&invalid(&["durable/lost"]).findings[0]);
     let mut notes = Notes::default();

@@ -18,11 +18,13 @@ pub(super) fn latest_harmless(
         return Ok(None);
     };
     // With any other trigger, an earlier kill would skip calls, and blame the wrong one.
-    let counts_all = kill
-        .when
-        .call_filter()
-        .is_some_and(|it| it.point == CallPoint::Change(Side::Before) && it.path.is_none());
-    let (When::On(mut trigger), true) = (kill.when, counts_all && kill.fault.need() == KILL) else {
+    let counts_all = kill.when.call_filter().is_some_and(|filter| {
+        filter.point == CallPoint::Change(Side::Before) && filter.path.is_none()
+    });
+    if !counts_all || kill.fault.need() != KILL {
+        return Ok(None);
+    }
+    let When::On(mut trigger) = kill.when else {
         return Ok(None);
     };
     for count in (1..trigger.count).rev().take(STEPS_MAX as usize) {
@@ -34,7 +36,7 @@ pub(super) fn latest_harmless(
         };
         if !bench.fails(earlier.clone())? {
             let run = bench.query(&earlier, Question::Files)?;
-            return Ok(run.fired.first().map(|it| it.text.clone()));
+            return Ok(run.fired.first().map(|fault| fault.text.clone()));
         }
     }
     Ok(None)

@@ -1,6 +1,6 @@
 //! Removes the work that a failure does not need, which makes all later experiments cheaper.
 
-use super::{bench::Bench, jobs::Observed};
+use super::bench::{Bench, FailedPlan};
 use crate::{
     history,
     lab::{experiment::timing_seed, series::Halt},
@@ -10,7 +10,6 @@ use squall_scenario::{
     Plan,
     shrink::{FailingRun, Oracle, cheapen},
 };
-use std::sync::Arc;
 
 /// The number of timings under which a candidate can be tried, and the first of their seeds.
 const TIMINGS: usize = 16;
@@ -33,7 +32,7 @@ pub(crate) fn may_vary(plan: &Plan, target: Option<&Target>) -> bool {
 struct Candidates<'b, 'a> {
     bench: &'b mut Bench<'a>,
     /// The latest plan that failed, with its timing seed, and its run.
-    accepted: (Plan, Arc<Observed>),
+    accepted: FailedPlan,
     runs: usize,
     /// The work of the candidates since the latest that failed.
     fruitless: u64,
@@ -42,17 +41,19 @@ struct Candidates<'b, 'a> {
 
 impl Candidates<'_, '_> {
     /// Returns the run of `plan` if it fails. Timing 0 is that of the last accepted plan.
-    fn try_one(&mut self, plan: &Plan, timing: usize) -> Option<(Plan, Arc<Observed>)> {
-        (!self.is_spent()).then_some(())?;
+    fn try_one(&mut self, plan: &Plan, timing: usize) -> Option<FailedPlan> {
+        if self.is_spent() {
+            return None;
+        }
         let plan = plan.with_world_seed(match timing {
-            0 => self.accepted.0.world_seed(),
+            0 => self.accepted.plan.world_seed(),
             _ => timing_seed(FIRST_SEED + timing as u64),
         });
         self.runs += 1;
         match self.bench.observe(plan.clone()) {
             Ok(run) if run.fails() => {
                 self.fruitless = 0;
-                Some((plan, run))
+                Some(FailedPlan { plan, run })
             }
             Ok(run) => {
                 self.fruitless += run.work;
@@ -67,19 +68,21 @@ impl Candidates<'_, '_> {
 
 impl Oracle for Candidates<'_, '_> {
     fn first(&mut self, candidates: &[Plan]) -> Option<usize> {
-        self.first_once(&Vec::from_iter(candidates.iter().map(|it| (it.clone(), 0))))
+        self.first_once(&Vec::from_iter(
+            candidates.iter().map(|plan| (plan.clone(), 0)),
+        ))
     }
 
     fn first_once(&mut self, candidates: &[(Plan, usize)]) -> Option<usize> {
         let mut all = candidates.iter().enumerate();
         let (index, found) =
-            all.find_map(|(index, it)| Some((index, self.try_one(&it.0, it.1)?)))?;
+            all.find_map(|(index, (plan, timing))| Some((index, self.try_one(plan, *timing)?)))?;
         self.accepted = found;
         Some(index)
     }
 
     fn failing_run(&mut self, _accepted: &Plan) -> Option<FailingRun> {
-        let (plan, run) = &self.accepted;
+        let FailedPlan { plan, run } = &self.accepted;
         let (failure, lines) = run.history.as_ref()?;
         let pack = self.bench.executor.systems().get(&plan.system).ok()?;
         Some(failure.to_run(history::decode(lines, &*pack).ok()?, true))
@@ -90,7 +93,7 @@ impl Oracle for Candidates<'_, '_> {
     }
 
     fn is_spent(&self) -> bool {
-        let (plan, run) = &self.accepted;
+        let FailedPlan { plan, run } = &self.accepted;
         // The bisection of steps has long runs that pass, and then saves many more.
         let bisection = u64::from(plan.ends_with_steps()) * run.work * 2;
         let is_fruitless = self.fruitless > FRUITLESS_WORK_MAX + bisection;
@@ -103,7 +106,7 @@ impl Oracle for Candidates<'_, '_> {
 
     fn score(&mut self, plan: &Plan) -> usize {
         (0..TIMINGS)
-            .filter(|it| self.try_one(plan, *it).is_some())
+            .filter(|timing| self.try_one(plan, *timing).is_some())
             .count()
     }
 
@@ -111,9 +114,9 @@ impl Oracle for Candidates<'_, '_> {
         let least = self.score(than);
         candidates
             .iter()
-            .map(|it| self.score(it))
+            .map(|plan| self.score(plan))
             .enumerate()
-            .find(|it| it.1 > least)
+            .find(|(_, score)| *score > least)
     }
 
     // One failing run is always enough here: the experiments on faults measure the rate.
@@ -124,9 +127,12 @@ impl Oracle for Candidates<'_, '_> {
 
 /// Replaces `best`, a failing plan and its run with the history, with one that has fewer clients,
 /// operations, nodes or faults. After a halt, `best` is the cheapest so far.
-pub(super) fn reduce(bench: &mut Bench<'_>, best: &mut (Plan, Arc<Observed>)) -> Result<(), Halt> {
+pub(super) fn reduce(bench: &mut Bench<'_>, best: &mut FailedPlan) -> Result<(), Halt> {
     // The periods of `never` would not move with the faults.
-    if best.0.runs_test() || !best.0.never.is_empty() || !may_vary(&best.0, Some(bench.target)) {
+    if best.plan.runs_test()
+        || !best.plan.never.is_empty()
+        || !may_vary(&best.plan, Some(bench.target))
+    {
         return Ok(());
     }
     if let Some(cheapest) = &bench.notes.cheapest {
@@ -140,8 +146,8 @@ pub(super) fn reduce(bench: &mut Bench<'_>, best: &mut (Plan, Arc<Observed>)) ->
         fruitless: 0,
         halt: None,
     };
-    if let Some(run) = candidates.failing_run(&best.0) {
-        cheapen(&best.0, &run, &mut candidates);
+    if let Some(run) = candidates.failing_run(&best.plan) {
+        cheapen(&best.plan, &run, &mut candidates);
     }
     *best = candidates.accepted;
     candidates.halt.map_or(Ok(()), Err)?;

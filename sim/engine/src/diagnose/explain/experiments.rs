@@ -4,7 +4,7 @@
 use super::{
     faults::{FaultResult, rank},
     finding::{Finding, RERANDOMIZED_RUNS, Search, Threshold},
-    runner::{OWN_TIMING, Runner},
+    runner::{OWN_TIMING, Runner, Steps},
 };
 use crate::{
     Error,
@@ -39,13 +39,15 @@ pub(super) fn report_cause(runner: &mut Runner<'_>, original: &Plan, cause: Opti
         runner.report(Finding::Cause(cause.brief_text().trim_end().to_string()));
     }
     let result = |fault: &PlannedFault| {
-        let needed = cause.and_then(|it| it.faults.iter().find(|it| it.id == fault.id));
+        let needed =
+            cause.and_then(|cause| cause.faults.iter().find(|needed| needed.id == fault.id));
         // Runs that may have passed by chance support no role.
-        let is_doubtful = needed.is_some_and(|it| !it.is_certain);
+        let is_doubtful = needed.is_some_and(|needed| !needed.is_certain);
         let needed = needed.filter(|_| !is_doubtful);
-        let is_alone =
-            needed.is_some() && cause.is_some_and(|it| it.faults.len() + it.untested.len() == 1);
-        let is_untested = is_doubtful || cause.is_none_or(|it| it.untested.contains(&fault.id));
+        let is_alone = needed.is_some()
+            && cause.is_some_and(|cause| cause.faults.len() + cause.untested.len() == 1);
+        let is_untested =
+            is_doubtful || cause.is_none_or(|cause| cause.untested.contains(&fault.id));
         FaultResult {
             name: match &fault.start {
                 PlannedStart::At(at) => format!("{}, at {}", fault.id, format_duration(*at)),
@@ -53,9 +55,9 @@ pub(super) fn report_cause(runner: &mut Runner<'_>, original: &Plan, cause: Opti
             },
             // The reduced plan is one failing run without every other fault.
             without: match needed {
-                Some(it) => Tally {
-                    failed: it.without.failed as usize,
-                    total: it.without.runs as usize,
+                Some(needed) => Tally {
+                    failed: needed.without.failed as usize,
+                    total: needed.without.runs as usize,
                 },
                 None => Tally::of((!is_untested).then_some(true)),
             },
@@ -74,7 +76,8 @@ pub(super) fn measure_rate(
     plan: &Plan,
     store: Store,
 ) -> Result<usize, Error> {
-    let (target, mut reused) = (runner.target, 0);
+    let target = runner.target;
+    let mut reused = 0;
     let mut sample = Sample::new(plan, Timings::AfterSetup, !target.is_plain());
     if !runner.is_stopped() {
         // Without this run, the stored results are merely not reused.
@@ -84,10 +87,15 @@ pub(super) fn measure_rate(
             .as_ref()
             .map_or(0, |own| store.resume(plan, own, &mut sample, systems));
         let is_enough = |tally: Tally| tally.failed >= FAILING_SEEDS_MAX;
-        let measured = (plan, &mut sample);
-        runner
-            .lab
-            .measure(target, measured, TRIED_SEEDS_MAX, runner.budget, is_enough)?;
+
+        runner.lab.measure(
+            target,
+            plan,
+            &mut sample,
+            TRIED_SEEDS_MAX,
+            runner.budget,
+            is_enough,
+        )?;
         store.save(plan, own.as_ref(), &sample, systems);
     }
     let (finished, unfinished): (Vec<_>, Vec<_>) = sample
@@ -110,11 +118,12 @@ pub(super) fn test_targets(runner: &mut Runner<'_>, plan: &Plan, history: &[Entr
     if affected.is_empty() {
         return;
     }
-    let (mut needed, mut is_complete) = (affected.clone(), true);
+    let mut needed = affected.clone();
+    let mut is_complete = true;
     needed.retain(|target| {
         let mut experiment = Experiment::from(plan.clone());
         experiment.change.spared = Some(*target);
-        let tally = runner.tally(Some(experiment), (Timings::Whole, OWN_TIMING), |_| false);
+        let tally = runner.tally(Some(experiment), Timings::Whole, OWN_TIMING, |_| false);
         is_complete &= tally.total > 0;
         tally.none_failed()
     });
@@ -158,8 +167,11 @@ pub(super) fn test_timing(
     let end = (violated_at + OBSERVATION_MARGIN).min(SimTime(0) + plan.duration);
     runner.report(Finding::Search(Search::EndEarly));
     let ending_early = |at| ending_at(plan, at, Change::default());
-    let inevitable = match runner.verify_and_search((SimTime(0), end), (&ending_early, OWN_TIMING))
-    {
+    let steps = Steps {
+        experiment_at: &ending_early,
+        numbers: OWN_TIMING,
+    };
+    let inevitable = match runner.verify_and_search(SimTime(0), end, steps) {
         // A threshold this close to 0 cannot be distinguished from the start of the run.
         Threshold::Between(SimTime(0), _) => Threshold::Always,
         other => other,
@@ -179,7 +191,11 @@ pub(super) fn test_timing(
     let numbers = Vec::from_iter(1..=RERANDOMIZED_RUNS);
     if !runner.is_stopped() {
         runner.report(Finding::Search(Search::Rerandomize));
-        let threshold = runner.search((SimTime(0), violated_at), (&unchanged, &numbers));
+        let steps = Steps {
+            experiment_at: &unchanged,
+            numbers: &numbers,
+        };
+        let threshold = runner.search(SimTime(0), violated_at, steps);
         runner.report(Finding::TimingMatters(threshold));
     }
     damage
@@ -204,6 +220,7 @@ fn find_damage(
     inevitable: (SimTime, SimTime),
     violated_at: SimTime,
 ) -> Option<(SimTime, SimTime)> {
+    let (_, inevitable_at) = inevitable;
     let without_clients = |at: SimTime| {
         let change = Change {
             clients_leave: Some(at),
@@ -217,15 +234,18 @@ fn find_damage(
     let threshold = if checkers.any(|c| c.name == runner.target.violation.checker && c.client_side)
     {
         runner.report(Finding::Search(Search::StopClients));
-        let range = (inevitable.1, violated_at + OBSERVATION_MARGIN);
-        runner.verify_and_search(range, (&without_clients, OWN_TIMING))
+        let steps = Steps {
+            experiment_at: &without_clients,
+            numbers: OWN_TIMING,
+        };
+        runner.verify_and_search(inevitable_at, violated_at + OBSERVATION_MARGIN, steps)
     } else {
         Threshold::Always
     };
     let ((from, to), is_narrow) = match threshold {
         Threshold::Never => return None,
         // The run fails from its start, so there is no interval to show.
-        Threshold::Always if inevitable.1 == SimTime(0) => return None,
+        Threshold::Always if inevitable_at == SimTime(0) => return None,
         Threshold::Always => (inevitable, true),
         Threshold::Between(from, to) => ((from, to), true),
         Threshold::Unfinished(from, to) => ((from, to), false),

@@ -51,7 +51,8 @@ impl FaultResult {
     }
 
     fn conclusion(&self) -> String {
-        let (without, alone) = (self.without.total, self.alone.total);
+        let without = self.without.total;
+        let alone = self.alone.total;
         let (text, runs) = match self.role() {
             FaultRole::NeededAndSufficient => ("needed, and enough by itself", without),
             FaultRole::Needed => ("needed", without),
@@ -83,7 +84,9 @@ pub(super) fn table(results: &[FaultResult]) -> String {
     let width = widths.fold("Fault".len(), usize::max);
     let mut table = format!("Runs that fail:\n{:<width$}  without it  it alone", "Fault");
     for result in results {
-        let (name, without, alone) = (&result.name, result.without, result.alone);
+        let name = &result.name;
+        let without = result.without;
+        let alone = result.alone;
         let conclusion = result.conclusion();
         table += format!("\n{name:<width$}  {without:<10}  {alone:<9}  {conclusion}").trim_end();
     }

@@ -157,8 +157,8 @@ impl Finding {
             | Finding::Step { .. }
             | Finding::Targets { needed: None, .. } => true,
             Finding::Response { .. } | Finding::Messages(_) | Finding::LocalResponse => true,
-            Finding::Inevitable(it) | Finding::TimingMatters(it) => {
-                matches!(it, Threshold::Never | Threshold::Unfinished(..))
+            Finding::Inevitable(threshold) | Finding::TimingMatters(threshold) => {
+                matches!(threshold, Threshold::Never | Threshold::Unfinished(..))
             }
             Finding::Reproducibility(tally) => tally.total == 0,
             Finding::Plan { .. }

@@ -17,9 +17,14 @@ const RESOLUTION: Duration = Duration::from_millis(20);
 /// Only the plan's own timing.
 pub(super) const OWN_TIMING: &[u64] = &[0];
 
-/// A binary search: the experiment for each time, unless its plan would not be valid, and the
-/// timings that vary from that time on.
-pub(super) type Steps<'a> = (&'a dyn Fn(SimTime) -> Option<Experiment>, &'a [u64]);
+/// The steps of a binary search.
+#[derive(Clone, Copy)]
+pub(super) struct Steps<'a> {
+    /// Returns the experiment for a time, unless its plan would not be valid.
+    pub(super) experiment_at: &'a dyn Fn(SimTime) -> Option<Experiment>,
+    /// The numbers of the timings that vary from that time on.
+    pub(super) numbers: &'a [u64],
+}
 
 /// The state that all experiments of one explanation share.
 pub(super) struct Runner<'a> {
@@ -49,23 +54,34 @@ impl Runner<'_> {
     pub(super) fn tally(
         &mut self,
         experiment: Option<Experiment>,
-        timings: (Timings, &[u64]),
+        timings: Timings,
+        numbers: &[u64],
         is_enough: impl Fn(Tally) -> bool,
     ) -> Tally {
         let experiment = experiment.filter(|_| !self.is_stopped());
-        let run = |it| {
-            self.lab
-                .tally(self.target, &it, timings, self.budget, is_enough)
+        let run = |experiment| {
+            self.lab.tally(
+                self.target,
+                &experiment,
+                timings,
+                numbers,
+                self.budget,
+                is_enough,
+            )
         };
         experiment.map(run).unwrap_or_default()
     }
 
     /// Runs and reports one step of a binary search. Returns whether all runs fail, or `None` if too
     /// few of them could be made to decide.
-    fn step(&mut self, at: SimTime, (experiment_at, numbers): Steps<'_>) -> Option<bool> {
+    fn step(&mut self, at: SimTime, steps: Steps<'_>) -> Option<bool> {
+        let Steps {
+            experiment_at,
+            numbers,
+        } = steps;
         // One passing run decides a step. Time 0 is run in full to show the base failure rate.
         let is_enough = |tally: Tally| at > SimTime(0) && tally.failed < tally.total;
-        let tally = self.tally(experiment_at(at), (Timings::After(at), numbers), is_enough);
+        let tally = self.tally(experiment_at(at), Timings::After(at), numbers, is_enough);
         let planned = numbers.len();
         self.report(Finding::Step { at, tally, planned });
         (tally.failed < tally.total || tally.total == planned).then_some(tally.all_failed())
@@ -75,11 +91,12 @@ impl Runner<'_> {
     /// returns [`Threshold::Never`] unless all runs fail at that time.
     pub(super) fn verify_and_search(
         &mut self,
-        (from, to): (SimTime, SimTime),
+        from: SimTime,
+        to: SimTime,
         steps: Steps<'_>,
     ) -> Threshold {
         match self.step(to, steps) {
-            Some(true) => self.search((from, to), steps),
+            Some(true) => self.search(from, to, steps),
             _ => Threshold::Never,
         }
     }
@@ -88,7 +105,8 @@ impl Runner<'_> {
     /// run for the time `to` fails.
     pub(super) fn search(
         &mut self,
-        (mut from, mut to): (SimTime, SimTime),
+        mut from: SimTime,
+        mut to: SimTime,
         steps: Steps<'_>,
     ) -> Threshold {
         match self.step(from, steps) {

@@ -51,7 +51,9 @@ pub struct ShrinkProgress {
 
 impl fmt::Display for ShrinkProgress {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let (runs, cpu_s, budget_s) = (self.runs, self.cpu_s, self.budget_s);
+        let runs = self.runs;
+        let cpu_s = self.cpu_s;
+        let budget_s = self.budget_s;
         write!(f, "{runs} runs, {cpu_s:.0} of {budget_s:.0} CPU-seconds")?;
         match (self.required_failures, self.seeds) {
             (1, _) => Ok(()),
@@ -192,7 +194,8 @@ impl<'a> TrialOracle<'a> {
 
     /// Starts the untried run that `next` chooses whenever a job is free, and caches the results.
     fn run<'c>(&mut self, next: impl Fn(&Self) -> Option<(&'c Candidate<'c>, usize)>) {
-        let (trial, pool) = (self.trial, self.pool);
+        let trial = self.trial;
+        let pool = self.pool;
         pool.drive(
             self,
             |oracle| {
@@ -230,7 +233,7 @@ impl<'a> TrialOracle<'a> {
         self.run(|oracle| {
             all.iter()
                 .copied()
-                .find(|(it, slot)| oracle.is_untried(it, *slot))
+                .find(|(candidate, slot)| oracle.is_untried(candidate, *slot))
         });
     }
 
@@ -245,7 +248,8 @@ impl<'a> TrialOracle<'a> {
             .take_while(|result| required != 1 || result.is_some())
             .collect();
         let count = |fails: bool| results.iter().filter(|r| **r == Some(fails)).count();
-        let (failed, passed) = (count(true), count(false));
+        let failed = count(true);
+        let passed = count(false);
         if failed >= required {
             return Decision::Accepted;
         }
@@ -274,16 +278,21 @@ impl<'a> TrialOracle<'a> {
                     Decision::Rejected => continue,
                     Decision::Pending(slots) => slots,
                 };
-                if let Some(slot) = pending.iter().find(|it| oracle.is_untried(candidate, **it)) {
+                if let Some(slot) = pending
+                    .iter()
+                    .find(|slot| oracle.is_untried(candidate, **slot))
+                {
                     return Some((candidate, *slot));
                 }
             }
             None
         });
-        let decisions = candidates.iter().map(|it| self.decide(it, slots, required));
+        let decisions = candidates
+            .iter()
+            .map(|candidate| self.decide(candidate, slots, required));
         let mut remaining = decisions
             .enumerate()
-            .filter(|(_, it)| *it != Decision::Rejected);
+            .filter(|(_, decision)| *decision != Decision::Rejected);
         let (index, decision) = remaining.next()?;
         (decision == Decision::Accepted).then_some(index)
     }
@@ -316,20 +325,24 @@ impl Oracle for TrialOracle<'_> {
     }
 
     fn first_once(&mut self, candidates: &[(Plan, usize)]) -> Option<usize> {
-        let (base, seeds) = (self.failing_slot, self.seeds.len());
+        let base = self.failing_slot;
+        let seeds = self.seeds.len();
         let trials: Vec<_> = candidates
             .iter()
             .map(|(plan, offset)| (Candidate::new(plan), (base + offset) % seeds))
             .collect();
         self.run(|oracle| {
             let all = trials.iter().map(|(candidate, slot)| (candidate, *slot));
-            all.take_while(|(it, slot)| oracle.result(it, *slot) != Some(true))
-                .find(|(it, slot)| oracle.is_untried(it, *slot))
+            all.take_while(|(candidate, slot)| oracle.result(candidate, *slot) != Some(true))
+                .find(|(candidate, slot)| oracle.is_untried(candidate, *slot))
         });
         let result = |(candidate, slot): &(Candidate<'_>, usize)| self.result(candidate, *slot);
-        let index = trials.iter().position(|it| result(it) != Some(false))?;
+        let index = trials
+            .iter()
+            .position(|trial| result(trial) != Some(false))?;
         result(&trials[index])?;
-        self.failing_slot = trials[index].1;
+        let (_, slot) = trials[index];
+        self.failing_slot = slot;
         Some(index)
     }
 
@@ -361,7 +374,8 @@ impl Oracle for TrialOracle<'_> {
     }
 
     fn score(&mut self, plan: &Plan) -> usize {
-        let (candidate, slots) = (Candidate::new(plan), self.all_slots());
+        let candidate = Candidate::new(plan);
+        let slots = self.all_slots();
         self.run_all(&[&candidate], &slots);
         self.count_failures(&candidate, &slots)
     }
@@ -393,7 +407,8 @@ impl Oracle for TrialOracle<'_> {
             remaining.truncate(remaining.len().div_ceil(2).max(FINALISTS));
         }
 
-        let (mut best, mut best_score) = (None, failing.len());
+        let mut best = None;
+        let mut best_score = failing.len();
         for index in remaining {
             if best_score + 1 >= self.seeds.len() || self.is_spent() {
                 break;
@@ -508,14 +523,16 @@ faults:
             );
             assert_eq!(oracle.first_once(&candidates(0)), Some(2));
             assert!((3..=if jobs == 1 { 3 } else { 4 }).contains(&oracle.runs));
-            assert_eq!(oracle.failing_seed(&candidates(0)[2].0), 102);
+            let (accepted, _) = &candidates(0)[2];
+            assert_eq!(oracle.failing_seed(accepted), 102);
             assert_eq!(oracle.first_once(&candidates(10)), Some(0));
         }
     }
 
     #[test]
     fn starts_no_run_once_stopped_and_still_returns_a_failing_seed() {
-        let (trial, cancel) = (|_: &Plan, seed: u64| seed == 105, AtomicBool::new(false));
+        let trial = |_: &Plan, seed: u64| seed == 105;
+        let cancel = AtomicBool::new(false);
         let mut oracle = TrialOracle::new(
             &trial,
             seeds(),

@@ -37,6 +37,13 @@ pub(super) struct Origin {
     pub(super) is_stored: bool,
 }
 
+/// The saved run with only the needed faults.
+pub(super) struct CauseOrigin {
+    pub(super) origin: Origin,
+    /// True if its faults are the weakest that suffice.
+    pub(super) is_weakest: bool,
+}
+
 impl Origin {
     /// Runs `plan`. Returns `None` if it does not fail.
     pub(super) fn fresh(
@@ -61,26 +68,33 @@ impl Origin {
         systems: &Systems,
     ) -> Option<Origin> {
         let saved = SavedRun::new(path.parent()?);
-        (saved.plan_path() == path && plan.system_file().is_some()).then_some(())?;
+        if saved.plan_path() != path || plan.system_file().is_none() {
+            return None;
+        }
         Origin::read(&saved, plan.clone(), selection, systems)
     }
 
     /// Reads the run with only the needed faults, if a sweep saved one next to the plan at `path`,
-    /// and it has the same violation. Also returns whether its faults are the weakest that suffice.
-    pub(super) fn cause(&self, path: &Path, systems: &Systems) -> Option<(Origin, bool)> {
+    /// and it has the same violation.
+    pub(super) fn cause(&self, path: &Path, systems: &Systems) -> Option<CauseOrigin> {
         let is_worthwhile =
             self.plan.system_file().is_some() || self.plan.faults.len() > FEW_FAULTS;
-        is_worthwhile.then_some(())?;
-        let own = SavedRun::of_plan(path).filter(|it| it.plan_path() == path)?;
+        if !is_worthwhile {
+            return None;
+        }
+        let own = SavedRun::of_plan(path).filter(|saved| saved.plan_path() == path)?;
         let found = stored(&own, &self.failure.exact, systems)?;
         // Release 75e0ba9b stored no hash.
         let hash = found.cause.plan_sha256;
         let is_weakest = hash.is_some() && found.cause.extent == Extent::Complete;
-        hash.is_none_or(|it| it == plan_hash(&self.plan))
-            .then_some(())?;
-        let (saved, plan) = (cause_run(&own), found.plan);
+        if hash.is_some_and(|hash| hash != plan_hash(&self.plan)) {
+            return None;
+        }
+        let saved = cause_run(&own);
+        let plan = found.plan;
         let selection = Selection::Matching(self.failure.exact.clone());
-        Some((Origin::read(&saved, plan, &selection, systems)?, is_weakest))
+        let origin = Origin::read(&saved, plan, &selection, systems)?;
+        Some(CauseOrigin { origin, is_weakest })
     }
 
     /// Checks a stored history. Any problem with it only means that the plan must run again.
@@ -91,13 +105,15 @@ impl Origin {
         systems: &Systems,
     ) -> Option<Origin> {
         let pack = systems.get(&plan.system).ok()?;
-        let (digest, stored) = (saved.digest()?, input::read(&saved.plan_path()).ok()?);
+        let digest = saved.digest()?;
+        let stored = input::read(&saved.plan_path()).ok()?;
         // An option such as `--set` may have changed the plan.
-        stored.contains(&plan.to_yaml_text()).then_some(())?;
-        saved
-            .mismatch(&*pack, Scope::Exact)
-            .is_none()
-            .then_some(())?;
+        if !stored.contains(&plan.to_yaml_text()) {
+            return None;
+        }
+        if saved.mismatch(&*pack, Scope::Exact).is_some() {
+            return None;
+        }
         let run = Run {
             history: saved.load_history(&*pack).ok()?,
             stopped: digest.stopped_after.is_some(),

@@ -47,14 +47,19 @@ pub(super) fn search(
         history,
         is_stored,
     } = origin;
-    let (target, is_expensive) = (&failure.exact, is_expensive(&plan, &history));
+    let target = &failure.exact;
+    let is_expensive = is_expensive(&plan, &history);
     let errors = CandidateErrors::default();
     // The latest failing runs, if repeating one for its history would be expensive.
     let latest = Mutex::new(VecDeque::new());
     let latest = || latest.lock().expect("this mutex is never poisoned");
     let trial = |plan: &Plan, seed: u64| {
         let plan = plan.with_world_seed(seed);
-        let result = executor.run(CandidateJob(target.clone(), is_expensive), &plan);
+        let job = CandidateJob {
+            target: target.clone(),
+            wants_history: is_expensive,
+        };
+        let result = executor.run(job, &plan);
         let Some((failure, lines)) = errors.record(&plan, result).flatten() else {
             return false;
         };
@@ -70,15 +75,20 @@ pub(super) fn search(
         Some(failure.to_run(history::decode(lines, &*pack).ok()?, true))
     };
     let recall = |plan: &Plan, seed: u64| {
-        let (yaml, latest) = (plan.with_world_seed(seed).to_yaml_text(), latest());
-        let (_, failure, lines) = latest.iter().find(|run| run.0 == yaml)?;
+        let yaml = plan.with_world_seed(seed).to_yaml_text();
+        let latest = latest();
+        let (_, failure, lines) = latest.iter().find(|(text, ..)| *text == yaml)?;
         decode(failure, lines)
     };
     let rerun = |plan: &Plan, seed: u64| {
         let plan = plan.with_world_seed(seed);
         // The result must not depend on whether the run could be recalled.
         if is_expensive {
-            let result = executor.run(CandidateJob(target.clone(), true), &plan);
+            let job = CandidateJob {
+                target: target.clone(),
+                wants_history: true,
+            };
+            let result = executor.run(job, &plan);
             let (failure, lines) = errors.record(&plan, result)??;
             return decode(&failure, &lines);
         }
@@ -90,7 +100,9 @@ pub(super) fn search(
     let other_seeds = (1_001..).take(SEARCH_SEEDS - 1).map(timing_seed);
     let seeds = std::iter::once(plan.world_seed()).chain(other_seeds);
     let mut oracle = TrialOracle::new(&trial, seeds.collect(), budget, executor.pool());
-    (oracle.recall, oracle.rerun, oracle.on_progress) = (&recall, &rerun, on_progress);
+    oracle.recall = &recall;
+    oracle.rerun = &rerun;
+    oracle.on_progress = on_progress;
     let mut run = failure.to_run(history, is_expensive);
     run.is_stored = is_stored;
     let shrunk = shrink_run(&plan, &run, &mut oracle);
@@ -107,17 +119,23 @@ pub(super) fn search(
     }
 }
 
-/// A job that returns the violation, if a candidate has it. If the flag is true, it also returns the
-/// encoded history.
+/// A job that returns the violation, if a candidate has it.
 #[derive(Serialize, Deserialize)]
-pub(crate) struct CandidateJob(Target, bool);
+pub(crate) struct CandidateJob {
+    target: Target,
+    /// If true, the job also returns the encoded history.
+    wants_history: bool,
+}
 
 impl Job for CandidateJob {
     const NAME: &'static str = "candidate";
     type Output = Option<(Failure, String)>;
 
     fn execute(self, plan: &Plan, systems: &Systems) -> Result<Self::Output, Error> {
-        let CandidateJob(target, wants_history) = self;
+        let CandidateJob {
+            target,
+            wants_history,
+        } = self;
         let found = target.detect(plan, &Default::default(), systems)?;
         Ok(found.map(|(failure, history)| match wants_history {
             true => (failure, history::encode(&history)),

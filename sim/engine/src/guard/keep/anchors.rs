@@ -2,7 +2,7 @@
 
 use crate::guard::regression::{
     nearby::{is_crash, validated},
-    survey::{Call, Survey},
+    survey::{Call, FirstEffect, Survey},
 };
 use squall_collections::DynSort;
 use squall_history::{
@@ -27,22 +27,34 @@ struct Anchor {
     delay: Duration,
 }
 
-/// Faults that overlap or closely follow each other, each as its index in the plan and its time.
-pub(super) type Group = Vec<(usize, Duration)>;
+/// A fault with a fixed time.
+#[derive(Clone, Copy)]
+pub(super) struct TimedFault {
+    /// Its index in the plan.
+    pub(super) index: usize,
+    at: Duration,
+}
+
+/// Faults that overlap or closely follow each other.
+pub(super) type Group = Vec<TimedFault>;
 
 /// Returns the groups of the faults that have fixed times, in the order of time.
 pub(super) fn groups(plan: &Plan) -> Vec<Group> {
     let faults = plan.planned_faults();
-    let mut timed = Vec::from_iter((0..).zip(faults).filter_map(|(index, it)| match it.start {
-        PlannedStart::At(at) => Some((index, at)),
-        PlannedStart::On(_) => None,
-    }));
-    timed.dyn_sort_by_key(|(_, at)| *at);
-    let (mut all, mut end) = (Vec::<Group>::new(), Duration::ZERO);
-    for (index, at) in timed {
+    let mut timed = Vec::from_iter((0..).zip(faults).filter_map(
+        |(index, fault)| match fault.start {
+            PlannedStart::At(at) => Some(TimedFault { index, at }),
+            PlannedStart::On(_) => None,
+        },
+    ));
+    timed.dyn_sort_by_key(|fault| fault.at);
+    let mut all = Vec::<Group>::new();
+    let mut end = Duration::ZERO;
+    for fault in timed {
+        let TimedFault { index, at } = fault;
         match all.last_mut() {
-            Some(group) if at <= end + GAP_MAX => group.push((index, at)),
-            _ => all.push(vec![(index, at)]),
+            Some(group) if at <= end + GAP_MAX => group.push(fault),
+            _ => all.push(vec![fault]),
         }
         // A fault that starts with the run, such as a slow disk, is the background of the others.
         if !at.is_zero() {
@@ -64,9 +76,9 @@ pub(super) fn proposals(
     survey: &Survey,
     lost: &[LostOperation],
 ) -> Vec<Plan> {
-    let (index, start) = group[0];
+    let TimedFault { index, at: start } = group[0];
     let fault = &plan.planned_faults()[index];
-    let Some((at, node)) = survey.effects.get(&fault.id).copied() else {
+    let Some(FirstEffect { at, node }) = survey.effects.get(&fault.id).copied() else {
         return vec![];
     };
     let before = Before {
@@ -77,7 +89,8 @@ pub(super) fn proposals(
         },
         names_node: plan.nodes() > 1,
     };
-    let (is_crash, mut anchors) = (is_crash(&plan.faults[index]), Vec::new());
+    let is_crash = is_crash(&plan.faults[index]);
+    let mut anchors = Vec::new();
     if let Some(lost) = lost.first().filter(|_| is_crash) {
         anchors.extend(before.after_loss(lost));
     }
@@ -92,10 +105,12 @@ pub(super) fn proposals(
 }
 
 fn anchored(plan: &Plan, group: &Group, anchor: Anchor) -> Option<Plan> {
-    let count = u32::try_from(anchor.count).ok().filter(|it| *it > 0)?;
+    let count = u32::try_from(anchor.count)
+        .ok()
+        .filter(|count| *count > 0)?;
     let mut edited = plan.clone().into_scenario();
-    for (index, at) in group {
-        let after = anchor.delay + (*at - group[0].1);
+    for TimedFault { index, at } in group {
+        let after = anchor.delay + (*at - group[0].at);
         edited.faults[*index].when = When::On(Trigger {
             event: anchor.event,
             count,
@@ -125,7 +140,7 @@ struct Before<'s> {
 impl Before<'_> {
     fn calls_of(&self, node: NodeId) -> impl DoubleEndedIterator<Item = &Call> {
         let all = self.survey.calls.iter();
-        all.filter(move |it| it.node == node && it.at <= self.at)
+        all.filter(move |call| call.node == node && call.at <= self.at)
     }
 
     fn filter(&self, point: CallPoint, site: &str, node: NodeId) -> CallFilter {
@@ -137,15 +152,16 @@ impl Before<'_> {
 
     /// Returns the end of `call`, or its start and the time from there to the fault.
     fn at_call(&self, call: &Call, side: Side) -> Anchor {
-        let is_like = |it: &&Call| {
-            (it.kind, it.in_recovery) == (call.kind, call.in_recovery) && it.matches(&call.site)
+        let is_like = |other: &&Call| {
+            (other.kind, other.in_recovery) == (call.kind, call.in_recovery)
+                && other.matches(&call.site)
         };
         let mut filter = self.filter(CallPoint::File(side, call.kind), &call.site, call.node);
         filter.during = Some(match call.in_recovery {
             true => Period::Recovery,
             false => Period::Service,
         });
-        let earlier = self.calls_of(call.node).filter(|it| it.at <= call.at);
+        let earlier = self.calls_of(call.node).filter(|other| other.at <= call.at);
         Anchor {
             event: filter.into_event(),
             count: earlier.filter(is_like).count(),
@@ -160,11 +176,15 @@ impl Before<'_> {
     /// the operation itself.
     fn after_loss(&self, lost: &LostOperation) -> Vec<Anchor> {
         let site = site_pattern(lost.path.trim_end_matches('/'));
-        let changes = Vec::from_iter(self.calls_of(lost.node).filter(|it| it.matches(&site)));
+        let changes = Vec::from_iter(self.calls_of(lost.node).filter(|call| call.matches(&site)));
         let Some(last) = changes.last() else {
             return vec![];
         };
-        let next_reply = |call: &&Call| self.survey.replies.partition_point(|it| *it <= call.at);
+        let next_reply = |call: &&Call| {
+            self.survey
+                .replies
+                .partition_point(|reply| *reply <= call.at)
+        };
         let mut replies = Vec::from_iter(changes.iter().map(next_reply));
         replies.dedup();
         let message = |point| Anchor {
@@ -185,7 +205,9 @@ impl Before<'_> {
     fn calls(&self, node: NodeId) -> Vec<Anchor> {
         let rare = self.survey.rare_calls();
         let is_rare = |call: &&Call| {
-            let is_site = |it: &(FileCall, String, u64)| it.0 == call.kind && it.1 == call.site;
+            let is_site = |(kind, site, _): &(FileCall, String, u64)| {
+                *kind == call.kind && *site == call.site
+            };
             self.survey.writes.first() < Some(&call.at) && rare.iter().any(is_site)
         };
         let last = self.calls_of(node).next_back();
@@ -207,7 +229,7 @@ impl Before<'_> {
         let last = |all: &[(Duration, Event)]| {
             let all = &all[..all.partition_point(|(at, _)| *at <= self.at)];
             let (at, event) = *all.last()?;
-            let count = all.iter().filter(|it| it.1 == event).count();
+            let count = all.iter().filter(|(_, name)| *name == event).count();
             let delay = self.at - at;
             Some(Anchor {
                 event,
@@ -215,7 +237,7 @@ impl Before<'_> {
                 delay,
             })
         };
-        let step = last(&self.survey.events).filter(|it| it.delay <= 2 * GAP_MAX);
+        let step = last(&self.survey.events).filter(|anchor| anchor.delay <= 2 * GAP_MAX);
         step.into_iter().chain(last(&writes)).collect()
     }
 }
@@ -225,7 +247,7 @@ pub(super) fn needs_losses(plan: &Plan) -> bool {
     groups(plan)
         .concat()
         .iter()
-        .any(|(index, _)| plan.faults[*index].fault.need() == POWER_LOSS)
+        .any(|timed| plan.faults[timed.index].fault.need() == POWER_LOSS)
 }
 #[cfg(test)]
 mod tests {
@@ -241,13 +263,18 @@ workloads: [notes: {}]
 duration: 9s
 faults: [{ id: drop, at: 2s, message: { drop: { skip: 2, for: 5s } } }]
 ";
-        let (plan, seconds) = (
-            plan(&parse("skip", source).unwrap(), 1),
-            Duration::from_secs,
-        );
+        let plan = plan(&parse("skip", source).unwrap(), 1);
+        let seconds = Duration::from_secs;
         let survey = Survey {
             writes: [1, 3, 4].map(seconds).into(),
-            effects: [("drop".into(), (seconds(6), None))].into(),
+            effects: [(
+                "drop".into(),
+                FirstEffect {
+                    at: seconds(6),
+                    node: None,
+                },
+            )]
+            .into(),
             ..Survey::default()
         };
         let anchored = proposals(&plan, &groups(&plan)[0], &survey, &[]);

@@ -38,7 +38,8 @@ const SEARCH_SHARE: f64 = 0.75;
 const TRIGGERS_SHARE: f64 = 0.8;
 
 /// The fewest and the most timings under which a trigger is tried. A rare failure needs more.
-const TRIGGER_TIMINGS: (usize, usize) = (5, 20);
+const TRIGGER_TIMINGS_MIN: usize = 5;
+const TRIGGER_TIMINGS_MAX: usize = 20;
 
 /// The share of its failure rate that a plan must retain when it gets triggers.
 const RETAINED: f64 = 0.6;
@@ -84,7 +85,8 @@ impl Measurement<'_, '_> {
         alternatives: Vec<Candidate>,
         lost: Option<&[LostOperation]>,
     ) -> Result<(Option<Candidate>, Plan), Error> {
-        let (mut best, mut timed) = (self.anchor(start, lost)?, start.plan.clone());
+        let mut best = self.anchor(start, lost)?;
+        let mut timed = start.plan.clone();
         let tally = self.first_look(best.as_mut().unwrap_or(start))?;
         // If runs are so slow that the first look was brief, a search would find nothing.
         if tally.estimate() < GOOD_RATE
@@ -103,7 +105,8 @@ impl Measurement<'_, '_> {
         let is_complete = |tally: Tally| tally.failed >= FAILURES_MIN || tally.is_certain();
         self.lab.measure(
             self.target,
-            (&kept.plan, &mut kept.sample),
+            &kept.plan,
+            &mut kept.sample,
             RUNS_MAX,
             self.budget,
             is_complete,
@@ -120,20 +123,18 @@ impl Measurement<'_, '_> {
         let Some(lost) = lost.filter(|_| !anchors::groups(&timed.plan).is_empty()) else {
             return Ok(None);
         };
-        let (rate, finds_later) = (
-            self.first_look(timed)?.estimate(),
-            timed.sample.has_later_violations,
-        );
+        let rate = self.first_look(timed)?.estimate();
+        let finds_later = timed.sample.has_later_violations;
         let Some(plan) = self.with_triggers(&timed.plan, lost, rate, finds_later)? else {
             return Ok(None);
         };
-        let mut it = Candidate {
+        let mut candidate = Candidate {
             sample: Sample::new(&plan, Timings::Whole, finds_later),
             plan,
             origin: timed.origin,
         };
-        let tally = self.first_look(&mut it)?;
-        Ok((tally.failed > 0 && tally.estimate() >= RETAINED * rate).then_some(it))
+        let tally = self.first_look(&mut candidate)?;
+        Ok((tally.failed > 0 && tally.estimate() >= RETAINED * rate).then_some(candidate))
     }
 
     /// Gives triggers to the faults of `plan`, whose failure rate is `rate`. It starts with the
@@ -148,12 +149,16 @@ impl Measurement<'_, '_> {
         let budget = self.budget.share(TRIGGERS_SHARE);
 
         let survey = (!budget.is_spent()).then(|| Survey::of(plan, self.lab));
-        let (Some(survey), Some(base)) = (survey.flatten(), anchors::with_slack(plan)) else {
+        let Some(survey) = survey.flatten() else {
             return Ok(None);
         };
-        let count = ((4.0 / rate) as usize).clamp(TRIGGER_TIMINGS.0, TRIGGER_TIMINGS.1);
+        let Some(base) = anchors::with_slack(plan) else {
+            return Ok(None);
+        };
+        let count = ((4.0 / rate) as usize).clamp(TRIGGER_TIMINGS_MIN, TRIGGER_TIMINGS_MAX);
         let enough = ((RETAINED * rate * count as f64).ceil() as usize).max(2);
-        let (systems, mut best) = (self.lab.executor.systems(), None);
+        let systems = self.lab.executor.systems();
+        let mut best = None;
         'groups: for group in anchors::groups(&base).iter().rev().take(GROUPS_MAX) {
             for proposal in anchors::proposals(best.as_ref().unwrap_or(&base), group, &survey, lost)
             {
@@ -162,7 +167,8 @@ impl Measurement<'_, '_> {
                 }
                 let experiment = Experiment::from(proposal);
                 let under = |n: usize| experiment.under(Timings::Whole, SEARCH_START + n as u64);
-                let (mut tally, mut failing) = (Tally::default(), 0);
+                let mut tally = Tally::default();
+                let mut failing = 0;
                 let timings = (0..count).map(under);
                 self.lab.results(timings, finds_later, budget, |result| {
                     if self.target.is_in(&result) {
@@ -182,11 +188,12 @@ impl Measurement<'_, '_> {
     }
 
     /// Starts the measurement of a candidate.
-    fn first_look(&mut self, it: &mut Candidate) -> Result<Tally, Error> {
+    fn first_look(&mut self, candidate: &mut Candidate) -> Result<Tally, Error> {
         let is_enough = |tally: Tally| tally.failed >= FIRST_FAILURES;
         self.lab.measure(
             self.target,
-            (&it.plan, &mut it.sample),
+            &candidate.plan,
+            &mut candidate.sample,
             FIRST_TIMINGS,
             self.budget,
             is_enough,
@@ -201,10 +208,15 @@ impl Measurement<'_, '_> {
         candidates: Vec<Candidate>,
         runs: Option<usize>,
     ) -> Result<Option<(Tally, Candidate)>, Error> {
-        let mut all = Vec::from_iter(candidates.into_iter().map(|it| (Tally::default(), it)));
-        let (budget, jobs) = (self.budget.share(SEARCH_SHARE), self.lab.executor.jobs());
+        let mut all = Vec::from_iter(
+            candidates
+                .into_iter()
+                .map(|candidate| (Tally::default(), candidate)),
+        );
+        let budget = self.budget.share(SEARCH_SHARE);
+        let jobs = self.lab.executor.jobs();
         let mut numbers =
-            SEARCH_START..SEARCH_START + runs.map_or(RUNS_MAX, |it| RUNS_MAX.min(it as u64));
+            SEARCH_START..SEARCH_START + runs.map_or(RUNS_MAX, |runs| RUNS_MAX.min(runs as u64));
         while !budget.is_spent() && all.iter().all(|(tally, _)| tally.failed < FIRST_FAILURES) {
             all.dyn_sort_by(|(a, _), (b, _)| b.estimate().total_cmp(&a.estimate()));
             let leaders = all.iter().take(jobs).zip(&mut numbers);
@@ -214,10 +226,12 @@ impl Measurement<'_, '_> {
             let Some((_, first)) = all.first().filter(|_| !round.is_empty()) else {
                 break;
             };
-            let (finds_later, mut index) = (first.sample.has_later_violations, 0);
+            let finds_later = first.sample.has_later_violations;
+            let mut index = 0;
             self.lab
                 .results(round.clone(), finds_later, budget, |result| {
-                    let ((tally, candidate), fails) = (&mut all[index], self.target.is_in(&result));
+                    let (tally, candidate) = &mut all[index];
+                    let fails = self.target.is_in(&result);
                     tally.add(fails);
                     if fails {
                         candidate.plan = round[index].plan.clone();

@@ -131,7 +131,8 @@ impl fmt::Display for KeepReport {
             writeln!(f, "warning     {warning}")?;
         }
         let attempts = self.regression.attempts;
-        let (variations, runs) = (self.variations, attempts + nearby::COST * self.variations);
+        let variations = self.variations;
+        let runs = attempts + nearby::COST * self.variations;
         let cost = runs as f64 * self.attempt_cpu_s;
         write!(
             f,

@@ -92,7 +92,7 @@ arguments! {
                 Some("`night mark-known` writes such an entry".to_string());
         }
         let mut seen = BTreeSet::new();
-        if let Some(rate) = entry.rates.0.iter().find(|it| !seen.insert(&it.scenario.0)) {
+        if let Some(rate) = entry.rates.0.iter().find(|rate| !seen.insert(&rate.scenario.0)) {
             check.error("rates", format!("the scenario {:?} has two rates", rate.scenario.0));
         }
     }
@@ -135,7 +135,8 @@ impl From<Entry> for KnownFailure {
             runs,
         } in entry.rates.0
         {
-            let (failed, runs) = (failed.0, runs.0);
+            let failed = failed.0;
+            let runs = runs.0;
             known.set_rate(&scenario.0, FailureRate { failed, runs });
         }
         known
@@ -166,14 +167,15 @@ pub fn append(path: &Path, entry: &KnownFailure) -> Result<(), Error> {
 /// Like [`append`], for several entries, of which a failed write adds none.
 pub(crate) fn append_all(path: &Path, new: &[KnownFailure]) -> Result<(), Error> {
     let items = |all: &[KnownFailure], indent: &str| {
-        String::from_iter(all.iter().map(|it| render(it, indent)))
+        String::from_iter(all.iter().map(|item| render(item, indent)))
     };
     let mut added = parse(
         "the new entry",
         &(EMPTY_LIST.to_string() + &items(new, "  ")),
     )?;
     let _lock = atomic::lock_for_update(path).map_err(Error::io(path))?;
-    let (name, mut source) = (path.display().to_string(), EMPTY_LIST.to_string());
+    let name = path.display().to_string();
+    let mut source = EMPTY_LIST.to_string();
     if path.exists() {
         source = input::read(path)?;
     }

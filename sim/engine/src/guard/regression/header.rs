@@ -52,7 +52,8 @@ pub(super) fn with_rate(tally: Tally) -> Regression {
 pub(crate) fn settings(source: &str) -> Regression {
     let rate = comments(source).find_map(|line| {
         let (failed, rest) = line.strip_prefix(RATE)?.split_once(" of ")?;
-        let (failed, timings) = (failed.parse().ok()?, rest.split(' ').next()?.parse().ok()?);
+        let failed = failed.parse().ok()?;
+        let timings = rest.split(' ').next()?.parse().ok()?;
         (failed <= timings && timings <= ATTEMPTS_MAX).then_some((failed, timings))
     });
     let mut regression = with_rate(Tally::of_rate(rate));

@@ -108,13 +108,14 @@ pub(crate) fn keeps_triggers(index: u64) -> bool {
 /// Returns the variation `index` of `plan`.
 pub(crate) fn variation(plan: &Plan, index: u64) -> Variation {
     let rng = &mut stream(index, "a variation of a regression");
-    let (mut it, is_first) = (plan.clone().into_scenario(), index < ROUND);
-    if let Some(resend) = plan.resend().filter(|it| it.request.is_some()) {
+    let mut scenario = plan.clone().into_scenario();
+    let is_first = index < ROUND;
+    if let Some(resend) = plan.resend().filter(|resend| resend.request.is_some()) {
         let varied = resend.variation(index, plan.may_kill_in_request());
         return with_requests(plan, varied, index);
     }
-    if plan.runs_test() && move_holds(&mut it, index) {
-        return finish(plan, it, "holds at nearby places".to_string(), index);
+    if plan.runs_test() && move_holds(&mut scenario, index) {
+        return finish(plan, scenario, "holds at nearby places".to_string(), index);
     }
     let drawn = |percent: u64, rng: &mut SeededStream| match is_first || percent < 100 {
         true => percent,
@@ -123,39 +124,46 @@ pub(crate) fn variation(plan: &Plan, index: u64) -> Variation {
     let about = match KINDS[(index % ROUND) as usize] {
         Kind::Delay => {
             let millis = if is_first { 100 } else { 2 << rng.below(9) };
-            delay(&mut it, Duration::from_millis(millis));
+            delay(&mut scenario, Duration::from_millis(millis));
             "a later fault".to_string()
         }
         Kind::Hasten => {
-            hasten(&mut it, if is_first { 0 } else { rng.in_range(10..=70) });
+            hasten(
+                &mut scenario,
+                if is_first { 0 } else { rng.in_range(10..=70) },
+            );
             "an earlier fault".to_string()
         }
-        Kind::CrashAtOnce(call) => move_crash(&mut it, (Some(call), Duration::ZERO), is_first, rng)
-            .unwrap_or_else(|| pace(&mut it, rng.in_range(25..=90))),
+        Kind::CrashAtOnce(call) => {
+            move_crash(&mut scenario, Some(call), Duration::ZERO, is_first, rng)
+                .unwrap_or_else(|| pace(&mut scenario, rng.in_range(25..=90)))
+        }
         Kind::Postpone => {
             let by = Duration::from_secs(if is_first { 5 } else { 1 << rng.below(5) });
-            edit_scripts(&mut it, |_, ops| ops.iter_mut().for_each(|op| op.at += by));
-            postpone(&mut it, by, |_| true);
-            it.delay_steps(by);
+            edit_scripts(&mut scenario, |_, ops| {
+                ops.iter_mut().for_each(|op| op.at += by)
+            });
+            postpone(&mut scenario, by, |_| true);
+            scenario.delay_steps(by);
             "a later start".to_string()
         }
-        Kind::Prepend(percent) => prepend(&mut it, drawn(percent, rng)),
-        Kind::Stretch(percent) => stretch(&mut it, drawn(percent, rng)),
-        Kind::Pace(percent) => pace(&mut it, drawn(percent, rng)),
+        Kind::Prepend(percent) => prepend(&mut scenario, drawn(percent, rng)),
+        Kind::Stretch(percent) => stretch(&mut scenario, drawn(percent, rng)),
+        Kind::Pace(percent) => pace(&mut scenario, drawn(percent, rng)),
         Kind::Recount => {
-            for fault in &mut it.faults {
+            for fault in &mut scenario.faults {
                 if let When::On(Trigger { count, .. }) = &mut fault.when {
                     let scaled = u64::from(*count) * rng.in_range(50..=300);
                     *count = scaled.div_ceil(100).min(1_000_000) as u32;
                 }
             }
-            it.edit_steps(|step| {
+            scenario.edit_steps(|step| {
                 if let Some((_, count)) = &mut step.wait {
                     let scaled = u64::from(*count) * rng.in_range(50..=300);
                     *count = scaled.div_ceil(100).min(1_000_000) as u32;
                 }
             });
-            stretch(&mut it, 300)
+            stretch(&mut scenario, 300)
         }
         Kind::Crash(call) => {
             let millis = match call {
@@ -164,46 +172,46 @@ pub(crate) fn variation(plan: &Plan, index: u64) -> Variation {
                 _ => *rng.pick(&[0, 0, 3, 10, 100]),
             };
             move_crash(
-                &mut it,
-                (Some(call), Duration::from_millis(millis)),
+                &mut scenario,
+                Some(call),
+                Duration::from_millis(millis),
                 is_first,
                 rng,
             )
-            .unwrap_or_else(|| prepend(&mut it, rng.in_range(105..=200)))
+            .unwrap_or_else(|| prepend(&mut scenario, rng.in_range(105..=200)))
         }
         Kind::CrashInSync(call) => {
-            let arrival = it.cluster.network.latency.0.max + Duration::from_millis(1);
-            match move_crash(&mut it, (call, arrival), is_first, rng) {
+            let arrival = scenario.cluster.network.latency.0.max + Duration::from_millis(1);
+            match move_crash(&mut scenario, call, arrival, is_first, rng) {
                 Some(about) => {
-                    let sync = &mut it.cluster.disk.sync.0;
+                    let sync = &mut scenario.cluster.disk.sync.0;
                     *sync = Span::fixed(sync.max.max(2 * arrival));
                     about + " and a slow disk"
                 }
-                None => prepend(&mut it, rng.in_range(105..=200)),
+                None => prepend(&mut scenario, rng.in_range(105..=200)),
             }
         }
     };
     if (is_first && !keeps_triggers(index)) || rng.ratio(1, 2) {
-        expose_losses(&mut it, rng);
+        expose_losses(&mut scenario, rng);
     }
-    finish(plan, it, about, index)
+    finish(plan, scenario, about, index)
 }
 
 /// Follows the places of a test's holds through a change to their functions. Returns false if the
 /// plan lists none.
 fn move_holds(plan: &mut Scenario, index: u64) -> bool {
     let step = (index % ROUND) as i64;
-    let (distance, mut has_moved) = (
-        if step % 2 == 0 {
-            step / 2 + 1
-        } else {
-            -step / 2 - 1
-        },
-        false,
-    );
+    let distance = if step % 2 == 0 {
+        step / 2 + 1
+    } else {
+        -step / 2 - 1
+    };
+    let mut has_moved = false;
     for scheduled in &mut plan.faults {
         if let Some(fault) = scheduled.fault.with_moved_places(distance) {
-            (scheduled.fault, has_moved) = (fault, true);
+            scheduled.fault = fault;
+            has_moved = true;
         }
     }
     has_moved
@@ -211,22 +219,23 @@ fn move_holds(plan: &mut Scenario, index: u64) -> bool {
 
 /// Returns `plan` with `factor` times the work, under the timing of the variation `index`.
 pub(crate) fn longer(plan: &Plan, factor: u64, index: u64) -> Variation {
-    let mut it = plan.clone().into_scenario();
+    let mut scenario = plan.clone().into_scenario();
     // A fix often merges calls, so that the plan's own is no longer reached.
-    if let Some(resend) = plan.resend().filter(|it| it.request.is_some()) {
+    if let Some(resend) = plan.resend().filter(|resend| resend.request.is_some()) {
         return with_requests(plan, resend.earlier(factor - 1), index);
     }
     let about = match index % 2 {
-        0 => stretch(&mut it, 100 * factor),
-        _ => prepend(&mut it, 100 * factor),
+        0 => stretch(&mut scenario, 100 * factor),
+        _ => prepend(&mut scenario, 100 * factor),
     };
-    finish(plan, it, about, index)
+    finish(plan, scenario, about, index)
 }
 
 /// Returns `plan` with another interruption, under the timing of the variation `index`.
 pub(crate) fn with_requests(plan: &Plan, resend: Resend, index: u64) -> Variation {
-    let (it, about) = (plan.clone().into_scenario(), resend.describe_interruption());
-    finish(plan, it.with_resend(resend), about, index)
+    let scenario = plan.clone().into_scenario();
+    let about = resend.describe_interruption();
+    finish(plan, scenario.with_resend(resend), about, index)
 }
 
 /// Gives `changed` its timing. If it is not a valid plan, `plan` takes its place.
@@ -243,7 +252,7 @@ fn finish(plan: &Plan, changed: Scenario, about: String, index: u64) -> Variatio
 /// Returns an edited plan if it is still valid.
 pub(crate) fn validated(edited: Scenario) -> Option<Plan> {
     let plan = Plan::try_from(edited).ok()?;
-    with_faults(&plan, |_| true).filter(|it| it.duration <= DURATION_MAX)
+    with_faults(&plan, |_| true).filter(|varied| varied.duration <= DURATION_MAX)
 }
 
 /// Returns true if the fault ends processes without warning.
@@ -259,7 +268,7 @@ fn scaled(time: Duration, percent: u64) -> Duration {
 fn start(fault: &ScheduledFault) -> Option<Duration> {
     match fault.when {
         When::At(at) => Some(at),
-        When::On(trigger) => trigger.within.map(|it| it.min),
+        When::On(trigger) => trigger.within.map(|within| within.min),
         When::Between(_) | When::Every { .. } => None,
     }
 }
@@ -275,13 +284,16 @@ fn map_times(fault: &mut ScheduledFault, map: impl Fn(Duration) -> Duration) {
         When::At(at) => *at = map(*at),
         When::On(Trigger {
             within: Some(span), ..
-        }) => (span.min, span.max) = (map(span.min), map(span.max)),
+        }) => {
+            span.min = map(span.min);
+            span.max = map(span.max);
+        }
         When::On(_) | When::Between(_) | When::Every { .. } => {}
     }
 }
 
 fn postpone(plan: &mut Scenario, by: Duration, moves: impl Fn(&ScheduledFault) -> bool) {
-    let faults = plan.faults.iter_mut().filter(|it| moves(it));
+    let faults = plan.faults.iter_mut().filter(|fault| moves(fault));
     faults.for_each(|fault| map_times(fault, |at| at + by));
     plan.duration += by;
 }
@@ -380,12 +392,14 @@ fn split_value(value: &str) -> (u64, &str) {
 /// Delays the scripts by `extra`, and fills that time with copies of them. Checkers need unique
 /// values, so each copy has its own.
 fn repeat_scripts(plan: &mut Scenario, extra: Duration) {
-    let (period, mut highest) = (plan.duration, 0);
+    let period = plan.duration;
+    let mut highest = 0;
     let workloads = plan.workloads.iter();
-    for script in workloads.filter_map(|it| it.as_any().downcast_ref::<Script>()) {
+    for script in workloads.filter_map(|workload| workload.as_any().downcast_ref::<Script>()) {
         for line in &script.ops.all {
             (script.ops.lines.renamed)(&line.op, &mut |value| {
-                highest = highest.max(split_value(value).0)
+                let (number, _) = split_value(value);
+                highest = highest.max(number);
             });
         }
     }
@@ -400,12 +414,13 @@ fn repeat_scripts(plan: &mut Scenario, extra: Duration) {
                     *value = format!("{}{rest}", own + u64::from(number) * step);
                 }
             });
-            let (client, at) = (line.client, (line.at + extra).checked_sub(period * number)?);
+            let client = line.client;
+            let at = (line.at + extra).checked_sub(period * number)?;
             Some(ScriptOp { client, at, op })
         };
         ops.clear();
         for number in (0..=copies).rev() {
-            ops.extend(script.ops.all.iter().filter_map(|it| copy(number, it)));
+            ops.extend(script.ops.all.iter().filter_map(|op| copy(number, op)));
         }
     });
 }
@@ -414,7 +429,8 @@ fn repeat_scripts(plan: &mut Scenario, extra: Duration) {
 /// plan has no crash of a program.
 fn move_crash(
     plan: &mut Scenario,
-    (call, after): (Option<FileCall>, Duration),
+    call: Option<FileCall>,
+    after: Duration,
     is_first: bool,
     rng: &mut SeededStream,
 ) -> Option<String> {
@@ -433,7 +449,7 @@ fn move_crash(
     let is_frequent = matches!(call, None | Some(FileCall::Write | FileCall::Sync));
     let extra = duration * if is_frequent { 1 } else { 3 };
     repeat_scripts(plan, extra);
-    postpone(plan, extra, |it| start(it) > Some(own));
+    postpone(plan, extra, |other| start(other) > Some(own));
 
     plan.outlast_steps();
 
@@ -442,8 +458,9 @@ fn move_crash(
         None => CallPoint::Reply(Side::After),
     });
     filter.path = call.is_none().then(|| "**".to_string());
-    let (within, crash) = (plan.duration, &mut plan.faults[index]);
-    let during = crash.when.call_filter().and_then(|it| it.during);
+    let within = plan.duration;
+    let crash = &mut plan.faults[index];
+    let during = crash.when.call_filter().and_then(|filter| filter.during);
     filter.during = during.or(Some(Period::Service));
     if let [Party::Node(node)] = faults::named(&*crash.fault)[..] {
         filter.on = Some(Callers::Node(node));
@@ -470,10 +487,15 @@ fn expose_losses(plan: &mut Scenario, rng: &mut SeededStream) {
     };
     let own = &plan.faults[index].fault;
     let mut fault = with_total_loss(plan.profile(), &**own).unwrap_or_else(|| own.clone());
-    if plan.workloads.iter().any(|it| it.last_at().is_some()) && rng.ratio(1, 2) {
+    if plan
+        .workloads
+        .iter()
+        .any(|workload| workload.last_at().is_some())
+        && rng.ratio(1, 2)
+    {
         let mut leaner = fault.leaner().into_iter();
-        let restarts = |it: &dyn faults::Fault| it.to_yaml().get("restart_after").is_some();
-        let down = leaner.find(|it| restarts(&*fault) && !restarts(&**it));
+        let restarts = |fault: &dyn faults::Fault| fault.to_yaml().get("restart_after").is_some();
+        let down = leaner.find(|candidate| restarts(&*fault) && !restarts(&**candidate));
         fault = down.unwrap_or(fault);
     }
     plan.faults[index].fault = fault;

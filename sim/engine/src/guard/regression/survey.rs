@@ -54,6 +54,13 @@ impl Call {
     }
 }
 
+/// The first effect of a fault.
+#[derive(Clone, Copy, Serialize, Deserialize)]
+pub(crate) struct FirstEffect {
+    pub(crate) at: Duration,
+    pub(crate) node: Option<NodeId>,
+}
+
 /// The calls and events within a plan's `duration`. Each list is in the order of time.
 #[derive(Default, Serialize, Deserialize)]
 pub(crate) struct Survey {
@@ -63,8 +70,8 @@ pub(crate) struct Survey {
     /// The ends of those that are writes.
     pub(crate) writes: Vec<Duration>,
     pub(crate) events: Vec<(Duration, Event)>,
-    /// The time and the node of each fault's first effect, by the fault's id.
-    pub(crate) effects: BTreeMap<String, (Duration, Option<NodeId>)>,
+    /// Each fault's first effect, by the fault's id.
+    pub(crate) effects: BTreeMap<String, FirstEffect>,
 }
 
 impl Survey {
@@ -77,7 +84,7 @@ impl Survey {
 
     /// Returns the calls that followed the first acknowledged write.
     fn later_calls(&self) -> impl Iterator<Item = &Call> {
-        let is_later = |call: &&Call| self.writes.first().is_some_and(|it| *it < call.at);
+        let is_later = |call: &&Call| self.writes.first().is_some_and(|write| *write < call.at);
         self.calls.iter().filter(is_later)
     }
 
@@ -106,7 +113,10 @@ impl Survey {
             .map(|(kind, site)| (kind, site.clone(), self.count(kind, site)));
         let is_rare =
             |count: u64| (1..=self.writes.len() / RARE_WRITES).contains(&(count as usize));
-        counted.filter(|it| is_rare(it.2)).take(CALLS_MAX).collect()
+        counted
+            .filter(|(_, _, count)| is_rare(*count))
+            .take(CALLS_MAX)
+            .collect()
     }
 }
 
@@ -119,10 +129,13 @@ impl Job for SurveyJob {
     type Output = Survey;
 
     fn execute(self, plan: &Plan, systems: &Systems) -> Result<Survey, Error> {
-        let (calls, mut options) = (Arc::new(CallSurvey::default()), RunOptions::default());
-        (options.calls, options.until) = (Some(calls.clone()), Some(SimTime(0) + plan.duration));
+        let calls = Arc::new(CallSurvey::default());
+        let mut options = RunOptions::default();
+        options.calls = Some(calls.clone());
+        options.until = Some(SimTime(0) + plan.duration);
         let (run, _) = simulate::from_start(plan, systems.get(&plan.system)?, options)?;
-        let (mut survey, mut writes) = (Survey::default(), BTreeSet::new());
+        let mut survey = Survey::default();
+        let mut writes = BTreeSet::new();
         for entry in after_warm_up(&run.history) {
             let at = entry.t.since(SimTime(0));
             match &entry.what {
@@ -140,18 +153,18 @@ impl Job for SurveyJob {
                         Party::Client(_) => None,
                     });
                     let first = survey.effects.entry(effect.fault.id.clone());
-                    first.or_insert((at, node));
+                    first.or_insert(FirstEffect { at, node });
                 }
                 _ => {}
             }
         }
-        survey.calls = Vec::from_iter(calls.records().into_iter().map(|it| Call {
-            at: it.at.since(SimTime(0)),
-            node: it.node,
-            kind: it.call,
-            site: site_pattern(&it.path),
-            path: it.path,
-            in_recovery: it.in_recovery,
+        survey.calls = Vec::from_iter(calls.records().into_iter().map(|record| Call {
+            at: record.at.since(SimTime(0)),
+            node: record.node,
+            kind: record.call,
+            site: site_pattern(&record.path),
+            path: record.path,
+            in_recovery: record.in_recovery,
         }));
         Ok(survey)
     }

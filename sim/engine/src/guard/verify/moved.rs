@@ -14,8 +14,11 @@ const RUNS_MAX: usize = 20;
 
 /// Returns the place that `keep` has recorded.
 pub(super) fn place_of(recorded: &Regression) -> Result<Vec<Place>, Error> {
-    let place = recorded.place.iter().map(|it| Place::try_from(it.clone()));
-    Result::from_iter(place).map_err(|it| Error::Usage(format!("`regression.place`: {it}")))
+    let place = recorded
+        .place
+        .iter()
+        .map(|part| Place::try_from(part.clone()));
+    Result::from_iter(place).map_err(|error| Error::Usage(format!("`regression.place`: {error}")))
 }
 
 /// Returns the assertion that the `failing` runs report, if each reports another than the recorded one.
@@ -23,16 +26,14 @@ pub(super) fn other_assertion<'r>(
     recorded: &Regression,
     failing: impl Iterator<Item = &'r RunResult>,
 ) -> Option<String> {
-    let (old, target) = (
-        recorded.assertion.as_ref()?,
-        Target::of_regression(recorded)?,
-    );
+    let old = recorded.assertion.as_ref()?;
+    let target = Target::of_regression(recorded)?;
     let current = failing.map(|run| {
         target
             .finding_in(run)?
             .assertion
             .clone()
-            .filter(|it| it != old)
+            .filter(|assertion| assertion != old)
     });
     Option::<Vec<_>>::from_iter(current)?.into_iter().next()
 }
@@ -60,7 +61,7 @@ pub(super) fn other_cause<'r>(
         else {
             return Ok(None);
         };
-        if cause::shares_place(lab, (&plan, &target), &place, budget)? != Some(false) {
+        if cause::shares_place(lab, &plan, &target, &place, budget)? != Some(false) {
             return Ok(None);
         }
         first.get_or_insert((plan, target));
@@ -68,12 +69,21 @@ pub(super) fn other_cause<'r>(
     let Some((plan, target)) = first else {
         return Ok(None);
     };
-    let found = reduce(lab, (&plan, None), &target, budget)?.map(|it| it.cause);
-    let has_moved = |it: &Cause| {
-        it.extent == Extent::Complete && !it.signature.place.iter().any(|it| place.contains(it))
+    let found = reduce(lab, &plan, None, &target, budget)?.map(|reduced| reduced.cause);
+    let has_moved = |cause: &Cause| {
+        cause.extent == Extent::Complete
+            && !cause
+                .signature
+                .place
+                .iter()
+                .any(|part| place.contains(part))
     };
     Ok(found.filter(has_moved).map(|cause| {
-        let parts = cause.signature.place.iter().filter(|it| it.is_testable());
+        let parts = cause
+            .signature
+            .place
+            .iter()
+            .filter(|part| part.is_testable());
         Vec::from_iter(parts.map(ToString::to_string).chain([cause.headline()])).join("; ")
     }))
 }

@@ -47,7 +47,8 @@ struct Kinds {
 impl Kinds {
     /// Notes the result of the variation `index`, and returns whether `checker` reached a verdict.
     fn add(&mut self, index: u64, result: &RunResult, checker: Option<&str>) -> bool {
-        let (is_decided, kind) = (is_decided(result, checker), index % nearby::ROUND);
+        let is_decided = is_decided(result, checker);
+        let kind = index % nearby::ROUND;
         if is_decided {
             self.decided.insert(kind);
             self.undecided.remove(&kind);
@@ -109,21 +110,25 @@ impl Search<'_, '_> {
     pub(super) fn run(
         &mut self,
         regression: &Regression,
-        (survived, needed): (u64, u64),
+        survived: u64,
+        needed: u64,
         count: u64,
     ) -> Result<Outcome, Error> {
-        let (mut outcome, plan) = (Outcome::default(), self.plan);
+        let mut outcome = Outcome::default();
+        let plan = self.plan;
         let least = self.least_work(regression).unwrap_or_else(|reason| {
             outcome.missing_call = Some(reason);
             1
         });
         outcome.survived = if least == 1 { survived } else { 0 };
-        let (mut work, has_survived) = (least, self.has_survived);
-        for factor in FACTORS.into_iter().filter(|it| *it >= least.max(2)) {
+        let mut work = least;
+        let has_survived = self.has_survived;
+        for factor in FACTORS.into_iter().filter(|factor| *factor >= least.max(2)) {
             if outcome.survived >= needed || outcome.found.is_some() {
                 break;
             }
-            let (first, mut misses) = (outcome.longer.len() as u64, 0);
+            let first = outcome.longer.len() as u64;
+            let mut misses = 0;
             let plans = (first..).map(|index| nearby::longer(plan, factor, index));
             let limit = (MISSES_MAX * needed) as usize;
             outcome.found = self.find(plans.take(limit), 0.6, |result| {
@@ -139,7 +144,7 @@ impl Search<'_, '_> {
             })?;
         }
         if outcome.found.is_none() {
-            match plan.resend().filter(|it| it.request.is_some()) {
+            match plan.resend().filter(|resend| resend.request.is_some()) {
                 Some(resend) => self.vary_requests(resend, &mut outcome)?,
                 None => self.vary_faults(work, count, &mut outcome)?,
             }
@@ -170,7 +175,9 @@ impl Search<'_, '_> {
         range: Range<u64>,
         outcome: &mut Outcome,
     ) -> Result<Vec<u64>, Error> {
-        let (plan, optional, checker) = (self.plan, self.optional, self.checker);
+        let plan = self.plan;
+        let optional = self.optional;
+        let checker = self.checker;
         let variation = |index: u64| match work {
             1 => nearby::variation(plan, index),
             _ => {
@@ -180,11 +187,12 @@ impl Search<'_, '_> {
                 varied
             }
         };
-        let (mut kinds, mut indexes) = (Kinds::default(), Vec::from_iter(range.clone()));
+        let mut kinds = Kinds::default();
+        let mut indexes = Vec::from_iter(range.clone());
         let mut tested = Vec::new();
         for retry in 0..=RETRIES {
             let mut done = 0;
-            let plans = indexes.iter().map(|it| variation(*it));
+            let plans = indexes.iter().map(|index| variation(*index));
             outcome.found = self.find(plans, 1.0, |result| {
                 let is_decided = kinds.add(indexes[done], &result, checker);
                 outcome.variations += u64::from(is_decided);
@@ -200,7 +208,12 @@ impl Search<'_, '_> {
                 Some(_) => range.start / nearby::ROUND,
                 None => range.end.div_ceil(nearby::ROUND) + retry,
             };
-            indexes = Vec::from_iter(kinds.undecided.keys().map(|it| round * nearby::ROUND + it));
+            indexes = Vec::from_iter(
+                kinds
+                    .undecided
+                    .keys()
+                    .map(|kind| round * nearby::ROUND + kind),
+            );
             if outcome.found.is_some() || indexes.is_empty() {
                 break;
             }
@@ -229,7 +242,8 @@ impl Search<'_, '_> {
                 break;
             };
             let mut calls = regression.calls.iter();
-            let Some((call, path, count)) = calls.find(|it| survey.count(it.0, &it.1) < it.2)
+            let Some((call, path, count)) =
+                calls.find(|(call, path, count)| survey.count(*call, path) < *count)
             else {
                 return Ok(factor);
             };
@@ -252,15 +266,18 @@ impl Search<'_, '_> {
         share: f64,
         mut is_done: impl FnMut(RunResult) -> bool,
     ) -> Result<Option<(Variation, RunResult)>, Error> {
-        let (started, mut found) = (RefCell::new(VecDeque::new()), None);
-        let (systems, has_bug, plan) = (self.lab.executor.systems(), self.has_bug, self.plan);
-        let experiments = plans.map(|mut it| {
+        let started = RefCell::new(VecDeque::new());
+        let mut found = None;
+        let systems = self.lab.executor.systems();
+        let has_bug = self.has_bug;
+        let plan = self.plan;
+        let experiments = plans.map(|mut variation| {
             // Only the parser knows all that a system supports.
-            if systems.parse_plan(&it.plan.to_yaml_text()).is_err() {
-                it = nearby::longer(plan, 1, it.plan.world_seed() % nearby::FIRST);
+            if systems.parse_plan(&variation.plan.to_yaml_text()).is_err() {
+                variation = nearby::longer(plan, 1, variation.plan.world_seed() % nearby::FIRST);
             }
-            started.borrow_mut().push_back(it.clone());
-            Experiment::from(it.plan)
+            started.borrow_mut().push_back(variation.clone());
+            Experiment::from(variation.plan)
         });
         let budget = self.budget.share(share);
         self.lab
@@ -268,7 +285,7 @@ impl Search<'_, '_> {
                 let variation = started.borrow_mut().pop_front();
                 found = variation
                     .filter(|_| has_bug(&result))
-                    .map(|it| (it, result.clone()));
+                    .map(|variation| (variation, result.clone()));
                 is_done(result) || found.is_some()
             })?;
         Ok(found)

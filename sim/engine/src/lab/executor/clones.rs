@@ -66,10 +66,15 @@ pub(crate) struct Clones {
     pub(crate) on_disabled: OnceLock<fn(&str)>,
 }
 
+struct IdleTemplate {
+    key: String,
+    template: Template,
+}
+
 #[derive(Default)]
 struct Pool {
-    /// The templates that are not in use, with their keys. The most recently used is last.
-    idle: Vec<(String, Template)>,
+    /// The templates that are not in use. The most recently used is last.
+    idle: Vec<IdleTemplate>,
     /// The keys of the templates that are booting or in use.
     busy: Vec<String>,
     booting: usize,
@@ -81,7 +86,7 @@ struct Pool {
 impl Clones {
     pub(crate) fn is_enabled(&self) -> bool {
         self.why_disabled().is_none()
-            && std::env::var_os("SQUALL_CLONES").is_none_or(|it| it != "0")
+            && std::env::var_os("SQUALL_CLONES").is_none_or(|value| value != "0")
     }
 
     pub(crate) fn why_disabled(&self) -> Option<&str> {
@@ -132,7 +137,7 @@ impl Clones {
             false => SPARE_TEMPLATES,
         };
         let idle = self.acquire(&key, spare);
-        let mut template = match idle.map(|it| it.reach(&branch.plan)) {
+        let mut template = match idle.map(|template| template.reach(&branch.plan)) {
             Some(Some(template)) => Ok(template),
             unfit => {
                 self.pool().booting += usize::from(unfit.is_some());
@@ -157,7 +162,8 @@ impl Clones {
         if let Some(index) = pool.busy.iter().position(|other| *other == key) {
             pool.busy.remove(index);
         }
-        pool.idle.extend(template.map(|template| (key, template)));
+        pool.idle
+            .extend(template.map(|template| IdleTemplate { key, template }));
         if !self.is_enabled() {
             pool.idle.clear();
         }
@@ -171,7 +177,7 @@ impl Clones {
     /// Takes a template with this key, or returns `None` if the caller must [`boot`](Self::boot) one.
     /// In that case, only `spare` idle templates are kept.
     fn acquire(&self, key: &str, spare: usize) -> Option<Template> {
-        let find = |pool: &Pool| pool.idle.iter().rposition(|(other, _)| other == key);
+        let find = |pool: &Pool| pool.idle.iter().rposition(|idle| idle.key == key);
         let must_wait = |pool: &mut Pool| {
             find(pool).is_none()
                 && pool.busy.iter().any(|other| other == key)
@@ -181,7 +187,7 @@ impl Clones {
         let mut pool = pool.unwrap_or_else(PoisonError::into_inner);
         pool.busy.push(key.to_string());
         if let Some(index) = find(&pool) {
-            return Some(pool.idle.remove(index).1);
+            return Some(pool.idle.remove(index).template);
         }
         pool.booting += 1;
         let excess = pool.idle.len().saturating_sub(spare);

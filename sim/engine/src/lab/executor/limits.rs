@@ -34,8 +34,9 @@ const GRACE_MAX: Duration = Duration::from_secs(30);
 /// It may also exceed its memory limit by this fraction.
 const MEMORY_GRACE_DIVISOR: u64 = 4;
 
-/// A run is blocked if it gets less than the first duration of CPU time within the second.
-const BLOCKED: (Duration, Duration) = (Duration::from_millis(100), Duration::from_secs(10));
+/// A run is blocked if it gets less than this much CPU time within [`BLOCKED_PERIOD`].
+const BLOCKED_CPU: Duration = Duration::from_millis(100);
+const BLOCKED_PERIOD: Duration = Duration::from_secs(10);
 
 /// The most by which a loaded machine multiplies a time limit.
 const SLOWDOWN_MAX: u32 = 20;
@@ -54,9 +55,10 @@ pub struct Limits {
 impl Limits {
     /// Returns the time for which a run that has `waited` and uses `resident` bytes need not be measured.
     fn headroom(self, waited: Duration, resident: u64) -> Duration {
-        let to_fill =
-            |it: u64| Duration::from_secs_f64(it.saturating_sub(resident) as f64 / GROWTH_MAX);
-        let to_wait = self.wall_time.map(|it| it.saturating_sub(waited));
+        let to_fill = |limit: u64| {
+            Duration::from_secs_f64(limit.saturating_sub(resident) as f64 / GROWTH_MAX)
+        };
+        let to_wait = self.wall_time.map(|limit| limit.saturating_sub(waited));
         let times = [self.memory.map(to_fill), to_wait].into_iter().flatten();
         times.fold(MEASURE_INTERVAL_MAX, Duration::min)
     }
@@ -78,17 +80,24 @@ struct Clock {
 
 impl Clock {
     fn check(&mut self, limits: Limits, now: Times) -> Option<Exceeded> {
-        if now.cpu >= self.active.cpu + BLOCKED.0 {
+        if now.cpu >= self.active.cpu + BLOCKED_CPU {
             self.active = now;
         }
-        let limit = limits.wall_time.filter(|it| now.wall >= *it)?;
+        let limit = limits.wall_time.filter(|limit| now.wall >= *limit)?;
         let is_blocked =
-            now.wall >= self.active.wall + BLOCKED.1 || now.wall / SLOWDOWN_MAX >= limit;
+            now.wall >= self.active.wall + BLOCKED_PERIOD || now.wall / SLOWDOWN_MAX >= limit;
         (!limits.ignores_load || is_blocked || now.cpu >= limit).then(|| Exceeded {
             status: RunStatus::TimedOut,
             reason: format!("the run took longer than {limit:?}"),
         })
     }
+}
+
+/// A limit that a run has exceeded.
+struct Overrun {
+    limit: Exceeded,
+    /// The value of [`Meter::waited`] at which the run is killed.
+    end: Duration,
 }
 
 /// The resources that one run has used so far.
@@ -111,8 +120,7 @@ pub(super) struct Meter {
     cpu: Duration,
     /// The CPU time of the programs that it had kept from those runs.
     programs_cpu_at_start: Option<Duration>,
-    /// The limit that the run has exceeded, and the value of `waited` at which it is killed.
-    exceeded: Option<(Exceeded, Duration)>,
+    exceeded: Option<Overrun>,
 }
 
 impl Meter {
@@ -127,12 +135,14 @@ impl Meter {
     /// Fails with [`Error::Unfinished`] if the run must be killed. At a limit, it first calls `stop`,
     /// which returns whether the run will end by itself.
     pub(super) fn check(&mut self, stop: impl FnOnce(&Exceeded) -> bool) -> Result<(), Error> {
-        let (now, platform) = (unix_ms(), platform::current());
+        let now = unix_ms();
+        let platform = platform::current();
         let gap = Duration::from_millis(now.abs_diff(self.checked_ms));
         if gap < CHECK_INTERVAL {
             return Ok(());
         }
-        (self.checked_ms, self.waited) = (now, self.waited + gap.min(GAP_MAX));
+        self.checked_ms = now;
+        self.waited += gap.min(GAP_MAX);
         if self.waited < self.safe_until {
             return Ok(());
         }
@@ -142,7 +152,8 @@ impl Meter {
         if let Some(pid) = self.pid.filter(|_| self.limits != Limits::default())
             && self.waited >= self.listed_at + LIST_INTERVAL
         {
-            (self.programs, self.listed_at) = (platform.descendants(pid), self.waited);
+            self.programs = platform.descendants(pid);
+            self.listed_at = self.waited;
             if self.programs_cpu_at_start.is_none() {
                 self.programs_cpu_at_start = Some(self.programs_cpu());
             }
@@ -151,18 +162,20 @@ impl Meter {
             && let Some((limit, grace)) = self.find_exceeded()
         {
             let grace = if stop(&limit) { grace } else { Duration::ZERO };
-            self.exceeded = Some((limit, self.waited + grace));
+            let end = self.waited + grace;
+            self.exceeded = Some(Overrun { limit, end });
         }
-        let Some((limit, end)) = &self.exceeded else {
+        let Some(Overrun { limit, end }) = &self.exceeded else {
             // The programs must first be listed, so that their earlier CPU time is known.
             if self.programs_cpu_at_start.is_some() {
-                let resident = self.memory(&|it| platform.resident_bytes(it));
+                let resident = self.memory(&|pid| platform.resident_bytes(pid));
                 self.safe_until = self.waited + self.limits.headroom(self.waited, resident);
             }
             return Ok(());
         };
-        let most = (self.limits.memory).map(|it| it.saturating_add(it / MEMORY_GRACE_DIVISOR));
-        match self.waited >= *end || most.is_some_and(|it| self.exceeds_memory(it)) {
+        let most =
+            (self.limits.memory).map(|limit| limit.saturating_add(limit / MEMORY_GRACE_DIVISOR));
+        match self.waited >= *end || most.is_some_and(|limit| self.exceeds_memory(limit)) {
             true => Err(limit.clone().into_error(self.cpu_s())),
             false => Ok(()),
         }
@@ -170,13 +183,17 @@ impl Meter {
 
     /// Returns a limit that the run has exceeded, and the time that it gets to end.
     fn find_exceeded(&mut self) -> Option<(Exceeded, Duration)> {
-        if let Some(limit) = self.limits.wall_time.filter(|it| self.waited >= *it) {
-            let (wall, cpu) = (self.waited, self.total_cpu());
+        if let Some(limit) = self.limits.wall_time.filter(|limit| self.waited >= *limit) {
+            let wall = self.waited;
+            let cpu = self.total_cpu();
             if let Some(exceeded) = self.clock.check(self.limits, Times { wall, cpu }) {
                 return Some((exceeded, GRACE_MAX.min(limit / 2)));
             }
         }
-        let limit = self.limits.memory.filter(|it| self.exceeds_memory(*it))?;
+        let limit = self
+            .limits
+            .memory
+            .filter(|limit| self.exceeds_memory(*limit))?;
         let exceeded = Exceeded {
             status: RunStatus::OutOfMemory,
             reason: format!("the run used more than {} MiB", limit >> 20),
@@ -200,7 +217,7 @@ impl Meter {
 
     /// Returns whether the run has exceeded its memory limit.
     pub(super) fn is_out_of_memory(&self) -> bool {
-        (self.exceeded.iter()).any(|(it, _)| it.status == RunStatus::OutOfMemory)
+        (self.exceeded.iter()).any(|overrun| overrun.limit.status == RunStatus::OutOfMemory)
     }
 
     fn programs_cpu(&self) -> Duration {
@@ -231,7 +248,7 @@ impl Meter {
     fn memory(&self, measure: &dyn Fn(u32) -> Option<u64>) -> u64 {
         let own = self
             .pid
-            .and_then(|it| platform::current().resident_bytes(it));
+            .and_then(|pid| platform::current().resident_bytes(pid));
         own.unwrap_or(0) + (self.programs.iter().copied().filter_map(measure)).sum::<u64>()
     }
 }

@@ -43,7 +43,8 @@ impl Pool {
         work: impl Fn(T) -> R + Sync,
         mut done: impl FnMut(&mut S, R),
     ) {
-        let ((sender, results), work) = (mpsc::channel(), &work);
+        let (sender, results) = mpsc::channel();
+        let work = &work;
         std::thread::scope(|scope| {
             let mut running = 0;
             loop {
@@ -76,7 +77,8 @@ impl Pool {
         mut each: impl FnMut(R) -> ControlFlow<()>,
     ) -> Ended {
         let mut items = items.into_iter().enumerate().fuse();
-        let (mut early, mut delivered) = (BTreeMap::new(), 0);
+        let mut early = BTreeMap::new();
+        let mut delivered = 0;
         let next = |ended: &mut Ended| {
             let item = (*ended == Ended::Complete).then(|| items.next())??;
             if budget.is_spent() {
@@ -144,7 +146,8 @@ mod tests {
 
     #[test]
     fn a_slow_item_delays_no_other_and_results_keep_their_order() {
-        let (cancel, barrier) = (AtomicBool::new(false), Barrier::new(2));
+        let cancel = AtomicBool::new(false);
+        let barrier = Barrier::new(2);
         let budget = Budget::start(Duration::MAX, &cancel);
         // The first item cannot end until the last one has started.
         let result = stream(2, budget, (6, 9), |item| {

@@ -65,7 +65,7 @@ impl Handler {
 fn respond<T: Task>(json: &str, systems: &Systems) -> Result<String, Error> {
     let (terms, task): (Terms, T) = serde_json::from_str(json)
         .map_err(|error| Error::Usage(format!("invalid run request: {error}")))?;
-    let third_ms = (terms.time_limit).and_then(|it| u64::try_from(it.as_millis() / 3).ok());
+    let third_ms = (terms.time_limit).and_then(|limit| u64::try_from(limit.as_millis() / 3).ok());
     let deadline = unix_ms().saturating_add(third_ms.unwrap_or(u64::MAX));
     RERUN_DEADLINE_MS.store(deadline, Ordering::Relaxed);
     stop::begin_task();
@@ -173,7 +173,9 @@ fn fork_for_each_request(socket: &mut Socket, systems: &Systems) -> Result<Optio
         let child = child.ok_or_else(|| socket_error(io::Error::last_os_error()))?;
         let waited = rustix::io::retry_on_intr(|| waitpid(Some(child), WaitOptions::empty()));
         let status = waited.map_err(|error| socket_error(error.into()))?;
-        socket.send(Message::Exited(status.and_then(|(_, it)| it.exit_status())))?;
+        socket.send(Message::Exited(
+            status.and_then(|(_, status)| status.exit_status()),
+        ))?;
     }
     Ok(None)
 }

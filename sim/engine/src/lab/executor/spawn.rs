@@ -34,8 +34,10 @@ pub(super) fn enable_workers(systems: &Systems) {
 
 /// Fails with [`Error::WorkersNotEnabled`] unless this program can act as a worker process.
 pub(crate) fn require_workers() -> Result<(), Error> {
-    let enabled = WORKERS_ENABLED.load(Ordering::Relaxed);
-    enabled.then_some(()).ok_or(Error::WorkersNotEnabled)
+    if !WORKERS_ENABLED.load(Ordering::Relaxed) {
+        return Err(Error::WorkersNotEnabled);
+    }
+    Ok(())
 }
 
 /// Returns a command that starts this program as a worker in the given mode.

@@ -97,7 +97,8 @@ impl Worker {
         let (stderr, its_stderr) = io::pipe().map_err(failed)?;
         socket.set_nonblocking(true).map_err(failed)?;
         rustix::io::ioctl_fionbio(&stderr, true).map_err(|error| failed(error.into()))?;
-        let (is_contained, is_short_lived) = (options.is_contained, !options.holds_clusters);
+        let is_contained = options.is_contained;
+        let is_short_lived = !options.holds_clusters;
         let lines_dir = options.lines_dir.map(Path::to_path_buf);
         let spawn = move || {
             let mut command = worker_command(if forks { FORKING_MODE } else { FRESH_MODE })?;
@@ -118,7 +119,8 @@ impl Worker {
             command.spawn().map_err(failed)
         };
         // A worker dies with the thread that started it, and must outlive the thread of one run.
-        let ((started, process), (_parent, dropped)) = (mpsc::channel(), mpsc::channel());
+        let (started, process) = mpsc::channel();
+        let (_parent, dropped) = mpsc::channel();
         std::thread::spawn(move || _ = started.send(spawn()).map(|()| dropped.recv()));
         let process = process.recv().expect("starting a process does not panic")?;
         Ok(Worker {
@@ -152,30 +154,38 @@ impl Worker {
         &mut self,
         task: &T,
         terms: Terms,
-        (clones, observed): (&Clones, &Mutex<BTreeSet<String>>),
+        clones: &Clones,
+        observed: &Mutex<BTreeSet<String>>,
         options: WorkerOptions<'_>,
     ) -> Option<Result<T::Output, Error>> {
         if !terms.may_share {
             self.retire(options);
         }
-        let (mut meter, runs) = (Meter::start(options.limits), std::mem::take(&mut self.runs));
+        let mut meter = Meter::start(options.limits);
+        let runs = std::mem::take(&mut self.runs);
         self.stderr_tail.clear();
         let mut message = to_line(&(terms, task))
             .and_then(|json| self.send(&format!("{} {json}", T::NAME), &mut meter, options))
             .and_then(|()| self.receive(&mut meter, options));
         if let Ok(Message::Started(pid)) = message {
-            (meter.pid, self.can_stop) = (Some(pid), task.can_stop());
+            meter.pid = Some(pid);
+            self.can_stop = task.can_stop();
             message = self.receive(&mut meter, options);
-            (self.can_stop, self.is_out_of_memory) = (false, meter.is_out_of_memory());
+            self.can_stop = false;
+            self.is_out_of_memory = meter.is_out_of_memory();
         }
         let ending = match message {
             Ok(Message::Done(reply)) => {
-                (self.runs, self.cpu_s) = (runs + 1, self.cpu_s + reply.cpu_s);
+                self.runs = runs + 1;
+                self.cpu_s += reply.cpu_s;
                 add_worker_cpu_s(reply.cpu_s);
                 work::charge(reply.work);
                 inputs::extend(reply.inputs.iter().cloned());
                 (observed.lock().unwrap_or_else(PoisonError::into_inner)).extend(reply.inputs);
-                reply.cannot_clone.iter().for_each(|it| clones.disable(it));
+                reply
+                    .cannot_clone
+                    .iter()
+                    .for_each(|reason| clones.disable(reason));
                 // Memory left over from earlier runs must not use up much of the next run's limit.
                 let bytes = REUSE_BYTES.min(options.limits.memory.unwrap_or(u64::MAX) / 4);
                 let resident = meter
@@ -186,7 +196,8 @@ impl Worker {
                 } else {
                     RUNS_PER_PROCESS
                 };
-                let is_young = self.runs < runs_max && resident.is_some_and(|it| it < bytes);
+                let is_young =
+                    self.runs < runs_max && resident.is_some_and(|resident| resident < bytes);
                 let is_clean = terms.may_share && reply.result.as_ref().is_ok_and(T::is_clean);
                 if !(is_clean && (is_young || reply.has_template)) {
                     self.retire(options);
@@ -338,15 +349,16 @@ impl Worker {
         let line = to_line(limit).map(|json| format!("{}{json}", stop::PREFIX));
         self.can_stop
             && is_conclusive
-            && line.is_ok_and(|it| self.socket.get_mut().write_all(it.as_bytes()).is_ok())
+            && line.is_ok_and(|line| self.socket.get_mut().write_all(line.as_bytes()).is_ok())
     }
 
     /// Reads what the pipe of standard error holds now.
     fn read_stderr(&mut self, options: WorkerOptions<'_>) {
         const PIPE_BYTES_MAX: u64 = 1 << 20;
-        let (Some(pipe), tail) = (&self.stderr, &mut self.stderr_tail) else {
+        let Some(pipe) = &self.stderr else {
             return;
         };
+        let tail = &mut self.stderr_tail;
         tail.drain(..tail.len().saturating_sub(STDERR_BYTES));
         let start = tail.len();
         if let Ok(0) = pipe.take(PIPE_BYTES_MAX).read_to_end(tail) {

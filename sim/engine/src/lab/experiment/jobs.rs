@@ -26,20 +26,26 @@ pub(crate) fn occurs(
     target: &Target,
     experiment: &Experiment,
 ) -> Result<bool, Error> {
-    let job = DetectJob(target.clone(), experiment.change.clone());
+    let job = DetectJob {
+        target: target.clone(),
+        change: experiment.change.clone(),
+    };
     executor.run(job, &experiment.plan)
 }
 
 /// The job of [`occurs`]. It ends the run as soon as the answer is known.
 #[derive(Serialize, Deserialize)]
-pub(crate) struct DetectJob(Target, Change);
+pub(crate) struct DetectJob {
+    target: Target,
+    change: Change,
+}
 
 impl Job for DetectJob {
     const NAME: &'static str = "detect";
     type Output = bool;
 
     fn execute(self, plan: &Plan, systems: &Systems) -> Result<bool, Error> {
-        let DetectJob(target, change) = self;
+        let DetectJob { target, change } = self;
         Ok(target.detect(plan, &change, systems)?.is_some())
     }
 }
@@ -51,7 +57,8 @@ pub(crate) fn find_failure(
     plan: &Plan,
     selection: Selection,
 ) -> Result<Option<(Failure, History)>, Error> {
-    let (job, own) = (FindFailureJob(selection.clone()), FindFailureJob(selection));
+    let job = FindFailureJob(selection.clone());
+    let own = FindFailureJob(selection);
     // Without a worker, the history need not be encoded and decoded.
     if let Some(found) = executor.in_process(plan, move |plan, systems| own.find(plan, systems)) {
         return found;
@@ -98,8 +105,8 @@ pub fn may_test_startup(plan: &Plan) -> bool {
 pub(crate) fn failed_waits(report: &squall_report::RunReport) -> impl Iterator<Item = String> {
     let missed = report.facts.missed.iter();
     missed
-        .filter(|it| it.kind == squall_scenario::WAIT_KIND)
-        .map(|it| it.id.clone())
+        .filter(|fault| fault.kind == squall_scenario::WAIT_KIND)
+        .map(|fault| fault.id.clone())
 }
 
 /// Returns the result of a run of a plan that is known to have exposed a bug. Its `named` field also
@@ -130,7 +137,8 @@ impl OwnRun {
         let observe = || -> io::Result<String> {
             let calls = tempfile::NamedTempFile::new()?;
             recording.write_calls(calls.path())?;
-            let (pack, mut hasher) = (&checked.pack, Sha256::new());
+            let pack = &checked.pack;
+            let mut hasher = Sha256::new();
             let environment = inputs::environment(std::iter::once(pack));
             serde_json::to_writer(&mut hasher, &(&checked.run.digest, environment))?;
             io::copy(&mut fs::File::open(calls.path())?, &mut hasher)?;
@@ -159,8 +167,10 @@ impl OwnRun {
 
     /// Returns a hash that identifies this run of `plan`, and the build that made it.
     pub(super) fn identity(&self, plan: &Plan) -> Option<String> {
-        let (observed, build) = (self.observed.as_ref()?, &build_info::current().fingerprint);
-        let (lock, plan) = (build_info::LOCK_HASH, plan.to_yaml_text());
+        let observed = self.observed.as_ref()?;
+        let build = &build_info::current().fingerprint;
+        let lock = build_info::LOCK_HASH;
+        let plan = plan.to_yaml_text();
         let all = format!("{observed} {build} {lock} {plan}");
         Some(hex::encode(Sha256::digest(all)))
     }
@@ -237,7 +247,8 @@ impl Job for ResultJob {
         if self.finds_later {
             add_later_violations(&mut run.result, &checked, THOROUGH);
         }
-        (run.result.cpu_s, run.result.work) = (job_cpu_s(run.result.cpu_s), spent.own);
+        run.result.cpu_s = job_cpu_s(run.result.cpu_s);
+        run.result.work = spent.own;
         Ok(run)
     }
 }

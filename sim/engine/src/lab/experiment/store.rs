@@ -65,7 +65,9 @@ impl Store {
             hasher.update(format!("{line}\n"));
         }
         // A plan may have been written to a device or a descriptor.
-        let is_file = plan.symlink_metadata().is_ok_and(|it| it.is_file());
+        let is_file = plan
+            .symlink_metadata()
+            .is_ok_and(|metadata| metadata.is_file());
         Store {
             format: FORMAT,
             plan_sha256: hex::encode(hasher.finalize()),
@@ -79,7 +81,8 @@ impl Store {
     /// Reads the store of the plan file `plan`, whose text is `source`. It is empty if the plan has
     /// been edited. Only a plan of a saved run gets a store that it did not have.
     pub(crate) fn open(plan: &Path, source: &str) -> Result<Store, Error> {
-        let (mut empty, path) = (Store::create(plan, source), path_for(plan));
+        let mut empty = Store::create(plan, source);
+        let path = path_for(plan);
         if !path.is_file() {
             empty.path.take_if(|_| SavedRun::of_plan(plan).is_none());
             return Ok(empty);
@@ -92,7 +95,10 @@ impl Store {
         let text = squall_input::read_text(&path, squall_scenario::yaml::SOURCE_MAX as u64);
         let text = text.map_err(|error| Error::invalid_file(&path, error.with_position()))?;
         let json: serde_json::Value = serde_json::from_str(&text).map_err(invalid)?;
-        if json["format"].as_u64().is_some_and(|it| it > FORMAT) {
+        if json["format"]
+            .as_u64()
+            .is_some_and(|format| format > FORMAT)
+        {
             return Err(Error::NewerFormat { path });
         }
         let mut store: Store = serde_json::from_value(json).map_err(invalid)?;
@@ -160,7 +166,7 @@ impl Store {
             let mut keys = inputs::all();
             for old in self
                 .samples
-                .extract_if(.., |it| it.sample.timings == sample.timings)
+                .extract_if(.., |stored| stored.sample.timings == sample.timings)
             {
                 keys.extend(old.inputs.keys().cloned());
             }
@@ -194,7 +200,9 @@ pub(super) mod records {
     use squall_report::RunResult;
 
     pub(crate) fn serialize<S: Serializer>(all: &[RunResult], to: S) -> Result<S::Ok, S::Error> {
-        let records = all.iter().map(|it| serde_json::from_str(&it.to_line()));
+        let records = all
+            .iter()
+            .map(|result| serde_json::from_str(&result.to_line()));
         let records: Vec<Value> = Result::from_iter(records).map_err(S::Error::custom)?;
         records.serialize(to)
     }
@@ -203,7 +211,7 @@ pub(super) mod records {
         from: D,
     ) -> Result<Vec<RunResult>, D::Error> {
         let records = Vec::<Value>::deserialize(from)?.into_iter();
-        let results = records.map(|it| RunResult::from_line(it.to_string().as_bytes()));
+        let results = records.map(|record| RunResult::from_line(record.to_string().as_bytes()));
         Result::from_iter(results).map_err(D::Error::custom)
     }
 }

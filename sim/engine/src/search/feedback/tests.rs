@@ -21,7 +21,7 @@ fn outliner(chains: &str) -> Outliner {
          swarm: {{ chains: {chains}, feedback: true }}\n\
          calibration: {{ startup: 1s, latency: 20ms, restart: 1s, calls_per_operation: 30, sites: [{sites}] }}"
     );
-    Outliner::new(parse("x", &text).unwrap_or_else(|it| panic!("{it}")))
+    Outliner::new(parse("x", &text).unwrap_or_else(|error| panic!("{error}")))
 }
 
 /// Returns the result of a run in which every trigger fired.
@@ -29,9 +29,10 @@ fn result(seed: u64, outline: &Outline, fails: bool) -> RunResult {
     let mut result =
         RunResult::without_verdict("x", &seed.to_string(), RunStatus::Crashed, String::new());
     if !fails {
-        (result.verdict, result.findings) = (RunStatus::Valid, vec![]);
+        result.verdict = RunStatus::Valid;
+        result.findings = vec![];
     }
-    for trigger in outline.aims.iter().filter_map(|it| it.trigger) {
+    for trigger in outline.aims.iter().filter_map(|aim| aim.trigger) {
         result.note_goal(GoalKind::Trigger, &trigger_name(trigger), 1);
     }
     result
@@ -56,7 +57,10 @@ fn consecutive(chains: &str, runs: u64) -> Vec<Outline> {
 }
 
 fn loses_power(outline: &Outline) -> bool {
-    outline.features.iter().any(|it| it.contains(POWER_LOSS))
+    outline
+        .features
+        .iter()
+        .any(|feature| feature.contains(POWER_LOSS))
 }
 
 #[test]
@@ -66,13 +70,15 @@ fn the_cases_of_a_stack_keep_their_share_from_the_start() {
     let mut binary = BinarySystem::new("shop", service.name);
     binary
         .roles
-        .extend(["web", "db"].map(|it| NodeRole::new(it, Some(1), it == "web")));
+        .extend(["web", "db"].map(|name| NodeRole::new(name, Some(1), name == "web")));
     let text = "format: 1\nname: x\nduration: 10m\nworkloads: [notes: {}]\n\
         swarm: { chains: all, feedback: true }\n\
         calibration: { startup: 1s, latency: 20ms, restart: 1s, dependencies: [{ caller: web, callee: db }] }";
     let services = vec![Arc::new(service)];
     let scenario = parse_for_binaries("x", text, &Vocabulary { services }, &Arc::new(binary));
-    let mut feedback = Feedback::new(Outliner::new(scenario.unwrap_or_else(|it| panic!("{it}"))));
+    let mut feedback = Feedback::new(Outliner::new(
+        scenario.unwrap_or_else(|error| panic!("{error}")),
+    ));
     let seeds = Vec::from_iter((0..12).map(|number| feedback.choose(number)));
     let chains = Vec::from_iter(
         seeds
@@ -81,45 +87,46 @@ fn the_cases_of_a_stack_keep_their_share_from_the_start() {
     );
     let cases = chains
         .iter()
-        .filter(|it| ["dependency", "between-calls"].contains(it));
+        .filter(|chain| ["dependency", "between-calls"].contains(chain));
     assert!(cases.count() >= 7, "{chains:?}");
 }
 
 #[test]
 fn every_chain_and_every_site_has_an_early_turn() {
     let sites = |runs: &[Outline]| {
-        let places = runs.iter().flat_map(|it| &it.aims).map(|it| &it.parts[0]);
-        BTreeSet::from_iter(places.filter(|it| it.contains("file-"))).len()
+        let places = runs
+            .iter()
+            .flat_map(|run| &run.aims)
+            .map(|aim| &aim.parts[0]);
+        BTreeSet::from_iter(places.filter(|place| place.contains("file-"))).len()
     };
-    let (guided, chains) = (search("all", 80, |_| false), outliner("all").chains().len());
+    let guided = search("all", 80, |_| false);
+    let chains = outliner("all").chains().len();
     assert_eq!(
-        BTreeSet::from_iter(guided[..chains].iter().map(|it| it.chain)).len(),
+        BTreeSet::from_iter(guided[..chains].iter().map(|run| run.chain)).len(),
         chains
     );
-    let early = (sites(&guided[..40]), sites(&consecutive("all", 40)));
-    assert!(early.0 > early.1, "{early:?}");
+    let guided_sites = sites(&guided[..40]);
+    let plain_sites = sites(&consecutive("all", 40));
+    assert!(guided_sites > plain_sites, "{guided_sites}, {plain_sites}");
     assert_eq!(sites(&guided), SITES);
 }
 
 #[test]
 fn a_failure_that_needs_a_power_loss_is_repeated_less_but_not_never() {
     let chains = "[crash-at-call, disk-error]";
-    let count = |runs: Vec<Outline>| runs[10..].iter().filter(|it| loses_power(it)).count();
-    let (guided, plain) = (
-        count(search(chains, 50, loses_power)),
-        count(consecutive(chains, 50)),
-    );
+    let count = |runs: Vec<Outline>| runs[10..].iter().filter(|run| loses_power(run)).count();
+    let guided = count(search(chains, 50, loses_power));
+    let plain = count(consecutive(chains, 50));
     assert!(guided > 0 && guided * 2 < plain, "{guided} and {plain}");
 }
 
 #[test]
 fn a_chain_of_long_runs_gets_fewer_of_them() {
     let chains = "[soak, late-messages]";
-    let soaks = |runs: Vec<Outline>| runs.iter().filter(|it| it.chain == "soak").count();
-    let (guided, plain) = (
-        soaks(search(chains, 60, |_| false)),
-        soaks(consecutive(chains, 60)),
-    );
+    let soaks = |runs: Vec<Outline>| runs.iter().filter(|run| run.chain == "soak").count();
+    let guided = soaks(search(chains, 60, |_| false));
+    let plain = soaks(consecutive(chains, 60));
     assert!(guided > 2 && guided * 4 < plain * 3, "{guided} and {plain}");
 }
 
@@ -133,7 +140,8 @@ fn a_missed_aim_is_preferred_until_it_seems_unreachable() {
 #[test]
 fn a_resumed_search_continues_as_the_original_would() {
     let start = || Feedback::new(outliner("all"));
-    let (mut original, mut resumed) = (start(), start());
+    let mut original = start();
+    let mut resumed = start();
     for number in 0..12 {
         let seed = original.choose(number);
         let outline = original.outliner.outline(seed);
@@ -149,10 +157,8 @@ fn a_resumed_search_continues_as_the_original_would() {
 #[test]
 fn the_seeds_do_not_depend_on_how_many_runs_are_in_progress() {
     let seeds = |jobs: usize| {
-        let (mut feedback, mut running) = (
-            Feedback::new(outliner("[crash-at-call, disk-error]")),
-            vec![],
-        );
+        let mut feedback = Feedback::new(outliner("[crash-at-call, disk-error]"));
+        let mut running = vec![];
         let choose = |number| {
             // The latest runs end first.
             while running.len() >= jobs || !feedback.can_choose() {

@@ -13,8 +13,13 @@ use std::{
     sync::mpsc::{SyncSender, sync_channel},
 };
 
-/// Lines of a record file, each with its parsed record.
-type Batch = Vec<(Vec<u8>, RunResult)>;
+/// A line of a record file, with its parsed record.
+struct ParsedLine {
+    line: Vec<u8>,
+    record: RunResult,
+}
+
+type Batch = Vec<ParsedLine>;
 
 /// The number of records that the parsing thread sends at once.
 const BATCH_SIZE: usize = 256;
@@ -35,11 +40,17 @@ pub(super) fn copy_sweep(
         let mut files = input.record_files.iter();
         let parser = scope.spawn(move || files.try_for_each(|file| send_records(file, &sender)));
         let mut count = 0;
-        for (mut line, mut record) in batches.iter().flatten() {
+        for parsed in batches.iter().flatten() {
+            let ParsedLine {
+                mut line,
+                mut record,
+            } = parsed;
             count += 1;
             let is_upgraded = legacy::upgrade(&mut record, &line, &input.manifest.scenarios);
             let earlier = || sweep.failure(&record.scenario, &record.seed);
-            if listings_differ && earlier().is_some_and(|it| it.fingerprint == record.fingerprint) {
+            if listings_differ
+                && earlier().is_some_and(|earlier| earlier.fingerprint == record.fingerprint)
+            {
                 continue;
             }
             let new_dir = copy_saved_run(&record, input, dir)?;
@@ -76,7 +87,7 @@ fn send_records(path: &Path, sender: &SyncSender<Batch>) -> Result<(), Error> {
             return Ok(());
         }
         if let Some(record) = parse_record(&line, path)? {
-            batch.push((line, record));
+            batch.push(ParsedLine { line, record });
         }
         if batch.len() == BATCH_SIZE && sender.send(std::mem::take(&mut batch)).is_err() {
             return Ok(());
@@ -103,7 +114,8 @@ fn copy_saved_run(
         return Ok(None);
     }
     let relative = Path::new(&record.scenario).join(name);
-    let (from, to) = (input.dir.join(&relative), target.join(&relative));
+    let from = input.dir.join(&relative);
+    let to = target.join(&relative);
     let new_dir = to.display().to_string();
     if from.is_dir() && !to.exists() {
         copy_dir(&from, &to, &input.manifest.system_options).map_err(Error::io(&to))?;
@@ -118,8 +130,10 @@ fn copy_dir(from: &Path, to: &Path, system_options: &[(String, String)]) -> io::
     let replay = CommandLine::replay(to).with_recorded_system(system_options);
     for entry in fs::read_dir(from)? {
         let entry = entry?;
-        let (name, file_type) = (entry.file_name(), entry.file_type()?);
-        let (source, target) = (entry.path(), to.join(&name));
+        let name = entry.file_name();
+        let file_type = entry.file_type()?;
+        let source = entry.path();
+        let target = to.join(&name);
         if file_type.is_dir() {
             copy_dir(&source, &target, system_options)?;
         } else if file_type.is_file() && (name == "report.txt" || name == "report.html") {

@@ -45,7 +45,8 @@ pub(super) fn load_all(
     paths: &[PathBuf],
     trust_commit: bool,
 ) -> Result<(Vec<InputSweep>, Vec<TempDir>), Error> {
-    let (mut dirs, mut extracted) = (Vec::new(), Vec::new());
+    let mut dirs = Vec::new();
+    let mut extracted = Vec::new();
     for path in paths {
         let found = if !path.is_dir() {
             let archive = unzip(path)?;
@@ -90,7 +91,8 @@ pub(super) fn observed_by_all(
     sweeps: &[InputSweep],
     on_event: OnEvent<'_>,
 ) -> Result<Record, Error> {
-    let (mut all, records) = (Record::default(), records_of(sweeps));
+    let mut all = Record::default();
+    let records = records_of(sweeps);
     for (index, sweep) in sweeps.iter().enumerate() {
         let mut unsettled = Changes::between(&sweep.observed, &sweep.observed, Scope::Checkout);
         unsettled.take_listings(&[&sweep.observed]);
@@ -103,7 +105,7 @@ pub(super) fn observed_by_all(
         let listings = changes.take_listings(&records);
         if !changes.is_empty() {
             let mut earlier = sweeps[..index].iter();
-            earlier.try_for_each(|it| require_same_inputs(it, sweep, &records))?;
+            earlier.try_for_each(|other| require_same_inputs(other, sweep, &records))?;
         }
         all.include(&sweep.observed);
         listings.add_versions_to(&mut all);
@@ -119,7 +121,7 @@ pub(super) fn observed_by_all(
 }
 
 fn records_of(sweeps: &[InputSweep]) -> Vec<&Record> {
-    sweeps.iter().map(|it| &it.observed).collect()
+    sweeps.iter().map(|sweep| &sweep.observed).collect()
 }
 
 /// Compares two sweeps. A name counts if a run of any of the `records` has used it.
@@ -205,7 +207,8 @@ fn difference(a: &Manifest, b: &Manifest, trust_commit: bool) -> Option<ShardDif
 
 impl InputSweep {
     fn read(dir: PathBuf) -> Result<InputSweep, Error> {
-        let (manifest, record_files) = (Manifest::read(&dir)?, record_files(&dir)?);
+        let manifest = Manifest::read(&dir)?;
+        let record_files = record_files(&dir)?;
         let mut first_record = String::new();
         if let Some(path) = record_files.first() {
             let file = File::open(path).map_err(Error::io(path))?;

@@ -40,8 +40,8 @@ pub(super) fn run(all: &[Loaded<'_>], terms: &Terms<'_>) -> Result<SuiteOutcome,
     // In a whole project, some binaries have no tests.
     let counted = programs
         .iter()
-        .filter(|it| terms.has_one_program || !it.outcome.is_idle);
-    let exit = combined_exit(counted.map(|it| it.outcome.exit));
+        .filter(|program| terms.has_one_program || !program.outcome.is_idle);
+    let exit = combined_exit(counted.map(|program| program.outcome.exit));
     Ok(SuiteOutcome {
         exit: exit.unwrap_or(Exit::Inconclusive),
         programs,
@@ -56,7 +56,8 @@ fn run_program(
     options: &SweepOptions,
     terms: &Terms<'_>,
 ) -> Result<ProgramOutcome, Error> {
-    let (files, systems) = (program.files, &program.systems);
+    let files = program.files;
+    let systems = &program.systems;
     let Terms {
         run,
         cancel,
@@ -114,7 +115,7 @@ fn run_program(
     let mut summary = files.describe_search(&second.sweep);
     summary.extend(
         run.shard
-            .map(|it| format!("; shard {} of {}", it.index(), it.count())),
+            .map(|shard| format!("; shard {} of {}", shard.index(), shard.count())),
     );
     files.conclude(second, summary, terms, systems)
 }
@@ -139,13 +140,11 @@ impl TestFiles {
 
     fn describe_search(&self, sweep: &Sweep) -> String {
         let [schedules, crashes] =
-            [SCHEDULES, CRASHES].map(|it| sweep.runs_of(&self.scenario_name(it)));
+            [SCHEDULES, CRASHES].map(|kind| sweep.runs_of(&self.scenario_name(kind)));
         let mut parts = Vec::new();
         if let Some((covered, total)) = sweep.covered_crash_points(&self.scenario_name(CRASHES)) {
-            let (points, states) = (
-                plural(total, "crash point"),
-                plural(self.command.states as usize, "disk state"),
-            );
+            let points = plural(total, "crash point");
+            let states = plural(self.command.states as usize, "disk state");
             parts.push(match sweep.failures().is_empty() {
                 true => format!("covered {covered} of {points}, {states} each"),
                 false => format!("{} at {points}", plural(crashes, "run")),
@@ -197,17 +196,19 @@ impl TestFiles {
             sweep
                 .bugs()
                 .iter()
-                .map(|it| describe_failure(&sweep, it, systems) + "\n"),
+                .map(|bug| describe_failure(&sweep, bug, systems) + "\n"),
         );
         let rerun = empty
             .filter(|_| !has_no_tests)
-            .and_then(|it| sweep.rerun_command(&it));
-        text.extend(rerun.map(|it| format!("A run has no result. To repeat it:\n  {it}\n")));
+            .and_then(|record| sweep.rerun_command(&record));
+        text.extend(
+            rerun.map(|command| format!("A run has no result. To repeat it:\n  {command}\n")),
+        );
         text.extend(sweep.describe_assertions());
         text.extend(self.unused_regressions()?);
         // The summary already states it if every run failed or tested nothing.
         let notice = sweep.no_pass_notice().filter(|_| sweep.known_runs() > 0);
-        text.extend(notice.map(|it| it + "\n"));
+        text.extend(notice.map(|notice| notice + "\n"));
         let word = match exit {
             _ if has_no_tests && !terms.has_one_program => "SKIP",
             Exit::Ok => "PASS",
@@ -220,7 +221,7 @@ impl TestFiles {
                 .context
                 .incomplete
                 .iter()
-                .map(|it| format!("; {}", escape_line(it))),
+                .map(|reason| format!("; {}", escape_line(reason))),
         );
         text += &format!("{word}  {}: {summary}{reason}\n", self.label());
         let outcome = TestOutcome {
@@ -240,7 +241,9 @@ impl TestFiles {
 
 fn has_violation(sweep: &Sweep) -> bool {
     let failures = sweep.failures();
-    failures.iter().any(|it| it.verdict == RunStatus::Invalid)
+    failures
+        .iter()
+        .any(|record| record.verdict == RunStatus::Invalid)
 }
 
 fn stalled_runs(sweep: &Sweep) -> usize {
@@ -249,7 +252,8 @@ fn stalled_runs(sweep: &Sweep) -> usize {
 }
 
 fn describe_undisturbed(outcome: &SweepOutcome) -> String {
-    let (failed, runs) = (outcome.sweep.failures().len(), outcome.sweep.runs());
+    let failed = outcome.sweep.failures().len();
+    let runs = outcome.sweep.runs();
     let summary = format!(
         "{failed} of {} failed even without stalls or crashes",
         plural(runs, "run")

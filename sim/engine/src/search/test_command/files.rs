@@ -76,15 +76,19 @@ impl TestCommand {
         let kept = Vec::from_iter(regressions.iter().filter_map(system_of));
         let shell = Shell::read(self, &current);
         let mut all: Vec<TestFiles> = Vec::new();
-        let (whole, single_tests) = (Program::of(&self.words, &current)?, self.check.is_none());
+        let whole = Program::of(&self.words, &current)?;
+        let single_tests = self.check.is_none();
         let has_race_runs = self.seeds.end.saturating_sub(self.seeds.start) >= RACE_DIVISOR
-            || kept.iter().any(|it| it.ends_with("-race"));
+            || kept.iter().any(|name| name.ends_with("-race"));
         let race = with_race && single_tests && has_race_runs;
         for mut program in build::build(&whole, Wanted { single_tests, race }, scratch.path())? {
             program.require_tests()?;
             let mut name = self.system_name(&program, &kept);
             // A crate's library and its binary have the same name.
-            let twins = all.iter().filter(|it| it.name.starts_with(&name)).count();
+            let twins = all
+                .iter()
+                .filter(|other| other.name.starts_with(&name))
+                .count();
             name.extend((twins > 0).then(|| format!("-{}", twins + 1)));
             if ["make", "gmake", "cargo"].contains(&whole.label()) {
                 withhold_credentials(&mut program, self);
@@ -99,7 +103,7 @@ impl TestCommand {
             all.push(files);
         }
         let name = self.system_name(&whole, &kept);
-        if single_tests && kept.contains(&name) && all.iter().all(|it| it.name != name) {
+        if single_tests && kept.contains(&name) && all.iter().all(|other| other.name != name) {
             all.push(TestFiles {
                 has_only_regressions: true,
                 ..self.write_program(&whole, name, &shell, reports)?
@@ -123,7 +127,7 @@ impl TestCommand {
             variables,
             name,
             runner: self.check.is_none().then(|| program.runner()).flatten(),
-            cases: program.cases.iter().map(|it| it.0.clone()).collect(),
+            cases: program.cases.iter().map(|case| case.name.clone()).collect(),
             skipped: program.skipped.clone(),
             shares_process: !program.isolates_tests,
             race: None,
@@ -152,7 +156,7 @@ impl TestCommand {
         secrets.for_each(|(_, value)| value.clear());
         match kept.iter().any(|name| name.starts_with(&literal)) {
             true => literal,
-            false => public.hashed_name(program, &|it| in_copy(it, project_root(&program.dir))),
+            false => public.hashed_name(program, &|path| in_copy(path, project_root(&program.dir))),
         }
     }
 
@@ -161,8 +165,8 @@ impl TestCommand {
         let times = [self.timeout, self.max_stall].map(format_duration);
         let binary = self.words[0]
             .rsplit_once('/')
-            .map(|it| it.0)
-            .filter(|it| !it.starts_with('/'));
+            .map(|(dir, _)| dir)
+            .filter(|dir| !dir.starts_with('/'));
         let key = json!([
             binary,
             Vec::from_iter(self.words[1..].iter().map(portable)),
@@ -171,7 +175,7 @@ impl TestCommand {
             self.prepare.as_ref().map(portable),
             self.env
                 .iter()
-                .map(|(name, it)| (name, portable(it)))
+                .map(|(name, value)| (name, portable(value)))
                 .collect_map(),
             self.is_like_ext4,
             times
@@ -230,7 +234,7 @@ fn shell_words(text: &str, dir: &Path, base: &Path) -> Vec<String> {
     match words
         .next()
         .filter(|_| is_simple)
-        .and_then(|it| locate(it, dir, base).ok())
+        .and_then(|word| locate(word, dir, base).ok())
     {
         Some(program) => [program].into_iter().chain(words.map(portable)).collect(),
         None => vec![
@@ -247,7 +251,7 @@ fn to_yaml(document: &Value) -> String {
         .as_object()
         .into_iter()
         .flatten()
-        .filter(|it| !it.1.is_null());
+        .filter(|(_, value)| !value.is_null());
     let text = String::from_iter(entries.map(|(key, value)| format!("{key}: {value}\n")));
     let escape = |c: char| match c {
         '\x7f'..='\u{ffff}' if !c.is_alphanumeric() => format!("\\u{:04x}", u32::from(c)),
@@ -303,7 +307,8 @@ impl TestFiles {
     }
 
     fn system(&self, program: &Program, reports: &Path) -> Result<Value, Error> {
-        let (command, root) = (&self.command, project_root(&program.dir));
+        let command = &self.command;
+        let root = project_root(&program.dir);
         let base = self.dir.canonicalize().map_err(Error::io(&self.dir))?;
         let binary = match program.copy {
             Some(_) => format!("./{}", self.label),
@@ -321,13 +326,17 @@ impl TestFiles {
             .into_iter()
             .chain(given)
             .map(|(name, value)| (name.to_string(), portable(value).into()));
-        let cases = program.cases.iter().map(|(name, args)| {
-            json!({ "name": name, "args": Vec::from_iter(args.iter().map(|it| in_copy(it, root))) })
-});
-        let outputs = ["runs", "tests", "latest"].map(|it| reports.join(it));
-        let excluded = outputs.iter().filter_map(|it| relative(it, root));
+        let cases = program.cases.iter().map(|case| {
+            let args = Vec::from_iter(case.args.iter().map(|arg| in_copy(arg, root)));
+            json!({ "name": case.name, "args": args })
+        });
+        let outputs = ["runs", "tests", "latest"].map(|name| reports.join(name));
+        let excluded = outputs.iter().filter_map(|output| relative(output, root));
         let mut mounts = Map::new();
-        let libraries = program.libraries.iter().filter(|it| !is_system(it));
+        let libraries = program
+            .libraries
+            .iter()
+            .filter(|library| !is_system(library));
         for path in command.mounts.iter().chain(libraries) {
             let real = path.canonicalize().map_err(Error::io(path))?;
             if is_in_project(&real, root) {
@@ -342,15 +351,15 @@ impl TestFiles {
                 mounts.insert(at, source.clone().into());
             }
         }
-        let python = python_of(program).map(|it| match is_in_project(&it, root) {
-            true => between(&base, &it),
-            false => text_of(&it),
+        let python = python_of(program).map(|python| match is_in_project(&python, root) {
+            true => between(&base, &python),
+            false => text_of(&python),
         });
         let mut system = json!({
             "format": 1,
             "name": self.name,
             "binary": binary,
-            "args": Vec::from_iter(program.args.iter().map(|it| portable(it))),
+            "args": Vec::from_iter(program.args.iter().map(|arg| portable(arg))),
             "env": Map::from_iter(env),
             "mounts": mounts,
             "cpus": 4,
@@ -366,7 +375,7 @@ impl TestFiles {
                 "max_stall": format_duration(command.max_stall),
             },
             "prepare": command.prepare.as_ref().map(run),
-            "checks": command.check.as_ref().map(|it| json!({ "check": run(it) })),
+            "checks": command.check.as_ref().map(|check| json!({ "check": run(check) })),
             // Tests crash their children on purpose, and report the result in their exit code.
             "expected_failures": [{ "kind": "child-crash" }],
         });

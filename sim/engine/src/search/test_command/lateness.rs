@@ -31,7 +31,7 @@ pub(super) enum Purpose {
 }
 
 /// Returns the request for a late `seed`, without its lateness.
-fn punctual((scenario, places): (&LoadedScenario, &Places), seed: u64) -> Request {
+fn punctual(scenario: &LoadedScenario, places: &Places, seed: u64) -> Request {
     let mut changed = LoadedScenario {
         scenario: scenario.scenario.clone(),
         source: scenario.source.clone(),
@@ -41,7 +41,8 @@ fn punctual((scenario, places): (&LoadedScenario, &Places), seed: u64) -> Reques
 }
 
 fn may_be_excused(run: &SeedRun) -> bool {
-    let is_bug = |it: &RunFinding| NEVER_EXCUSED.iter().any(|kind| kind.name() == it.kind);
+    let is_bug =
+        |finding: &RunFinding| NEVER_EXCUSED.iter().any(|kind| kind.name() == finding.kind);
     run.record.verdict == RunStatus::Invalid && !run.record.violations().any(is_bug)
 }
 
@@ -49,7 +50,8 @@ fn may_be_excused(run: &SeedRun) -> bool {
 /// that counts, and the late one if only that has failed. If the test already `has_late_run`, another
 /// one is not saved.
 pub(super) fn run(
-    (scenario, places): (&LoadedScenario, &Places),
+    scenario: &LoadedScenario,
+    places: &Places,
     seed: u64,
     has_late_run: bool,
     launch: impl Fn(Request, Purpose) -> Result<SeedRun, Error>,
@@ -59,15 +61,15 @@ pub(super) fn run(
     let policy = plan
         .planned_faults()
         .iter()
-        .find_map(|it| it.fault.preemption());
-    let hold = policy.and_then(|it| it.holds()?.first().cloned());
-    let Some((wait, place)) = hold.and_then(|it| Some((it.wait?, it.at))) else {
+        .find_map(|fault| fault.fault.preemption());
+    let hold = policy.and_then(|policy| policy.holds()?.first().cloned());
+    let Some((wait, place)) = hold.and_then(|hold| Some((hold.wait?, hold.at))) else {
         return Ok((launch_late(Purpose::Schedule)?, None));
     };
     let preview = has_late_run.then(|| launch_late(Purpose::Preview));
-    let needs_no_files = |it: &SeedRun| {
-        let is_excused = may_be_excused(it) && it.test.traps.is_empty();
-        it.is_cut_off || it.record.verdict == RunStatus::Valid || is_excused
+    let needs_no_files = |run: &SeedRun| {
+        let is_excused = may_be_excused(run) && run.test.traps.is_empty();
+        run.is_cut_off || run.record.verdict == RunStatus::Valid || is_excused
     };
     let run = match preview.transpose()?.filter(needs_no_files) {
         Some(run) => run,
@@ -76,7 +78,7 @@ pub(super) fn run(
     if !may_be_excused(&run) {
         return Ok((run, None));
     }
-    let mut control = launch(punctual((scenario, places), seed), Purpose::Control)?;
+    let mut control = launch(punctual(scenario, places, seed), Purpose::Control)?;
     // A test may crash a child on purpose, but then it does so without the lateness too.
     if !run.test.traps.is_subset(&control.test.traps) {
         return Ok((run, None));
@@ -87,7 +89,7 @@ pub(super) fn run(
         condition: format!("{place} is {} ms late", wait.as_secs_f64() * 1e3),
         seconds: wait.as_secs_f64(),
         reason: run.record.main_reason().to_string(),
-        replay: run.notice.map(|it| it.replay),
+        replay: run.notice.map(|notice| notice.replay),
     };
     if has_passed {
         let failure = late.reason.lines().next().unwrap_or_default();

@@ -93,5 +93,6 @@ pub struct TestRun {
 
 /// Chooses the disk states at each crash point, by their names or their number.
 pub fn set_crash_states(command: &mut TestCommand, states: CrashStates) {
-    (command.states, command.chosen_states) = (states.count(), Some(states));
+    command.states = states.count();
+    command.chosen_states = Some(states);
 }

@@ -48,13 +48,16 @@ pub struct SuiteOutcome {
 
 /// Returns the exit code of several programs, if there are any.
 pub(super) fn combined_exit(exits: impl Iterator<Item = Exit>) -> Option<Exit> {
-    exits.max_by_key(|it| (*it == Exit::Violation, *it as u8))
+    exits.max_by_key(|exit| (*exit == Exit::Violation, *exit as u8))
 }
 
 impl TestFiles {
     /// Returns a note for each regression of this program that was kept with another command line.
     pub(super) fn unused_regressions(&self) -> Result<Vec<String>, Error> {
-        let program = |name: &str| name.rsplit_once('-').map(|it| it.0.to_string());
+        let program = |name: &str| {
+            name.rsplit_once('-')
+                .map(|(program, _)| program.to_string())
+        };
         let note = |file: &PathBuf| {
             let system = recorded_system_file(&input::read(file).ok()?)?;
             (system != self.name && program(&system) == program(&self.name)).then(|| {
@@ -75,7 +78,7 @@ pub(super) fn describe_failure(sweep: &Sweep, bug: &Bug<'_>, systems: &Systems) 
         // A later round of a crash extends its id.
         let is_planned = |id: &String| {
             let mut planned = plan.faults.iter().filter_map(|fault| fault.id.as_ref());
-            planned.any(|it| it == id || it.starts_with(&format!("{id}-")))
+            planned.any(|other| other == id || other.starts_with(&format!("{id}-")))
         };
         let point = sweep.context.crash_points.get(&plan.name).and_then(|all| {
             let index = all.iter().position(|(_, ids)| ids.iter().any(is_planned))?;

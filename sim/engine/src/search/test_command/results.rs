@@ -65,7 +65,10 @@ impl Totals {
     }
 
     fn count(&self, verdict: TestVerdict) -> usize {
-        self.verdicts.iter().filter(|it| **it == verdict).count()
+        self.verdicts
+            .iter()
+            .filter(|other| **other == verdict)
+            .count()
     }
 
     fn is_idle(&self) -> bool {
@@ -110,12 +113,12 @@ impl Totals {
             (TestVerdict::Unknown, "without a result"),
             (TestVerdict::Unfinished, "unfinished"),
         ];
-        let parts = parts.iter().filter(|it| self.count(it.0) > 0);
-        let parts = String::from_iter(parts.map(|it| format!(", {} {}", self.count(it.0), it.1)));
-        let (tests, schedules) = (
-            plural(self.verdicts.len(), "test"),
-            plural(self.schedules, "schedule"),
+        let parts = parts.iter().filter(|(verdict, _)| self.count(*verdict) > 0);
+        let parts = String::from_iter(
+            parts.map(|(verdict, label)| format!(", {} {label}", self.count(*verdict))),
         );
+        let tests = plural(self.verdicts.len(), "test");
+        let schedules = plural(self.schedules, "schedule");
         let lacking = match self.lacking_seeds {
             0 => String::new(),
             count => format!("; too few seeds for {count} with one thread"),
@@ -147,7 +150,7 @@ fn add_failure(row: &mut TestRow, sweep: &Sweep, record: &Record) {
 fn add_lateness(row: &mut TestRow, cause: &Cause) {
     if let (Some(text), None) = (cause.lateness("one thread"), row.late_s) {
         row.summary += &format!("; it {text}");
-        row.late_s = cause.late_ns.map(|it| it as f64 / 1e9);
+        row.late_s = cause.late_ns.map(|late_ns| late_ns as f64 / 1e9);
     }
 }
 
@@ -157,34 +160,39 @@ fn describe_lateness(row: &TestRow) -> Option<String> {
         .failure
         .as_ref()
         .filter(|_| row.result != TestVerdict::Fail)?;
-    let (name, reason) = (escape_line(&row.name), escape_line(reason.lines().next()?));
-    let replay = String::from_iter(row.replay.iter().map(|it| format!("  {it}\n")));
+    let name = escape_line(&row.name);
+    let reason = escape_line(reason.lines().next()?);
+    let replay = String::from_iter(row.replay.iter().map(|replay| format!("  {replay}\n")));
     Some(format!("{name} depends on time: {reason}\n{replay}"))
 }
 
 fn regression_row(name: &str, sweep: &Sweep) -> TestRow {
-    let failure = sweep.failures().into_iter().find(|it| it.scenario == name);
+    let failure = sweep
+        .failures()
+        .into_iter()
+        .find(|record| record.scenario == name);
     let (result, summary) = match failure {
-        Some(it) if it.verdict == RunStatus::Invalid => (TestVerdict::Fail, "failed"),
+        Some(record) if record.verdict == RunStatus::Invalid => (TestVerdict::Fail, "failed"),
         Some(_) => (TestVerdict::Unknown, "has no result"),
         None if sweep.runs_of(name) == 0 => (TestVerdict::Unfinished, "did not run"),
         None if sweep
             .untested_scenarios()
             .iter()
-            .any(|it| it.scenario.as_deref() == Some(name)) =>
+            .any(|untested| untested.scenario.as_deref() == Some(name)) =>
         {
             (TestVerdict::Skip, "ran no test")
         }
         None => (TestVerdict::Pass, "passed"),
     };
-    let (name, summary) = (name.to_string(), format!("the regression {summary}"));
+    let name = name.to_string();
+    let summary = format!("the regression {summary}");
     let mut row = TestRow {
         name,
         result,
         summary,
         ..TestRow::default()
     };
-    failure.inspect(|it| add_failure(&mut row, sweep, it));
+    failure.inspect(|record| add_failure(&mut row, sweep, record));
     row
 }
 
@@ -196,21 +204,22 @@ impl<'a> Build<'a> {
     ) -> Result<Self, Error> {
         let has_work = search.tests.has_work();
         let (tests, mut outcome) =
-            search.close(stop.filter(|it| has_work || *it != StopReason::TimeBudget))?;
+            search.close(stop.filter(|reason| has_work || *reason != StopReason::TimeBudget))?;
         if stop == Some(StopReason::Cancelled) {
             // Unlike a sweep, a test cannot be resumed.
             outcome.sweep.cut_short = None;
             outcome.sweep.context.incomplete = Some("interrupted".to_string());
         }
         outcome.write_html()?;
-        let (sweep, program) = (outcome.sweep.clone(), tests.program);
+        let sweep = outcome.sweep.clone();
+        let program = tests.program;
         let row = |unit: &Unit| {
             let mut row = unit.row(&program.files.label, stop == Some(StopReason::TimeBudget));
             let record = unit
                 .failure
                 .as_ref()
-                .and_then(|it| sweep.failure(&it.scenario, &it.seed));
-            record.inspect(|it| add_failure(&mut row, &sweep, it));
+                .and_then(|failure| sweep.failure(&failure.scenario, &failure.seed));
+            record.inspect(|record| add_failure(&mut row, &sweep, record));
             row
         };
         let mut rows = Vec::from_iter(tests.units.iter().map(row));
@@ -218,28 +227,28 @@ impl<'a> Build<'a> {
             tests
                 .regressions
                 .iter()
-                .map(|it| regression_row(it, &sweep)),
+                .map(|regression| regression_row(regression, &sweep)),
         );
         let mut failures = String::new();
         for bug in sweep.bugs() {
-            let is_own = |it: &&Unit| {
-                it.failure
+            let is_own = |unit: &&Unit| {
+                unit.failure
                     .iter()
-                    .any(|it| it.scenario == bug.record.scenario)
+                    .any(|failure| failure.scenario == bug.record.scenario)
             };
-            let own = tests.units.iter().position(|it| is_own(&it));
+            let own = tests.units.iter().position(|unit| is_own(&unit));
             if let Some((index, cause)) = own.zip(bug.cause()) {
                 add_lateness(&mut rows[index], cause);
             }
-            let test = own.and_then(|it| tests.units[it].scope.test());
-            failures.extend(test.map(|it| format!("{}, ", escape_line(it))));
+            let test = own.and_then(|index| tests.units[index].scope.test());
+            failures.extend(test.map(|test| format!("{}, ", escape_line(test))));
             failures += &(describe_failure(&sweep, &bug, &program.systems) + "\n");
         }
         let jumps = sweep
             .problems()
             .into_iter()
-            .filter(|it| it.kind == "rate-jump");
-        failures.extend(jumps.map(|it| escape_line(&it.message) + "\n"));
+            .filter(|problem| problem.kind == "rate-jump");
+        failures.extend(jumps.map(|problem| escape_line(&problem.message) + "\n"));
         let is_latest =
             sweep.worst().is_some() || (terms.has_one_program && !program.files.detects_races);
         if let Some(name) = outcome.dir.file_name().filter(|_| is_latest) {
@@ -261,17 +270,20 @@ impl<'a> Build<'a> {
     fn absorb(&mut self, mut race: Build<'_>) {
         self.rows.extend(race.rows.drain(race.tests.units.len()..));
         for (unit, other) in race.tests.units.iter().zip(race.rows) {
-            let own = self.rows.iter().position(|it| it.name == other.name);
+            let own = self.rows.iter().position(|row| row.name == other.name);
             let index = own.expect("the ordinary build has every test");
             let row = &mut self.rows[index];
-            (row.race_schedules, row.seconds) = (other.schedules, row.seconds + other.seconds);
+            row.race_schedules = other.schedules;
+            row.seconds += other.seconds;
             if row.result == TestVerdict::Fail {
                 continue;
             } else if other.result == TestVerdict::Fail {
-                (row.result, row.summary) =
-                    (other.result, format!("with -race, {}", other.summary));
-                (row.failed_at, row.failure) = (other.failed_at, other.failure);
-                (row.fingerprint, row.replay) = (other.fingerprint, other.replay);
+                row.result = other.result;
+                row.summary = format!("with -race, {}", other.summary);
+                row.failed_at = other.failed_at;
+                row.failure = other.failure;
+                row.fingerprint = other.fingerprint;
+                row.replay = other.replay;
                 row.late_s = other.late_s;
             } else if let Stage::Ended(TestVerdict::Unknown, reason) = &unit.stage {
                 row.summary += &format!("; no result with -race: {reason}");
@@ -280,21 +292,24 @@ impl<'a> Build<'a> {
                     self.tests.units[index].has_excused_failure = true;
                 }
             } else if row.result == TestVerdict::Pass && other.result == TestVerdict::Late {
-                (row.result, row.summary) =
-                    (other.result, format!("with -race, {}", other.summary));
-                (row.failure, row.replay, row.late_s) = (other.failure, other.replay, other.late_s);
+                row.result = other.result;
+                row.summary = format!("with -race, {}", other.summary);
+                row.failure = other.failure;
+                row.replay = other.replay;
+                row.late_s = other.late_s;
             } else if row.result == TestVerdict::Pass && other.schedules > 0 {
                 row.summary += &format!("; {} more with -race", other.schedules);
             }
         }
         self.failures += &race.failures;
         if self.exit.is_none() && race.exit.is_some() {
-            (self.exit, self.sweep) = (race.exit, race.sweep);
+            self.exit = race.exit;
+            self.sweep = race.sweep;
         }
     }
 
     fn has_failed(&self) -> bool {
-        self.rows.iter().any(|it| it.result == TestVerdict::Fail)
+        self.rows.iter().any(|row| row.result == TestVerdict::Fail)
     }
 
     fn into_outcome(
@@ -302,16 +317,21 @@ impl<'a> Build<'a> {
         stop: Option<StopReason>,
         terms: &Terms<'_>,
     ) -> Result<ProgramOutcome, Error> {
-        let (files, mut totals) = (self.tests.program.files, Totals::default());
+        let files = self.tests.program.files;
+        let mut totals = Totals::default();
         totals.add(&self);
         let gap = totals.gap(stop).filter(|_| !files.has_only_regressions);
-        let (exit, gap) = decide(self.exit, gap, stop);
+        let Decision { exit, gap } = decide(self.exit, gap, stop);
         let is_idle = exit == Exit::Inconclusive && self.exit.is_none() && totals.is_idle();
         let word = match is_idle && !terms.has_one_program {
             true => "SKIP",
             false => word(exit, self.has_failed()),
         };
-        let is_whole = self.tests.units.iter().any(|it| it.scope == Scope::Program);
+        let is_whole = self
+            .tests
+            .units
+            .iter()
+            .any(|unit| unit.scope == Scope::Program);
         let mut text = self.failures;
         text.extend(self.rows.iter().filter_map(describe_lateness));
         text.extend(self.sweep.describe_assertions());
@@ -320,13 +340,13 @@ impl<'a> Build<'a> {
             self.tests
                 .notes
                 .iter()
-                .map(|it| format!("note: {}\n", escape_line(it))),
+                .map(|note| format!("note: {}\n", escape_line(note))),
         );
         let notice = self
             .sweep
             .no_pass_notice()
             .filter(|_| self.sweep.known_runs() > 0);
-        text.extend(notice.map(|it| it + "\n"));
+        text.extend(notice.map(|notice| notice + "\n"));
         text += &TestRow::table(&self.rows[usize::from(is_whole)..]);
         let mut summary = match is_whole {
             true if word == "FAIL" && self.rows[0].result == TestVerdict::Unfinished => {
@@ -339,14 +359,14 @@ impl<'a> Build<'a> {
             terms
                 .run
                 .shard
-                .map(|it| format!("; shard {} of {}", it.index(), it.count())),
+                .map(|shard| format!("; shard {} of {}", shard.index(), shard.count())),
         );
         let is_stated = (is_whole || word == "SKIP")
             && exit != Exit::Interrupted
             && totals.count(TestVerdict::Unfinished) == 0;
-        summary.extend(gap.filter(|_| !is_stated).map(|it| format!("; {it}")));
+        summary.extend(gap.filter(|_| !is_stated).map(|gap| format!("; {gap}")));
         text += &format!("{word}  {}: {summary}\n", files.label());
-        self.sweep.context.incomplete = gap.map(|it| if is_stated { summary } else { it.into() });
+        self.sweep.context.incomplete = gap.map(|gap| if is_stated { summary } else { gap.into() });
         let outcome = TestOutcome {
             exit,
             is_idle,
@@ -362,17 +382,28 @@ impl<'a> Build<'a> {
     }
 }
 
-/// Returns the exit code, and the gap if that is its reason. `failed` is the code of the failed runs.
-fn decide(
-    failed: Option<Exit>,
-    gap: Option<&str>,
-    stop: Option<StopReason>,
-) -> (Exit, Option<&str>) {
+struct Decision<'g> {
+    exit: Exit,
+    /// The gap, if that is the reason for the exit code.
+    gap: Option<&'g str>,
+}
+
+/// Chooses the exit code. `failed` is the code of the failed runs.
+fn decide(failed: Option<Exit>, gap: Option<&str>, stop: Option<StopReason>) -> Decision<'_> {
     match (failed, gap) {
-        _ if stop == Some(StopReason::Cancelled) => (Exit::Interrupted, gap),
-        (Some(exit), _) => (exit, None),
-        (None, Some(_)) => (Exit::Inconclusive, gap),
-        (None, None) => (Exit::Ok, None),
+        _ if stop == Some(StopReason::Cancelled) => Decision {
+            exit: Exit::Interrupted,
+            gap,
+        },
+        (Some(exit), _) => Decision { exit, gap: None },
+        (None, Some(_)) => Decision {
+            exit: Exit::Inconclusive,
+            gap,
+        },
+        (None, None) => Decision {
+            exit: Exit::Ok,
+            gap: None,
+        },
     }
 }
 
@@ -391,7 +422,8 @@ pub(super) fn conclude(
     searches: Vec<Search<'_>>,
     terms: &Terms<'_>,
 ) -> Result<SuiteOutcome, Error> {
-    let (stop, mut builds) = (terms.stop(), Vec::<Build<'_>>::new());
+    let stop = terms.stop();
+    let mut builds = Vec::<Build<'_>>::new();
     for search in searches {
         let build = Build::close(search, stop, terms)?;
         match builds
@@ -402,24 +434,26 @@ pub(super) fn conclude(
             None => builds.push(build),
         }
     }
-    builds.dyn_sort_by_key(|it| it.exit.is_some());
+    builds.dyn_sort_by_key(|build| build.exit.is_some());
     let mut totals = Totals::default();
-    builds.iter().for_each(|it| totals.add(it));
+    builds.iter().for_each(|build| totals.add(build));
     if let Some(gap) = totals.gap(stop) {
         builds
             .iter()
-            .try_for_each(|it| Manifest::mark_untested(&it.dir, gap))?;
+            .try_for_each(|build| Manifest::mark_untested(&build.dir, gap))?;
     }
-    let failed = combined_exit(builds.iter().filter_map(|it| it.exit));
-    let (exit, gap) = decide(failed, totals.gap(stop), stop);
+    let failed = combined_exit(builds.iter().filter_map(|build| build.exit));
+    let Decision { exit, gap } = decide(failed, totals.gap(stop), stop);
     let word = word(exit, builds.iter().any(Build::has_failed));
     let mut line = format!(
         "{word}  {}: {}",
         plural(builds.len(), "program"),
         totals.describe()
     );
-    line.extend(gap.map(|it| format!("; {it}")));
-    let programs = builds.into_iter().map(|it| it.into_outcome(stop, terms));
+    line.extend(gap.map(|gap| format!("; {gap}")));
+    let programs = builds
+        .into_iter()
+        .map(|build| build.into_outcome(stop, terms));
     Ok(SuiteOutcome {
         exit,
         programs: programs.collect::<Result<_, _>>()?,
@@ -440,7 +474,8 @@ mod tests {
             (Scope::Together, false, true),
         ] {
             let mut unit = Unit::new(scope, (0..9).step_by(1));
-            (unit.spent_ms, unit.has_finished_run) = (1, has_finished_run);
+            unit.spent_ms = 1;
+            unit.has_finished_run = has_finished_run;
             let mut totals = Totals {
                 verdicts: vec![TestVerdict::Pass; 100],
                 explored: 100,

@@ -16,19 +16,19 @@ impl Runner {
     /// Returns the framework of the program at `path`, unless `args` make it run more than tests.
     pub(super) fn of(path: &Path, args: &[String]) -> Option<Runner> {
         let name = path.file_name()?.to_str()?;
-        let module = args.iter().skip_while(|it| *it != "-m").nth(1);
+        let module = args.iter().skip_while(|arg| *arg != "-m").nth(1);
         let has = |options: &[&str]| {
-            let mut given = args.iter().filter_map(|it| it.split('=').next());
-            given.any(|it| options.contains(&it))
+            let mut given = args.iter().filter_map(|arg| arg.split('=').next());
+            given.any(|option| options.contains(&option))
         };
         if ["pytest", "pytest-3", "py.test", "py.test-3"].contains(&name)
-            || (name.starts_with("python") && module.is_some_and(|it| it == "pytest"))
+            || (name.starts_with("python") && module.is_some_and(|module| module == "pytest"))
         {
             return Some(Runner::Pytest);
         }
         let bytes = fs::read(path)
             .ok()
-            .filter(|it| it.starts_with(b"\x7fELF"))?;
+            .filter(|bytes| bytes.starts_with(b"\x7fELF"))?;
         let contains = |text: &[u8]| memmem::find(&bytes, text).is_some();
         if contains(b"\0testing.(*M).Run\0") {
             return (!has(&["-test.bench", "-test.fuzz"])).then_some(Runner::Go);
@@ -42,7 +42,7 @@ impl Runner {
         let is_go_test = |line: &&str| {
             ["Test", "Example", "Fuzz"]
                 .iter()
-                .any(|it| line.starts_with(it))
+                .any(|prefix| line.starts_with(prefix))
                 && line.chars().all(|c| c.is_alphanumeric() || c == '_')
         };
         let names = output.iter().filter_map(|line| match self {
@@ -53,7 +53,7 @@ impl Runner {
         });
         let mut seen = BTreeSet::new();
         names
-            .filter(|it| !it.is_empty() && seen.insert(*it))
+            .filter(|name| !name.is_empty() && seen.insert(*name))
             .map(String::from)
             .collect()
     }

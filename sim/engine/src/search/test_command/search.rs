@@ -5,7 +5,7 @@ use super::{
     lateness::{self, Purpose},
     options::{RACE_DIVISOR, SEEDS_WITHOUT_PLACES},
     terms::{Loaded, Terms, Turn},
-    unit::{Failure, LateRun, Schedule, Scope, Stage, Unit},
+    unit::{Failure, LateRun, NewPanic, Schedule, Scope, Stage, Unit},
 };
 use crate::{
     Error,
@@ -39,6 +39,13 @@ const STARTUP_MAX_MS: u64 = 4_000;
 /// The ratio of all runs to those that are repeated to detect nondeterminism, by cost, unless the user
 /// chooses their number. A repetition needs a new process, and can cost as much as many clones.
 const RECHECK_RATIO: u64 = 10;
+
+/// The time with which a test is charged.
+pub(super) struct Charge {
+    /// The index of the test.
+    index: usize,
+    pub(super) ms: u64,
+}
 
 /// The search in one program.
 pub(super) struct Search<'a> {
@@ -86,7 +93,9 @@ impl<'a> Search<'a> {
     /// Creates the program's report directory, and runs its regressions.
     pub(super) fn open(program: &'a Loaded<'a>, terms: &'a Terms<'a>) -> Result<Self, Error> {
         program.activate();
-        let (files, systems, run) = (program.files, &program.systems, terms.run);
+        let files = program.files;
+        let systems = &program.systems;
+        let run = terms.run;
         let selection = Selection {
             seeds: files.command.seeds.clone(),
             shard: run.shard,
@@ -103,7 +112,7 @@ impl<'a> Search<'a> {
             .sweep
             .selected
             .iter()
-            .map(|it| it.scenario.clone());
+            .map(|selected| selected.scenario.clone());
         Ok(Search {
             undisturbed: Undisturbed {
                 files,
@@ -128,10 +137,12 @@ impl<'a> Search<'a> {
 
     /// Finds the program's tests. Its runner lists them in the simulation, within `limit_ms`.
     pub(super) fn list(&mut self, limit_ms: u64) -> Result<(), Error> {
-        let (files, tests) = (self.undisturbed.files, &mut self.tests);
+        let files = self.undisturbed.files;
+        let tests = &mut self.tests;
         let mut names = files.cases.clone();
         if let Some(runner) = files.runner.filter(|_| tests.terms.stop().is_none()) {
-            let (start, cutoff) = (unix_ms(), tests.terms.cutoff(limit_ms));
+            let start = unix_ms();
+            let cutoff = tests.terms.cutoff(limit_ms);
             match self
                 .undisturbed
                 .output_of(&self.sweep.launcher, Some(LIST_TESTS), cutoff)
@@ -154,7 +165,9 @@ impl<'a> Search<'a> {
         if names.is_empty() {
             tests.add(Scope::Program);
         }
-        names.into_iter().for_each(|it| tests.add(Scope::Test(it)));
+        names
+            .into_iter()
+            .for_each(|name| tests.add(Scope::Test(name)));
         for name in &files.skipped {
             let mut unit = Unit::new(Scope::Test(name.clone()), (0..0).step_by(1));
             unit.end(TestVerdict::Skip, "disabled");
@@ -172,11 +185,12 @@ impl<'a> Search<'a> {
         self.tests.program.activate();
         self.sweep.launcher.startup = Duration::from_millis(self.tests.startup_ms * 2);
         let percent = self.sweep.recheck_percent();
-        let (launcher, log, undisturbed) =
-            (&self.sweep.launcher, &mut self.sweep.log, &self.undisturbed);
+        let launcher = &self.sweep.launcher;
+        let log = &mut self.sweep.log;
+        let undisturbed = &self.undisturbed;
         let execute = |work, cutoff| match work {
             Work::Profile(scope, number) => {
-                let (run, meaning) = undisturbed.run(launcher, (&scope, number), cutoff)?;
+                let (run, meaning) = undisturbed.run(launcher, &scope, number, cutoff)?;
                 Ok((run, Done::Profile(number, meaning)))
             }
             Work::Schedule {
@@ -200,7 +214,7 @@ impl<'a> Search<'a> {
                 };
                 let (run, late) = match &late {
                     Some(places) => {
-                        lateness::run((&scenario, places), schedule.seed, has_late_run, launch)?
+                        lateness::run(&scenario, places, schedule.seed, has_late_run, launch)?
                     }
                     None => {
                         let request = Request::of_loaded(&scenario, None, schedule.seed);
@@ -218,20 +232,25 @@ impl<'a> Search<'a> {
                 error.is_none().then(|| tests.next(turn))?
             },
             |(index, work, cutoff)| {
-                let (start, result) = (unix_ms(), execute(work, cutoff));
+                let start = unix_ms();
+                let result = execute(work, cutoff);
                 (index, result, unix_ms().saturating_sub(start).max(1))
             },
             |(tests, error), (index, result, took_ms)| {
                 tests.units[index].running -= 1;
-                match result.and_then(|it| tests.finish(index, it, took_ms, log)) {
+                match result.and_then(|(run, done)| tests.finish(index, run, done, took_ms, log)) {
                     Ok(()) | Err(Error::Interrupted) => {}
                     Err(other) => *error = Some(other),
                 }
             },
         );
-        state.1.map_or(Ok(()), Err)?;
+        let (_, error) = state;
+        error.map_or(Ok(()), Err)?;
         let tests = &mut self.tests;
-        if tests.units.iter().all(|it| it.stage != Stage::Profile(0))
+        if tests
+            .units
+            .iter()
+            .all(|unit| unit.stage != Stage::Profile(0))
             && std::mem::take(&mut tests.may_run_together)
         {
             tests.add(Scope::Together);
@@ -244,7 +263,8 @@ impl<'a> Search<'a> {
         mut self,
         stop: Option<StopReason>,
     ) -> Result<(Tests<'a>, SweepOutcome), Error> {
-        let (program, units) = (self.tests.program, &self.tests.units);
+        let program = self.tests.program;
+        let units = &self.tests.units;
         program.activate();
         let entries = units.iter().filter_map(|unit| {
             let path = program.files.path_of(SCHEDULES, unit.scope.test());
@@ -279,8 +299,9 @@ fn seed_count(files: &TestFiles) -> u64 {
 impl Tests<'_> {
     /// Returns this shard's share of the first `limit` seeds of a test.
     fn seeds(&self, limit: u64) -> StepBy<Range<u64>> {
-        let (files, shard) = (self.program.files, self.terms.run.shard);
-        let (index, count) = shard.map_or((1, 1), |it| (it.index(), it.count()));
+        let files = self.program.files;
+        let shard = self.terms.run.shard;
+        let (index, count) = shard.map_or((1, 1), |shard| (shard.index(), shard.count()));
         let first = files.command.seeds.start;
         let seeds = first.saturating_add(index - 1)..first + seed_count(files).min(limit);
         seeds.step_by(count as usize)
@@ -293,11 +314,15 @@ impl Tests<'_> {
     /// Adds the tests that have proved concurrent in another build of the program.
     pub(super) fn follow(&mut self, other: &Tests<'_>) {
         self.startup_ms = self.startup_ms.max(other.startup_ms * RACE_DIVISOR);
-        for unit in other.units.iter().filter(|it| it.stage == Stage::Schedules) {
+        for unit in other
+            .units
+            .iter()
+            .filter(|unit| unit.stage == Stage::Schedules)
+        {
             if seed_count(self.program.files) > 0
                 && unit.schedules > 0
                 && !unit.has_one_thread()
-                && self.units.iter().all(|it| it.scope != unit.scope)
+                && self.units.iter().all(|own| own.scope != unit.scope)
             {
                 self.add(unit.scope.clone());
             }
@@ -313,26 +338,30 @@ impl Tests<'_> {
         self.program.files.detects_races || self.units.iter().all(Unit::can_wait)
     }
 
-    /// Returns the index of each test of one kind that has work, and the milliseconds that it is
-    /// charged with.
-    pub(super) fn charges(&self, is_sequential: bool) -> impl Iterator<Item = (usize, u64)> {
+    /// Returns the charge of each test of one kind that has work.
+    pub(super) fn charges(&self, is_sequential: bool) -> impl Iterator<Item = Charge> {
         let all = self.units.iter().enumerate();
-        let open = all.filter(move |it| it.1.has_work() && it.1.is_sequential() == is_sequential);
-        let (files, terms) = (self.program.files, self.terms);
+        let open =
+            all.filter(move |(_, unit)| unit.has_work() && unit.is_sequential() == is_sequential);
+        let files = self.program.files;
+        let terms = self.terms;
         let left_ms = terms
             .deadline
             .filter(|_| !files.detects_races)
             .map_or(0, |_| terms.remaining_ms());
-        open.map(move |(index, it)| (index, it.charge_ms(left_ms) * divisor(files)))
+        open.map(move |(index, unit)| Charge {
+            index,
+            ms: unit.charge_ms(left_ms) * divisor(files),
+        })
     }
 
     fn next(&mut self, turn: Turn) -> Option<(usize, Work, Option<Duration>)> {
         let due = self
             .charges(turn.is_for_sequential)
-            .filter(|it| it.1 < turn.allowance_ms);
-        let least = due.min_by_key(|(index, charge)| (self.units[*index].running, *charge));
-        let (index, _) = least.filter(|_| self.terms.stop().is_none())?;
-        let spent_ms: u64 = self.units.iter().map(|it| it.spent_ms).sum();
+            .filter(|charge| charge.ms < turn.allowance_ms);
+        let least = due.min_by_key(|charge| (self.units[charge.index].running, charge.ms));
+        let index = least.filter(|_| self.terms.stop().is_none())?.index;
+        let spent_ms: u64 = self.units.iter().map(|unit| unit.spent_ms).sum();
         let may_recheck = self.terms.options.recheck_percent.is_some()
             || self.recheck_ms * RECHECK_RATIO <= spent_ms;
         let unit = &mut self.units[index];
@@ -343,7 +372,8 @@ impl Tests<'_> {
                     && (self.terms.options.recheck_percent.is_some()
                         || unit.longest_ms * RECHECK_RATIO * 2 < self.terms.remaining_ms());
                 let is_first = may_recheck && !std::mem::replace(&mut self.has_rechecked, true);
-                let (schedule, max) = (unit.next_schedule()?, self.program.files.command.max_stall);
+                let schedule = unit.next_schedule()?;
+                let max = self.program.files.command.max_stall;
                 let is_late = max <= USUAL_STALL_MAX && unit.places.is_late(schedule.seed, max);
                 Work::Schedule {
                     scenario: unit.scenario.clone()?,
@@ -368,40 +398,50 @@ impl Tests<'_> {
     fn finish(
         &mut self,
         index: usize,
-        (run, done): (SeedRun, Done),
+        run: SeedRun,
+        done: Done,
         took_ms: u64,
         log: &mut RecordLog,
     ) -> Result<(), Error> {
         // The first run with threads includes the disassembly, which is lost with a run that is cut off.
         if (run.is_cut_off || run.test.places.is_concurrent())
-            && !self.units.iter().any(|it| it.places.is_concurrent())
+            && !self.units.iter().any(|unit| unit.places.is_concurrent())
         {
             let estimate_ms = if run.is_cut_off { took_ms / 2 } else { took_ms };
             self.startup_ms = self.startup_ms.max(estimate_ms.min(STARTUP_MAX_MS));
         }
-        if run.record.made.as_ref().is_some_and(|it| it.twice) {
+        if run.record.made.as_ref().is_some_and(|made| made.twice) {
             self.recheck_ms += took_ms;
         }
         let unit = &mut self.units[index];
         if !run.is_cut_off {
             unit.shortest_ms = unit.shortest_ms.min(took_ms);
         }
-        (unit.spent_ms, unit.longest_ms) = (unit.spent_ms + took_ms, unit.longest_ms.max(took_ms));
+        unit.spent_ms += took_ms;
+        unit.longest_ms = unit.longest_ms.max(took_ms);
         match done {
-            Done::Profile(number, meaning) => self.profiled(index, (number, meaning), run, log)?,
+            Done::Profile(number, meaning) => self.profiled(index, number, meaning, run, log)?,
             Done::Schedule(schedule, late) => {
                 unit.late_run = unit.late_run.take().or(late);
                 self.scheduled(index, schedule, run, log)?
             }
         }
-        let open = self.units.iter().filter(|it| it.has_work());
-        let left = open.map(|it| it.seeds.size_hint().0).sum::<usize>();
+        let open = self.units.iter().filter(|unit| unit.has_work());
+        let left = open.map(|unit| unit.seeds.size_hint().0).sum::<usize>();
         (self.terms.on_event)(SweepEvent::Progress {
             done: log.sweep.runs(),
             total: log.sweep.runs() + left,
-            failures: self.units.iter().filter(|it| it.failure.is_some()).count(),
+            failures: self
+                .units
+                .iter()
+                .filter(|unit| unit.failure.is_some())
+                .count(),
         });
-        let listed = || self.units.iter().filter(|it| it.scope != Scope::Together);
+        let listed = || {
+            self.units
+                .iter()
+                .filter(|unit| unit.scope != Scope::Together)
+        };
         let build = if self.program.files.detects_races {
             " with -race"
         } else {
@@ -409,9 +449,9 @@ impl Tests<'_> {
         };
         (self.terms.on_event)(SweepEvent::TestProgress {
             program: &(self.program.files.label() + build),
-            started: listed().filter(|it| it.spent_ms > 0).count(),
+            started: listed().filter(|unit| unit.spent_ms > 0).count(),
             tests: listed().count(),
-            schedules: self.units.iter().map(|it| it.schedules).sum(),
+            schedules: self.units.iter().map(|unit| unit.schedules).sum(),
         });
         Ok(())
     }
@@ -424,11 +464,13 @@ impl Tests<'_> {
     fn profiled(
         &mut self,
         index: usize,
-        (number, meaning): (u64, UndisturbedOutcome),
+        number: u64,
+        meaning: UndisturbedOutcome,
         run: SeedRun,
         log: &mut RecordLog,
     ) -> Result<(), Error> {
-        let (files, is_command) = (self.program.files, self.is_command(index));
+        let files = self.program.files;
+        let is_command = self.is_command(index);
         self.may_run_together &= !matches!(
             meaning,
             UndisturbedOutcome::Failed(_)
@@ -476,7 +518,7 @@ impl Tests<'_> {
                 if count == UNDISTURBED_RUNS && !files.detects_races {
                     summary += ". If it passes outside Squall, it has a frequent race, or needs --env or --mount";
                 }
-                if self.record(index, run.record, (0, summary), log)? {
+                if self.record(index, run.record, 0, summary, log)? {
                     self.units[index].end(TestVerdict::Fail, "");
                     // A test that is simply broken does not end the search in the others.
                     self.terms.count_failures(usize::from(
@@ -504,8 +546,10 @@ impl Tests<'_> {
 
     /// Plans the further runs of a test whose profile is complete.
     fn begin_schedules(&mut self, index: usize) -> Result<(), Error> {
-        let (files, is_command) = (self.program.files, self.is_command(index));
-        let (few, unit) = (self.seeds(SEEDS_WITHOUT_PLACES), &mut self.units[index]);
+        let files = self.program.files;
+        let is_command = self.is_command(index);
+        let few = self.seeds(SEEDS_WITHOUT_PLACES);
+        let unit = &mut self.units[index];
         let is_extra = unit.scope == Scope::Together || files.detects_races;
         if !unit.places.leaks().is_empty() && !is_extra {
             self.notes.push(format!(
@@ -524,13 +568,15 @@ impl Tests<'_> {
                 return Ok(());
             } else if unit.places.is_empty() && !self.terms.run.fills_budget {
                 // Seeds then vary only random numbers and the order of processes.
-                (unit.seeds, unit.has_few_seeds) = (few, true);
+                unit.seeds = few;
+                unit.has_few_seeds = true;
             }
         }
         let mut loaded = files.scenario(SCHEDULES, unit.scope.test(), &self.program.systems)?;
         files.write_scenario(SCHEDULES, unit.scope.test())?;
         set_places(&mut loaded.scenario, unit.places.clone());
-        (unit.scenario, unit.stage) = (Some(loaded.into()), Stage::Schedules);
+        unit.scenario = Some(loaded.into());
+        unit.stage = Stage::Schedules;
         Ok(())
     }
 
@@ -541,7 +587,8 @@ impl Tests<'_> {
         run: SeedRun,
         log: &mut RecordLog,
     ) -> Result<(), Error> {
-        let (unit, record) = (&mut self.units[index], run.record);
+        let unit = &mut self.units[index];
+        let record = run.record;
         if run.is_cut_off {
             schedule.cuts += 1;
             unit.unfinished.push_back(schedule);
@@ -554,9 +601,12 @@ impl Tests<'_> {
         unit.held.extend(run.test.held);
         let Schedule { seed, number, .. } = schedule;
         let new = run.test.lost_panics.difference(&unit.usual_panics);
-        unit.new_panics.extend(new.map(|it| (seed, it.clone())));
+        unit.new_panics.extend(new.map(|place| NewPanic {
+            seed,
+            place: place.clone(),
+        }));
         let summary = format!("failed at schedule {number} (seed {seed})");
-        if self.record(index, record, (number, summary), log)? {
+        if self.record(index, record, number, summary, log)? {
             self.terms.count_failures(1);
             // The failures that `--max-fail` still allows are left to the other tests.
             if self.units.len() > 1 || !self.terms.has_one_program {
@@ -575,7 +625,7 @@ impl Tests<'_> {
         log: &mut RecordLog,
     ) -> Result<(), Error> {
         let reason = record.main_reason().lines().next().unwrap_or_default();
-        let saved = String::from_iter(record.kept.iter().map(|it| format!(" (see {it})")));
+        let saved = String::from_iter(record.kept.iter().map(|dir| format!(" (see {dir})")));
         let reason = format!("seed {} has no result: {reason}{saved}", record.seed);
         self.units[index].end(TestVerdict::Unknown, reason);
         if self.is_command(index) || record.verdict == RunStatus::NonDeterministic {
@@ -589,25 +639,25 @@ impl Tests<'_> {
         &mut self,
         index: usize,
         mut record: RunResult,
-        (schedule, summary): (usize, String),
+        schedule: usize,
+        summary: String,
         log: &mut RecordLog,
     ) -> Result<bool, Error> {
         // A plan that was copied to the regressions must not hide the run that it is named after.
         if log.sweep.has(&record.scenario, &record.seed) {
             record.seed += "-again";
         }
-        let (scenario, seed) = (record.scenario.clone(), record.seed.clone());
+        let scenario = record.scenario.clone();
+        let seed = record.seed.clone();
         let has_failed = record.test_result() == TestResult::Failed;
-        let (unit, is_new) = (
-            &mut self.units[index],
-            log.report(record, self.terms.on_event)?,
-        );
+        let unit = &mut self.units[index];
+        let is_new = log.report(record, self.terms.on_event)?;
         unit.known_failures += usize::from(has_failed && !is_new);
         if is_new
             && unit
                 .failure
                 .as_ref()
-                .is_none_or(|it| it.schedule > schedule)
+                .is_none_or(|failure| failure.schedule > schedule)
         {
             unit.failure = Some(Failure {
                 scenario,

@@ -26,7 +26,8 @@ use std::sync::atomic::AtomicBool;
 const STEP_MIN_MS: u64 = 200;
 
 /// The range of the time after which the first run of a test is cut off, in milliseconds.
-const FIRST_RUN_MS: (u64, u64) = (1_000, 2_000);
+const FIRST_RUN_MIN_MS: u64 = 1_000;
+const FIRST_RUN_MAX_MS: u64 = 2_000;
 
 /// The most builds whose workers stay alive between their turns.
 const WARM_BUILDS_MAX: usize = 6;
@@ -45,9 +46,8 @@ impl TestFiles {
             cause_percent: Some(0),
             ..TestRun::default()
         };
-        let (files, load) = (std::slice::from_ref(self), |_: &TestFiles| {
-            Ok(systems.clone())
-        });
+        let files = std::slice::from_ref(self);
+        let load = |_: &TestFiles| Ok(systems.clone());
         let mut all = run.run(files, &load, options, cancel, on_event)?;
         Ok(all.programs.remove(0).outcome)
     }
@@ -64,12 +64,12 @@ impl TestRun {
         cancel: &AtomicBool,
         on_event: &(dyn Fn(SweepEvent<'_>) + Sync),
     ) -> Result<SuiteOutcome, Error> {
-        let budget_ms = options.time_budget.map(|it| it.as_millis() as u64);
+        let budget_ms = options.time_budget.map(|budget| budget.as_millis() as u64);
         let terms = Terms {
             run: self,
             options,
             settings: Settings::default().with(options),
-            deadline: budget_ms.map(|it| unix_ms().saturating_add(it)),
+            deadline: budget_ms.map(|budget_ms| unix_ms().saturating_add(budget_ms)),
             start_cpu_s: process_cpu_s(),
             has_one_program: programs.len() == 1,
             cancel,
@@ -80,16 +80,17 @@ impl TestRun {
         let mut builds = Vec::new();
         for files in programs
             .iter()
-            .flat_map(|it| [it].into_iter().chain(it.race.as_deref()))
+            .flat_map(|files| [files].into_iter().chain(files.race.as_deref()))
         {
-            let (systems, options) = (load(files)?, squall_report::system_options());
+            let systems = load(files)?;
+            let options = squall_report::system_options();
             builds.push(Loaded {
                 files,
                 systems,
                 options,
             });
         }
-        if programs.iter().any(|it| it.command.check.is_some()) {
+        if programs.iter().any(|files| files.command.check.is_some()) {
             return crashes::run(&builds, &terms);
         }
         let mut searches = Vec::new();
@@ -110,19 +111,25 @@ impl TestRun {
 }
 
 fn run_rounds(searches: &mut [Search<'_>], terms: &Terms<'_>) -> Result<(), Error> {
-    let has_work = |it: &Search<'_>| it.tests.has_work();
+    let has_work = |search: &Search<'_>| search.tests.has_work();
     let mut step_ms = 1;
     while terms.stop().is_none() {
-        let [others, sequential] = [false, true]
-            .map(|kind| Vec::from_iter(searches.iter().flat_map(|it| it.tests.charges(kind))));
-        let can_wait = terms.is_in_last_quarter() && searches.iter().all(|it| it.tests.can_wait());
+        let [others, sequential] = [false, true].map(|kind| {
+            Vec::from_iter(
+                searches
+                    .iter()
+                    .flat_map(|search| search.tests.charges(kind)),
+            )
+        });
+        let can_wait =
+            terms.is_in_last_quarter() && searches.iter().all(|search| search.tests.can_wait());
         let is_for_sequential = !sequential.is_empty() && (others.is_empty() || can_wait);
         let charges = if is_for_sequential {
             sequential
         } else {
             others
         };
-        let Some(least_ms) = charges.iter().map(|it| it.1).min() else {
+        let Some(least_ms) = charges.iter().map(|charge| charge.ms).min() else {
             break;
         };
         let total_ms = terms
@@ -135,10 +142,13 @@ fn run_rounds(searches: &mut [Search<'_>], terms: &Terms<'_>) -> Result<(), Erro
             allowance_ms: least_ms.saturating_add(step_ms),
             run_ms: match charges.len() {
                 1 => u64::MAX,
-                _ => share_ms.clamp(FIRST_RUN_MS.0, FIRST_RUN_MS.1).max(step_ms),
+                _ => share_ms
+                    .clamp(FIRST_RUN_MIN_MS, FIRST_RUN_MAX_MS)
+                    .max(step_ms),
             },
         };
-        let is_crowded = searches.iter().filter(|it| has_work(it)).count() > WARM_BUILDS_MAX;
+        let is_crowded =
+            searches.iter().filter(|search| has_work(search)).count() > WARM_BUILDS_MAX;
         for index in 0..searches.len() {
             if let [.., ordinary, race] = &mut searches[..=index]
                 && race.tests.program.files.detects_races

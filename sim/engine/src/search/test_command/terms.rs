@@ -76,7 +76,7 @@ impl Terms<'_> {
     /// Returns whether three quarters of the budget are spent.
     pub(super) fn is_in_last_quarter(&self) -> bool {
         let budget = self.options.time_budget;
-        budget.is_some_and(|it| u128::from(self.remaining_ms()) < it.as_millis() / 4)
+        budget.is_some_and(|budget| u128::from(self.remaining_ms()) < budget.as_millis() / 4)
     }
 
     /// Returns the current end of the budget, in milliseconds since the Unix epoch.
@@ -115,7 +115,7 @@ impl Terms<'_> {
     fn reserved_ms(&self) -> u64 {
         let is_needed = self.options.shrink && self.failures.get() > 0;
         let budget = self.options.time_budget.filter(|_| is_needed);
-        budget.map_or(0, |it| it.as_millis() as u64 / 4)
+        budget.map_or(0, |budget| budget.as_millis() as u64 / 4)
     }
 
     /// Returns the time after which to cut off a run that may take `limit_ms`, or `None` if it would
@@ -123,6 +123,6 @@ impl Terms<'_> {
     pub(super) fn cutoff(&self, limit_ms: u64) -> Option<Duration> {
         let limit =
             Duration::from_millis(limit_ms.min(self.remaining_for(1).saturating_add(GRACE_MS)));
-        Some(limit).filter(|it| Some(*it) < self.settings.limits().wall_time)
+        Some(limit).filter(|limit| Some(*limit) < self.settings.limits().wall_time)
     }
 }

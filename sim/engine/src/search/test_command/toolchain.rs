@@ -57,14 +57,21 @@ pub(super) struct Program {
     pub(super) build_times: BTreeSet<std::time::SystemTime>,
     /// This Go test, built with `-race`.
     pub(super) race: Option<Box<Program>>,
-    /// The name of each test that has arguments of its own, and those arguments.
-    pub(super) cases: Vec<(String, Vec<String>)>,
+    /// The tests that have arguments of their own.
+    pub(super) cases: Vec<Case>,
     /// The names of further tests that are disabled.
     pub(super) skipped: Vec<String>,
     /// True if the user's command gives each test its own process.
     pub(super) isolates_tests: bool,
     /// Remarks for the report.
     pub(super) notes: Vec<String>,
+}
+
+/// A test with arguments of its own.
+#[derive(Clone, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) struct Case {
+    pub(super) name: String,
+    pub(super) args: Vec<String>,
 }
 
 impl Program {
@@ -100,7 +107,7 @@ impl Program {
 
     /// Fails if a Go test binary would only list its tests.
     pub(super) fn require_tests(&self) -> Result<(), Error> {
-        match self.args.iter().any(|it| it.starts_with("-test.list")) {
+        match self.args.iter().any(|arg| arg.starts_with("-test.list")) {
             true => Err(Error::Usage(
                 "`-list` runs no tests: use `-run`".to_string(),
             )),
@@ -111,10 +118,11 @@ impl Program {
     /// Returns the binary's file name, without the hash that Cargo appends.
     pub(super) fn label(&self) -> &str {
         let name = self.binary.rsplit('/').next().unwrap_or_default();
-        let is_hash = |it: &str| it.len() == 16 && it.bytes().all(|b| b.is_ascii_hexdigit());
+        let is_hash =
+            |suffix: &str| suffix.len() == 16 && suffix.bytes().all(|b| b.is_ascii_hexdigit());
         name.rsplit_once('-')
-            .filter(|it| is_hash(it.1))
-            .map_or(name, |it| it.0)
+            .filter(|(_, suffix)| is_hash(suffix))
+            .map_or(name, |(stem, _)| stem)
     }
 }
 
@@ -131,10 +139,11 @@ pub(super) fn programs(
     wanted: Wanted,
     scratch: &Path,
 ) -> Result<Vec<Program>, Error> {
-    let (tool, args) = (command.label(), &command.args);
+    let tool = command.label();
+    let args = &command.args;
     let options = args
         .iter()
-        .take_while(|it| it.starts_with(['+', '-']))
+        .take_while(|arg| arg.starts_with(['+', '-']))
         .count();
     let (head, rest) = args.split_at(args.len().min(options + 1));
     let native = || {
@@ -155,7 +164,9 @@ pub(super) fn programs(
             });
             sources::with_cargo(built?)
         }
-        ("cargo", Some("nextest")) if rest.first().is_some_and(|it| it == "run" || it == "r") => {
+        ("cargo", Some("nextest"))
+            if rest.first().is_some_and(|arg| arg == "run" || arg == "r") =>
+        {
             sources::with_cargo(nextest::programs(native(), &rest[1..], scratch)?)
         }
         ("go" | "cargo", _) => {
@@ -183,13 +194,14 @@ pub(super) fn programs(
         program
             .race
             .iter_mut()
-            .for_each(|it| it.env.extend(command.env.clone()));
+            .for_each(|race| race.env.extend(command.env.clone()));
     }
     Ok(all)
 }
 
 fn make_programs(make: &Program, wanted: Wanted, scratch: &Path) -> Result<Vec<Program>, Error> {
-    let (commands, mut all) = (make::commands(make, scratch)?, Vec::new());
+    let commands = make::commands(make, scratch)?;
+    let mut all = Vec::new();
     for command in &commands {
         let mut own = programs(command, wanted, scratch)?;
         if let Some(first) = own.first_mut() {
@@ -221,15 +233,16 @@ fn go_programs(
             Ok(go)
         })
     };
-    let (mut all, flags) = (build(false)?, std::env::var("GOFLAGS").unwrap_or_default());
+    let mut all = build(false)?;
+    let flags = std::env::var("GOFLAGS").unwrap_or_default();
     let mut given = args.iter().map(String::as_str).chain(flags.split(' '));
-    if !wanted.race || given.any(|it| matches!(it.split('=').next(), Some("-race" | "--race"))) {
+    if !wanted.race || given.any(|arg| matches!(arg.split('=').next(), Some("-race" | "--race"))) {
         return Ok(all);
     }
     match build(true) {
         Ok(builds) => {
             for program in &mut all {
-                let same = builds.iter().find(|it| it.dir == program.dir);
+                let same = builds.iter().find(|build| build.dir == program.dir);
                 program.race = same.cloned().map(Box::new);
             }
         }
@@ -245,9 +258,9 @@ fn go_programs(
 /// Removes the shell's variables from a recorded call, and the paths into Go's temporary directory.
 fn detach_from_go(program: &mut Program) {
     program.env.clear();
-    program.args.retain(|it| {
+    program.args.retain(|arg| {
         !matches!(
-            it.split_once('='),
+            arg.split_once('='),
             Some(("-test.coverprofile" | "-test.gocoverdir", _))
         )
     });
@@ -265,7 +278,8 @@ fn record(
         .map_err(Error::io(scratch))?
         .keep();
     let output = configure(&write_script(&dir, RECORDER)?)?.output();
-    let (output, mut all) = (output.map_err(Error::io(Path::new(tool)))?, calls_in(&dir)?);
+    let output = output.map_err(Error::io(Path::new(tool)))?;
+    let mut all = calls_in(&dir)?;
     all.iter_mut().for_each(adjust);
     let problem = match (output.status.success(), all.is_empty()) {
         (true, false) => return Ok(all),
@@ -275,7 +289,7 @@ fn record(
     let lines = String::from_iter(
         String::from_utf8_lossy(&output.stdout)
             .lines()
-            .map(|it| format!("\n  | {}", squall_report::escape_line(it))),
+            .map(|line| format!("\n  | {}", squall_report::escape_line(line))),
     );
     Err(Error::Usage(format!("`{tool} test` {problem}{lines}")))
 }
@@ -289,9 +303,11 @@ fn write_script(dir: &Path, text: &str) -> Result<String, Error> {
 
 fn calls_in(dir: &Path) -> Result<Vec<Program>, Error> {
     let entries = fs::read_dir(dir).map_err(Error::io(dir))?.flatten();
-    let calls = entries.map(|it| it.path()).filter(|it| it.is_dir());
+    let calls = entries
+        .map(|entry| entry.path())
+        .filter(|path| path.is_dir());
     let mut all = calls
-        .map(|it| recorded(&it))
+        .map(|call| recorded(&call))
         .collect::<Result<Vec<_>, _>>()?;
     all.dyn_sort();
     Ok(all)
@@ -307,21 +323,21 @@ fn read_json<T: DeserializeOwned>(mut command: Command, name: &str) -> Result<T,
     let output = command
         .stderr(Stdio::inherit())
         .output()
-        .map_err(|it| failed(&it))?;
+        .map_err(|error| failed(&error))?;
     match output.status.success() {
-        true => serde_json::from_slice(&output.stdout).map_err(|it| failed(&it)),
+        true => serde_json::from_slice(&output.stdout).map_err(|error| failed(&error)),
         false => Err(failed(&output.status)),
     }
 }
 
 fn configure_cargo(cargo: &mut Command, args: &[String], runner: &str) -> Result<(), Error> {
-    let mut own = args.iter().take_while(|it| *it != "--");
-    if own.clone().any(|it| it == "--doc") {
+    let mut own = args.iter().take_while(|arg| *arg != "--");
+    if own.clone().any(|arg| arg == "--doc") {
         return Err(Error::Usage(
             "documentation tests cannot be simulated: remove `--doc`".to_string(),
         ));
     }
-    if !own.any(|arg| CARGO_TARGETS.iter().any(|it| arg.starts_with(it))) {
+    if !own.any(|arg| CARGO_TARGETS.iter().any(|target| arg.starts_with(target))) {
         cargo.arg("--tests");
     }
     cargo::set_runner(cargo, runner);
@@ -333,8 +349,8 @@ fn recorded(call: &Path) -> Result<Program, Error> {
     let env = fs::read(call.join("env")).map_err(Error::io(call))?;
     let mut words = words.split_terminator('\0').map(String::from);
     let env = env
-        .split(|it| *it == 0)
-        .filter_map(|it| str::from_utf8(it).ok()?.split_once('='));
+        .split(|byte| *byte == 0)
+        .filter_map(|variable| str::from_utf8(variable).ok()?.split_once('='));
     Ok(Program {
         dir: words.next().unwrap_or_default().into(),
         binary: words.next().unwrap_or_default(),
@@ -342,7 +358,7 @@ fn recorded(call: &Path) -> Result<Program, Error> {
         env: env
             .map(|(name, value)| (name.to_string(), value.to_string()))
             .collect(),
-        copy: Some(call.join("binary")).filter(|it| it.exists()),
+        copy: Some(call.join("binary")).filter(|path| path.exists()),
         ..Program::default()
     })
 }

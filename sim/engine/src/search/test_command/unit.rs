@@ -110,8 +110,15 @@ pub(crate) struct Unit {
     pub(crate) has_excused_failure: bool,
     /// The places at which threads panicked in the undisturbed runs, and so on purpose.
     pub(crate) usual_panics: BTreeSet<String>,
-    /// The seed and the place of each other panic of a detached thread.
-    pub(crate) new_panics: BTreeSet<(u64, String)>,
+    /// The other panics of detached threads.
+    pub(crate) new_panics: BTreeSet<NewPanic>,
+}
+
+/// A panic of a detached thread that no undisturbed run has.
+#[derive(PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) struct NewPanic {
+    pub(crate) seed: u64,
+    pub(crate) place: String,
 }
 
 impl Unit {
@@ -191,7 +198,7 @@ impl Unit {
 
     /// Takes the next schedule. One that was cut off twice may never end, and so comes last.
     pub(crate) fn next_schedule(&mut self) -> Option<Schedule> {
-        if let Some(index) = self.unfinished.iter().position(|it| it.cuts < 2) {
+        if let Some(index) = self.unfinished.iter().position(|run| run.cuts < 2) {
             return self.unfinished.remove(index);
         }
         let Some(seed) = self.seeds.next() else {
@@ -238,10 +245,10 @@ impl Unit {
             schedules: self.schedules,
             places: self.places.len(),
             held_places: self.held.len(),
-            failed_at: self.failure.as_ref().map(|it| it.schedule),
-            late_s: late.map(|it| it.seconds),
-            failure: late.map(|it| it.reason.clone()),
-            replay: late.and_then(|it| it.replay.clone()),
+            failed_at: self.failure.as_ref().map(|failure| failure.schedule),
+            late_s: late.map(|late| late.seconds),
+            failure: late.map(|late| late.reason.clone()),
+            replay: late.and_then(|late| late.replay.clone()),
             seconds: self.spent_ms as f64 / 1e3,
             ..TestRow::default()
         }
@@ -249,7 +256,7 @@ impl Unit {
 
     /// Returns whether a thread was held at a place other than a timer or a reply.
     fn has_held_a_step(&self) -> bool {
-        self.held.iter().any(|it| !is_event_place(it))
+        self.held.iter().any(|place| !is_event_place(place))
     }
 
     /// Returns whether a hold has tested the order of threads, or else that of one thread's replies.
@@ -260,14 +267,15 @@ impl Unit {
     fn verdict(&self, is_out_of_time: bool) -> (TestVerdict, String) {
         if let Some(failure) = &self.failure {
             return (TestVerdict::Fail, failure.summary.clone());
-        } else if let Some((seed, place)) = self.new_panics.first() {
+        } else if let Some(NewPanic { seed, place }) = self.new_panics.first() {
             let summary = format!(
                 "a detached thread panicked at {place} with seed {seed}, but in no undisturbed \
                  run. Join that thread, and check its result"
             );
             return (TestVerdict::Unknown, summary);
         }
-        let (schedules, held) = (plural(self.schedules, "schedule"), self.held.len());
+        let schedules = plural(self.schedules, "schedule");
+        let held = self.held.len();
         let places = plural(self.places.len(), "place");
         let mut done = match self.has_one_thread() && self.has_explored() && !self.has_held_a_step()
         {
@@ -287,12 +295,12 @@ impl Unit {
                 format!("the search ended early: {text}"),
             ),
         };
-        let endless = self.unfinished.iter().find(|it| it.cuts > 1);
+        let endless = self.unfinished.iter().find(|run| run.cuts > 1);
         let seconds = self.longest_ms as f64 / 1e3;
         match (&self.stage, self.places.unexplored_runtime(), endless) {
             (Stage::Ended(verdict, reason), ..) => (*verdict, reason.clone()),
             (_, Some(runtime), _) => {
-                let delayed = match self.held.iter().any(|it| is_event_place(it)) {
+                let delayed = match self.held.iter().any(|place| is_event_place(place)) {
                     true => ", with late timers or replies,",
                     false => "",
                 };
@@ -306,7 +314,7 @@ impl Unit {
                 unfinished(format!("its first run was cut off after {seconds:.1} s"))
             }
             (Stage::Profile(_), ..) => unfinished("no schedule ran".to_string()),
-            (.., Some(it)) => unfinished(format!("{done}, but seed {} did not end", it.seed)),
+            (.., Some(run)) => unfinished(format!("{done}, but seed {} did not end", run.seed)),
             _ if self.is_sequential() => (
                 TestVerdict::SingleThreaded,
                 match self.scope {

@@ -53,8 +53,12 @@ impl Service {
             };
             if is_missing(&path) {
                 let entries = WalkDir::new(path).into_iter().flatten();
-                let paths = entries.map(|it| it.into_path()).filter(|it| it.is_file());
-                files.extend(paths.filter_map(|it| Some(it.strip_prefix(repository).ok()?.into())));
+                let paths = entries
+                    .map(|entry| entry.into_path())
+                    .filter(|path| path.is_file());
+                files.extend(
+                    paths.filter_map(|path| Some(path.strip_prefix(repository).ok()?.into())),
+                );
             }
         }
         files.push(system_file);

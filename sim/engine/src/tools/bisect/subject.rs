@@ -1,8 +1,8 @@
 //! Prepares the search for a service, a harness or Squall itself.
 
 use super::{
-    BisectEvent, BisectOptions, BisectOutcome, Tester, resolve_range, service::Service,
-    worktree::Worktree, write_plans,
+    BisectEvent, BisectOptions, BisectOutcome, CommitRange, Tester, resolve_range,
+    service::Service, worktree::Worktree, write_plans,
 };
 use crate::{
     Error, Systems,
@@ -47,8 +47,9 @@ pub fn bisect_subject(
     if options.build.is_none() && service.is_none() {
         project::require_sources("bisect")?;
     }
-    let (good, bad) = resolve_range(options)?;
-    let (tree, project) = (Worktree::create(&bad)?, Project::current());
+    let CommitRange { good, bad } = resolve_range(options)?;
+    let tree = Worktree::create(&bad)?;
+    let project = Project::current();
     let default_build = service.is_none().then_some(project.build);
     let mut tester = Tester {
         plans: write_plans(&path, tree.scratch.path(), subject.count, systems)?,

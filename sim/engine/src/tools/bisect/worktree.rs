@@ -48,7 +48,7 @@ impl Worktree {
         let dir = dir.and_then(|dir| dir.join(".").canonicalize().ok());
         let name = dir
             .as_ref()
-            .and_then(|it| it.strip_prefix(&self.repository).ok());
+            .and_then(|dir| dir.strip_prefix(&self.repository).ok());
         let path = self.path.join(name.unwrap_or(Path::new("")));
         std::fs::create_dir_all(&path).map_err(Error::io(&path))?;
         Ok(path)

@@ -22,7 +22,7 @@ impl BugParam {
             return Ok(None);
         }
         let name = name.unwrap_or("bug").to_string();
-        match binary.as_ref().map(|it| it.params.values(&name)) {
+        match binary.as_ref().map(|system| system.params.values(&name)) {
             Some([default, bugs @ ..]) if !bugs.is_empty() => Ok(Some(BugParam {
                 name,
                 default: default.clone(),

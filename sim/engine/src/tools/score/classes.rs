@@ -25,10 +25,8 @@ struct Document(Vec<Entry>);
 
 fn read_entry(decoder: &mut Decoder, node: &Node) -> Option<Entry> {
     let mut fields = decoder.fields(node, "a bug")?;
-    let (name, class) = (
-        fields.require(decoder, "name")?,
-        fields.require(decoder, "class")?,
-    );
+    let name = fields.require(decoder, "name")?;
+    let class = fields.require(decoder, "class")?;
     Some(Entry {
         name: decoder.text(name, "a bug's name")?.to_string(),
         place: name.place,
@@ -46,8 +44,8 @@ impl Value for Document {
     }
 
     fn write(&self) -> Yaml {
-        let mapping = |it: &Entry| {
-            let fields = [("name", &*it.name), ("class", &*it.class)];
+        let mapping = |entry: &Entry| {
+            let fields = [("name", &*entry.name), ("class", &*entry.class)];
             Yaml::Mapping(
                 fields
                     .into_iter()

@@ -19,7 +19,7 @@ pub(super) fn read(
     let [path] = paths else {
         return Ok(None);
     };
-    if path.extension().is_none_or(|it| it != "json") {
+    if path.extension().is_none_or(|extension| extension != "json") {
         return Ok(None);
     }
     let invalid = |reason: &str| {
@@ -61,12 +61,12 @@ pub(super) fn rates_of(
 ) -> Result<BTreeMap<String, Rate>, Error> {
     if !stored
         .iter()
-        .any(|it| it.rate.work > 0 && selected.contains(&it.name))
+        .any(|bug| bug.rate.work > 0 && selected.contains(&bug.name))
     {
         let reason = "this score has none of the selected bugs: measure both with the same ones";
         return Err(Error::invalid_file(&options.against[0], reason));
     }
-    Ok(stored.into_iter().map(|it| (it.name, it.rate)).collect())
+    Ok(stored.into_iter().map(|bug| (bug.name, bug.rate)).collect())
 }
 
 /// Returns the report on the score in [`ScoreOptions::paths`].
@@ -83,15 +83,15 @@ pub(super) fn report(
     if let Some(name) = options
         .bugs
         .iter()
-        .find(|name| bugs.iter().all(|it| it.name != **name))
+        .find(|name| bugs.iter().all(|bug| bug.name != **name))
     {
         return Err(Error::invalid_file(
             path,
             format!("this score has no bug `{}`", escape(name)),
         ));
     }
-    bugs.retain(|it| {
-        it.rate.work > 0 && (options.bugs.is_empty() || options.bugs.contains(&it.name))
+    bugs.retain(|bug| {
+        bug.rate.work > 0 && (options.bugs.is_empty() || options.bugs.contains(&bug.name))
     });
     if bugs.is_empty() {
         return Err(Error::invalid_file(
@@ -99,9 +99,9 @@ pub(super) fn report(
             "this score has measured no selected bug",
         ));
     }
-    let names = Vec::from_iter(bugs.iter().map(|it| it.name.clone()));
+    let names = Vec::from_iter(bugs.iter().map(|bug| bug.name.clone()));
     let against = against
-        .map(|it| rates_of(it, &names, options))
+        .map(|path| rates_of(path, &names, options))
         .transpose()?;
     let score = Score::of_stored(path, bugs);
     Ok(ScoreReport::new(

@@ -15,28 +15,40 @@ use std::{
 };
 
 /// A stored scenario, and the value of the parameter that selects a bug. Probes ignore planted bugs.
-type Key = (PathBuf, Option<String>);
+#[derive(Clone, PartialEq, Eq, PartialOrd, Ord)]
+struct Key {
+    path: PathBuf,
+    bug: Option<String>,
+}
+
+#[derive(Clone)]
+struct Probed {
+    measurements: Option<Measurements>,
+    cpu_s: f64,
+}
 
 /// The measurements so far, with their cost in CPU-seconds.
 #[derive(Default)]
-pub(super) struct Measured(Mutex<BTreeMap<Key, (Option<Measurements>, f64)>>);
+pub(super) struct Measured(Mutex<BTreeMap<Key, Probed>>);
 
 impl Measured {
     /// Returns the trial's scenarios with their measurements. A new trial is charged their cost.
     pub(super) fn scenarios(
         &self,
         trial: &mut Trial,
-        (set, store): (&ScenarioSet, &Store),
+        set: &ScenarioSet,
+        store: &Store,
         systems: &Systems,
         cancel: &AtomicBool,
     ) -> Result<Vec<ScenarioEntry>, Error> {
         let cache = || self.0.lock().expect("this mutex is never poisoned");
-        let (mut entries, mut total_s) = (store.scenarios().to_vec(), 0.0);
+        let mut entries = store.scenarios().to_vec();
+        let mut total_s = 0.0;
         for entry in &mut entries {
-            let key = (
-                entry.path.clone(),
-                set.param.as_ref().map(|_| trial.bug.clone()),
-            );
+            let key = Key {
+                path: entry.path.clone(),
+                bug: set.param.as_ref().map(|_| trial.bug.clone()),
+            };
             if !cache().contains_key(&key) {
                 let mut loaded = load_unmeasured(&entry.path, &[], systems)?;
                 if let Some(param) = &set.param {
@@ -46,9 +58,19 @@ impl Measured {
                         .map_err(Error::Usage)?;
                 }
                 let cpu_s = measure(&mut loaded, systems, cancel)?;
-                cache().insert(key.clone(), (loaded.scenario.measurements(), cpu_s));
+                let measurements = loaded.scenario.measurements();
+                cache().insert(
+                    key.clone(),
+                    Probed {
+                        measurements,
+                        cpu_s,
+                    },
+                );
             }
-            let (measurements, cpu_s) = cache()[&key].clone();
+            let Probed {
+                measurements,
+                cpu_s,
+            } = cache()[&key].clone();
             entry.measurements = measurements;
             total_s += cpu_s;
         }

@@ -44,7 +44,8 @@ impl Rate {
     pub(super) fn new(detections: u64, work: u64) -> Rate {
         // Byar's approximation of the exact limits. The upper one is that of one more detection.
         let limit = |k: f64, z: f64| k * (1.0 - 1.0 / (9.0 * k) + z / (3.0 * k.sqrt())).powi(3);
-        let (count, scale) = (detections as f64, PER_UNITS / work as f64);
+        let count = detections as f64;
+        let scale = PER_UNITS / work as f64;
         let estimate = Estimate {
             value: Some(count * scale),
             low: if detections > 0 {
@@ -64,10 +65,10 @@ impl Rate {
 
 impl Sum for Rate {
     fn sum<I: Iterator<Item = Rate>>(rates: I) -> Rate {
-        rates.fold(Rate::default(), |sum, it| {
+        rates.fold(Rate::default(), |sum, rate| {
             Rate::new(
-                sum.detections.saturating_add(it.detections),
-                sum.work.saturating_add(it.work),
+                sum.detections.saturating_add(rate.detections),
+                sum.work.saturating_add(rate.work),
             )
         })
     }
@@ -113,12 +114,12 @@ pub struct BugRatio {
 impl RateComparison {
     /// Compares the two rates of each named bug.
     pub(super) fn of<'n>(all: impl Iterator<Item = (&'n str, [Rate; 2])>) -> RateComparison {
-        let measured = all.filter(|(_, pair)| pair.iter().all(|it| it.work > 0));
+        let measured = all.filter(|(_, pair)| pair.iter().all(|rate| rate.work > 0));
         let (names, pairs): (Vec<_>, Vec<_>) = measured.unzip();
         let ratio = common_ratio(&pairs);
         let conclusion = match ratio {
-            Some(it) if it.low > 1.0 => RateConclusion::Better,
-            Some(it) if it.high.is_some_and(|high| high < 1.0) => RateConclusion::Worse,
+            Some(ratio) if ratio.low > 1.0 => RateConclusion::Better,
+            Some(ratio) if ratio.high.is_some_and(|high| high < 1.0) => RateConclusion::Worse,
             _ => RateConclusion::NotShown,
         };
         let bugs = names.into_iter().zip(pairs).map(|(bug, pair)| BugRatio {
@@ -143,7 +144,7 @@ fn common_ratio(pairs: &[[Rate; 2]]) -> Option<Estimate> {
     let count = |side: usize| {
         pairs
             .iter()
-            .map(|it| it[side].detections as f64)
+            .map(|pair| pair[side].detections as f64)
             .sum::<f64>()
     };
     if count(0) + count(1) == 0.0 {
@@ -151,9 +152,12 @@ fn common_ratio(pairs: &[[Rate; 2]]) -> Option<Estimate> {
     }
     // Returns the factor at which the first search has `z` deviations and `more` detections too many.
     let solve = |z: f64, more: f64| {
-        let (mut low, mut high) = (-LOG_RATIO_MAX, LOG_RATIO_MAX);
+        let mut low = -LOG_RATIO_MAX;
+        let mut high = LOG_RATIO_MAX;
         for _ in 0..64 {
-            let (middle, mut excess, mut variance) = (f64::midpoint(low, high), -more, 0.0);
+            let middle = f64::midpoint(low, high);
+            let mut excess = -more;
+            let mut variance = 0.0;
             for [first, second] in pairs {
                 let both = first.detections as f64 + second.detections as f64;
                 let weight = middle.exp() * first.work as f64;
@@ -189,10 +193,10 @@ mod tests {
     #[test]
     fn the_interval_of_a_rate_is_close_to_the_exact_one() {
         for (count, low, high) in [(0, 0.0, 3.689), (1, 0.025, 5.572), (10, 4.795, 18.39)] {
-            let it = Rate::new(count, 1_000_000).per_million.unwrap();
+            let interval = Rate::new(count, 1_000_000).per_million.unwrap();
             assert!(
-                (it.low - low).abs() < 0.03 && (it.high.unwrap() - high).abs() < 0.03,
-                "{it:?}"
+                (interval.low - low).abs() < 0.03 && (interval.high.unwrap() - high).abs() < 0.03,
+                "{interval:?}"
             );
         }
         assert_eq!(Rate::new(0, 0).per_million, None);
@@ -222,21 +226,25 @@ mod tests {
         let mut rng = stream(0, "made-up searches");
         // Eight bugs fail one run in 4 to 512. A search stops after 20 detections or 300 runs.
         let mut search = |one_in: u64| {
-            let (mut detections, mut runs) = (0, 0);
+            let mut detections = 0;
+            let mut runs = 0;
             while detections < 20 && runs < 300 {
-                (detections, runs) = (detections + u64::from(rng.below(one_in) == 0), runs + 1);
+                detections += u64::from(rng.below(one_in) == 0);
+                runs += 1;
             }
             (detections, runs)
         };
         let mut count = |waste: u64, conclusion| {
             let mut concludes = || {
-                let pairs =
-                    Vec::from_iter((2..10).map(|it| [search(waste << it), search(1 << it)]));
+                let pairs = Vec::from_iter(
+                    (2..10).map(|shift| [search(waste << shift), search(1 << shift)]),
+                );
                 compare(&pairs).conclusion == conclusion
             };
             (0..100).filter(|_| concludes()).count()
         };
-        let (equal, halved) = (count(1, NotShown), count(2, Worse));
+        let equal = count(1, NotShown);
+        let halved = count(2, Worse);
         assert!(equal >= 92 && halved >= 95, "{equal} and {halved}");
     }
 }

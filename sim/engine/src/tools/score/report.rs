@@ -172,8 +172,9 @@ impl ScoreReport {
         complete: bool,
     ) -> ScoreReport {
         let budget_s = options.budget.as_secs_f64();
-        let rates_of = |it: &Score| {
-            it.bugs
+        let rates_of = |score: &Score| {
+            score
+                .bugs
                 .iter()
                 .map(|bug| (bug.name.clone(), bug.rate))
                 .collect()
@@ -183,7 +184,7 @@ impl ScoreReport {
             let both = score
                 .bugs
                 .iter()
-                .filter_map(|it| Some((&*it.name, [it.rate, *others.get(&it.name)?])));
+                .filter_map(|bug| Some((&*bug.name, [bug.rate, *others.get(&bug.name)?])));
             RateComparison::of(both)
         });
         let against = against.map(|against| {
@@ -199,7 +200,7 @@ impl ScoreReport {
         });
         let usual_s = options
             .work_budget
-            .map(|it| it as f64 / WORK_PER_SECOND as f64);
+            .map(|units| units as f64 / WORK_PER_SECOND as f64);
         ScoreReport {
             format: 1,
             budget_s: budget_s.min(usual_s.unwrap_or(budget_s)),
@@ -237,7 +238,8 @@ impl ScoreReport {
     /// Returns the exit code. A failed control run is always an error. If `strict` is true, so is a
     /// bug that the first set of scenarios did not find or, in a comparison of rates, a worse one.
     pub fn exit(&self, strict: bool) -> Exit {
-        let (controls, summary) = (self.failed_controls(), &self.score.summary);
+        let controls = self.failed_controls();
+        let summary = &self.score.summary;
         let has_missed = match &self.comparison {
             Some(comparison) => comparison.conclusion == RateConclusion::Worse,
             None => summary.found < summary.total,
@@ -290,9 +292,9 @@ impl Score {
     pub(super) fn of_stored(path: &Path, stored: Vec<StoredBug>) -> Score {
         let class = |bug: &StoredBug| Some((bug.name.clone(), bug.class.clone()?));
         let classes = stored.iter().filter_map(class).collect();
-        let bugs = Vec::from_iter(stored.into_iter().map(|it| BugScore {
-            rate: it.rate,
-            ..BugScore::new(&it.name, vec![])
+        let bugs = Vec::from_iter(stored.into_iter().map(|bug| BugScore {
+            rate: bug.rate,
+            ..BugScore::new(&bug.name, vec![])
         }));
         let score = Score {
             scenarios: vec![],
@@ -337,8 +339,9 @@ impl Summary {
 
 impl BugScore {
     fn new(name: &str, trials: Vec<Trial>) -> BugScore {
-        let spread =
-            |cost: fn(&Hit) -> f64| Spread::of(trials.iter().map(|it| it.hits.first().map(cost)));
+        let spread = |cost: fn(&Hit) -> f64| {
+            Spread::of(trials.iter().map(|trial| trial.hits.first().map(cost)))
+        };
         BugScore {
             name: name.to_string(),
             class: None,
@@ -349,7 +352,7 @@ impl BugScore {
             runs: spread(|hit| hit.runs as f64),
             cpu_s: spread(|hit| hit.cpu_s),
             rate: trials.iter().map(Trial::rate).sum(),
-            stages: trials.iter().map(|it| it.stages).sum(),
+            stages: trials.iter().map(|trial| trial.stages).sum(),
             trials,
         }
     }
@@ -406,8 +409,8 @@ impl Ratio {
         }
         // A budget of work may have ended the misses earlier.
         let spent_s = |bug: &BugScore| {
-            let misses = bug.trials.iter().filter(|it| it.detection.is_none());
-            misses.map(|it| it.cpu_s).fold(budget_s, f64::min)
+            let misses = bug.trials.iter().filter(|trial| trial.detection.is_none());
+            misses.map(|trial| trial.cpu_s).fold(budget_s, f64::min)
         };
         let (dividend, divisor, bound) = match (first.cpu_s.median, second.cpu_s.median) {
             (Some(first), Some(second)) => (first, second, Bound::Exact),

@@ -49,21 +49,21 @@ impl ScenarioSet {
                 suitable(files, &paths, param.as_ref(), systems, on_event)?,
             )
         };
-        let Some((_, first)) = scenarios.first() else {
+        let Some(first) = scenarios.first() else {
             return Err(ScoreError::NoScenarios { searched }.into());
         };
-        let system = first.scenario.system.clone();
-        for (_, other) in &scenarios {
-            require_same_system(&system, &other.scenario.system)?;
+        let system = first.loaded.scenario.system.clone();
+        for other in &scenarios {
+            require_same_system(&system, &other.loaded.scenario.system)?;
         }
-        let files = scenarios.iter().map(|(path, _)| path.as_path());
+        let files = scenarios.iter().map(|file| file.path.as_path());
         let (entries, environment) = load_entries(files, &[], systems)?;
         Ok(ScenarioSet {
             system,
             entries,
             sources: scenarios
                 .into_iter()
-                .map(|(_, loaded)| loaded.source)
+                .map(|file| file.loaded.source)
                 .collect(),
             environment,
             param,
@@ -71,12 +71,17 @@ impl ScenarioSet {
     }
 }
 
+struct ScenarioFile {
+    path: PathBuf,
+    loaded: LoadedScenario,
+}
+
 /// Returns the suitable scenarios directly in `dir`. If any has a swarm, returns only those.
 fn general(
     dir: &Path,
     param: Option<&BugParam>,
     systems: &Systems,
-) -> Result<Vec<(PathBuf, LoadedScenario)>, Error> {
+) -> Result<Vec<ScenarioFile>, Error> {
     if !dir.is_dir() {
         return Ok(Vec::new());
     }
@@ -85,9 +90,9 @@ fn general(
     let mut scenarios = suitable(files, &[], param, systems, &|_| {})?;
     if scenarios
         .iter()
-        .any(|(_, loaded)| loaded.scenario.swarm.is_some())
+        .any(|file| file.loaded.scenario.swarm.is_some())
     {
-        scenarios.retain(|(_, loaded)| loaded.scenario.swarm.is_some());
+        scenarios.retain(|file| file.loaded.scenario.swarm.is_some());
     }
     Ok(scenarios)
 }
@@ -100,7 +105,7 @@ fn suitable(
     param: Option<&BugParam>,
     systems: &Systems,
     on_event: OnEvent<'_>,
-) -> Result<Vec<(PathBuf, LoadedScenario)>, Error> {
+) -> Result<Vec<ScenarioFile>, Error> {
     let mut scenarios = Vec::new();
     for path in files {
         let reason = match scenario::load_unmeasured(&path, &[], systems) {
@@ -116,13 +121,13 @@ fn suitable(
                 "tests a system without planted bugs"
             }
             Ok(loaded)
-                if param.is_some_and(|it| it.is_set_in(&loaded.scenario))
+                if param.is_some_and(|param| param.is_set_in(&loaded.scenario))
                     || enables_bug(&loaded, systems)? =>
             {
                 "already enables a planted bug"
             }
             Ok(loaded) => {
-                scenarios.push((path, loaded));
+                scenarios.push(ScenarioFile { path, loaded });
                 continue;
             }
         };

@@ -19,7 +19,9 @@ impl Stages {
     pub(super) fn of(run: &RunResult) -> Stages {
         let has = |message: &str| {
             let mut goals = run.coverage.iter();
-            goals.any(|it| it.goal == GoalKind::Assertion && it.name == message && it.count > 0)
+            goals.any(|goal| {
+                goal.goal == GoalKind::Assertion && goal.name == message && goal.count > 0
+            })
         };
         Stages {
             reached: (has(BUG_REACHED) || has(BUG_TRIGGERED)).into(),

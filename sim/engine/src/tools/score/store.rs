@@ -60,7 +60,8 @@ impl Store {
             atomic::write(&entry.path, source).map_err(Error::io(&entry.path))?;
         }
 
-        let (path, mut bytes) = (dir.join("trials.jsonl"), Vec::new());
+        let path = dir.join("trials.jsonl");
+        let mut bytes = Vec::new();
         let opened = File::options()
             .create(true)
             .read(true)

@@ -136,7 +136,7 @@ impl FailedRun {
         FailedRun {
             scenario: record.scenario.clone(),
             seed: step.seed,
-            probe: step.probe.map(|it| it.seed.clone()),
+            probe: step.probe.map(|probe| probe.seed.clone()),
             verdict: record.verdict,
             fingerprint: squall_judge::former_fingerprint(&fingerprint).into_owned(),
             standard_fingerprint: fingerprint,
@@ -239,10 +239,10 @@ impl Trial {
         let seed = self.first_seed;
         let with_probes = scenarios.iter().filter(|_| !self.skips_probes);
         let probes = Vec::from_iter(with_probes.flat_map(|entry| {
-            (entry.failed_probes()).map(move |it| Step {
+            (entry.failed_probes()).map(move |probe| Step {
                 entry,
                 seed,
-                probe: Some(it),
+                probe: Some(probe),
             })
         }));
         let Some(index) = self.runs.checked_sub(probes.len() as u64) else {
@@ -267,12 +267,12 @@ impl Trial {
         let has_seeds = feedback::has_candidates(self.first_seed + SEEDS_PER_BASE);
         scenarios
             .iter_mut()
-            .flat_map(|it| &mut it.feedback)
-            .for_each(|it| *it = has_seeds);
+            .flat_map(|scenario| &mut scenario.feedback)
+            .for_each(|feedback| *feedback = has_seeds);
         let mut all = feedback::of_all(&scenarios, systems)?;
         // Only the number of the earlier runs is stored, and not what they reached.
         let mut earlier = self.clone();
-        earlier.runs = self.hits.last().map_or(0, |it| it.runs);
+        earlier.runs = self.hits.last().map_or(0, |hit| hit.runs);
         while earlier.runs < self.runs && !all.is_empty() {
             earlier.next_step(&scenarios).choose_seed(&mut all);
             earlier.runs += 1;
@@ -290,7 +290,8 @@ impl Trial {
         let Some(record) = run(step, std::slice::from_ref(&self.bug))? else {
             return Ok(());
         };
-        let (mut cpu_s, mut is_hit) = (record.cpu_s, false);
+        let mut cpu_s = record.cpu_s;
+        let mut is_hit = false;
         match record.verdict {
             RunStatus::Valid => {}
             RunStatus::Unknown if record.is_empty_run() => {}
@@ -326,11 +327,13 @@ impl Trial {
     /// beyond `limit`.
     pub(super) fn within(&self, set: &ScenarioSet, limit: Limit) -> Trial {
         let mut trial = self.clone();
-        trial.hits.retain(|it| limit.allows(it.cpu_s, it.work));
+        trial.hits.retain(|hit| limit.allows(hit.cpu_s, hit.work));
         trial.hits.truncate(limit.detections);
         trial.detection.take_if(|_| trial.hits.is_empty());
         if let Some(last) = trial.hits.get(limit.detections - 1) {
-            (trial.runs, trial.cpu_s, trial.work) = (last.runs, last.cpu_s, last.work);
+            trial.runs = last.runs;
+            trial.cpu_s = last.cpu_s;
+            trial.work = last.work;
             trial.stages = last.stages;
         } else {
             let in_time = (limit.time.as_secs_f64() / self.cpu_s).min(1.0);
@@ -385,14 +388,17 @@ mod tests {
     /// Advances a trial until `statuses` are used up. Each run takes one CPU-second, and `None`
     /// cancels it. Returns the trial and the runs that it requested.
     fn trial_with(statuses: &[Option<RunStatus>]) -> (Trial, Vec<String>) {
-        let (mut trial, mut requested) = (Trial::new("bug", 10), Vec::new());
+        let mut trial = Trial::new("bug", 10);
+        let mut requested = Vec::new();
         while requested.len() < statuses.len() {
             let run = |Step { entry, seed, .. }: Step<'_>, bugs: &[String]| {
-                let (name, status) = (&entry.expected.scenario, statuses[requested.len()]);
+                let name = &entry.expected.scenario;
+                let status = statuses[requested.len()];
                 requested.push(format!("{name}{seed}{}", "+".repeat(bugs.len())));
                 Ok(status.map(|status| {
                     let mut result = RunResult::without_verdict(name, "", status, String::new());
-                    (result.cpu_s, result.work) = (1.0, 100);
+                    result.cpu_s = 1.0;
+                    result.work = 100;
                     result
                 }))
             };
@@ -468,7 +474,8 @@ mod tests {
 
     #[test]
     fn a_cancelled_control_leaves_the_trial_unchanged() {
-        assert_eq!(trial_with(&[Some(Invalid), None]).0, Trial::new("bug", 10));
+        let (trial, _) = trial_with(&[Some(Invalid), None]);
+        assert_eq!(trial, Trial::new("bug", 10));
     }
 
     #[test]

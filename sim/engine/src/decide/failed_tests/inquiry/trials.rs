@@ -40,23 +40,33 @@ impl Observed {
     }
 
     pub(super) fn outages(&self) -> impl Iterator<Item = &Period> {
-        let periods = self.record.iter().flat_map(|it| &it.periods);
-        periods.filter(|it| it.is_outage())
+        let periods = self.record.iter().flat_map(|execution| &execution.periods);
+        periods.filter(|period| period.is_outage())
     }
 
     /// Returns whether the test did more from `time` on than find that a connection was lost.
     pub(super) fn has_request_since(&self, time: SimTime) -> bool {
-        let is_only_lost = |it: &Period| {
-            it.is_outage()
-                && (it.signs.iter()).all(|it| it.reply == Reply::Lost && it.from == it.until)
+        let is_only_lost = |period: &Period| {
+            period.is_outage()
+                && (period.signs.iter())
+                    .all(|sign| sign.reply == Reply::Lost && sign.from == sign.until)
         };
-        let mut periods = self.record.iter().flat_map(|it| &it.periods);
-        periods.any(|it| it.last >= time && !is_only_lost(it))
+        let mut periods = self.record.iter().flat_map(|execution| &execution.periods);
+        periods.any(|period| period.last >= time && !is_only_lost(period))
     }
 
     pub(super) fn has_outage_after_thaw(&self) -> bool {
-        (self.outcome.thawed).is_some_and(|thawed| self.outages().any(|it| it.until >= thawed))
+        (self.outcome.thawed)
+            .is_some_and(|thawed| self.outages().any(|outage| outage.until >= thawed))
     }
+}
+
+/// Where an error appears once the request that got it is cut off.
+pub(super) struct ErrorAfterLoss {
+    /// True if a new execution gets an error.
+    pub(super) is_passed_on: bool,
+    /// True if the same execution does.
+    pub(super) is_kept: bool,
 }
 
 impl Inquiry<'_, '_> {
@@ -76,9 +86,13 @@ impl Inquiry<'_, '_> {
 
     pub(super) fn read(&self, outcome: Arc<Outcome>) -> Observed {
         let mut all = outcome.executions.iter();
-        let record = all.find(|it| it.op == self.case.execution.op).cloned();
+        let record = all
+            .find(|execution| execution.op == self.case.execution.op)
+            .cloned();
         Observed {
-            has_failed: record.as_ref().and_then(|it| self.case.has_failed(it)),
+            has_failed: record
+                .as_ref()
+                .and_then(|execution| self.case.has_failed(execution)),
             record,
             outcome,
         }
@@ -87,11 +101,11 @@ impl Inquiry<'_, '_> {
     /// Lets the faults of the stretch happen while the test is frozen.
     pub(super) fn hide(&mut self, moment: &Moment<'_>) -> Result<Observed, Halt> {
         let trial = hiding(moment);
-        let is_alike = |it: &Trial| {
-            it.freeze == trial.freeze
+        let is_alike = |other: &Trial| {
+            other.freeze == trial.freeze
                 && trial.freeze.is_some()
-                && it.cuts.is_empty()
-                && it.faults_end > Some(moment.spared)
+                && other.cuts.is_empty()
+                && other.faults_end > Some(moment.spared)
         };
         let shared = (self.case.reruns.series.results())
             .filter(|(other, _)| is_alike(other))
@@ -106,14 +120,13 @@ impl Inquiry<'_, '_> {
         }
     }
 
-    /// Cuts off the request that got an error after the freeze at `moment`. Returns whether a new
-    /// execution then gets an error, and whether the same one does.
+    /// Cuts off the request that got an error after the freeze at `moment`.
     pub(super) fn lose_request(
         &mut self,
         moment: &Moment<'_>,
         sent: SimTime,
         until: SimTime,
-    ) -> Result<(bool, bool), Halt> {
+    ) -> Result<ErrorAfterLoss, Halt> {
         let cut = Cut {
             node: None,
             from: sent - LEAD,
@@ -131,16 +144,17 @@ impl Inquiry<'_, '_> {
             stop: Some(stop),
             ..hiding(moment)
         })?;
-        let meets_error = |it: &ExecutionRecord| {
-            (it.periods.iter()).any(|it| it.until > until && is_failed_request(it))
+        let meets_error = |execution: &ExecutionRecord| {
+            (execution.periods.iter())
+                .any(|period| period.until > until && is_failed_request(period))
         };
         // The next execution can start during the cut, as soon as this one has failed.
-        let is_passed_on =
-            (outcome.executions.iter()).any(|it| it.start >= sent && meets_error(it));
-        Ok((
+        let is_passed_on = (outcome.executions.iter())
+            .any(|execution| execution.start >= sent && meets_error(execution));
+        Ok(ErrorAfterLoss {
             is_passed_on,
-            self.read(outcome).record.as_ref().is_some_and(meets_error),
-        ))
+            is_kept: self.read(outcome).record.as_ref().is_some_and(meets_error),
+        })
     }
 
     /// Freezes the test until `thaw` and closes its connections, with or without the faults.
@@ -226,13 +240,15 @@ impl Inquiry<'_, '_> {
         lengths: Range<Duration>,
         trial: impl Fn(Duration) -> Trial,
     ) -> Result<Duration, Halt> {
-        let (mut short, mut long, mut length) = (lengths.start, lengths.end, lengths.end);
+        let mut short = lengths.start;
+        let mut long = lengths.end;
+        let mut length = lengths.end;
         for _ in 0..BISECTIONS_MAX {
             let outcome = self.case.reruns.run(&trial(length))?;
             let observed = self.read(outcome);
             match observed.outages().next() {
                 None => short = length,
-                Some(it) if it.from < it.last && !observed.passes() => long = length,
+                Some(outage) if outage.from < outage.last && !observed.passes() => long = length,
                 Some(_) => return Ok(length),
             }
             length = (short + long) / 2;

@@ -13,7 +13,9 @@ fn script(method: &str) -> Resend {
 }
 
 fn answer(status: u16, body: &str) -> Option<Answer> {
-    let (request, sent, status) = (String::new(), String::new(), Status(status));
+    let request = String::new();
+    let sent = String::new();
+    let status = Status(status);
     Some(Answer {
         request,
         sent,
@@ -24,7 +26,7 @@ fn answer(status: u16, body: &str) -> Option<Answer> {
 
 fn record(statuses: [u16; 2], read: &str) -> ResendRecord {
     ResendRecord {
-        answers: statuses.map(|it| answer(it, "")),
+        answers: statuses.map(|status| answer(status, "")),
         last: 1,
         after: vec![answer(200, read)],
         ..ResendRecord::default()
@@ -44,7 +46,7 @@ fn two_successes_need_a_serial_order_unless_the_method_is_idempotent() {
         ("POST", [204, 204], [204, 401], true),
         ("DELETE", [204, 204], [204, 404], true),
     ] {
-        let [run, reference] = [together, in_turn].map(|it| record(it, ""));
+        let [run, reference] = [together, in_turn].map(|statuses| record(statuses, ""));
         let found = difference(&script(method), &run, &reference, &Noise::default());
         assert_eq!(found.is_none(), is_same, "{method} {together:?}");
     }
@@ -71,9 +73,9 @@ fn a_second_success_of_an_idempotent_method_must_store_nothing_more() {
             deferred: 0,
         });
         let [run, reference] =
-            [(together, counts[0]), (in_turn, counts[1])].map(|it| ResendRecord {
-                stores: [("insert into refunds".to_string(), it.1)].into(),
-                ..record(it.0, "")
+            [(together, counts[0]), (in_turn, counts[1])].map(|(statuses, count)| ResendRecord {
+                stores: [("insert into refunds".to_string(), count)].into(),
+                ..record(statuses, "")
             });
         let script = script(method);
         let found = match difference(&script, &run, &reference, &Noise::default()) {
@@ -86,7 +88,7 @@ fn a_second_success_of_an_idempotent_method_must_store_nothing_more() {
 
 #[test]
 fn the_calls_of_a_refusal_do_not_excuse_those_of_a_second_success() {
-    let equal = [(0, 1), (0, 2), (1, 2), (2, 2)].map(|it| [it; 2]);
+    let equal = [(0, 1), (0, 2), (1, 2), (2, 2)].map(|pair| [pair; 2]);
     for [own, other] in equal.into_iter().chain([[(1, 1), (0, 1)]]) {
         let [run, reference] =
             [(204, own), (404, other)].map(|(second, (certain, possible))| ResendRecord {
@@ -198,8 +200,8 @@ fn reads_may_differ_only_in_order_generated_values_and_learned_noise() {
         (r#"{"all": [{"id": 1, "n": 5}], "took": 3}"#, Some("/all/#")),
     ] {
         let found = match difference(&script("POST"), &read(body), &reference, &noise) {
-            Some(Difference::Later { values, .. }) => values.map(|it| it.0),
-            other => other.map(|it| format!("{it:?}")),
+            Some(Difference::Later { field, .. }) => field.map(|field| field.pattern),
+            other => other.map(|difference| format!("{difference:?}")),
         };
         assert_eq!(found.as_deref(), pattern, "{body}");
     }
@@ -208,7 +210,7 @@ fn reads_may_differ_only_in_order_generated_values_and_learned_noise() {
 #[test]
 fn copies_may_both_show_the_later_count_but_not_the_earlier() {
     let counts = |counts: [u32; 2]| ResendRecord {
-        answers: counts.map(|it| answer(200, &format!(r#"{{"count": {it}}}"#))),
+        answers: counts.map(|count| answer(200, &format!(r#"{{"count": {count}}}"#))),
         ..record([200; 2], "")
     };
     for (together, is_same) in [([2, 1], true), ([2, 2], true), ([1, 1], false)] {
@@ -228,7 +230,7 @@ fn only_a_request_that_has_failed_may_be_left_out() {
         Vec::from_iter(
             candidates(&script("POST"), &record(statuses, ""), false)
                 .iter()
-                .map(|it| it.sends),
+                .map(|order| order.sends),
         )
     };
     assert_eq!(sent([200, 200]), [[true, true]]);

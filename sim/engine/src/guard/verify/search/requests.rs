@@ -30,10 +30,12 @@ impl Search<'_, '_> {
     ) -> Result<(), Error> {
         let tested = self.vary_calls(own.least_rounds(), outcome)?;
         let may_kill = self.plan.may_kill_in_request();
-        let mut alike = Vec::from_iter(tested.iter().map(|it| own.variation(*it, may_kill)));
+        let mut alike = Vec::from_iter(tested.iter().map(|index| own.variation(*index, may_kill)));
         // A fix may have added or removed calls, so the plan's own need not be the one that matters.
-        alike.retain(|it| (it.interrupt, &it.request) == (own.interrupt, &own.request));
-        alike.sort_by_key(|it| (it.call.0.abs_diff(own.call.0), !it.call.0));
+        alike.retain(|variation| {
+            (variation.interrupt, &variation.request) == (own.interrupt, &own.request)
+        });
+        alike.sort_by_key(|variation| (variation.call.0.abs_diff(own.call.0), !variation.call.0));
         alike.dedup();
         let mut plans = Vec::new();
         for (resend, crowds) in alike.iter().zip(CROWD_TIMINGS) {
@@ -99,7 +101,8 @@ impl Search<'_, '_> {
         if !outcome.is_open() {
             return Ok(());
         }
-        let (mut rest, checker) = (plans.iter(), self.checker);
+        let mut rest = plans.iter();
+        let checker = self.checker;
         outcome.found = self.find(plans.iter().cloned(), 1.0, |result| {
             let about = &rest.next().expect("each result has a plan").about;
             if is_decided(&result, checker) {

@@ -48,8 +48,11 @@ pub(crate) struct Checkpoint {
 impl Checkpoint {
     /// Runs `branch` until a time in `period`, or a later one if it has no event then.
     pub(crate) fn start(branch: Branch, pack: Arc<dyn Pack>, period: Range<SimTime>) -> Checkpoint {
-        let ((requests, inbox), (outbox, statuses)) = (mpsc::channel(), mpsc::channel());
-        let (own_pack, clone_pack, last_status) = (pack.clone(), pack.clone(), outbox.clone());
+        let (requests, inbox) = mpsc::channel();
+        let (outbox, statuses) = mpsc::channel();
+        let own_pack = pack.clone();
+        let clone_pack = pack.clone();
+        let last_status = outbox.clone();
         let mut channels = Some((inbox, outbox));
         let on_pause = move |now| {
             let resumption = (channels.as_ref())
@@ -65,7 +68,7 @@ impl Checkpoint {
             let (run, spent) = work::metered(|| work::from_start(run));
             // A simulation that is stuck never drops its sender.
             _ = last_status.send(Status::Ended);
-            (run.map_or(Duration::ZERO, |it| it.cpu), spent)
+            (run.map_or(Duration::ZERO, |run| run.cpu), spent)
         });
         let mut checkpoint = Checkpoint {
             requests,
@@ -116,7 +119,9 @@ impl Checkpoint {
         _ = self.requests.send(Request::Stop);
         self.time = None;
         let thread = self.thread.take();
-        thread.and_then(|it| it.join().ok()).unwrap_or_default()
+        thread
+            .and_then(|thread| thread.join().ok())
+            .unwrap_or_default()
     }
 }
 
@@ -147,7 +152,7 @@ fn serve(
         };
         let is_clone = fork(&|pid| _ = statuses.send(Status::Forked(pid)));
         if let Ok(true) = is_clone {
-            let (branch, end) = child::connect(*branch, is_monitored, socket, (pack.clone(), None));
+            let (branch, end) = child::connect(*branch, is_monitored, socket, pack.clone(), None);
             return Some(Resumption::Branch(branch.into(), end));
         }
         _ = socket.shutdown(std::net::Shutdown::Write);

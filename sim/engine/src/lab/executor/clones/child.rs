@@ -66,7 +66,8 @@ pub(super) fn connect(
     mut branch: Branch,
     is_monitored: bool,
     socket: UnixStream,
-    (pack, recorder): (Arc<dyn Pack>, Option<Arc<SetupRecorder>>),
+    pack: Arc<dyn Pack>,
+    recorder: Option<Arc<SetupRecorder>>,
 ) -> (Branch, BranchEnd) {
     let socket = Arc::new(socket);
     if is_monitored {
@@ -93,13 +94,15 @@ fn report_end(
         let _guard = guard;
         let is_readable = run.history.chunks(PART_ENTRIES).all(|part| {
             let lines = history::encode(part);
-            let is_same = history::decode(&lines, &*pack).is_ok_and(|it| it == part);
+            let is_same = history::decode(&lines, &*pack).is_ok_and(|decoded| decoded == part);
             if is_same {
                 send(&socket, &Message::Part(lines.len()), lines.as_bytes());
             }
             is_same
         });
-        if let Some(mut recording) = recorder.and_then(|it| it.finish(pack.schema().as_ref())) {
+        if let Some(mut recording) =
+            recorder.and_then(|recorder| recorder.finish(pack.schema().as_ref()))
+        {
             let calls = std::mem::take(&mut recording.calls);
             send(
                 &socket,

@@ -81,7 +81,8 @@ fn read_run(
     mut socket: &UnixStream,
     mut should_continue: Option<ContinueFn>,
 ) -> Result<Cloned, Failure> {
-    let (mut reader, mut history) = (BufReader::new(socket), Vec::new());
+    let mut reader = BufReader::new(socket);
+    let mut history = Vec::new();
     let mut recording = None;
     let decode = |lines: Vec<u8>| {
         history::decode(str::from_utf8(&lines).map_err(impossible)?, pack).map_err(impossible)
@@ -144,7 +145,8 @@ fn receive(pid: u32, reader: &mut impl BufRead) -> Result<Message, Failure> {
 
 /// Reads the bytes that follow a message.
 fn receive_bytes(pid: u32, reader: &mut impl Read, len: usize) -> Result<Vec<u8>, Failure> {
-    let (mut bytes, mut reader) = (Vec::with_capacity(len), reader.take(len as u64));
+    let mut bytes = Vec::with_capacity(len);
+    let mut reader = reader.take(len as u64);
     let failure = await_clone(pid, || reader.read_to_end(&mut bytes));
     match bytes.len() == len {
         true => Ok(bytes),
@@ -154,7 +156,8 @@ fn receive_bytes(pid: u32, reader: &mut impl Read, len: usize) -> Result<Vec<u8>
 
 /// Calls `read` until it does not time out. Returns the reason for which its data may be incomplete.
 fn await_clone(pid: u32, mut read: impl FnMut() -> io::Result<usize>) -> Failure {
-    let (start, mut failure) = (unix_ms(), Failure::Unfinished);
+    let start = unix_ms();
+    let mut failure = Failure::Unfinished;
     while read().is_err_and(|error| error.kind() == ErrorKind::WouldBlock) {
         let waited = Duration::from_millis(unix_ms().saturating_sub(start));
         let is_late = LIMIT.get().is_some_and(|limit| waited >= limit);

@@ -60,7 +60,7 @@ impl SharedPrefix {
             trunk.overrides,
             trunk.plan.to_yaml_text()
         );
-        let earlier = self.slot().take().filter(|it| it.key == key);
+        let earlier = self.slot().take().filter(|prefix| prefix.key == key);
         let mut prefix = earlier.unwrap_or(Prefix {
             key,
             ..Prefix::default()
@@ -73,7 +73,10 @@ impl SharedPrefix {
                 .checkpoint
                 .get_or_insert_with(|| Checkpoint::start(trunk, pack.clone(), from..at));
         }
-        let cloned = prefix.checkpoint.as_mut().and_then(|it| it.run(branch, at));
+        let cloned = prefix
+            .checkpoint
+            .as_mut()
+            .and_then(|checkpoint| checkpoint.run(branch, at));
         let run = match cloned {
             // Which runs share a prefix depends on the number of jobs, so each is charged for it.
             Some(cloned) => {
@@ -82,8 +85,11 @@ impl SharedPrefix {
             }
             None => whole()?,
         };
-        let after_setup = &run.history[run.history.partition_point(|it| it.t == SimTime(0))..];
-        if let shared @ [.., last] = &after_setup[..after_setup.partition_point(|it| it.t < at)] {
+        let after_setup =
+            &run.history[run.history.partition_point(|entry| entry.t == SimTime(0))..];
+        if let shared @ [.., last] =
+            &after_setup[..after_setup.partition_point(|entry| entry.t < at)]
+        {
             prefix.last_entry = Some(last.t);
             prefix.cost += shared.len() as f64 / after_setup.len() as f64;
             prefix.boot = work::runs_per_boot();

@@ -64,14 +64,18 @@ impl Template {
         is_recorded: bool,
     ) -> Result<Template, Failure> {
         let recorder = is_recorded.then(|| Arc::new(SetupRecorder::new(&plan, &*pack)));
-        let ((requests, inbox), (outbox, statuses)) = (mpsc::channel(), mpsc::channel());
-        let (own_pack, last_status) = (pack.clone(), outbox.clone());
+        let (requests, inbox) = mpsc::channel();
+        let (outbox, statuses) = mpsc::channel();
+        let own_pack = pack.clone();
+        let last_status = outbox.clone();
         let server = Server {
             requests: inbox,
             statuses: outbox,
             pack: pack.clone(),
             recorder: recorder.clone(),
-            can_advance: plan.resend().is_some_and(|it| it.takeover().is_some()),
+            can_advance: plan
+                .resend()
+                .is_some_and(|resend| resend.takeover().is_some()),
             goal: None,
         };
         let thread = thread::spawn(move || {
@@ -97,7 +101,10 @@ impl Template {
     /// Advances to the request at which `plan` takes over from the tests, if it has one. Returns `None`
     /// if they have passed it, or fail on the way.
     pub(super) fn reach(self, plan: &Plan) -> Option<Template> {
-        if plan.resend().is_none_or(|it| it.takeover().is_none()) {
+        if plan
+            .resend()
+            .is_none_or(|resend| resend.takeover().is_none())
+        {
             return Some(self);
         }
         _ = self.requests.send(Message::Reach(plan.clone().into()));
@@ -157,7 +164,7 @@ impl Server {
     /// Forks a clone for each run, until the tests must advance.
     fn serve(&mut self, progress: &dyn Fn(&Plan) -> Ordering) -> io::Result<Continuation> {
         // The simulation may have started again on its way, because of a busy wait.
-        if let Some(plan) = self.goal.clone().filter(|it| progress(it).is_lt()) {
+        if let Some(plan) = self.goal.clone().filter(|goal| progress(goal).is_lt()) {
             return Ok(Continuation::Advance(plan));
         }
         let mut fork = match self.can_advance {
@@ -181,7 +188,7 @@ impl Server {
                 Message::End => return Ok(Continuation::End),
             };
             let mut faults = request.branch.plan.planned_faults().iter();
-            if faults.any(|it| it.fault.preemption().is_some()) {
+            if faults.any(|fault| fault.fault.preemption().is_some()) {
                 self.pack.prepare_stalls();
             }
             let is_clone = fork(&|pid| _ = self.statuses.send(Status::Forked(pid)));
@@ -200,8 +207,14 @@ impl Server {
             (Some(recorder), Record::All { window }) => recorder.resume(&branch.plan, window),
             (None, _) => {}
         }
-        let shared = (self.pack.clone(), self.recorder.clone());
-        let (branch, end) = child::connect(branch, request.is_monitored, socket, shared);
+
+        let (branch, end) = child::connect(
+            branch,
+            request.is_monitored,
+            socket,
+            self.pack.clone(),
+            self.recorder.clone(),
+        );
         Continuation::Copy(branch.into(), end)
     }
 

@@ -49,7 +49,7 @@ impl<'c> Checkpoints<'c> {
 
     /// Performs `trial` in a clone, or returns `None` if the caller must rerun the plan.
     pub(crate) fn run(&mut self, trial: &Trial) -> Option<Run> {
-        let period = self.periods.iter().min_by_key(|it| it.end)?.clone();
+        let period = self.periods.iter().min_by_key(|period| period.end)?.clone();
         if trial.start() >= period.end && !period.is_empty() {
             match &mut self.checkpoint {
                 Some(checkpoint) => checkpoint.advance(period),

@@ -44,10 +44,14 @@ pub(super) fn build(
     let programs = toolchain::programs(command, wanted, scratch)?;
     let period = started..clock::now();
     let is_unsettled = |source: &PathBuf| {
-        changed(source).is_some_and(|it| period.contains(&it))
-            && !UPDATED_BY_BUILDS.iter().any(|it| source.ends_with(it))
+        changed(source).is_some_and(|time| period.contains(&time))
+            && !UPDATED_BY_BUILDS.iter().any(|name| source.ends_with(name))
     };
-    if !programs.iter().flat_map(|it| &it.sources).any(is_unsettled) {
+    if !programs
+        .iter()
+        .flat_map(|program| &program.sources)
+        .any(is_unsettled)
+    {
         return Ok(programs);
     }
     let scratch = scratch.join("again");
@@ -70,7 +74,7 @@ impl TestFiles {
             false => text_of(path),
         };
         let earlier = BuildInputs::read(&base).ok().flatten();
-        let earlier = earlier.map(|it| it.files);
+        let earlier = earlier.map(|earlier| earlier.files);
         let recorded = modified(&base.join(BuildInputs::FILE));
         let times = program.build_times.iter().copied().map(Some);
         let times = Vec::from_iter(times.chain([modified(&binary)]));
@@ -80,17 +84,18 @@ impl TestFiles {
         };
         // The record does not describe another binary, even if the sources are the recorded ones.
         let is_rebuilt =
-            (earlier.as_ref()).is_some_and(|it| it.get(&binary_key) != Some(&binary_state));
+            (earlier.as_ref()).is_some_and(|states| states.get(&binary_key) != Some(&binary_state));
         let mut files = BTreeMap::new();
         for source in &program.sources {
-            let (key, state) = (key_of(source)?, BuildInputs::state_of(source));
-            let before = earlier.as_ref().and_then(|it| it.get(&key));
-            let is_edited = before.is_some_and(|it| *it != state);
+            let key = key_of(source)?;
+            let state = BuildInputs::state_of(source);
+            let before = earlier.as_ref().and_then(|states| states.get(&key));
+            let is_edited = before.is_some_and(|before| *before != state);
             // Cargo takes a library that was built in this period for current, however new the binary is.
             let hidden = modified(source)..changed(source);
             let is_overlooked = program.dated_sources.contains(source)
-                && (times.iter().filter(|it| hidden.contains(it)))
-                    .any(|it| is_edited || (is_rebuilt && *it >= recorded));
+                && (times.iter().filter(|time| hidden.contains(time)))
+                    .any(|time| is_edited || (is_rebuilt && *time >= recorded));
             if is_overlooked {
                 let name = squall_report::CommandLine::quote(from_current_dir(source));
                 return Err(Error::Usage(format!(

@@ -18,17 +18,20 @@ const SOURCE_MAX: u64 = 1 << 20;
 /// Returns whether `code` has `name` as in `"NAME"`, `$NAME`, `$(NAME)` or `env.NAME`.
 pub(super) fn is_in_code(name: &str, code: &[u8]) -> bool {
     memmem::find_iter(code, name).any(|at| {
-        let (before, after) = (&code[..at], code.get(at + name.len()));
+        let before = &code[..at];
+        let after = code.get(at + name.len());
         let starts = ["\"", "'", "`", "$", "${", "$(", "ENV{", "env.", "def "];
-        starts.iter().any(|it| before.ends_with(it.as_bytes()))
-            && after.is_none_or(|it| !it.is_ascii_alphanumeric() && *it != b'_')
+        starts
+            .iter()
+            .any(|start| before.ends_with(start.as_bytes()))
+            && after.is_none_or(|byte| !byte.is_ascii_alphanumeric() && *byte != b'_')
     })
 }
 
 /// Returns those of `names` that the source files below `dir` have.
 pub(super) fn in_sources(names: &[&String], dir: &Path) -> BTreeSet<String> {
     let entries = WalkDir::new(dir).sort_by_file_name().into_iter();
-    let entries = entries.filter_entry(|it| it.depth() == 0 || !is_foreign(it));
+    let entries = entries.filter_entry(|entry| entry.depth() == 0 || !is_foreign(entry));
     let mut found = BTreeSet::new();
     for entry in entries.take(ENTRIES_MAX).flatten().filter(is_source) {
         let code = fs::read(entry.path()).unwrap_or_default();
@@ -36,7 +39,7 @@ pub(super) fn in_sources(names: &[&String], dir: &Path) -> BTreeSet<String> {
             names
                 .iter()
                 .copied()
-                .filter(|it| is_in_code(it, &code))
+                .filter(|name| is_in_code(name, &code))
                 .cloned(),
         );
     }
@@ -65,14 +68,14 @@ fn is_foreign(entry: &DirEntry) -> bool {
             || ["node_modules", "reports", "vendor"].contains(&&*name)
             || FOREIGN_MARKERS
                 .iter()
-                .any(|it| entry.path().join(it).exists()))
+                .any(|marker| entry.path().join(marker).exists()))
 }
 
 fn is_source(entry: &DirEntry) -> bool {
     let name = entry.file_name().to_string_lossy();
-    let extension = name.rsplit_once('.').map(|it| it.1);
-    (name.ends_with("akefile") || EXTENSIONS.split(' ').any(|it| Some(it) == extension))
+    let extension = name.rsplit_once('.').map(|(_, extension)| extension);
+    (name.ends_with("akefile") || EXTENSIONS.split(' ').any(|known| Some(known) == extension))
         && entry
             .metadata()
-            .is_ok_and(|it| it.is_file() && it.len() <= SOURCE_MAX)
+            .is_ok_and(|metadata| metadata.is_file() && metadata.len() <= SOURCE_MAX)
 }

@@ -12,12 +12,14 @@ const SHARED_DIRS: [&str; 6] = ["/etc", "/opt", "/tmp", "/usr/bin", "/usr/lib", 
 
 /// Returns the repository or the module that contains `dir`, or else `dir` itself.
 pub(super) fn project_root(dir: &Path) -> &Path {
-    let is_module = |it: &&Path| {
+    let is_module = |ancestor: &&Path| {
         ["go.mod", "Cargo.toml", "pyproject.toml"]
             .iter()
-            .any(|name| it.join(name).exists())
+            .any(|name| ancestor.join(name).exists())
     };
-    let repository = dir.ancestors().find(|it| it.join(".git").exists());
+    let repository = dir
+        .ancestors()
+        .find(|ancestor| ancestor.join(".git").exists());
     repository
         .or_else(|| dir.ancestors().filter(is_module).last())
         .or_else(|| around_current_dir(dir))
@@ -26,8 +28,11 @@ pub(super) fn project_root(dir: &Path) -> &Path {
 
 /// Returns the project of a test that its runner starts in `dir`, if that is not the current directory.
 fn around_current_dir(dir: &Path) -> Option<&Path> {
-    let current = std::env::current_dir().ok().filter(|it| it != dir)?;
-    let is_root = |it: &&Path| **it == current || it.join("CMakeLists.txt").exists();
+    let current = std::env::current_dir()
+        .ok()
+        .filter(|current| current != dir)?;
+    let is_root =
+        |ancestor: &&Path| **ancestor == current || ancestor.join("CMakeLists.txt").exists();
     dir.ancestors().filter(is_root).last()
 }
 
@@ -35,13 +40,16 @@ fn around_current_dir(dir: &Path) -> Option<&Path> {
 pub(super) fn relative(path: &Path, root: &Path) -> Option<String> {
     let path = std::path::absolute(path).ok()?;
     let real = path.parent()?.canonicalize().ok()?.join(path.file_name()?);
-    Some(real.strip_prefix(root).ok()?.to_str()?.to_string()).filter(|it| !it.is_empty())
+    Some(real.strip_prefix(root).ok()?.to_str()?.to_string())
+        .filter(|relative| !relative.is_empty())
 }
 
 /// Returns where a relative path leads from the project's copy, if it leads to `real` from `root`.
 /// The copy is a top-level directory.
 pub(super) fn beside_copy(real: &Path, root: &Path) -> Option<String> {
-    let rest = root.ancestors().find_map(|it| real.strip_prefix(it).ok())?;
+    let rest = root
+        .ancestors()
+        .find_map(|ancestor| real.strip_prefix(ancestor).ok())?;
     let is_free = !Path::new("/").join(rest.iter().next()?).exists() && !rest.starts_with("data");
     (is_free && !real.starts_with(root)).then(|| format!("/{}", rest.display()))
 }
@@ -66,7 +74,10 @@ pub(super) fn between(dir: &Path, to: &Path) -> Result<String, Error> {
 
 /// Returns whether `path` is in the project at `root`, which a program also finds at that path.
 pub(super) fn is_in_project(path: &Path, root: &Path) -> bool {
-    path.starts_with(root) && !SHARED_DIRS.iter().any(|it| Path::new(it).starts_with(root))
+    path.starts_with(root)
+        && !SHARED_DIRS
+            .iter()
+            .any(|shared| Path::new(shared).starts_with(root))
 }
 
 /// Makes the absolute paths into the project in `text` lead to the same files of the project's copy.
@@ -75,7 +86,8 @@ pub(super) fn in_copy(text: &str, root: &Path) -> String {
         return text.to_string();
     };
     let is_separator = |c: char| c.is_whitespace() || "\"'`=:,;<>|&()".contains(c);
-    let (mut result, mut done) = (String::new(), 0);
+    let mut result = String::new();
+    let mut done = 0;
     for (at, _) in text.match_indices(root) {
         let before = text[..at].rsplit(is_separator).next().unwrap_or_default();
         let after = text[at + root.len()..].chars().next();

@@ -45,7 +45,8 @@ impl TestFiles {
         };
         // `prepare` has a time limit of its own.
         let duration = format_duration(self.command.timeout * 2 + self.command.lateness());
-        let (name, test) = (self.name_of(part, test), to_yaml(&json!({ "test": test })));
+        let name = self.name_of(part, test);
+        let test = to_yaml(&json!({ "test": test }));
         format!("format: 1\nname: {name}\n{test}duration: {duration}\n{keys}")
     }
 

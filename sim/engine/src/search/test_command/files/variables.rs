@@ -49,7 +49,7 @@ const DIGITS_MAX: usize = 3;
 const SYSTEM_DIRS: [&str; 5] = ["/bin", "/lib", "/lib64", "/sbin", "/usr"];
 
 pub(super) fn is_system(path: &Path) -> bool {
-    SYSTEM_DIRS.iter().any(|it| path.starts_with(it))
+    SYSTEM_DIRS.iter().any(|dir| path.starts_with(dir))
 }
 
 /// Returns whether `name` matches one of `patterns`, which may start or end with `*`.
@@ -68,12 +68,14 @@ fn is_among(name: &str, patterns: &str) -> bool {
 
 /// Returns whether a value comes from the shell, and is not known to be harmless.
 pub(super) fn may_be_secret(name: &str, value: &str) -> bool {
-    let is_switch = SWITCHES.iter().any(|it| it.eq_ignore_ascii_case(value))
-        || (value.len() <= DIGITS_MAX && value.bytes().all(|it| it.is_ascii_digit()));
+    let is_switch = SWITCHES
+        .iter()
+        .any(|switch| switch.eq_ignore_ascii_case(value))
+        || (value.len() <= DIGITS_MAX && value.bytes().all(|byte| byte.is_ascii_digit()));
     let is_plain = is_among(name, PLAIN_SETTINGS)
         || is_among(name, PLAIN)
         || (is_switch && !suggests_credential(name));
-    !is_plain && env::var(name).is_ok_and(|it| it == value)
+    !is_plain && env::var(name).is_ok_and(|inherited| inherited == value)
 }
 
 /// Removes the variables of a makefile or of Cargo that look like credentials, so that no report
@@ -124,8 +126,8 @@ impl Shell {
                 && !command
                     .mounts
                     .iter()
-                    .flat_map(|it| it.canonicalize())
-                    .any(|it| path.starts_with(it))
+                    .flat_map(|mount| mount.canonicalize())
+                    .any(|mount| path.starts_with(mount))
         };
         let all = env::vars_os()
             .filter_map(|(name, value)| name.into_string().ok().zip(value.into_string().ok()));
@@ -134,7 +136,9 @@ impl Shell {
                 !is_among(name, SESSION)
                     && !command.env.contains_key(name)
                     && (value.is_empty()
-                        || !value.split_terminator(':').all(|it| is_hidden(it.as_ref())))
+                        || !value
+                            .split_terminator(':')
+                            .all(|part| is_hidden(part.as_ref())))
             })
             .collect_map();
         let names = Vec::from_iter(candidates.keys());
@@ -146,7 +150,7 @@ impl Shell {
                 .chain(&command.prepare);
             is_among(name, PLAIN_SETTINGS)
                 || is_among(name, SETTINGS)
-                || words.any(|it| mentions::is_in_code(name, it.as_bytes()))
+                || words.any(|word| mentions::is_in_code(name, word.as_bytes()))
         };
         let mut used = candidates.keys().filter(is_used).cloned().collect_set();
         // The search of a large project may not reach the current directory.
@@ -190,12 +194,13 @@ impl Shell {
 /// the program is compiled. The result is a bare name if pyenv has to select the version.
 pub(super) fn python_of(program: &Program) -> Option<PathBuf> {
     const NAME: &str = "python3";
-    let (found, own) = (which::which(NAME).ok()?, program.dir.join(&program.binary));
+    let found = which::which(NAME).ok()?;
+    let own = program.dir.join(&program.binary);
     let prefix = found.parent()?.parent()?;
     let is_script = || {
         let mut start = [0; 2];
         File::open(&own)
-            .and_then(|mut it| it.read_exact(&mut start))
+            .and_then(|mut file| file.read_exact(&mut start))
             .is_ok()
             && start == *b"#!"
     };

@@ -46,8 +46,8 @@ pub(super) fn set_runner(cargo: &mut Command, runner: &str) {
 pub(super) fn keep_own_variables(program: &mut Program) {
     let search_path = program.env.remove(LIBRARY_PATH).unwrap_or_default();
     program.env.retain(|name, value| {
-        let starts_with = |all: &[&str]| all.iter().any(|it| name.starts_with(it));
-        let is_inherited = env::var(name).is_ok_and(|it| it == *value);
+        let starts_with = |all: &[&str]| all.iter().any(|prefix| name.starts_with(prefix));
+        let is_inherited = env::var(name).is_ok_and(|own| own == *value);
         let is_of_host = HOST.contains(&name.as_str())
             || starts_with(&HOST_PREFIXES)
             || name.to_ascii_uppercase().ends_with("_PROXY");
@@ -61,14 +61,14 @@ pub(super) fn keep_own_variables(program: &mut Program) {
 fn keep_libraries(program: &mut Program, search_path: &str) {
     let binary = fs::read(program.dir.join(&program.binary)).unwrap_or_default();
     let inherited = env::var(LIBRARY_PATH).unwrap_or_default();
-    let is_inherited = |dir: &&str| inherited.split(':').any(|it| it == *dir);
+    let is_inherited = |dir: &&str| inherited.split(':').any(|own| own == *dir);
     let is_needed = |dir: &&str| {
         let entries = fs::read_dir(dir).into_iter().flatten().flatten();
-        let mut names = entries.filter_map(|it| it.file_name().into_string().ok());
+        let mut names = entries.filter_map(|entry| entry.file_name().into_string().ok());
         Path::new(dir).is_absolute()
-            && names.any(|it| {
-                (it.ends_with(".so") || it.contains(".so."))
-                    && memmem::find(&binary, it.as_bytes()).is_some()
+            && names.any(|name| {
+                (name.ends_with(".so") || name.contains(".so."))
+                    && memmem::find(&binary, name.as_bytes()).is_some()
             })
     };
     // The runner puts its own directories first.
@@ -77,11 +77,11 @@ fn keep_libraries(program: &mut Program, search_path: &str) {
     if !needed.is_empty() {
         let kept = search_path
             .split(':')
-            .filter(|it| needed.contains(it) || is_inherited(it))
+            .filter(|dir| needed.contains(dir) || is_inherited(dir))
             // A directory is mounted only at its real path.
-            .map(|it| match fs::canonicalize(it) {
-                Ok(real) if needed.contains(&it) => real.display().to_string(),
-                _ => it.to_string(),
+            .map(|dir| match fs::canonicalize(dir) {
+                Ok(real) if needed.contains(&dir) => real.display().to_string(),
+                _ => dir.to_string(),
             });
         program
             .env
@@ -113,12 +113,12 @@ mod tests {
             program.env.extend(env::vars());
             program
                 .env
-                .extend(added.map(|it| (it.0.into(), it.1.into())));
+                .extend(added.map(|(name, value)| (name.into(), value.into())));
             keep_own_variables(&mut program);
             assert_eq!(program.env.remove(LIBRARY_PATH).as_deref(), expected);
             program
                 .env
-                .retain(|name, _| !PACKAGE.iter().any(|it| name.starts_with(it)));
+                .retain(|name, _| !PACKAGE.iter().any(|prefix| name.starts_with(prefix)));
             assert_eq!(Vec::from_iter(program.env.keys()), ["APP_MODE"]);
         }
     }

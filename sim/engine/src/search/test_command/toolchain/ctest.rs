@@ -1,6 +1,6 @@
 //! Finds the programs of `ctest`, through its list of tests in JSON.
 
-use super::{Program, read_json};
+use super::{Case, Program, read_json};
 use crate::Error;
 use serde::Deserialize;
 use serde_json::Value;
@@ -56,8 +56,8 @@ impl Test {
     fn property(&self, name: &str) -> &Value {
         self.properties
             .iter()
-            .find(|it| it.name == name)
-            .map_or(&Value::Null, |it| &it.value)
+            .find(|property| property.name == name)
+            .map_or(&Value::Null, |property| &property.value)
     }
 
     /// Returns the test's own program and arguments, unless it needs ctest, as `WILL_FAIL` does.
@@ -68,7 +68,7 @@ impl Test {
             .as_array()
             .into_iter()
             .flatten();
-        let variables = variables.filter_map(|it| it.as_str()?.split_once('='));
+        let variables = variables.filter_map(|variable| variable.as_str()?.split_once('='));
         let program = Program {
             dir: Path::new(self.property("WORKING_DIRECTORY").as_str()?)
                 .canonicalize()
@@ -80,10 +80,10 @@ impl Test {
             ..Program::default()
         };
         // GoogleTest's discovery gives every test this property, and a skipped one exits with 0.
-        let is_gtest = args.iter().any(|it| it.starts_with("--gtest_filter="));
-        let is_neutral = |it: &Property| {
-            NEUTRAL.contains(&it.name.as_str())
-                || (is_gtest && it.name == "SKIP_REGULAR_EXPRESSION")
+        let is_gtest = args.iter().any(|arg| arg.starts_with("--gtest_filter="));
+        let is_neutral = |property: &Property| {
+            NEUTRAL.contains(&property.name.as_str())
+                || (is_gtest && property.name == "SKIP_REGULAR_EXPRESSION")
         };
         self.properties
             .iter()
@@ -99,7 +99,8 @@ impl Test {
         };
         let pattern = format!("^{}$", String::from_iter(self.name.chars().map(escape)));
         let own = ["--output-on-failure", "--no-tests=error", "-R", &pattern].map(String::from);
-        let (mut args, mut given) = (Vec::new(), ctest.args.iter());
+        let mut args = Vec::new();
+        let mut given = ctest.args.iter();
         while let Some(arg) = given.next() {
             match arg.as_str() {
                 "-R" | "--tests-regex" | "-I" | "--tests-information" => _ = given.next(),
@@ -115,7 +116,7 @@ pub(super) fn programs(ctest: &Program) -> Result<Vec<Program>, Error> {
     if let Some(arg) = ctest
         .args
         .iter()
-        .find(|arg| OTHER_MODES.iter().any(|it| arg.starts_with(it)))
+        .find(|arg| OTHER_MODES.iter().any(|mode| arg.starts_with(mode)))
     {
         return Err(Error::Usage(format!(
             "`ctest {}` cannot be simulated: build the project, and remove that option",
@@ -125,7 +126,8 @@ pub(super) fn programs(ctest: &Program) -> Result<Vec<Program>, Error> {
     let mut command = ctest.native();
     command.arg("--show-only=json-v1").args(&ctest.args);
     let list: List = read_json(command, "ctest --show-only")?;
-    let (mut groups, mut disabled) = (BTreeMap::<Program, Vec<_>>::new(), Vec::new());
+    let mut groups = BTreeMap::<Program, Vec<_>>::new();
+    let mut disabled = Vec::new();
     for test in list.tests {
         if test.property("DISABLED") == true {
             disabled.push(test.name);
@@ -139,7 +141,10 @@ pub(super) fn programs(ctest: &Program) -> Result<Vec<Program>, Error> {
         let (program, args) = test
             .direct()
             .unwrap_or_else(|| (ctest.clone(), test.through(ctest)));
-        groups.entry(program).or_default().push((test.name, args));
+        groups.entry(program).or_default().push(Case {
+            name: test.name,
+            args,
+        });
     }
     let programs = groups.into_iter().map(|(program, cases)| Program {
         cases,

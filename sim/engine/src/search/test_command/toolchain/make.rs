@@ -38,7 +38,7 @@ pub(super) fn commands(make: &Program, scratch: &Path) -> Result<Vec<Program>, E
     let is_module = |dir: &Path| {
         ["go.mod", "go.work", "Cargo.toml"]
             .iter()
-            .any(|it| dir.join(it).exists())
+            .any(|name| dir.join(name).exists())
     };
     if !make.dir.ancestors().any(is_module) {
         return Ok(vec![]);
@@ -61,7 +61,7 @@ pub(super) fn commands(make: &Program, scratch: &Path) -> Result<Vec<Program>, E
             line.contains(&shell)
                 || !words
                     .windows(2)
-                    .any(|it| it[0] == "SHELL" && it[1].ends_with('='))
+                    .any(|pair| pair[0] == "SHELL" && pair[1].ends_with('='))
         });
         Ok::<_, Error>((
             output.status.success() && keeps_shell,
@@ -75,11 +75,11 @@ pub(super) fn commands(make: &Program, scratch: &Path) -> Result<Vec<Program>, E
         return Ok(vec![]);
     }
     let (is_complete, _, mut lines) = run("recorded", &[])?;
-    lines.retain(|it| {
-        functions.iter().all(|other| other.binary != it.binary)
-            || printed.lines().any(|line| line == it.binary)
+    lines.retain(|command| {
+        functions.iter().all(|other| other.binary != command.binary)
+            || printed.lines().any(|line| line == command.binary)
     });
-    if !is_complete || !lines.iter().any(|it| mentions_tests(&it.binary)) {
+    if !is_complete || !lines.iter().any(|line| mentions_tests(&line.binary)) {
         return Ok(vec![]);
     }
     let mut all = Vec::new();
@@ -103,8 +103,11 @@ fn is_test(tool: &str, word: &str) -> bool {
 }
 
 fn mentions_tests(line: &str) -> bool {
-    let words = Vec::from_iter(line.split_whitespace().filter(|it| !it.starts_with('+')));
-    words.windows(2).any(|it| is_test(it[0], it[1]))
+    let words = Vec::from_iter(
+        line.split_whitespace()
+            .filter(|word| !word.starts_with('+')),
+    );
+    words.windows(2).any(|pair| is_test(pair[0], pair[1]))
 }
 
 /// Returns the test commands of a recipe's line, which is in `binary`, or `None` if it does anything else.
@@ -115,21 +118,23 @@ fn parse(mut line: Program) -> Option<Vec<Program>> {
             && std::env::var(name).ok().as_ref() != Some(value)
     });
     let mut all = Vec::new();
-    for words in split(&line.binary)?.split(|it| it == "&&") {
-        let variables = Vec::from_iter(words.iter().map_while(|it| it.split_once('=')));
+    for words in split(&line.binary)?.split(|word| word == "&&") {
+        let variables = Vec::from_iter(words.iter().map_while(|word| word.split_once('=')));
         let (binary, args) = words[variables.len()..].split_first()?;
         match (binary.as_str(), args) {
             ("echo" | "printf", _) => {}
             ("cd", [dir]) => line.dir = line.dir.join(dir).canonicalize().ok()?,
-            _ if is_test(binary, args.iter().find(|it| !it.starts_with('+'))?) => {
+            _ if is_test(binary, args.iter().find(|arg| !arg.starts_with('+'))?) => {
                 let mut command = Program {
                     binary: binary.clone(),
                     args: args.to_vec(),
                     ..line.clone()
                 };
-                command
-                    .env
-                    .extend(variables.into_iter().map(|it| (it.0.into(), it.1.into())));
+                command.env.extend(
+                    variables
+                        .into_iter()
+                        .map(|(name, value)| (name.into(), value.into())),
+                );
                 all.push(command);
             }
             _ => return None,
@@ -140,17 +145,23 @@ fn parse(mut line: Program) -> Option<Vec<Program>> {
 
 /// Splits a line into words, unless it needs more of a shell than quotes and `&&`.
 fn split(line: &str) -> Option<Vec<String>> {
-    let (mut words, mut word, mut quote) = (Vec::new(), None::<String>, None);
+    let mut words = Vec::new();
+    let mut word = None::<String>;
+    let mut quote = None;
     for c in line.replace("\\\n", "").chars() {
         match (quote, c) {
             (_, '`') | (Some('"'), '$' | '\\') => return None,
             (Some(open), _) if open == c => quote = None,
-            (None, '\'' | '"') => (quote, word) = (Some(c), word.or(Some(String::new()))),
+            (None, '\'' | '"') => {
+                quote = Some(c);
+                word.get_or_insert_default();
+            }
             (None, ' ' | '\t') => words.extend(word.take()),
             (None, _) if "$\\|;<>()*?[~#\n".contains(c) => return None,
             _ => word.get_or_insert_default().push(c),
         }
     }
     words.extend(word);
-    (quote.is_none() && words.iter().all(|it| it == "&&" || !it.contains('&'))).then_some(words)
+    (quote.is_none() && words.iter().all(|word| word == "&&" || !word.contains('&')))
+        .then_some(words)
 }

@@ -99,25 +99,26 @@ pub(super) fn programs(
     let runner = write_script(dir.path(), &format!("{RECORDER}exec \"$@\"\n"))?;
     set_runner(&mut cargo, &runner);
     let list: List = read_json(cargo, "cargo nextest list")?;
-    let (suites, calls) = (list.rust_suites.into_values(), calls_in(dir.path())?);
-    Ok(suites.filter_map(|it| program(it, &calls)).collect())
+    let suites = list.rust_suites.into_values();
+    let calls = calls_in(dir.path())?;
+    Ok(suites.filter_map(|suite| program(suite, &calls)).collect())
 }
 
 fn program(suite: Suite, calls: &[Program]) -> Option<Program> {
     let cases = &suite.testcases;
     let runs_ignored = cases
         .values()
-        .any(|it| it.ignored && it.filter_match.reason.is_none());
+        .any(|case| case.ignored && case.filter_match.reason.is_none());
     // An ignored test stays, so that the results name it.
     let is_selected = |case: &ListedTest| {
         let reason = case.filter_match.reason.as_deref();
-        reason.is_none_or(|it| it == "ignored" && case.ignored && !runs_ignored)
+        reason.is_none_or(|reason| reason == "ignored" && case.ignored && !runs_ignored)
     };
     let names = Vec::from_iter(
         cases
             .iter()
-            .filter(|it| is_selected(it.1))
-            .map(|it| it.0.clone()),
+            .filter(|(_, case)| is_selected(case))
+            .map(|(name, _)| name.clone()),
     );
     let mut args = Vec::from_iter(runs_ignored.then(|| "--include-ignored".to_string()));
     if names.is_empty() {
@@ -125,18 +126,18 @@ fn program(suite: Suite, calls: &[Program]) -> Option<Program> {
     } else if names.len() < cases.len() {
         args.extend(["--exact".to_string()].into_iter().chain(names));
     }
-    let call = calls.iter().find(|it| it.binary == suite.binary_path);
+    let call = calls.iter().find(|call| call.binary == suite.binary_path);
     let mut program = Program {
         dir: suite.cwd,
         binary: suite.binary_path,
         args,
-        env: call.map(|it| it.env.clone()).unwrap_or_default(),
+        env: call.map(|call| call.env.clone()).unwrap_or_default(),
         isolates_tests: true,
         ..Program::default()
     };
     keep_own_variables(&mut program);
     program
         .env
-        .extend(FIXED_VARIABLES.map(|it| (it.0.into(), it.1.into())));
+        .extend(FIXED_VARIABLES.map(|(name, value)| (name.into(), value.into())));
     Some(program)
 }

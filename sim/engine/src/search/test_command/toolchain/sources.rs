@@ -32,7 +32,7 @@ pub(super) fn with_cargo(mut programs: Vec<Program>) -> Vec<Program> {
         let dir = cargo::profile_dir(&program.dir.join(&program.binary));
         let build = builds
             .entry(dir)
-            .or_insert_with_key(|it| cargo::Build::read(it));
+            .or_insert_with_key(|dir| cargo::Build::read(dir));
         program.dated_sources = build.sources(&program.dir);
         program.build_times.clone_from(&build.times);
         program.sources = cargo::manifests(&program.dated_sources, &program.dir);
@@ -54,5 +54,5 @@ fn files_below(dir: &Path) -> impl Iterator<Item = PathBuf> + use<> {
     };
     let entries = WalkDir::new(dir).into_iter().filter_entry(is_source);
     let paths = entries.flatten().map(DirEntry::into_path);
-    paths.filter(|it| it.is_file())
+    paths.filter(|path| path.is_file())
 }

@@ -31,7 +31,7 @@ const SETTINGS: [&str; 7] = [
 pub(super) fn profile_dir(binary: &Path) -> PathBuf {
     let locked = binary
         .ancestors()
-        .find(|it| it.join(".cargo-lock").exists());
+        .find(|dir| dir.join(".cargo-lock").exists());
     locked.or(binary.parent()).unwrap_or(binary).to_path_buf()
 }
 
@@ -51,48 +51,50 @@ impl Build {
         // With `--target`, build scripts and macros are one level higher.
         let of_host = profile.ancestors().nth(2).zip(profile.file_name());
         let of_host = of_host.map(|(target, name)| target.join(name));
-        let of_host = of_host.filter(|it| it.join(".cargo-lock").exists());
+        let of_host = of_host.filter(|dir| dir.join(".cargo-lock").exists());
         let dirs = Vec::from_iter([profile.to_path_buf()].into_iter().chain(of_host));
         let mut build = Build::default();
         for dir in &dirs {
             let entries = WalkDir::new(dir).max_depth(5).into_iter();
-            let entries = entries.filter_entry(|it| {
-                it.file_name() != "incremental" && it.file_name() != ".fingerprint"
+            let entries = entries.filter_entry(|entry| {
+                entry.file_name() != "incremental" && entry.file_name() != ".fingerprint"
             });
-            entries.flatten().for_each(|it| build.add(it.path()));
+            entries.flatten().for_each(|entry| build.add(entry.path()));
         }
         let home = env::var_os("CARGO_HOME").map(PathBuf::from);
         let home = home.or_else(|| Some(env::home_dir()?.join(".cargo")));
         let downloads = home
             .iter()
-            .flat_map(|it| [it.join("registry"), it.join("git")]);
+            .flat_map(|home| [home.join("registry"), home.join("git")]);
         let derived = Vec::from_iter(downloads.chain(dirs));
-        (build.files).retain(|file| !derived.iter().any(|it| file.starts_with(it)));
+        (build.files).retain(|file| !derived.iter().any(|dir| file.starts_with(dir)));
         build
     }
 
     fn add(&mut self, path: &Path) {
         let mut text = || {
-            let time = path.metadata().and_then(|it| it.modified());
+            let time = path.metadata().and_then(|metadata| metadata.modified());
             self.times.extend(time);
             fs::read_to_string(path).unwrap_or_default()
         };
-        if path.extension().is_some_and(|it| it == "d") {
+        if path.extension().is_some_and(|extension| extension == "d") {
             // Each source has a rule without prerequisites.
             let text = text();
-            let rules = text.lines().filter(|it| !it.starts_with('#'));
-            let names = rules.filter_map(|it| it.strip_suffix(':'));
-            (self.files).extend(names.map(|it| it.replace("\\ ", " ").into()));
+            let rules = text.lines().filter(|line| !line.starts_with('#'));
+            let names = rules.filter_map(|rule| rule.strip_suffix(':'));
+            (self.files).extend(names.map(|name| name.replace("\\ ", " ").into()));
         } else if path.ends_with("output")
             && let Some(dir) = path.parent().and_then(Path::file_name)
             && let Some((package, _hash)) = dir.to_string_lossy().rsplit_once('-')
         {
             let text = text();
-            let commands = text.lines().filter_map(|it| it.strip_prefix("cargo:"));
-            let rules =
-                commands.filter_map(|it| it.trim_start_matches(':').strip_prefix("rerun-if-"));
+            let commands = text.lines().filter_map(|line| line.strip_prefix("cargo:"));
+            let rules = commands
+                .filter_map(|command| command.trim_start_matches(':').strip_prefix("rerun-if-"));
             let rules = Vec::from_iter(rules);
-            let paths = rules.iter().filter_map(|it| it.strip_prefix("changed="));
+            let paths = rules
+                .iter()
+                .filter_map(|rule| rule.strip_prefix("changed="));
             let inputs = self.scripts.entry(package.to_string()).or_default();
             if !rules.is_empty() {
                 inputs
@@ -105,16 +107,18 @@ impl Build {
     /// Returns the sources of a test of the package in `dir`.
     pub(super) fn sources(&self, dir: &Path) -> BTreeSet<PathBuf> {
         let roots = Vec::from_iter(packages_above(dir));
-        let candidates = |file: &PathBuf| Vec::from_iter(roots.iter().map(|it| it.join(file)));
+        let candidates = |file: &PathBuf| Vec::from_iter(roots.iter().map(|root| root.join(file)));
         let mut all = BTreeSet::from_iter(self.files.iter().flat_map(candidates));
-        all.retain(|it| it.is_file());
+        all.retain(|path| path.is_file());
         for package in packages_of(&all, dir) {
-            match package_name(&package).and_then(|it| self.scripts.get(&it)) {
+            match package_name(&package).and_then(|name| self.scripts.get(&name)) {
                 None => {}
-                Some(None) => all.extend(files_below(&package).filter(|it| !is_output(it))),
+                Some(None) => all.extend(files_below(&package).filter(|file| !is_output(file))),
                 Some(Some(paths)) => {
-                    for path in paths.iter().map(|it| package.join(it)) {
-                        all.extend(files_below(&path).filter(|it| *it == path || !is_output(it)));
+                    for path in paths.iter().map(|path| package.join(path)) {
+                        all.extend(
+                            files_below(&path).filter(|file| *file == path || !is_output(file)),
+                        );
                         all.extend(path.is_dir().then(|| path.join("*")));
                     }
                 }
@@ -128,17 +132,23 @@ impl Build {
 pub(super) fn manifests(sources: &BTreeSet<PathBuf>, dir: &Path) -> BTreeSet<PathBuf> {
     let packages = packages_of(sources, dir).into_iter();
     packages
-        .flat_map(|dir| SETTINGS.map(|it| dir.join(it)))
+        .flat_map(|dir| SETTINGS.map(|name| dir.join(name)))
         .collect()
 }
 
 fn packages_above(dir: &Path) -> impl Iterator<Item = &Path> {
-    dir.ancestors().filter(|it| it.join(MANIFEST).is_file())
+    dir.ancestors()
+        .filter(|ancestor| ancestor.join(MANIFEST).is_file())
 }
 
 /// Returns the directories of the packages and workspaces that contain `dir` or one of `sources`.
 fn packages_of(sources: &BTreeSet<PathBuf>, dir: &Path) -> BTreeSet<PathBuf> {
-    let dirs = BTreeSet::from_iter(sources.iter().filter_map(|it| it.parent()).chain([dir]));
+    let dirs = BTreeSet::from_iter(
+        sources
+            .iter()
+            .filter_map(|source| source.parent())
+            .chain([dir]),
+    );
     let packages = dirs.into_iter().flat_map(packages_above);
     packages.map(Path::to_path_buf).collect()
 }
@@ -146,8 +156,9 @@ fn packages_of(sources: &BTreeSet<PathBuf>, dir: &Path) -> BTreeSet<PathBuf> {
 fn package_name(dir: &Path) -> Option<String> {
     let text = fs::read_to_string(dir.join(MANIFEST)).ok()?;
     let lines = text.lines().map(str::trim);
-    let mut table = lines.skip_while(|it| !it.starts_with("[package]"));
-    let (_, value) = table.find_map(|it| it.split_once('=').filter(|it| it.0.trim() == "name"))?;
+    let mut table = lines.skip_while(|line| !line.starts_with("[package]"));
+    let (_, value) =
+        table.find_map(|line| line.split_once('=').filter(|(key, _)| key.trim() == "name"))?;
     Some(value.split(['"', '\'']).nth(1)?.to_string())
 }
 
@@ -157,11 +168,11 @@ fn is_output(path: &Path) -> bool {
         || path.ends_with(DEFAULT_HISTORY)
         || path
             .parent()
-            .is_some_and(|it| it.ends_with("scenarios/regressions"))
+            .is_some_and(|dir| dir.ends_with("scenarios/regressions"))
         || is_junit(path)
 }
 
 fn is_junit(path: &Path) -> bool {
-    path.extension().is_some_and(|it| it == "xml")
-        && fs::read_to_string(path).is_ok_and(|it| it.contains("<testsuites"))
+    path.extension().is_some_and(|extension| extension == "xml")
+        && fs::read_to_string(path).is_ok_and(|text| text.contains("<testsuites"))
 }

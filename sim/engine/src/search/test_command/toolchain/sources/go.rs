@@ -41,56 +41,65 @@ struct Module {
 impl Package {
     fn is_editable(&self) -> bool {
         let module = self.module.as_ref();
-        let used = module.map(|it| it.replace.as_deref().unwrap_or(it));
-        let is_vendored = self.dir.iter().any(|it| it == "vendor");
+        let used = module.map(|module| module.replace.as_deref().unwrap_or(module));
+        let is_vendored = self.dir.iter().any(|part| part == "vendor");
         !self.standard
             && self.dir.is_absolute()
-            && (is_vendored || used.is_none_or(|it| it.version.is_empty()))
+            && (is_vendored || used.is_none_or(|module| module.version.is_empty()))
     }
 
     /// Returns the files in `fields`. The generated `main` of a test has an absolute name.
     fn files(&self, fields: &str) -> Vec<PathBuf> {
         let lists = fields
             .split(',')
-            .filter_map(|it| self.lists.get(it)?.as_array());
+            .filter_map(|field| self.lists.get(field)?.as_array());
         let names = lists.flatten().filter_map(Value::as_str);
-        let names = names.filter(|it| !it.starts_with('/'));
-        names.map(|it| self.dir.join(it)).collect()
+        let names = names.filter(|name| !name.starts_with('/'));
+        names.map(|name| self.dir.join(name)).collect()
     }
 
     fn add_sources(&self, all: &mut BTreeSet<PathBuf>) {
         all.extend(self.files(CODE));
-        all.extend(SUFFIXES.map(|it| self.dir.join(format!("*{it}"))));
+        all.extend(SUFFIXES.map(|suffix| self.dir.join(format!("*{suffix}"))));
         for file in self.files(EMBEDDED) {
             // A pattern may match further files.
-            let dirs = file.ancestors().skip(1).take_while(|it| *it != self.dir);
-            all.extend(dirs.map(|it| it.join("*")));
+            let dirs = file.ancestors().skip(1).take_while(|dir| *dir != self.dir);
+            all.extend(dirs.map(|dir| dir.join("*")));
             let beside = file
                 .extension()
                 .filter(|_| file.parent() == Some(&self.dir));
-            all.extend(beside.map(|it| self.dir.join(format!("*.{}", it.display()))));
+            all.extend(beside.map(|extension| self.dir.join(format!("*.{}", extension.display()))));
             all.insert(file);
         }
-        all.extend(self.module.iter().filter_map(|it| it.go_mod.clone()));
+        all.extend(
+            self.module
+                .iter()
+                .filter_map(|module| module.go_mod.clone()),
+        );
     }
 }
 
 /// Returns the sources of the test of the package in `dir`, which the command `go_test` has built.
 pub(super) fn sources(dir: &Path, go_test: &Program) -> BTreeSet<PathBuf> {
-    let (mut all, packages) = (BTreeSet::new(), list(dir, go_test).unwrap_or_default());
-    let editable = packages.iter().filter(|it| it.is_editable());
-    editable.for_each(|it| it.add_sources(&mut all));
-    let module = dir.ancestors().find(|it| it.join("go.mod").is_file());
+    let mut all = BTreeSet::new();
+    let packages = list(dir, go_test).unwrap_or_default();
+    let editable = packages.iter().filter(|package| package.is_editable());
+    editable.for_each(|package| package.add_sources(&mut all));
+    let module = dir
+        .ancestors()
+        .find(|ancestor| ancestor.join("go.mod").is_file());
     let module = module.unwrap_or(dir);
     if all.is_empty() {
         // `go list` cannot describe every build, such as that of single files outside a module.
         let files = files_below(module);
-        all.extend(files.filter(|it| it.extension().is_some_and(|it| it == "go")));
+        all.extend(
+            files.filter(|file| file.extension().is_some_and(|extension| extension == "go")),
+        );
         all.insert(dir.join("*.go"));
     }
-    all.extend(MODULE_FILES.map(|it| module.join(it)));
-    let workspaces = module.ancestors().map(|it| it.join("go.work"));
-    all.extend(workspaces.filter(|it| it.is_file() || it.parent() == Some(module)));
+    all.extend(MODULE_FILES.map(|name| module.join(name)));
+    let workspaces = module.ancestors().map(|ancestor| ancestor.join("go.work"));
+    all.extend(workspaces.filter(|path| path.is_file() || path.parent() == Some(module)));
     all
 }
 
@@ -98,11 +107,13 @@ fn list(dir: &Path, go_test: &Program) -> Option<Vec<Package>> {
     let mut go = go_test.native();
     go.args(["list", "-e", "-deps", "-test"]);
     go.arg(format!("-json=Dir,Standard,Module,{CODE},{EMBEDDED}"));
-    let mut args = go_test.args.iter().take_while(|it| *it != "-args");
+    let mut args = go_test.args.iter().take_while(|arg| *arg != "-args");
     while let Some(arg) = args.next() {
-        let option = arg.strip_prefix('-').map(|it| it.trim_start_matches('-'));
-        let name = option.and_then(|it| it.split('=').next());
-        if name.is_some_and(|it| OPTIONS.contains(&it)) {
+        let option = arg
+            .strip_prefix('-')
+            .map(|option| option.trim_start_matches('-'));
+        let name = option.and_then(|option| option.split('=').next());
+        if name.is_some_and(|name| OPTIONS.contains(&name)) {
             go.arg(arg)
                 .args((!arg.contains('=')).then(|| args.next()).flatten());
         } else if name == Some("race") {
