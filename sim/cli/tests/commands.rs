@@ -19,7 +19,6 @@ mod cli;
 mod clones;
 #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
 mod command_workloads;
-mod compat;
 mod compose;
 #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
 mod container_life;
@@ -51,6 +50,7 @@ mod image_runs;
 mod import_cycles;
 #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
 mod inputs;
+mod interface;
 mod invariants;
 mod isolation;
 mod known_causes;
@@ -96,6 +96,7 @@ mod setup;
 mod stacks;
 mod standalone;
 mod steps;
+mod stored;
 mod support;
 mod sweep;
 mod symptoms;

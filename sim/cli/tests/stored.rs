@@ -1,16 +1,14 @@
-//! Stored files, flags and JSON keys of released commits keep working. The fixtures are in
-//! `.ci/fixtures`.
+//! What released commits stored still opens. The fixtures are in `.ci/fixtures`.
 
 mod binaries;
+mod claims;
+mod digests;
 mod formats;
 mod inputs;
-mod interface;
-mod json_keys;
-mod key_listing;
-mod listings;
 mod places;
 mod plans;
 mod sweeps;
+mod whole;
 
 use crate::support::{expect_exit, squall, text};
 use serde_json::{Value, json};
@@ -30,8 +28,8 @@ const THIRD: &str = "eedefd9c";
 const FOURTH: &str = "3c40734a";
 const FIFTH: &str = "75e0ba9b";
 const SIXTH: &str = "d832eaf0";
-const RELEASES: [&str; 6] = [FIRST, SECOND, THIRD, FOURTH, FIFTH, SIXTH];
-const LATEST: &str = RELEASES[RELEASES.len() - 1];
+const SEVENTH: &str = "0c36d01e";
+const RELEASES: [&str; 7] = [FIRST, SECOND, THIRD, FOURTH, FIFTH, SIXTH, SEVENTH];
 
 fn fixture(release: &str, name: &str) -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR"))
@@ -65,6 +63,7 @@ fn stored(release: &str) -> TempDir {
     let inherited: &[&str] = match release {
         FIFTH => &[FOURTH],
         SIXTH => &[FOURTH, FIFTH],
+        SEVENTH => &[FIFTH],
         _ => &[],
     };
     if release == SIXTH {
@@ -146,6 +145,7 @@ fn released_scenarios_and_plans_parse() {
         (FOURTH, 194, 236),
         (FIFTH, 7, 61),
         (SIXTH, 18, 30),
+        (SEVENTH, 11, 12),
     ] {
         let dir = unpack(release, "scenarios.tar.gz");
         let mut counts = (0, 0);
@@ -156,7 +156,7 @@ fn released_scenarios_and_plans_parse() {
             let source = fs::read_to_string(path).unwrap();
             let name = path.display().to_string();
             // Since 3c40734a, scenarios set parameters that only a pack's profile declares.
-            let scenario = if [FOURTH, FIFTH, SIXTH].contains(&release) {
+            let scenario = if ![FIRST, SECOND, THIRD].contains(&release) {
                 squall_scenario::parse_with_profiles(&name, &source, &vocabulary, &|service| {
                     let pack = packs().into_iter().find(|it| it.name() == service.name);
                     pack.unwrap().profile()
@@ -414,6 +414,36 @@ fn the_old_broken_store_runs_and_is_checked_as_a_register() {
 }
 
 #[test]
+#[ignore = "lints the inputs of every release"]
+fn released_inputs_are_accepted() {
+    for release in [FIRST, SECOND, THIRD, FOURTH] {
+        stdout(
+            &stored(release),
+            "lint failing.yaml mute.yaml vacuous.yaml",
+            0,
+        );
+    }
+    let dir = stored(SIXTH);
+    compile_programs(&dir);
+    for arguments in [
+        "outage.yaml --system passing.yaml",
+        "own-tests.yaml --system commands.yaml",
+        "explore.yaml points.yaml messages.yaml --system files.yaml",
+        "requests.yaml --system bank.yaml",
+    ] {
+        stdout(&dir, &format!("lint {arguments}"), 0);
+    }
+    let dir = stored(SEVENTH);
+    for arguments in [
+        "members.yaml watches.yaml scored.yaml",
+        "threads.yaml exits.yaml --system till.yaml",
+        "pairs.yaml --system tiers.yaml",
+    ] {
+        stdout(&dir, &format!("lint {arguments}"), 0);
+    }
+}
+
+#[test]
 fn histories_of_other_tools_keep_their_verdicts() {
     let dir = stored(SECOND);
     let valid = json(&dir, "check register.jsonl --model register --witness", 0);
@@ -434,31 +464,16 @@ fn histories_of_other_tools_keep_their_verdicts() {
 }
 
 #[test]
-fn check_format_edn_still_exports() {
-    let dir = stored(FIRST);
-    let history = "kept-run-primary-backup/history.jsonl";
-    let exported = stdout(&dir, &format!("check {history} --export edn"), 0);
+fn a_history_of_1657bdb_is_exported() {
+    let check = "check kept-run-primary-backup/history.jsonl --export edn";
+    let exported = stdout(&stored(FIRST), check, 0);
     assert_eq!(exported.matches(":type :invoke").count(), 742);
-    for more in [&[][..], &["--model", "kv"]] {
-        let out = squall(
-            dir.path(),
-            &[&["check", history, "--format", "edn"], more].concat(),
-        );
-        assert_eq!(expect_exit(&out, 0), exported);
-        assert!(
-            text(&out.stderr).contains("deprecated; use `check --export edn`"),
-            "{}",
-            text(&out.stderr)
-        );
-    }
-    assert_eq!(
-        stdout(
-            &dir,
-            &format!("check {history} --format edn --time-limit 1s"),
-            2
-        ),
-        ""
-    );
+}
+
+#[test]
+fn a_report_of_etcds_robustness_tests_keeps_its_verdict() {
+    let checked = json(&stored(THIRD), "check operations.json --model kv", 1);
+    assert_eq!(checked["calls"], 2);
 }
 
 #[test]

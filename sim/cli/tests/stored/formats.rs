@@ -1,34 +1,15 @@
 //! Tests that the formats which 75e0ba9b introduced are read without losing anything.
 
-use super::{FIFTH, compile_programs, documents, json, read, stdout, stored, unpack};
-use crate::support::{PACKS, expect_exit, squall, text};
+use super::{
+    FIFTH, compile_programs, documents, json, read, stdout, stored, unpack,
+    whole::{
+        assert_contains, assert_failure_is_read_whole, assert_history_is_read_whole,
+        assert_record_is_read_whole,
+    },
+};
+use crate::support::{expect_exit, squall, text};
 use serde_json::Value;
-use squall_report::{FailureSummary, RunResult};
 use std::fs;
-
-/// Asserts that `now` has every value of `recorded`. Its objects may have further keys.
-pub(super) fn assert_contains(now: &Value, recorded: &Value, path: &str) {
-    match (now, recorded) {
-        (Value::Object(_), Value::Object(entries)) => {
-            for (key, value) in entries {
-                assert_contains(&now[key], value, &format!("{path}.{key}"));
-            }
-        }
-        (Value::Array(all), Value::Array(items)) if all.len() == items.len() => {
-            for (index, item) in items.iter().enumerate() {
-                assert_contains(&all[index], item, &format!("{path}[{index}]"));
-            }
-        }
-        _ => assert_eq!(now, recorded, "{path}"),
-    }
-}
-
-pub(super) fn assert_record_is_read_whole(record: &Value) {
-    let result = RunResult::from_line(record.to_string().as_bytes()).unwrap();
-    let mut expected = record.clone();
-    expected.as_object_mut().unwrap().remove("format");
-    assert_contains(&documents(&result.to_line())[0], &expected, "record");
-}
 
 #[test]
 fn histories_of_version_7_keep_their_notices() {
@@ -40,16 +21,7 @@ fn histories_of_version_7_keep_their_notices() {
     ] {
         let source = read(&dir, &format!("{run}/history.jsonl"));
         assert!(source.starts_with("{\"squall_history\":7}\n"));
-        let pack = PACKS.iter().find(|it| it.name() == system).unwrap();
-        let history = squall_history::read_jsonl(source.as_bytes(), pack.dialect()).unwrap();
-        let typed = history
-            .iter()
-            .filter_map(|it| squall_history::Notice::of(&it.what));
-        assert_eq!(typed.count(), notices, "{run}");
-        let mut written = Vec::new();
-        squall_history::write_jsonl(history.iter(), &mut written).unwrap();
-        let entries = |text: &str| Value::from(&documents(text)[1..]);
-        assert_contains(&entries(&text(&written)), &entries(&source), run);
+        assert_history_is_read_whole(&dir, run, system, notices);
     }
 }
 
@@ -82,12 +54,7 @@ fn stored_causes_keep_their_details_and_bug_ids() {
         .for_each(assert_record_is_read_whole);
     let source = read(&dir, "sweep-causes/unsynced/0/cause/failure.json");
     assert!(source.contains("tested_cause"));
-    let written = FailureSummary::from_json(&source).unwrap().to_json();
-    assert_contains(
-        &documents(&written)[0]["violations"],
-        &documents(&source)[0]["violations"],
-        "violations",
-    );
+    assert_failure_is_read_whole(&source);
 
     let recorded = &documents(&read(&dir, "sweep-causes.json"))[0];
     let merged = json(&dir, "merge sweep-causes", 1);
@@ -116,9 +83,10 @@ fn released_bug_ids_and_known_failures_cover_their_bugs_in_a_new_sweep() {
         --known-failures known/causes.yaml";
     let expected = json!({
         "known_failures": [{ "bug": "missed-write-34534d", "link": "TICKET-5" }],
-        "bugs": [{ "former_id": "missed-write-d95f76" }],
+        "bugs": [{ "scenario": "buffered" }],
     });
     assert_contains(&json(&dir, sweep, 1), &expected, "sweep");
+    // The release had another id for this bug.
     let mark = "night mark-known missed-write-d95f76 --link T-1 --until 2999-01-01 \
         --known-failures known/causes.yaml";
     stdout(&dir, mark, 0);

@@ -170,6 +170,17 @@ fn nightly_history_is_read_and_extended(release: &str, position: &str) {
 }
 
 #[test]
+fn a_stored_command_gets_the_current_name_of_its_timeout() {
+    let dir = stored(FOURTH);
+    let mut night = documents(&read(&dir, "nights.jsonl")).remove(0);
+    night["night"]["commands"][0]["arguments"] =
+        json!(["sweep", "failing.yaml", "--timeout", "5s"]);
+    fs::write(dir.path().join("nights.jsonl"), format!("{night}\n")).unwrap();
+    stdout(&dir, "night page", 0);
+    assert!(read(&dir, "nights.html").contains("sweep failing.yaml --run-timeout 5s"));
+}
+
+#[test]
 fn a_sweep_of_1657bdb_merges_and_is_added_to_the_nightly_history() {
     let dir = stored(FIRST);
     for parts in ["sweep", "sweep reports/latest"] {
@@ -265,7 +276,11 @@ fn canaries_regressions_and_missing_shards_of_1657bdb_are_recognized() {
     for parts in ["shard-1 shard-2", "reports/latest"] {
         let merged = json(&dir, &format!("merge {parts}"), 1);
         assert_eq!(
-            json!([merged["runs"], merged["cut_short"], merged["mute_canaries"]]),
+            json!([
+                merged["runs"],
+                merged["cut_short"],
+                merged["missed_canaries"]
+            ]),
             json!([6, null, ["mute"]]),
             "{parts}"
         );

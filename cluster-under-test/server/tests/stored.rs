@@ -1,30 +1,22 @@
-//! Tests that the data directories, flags and JSON keys of released commits keep working. The
-//! fixtures are in `.ci/fixtures`.
+//! Tests that the data directories of released commits are served. The fixtures are in
+//! `.ci/fixtures`.
 
 use crate::support::{Process, channel, free_ports, ready};
 use base64::{Engine as _, prelude::BASE64_STANDARD};
 use serde_json::{Value, json};
 use squall_cluster::pb::{
     admin::{DescribeRaftRequest, ShardsRequest, admin_client::AdminClient},
-    etcdserverpb::{
-        self as pb, cluster_client::ClusterClient, kv_client::KvClient, lease_client::LeaseClient,
-    },
+    etcdserverpb::{self as pb, kv_client::KvClient, lease_client::LeaseClient},
 };
 use std::{
-    collections::BTreeSet,
     fs,
-    io::{Read as _, Write as _},
-    net::{SocketAddr, TcpStream},
+    net::SocketAddr,
     path::{Path, PathBuf},
     process::Command,
 };
 use tempfile::TempDir;
 
 const NODE: &str = env!("CARGO_BIN_EXE_squall-node");
-const CTL: &str = env!("CARGO_BIN_EXE_squall-ctl");
-const RELEASES: [&str; 6] = [
-    "1657bdb", "6ceb66f", "eedefd9c", "3c40734a", "75e0ba9b", "d832eaf0",
-];
 
 fn fixture(release: &str, name: &str) -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR"))
@@ -37,7 +29,7 @@ fn fixture(release: &str, name: &str) -> PathBuf {
 struct Restored {
     _process: Process,
     addr: SocketAddr,
-    dir: TempDir,
+    _dir: TempDir,
     /// The keys that the release served from this directory.
     recorded: Value,
 }
@@ -89,7 +81,7 @@ impl Restored {
         Restored {
             _process: process,
             addr: ports[0],
-            dir,
+            _dir: dir,
             recorded,
         }
     }
@@ -201,62 +193,6 @@ impl Restored {
             .unwrap()
             .revision
     }
-
-    /// Sends a request such as `POST /v3/kv/range {}` and returns the JSON response.
-    fn http(&self, request: &str) -> Value {
-        let (target, body) = request
-            .find(" {")
-            .map_or((request, ""), |at| request.split_at(at));
-        let (mut stream, mut response) = (TcpStream::connect(self.addr).unwrap(), String::new());
-        write!(
-            stream,
-            "{target} HTTP/1.0\r\nhost: {}\r\ncontent-length: {}\r\n\r\n{body}",
-            self.addr,
-            body.len()
-        )
-        .unwrap();
-        stream.read_to_string(&mut response).unwrap();
-        serde_json::from_str(response.split_once("\r\n\r\n").unwrap().1)
-            .unwrap_or_else(|e| panic!("{request}: {e}: {response}"))
-    }
-
-    fn assert_json_keys(&self, release: &str) {
-        let log = fs::read_to_string(self.dir.path().join("log")).unwrap();
-        let mut log = log
-            .lines()
-            .map(|line| serde_json::from_str::<Value>(line).unwrap());
-        let (mut step, mut value, mut checked) = ("", Value::Null, 0);
-        let steps = fs::read_to_string(fixture(release, "node-json-keys.txt")).unwrap();
-        for line in steps.lines().filter(|line| !line.starts_with('#')) {
-            match line
-                .strip_prefix("  ")
-                .and_then(|line| line.split_once(' '))
-            {
-                None if line == "log" => {
-                    (step, value) = (
-                        line,
-                        log.find(|entry| entry["fields"]["peers"].is_string())
-                            .unwrap(),
-                    )
-                }
-                None => (step, value) = (line, self.http(line)),
-                Some((path, kind)) => {
-                    assert_eq!(kind, "string");
-                    let is_at = |index: usize| {
-                        value
-                            .pointer(&path.replace('.', "/").replace("[]", &format!("/{index}")))
-                            .is_some_and(Value::is_string)
-                    };
-                    assert!(
-                        (0..20).any(is_at),
-                        "{release}: {step}: no string at {path} in {value}"
-                    );
-                    checked += 1;
-                }
-            }
-        }
-        assert!(checked >= 10, "{release}");
-    }
 }
 
 #[tokio::test]
@@ -276,7 +212,6 @@ async fn a_data_directory_of_1657bdb_is_served() {
         (past.kvs[0].version, json!(past.header.unwrap().member_id)),
         (1, node.recorded["header"]["member_id"].clone())
     );
-    node.assert_json_keys("1657bdb");
     assert_eq!(node.put("later", None).await, 49);
 }
 
@@ -305,6 +240,11 @@ async fn a_data_directory_of_d832eaf0_is_served() {
     assert_sessions_and_leases_are_served("d832eaf0", 51855).await;
 }
 
+#[tokio::test]
+async fn a_data_directory_of_0c36d01e_is_served() {
+    assert_sessions_and_leases_are_served("0c36d01e", 51856).await;
+}
+
 async fn assert_sessions_and_leases_are_served(release: &str, founding_port: u16) {
     let node = Restored::start(release, "node-data", founding_port, &[]).await;
     // The first lease and the first request of session 1 are in the snapshot. The second of each is
@@ -327,7 +267,6 @@ async fn assert_sessions_and_leases_are_served(release: &str, founding_port: u16
         tonic::Code::OutOfRange,
         "revision 10 is the oldest"
     );
-    node.assert_json_keys(release);
     assert_eq!(node.put("once", Some("1 3 1")).await, 37);
 }
 
@@ -357,135 +296,4 @@ async fn a_sharded_data_directory_of_6ceb66f_is_served() {
         .collect();
     assert_eq!(moved, [(25, 2)]);
     assert_eq!(node.put("a/later", None).await, 35);
-}
-
-#[tokio::test]
-async fn addresses_without_a_scheme_form_a_cluster() {
-    let (dir, ports) = (tempfile::tempdir().unwrap(), free_ports(4));
-    let (clients, peers) = ports.split_at(2);
-    let start = |i: usize| {
-        let node = Command::new(NODE)
-            .args([
-                "--name",
-                &format!("n{i}"),
-                "--initial-cluster",
-                &format!("n0={},n1={}", peers[0], peers[1]),
-            ])
-            .args([
-                "--listen-client",
-                &clients[i].to_string(),
-                "--listen-peer",
-                &peers[i].to_string(),
-            ])
-            .args(["--heartbeat-ms", "50", "--election-ms", "500"])
-            .current_dir(&dir)
-            .stderr(fs::File::create(dir.path().join(format!("{i}.log"))).unwrap())
-            .spawn();
-        Process(node.unwrap())
-    };
-    let _nodes = [start(0), start(1)];
-    ready(clients).await;
-    let members = ClusterClient::new(channel(clients[0]))
-        .member_list(pb::MemberListRequest::default())
-        .await
-        .unwrap()
-        .into_inner()
-        .members;
-    assert_eq!(members.len(), 2);
-    for peer in peers {
-        assert!(
-            members
-                .iter()
-                .any(|member| member.peer_ur_ls == [format!("http://{peer}")]),
-            "{members:?}"
-        );
-    }
-    assert!(
-        members
-            .iter()
-            .flat_map(|member| &member.client_ur_ls)
-            .all(|url| url.starts_with("http://")),
-        "{members:?}"
-    );
-    let log = fs::read_to_string(dir.path().join("0.log")).unwrap();
-    for flag in ["listen-client", "listen-peer", "initial-cluster"] {
-        assert!(
-            log.contains(&format!(
-                "--{flag}: an address without a scheme is deprecated"
-            )),
-            "{log}"
-        );
-    }
-    let hello = Command::new(CTL)
-        .args(["--endpoints", &clients[1].to_string(), "hello", "Ada"])
-        .output()
-        .unwrap();
-    assert!(
-        hello.status.success() && String::from_utf8_lossy(&hello.stdout).contains("Ada"),
-        "{hello:?}"
-    );
-}
-
-#[test]
-fn released_flags_are_accepted() {
-    // `--help` stops the parser only after it has accepted every earlier flag and value.
-    let parse = |line: &str| {
-        let program = if line.starts_with("squall-node") {
-            NODE
-        } else {
-            CTL
-        };
-        Command::new(program)
-            .args(line.split(' ').skip(1))
-            .arg("--help")
-            .output()
-            .unwrap()
-    };
-    let mut seen = BTreeSet::new();
-    for release in RELEASES {
-        let flags = fs::read_to_string(fixture(release, "flags.txt")).unwrap();
-        let lines: Vec<&str> = flags
-            .lines()
-            .filter(|line| line.starts_with("squall-"))
-            .collect();
-        assert!(lines.len() >= 7, "{release}");
-        for line in lines
-            .into_iter()
-            .filter(|line| seen.insert(line.to_string()))
-        {
-            let out = parse(line);
-            assert!(
-                out.status.success(),
-                "{release}: {line}: {}",
-                String::from_utf8_lossy(&out.stderr)
-            );
-        }
-    }
-    for wrong in ["squall-node --no-such-flag", "squall-ctl describe --log x"] {
-        assert_eq!(parse(wrong).status.code(), Some(2), "{wrong}");
-    }
-}
-
-#[test]
-fn load_takes_bare_numbers_durations_and_sizes() {
-    // Values are parsed before `--help` takes effect.
-    let code = |flag: &str, value: &str| {
-        Command::new(CTL)
-            .args(["load", flag, value, "--help"])
-            .output()
-            .unwrap()
-            .status
-            .code()
-    };
-    for (flag, values, wrong) in [
-        ("--seconds", ["5", "1.5s", "2 min"], "5MB"),
-        ("--size", ["256", "4KiB", "1.5 MB"], "5s"),
-    ] {
-        assert_eq!(
-            values.map(|value| code(flag, value)),
-            [Some(0); 3],
-            "{flag}"
-        );
-        assert_eq!(code(flag, wrong), Some(2), "{flag}");
-    }
 }

@@ -1,7 +1,8 @@
 //! Tests that released system files, client programs and saved runs of binaries still work.
 
 use super::{
-    FIFTH, FOURTH, SIXTH, THIRD, compile_programs, documents, json, read, stdout, stored, unpack,
+    FIFTH, FOURTH, SEVENTH, SIXTH, THIRD, compile_programs, documents, json, read, stdout, stored,
+    unpack,
 };
 use crate::support::{expect_exit, squall, text};
 
@@ -39,6 +40,42 @@ fn released_system_files_accept_their_scenarios() {
         let linted = stdout(&dir, &format!("lint {scenarios} --system {system}.yaml"), 0);
         assert_eq!(linted, format!("{count}, 0 errors\n"));
     }
+}
+
+#[test]
+#[ignore = "lints seven systems"]
+fn system_files_of_0c36d01e_accept_their_scenarios() {
+    let dir = unpack(SEVENTH, "systems.tar.gz");
+    for [arguments, count] in [
+        ["scenarios plans --system systems/etcd.yaml", "4 files"],
+        ["scenarios --system systems/etcd-upgrade.yaml", "2 files"],
+        [
+            "systems/zookeeper/scenarios --system systems/zookeeper/system.yaml",
+            "1 file",
+        ],
+        ["systems/benchmark/queue/system.yaml", "1 file"],
+        ["systems/benchmark/raft/system.yaml", "1 file"],
+        ["starter/scenarios --system starter/system.yaml", "2 files"],
+        [
+            "starter-cluster/scenarios --system starter-cluster/system.yaml",
+            "2 files",
+        ],
+    ] {
+        let linted = stdout(&dir, &format!("lint {arguments}"), 0);
+        assert_eq!(linted, format!("{count}, 0 errors\n"), "{arguments}");
+    }
+}
+
+#[test]
+#[ignore = "compiles and sweeps a program"]
+fn a_known_failure_with_a_witness_does_not_hide_another_value() {
+    let dir = stored(FIFTH);
+    compile_programs(&dir);
+    let sweep = "sweep reads.yaml --count 1 --system values.yaml --no-regressions --recheck 0% \
+        --cause-share 0% --known-failures known/values.yaml";
+    stdout(&dir, sweep, 1);
+    let violation = &documents(&read(&dir, "reports/latest/reads/0/new-violation.json"))[0];
+    assert_eq!(violation["known_witnesses"], json!(["666666"]));
 }
 
 fn system_files_accept_their_scenarios(release: &str) {

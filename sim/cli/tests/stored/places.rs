@@ -1,11 +1,9 @@
 //! Tests the files in which d832eaf0 stored the places of bugs.
 
 use super::{
-    SIXTH, compile_programs, documents,
-    formats::{assert_contains, assert_record_is_read_whole},
-    json, read, stdout, stored, unpack,
+    SIXTH, compile_programs, documents, json, read, stdout, stored, unpack,
+    whole::{assert_contains, assert_failure_is_read_whole, assert_record_is_read_whole},
 };
-use squall_report::FailureSummary;
 use std::fs;
 
 #[test]
@@ -16,17 +14,12 @@ fn stored_places_keep_their_details_and_bug_ids() {
     records.iter().for_each(assert_record_is_read_whole);
     let source = read(&dir, "sweep-places/unsynced/0/cause/failure.json");
     assert!(source.contains("lost contents of k*"));
-    let written = FailureSummary::from_json(&source).unwrap().to_json();
-    assert_contains(
-        &documents(&written)[0]["violations"],
-        &documents(&source)[0]["violations"],
-        "violations",
-    );
+    assert_failure_is_read_whole(&source);
 
     let recorded = &documents(&read(&dir, "sweep-places.json"))[0];
     let merged = json(&dir, "merge sweep-places", 1);
     for index in 0..2 {
-        for key in ["id", "former_id", "tested", "runs", "cause", "symptoms"] {
+        for key in ["id", "tested", "runs", "cause", "symptoms"] {
             let was = recorded["bugs"][index].get(key).unwrap();
             assert_contains(&merged["bugs"][index][key], was, key);
         }

@@ -2,15 +2,10 @@
 //! roles, and standalone scripts.
 
 use super::{
-    SIXTH, compile_programs, documents, formats::assert_contains, json, read, stdout, stored,
-    unpack,
+    SIXTH, compile_programs, documents, json, read, stdout, stored, unpack,
+    whole::{assert_contains, assert_history_is_read_whole, yaml},
 };
-use crate::support::{PACKS, expect_exit, squall, text};
-use serde_json::Value;
-
-fn yaml(source: &str) -> Value {
-    serde_yaml::from_str(source).unwrap()
-}
+use crate::support::{expect_exit, squall};
 
 #[test]
 #[ignore = "slow; CI runs it"]
@@ -37,22 +32,12 @@ fn plans_with_messages_pairs_and_cuts_are_read_whole_and_fail_again() {
 #[test]
 fn histories_keep_their_messages_and_resent_requests() {
     let dir = unpack(SIXTH, "stored.tar.gz");
-    let pack = PACKS.iter().find(|pack| pack.name() == "generic").unwrap();
     for (run, notices) in [
         ("kept-run-messages", 0),
         ("kept-run-pair", 2),
         ("kept-run-cut", 2),
     ] {
-        let source = read(&dir, &format!("{run}/history.jsonl"));
-        let history = squall_history::read_jsonl(source.as_bytes(), pack.dialect()).unwrap();
-        let typed = history
-            .iter()
-            .filter_map(|entry| squall_history::Notice::of(&entry.what));
-        assert_eq!(typed.count(), notices, "{run}");
-        let mut written = Vec::new();
-        squall_history::write_jsonl(history.iter(), &mut written).unwrap();
-        let entries = |text: &str| Value::from(&documents(text)[1..]);
-        assert_contains(&entries(&text(&written)), &entries(&source), run);
+        assert_history_is_read_whole(&dir, run, "generic", notices);
     }
 }
 
