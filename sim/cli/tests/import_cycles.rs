@@ -1,10 +1,29 @@
 //! Checks that the modules of each crate have no import cycles.
 //!
 //! A module and its submodules may use each other, as a registry and its entries do. A cycle is
-//! therefore allowed if it has both a step down into a submodule and a step up to an ancestor.
+//! therefore allowed if it has both a step down into a submodule and a step up to an ancestor, and
+//! stays within that ancestor. Every module is within the crate root, so that must be listed here.
 
 use crate::support::source::{ItemPath, SOURCES, Source};
 use std::collections::{BTreeMap, BTreeSet};
+
+/// The crates whose root and modules may use each other, each with the reason.
+const MAY_CYCLE_THROUGH_ROOT: &[(&str, &str)] = &[
+    ("sim/build", "`origin` uses the root's `manifest_dir`"),
+    ("sim/env", "the root defines the trait that its modules use"),
+    (
+        "sim/init",
+        "the root defines the `File` that its modules write",
+    ),
+    (
+        "sim/judge",
+        "the root is the registry of the built-in checkers",
+    ),
+    (
+        "sim/packs/generic",
+        "the root is the registry of the workloads",
+    ),
+];
 
 /// The modules of a crate, keyed by their path from its root.
 type Modules<'a> = BTreeMap<ItemPath, &'a Source>;
@@ -21,7 +40,7 @@ fn module_of(file: &str) -> ItemPath {
 }
 
 /// Returns the module that defines the item which `module` calls `path`, following imports and
-/// re-exports. Returns `None` if the path names a module.
+/// re-exports. Returns `None` if the path names a module or an exported macro.
 fn definition(modules: &Modules, module: &[String], path: &[String]) -> Option<ItemPath> {
     let (name, rest) = path.split_first()?;
     let child = [module, &path[..1]].concat();
@@ -37,19 +56,17 @@ fn definition(modules: &Modules, module: &[String], path: &[String]) -> Option<I
         (_, Some(import)) if import[0] != *name || rest.is_empty() => {
             definition(modules, module, &[import, rest].concat())
         }
+        // An exported macro has a path at the root, wherever it is defined.
+        _ if module.is_empty() && !modules[module].items.contains(name) => None,
         _ => Some(module.to_vec()),
     }
 }
 
-/// Builds the graph of a crate, without the edges that `omit` selects. The crate root and `compat`
-/// modules, which hold deprecated names from all over their crate, may use anything.
+/// Builds the graph of a crate, without the edges that `omit` selects.
 fn graph(modules: &Modules, omit: fn(&ItemPath, &ItemPath) -> bool) -> Graph {
     let mut graph = Graph::new();
     for (module, source) in modules {
         let edges = graph.entry(module.clone()).or_default();
-        if module.is_empty() || module.iter().any(|part| part == "compat") {
-            continue;
-        }
         for path in &source.paths {
             if let Some(to) = definition(modules, module, path).filter(|to| !omit(module, to)) {
                 edges.entry(to).or_default().insert(path.join("::"));
@@ -59,28 +76,60 @@ fn graph(modules: &Modules, omit: fn(&ItemPath, &ItemPath) -> bool) -> Graph {
     graph
 }
 
-fn reaches(graph: &Graph, from: &ItemPath, to: &ItemPath) -> bool {
-    let (mut seen, mut todo) = (BTreeSet::new(), vec![from]);
+/// Returns the modules that `from` uses, directly or not.
+fn used_by<'g>(graph: &'g Graph, from: &ItemPath) -> BTreeSet<&'g ItemPath> {
+    let mut seen = BTreeSet::new();
+    let mut todo = Vec::from_iter(graph[from].keys());
     while let Some(module) = todo.pop() {
-        todo.extend(graph[module].keys().filter(|next| seen.insert(*next)));
+        if seen.insert(module) {
+            todo.extend(graph[module].keys());
+        }
     }
-    seen.contains(to)
+    seen
 }
 
-/// Describes each dependency that is part of a cycle.
-fn cyclic_edges(modules: &Modules) -> BTreeSet<String> {
-    let downward = graph(modules, |from, to| from.starts_with(to));
-    let upward = graph(modules, |from, to| to.starts_with(from));
+/// Describes each dependency of `graph` that is part of a cycle, if `is_reported` selects its ends.
+fn edges_in_cycles(
+    graph: &Graph,
+    is_reported: impl Fn(&ItemPath, &ItemPath) -> bool,
+) -> BTreeSet<String> {
+    let name = |module: &ItemPath| [&["crate".to_string()], &module[..]].concat().join("::");
     let mut found = BTreeSet::new();
-    for graph in [&downward, &upward] {
-        for (from, edges) in graph {
-            for (to, paths) in edges.iter().filter(|(to, _)| reaches(graph, to, from)) {
-                let (from, to) = (from.join("::"), to.join("::"));
-                found.insert(format!("{from} -> {to}: {paths:?}"));
+    for (from, edges) in graph {
+        for (to, paths) in edges {
+            if used_by(graph, to).contains(from) && is_reported(from, to) {
+                found.insert(format!("{} -> {}: {paths:?}", name(from), name(to)));
             }
         }
     }
     found
+}
+
+/// Describes the dependencies that form cycles without the crate root.
+fn cyclic_edges(modules: &Modules) -> BTreeSet<String> {
+    let downward = graph(modules, |from, to| from.starts_with(to));
+    let upward = graph(modules, |from, to| to.starts_with(from));
+    let mut found = edges_in_cycles(&downward, |_, _| true);
+    found.extend(edges_in_cycles(&upward, |_, _| true));
+
+    let whole = graph(modules, |from, to| from == to || from.is_empty());
+    found.extend(edges_in_cycles(&whole, |from, to| {
+        // A cycle between these two is within a module only if it passes through a common ancestor.
+        let is_common = |module: &&ItemPath| from.starts_with(module) && to.starts_with(module);
+        let mut ancestors = whole.keys().filter(is_common);
+        !ancestors.any(|ancestor| {
+            used_by(&whole, to).contains(ancestor) && used_by(&whole, ancestor).contains(from)
+                || ancestor == from
+                || ancestor == to
+        })
+    }));
+    found
+}
+
+/// Describes the uses of the root's items that close a cycle.
+fn cyclic_uses_of_root(modules: &Modules) -> BTreeSet<String> {
+    let whole = graph(modules, |from, to| from == to);
+    edges_in_cycles(&whole, |_, to| to.is_empty())
 }
 
 #[test]
@@ -96,7 +145,13 @@ fn modules_have_no_import_cycles() {
     assert!(crates.contains_key("sim/packs/etcd/model"));
     let mut report = String::new();
     for (dir, modules) in &crates {
-        for edge in cyclic_edges(modules) {
+        let mut edges = cyclic_edges(modules);
+        if !MAY_CYCLE_THROUGH_ROOT.iter().any(|(name, _)| name == dir) {
+            edges.extend(cyclic_uses_of_root(modules));
+        } else if cyclic_uses_of_root(modules).is_empty() {
+            report += &format!("{dir}: none; remove it from MAY_CYCLE_THROUGH_ROOT\n");
+        }
+        for edge in edges {
             report += &format!("{dir}: {edge}\n");
         }
     }
@@ -148,4 +203,38 @@ fn a_child_may_use_its_parent_unless_that_closes_a_cycle_with_another_module() {
     let a = "use super::M;";
     assert!(!has_cycle("use a::A;", a, "", ""));
     assert!(has_cycle("use crate::n::N;", a, "", "use crate::m::a::A;"));
+}
+
+#[test]
+fn a_cycle_between_two_modules_is_detected_even_if_it_steps_down_and_up() {
+    let files = ["lib.rs", "m.rs", "m/a.rs", "n.rs", "n/b.rs"].map(module_of);
+    // m -> m::a -> n::b -> n -> m
+    let texts = [
+        "",
+        "use a::A;",
+        "use crate::n::b::B;",
+        "use crate::m::M;",
+        "use super::N;",
+    ];
+    let sources = texts.map(|text| Source::parse(text).unwrap());
+    let modules = files.into_iter().zip(&sources).collect();
+    assert_eq!(cyclic_edges(&modules).len(), 2);
+}
+
+#[test]
+fn a_cycle_through_the_root_is_detected() {
+    for (root, user, expected) in [
+        ("pub fn parse() { m::read() }", "use crate::parse;", 1),
+        ("pub fn parse() {} pub use m::read;", "use crate::parse;", 0),
+        ("pub fn parse() { m::read() }", "crate::exported! {}", 0),
+    ] {
+        let files = ["lib.rs", "m.rs"].map(module_of);
+        let sources = [root, user].map(|text| Source::parse(text).unwrap());
+        let modules = files.into_iter().zip(&sources).collect();
+        assert_eq!(
+            cyclic_uses_of_root(&modules).len(),
+            expected,
+            "{root} {user}"
+        );
+    }
 }

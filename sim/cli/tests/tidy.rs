@@ -348,7 +348,6 @@ const WRITING_CRATES: &[&str] = &[
 
 /// The files that write without `squall_input::atomic`: the number of places, and the reason.
 const MAY_WRITE_DIRECTLY: &[(&str, usize, &str)] = &[
-    ("bench/src/checker.rs", 2, "temporary files"),
     ("engine/src/artifacts/writer.rs", 6, "a staging directory"),
     ("engine/src/tools/bisect.rs", 1, "temporary files"),
     ("engine/src/bundle.rs", 1, "a temporary file"),
@@ -476,6 +475,54 @@ fn every_source_file_starts_with_a_summary() {
     }
 }
 
+/// Returns whether `line` deprecates an item, or declares a module `compat` or `internal`.
+fn keeps_old_or_hidden_names(line: &str) -> bool {
+    let code = line.trim_start();
+    let words = code.split(|c: char| !c.is_alphanumeric() && c != '_');
+    let mut words = words.filter(|word| !word.is_empty());
+    if code.starts_with("#[") || code.starts_with("#![") {
+        let mut outside_strings = code.split('"').step_by(2);
+        return outside_strings.any(|part| part.contains("deprecated"));
+    }
+    let is_module = code.starts_with("mod ") || code.starts_with("pub");
+    let name = words.find(|word| *word == "mod").and_then(|_| words.next());
+    is_module && matches!(name, Some("compat" | "internal"))
+}
+
+#[test]
+fn old_and_hidden_names_are_detected() {
+    for (line, expected) in [
+        ("#[deprecated]", true),
+        ("    #[deprecated(note = \"renamed\")]", true),
+        ("#[cfg_attr(unix, deprecated)]", true),
+        ("#![allow(deprecated)]", true),
+        ("mod compat;", true),
+        ("pub(crate) mod internal {", true),
+        ("#[error(\"this is deprecated\")]", false),
+        ("mod internals;", false),
+        ("// mod compat;", false),
+    ] {
+        assert_eq!(keeps_old_or_hidden_names(line), expected, "{line}");
+    }
+}
+
+/// Generated code is not searched: the protobuf package `squall.internal` is a name on the wire.
+#[test]
+fn nothing_is_deprecated_and_no_module_is_named_compat_or_internal() {
+    let mut found = Vec::new();
+    for path in rust_files() {
+        let source = fs::read_to_string(&path).unwrap();
+        let lines = source
+            .lines()
+            .filter(|line| keeps_old_or_hidden_names(line));
+        found.extend(lines.map(|line| format!("{}: {}", path.display(), line.trim())));
+    }
+    assert!(
+        found.is_empty(),
+        "give each item one name and one path: {found:#?}"
+    );
+}
+
 /// Words that are specific to one service, such as etcd, and that service-independent code must not
 /// use. `lock` is not listed, because it also applies to mutexes.
 const SERVICE_WORDS: &[&str] = &[
@@ -492,8 +539,6 @@ const SERVICE_WORDS: &[&str] = &[
 /// The service-independent files whose code may nevertheless use [`SERVICE_WORDS`], each with the
 /// reason.
 const MAY_NAME_A_SERVICE: &[(&str, &str)] = &[
-    ("sim/bench/src/checker.rs", "measures the etcd model"),
-    ("sim/bench/src/differential.rs", "tests the etcd model"),
     ("sim/cli/src/main.rs", "registers the built-in packs"),
     (
         "sim/supervisor/src/linux/calls/table.rs",
@@ -544,7 +589,6 @@ const MAY_NAME_A_SERVICE: &[(&str, &str)] = &[
 /// The service-independent files that may use [`SERVICE_WORDS`] in comments only, as examples or as
 /// ordinary words.
 const COMMENTS_MAY_NAME_A_SERVICE: &[&str] = &[
-    "sim/cli/commands/src/commands/bench/checker.rs",
     "sim/cli/src/lib.rs",
     "sim/effect/src/budget.rs",
     "sim/engine/src/run/monitor.rs",

@@ -2,7 +2,13 @@
 
 use super::{files_below, root};
 use proc_macro2::{TokenStream, TokenTree};
-use std::{collections::BTreeMap, fs, ops::RangeInclusive, path::PathBuf, sync::LazyLock};
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    fs,
+    ops::RangeInclusive,
+    path::PathBuf,
+    sync::LazyLock,
+};
 use syn::{
     spanned::Spanned,
     visit::{self, Visit},
@@ -43,6 +49,8 @@ pub struct Source {
     pub text: String,
     /// The names that `use` declarations introduce.
     pub imports: BTreeMap<String, ItemPath>,
+    /// The names of the functions, types, traits and constants that the file defines.
+    pub items: BTreeSet<String>,
     /// The paths that the code refers to. A re-export alone does not count.
     pub paths: Vec<ItemPath>,
     /// The name and value of each string constant.
@@ -168,6 +176,19 @@ impl Visit<'_> for Visitor {
                 if is_test(attrs) =>
             {
                 self.skip(item)
+            }
+            syn::Item::Const(syn::ItemConst { ident, .. })
+            | syn::Item::Enum(syn::ItemEnum { ident, .. })
+            | syn::Item::Fn(syn::ItemFn {
+                sig: syn::Signature { ident, .. },
+                ..
+            })
+            | syn::Item::Static(syn::ItemStatic { ident, .. })
+            | syn::Item::Struct(syn::ItemStruct { ident, .. })
+            | syn::Item::Trait(syn::ItemTrait { ident, .. })
+            | syn::Item::Type(syn::ItemType { ident, .. }) => {
+                self.source.items.insert(ident.to_string());
+                visit::visit_item(self, item);
             }
             _ => visit::visit_item(self, item),
         }
