@@ -5,7 +5,7 @@ source "$(dirname "$0")/../../lib.sh"
 
 build_release
 PATH=$(dirname "$squall"):$PATH
-squall bench checker --differential 50000
+cargo bench -p squall-bench --bench checker -- --differential 50000
 
 # The comparison scripts, each with its smallest workload.
 .ci/in-turns 'squall run scenarios/smoke/first.yaml >/dev/null' 'squall run scenarios/smoke/first.yaml >/dev/null'

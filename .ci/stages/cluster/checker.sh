@@ -5,6 +5,8 @@ source "$(dirname "$0")/../../lib.sh"
 
 build_release
 PATH=$(dirname "$squall"):$PATH
-squall bench checker --differential 5000
-squall bench checker
+cargo bench -p squall-bench --bench checker -- --differential 5000
+cargo bench -p squall-bench --bench checker
+expect_exit 0 cargo bench -p squall-bench --bench checker -- --generate "$work/history.jsonl" --ops 2000
+expect_exit 0 squall check "$work/history.jsonl" --model kv
 squall bench simulator

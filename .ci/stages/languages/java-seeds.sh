@@ -22,6 +22,6 @@ for ((core = 0; core < ${SQUALL_LOAD:-$(nproc)}; core++)); do
   # The loop ends with this script.
   while kill -0 $$; do :; done &>/dev/null &
 done
-squall sweep scenarios/swarm.yaml --system system.yaml --count "$seeds" --recheck 100% --timeout 30m
+squall sweep scenarios/swarm.yaml --system system.yaml --count "$seeds" --recheck 100% --run-timeout 30m
 passed=$(cat reports/runs/*/records.jsonl | grep '"verdict":"valid"' | grep '"faults":{[^}]*"preempt":[1-9]' | grep -c '"twice":true') || true
 [ "$passed" = "$seeds" ] || fail "only $passed of $seeds seeds were valid, had stalls and ran twice"

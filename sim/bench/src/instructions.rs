@@ -108,8 +108,7 @@ fn count(binary: &Path, scenario: Option<&PathBuf>, seed: u64) -> Result<u64, Er
         .args(["--tool=cachegrind", "--cache-sim=no"])
         .arg("--cachegrind-out-file=/dev/null")
         .arg(binary)
-        // Older binaries know `bench simulator` only by this name.
-        .args(["bench", "world"])
+        .args(["bench", "simulator"])
         .args(scenario)
         .args(["--runs", "1", "--seed", &seed.to_string()])
         .output()

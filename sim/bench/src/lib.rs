@@ -2,11 +2,9 @@
 //!
 //! * [`simulator::measure`] times whole simulated runs.
 //! * [`instructions::compare`] counts their instructions with valgrind.
-//! * [`checker::measure_all`] times the linearizability checker.
-//! * [`differential::run`] tests that its algorithms agree.
+//!
+//! `cargo bench -p squall-bench --bench checker` measures the linearizability checker.
 
-pub mod checker;
-pub mod differential;
 pub mod instructions;
 pub mod simulator;
 mod statistics;

@@ -15,7 +15,7 @@ pub struct Spread {
 
 impl Spread {
     /// Returns the spread of `values`, or `None` if there are none.
-    pub(crate) fn of(values: impl IntoIterator<Item = f64>) -> Option<Spread> {
+    pub fn of(values: impl IntoIterator<Item = f64>) -> Option<Spread> {
         let mut values = Vec::from_iter(values);
         values.sort_by(f64::total_cmp);
         Some(Spread {

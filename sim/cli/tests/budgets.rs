@@ -47,7 +47,7 @@ fn a_spent_budget_allows_only_the_first_run() {
 fn a_sweep_shrinks_only_within_its_time_budget() {
     let dir = tempfile::tempdir().unwrap();
     failing_plan(dir.path());
-    let args = ["sweep", "plan.yaml", "--shrink", "--time-budget", "1ms"];
+    let args = ["sweep", "plan.yaml", "--shrink", "--budget", "1ms"];
     let output = squall(dir.path(), &args);
     let shown = expect_exit(&output, 1) + &String::from_utf8_lossy(&output.stderr);
     assert!(shown.contains("use the `shrink` command"), "{shown}");

@@ -1,10 +1,27 @@
 //! Tests of `squall check` on Squall's own histories and on those of other tools.
 
 use crate::support::squall as squall_in;
+use squall_etcd_model::checks::generate::{HistorySpec, generate};
+use squall_history::{Entry, write_jsonl};
 use std::{fs, path::Path, process::Output};
 
 fn squall(args: &[&str]) -> Output {
     squall_in(Path::new("."), args)
+}
+
+/// Writes a linearizable history of the built-in cluster.
+fn generate_history(file: &Path, ops: u64, unknown_per_mille: u64) {
+    let spec = HistorySpec {
+        ops,
+        clients: 10,
+        keys: 16,
+        unknown_per_mille,
+        ranges_per_mille: 0,
+        seed: 0,
+    };
+    let mut history = Vec::new();
+    write_jsonl(generate(spec).map(Entry::untyped), &mut history).unwrap();
+    fs::write(file, history).unwrap();
 }
 
 fn check(dir: &Path, name: &str, text: &str, more: &[&str]) -> (i32, String) {
@@ -193,7 +210,7 @@ fn a_check_that_hits_a_limit_is_unknown_and_reports_its_progress() {
         dir.path(),
         "q.jsonl",
         &hard_queue(),
-        &["--model", "queue", "--time-limit", "300ms"],
+        &["--model", "queue", "--budget", "300ms"],
     );
     assert!(
         code == 4 && text.starts_with("UNKNOWN") && text.contains("events"),
@@ -280,17 +297,7 @@ fn native_histories_are_checked_and_exported() {
     let dir = tempfile::tempdir().unwrap();
     let file = dir.path().join("h.jsonl");
     let name = file.to_str().unwrap();
-    let out = squall(&[
-        "bench",
-        "checker",
-        "--generate",
-        name,
-        "--ops",
-        "2000",
-        "--unknown-per-mille",
-        "20",
-    ]);
-    assert!(out.status.success());
+    generate_history(&file, 2_000, 20);
     // The history has no final reads, so `durable` reports `unknown`.
     let (code, text) = code_and_output(squall(&["check", name]));
     assert!(
@@ -364,7 +371,7 @@ fn native_histories_are_checked_and_exported() {
     );
 }
 
-/// Checks that the search does not stop early: it uses about as much CPU time as `--time-limit`
+/// Checks that the search does not stop early: it uses about as much CPU time as `--budget`
 /// allows, even on a loaded machine. `full_time_and_memory_limits_apply_in_every_phase` checks that
 /// the search does not run much longer than the limit.
 #[test]
@@ -374,7 +381,7 @@ fn time_limit_stops_the_search_but_not_early() {
         dir.path(),
         "q.jsonl",
         &hard_queue(),
-        &["--model", "queue", "--json", "--time-limit", "200ms"],
+        &["--model", "queue", "--json", "--budget", "200ms"],
     );
     let json: serde_json::Value = serde_json::from_str(&text).unwrap();
     assert!(
@@ -411,17 +418,7 @@ fn full_time_and_memory_limits_apply_in_every_phase() {
     };
     let (file, queue) = (dir.path().join("h.jsonl"), dir.path().join("q.jsonl"));
     let (name, queue) = (file.to_str().unwrap(), queue.to_str().unwrap());
-    let out = squall(&[
-        "bench",
-        "checker",
-        "--generate",
-        name,
-        "--ops",
-        "400000",
-        "--unknown-per-mille",
-        "100",
-    ]);
-    assert!(out.status.success());
+    generate_history(&file, 400_000, 100);
     fs::write(queue, hard_queue()).unwrap();
     // The limit applies to the CPU time of the whole process: parsing, pairing events and
     // searching.
@@ -450,7 +447,7 @@ fn full_time_and_memory_limits_apply_in_every_phase() {
             }
             assert_stays_below(limit * 1.1, &|| {
                 let json =
-                    check_until_limit(&[input, &["--time-limit", &format!("{limit}ms")]].concat());
+                    check_until_limit(&[input, &["--budget", &format!("{limit}ms")]].concat());
                 let ms = |field: &str| json[field].as_f64();
                 // Without `--model`, the report has only the total time.
                 let took = ms("cpu_ms")
@@ -461,7 +458,7 @@ fn full_time_and_memory_limits_apply_in_every_phase() {
             });
         }
     }
-    let (_, text) = code_and_output(squall(&["check", name, "--time-limit", "150ms"]));
+    let (_, text) = code_and_output(squall(&["check", name, "--budget", "150ms"]));
     assert!(text.contains("stopped by --budget 150ms"), "{text}");
     for (input, limit) in [
         (&[name, "--model", "kv", "--witness"][..], 100.0),
@@ -558,8 +555,6 @@ fn errors_explain_the_fix() {
             ),
         "{code} {text}"
     );
-    let (code, text) = code_and_output(squall(&["bench", "checker", "--ops", "5"]));
-    assert!(code == 2 && text.contains("--generate"), "{code} {text}");
     let (code, text) = code_and_output(squall(&["check", "/no/such/file", "--model", "register"]));
     assert!(code == 2 && text.contains("/no/such/file"), "{code} {text}");
 }

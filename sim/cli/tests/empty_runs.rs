@@ -310,7 +310,7 @@ fn a_slower_startup_does_not_make_a_kept_bug_look_fixed() {
     );
     project.expect(sweep, 4, &parts);
     // Only the runs with more work count, since their fault follows the startup.
-    let verify = "verify k.yaml --timings 7 --system system.yaml";
+    let verify = "verify k.yaml --count 7 --system system.yaml";
     project.expect(verify, 0, &["arose and was survived in 5 runs"]);
 }
 

@@ -55,10 +55,6 @@ fn every_command_writes_supported_formats_and_rejects_the_others() {
     let dir = prepared();
     for (kind, args) in COMMANDS {
         for format in REGISTRY {
-            // A deprecated spelling of `--export edn`, which compat.rs tests.
-            if (kind, format.name) == (ReportKind::Check, "edn") {
-                continue;
-            }
             let out = with_format(dir.path(), args, format.name);
             if let Err(error) = format
                 .can_write(offered(kind))
@@ -354,13 +350,6 @@ fn github_annotations_are_written_once() {
 #[test]
 fn check_exports_edn_and_rejects_conflicting_flags() {
     let dir = prepared();
-    let out = with_format(dir.path(), &["check", "h.jsonl"], "edn");
-    expect_exit(&out, 0);
-    assert!(
-        text(&out.stderr).contains("deprecated; use `check --export edn`"),
-        "{}",
-        text(&out.stderr)
-    );
     assert!(
         expect_exit(
             &squall(dir.path(), &["check", "h.jsonl", "--export", "edn"]),
@@ -371,7 +360,7 @@ fn check_exports_edn_and_rejects_conflicting_flags() {
     for (more, value) in [
         ("--model", "kv"),
         ("--format", "json"),
-        ("--time-limit", "1s"),
+        ("--budget", "1s"),
         ("--memory-limit", "1GB"),
     ] {
         let out = squall(

@@ -1,6 +1,7 @@
 //! The encodings and layouts of histories that `squall check` reads.
 
 use crate::support::{binary, expect_exit, squall, text};
+use squall_etcd_model::robustness::{self, ReportSpec};
 use std::{fs, io::Write, process::Stdio};
 
 const STALE_READ: &str = "0 :invoke :write :red\n0 :ok :write :red\n0 :invoke :write :green\n\
@@ -198,10 +199,14 @@ fn etcd_robustness_records_are_checked_as_kv() {
 
 #[test]
 fn generated_robustness_reports_are_valid() {
-    let dir = tempfile::tempdir().unwrap();
-    let args = "bench checker --robustness --generate report --ops 300 --unknown-per-mille 100";
-    expect_exit(&squall(dir.path(), &args.split(' ').collect::<Vec<_>>()), 0);
-    let report = fs::read_to_string(dir.path().join("report")).unwrap();
+    let mut spec = ReportSpec::default();
+    spec.records = 300;
+    spec.timeouts = 30;
+    spec.clients = 10;
+    spec.keys = 16;
+    spec.seed = 0;
+    let records = robustness::generate(spec);
+    let report = String::from_iter(records.iter().map(|record| format!("{record}\n")));
     assert_eq!(report.matches("deadline exceeded").count(), 30);
     assert_check(report, "- --model kv", 0, "300 calls");
 }

@@ -217,7 +217,7 @@ fn a_violation_is_grouped_shrunk_kept_and_verified_by_its_name() {
         plan.contains("cause: counts") && !plan.contains("pause:"),
         "{plan}"
     );
-    let verify = format!("verify {} --timings 3", kept.display());
+    let verify = format!("verify {} --count 3", kept.display());
     project.expect(&verify, INVALID, &["NOT FIXED"]);
     project.script(&broken.replace("count", "total"));
     let reason = ["the invariant `counts` that found this bug was not tested"];
@@ -533,6 +533,6 @@ for line in sys.stdin:
     let plan = fs::read_to_string(kept).unwrap();
     assert!(!plan.contains("ops: []"), "{plan}");
     project.script("echo leader in term $1");
-    let verify = format!("verify {} --timings 3", kept.display());
+    let verify = format!("verify {} --count 3", kept.display());
     project.expect(&verify, 0, &["FIXED"]);
 }

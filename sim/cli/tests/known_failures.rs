@@ -271,10 +271,10 @@ fn a_bug_behind_many_known_violations_is_found_replayed_kept_and_verified() {
 
     // Listing the regression's own bug must not make it look fixed.
     mark("[linearizable, known-values], witness: ['666666', '777777']");
-    assert!(run("verify new.yaml --timings 1", 1).contains("NOT FIXED"));
+    assert!(run("verify new.yaml --count 1", 1).contains("NOT FIXED"));
     set_store_bugs(dir, "frequent");
-    assert!(run("verify new.yaml --timings 5", 0).contains("known failures in 5 timings"));
-    let report = run("verify new.yaml --timings 1 --no-known-failures", 1);
+    assert!(run("verify new.yaml --count 5", 0).contains("known failures in 5 timings"));
+    let report = run("verify new.yaml --count 1 --no-known-failures", 1);
     assert!(report.contains("FAILS DIFFERENTLY"), "{report}");
 }
 
@@ -386,7 +386,7 @@ fn known_failures_neither_fail_nor_end_a_sweep_until_they_expire() {
     expect(dir, "night add", 1);
     expect(
         dir,
-        "night mark-known tickets --link X --until 2999-01-01 --history nights.jsonl",
+        "night mark-known tickets --link X --until 2999-01-01 --nights nights.jsonl",
         0,
     );
     expect(
@@ -552,7 +552,7 @@ fn a_crash_behind_a_known_one_is_a_new_finding_with_working_commands() {
         0,
     );
     fs::write(dir.join("sh.yaml"), system.replace("old new", "old old")).unwrap();
-    let report = expect(dir, "verify new.yaml --timings 3 --system sh.yaml", 4);
+    let report = expect(dir, "verify new.yaml --count 3 --system sh.yaml", 4);
     assert!(report.contains("may hide the bug"), "{report}");
 }
 

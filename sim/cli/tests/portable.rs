@@ -112,7 +112,7 @@ fn an_archive_replaces_the_installation() {
     // A file that the archive lacks must not come from the host.
     let changed = "x-0.zip --run-programs --set reads=secret";
     project.expect(&format!("replay {changed}"), 6, "service/secret\", which");
-    project.expect(&format!("verify {changed} --timings 1"), 4, "archive lacks");
+    project.expect(&format!("verify {changed} --count 1"), 4, "archive lacks");
 
     fs::remove_dir_all(service).unwrap();
     for command in ["replay", "debug", "shrink", "explain", "verify"] {

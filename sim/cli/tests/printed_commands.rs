@@ -300,7 +300,7 @@ fn plans_that_share_a_name_and_uncaught_canaries_get_their_own_commands() {
 fn full_runs_without_a_verdict_are_reproduced_with_their_limits() {
     let dir = tempfile::tempdir().unwrap();
     for (system, option, code) in [
-        ("hangs", "--timeout=300ms", 70),
+        ("hangs", "--run-timeout=300ms", 70),
         ("exhausts-memory", "--memory-limit=100MiB", 70),
         ("nondeterministic", "--jobs=1", 5),
     ] {

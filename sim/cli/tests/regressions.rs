@@ -100,7 +100,7 @@ fn keep_prefers_a_plan_that_fails_under_more_timings() {
 #[ignore = "slow; CI runs it"]
 fn verify_compares_the_failure_rates_before_and_now() {
     let project = project(&broken_store("store", ""));
-    let (dir, verify) = (project.path(), format!("verify {KEPT} --timings 5"));
+    let (dir, verify) = (project.path(), format!("verify {KEPT} --count 5"));
     let shown = command(dir, "keep plan.yaml --name bug --exact", 0);
     assert_has(&shown, "in 4 of 4 other timings");
     assert!(!shown.contains("warning"), "{shown}");
@@ -118,7 +118,7 @@ fn verify_compares_the_failure_rates_before_and_now() {
     edit(dir, KEPT, |plan| plan.replace("for: 2s", "for: 1ms"));
     assert!(command(dir, &verify, 0).starts_with("FIXED  bug: failed 4 of 4 timings before, 0"));
     command(dir, "sweep scenarios/regressions", 0);
-    let shown = command(dir, &format!("verify {KEPT} --timings 1"), 4);
+    let shown = command(dir, &format!("verify {KEPT} --count 1"), 4);
     assert_has(&shown, "with only 80% probability");
 }
 
@@ -139,7 +139,7 @@ fn keep_requires_no_harmless_fault_and_drops_unreached_goals() {
 #[test]
 fn verify_claims_no_fix_without_an_earlier_measurement() {
     let project = project(&quick("quick", ""));
-    let shown = command(project.path(), "verify plan.yaml --timings 2", 4);
+    let shown = command(project.path(), "verify plan.yaml --count 2", 4);
     assert_has(&shown, "could miss a bug that fails under 90.0% of timings");
 }
 
@@ -162,7 +162,7 @@ fn a_regression_whose_fault_has_no_effect_is_unknown() {
     let dir = project.path();
     let section = "regression: { attempts: 2, faults: [kill-1, kill-2] }\n";
     edit(dir, "plan.yaml", |plan| format!("{plan}{section}"));
-    for name in ["sweep", "run", "verify --timings 2"] {
+    for name in ["sweep", "run", "verify --count 2"] {
         let shown = command(dir, &format!("{name} plan.yaml"), 4);
         assert_has(&shown, " `kill-2` had no effect in 2 timings");
     }

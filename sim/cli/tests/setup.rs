@@ -226,7 +226,7 @@ fn a_missing_check_is_neither_a_violation_nor_a_fix() {
             "plan.yaml",
             &format!("{plan}regression: {{ {settings}, cause: {cause} }}"),
         );
-        project.expect("verify plan.yaml --timings 5", code, &[text]);
+        project.expect("verify plan.yaml --count 5", code, &[text]);
     }
 }
 

@@ -195,8 +195,8 @@ fn a_crash_hang_or_memory_exhaustion_affects_only_its_seed() {
     // it for the others.
     let (mut shown, mut all) = (String::new(), vec![]);
     for args in [
-        "quick.yaml crashes.yaml exhausts-memory.yaml --timeout 120s --memory-limit 300MiB",
-        "hangs.yaml --timeout 1s",
+        "quick.yaml crashes.yaml exhausts-memory.yaml --run-timeout 120s --memory-limit 300MiB",
+        "hangs.yaml --run-timeout 1s",
     ] {
         let args: Vec<&str> = ["sweep", "--count", "2", "--recheck", "0%"]
             .into_iter()
@@ -288,7 +288,7 @@ fn runs_are_forked_from_one_prepared_process() {
         "6",
         "--jobs",
         "1",
-        "--timeout",
+        "--run-timeout",
         "2s",
         "--recheck",
         "0%",
@@ -549,7 +549,7 @@ fn resuming_after_a_signal_gives_the_same_records() {
         let add = || {
             squall(
                 dir.path(),
-                &["night", "add", &reports, "--history", &history],
+                &["night", "add", &reports, "--nights", &history],
             )
         };
         if done > 0 {
@@ -896,7 +896,7 @@ fn shards_cover_all_seeds_and_invalid_options_are_rejected() {
             2,
             "at least 16MiB",
         ),
-        (&["sweep", "quick.yaml", "--timeout", "soon"], 2, "soon"),
+        (&["sweep", "quick.yaml", "--run-timeout", "soon"], 2, "soon"),
         (
             &["sweep", "quick.yaml", "--resume"],
             2,
@@ -954,7 +954,7 @@ fn shards_cover_all_seeds_and_invalid_options_are_rejected() {
                 "3..10000",
                 "--jobs",
                 "1",
-                "--time-budget",
+                "--budget",
                 "300ms",
             ],
         ),
@@ -1182,7 +1182,7 @@ fn canaries_run_before_a_budget_can_stop_the_sweep() {
     );
     let sweep = "sweep quick.yaml z.yaml --count 100000 --jobs 1 --junit junit.xml";
     // The first run starts whatever the budget is.
-    let swept = json(dir, &format!("{sweep} --time-budget 1ms"), 4);
+    let swept = json(dir, &format!("{sweep} --budget 1ms"), 4);
     assert_eq!(
         (&swept["scenarios"][0]["scenario"], &swept["runs"]),
         (&"canary".into(), &1.into())
@@ -1241,7 +1241,7 @@ fn resuming_keeps_the_budget_and_the_options() {
     assert_eq!(
         json(
             dir,
-            "sweep quick.yaml --count 3 --jobs 1 --time-budget 1ms --recheck 0%",
+            "sweep quick.yaml --count 3 --jobs 1 --budget 1ms --recheck 0%",
             0
         )["runs"],
         1
@@ -1260,7 +1260,7 @@ fn resuming_keeps_the_budget_and_the_options() {
             (&1.into(), &"the time budget is spent".into())
         );
     }
-    let extended = json(dir, "sweep --resume --time-budget 1h", 0);
+    let extended = json(dir, "sweep --resume --budget 1h", 0);
     assert_eq!(
         (
             &extended["runs"],
@@ -1280,7 +1280,7 @@ fn a_lost_shard_stays_lost_however_often_it_is_merged() {
         json(
             dir,
             &format!(
-                "sweep quick.yaml --count 9 --jobs 1 --time-budget 1ms --shard \
+                "sweep quick.yaml --count 9 --jobs 1 --budget 1ms --shard \
                  {i}/2 --reports parts/{i}"
             ),
             0,
@@ -1572,7 +1572,7 @@ fn bisect_finds_the_first_failing_commit() {
             good,
             "--build",
             "sh build",
-            "--binary",
+            "--squall",
             "program",
         ];
         squall(dir.path(), &range)
@@ -1596,7 +1596,7 @@ fn bisect_finds_the_first_failing_commit() {
                 bad,
                 "--build",
                 "sh build",
-                "--binary",
+                "--squall",
                 "program",
             ],
         )
@@ -1763,7 +1763,7 @@ fn a_canary_gets_all_its_seeds_and_is_undecided_without_them() {
     let shown = expect_exit(
         &squall(
             dir.path(),
-            &["sweep", "long.yaml", "--jobs", "1", "--time-budget", "1s"],
+            &["sweep", "long.yaml", "--jobs", "1", "--budget", "1s"],
         ),
         4,
     );

@@ -161,7 +161,12 @@ fn only_an_explored_command_passes() {
             4,
             "covered 0 of",
         ),
-        ("--timeout=1s", "sleep 2", 1, "waits in clock_nanosleep"),
+        (
+            "--simulated-timeout=1s",
+            "sleep 2",
+            1,
+            "waits in clock_nanosleep",
+        ),
     ] {
         expect(
             &dir,

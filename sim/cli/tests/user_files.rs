@@ -54,7 +54,7 @@ fn a_failed_write_changes_no_file() {
     let before = contents(dir);
     for line in [
         &mark("second"),
-        "night add --history other.jsonl",
+        "night add --nights other.jsonl",
         "night page",
         "new fresh.yaml",
         "init project",
@@ -136,10 +136,10 @@ fn a_resumed_sweep_writes_the_original_reports() {
     let dir = tempdir().unwrap();
     let dir = dir.path();
     fs::write(dir.join("quick.yaml"), quick("quick", "")).unwrap();
-    let options = "--count 2 --jobs 1 --time-budget 1ms --junit j.xml --json";
+    let options = "--count 2 --jobs 1 --budget 1ms --junit j.xml --json";
     expect(dir, &format!("sweep quick.yaml {options}"), 0);
     let first = read(dir, "j.xml");
-    assert!(expect(dir, "sweep --resume --time-budget 1h", 0).starts_with('{'));
+    assert!(expect(dir, "sweep --resume --budget 1h", 0).starts_with('{'));
     assert_ne!(read(dir, "j.xml"), first);
     // A sweep's directory may come from elsewhere, so it must not get other files replaced.
     fs::write(dir.join("j.xml"), "notes").unwrap();
@@ -166,7 +166,7 @@ fn an_incomplete_night_is_not_clean_and_resolves_nothing() {
     let table = expect(dir, "night add", 1);
     assert!(table.contains("INCOMPLETE") && table.contains("no results from shard 2/2"));
     assert!(!table.contains("resolved"), "{table}");
-    expect(dir, "night add --history other.jsonl", 4);
+    expect(dir, "night add --nights other.jsonl", 4);
     expect(dir, "night add --exit-zero", 0);
     expect(dir, "night page", 0);
     assert!(read(dir, "nights.html").contains("no results from shard 2/2"));
@@ -181,7 +181,7 @@ fn an_incomplete_night_is_not_clean_and_resolves_nothing() {
     );
 
     // A sweep that stops at its budget is complete.
-    sweep("--seeds 10..20 --jobs 1 --time-budget 1ms", 0);
+    sweep("--seeds 10..20 --jobs 1 --budget 1ms", 0);
     assert!(!expect(dir, "night add", 0).contains("INCOMPLETE"));
 }
 

@@ -99,7 +99,7 @@ fn sweeps_nights_and_known_failures_may_use_former_names() {
     command(dir, "night add reports", 1);
     use_former_name(&dir.join("nights.jsonl"));
     let mark = format!("night mark-known watch/{FORMER} --link T-1 --until 2999-01-01");
-    command(dir, &format!("{mark} --history nights.jsonl"), 0);
+    command(dir, &format!("{mark} --nights nights.jsonl"), 0);
     command(dir, "sweep plan.yaml --known-failures nights.jsonl", 0);
     assert!(command(dir, "night add reports", 0).contains("ongoing"));
 }
@@ -112,7 +112,7 @@ fn a_regression_may_use_a_former_name() {
         format!("# Shrunk from `a`, seed 0: the violation is watch/{FORMER}.\n{plan}"),
     ] {
         fs::write(project.path().join("plan.yaml"), stored).unwrap();
-        let shown = command(project.path(), "verify plan.yaml --timings 1", 1);
+        let shown = command(project.path(), "verify plan.yaml --count 1", 1);
         assert!(shown.contains("NOT FIXED"), "{shown}");
     }
 }

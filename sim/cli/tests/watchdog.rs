@@ -79,7 +79,7 @@ fn full_a_killed_run_reports_its_cpu_time() {
         dir.path(),
         "loops",
         "0",
-        &["sweep", "s.yaml", "--count", "1", "--timeout", "2s"],
+        &["sweep", "s.yaml", "--count", "1", "--run-timeout", "2s"],
     );
     let records = fs::read_to_string(dir.path().join("reports/latest/records.jsonl")).unwrap();
     let record: serde_json::Value = serde_json::from_str(&records).unwrap();

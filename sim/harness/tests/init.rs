@@ -52,9 +52,9 @@ fn nightly_jobs_build_the_harness_workspace() {
         &[
             "night",
             "init",
-            "--engine",
+            "--scheduler",
             "gitlab",
-            "--binary",
+            "--squall",
             "harness/target/release/harness",
         ],
     );
@@ -71,7 +71,7 @@ fn nightly_jobs_build_the_harness_workspace() {
 #[test]
 fn the_released_flag_for_a_checkout_still_works() {
     let dir = tempfile::tempdir().unwrap();
-    let output = run(dir.path(), &["init", "new", "--squall", "."]);
+    let output = run(dir.path(), &["init", "new", "--path", "."]);
     assert!(
         output.status.code() == Some(2)
             && output_text(&output).contains("not a checkout of Squall"),
@@ -81,7 +81,7 @@ fn the_released_flag_for_a_checkout_still_works() {
     assert!(
         run(
             dir.path(),
-            &["init", "new", "--squall", checkout().to_str().unwrap()]
+            &["init", "new", "--path", checkout().to_str().unwrap()]
         )
         .status
         .success()

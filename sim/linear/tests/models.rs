@@ -1130,7 +1130,7 @@ fn a_long_easy_history_is_searched_once() {
     );
 }
 
-/// The slow CI stage `cluster` runs many more rounds, with `squall bench checker`.
+/// The slow CI stage `cluster` runs many more rounds, in the benchmark `checker`.
 #[test]
 fn all_searches_agree_on_random_histories() {
     let histories: u32 = 250;

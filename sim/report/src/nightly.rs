@@ -12,6 +12,7 @@
 mod details;
 mod marks;
 mod rows;
+mod stored;
 mod summary;
 mod tracks;
 
@@ -224,6 +225,7 @@ struct StoredCommand {
     /// The seed of the failure's example, if it is a tested bug.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     seed: Option<String>,
+    #[serde(deserialize_with = "stored::read_command")]
     arguments: CommandLine,
 }
 

@@ -64,7 +64,7 @@ enum Command {
     /// Send puts or gets to squall-node or etcd, and report throughput and latency
     Load {
         /// Type of request to send
-        #[arg(long, alias = "what", value_enum, default_value_t = Load::Puts)]
+        #[arg(long, value_enum, default_value_t = Load::Puts)]
         op: Load,
         /// Number of clients; each has its own connection, and they are spread over the endpoints
         #[arg(long, default_value_t = 1)]

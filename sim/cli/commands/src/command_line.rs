@@ -103,8 +103,9 @@ pub(crate) enum Command {
     Schema(commands::schema::Args),
     /// List faults, workloads, checkers, bugs and more, or print the scenario reference
     List(commands::list::Args),
-    /// Benchmark the simulator or the linearizability checker
+    /// Benchmark the simulator
     #[cfg(feature = "cluster")]
+    #[command(hide = true)]
     Bench(commands::bench::Args),
     /// Check that this computer can run unmodified binaries, and suggest fixes
     #[cfg(feature = "binary")]

@@ -8,9 +8,6 @@ use clap::{
 use squall_report::{Format, ReportKind};
 use std::ffi::OsStr;
 
-/// The formats to which `check` can export a history.
-pub(crate) const EXPORTS: [&str; 1] = ["edn"];
-
 /// A clap value parser that accepts the name of any output format that can render the given kind of
 /// report.
 #[derive(Clone, Copy)]
@@ -34,11 +31,6 @@ impl TypedValueParser for FormatOf {
         let text = value.to_string_lossy();
         let invalid = |message: String| command.clone().error(ErrorKind::InvalidValue, message);
         if let Some(format) = Format::named(&text) {
-            // `check --format edn` is a deprecated spelling of `check --export edn`. The help does
-            // not list it.
-            if self.0 == ReportKind::Check && EXPORTS.contains(&format.name) {
-                return Ok(format);
-            }
             return format
                 .can_write(self.0)
                 .map(|()| format)

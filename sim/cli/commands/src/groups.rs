@@ -85,7 +85,7 @@ pub(crate) struct Search {
     pub(crate) max_fail: Option<u64>,
     /// Start no new runs after this much time, such as 30m. A sweep also accepts an amount of work,
     /// such as 2M-units, which gives the same result on any computer
-    #[arg(long, alias = "time-budget", value_name = "TIME", value_parser = crate::budget::parse_limit)]
+    #[arg(long, value_name = "TIME", value_parser = crate::budget::parse_limit)]
     budget: Option<Allowance>,
     /// Split the seeds into N parts and run only part I, such as 1/4. `auto` reads I and N from
     /// Slurm, Kubernetes, GitLab, or SQUALL_SHARD_INDEX and SQUALL_SHARDS

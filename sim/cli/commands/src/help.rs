@@ -22,7 +22,7 @@ const OTHERS: &Groups = &[
     ("Run in CI", &["merge", "night"]),
     ("Trace and share a failure", &["bisect", "export"]),
     ("Check real systems", &["record", "check"]),
-    ("Measure and tune", &["score", "bench", "tune"]),
+    ("Measure and tune", &["score", "tune"]),
     ("Configure a shell", &["completions"]),
 ];
 
@@ -64,13 +64,14 @@ mod tests {
     use super::*;
 
     #[test]
-    fn every_command_is_listed_once_on_a_short_line() {
+    fn every_visible_command_is_listed_once_on_a_short_line() {
         let program = crate::command_line::command();
         let help = grouped(program.clone(), true).render_help().to_string();
         for command in program.get_subcommands() {
             let (name, about) = (command.get_name(), command.get_about().unwrap());
             let line = format!("\n  {name:11}  {about}\n");
-            assert_eq!(help.matches(&line).count(), 1, "{name}:\n{help}");
+            let expected = usize::from(!command.is_hide_set());
+            assert_eq!(help.matches(&line).count(), expected, "{name}:\n{help}");
         }
         assert!(help.lines().all(|line| line.len() <= 100), "{help}");
     }

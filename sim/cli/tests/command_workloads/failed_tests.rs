@@ -297,9 +297,5 @@ fn every_command_reaches_the_same_verdict() {
     let run = plan.parent().unwrap().display();
     project.expect(&format!("replay {run}"), INVALID, &[SAME_OUTAGE]);
     project.expect(&format!("check {run}"), INVALID, &[SAME_OUTAGE]);
-    project.expect(
-        &format!("verify {run} --timings 2 --budget 1h"),
-        INVALID,
-        &[],
-    );
+    project.expect(&format!("verify {run} --count 2 --budget 1h"), INVALID, &[]);
 }

@@ -66,16 +66,7 @@ fn a_hosted_job_states_its_cost_and_pins_its_runner() {
 }
 
 #[test]
-fn jobs_use_no_deprecated_flag() {
-    let mut commands = vec![squall_commands::command()];
-    let mut deprecated = Vec::new();
-    while let Some(command) = commands.pop() {
-        let arguments = command.get_arguments();
-        let aliases = arguments.flat_map(|it| it.get_aliases().unwrap_or_default());
-        deprecated.extend(aliases.map(|name| format!("--{name}")));
-        commands.extend(command.get_subcommands().cloned());
-    }
-    assert!(deprecated.contains(&"--time-budget".to_string()));
+fn every_job_has_a_budget() {
     for scheduler in ["cron", "slurm", "github", "gitlab", "kubernetes --image x"] {
         let dir = tempfile::tempdir().unwrap();
         fs::write(dir.path().join("quick.yaml"), quick("quick", "")).unwrap();
@@ -83,12 +74,6 @@ fn jobs_use_no_deprecated_flag() {
         expect_exit(&squall(dir.path(), &Vec::from_iter(line.split(' '))), 0);
         let files = files_below(dir.path());
         let job = String::from_iter(files.iter().map(|it| fs::read_to_string(it).unwrap()));
-        for word in job.split([' ', '=', '`', '\n']) {
-            assert!(
-                !deprecated.iter().any(|it| it == word),
-                "{scheduler}: {word}"
-            );
-        }
         assert!(job.contains(" --budget "), "{job}");
     }
 }

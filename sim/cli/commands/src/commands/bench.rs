@@ -1,6 +1,5 @@
-//! `squall bench`: measures the simulator or the linearizability checker.
+//! `squall bench`: measures the simulator, for those who work on Squall itself.
 
-mod checker;
 mod simulator;
 
 use squall_engine::{Error, Exit, Systems};
@@ -14,15 +13,11 @@ pub(crate) struct Args {
 #[derive(clap::Subcommand)]
 enum Benchmark {
     /// Measure whole runs: by default, five nodes under faults with every checker enabled
-    #[command(alias = "world")]
     Simulator(simulator::Args),
-    /// Measure the linearizability checker on recorded and generated histories
-    Checker(checker::Args),
 }
 
 pub(crate) fn run(args: &Args, systems: &Systems) -> Result<Exit, Error> {
     match &args.benchmark {
         Benchmark::Simulator(args) => simulator::run(args, systems),
-        Benchmark::Checker(args) => checker::run(args),
     }
 }

@@ -27,7 +27,7 @@ pub(crate) struct Args {
     build: Option<String>,
     /// Without a system file, the harness or Squall that the build produces [default: this
     /// program's release build]
-    #[arg(long, alias = "binary", value_name = "PATH")]
+    #[arg(long, value_name = "PATH")]
     squall: Option<PathBuf>,
     /// The number of timings to try at each commit [default: enough for the failure rate that
     /// `shrink` or `keep` measured, and at least 10]

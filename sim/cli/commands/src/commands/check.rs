@@ -1,7 +1,7 @@
 //! `squall check`: checks a history recorded by Squall or by another tool.
 
 use crate::{
-    format::{EXPORTS, FormatOf},
+    format::FormatOf,
     system_file,
     terminal::{Progress, print_error},
 };
@@ -60,7 +60,7 @@ pub(crate) struct Args {
     #[arg(long, requires = "model")]
     witness: bool,
     /// Stop after this much CPU time for one history, including parsing and explanation: `10s`, `500ms`
-    #[arg(long, alias = "time-limit", value_name = "TIME", value_parser = units::time_limit)]
+    #[arg(long, value_name = "TIME", value_parser = units::time_limit)]
     budget: Option<Duration>,
     /// Stop when the process uses this much memory: `256MB`, `2GB`
     #[arg(long, value_name = "SIZE", value_parser = units::size)]
@@ -70,7 +70,7 @@ pub(crate) struct Args {
     independent: bool,
     /// Treat a read that returns nil as proof that the value was absent; by default such a read in
     /// EDN has an unknown result, as in Knossos
-    #[arg(long, alias = "nil-is-seen")]
+    #[arg(long)]
     nil_means_absent: bool,
     /// The initial state: a value (`0`), values by key (`x=0,y=0`), or `unknown` for an excerpt of
     /// a history
@@ -89,7 +89,7 @@ pub(crate) struct Args {
     #[arg(long, value_name = "TIME", requires = "model", value_parser = parse_explain_time)]
     explain: Option<Duration>,
     /// Print the history in this format, for use by other tools, instead of checking it
-    #[arg(long, value_name = "FORMAT", value_parser = EXPORTS)]
+    #[arg(long, value_name = "FORMAT", value_parser = ["edn"])]
     #[arg(conflicts_with_all = ["model", "format", "json", "nil_means_absent"])]
     #[arg(conflicts_with_all = ["budget", "memory_limit"])]
     export: Option<String>,
@@ -116,23 +116,6 @@ fn parse_isolation(text: &str) -> Result<Level, String> {
 }
 
 impl Args {
-    /// Returns whether to export the history. Warns if that was requested with `--format edn`, the
-    /// deprecated spelling of `--export edn`.
-    fn is_export(&self) -> Result<bool, Error> {
-        let name = self.format.name;
-        if !EXPORTS.contains(&name) {
-            return Ok(self.export.is_some());
-        }
-        if self.budget.is_some() || self.memory_limit.is_some() {
-            return Err(Error::Usage(format!(
-                "--format {name} cannot be used with --budget or --memory-limit: it prints \
-                 the history without checking it"
-            )));
-        }
-        eprintln!("warning: `check --format {name}` is deprecated; use `check --export {name}`");
-        Ok(true)
-    }
-
     /// Fails unless the histories can be checked by one command.
     fn require_separable(&self, format: &Format) -> Result<(), Error> {
         let is_listable = [Format::TEXT.name, Format::JSON.name].contains(&format.name);
@@ -247,7 +230,7 @@ fn check_one(
         explain_time: args.explain,
         records_checker: RECORDS_CHECKER,
     };
-    if args.is_export()? {
+    if args.export.is_some() {
         print!("{}", to_edn(&input.history, &options, systems)?);
         return Ok(Exit::Ok);
     }

@@ -67,7 +67,7 @@ pub(crate) struct Args {
     #[arg(long, value_name = "COMMIT", help_heading = HARNESS)]
     rev: Option<String>,
     /// Depend on a local checkout of Squall instead of a git repository
-    #[arg(long, value_name = "DIR", help_heading = HARNESS, alias = "squall", conflicts_with_all = ["git", "rev"])]
+    #[arg(long, value_name = "DIR", help_heading = HARNESS, conflicts_with_all = ["git", "rev"])]
     path: Option<PathBuf>,
 }
 

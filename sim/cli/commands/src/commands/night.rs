@@ -20,7 +20,6 @@ enum Command {
     /// failures) are new, ongoing, resolved or regressed
     Add(history::AddArgs),
     /// Add a failure to known-failures.yaml, so that it does not fail sweeps until a given date
-    #[command(aliases = ["know", "acknowledge"])]
     MarkKnown(history::MarkKnownArgs),
     /// Render the history of nightly runs as an HTML page
     Page(history::PageArgs),

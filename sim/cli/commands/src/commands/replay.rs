@@ -45,7 +45,7 @@ pub(crate) struct Args {
     trace: Option<(SimTime, SimTime)>,
     /// With --trace, show only the chain of events that led to the last message received by this
     /// client or node, such as c2 or n3
-    #[arg(long, alias = "led-to", value_name = "HOST", value_parser = parse_host)]
+    #[arg(long, value_name = "HOST", value_parser = parse_host)]
     #[arg(requires = "trace", conflicts_with = "format")]
     causes_of: Option<Party>,
     /// Show the system calls that unmodified binaries make in this interval, such as 2s..2.01s

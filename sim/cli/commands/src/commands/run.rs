@@ -75,7 +75,7 @@ pub(crate) struct Output {
     #[arg(long, default_value = "reports")]
     pub(crate) reports: PathBuf,
     /// Save the run even if its verdict is `valid`
-    #[arg(long = "save", alias = "keep")]
+    #[arg(long = "save")]
     keep: bool,
     /// End a run at its first violation. Checkers that need the complete history then report
     /// `unknown`

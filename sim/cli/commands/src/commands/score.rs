@@ -52,7 +52,7 @@ pub(crate) struct Args {
     #[arg(long, value_parser = value_parser!(u64).range(1..=256))]
     jobs: Option<u64>,
     /// Wall-clock limit for one run [default: 5m, or longer on a loaded machine]
-    #[arg(long, alias = "timeout", value_name = "TIME", value_parser = units::time_limit)]
+    #[arg(long, value_name = "TIME", value_parser = units::time_limit)]
     run_timeout: Option<Duration>,
     /// Memory limit for one run [default: 2GiB]
     #[arg(long, value_name = "SIZE", value_parser = super::sweep::parse_memory_limit)]

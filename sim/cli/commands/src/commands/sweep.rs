@@ -34,7 +34,7 @@ pub(crate) struct Args {
     #[arg(long, value_name = "RUNS", value_parser = value_parser!(u64).range(1..))]
     until_quiet: Option<u64>,
     /// Wall-clock limit for one run [default: 5m, or longer on a loaded machine]
-    #[arg(long, alias = "timeout", value_name = "TIME", value_parser = units::time_limit)]
+    #[arg(long, value_name = "TIME", value_parser = units::time_limit)]
     run_timeout: Option<Duration>,
     /// Memory limit for one run [default: 2GiB]
     #[arg(long, value_name = "SIZE", value_parser = parse_memory_limit)]
@@ -60,7 +60,7 @@ pub(crate) struct Args {
     bug: Vec<String>,
     /// Test that each scenario can detect a bug: apply its `sensitivity` section, and require the
     /// scenario to fail
-    #[arg(long, aliases = ["bites", "expect-detection"], conflicts_with = "resume")]
+    #[arg(long, conflicts_with = "resume")]
     sensitivity: bool,
     /// List the lines of compiled programs that no run reached, on the page and in lcov.info. With
     /// a value, measure the source files whose path contains one of these comma-separated parts

@@ -54,7 +54,7 @@ pub(crate) struct Args {
     #[arg(long, value_name = "PATH")]
     mount: Vec<PathBuf>,
     /// Simulated time after which the command counts as hung [default: 2m]
-    #[arg(long, alias = "timeout", value_name = "TIME", value_parser = units::time_limit)]
+    #[arg(long, value_name = "TIME", value_parser = units::time_limit)]
     simulated_timeout: Option<Duration>,
     /// Longest stall of a thread [default: 8ms]
     #[arg(long, value_name = "TIME", value_parser = units::time_limit)]

@@ -20,7 +20,7 @@ pub(crate) struct Args {
     /// (uses the regression that `keep` made of it, or else plan.min.yaml, or else plan.yaml)
     pub(crate) plan: PathBuf,
     /// The number of timing seeds to run [default: 20, or 60 with --budget, and more for a rare failure]
-    #[arg(long, alias = "timings", value_name = "N")]
+    #[arg(long, value_name = "N")]
     #[arg(value_parser = clap::value_parser!(u64).range(1..=ATTEMPTS_MAX))]
     count: Option<u64>,
     /// The CPU time or the work after which no more runs are started; a bare number is seconds

@@ -19,12 +19,7 @@ pub(super) struct AddArgs {
     #[arg(default_value = "reports/latest")]
     sweeps: Vec<PathBuf>,
     /// The file that stores the history of nightly runs
-    #[arg(
-        long,
-        alias = "history",
-        value_name = "FILE",
-        default_value = "nights.jsonl"
-    )]
+    #[arg(long, value_name = "FILE", default_value = "nights.jsonl")]
     nights: PathBuf,
     /// The commit that was tested [default: the commit checked out in the current directory, or
     /// else the one in the sweep's records]
@@ -69,7 +64,7 @@ pub(super) struct MarkKnownArgs {
     #[arg(long, value_name = "FILE", default_value = known::DEFAULT_FILE)]
     known_failures: PathBuf,
     /// Add a mark to this history of nightly runs instead
-    #[arg(long, alias = "history", value_name = "FILE")]
+    #[arg(long, value_name = "FILE")]
     #[arg(conflicts_with_all = ["scenario", "witness", "known_failures"])]
     nights: Option<PathBuf>,
 }

@@ -16,7 +16,7 @@ use std::{
 #[derive(clap::Args)]
 pub(super) struct Args {
     /// The scheduler that starts the job
-    #[arg(long, alias = "engine", value_enum)]
+    #[arg(long, value_enum)]
     scheduler: Scheduler,
     /// The kind of job, which determines when it runs and for how long
     #[arg(long, value_enum, default_value = "night")]
@@ -26,7 +26,7 @@ pub(super) struct Args {
     #[arg(long, value_parser = value_parser!(u64).range(1..=256))]
     tasks: Option<u64>,
     /// Time budget of each parallel task [default: depends on --mode and the scheduler's limits]
-    #[arg(long, alias = "time-budget", value_name = "TIME")]
+    #[arg(long, value_name = "TIME")]
     #[arg(value_parser = squall_input::units::time_limit)]
     budget: Option<Duration>,
     /// Maximum number of seeds for each scenario [default: more than can run within the time
@@ -35,7 +35,7 @@ pub(super) struct Args {
     count: Option<u64>,
     /// The Squall or harness that the job runs [default: this project's release build, or else an installed
     /// squall]
-    #[arg(long, alias = "binary", value_name = "PATH")]
+    #[arg(long, value_name = "PATH")]
     squall: Option<JobValue>,
     /// Install Squall from this git repository [default: the one this program was built from]
     #[arg(long, value_name = "URL")]

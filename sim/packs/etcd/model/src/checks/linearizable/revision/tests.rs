@@ -31,7 +31,7 @@ fn on_all_cores<T: Send>(seeds: u64, round: impl Fn(u64) -> T + Copy + Send) -> 
     })
 }
 
-/// The slow CI stage `cluster` runs many more rounds, with `squall bench checker`.
+/// The slow CI stage `cluster` runs many more rounds, in the benchmark `checker`.
 #[test]
 fn engines_agree_on_random_histories() {
     let histories: u32 = 1_500;

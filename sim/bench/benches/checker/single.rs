@@ -1,11 +1,22 @@
-//! Measures one checker on one recorded history, in this process.
+//! Measures one checker on one history, in this process.
 
-use crate::Spread;
 use cpu_time::ProcessTime;
 use serde_json::{Value, json};
-use squall_engine::{Error, process::peak_rss_mb};
+use squall_bench::Spread;
+use squall_engine::{
+    Error, Systems,
+    check::{CheckOptions, RecordsChecker},
+    process::peak_rss_mb,
+};
+use squall_etcd_model::robustness;
 use squall_linear::{Effort, HistoryVerdict, MODELS, Options, RawHistory, formats};
-use std::{fs, path::Path, time::Duration};
+use squall_report::Format;
+use std::{
+    fs,
+    path::Path,
+    sync::{Arc, atomic::AtomicBool},
+    time::Duration,
+};
 
 /// The limit on the CPU time spent on one history: once it has passed, no further repetition of the
 /// check starts. It is also the timeout given to porcupine-rs.
@@ -51,6 +62,27 @@ pub fn measure_one(file: &Path, checker: &str, times: u64) -> Result<Value, Erro
         "peak_mb": peak_rss_mb(),
         "times": samples_ms.len(),
     }))
+}
+
+/// Checks `file` as `squall check --model kv --json` does, and returns that command's output.
+pub fn check_generated(file: &Path) -> Result<String, Error> {
+    let options = CheckOptions {
+        model: Some("kv".to_string()),
+        omit_call_details: !Format::JSON.shows_calls(),
+        count_startup_time: true,
+        records_checker: Some(RecordsChecker {
+            input: "a report of etcd's robustness tests",
+            model: "kv",
+            check: robustness::check,
+            describe: robustness::describe_calls,
+        }),
+        ..CheckOptions::default()
+    };
+    let systems = Systems::new(vec![Arc::new(squall_etcd::Etcd)]);
+    let cancel = AtomicBool::new(false);
+    let outcome = squall_engine::check::check(file, &options, &systems, &cancel, &|_| {})?;
+    let report = outcome.report();
+    Ok(Format::JSON.check_head(&report)? + &Format::JSON.check_rest(&report)?)
 }
 
 /// Returns the named checker's verdict: `valid`, `invalid` or `unknown`.

@@ -131,9 +131,10 @@ impl<const IS_TEXT: bool> Specification for Key<IS_TEXT> {
 
 /// Returns the verdict of porcupine-rs. The timeout applies to each key.
 pub(super) fn porcupine(history: &RawHistory, timeout: Duration) -> &'static str {
-    let check_key = match has_appends(history) {
-        true => porcupine_key::<Key<true>>,
-        false => porcupine_key::<Key<false>>,
+    let check_key = if has_appends(history) {
+        porcupine_key::<Key<true>>
+    } else {
+        porcupine_key::<Key<false>>
     };
     for calls in calls_by_key(history) {
         match check_key(&calls, timeout) {
@@ -165,9 +166,10 @@ fn porcupine_key<M: Model<Op = Op, Metadata = ()>>(
 
 /// Returns the verdict of todc-utils.
 pub(super) fn todc(history: &RawHistory) -> &'static str {
-    let check_key = match has_appends(history) {
-        true => todc_key::<Key<true>>,
-        false => todc_key::<Key<false>>,
+    let check_key = if has_appends(history) {
+        todc_key::<Key<true>>
+    } else {
+        todc_key::<Key<false>>
     };
     if calls_by_key(history).all(|calls| check_key(&calls)) {
         "valid"

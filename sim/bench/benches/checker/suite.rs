@@ -1,20 +1,19 @@
-//! Measures the CPU time and memory of the linearizability checker.
+//! The histories on which the checker is measured.
 //!
 //! Each measurement runs in its own process, so that it has its own peak memory. With the feature
 //! `compare`, the crates porcupine-rs and todc-utils are measured on the same recorded histories.
 
-mod single;
 #[cfg(feature = "compare")]
-mod third_party;
+use crate::third_party;
 
-pub use single::{TIME_LIMIT, measure_one};
-pub use squall_etcd_model::{checks::generate::HistorySpec, robustness::ReportSpec};
-
-use crate::Spread;
+use crate::single::{SQUALL, SQUALL_EXPLAIN};
 use serde_json::{Value, json};
-use single::{SQUALL, SQUALL_EXPLAIN};
+use squall_bench::Spread;
 use squall_engine::Error;
-use squall_etcd_model::{checks::generate::generate, robustness};
+use squall_etcd_model::{
+    checks::generate::{HistorySpec, generate},
+    robustness::{self, ReportSpec},
+};
 use squall_history::{Entry, write_jsonl};
 use std::{
     fs::{self, File},
@@ -86,7 +85,7 @@ impl Row {
         self.checker == SQUALL && self.verdict() != Some(&self.expected)
     }
 
-    /// Returns the row as `squall bench checker --json` prints it.
+    /// Returns the row as `--json` prints it.
     pub fn to_json(&self) -> Value {
         json!({
             "row": self.history,
@@ -128,8 +127,7 @@ pub fn measure_reports(seed: u64, times: u64, on_row: &dyn Fn(&Row)) -> Result<V
 /// Measures the recorded histories in the directory `recorded`, if it is given, and then histories
 /// generated from `seed`. Each row holds the medians of `times` measurements.
 ///
-/// Rows are passed to `on_row` as they are completed. This starts the running program again, which
-/// must have Squall's `bench` and `check` commands.
+/// Rows are passed to `on_row` as they are completed.
 pub fn measure_all(
     recorded: Option<&Path>,
     seed: u64,
@@ -182,11 +180,11 @@ impl Suite<'_> {
     }
 
     /// Measures `checker` on the history in `file` in a child process, and returns the JSON result
-    /// of [`measure_one`].
+    /// of [`crate::single::measure_one`].
     fn measure(&self, file: &Path, checker: &str) -> Option<Value> {
         let times = self.times.to_string();
         let options = ["--engine", checker, "--times", &times, "--measure"];
-        run_child(&[&["bench", "checker"], &options[..]].concat(), file)
+        run_child(&options, file)
     }
 
     fn measure_recorded(&mut self, dir: &Path) -> Result<(), Error> {
@@ -300,10 +298,10 @@ impl Suite<'_> {
         Ok(())
     }
 
-    /// Adds a row for `squall check --model kv` on `file`.
+    /// Adds a row for the generated history in `file`.
     fn measure_check(&mut self, name: &str, file: &Path, expected: &str) {
         let reports: Vec<Value> = (0..self.times)
-            .filter_map(|_| run_child(&["check", "--model", "kv", "--json"], file))
+            .filter_map(|_| run_child(&["--check"], file))
             .collect();
         let median = |key: &str| {
             let values = reports.iter().filter_map(|report| report[key].as_f64());

@@ -1,16 +1,31 @@
-//! `squall bench checker`: measures the CPU time and memory of the linearizability checker.
+//! Measures the CPU time and memory of the linearizability checker.
+//!
+//! Run it with `cargo bench -p squall-bench --bench checker -- FLAGS`.
 
-use clap::value_parser;
-use squall_bench::{
-    checker::{self, HistorySpec, ReportSpec, Row, TIME_LIMIT},
-    differential::{self, Agreement, Disagreement},
-};
+mod differential;
+mod single;
+mod suite;
+#[cfg(feature = "compare")]
+mod third_party;
+
+use clap::{Parser, value_parser};
+use differential::{Agreement, Disagreement};
+use single::TIME_LIMIT;
+// Peak memory is measured with the allocator of `squall`.
+use squall_allocator as _;
 use squall_engine::{Error, Exit};
-use std::path::{Path, PathBuf};
+use squall_etcd_model::{checks::generate::HistorySpec, robustness::ReportSpec};
+use std::{
+    path::{Path, PathBuf},
+    process::ExitCode,
+};
+use suite::Row;
 use tabled::{builder::Builder, settings::Style};
 
-#[derive(clap::Args)]
-pub(crate) struct Args {
+/// Measure the linearizability checker on recorded and generated histories. Cargo starts this
+/// program in sim/bench, so relative paths start there
+#[derive(Parser)]
+struct Args {
     /// A directory of recorded histories: `etcd/*.log`, with expected verdicts in `etcd/VERDICTS`,
     /// and `kv/*.txt`, with the expected verdict in each file name
     #[arg(long, value_name = "DIR")]
@@ -58,14 +73,32 @@ pub(crate) struct Args {
     /// The checker to run on the history given by --measure
     #[arg(long, hide = true, default_value = "squall")]
     engine: String,
+    /// Check only this generated history, in this process
+    #[arg(long, hide = true)]
+    check: Option<PathBuf>,
+    /// `cargo bench` passes this flag to every benchmark
+    #[arg(long = "bench", hide = true)]
+    _bench: bool,
 }
 
-pub(crate) fn run(args: &Args) -> Result<Exit, Error> {
+fn main() -> ExitCode {
+    let exit = run(&Args::parse()).unwrap_or_else(|error| {
+        eprintln!("error: {error}");
+        error.exit()
+    });
+    ExitCode::from(exit as u8)
+}
+
+fn run(args: &Args) -> Result<Exit, Error> {
     if let Some(count) = args.differential {
         return Ok(run_differential(args.seed, count));
     }
     if let Some(file) = &args.measure {
-        println!("{}", checker::measure_one(file, &args.engine, args.times)?);
+        println!("{}", single::measure_one(file, &args.engine, args.times)?);
+        return Ok(Exit::Ok);
+    }
+    if let Some(file) = &args.check {
+        println!("{}", single::check_generated(file)?.trim_end());
         return Ok(Exit::Ok);
     }
     if let Some(file) = &args.generate {
@@ -77,9 +110,9 @@ pub(crate) fn run(args: &Args) -> Result<Exit, Error> {
         }
     };
     let rows = if args.robustness {
-        checker::measure_reports(args.seed, args.times, &on_row)?
+        suite::measure_reports(args.seed, args.times, &on_row)?
     } else {
-        checker::measure_all(args.histories.as_deref(), args.seed, args.times, &on_row)?
+        suite::measure_all(args.histories.as_deref(), args.seed, args.times, &on_row)?
     };
     if !args.json {
         print_table(&rows);
@@ -95,8 +128,10 @@ fn generate(args: &Args, file: &Path) -> Result<(), Error> {
         let mut spec = ReportSpec::default();
         spec.records = args.ops as usize;
         spec.timeouts = (args.ops.saturating_mul(args.unknown_per_mille) / 1000) as usize;
-        (spec.clients, spec.keys, spec.seed) = (args.clients as usize, args.keys, args.seed);
-        return checker::write_report(file, spec);
+        spec.clients = args.clients as usize;
+        spec.keys = args.keys;
+        spec.seed = args.seed;
+        return suite::write_report(file, spec);
     }
     let spec = HistorySpec {
         ops: args.ops,
@@ -106,7 +141,7 @@ fn generate(args: &Args, file: &Path) -> Result<(), Error> {
         ranges_per_mille: args.ranges_per_mille,
         seed: args.seed,
     };
-    checker::write_generated(file, spec)
+    suite::write_generated(file, spec)
 }
 
 fn run_differential(first_seed: u64, count: u64) -> Exit {
