@@ -70,12 +70,12 @@ fn json_has_the_documented_keys() {
         &["run", "--json", &scenario("tutorial/00-broken-store.yaml")],
     );
     let json: serde_json::Value = serde_json::from_slice(&out.stdout).unwrap();
-    assert_eq!(json["format"], 2);
+    assert_eq!(json["format"], 3);
     assert_eq!(json["scenario"], "00-broken-store");
     assert_eq!(json["verdict"], "invalid");
     assert_eq!(json["checkers"]["tickets"], "invalid");
     assert_eq!(json["digest"].as_str().unwrap().len(), 64);
-    for key in ["seed", "sometimes", "sim_s", "cpu_s", "rss_mb"] {
+    for key in ["seed", "coverage", "sim_s", "cpu_s", "rss_mb"] {
         assert!(!json[key].is_null(), "{key} is missing: {json}");
     }
     assert!(

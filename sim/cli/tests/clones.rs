@@ -5,7 +5,7 @@ use crate::{
     support::{binary, expect_exit, text},
 };
 use rustix::fs::inotify::{self, CreateFlags, ReadFlags, WatchFlags};
-use squall_report::Record;
+use squall_report::RunResult;
 use std::{
     collections::{BTreeMap, BTreeSet},
     fs,
@@ -74,14 +74,14 @@ pub(crate) fn opens_and_output(dir: &Path, line: &str, clones: &str, code: i32) 
     (opens.count(), text(&output.stdout))
 }
 
-fn records(project: &Project, reports: &str) -> BTreeMap<String, Record> {
+fn records(project: &Project, reports: &str) -> BTreeMap<String, RunResult> {
     let files = crate::support::files_below(&project.path().join(reports));
     let file = files
         .iter()
         .find(|file| file.ends_with("records.jsonl"))
         .unwrap();
     let lines = fs::read_to_string(file).unwrap();
-    let records = lines.lines().flat_map(serde_json::from_str::<Record>);
+    let records = lines.lines().flat_map(serde_json::from_str::<RunResult>);
     records
         .map(|record| (record.seed.clone(), record))
         .collect()

@@ -1,7 +1,7 @@
 //! Tests that a run which tested nothing is not valid, and fails a sweep only if it is typical.
 
 use crate::support::{binary, expect_exit, quick, squall, text};
-use squall_report::{Format, Record, RunStatus, SelectedScenario, Sweep};
+use squall_report::{Format, RunResult, RunStatus, SelectedScenario, Sweep};
 use std::{fs, process::Command};
 use tempfile::TempDir;
 
@@ -447,13 +447,15 @@ fn a_scenario_whose_only_fault_has_no_effect_is_unknown() {
 fn swarm(empty: u64, valid: u64, strict: bool) -> Sweep {
     let record = |seed: u64| {
         let mut record =
-            Record::without_verdict("s", &seed.to_string(), RunStatus::Valid, "".into());
+            RunResult::without_verdict("s", &seed.to_string(), RunStatus::Valid, "".into());
+        record.findings.clear();
+        record.fingerprint = None;
         if seed < empty {
-            record.verdict = RunStatus::Unknown;
-            record.fingerprint = Some("unknown/early-faults".into());
+            record.mark_undecided("early-faults", String::new());
         }
         record.faults.insert("kill".into(), 1);
-        record
+        // Reading a record derives the claims that it lacks.
+        RunResult::from_line(record.to_line().as_bytes()).unwrap()
     };
     let selected = SelectedScenario {
         scenario: "s".into(),

@@ -723,7 +723,7 @@ fn only_effective_faults_are_counted_by_kind_and_by_id() {
             .collect::<Vec<_>>(),
         ["again", "asleep", "away", "never"]
     );
-    let record = squall_report::Record::of(&report, None);
+    let record = squall_report::RunResult::of(&report, &[]);
     assert_eq!((record.faults["kill"], record.named["down"]), (1, 1));
 }
 

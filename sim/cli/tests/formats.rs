@@ -377,7 +377,7 @@ fn check_exports_edn_and_rejects_conflicting_flags() {
 }
 
 #[test]
-fn the_json_of_a_sweep_is_documented_and_keeps_its_deprecated_keys() {
+fn the_json_of_a_sweep_is_documented() {
     let dir = tempfile::tempdir().unwrap();
     fs::write(dir.path().join("a.yaml"), broken_store("a", "")).unwrap();
     let output = squall(dir.path(), &["sweep", "a.yaml", "--count", "1", "--json"]);
@@ -390,8 +390,7 @@ fn the_json_of_a_sweep_is_documented_and_keeps_its_deprecated_keys() {
         }
     }
     assert_eq!(json["checkers"]["tickets"]["invalid"], 1);
-    assert_eq!(json["promises"]["tickets"]["broken"], 1);
-    assert!(json["violations"].is_array() && json["violations"] == json["broken"]);
+    assert_eq!(json["violations"][0]["runs"], 1);
 }
 
 #[test]

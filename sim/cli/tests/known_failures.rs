@@ -1,11 +1,11 @@
 //! Tests of known failures, and of the coverage gaps that chance can explain.
 
 use crate::support::{broken_store, expect_exit, files_below, quick, squall, text};
-use serde_json::Value;
+use serde_json::{Value, json};
 use squall_history::SimTime;
-use squall_judge::Verdict;
+use squall_judge::{Verdict, finding_of};
 use squall_report::{
-    FindingStatus, Format, KnownFailures, NightlyHistory, NightlyRun, Record, RunStatus,
+    FindingStatus, Format, KnownFailures, NightlyHistory, NightlyRun, RunResult, RunStatus,
     SelectedScenario, Sweep,
 };
 use std::{fs, path::Path};
@@ -26,33 +26,39 @@ fn expect(dir: &Path, line: &str, code: i32) -> String {
 }
 
 /// Returns the record of a run with these `CHECKER/KIND: SUMMARY` results, the main one first.
-fn record(results: &[&'static str]) -> Record {
-    let mut record = Record::without_verdict("s", "1", RunStatus::Invalid, String::new());
-    (record.reasons, record.fingerprint) = Default::default();
-    record.events.insert("retry".into(), 1);
-    record.faults.insert("kill".into(), 1);
+fn record(results: &[&'static str]) -> RunResult {
+    let mut line = json!({
+        "format": 2, "scenario": "s", "seed": "1", "verdict": "invalid", "met": false,
+        "checkers": {}, "sometimes": {}, "events": { "retry": 1 }, "faults": { "kill": 1 },
+        "digest": "", "sim_s": 0.0, "cpu_s": 0.0, "rss_mb": 0.0,
+        "ops": { "ok": 0, "fail": 0, "info": 0 },
+    });
+    let mut later = vec![];
     for (name, summary) in results.iter().map(|text| text.split_once(": ").unwrap()) {
-        record.fingerprint.get_or_insert(name.into());
+        if line["fingerprint"].is_null() {
+            line["fingerprint"] = name.into();
+        }
         let (checker, kind) = name.split_once('/').unwrap();
         if checker == "unknown" {
-            record.checkers.insert(kind.into(), "unknown".into());
-            record.reasons.insert(kind.into(), summary.into());
-        } else if record
-            .checkers
-            .insert(checker.into(), "invalid".into())
-            .is_none()
-        {
-            record.reasons.insert(checker.into(), summary.into());
-            record.broken.insert(name.into(), 1.0);
+            line["checkers"][kind] = "unknown".into();
+            line["reasons"][kind] = summary.into();
+        } else if line["checkers"][checker].is_null() {
+            line["checkers"][checker] = "invalid".into();
+            line["reasons"][checker] = summary.into();
+            line["broken"][name] = 1.0.into();
         } else if let Verdict::Invalid(witness) = Verdict::invalid(kind, SimTime(2), summary.into())
         {
-            record.add_later_violation(checker, &witness);
+            later.push(finding_of(checker, &witness, &[]));
         }
+    }
+    let mut record = RunResult::from_line(line.to_string().as_bytes()).unwrap();
+    for finding in &later {
+        record.add_later_finding(finding);
     }
     record
 }
 
-fn sweep_of(entries: &[&str], records: impl IntoIterator<Item = Record>) -> Sweep {
+fn sweep_of(entries: &[&str], records: impl IntoIterator<Item = RunResult>) -> Sweep {
     let file = tempfile::NamedTempFile::new().unwrap();
     fs::write(&file, list(entries)).unwrap();
     let entries = squall_engine::known::read(file.path()).unwrap();
@@ -66,7 +72,9 @@ fn sweep_of(entries: &[&str], records: impl IntoIterator<Item = Record>) -> Swee
         faults: vec![],
         seeds: 1,
     });
-    records.into_iter().for_each(|record| _ = sweep.add(record));
+    records
+        .into_iter()
+        .for_each(|record| _ = sweep.add_result(record));
     sweep
 }
 
@@ -122,9 +130,10 @@ fn a_known_violation_hides_no_other_result_of_its_run() {
 
 #[test]
 fn a_known_run_that_does_not_repeat_is_a_failure() {
-    let run = |digest: &str| Record {
-        digest: digest.into(),
-        ..record(&["a/lost: old"])
+    let run = |digest: &str| {
+        let mut run = record(&["a/lost: old"]);
+        run.digest = digest.into();
+        run
     };
     let sweep = sweep_of(&["a"], [run("1"), run("2")]);
     assert_eq!(
@@ -172,10 +181,8 @@ fn a_new_cause_with_a_known_fingerprint_is_a_new_finding() {
         (3, "a/lost: new", FindingStatus::New, false),
         (4, "a/lost: new", FindingStatus::Ongoing, false),
     ] {
-        let known = Record {
-            seed: "0".into(),
-            ..record(&["a/lost: old"])
-        };
+        let mut known = record(&["a/lost: old"]);
+        known.seed = "0".into();
         let sweep = sweep_of(&["a, witness: old"], [known, record(&[result])]);
         let night = NightlyRun {
             at,
@@ -451,7 +458,11 @@ fn errors_in_a_list_have_a_location() {
 fn gaps_in_a_swarm_fail_a_sweep_once_chance_cannot_explain_them() {
     for (runs, failing) in [(20, 2), (200, 4), (300, 5)] {
         let valid = |seed: u64| {
-            Record::without_verdict("s", &seed.to_string(), RunStatus::Valid, String::new())
+            let mut run =
+                RunResult::without_verdict("s", &seed.to_string(), RunStatus::Valid, String::new());
+            run.findings.clear();
+            run.fingerprint = None;
+            run
         };
         let mut sweep = sweep_of(&[], (0..runs).map(valid));
         sweep.selected[0].faults = ["listed", "kill", "pause"].map(String::from).into();
@@ -485,13 +496,14 @@ fn a_short_strict_sweep_of_a_swarm_passes() {
         0,
     );
     let report: Value = serde_json::from_str(&report).unwrap();
-    assert!(report["unfired"][0].is_object(), "{report}");
+    assert!(report["unfired_faults"][0].is_object(), "{report}");
 }
 
 #[test]
 fn marking_a_finding_covers_its_consequences_but_no_crash_or_earlier_violation() {
     let mut run = record(&["a/lost: x", "b/late: x", "c/first: x", "no-panic/panic: x"]);
-    run.broken.insert("c/first".into(), 0.5);
+    let first = run.findings.iter_mut().find(|found| found.checker == "c");
+    first.unwrap().at_s = Some(0.5);
     let sweep = sweep_of(&[], [run]);
     let line = NightlyHistory::line(&NightlyRun::of(&sweep, str::to_string), &sweep);
     let dir = tempfile::tempdir().unwrap();

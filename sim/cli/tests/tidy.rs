@@ -580,7 +580,7 @@ const MAY_NAME_A_SERVICE: &[(&str, &str)] = &[
         "sim/effect/src/effect.rs",
         "describes admin requests as histories record them",
     ),
-    ("sim/judge/src/renamed.rs", "translates stored fingerprints"),
+    ("sim/judge/src/stored.rs", "translates stored fingerprints"),
     ("sim/report/src/cause.rs", "keeps stored causes valid"),
     ("sim/report/src/record.rs", "ranks checkers by name"),
     ("sim/report/src/bugs/rules.rs", "ranks checkers by name"),

@@ -9,7 +9,7 @@ use serde::{Deserialize, Serialize};
 use squall_history::ReadError;
 use squall_history::stacks::StackDump;
 use squall_machine::{AbortKind, take_abort};
-use squall_report::{Record, RunResult, RunStatus, UnsupportedReport};
+use squall_report::{RunResult, RunStatus, UnsupportedReport};
 use squall_run::RunError;
 use squall_scenario::Diagnostics;
 use std::{
@@ -390,7 +390,7 @@ impl Aborted {
 
     /// Recovers the abort from a record written by [`Aborted::to_result`]. Returns `None` if the
     /// run was not aborted.
-    pub(crate) fn from_record(record: &Record) -> Option<Aborted> {
+    pub(crate) fn from_record(record: &RunResult) -> Option<Aborted> {
         let fingerprint = record
             .fingerprint
             .as_deref()

@@ -60,13 +60,13 @@ mod no_workload;
 mod prompt;
 mod quorum_writes;
 mod readiness;
-mod renamed;
 mod replicas_equal;
 mod results;
 mod scans;
 mod sink;
 mod slack;
 mod stall;
+pub mod stored;
 mod symptom;
 mod thresholds;
 mod tolerance;
@@ -95,9 +95,6 @@ pub use no_panic::{NO_PANIC, finding_of, findings, program_findings, row_of, row
 pub use no_workload::{CHECK_PASSED, NO_WORKLOAD, TEST_EMPTY, TEST_PASSED};
 pub use quorum_writes::{QUICK_ERROR, QUORUM_CONNECTED, QUORUM_DISTURBED, QUORUM_DUE};
 pub use readiness::{NEVER_READY, NEVER_RESPONDED, NOT_PROBED, NOT_REJOINED};
-pub use renamed::{
-    RENAMED_KINDS, current_fingerprint, current_kind, former_fingerprint, former_kind,
-};
 pub use results::{CheckResults, check_history};
 pub use scans::{acknowledged_writes, error_level};
 pub use sink::Sink;

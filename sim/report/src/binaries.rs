@@ -33,7 +33,7 @@ pub struct BinaryDetails {
     /// The additions to the story, except for the names, which follow from `roles`.
     pub(crate) hints: Hints,
     /// If true, the text report omits hashes, counts of events, idle threads and idle checkers.
-    pub(crate) is_brief: bool,
+    pub is_brief: bool,
 }
 
 /// The systems that a user's harness has defined in this program.
@@ -59,6 +59,18 @@ pub fn system_label(system: &str, system_file: Option<&str>) -> String {
 }
 
 impl BinaryDetails {
+    /// Makes reports name this system. See [`system_label`].
+    pub fn set_system(&mut self, system: &str, system_file: Option<&str>) {
+        self.system = Some((system.to_string(), system_file.map(str::to_string)));
+    }
+
+    /// Makes the text report list each parameter's name, value and default.
+    pub fn set_params(&mut self, params: &[[&str; 3]]) {
+        let describe =
+            |[name, value, default]: &[&str; 3]| format!("{name}={value} (default {default})");
+        self.hints.varied = params.iter().map(describe).collect();
+    }
+
     /// Returns the end of a headline, such as ` on store`. It is empty if the system is not known.
     pub(crate) fn on_system(&self) -> String {
         let label = |(system, file): &(String, Option<String>)| {

@@ -6,7 +6,7 @@
 
 use sha2::{Digest, Sha256};
 use squall_history::{Identity, IncidentKind, Subject};
-use squall_judge::{Finding, Verdict, current_fingerprint};
+use squall_judge::{Finding, Verdict, stored::current_fingerprint};
 
 pub(crate) use squall_judge::NO_PANIC;
 

@@ -160,7 +160,7 @@ fn not_tested(bug: &Bug<'_>) -> CauseLine {
 
 impl Sweep {
     pub(crate) fn diagnosis<'s>(&'s self, bug: &Bug<'s>) -> Diagnosis<'s> {
-        let (record, fingerprint) = (bug.record, bug.example.group());
+        let (record, fingerprint) = (bug.example, bug.example.group());
         let kept = record.kept.as_deref().unwrap_or_default();
         // A summary describes only the first violation of each checker.
         let is_first = !bug.finding().is_some_and(|it| it.is_later);

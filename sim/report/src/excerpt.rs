@@ -27,11 +27,7 @@ impl FailureSummary {
 
 /// Returns the last events of a trace. Log lines and other events are limited separately, so that
 /// busy connections do not displace the log lines.
-pub fn trace_excerpt(trace: Vec<TraceEvent>) -> Vec<TraceEvent> {
-    excerpt_with(trace, &BTreeSet::new())
-}
-
-/// Like [`trace_excerpt`], but also keeps the last of the events with the `wanted` indexes.
+/// It also keeps the last of the events with the `wanted` indexes.
 pub(crate) fn excerpt_with(trace: Vec<TraceEvent>, wanted: &BTreeSet<usize>) -> Vec<TraceEvent> {
     let wanted = wanted.iter().rev().take(MESSAGES_MAX).collect_set();
     let logs = trace
@@ -79,7 +75,7 @@ mod tests {
             text: i.to_string(),
             because: i.checked_sub(1),
         };
-        let kept = trace_excerpt((0..=2_000).map(entry).collect());
+        let kept = excerpt_with((0..=2_000).map(entry).collect(), &BTreeSet::new());
         assert_eq!(
             (kept.len(), kept[0].to, kept[1].because),
             (MESSAGES_MAX + 1, Destination::Log, None)

@@ -25,7 +25,7 @@ use squall_history::{
     assertions::escape,
     stacks::{DumpReason, StackDump},
 };
-use squall_judge::{Finding, Symptom, current_kind, finding_of, former_kind};
+use squall_judge::{Finding, Symptom, finding_of, stored::current_kind};
 
 /// The version of the JSON format in which a summary is stored.
 const FORMAT: u32 = 1;
@@ -442,14 +442,16 @@ impl FailureSummary {
 
     /// Serializes the summary as JSON.
     pub fn to_json(&self) -> String {
-        let mut all = serde_json::json!(self);
-        for (index, Violation { checker, kind, .. }) in self.violations.iter().enumerate() {
-            all["violations"][index]["kind"] = former_kind(checker, kind).into();
-            all["violations"][index]["standard_kind"] = kind.as_str().into();
-            // Earlier releases require this key.
-            all["violations"][index]["faults_seem_unrelated"] = false.into();
-        }
-        format!("{all}\n")
+        format!("{}\n", serde_json::json!(self))
+    }
+
+    /// Describes both attempts of a request that a service repeated before the main violation.
+    pub fn retry_rows(&self) -> Vec<String> {
+        let Some(main) = self.violations.first() else {
+            return vec![];
+        };
+        let rows = self.hints_on(main).retry_rows();
+        rows.iter().map(|row| flat(row)).collect()
     }
 
     /// Returns the events that led to the main violation as text. The last line is the violation

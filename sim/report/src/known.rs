@@ -7,7 +7,7 @@ pub(crate) use attribution::unexplained;
 pub use rate::FailureRate;
 
 use crate::{
-    Record, RunStatus,
+    RunStatus,
     bugs::BugKey,
     cause::{NO_PANIC, covers, of_summary},
     result::{FindingClass, KNOWN_FAILURES, RunFinding, RunResult, UNEXAMINED},
@@ -228,25 +228,9 @@ impl KnownFailures {
         self.entries.iter().filter(|entry| entry.until >= self.now)
     }
 
-    /// Returns whether `record` has failures, all of which are known.
-    pub fn covers(&self, record: &Record) -> bool {
-        RunResult::from(record).is_known(self)
-    }
-
     /// Returns true if the list has no entries.
     pub fn is_empty(&self) -> bool {
         self.entries.is_empty()
-    }
-
-    /// Returns the fingerprint of the first failure in `record` that is not known, or else its own.
-    pub fn new_fingerprint(&self, record: &Record) -> String {
-        RunResult::from(record).new_fingerprint(self)
-    }
-
-    /// Returns the `witness` texts that distinguish known failures from the new one in `record`,
-    /// which has the same fingerprint.
-    pub fn other_witnesses(&self, record: &Record) -> Vec<String> {
-        RunResult::from(record).other_witnesses(self)
     }
 
     /// Returns a symptom for each checker that did not examine the whole run, although the list

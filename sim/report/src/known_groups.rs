@@ -49,7 +49,7 @@ impl KnownGroup<'_> {
     /// Returns the command that reproduces the example.
     pub(crate) fn command(&self, sweep: &Sweep) -> Option<CommandLine> {
         sweep
-            .commands(&self.sample.example.record)
+            .commands(&self.sample.example.result)
             .into_iter()
             .next()
     }
@@ -80,7 +80,7 @@ impl Sweep {
             let known = Vec::from_iter(tally.known.iter().filter(|(_, it)| !it.filed.is_empty()));
             for group in known.chunk_by(|(a, _), (b, _)| a.0 == b.0) {
                 let ((index, fingerprint), sample) = group[0];
-                let (entry, example) = (&self.known.entries[*index], &sample.example.record);
+                let (entry, example) = (&self.known.entries[*index], &sample.example.result);
                 // Reruns with a bug masked are recorded only if they fail.
                 let filed = group
                     .iter()

@@ -1,8 +1,8 @@
 //! Renders the results of runs, sweeps and checks in each of Squall's report formats.
 //!
 //! There are three report models: [`RunReport`] for one run, [`Sweep`] for many runs, and
-//! [`CheckReport`] for a recorded history. A [`Format`] from [`REGISTRY`] renders them. [`Record`]
-//! is the stored summary of one run.
+//! [`CheckReport`] for a recorded history. A [`Format`] from [`REGISTRY`] renders them. [`RunResult`]
+//! is the stored result of one run.
 //!
 //! Reports never run a simulation or a checker, and treat every string as untrusted.
 //!
@@ -35,7 +35,6 @@ mod bugs;
 mod cause;
 mod chart;
 mod check;
-mod compat;
 mod context;
 mod correlation;
 mod coverage;
@@ -70,11 +69,9 @@ mod program;
 mod record;
 mod recovery;
 mod remarks;
-mod renamed;
 mod reproduce;
 mod requests;
 mod result;
-mod run_details;
 mod schedule;
 mod seed;
 mod stacks;
@@ -90,7 +87,6 @@ mod test_rows;
 mod testing;
 mod thresholds;
 mod trace;
-mod traffic;
 mod triggering_calls;
 mod values;
 mod writers;
@@ -105,13 +101,10 @@ pub use bugs::{
 pub use bugs::{FiredFault, fired_faults, stalled_functions};
 pub use cause::{cause_of, fingerprint_of, stable_cause_of, without_line};
 pub use check::{CheckReport, CheckedBy, ModelCheck};
-pub use compat::*;
-pub use compat::{Goal, Record};
 pub use context::SweepContext;
 pub use coverage::{Coverage, GoalKind};
 pub use difference::history_difference;
 pub use evidence::{FailingOperations, add_new_lines, story_text};
-pub use excerpt::trace_excerpt;
 pub use failure::FailureSummary;
 pub use focus::Focus;
 pub use known::FailureRate;
@@ -121,11 +114,6 @@ pub use masked::masked_seed;
 pub use model::{PlanInfo, RunReport};
 pub use moment::Moment;
 pub use new_lines::LogTemplates;
-pub use nightly::{BugRow, FailureDetails, Marking, bug_rows, details_of, mark_line, system_of};
-pub use nightly::{
-    Finding, FindingStatus, KnownIssue, NightlyEntry, NightlyFailure, NightlyHistory, NightlyRun,
-    ScenarioTotals, findings, sort_nightly_entries,
-};
 pub use parse_error::ParseError;
 pub use plain::escape_for_log;
 pub use plain::{escape_line, escape_markdown, wrap_text};
@@ -139,19 +127,16 @@ pub use record::{
     CanaryResult, FORMAT as RECORD_FORMAT, Provenance, RunStatus, TestResult, fingerprint,
 };
 pub use result::{FindingClass, RunFinding, RunResult, WORK_PER_SECOND, claims::LATENESS};
-pub use run_details::{retry_rows, set_brief, set_params, set_system};
 pub use stacks::{StackLimits, format_stacks};
-pub use sweep::SweepResults;
-pub use sweep::{FailureGroup, SelectedScenario, ShrunkRun, Sweep, ViolationCount};
 pub use symptoms::{Symptoms, symptoms_of};
 pub use tally::{AddResult, VerdictCounts};
 pub use test_rows::{TestRow, TestVerdict};
 pub use thresholds::UNGUIDED_EVERY;
 pub use trace::format_trace;
-pub use traffic::format_client_traffic;
-pub use writers::nightly_page;
 pub use writers::tests_junit;
 pub use writers::{
     Format, REGISTRY, ReportKind, RunsWriter, UnsupportedReport, combined_junit, node_log_files,
-    run_page, saved_run_files, saved_run_files_detailed, saved_run_files_with, with_replay_command,
+    run_page, saved_run_files_detailed, with_replay_command,
 };
+pub use nightly::{BugRow, Marking, bug_rows, mark_line, system_of, Finding, FindingStatus, KnownIssue, NightlyEntry, NightlyFailure, NightlyHistory, NightlyRun, ScenarioTotals};
+pub use sweep::{FailureGroup, SelectedScenario, ShrunkRun, Sweep, ViolationCount};

@@ -9,28 +9,24 @@
 //!
 //! A finding is resolved once it has been absent for more runs than chance can plausibly explain.
 
-mod details;
+mod failure;
 mod marks;
 mod rows;
 mod stored;
 mod summary;
 mod tracks;
 
-pub use details::FailureDetails;
+pub use failure::NightlyFailure;
 pub use marks::{Marking, mark_line};
 pub use rows::{BugRow, bug_rows};
 pub(crate) use tracks::Track;
-pub use tracks::findings;
 
-use crate::{CommandLine, KnownFailure, KnownFailures, ParseError, cause::NOT_CAUGHT, renamed};
+use crate::{CommandLine, KnownFailure, KnownFailures, ParseError, cause::NOT_CAUGHT};
 use marks::StoredMark;
 use serde::{Deserialize, Serialize};
 use squall_collections::DynSort;
-use squall_judge::current_fingerprint;
-use std::{
-    collections::{BTreeMap, BTreeSet},
-    sync::LazyLock,
-};
+use squall_judge::stored::{current_fingerprint, read_fingerprints};
+use std::collections::{BTreeMap, BTreeSet};
 
 /// The version of the stored format.
 const FORMAT: u32 = 1;
@@ -60,6 +56,7 @@ pub struct NightlyRun {
     /// The totals of each scenario, by name.
     pub scenarios: BTreeMap<String, ScenarioTotals>,
     /// The failures, grouped by scenario and by bug or fingerprint.
+    #[serde(deserialize_with = "failure::read_failures")]
     pub found: Vec<NightlyFailure>,
     /// The number of distinct events and fault kinds that occurred.
     pub coverage: usize,
@@ -79,33 +76,12 @@ pub struct ScenarioTotals {
     pub caught: Option<bool>,
 }
 
-/// The failures with one tested bug, or else with one fingerprint, in one scenario of a nightly run.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-pub struct NightlyFailure {
-    /// The scenario's name.
-    pub scenario: String,
-    /// The path of the scenario's file.
-    pub file: String,
-    /// The fingerprint, such as `liveness/not-served`.
-    #[serde(with = "renamed")]
-    pub fingerprint: String,
-    /// The number of failed runs.
-    pub count: u64,
-    /// The seed of the smallest failed run.
-    pub seed: String,
-    /// The failure reason of the run identified by `seed`.
-    pub why: String,
-    /// The directory in which the run identified by `seed` was saved, if any.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub kept: Option<String>,
-}
-
 /// A record that marks a finding (a failure tracked across nightly runs) as a known issue until an
 /// expiry time.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct KnownIssue {
     /// The finding's fingerprint, such as `liveness/not-served`.
-    #[serde(with = "renamed")]
+    #[serde(deserialize_with = "read_fingerprints")]
     pub fingerprint: String,
     /// A link to the issue that tracks the finding.
     pub link: String,
@@ -170,8 +146,6 @@ pub struct NightlyHistory {
     lines: Vec<NightlyEntry>,
     /// All marks. `lines` has only those that a fingerprint describes.
     marks: Vec<KnownFailure>,
-    /// The details of each failure, by its key and the seed of its example.
-    details: BTreeMap<(FailureKey, String), FailureDetails>,
     consequences: BTreeSet<Consequence>,
     /// The violations of failed runs, whichever fingerprint the runs are filed under.
     violations: BTreeSet<FailureKey>,
@@ -207,9 +181,9 @@ struct StoredIssue {
     issue: KnownIssue,
 }
 
-fn issue_of(found: &NightlyFailure, entry: &KnownFailure) -> KnownIssue {
+fn issue_of(fingerprint: &str, entry: &KnownFailure) -> KnownIssue {
     KnownIssue {
-        fingerprint: found.fingerprint.clone(),
+        fingerprint: fingerprint.to_string(),
         link: entry.link.clone(),
         until: entry.until,
     }
@@ -220,7 +194,7 @@ fn issue_of(found: &NightlyFailure, entry: &KnownFailure) -> KnownIssue {
 #[derive(Serialize, Deserialize)]
 struct StoredCommand {
     scenario: String,
-    #[serde(with = "renamed")]
+    #[serde(deserialize_with = "read_fingerprints")]
     fingerprint: String,
     /// The seed of the failure's example, if it is a tested bug.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -241,26 +215,30 @@ pub fn system_of<'h>(history: &'h NightlyHistory, finding: &Finding<'_>) -> Opti
     systems.get(&finding.last.scenario).map(String::as_str)
 }
 
-/// Returns the details of a finding's latest occurrence.
-pub fn details_of<'h>(history: &'h NightlyHistory, finding: &Finding<'_>) -> &'h FailureDetails {
-    history.details(finding.nights.1, finding.last)
-}
-
-fn details_key(night: &NightlyRun, found: &NightlyFailure) -> (FailureKey, String) {
-    (
-        key(night, &found.scenario, &found.fingerprint),
-        found.seed.clone(),
-    )
+impl NightlyRun {
+    /// Gives each failure its elements of the lists `commands` and `issues` in `value`, this run's JSON.
+    fn read_commands_and_issues(&mut self, value: &serde_json::Value) {
+        let commands = Vec::<StoredCommand>::deserialize(&value["commands"]).unwrap_or_default();
+        let issues = Vec::<StoredIssue>::deserialize(&value["issues"]).unwrap_or_default();
+        for found in &mut self.found {
+            let own_seed = found.distinguishing_seed();
+            let is_own = |scenario: &str, fingerprint: &str, seed: &Option<String>| {
+                scenario == found.scenario && fingerprint == found.fingerprint && *seed == own_seed
+            };
+            let command = commands
+                .iter()
+                .find(|stored| is_own(&stored.scenario, &stored.fingerprint, &stored.seed));
+            let issue = issues
+                .iter()
+                .find(|stored| is_own(&stored.scenario, &stored.issue.fingerprint, &stored.seed));
+            found.command = command.map(|stored| stored.arguments.clone());
+            found.issue = issue.map(|stored| stored.issue.clone());
+            found.was_known = issue.is_some();
+        }
+    }
 }
 
 impl NightlyHistory {
-    fn details(&self, night: &NightlyRun, found: &NightlyFailure) -> &FailureDetails {
-        static NONE: LazyLock<FailureDetails> = LazyLock::new(FailureDetails::default);
-        self.details
-            .get(&details_key(night, found))
-            .unwrap_or(&NONE)
-    }
-
     /// Describes the runs that `night` lacks, if its sweep was interrupted or a shard was missing.
     /// Its failures count, but it does not show that a finding is gone.
     pub fn missing(&self, night: &NightlyRun) -> Option<&str> {
@@ -272,8 +250,6 @@ impl NightlyHistory {
     pub fn remove(&mut self, night: &NightlyRun) {
         let is_other = |at: u64, digest: &str| (at, digest) != (night.at, &night.digest);
         self.missing.remove(&(night.at, night.digest.clone()));
-        self.details
-            .retain(|((at, digest, ..), _), _| is_other(*at, digest));
         self.lines.retain(|line| match line {
             NightlyEntry::Night(other) => is_other(other.at, &other.digest),
             NightlyEntry::Known(_) => true,
@@ -282,12 +258,14 @@ impl NightlyHistory {
 
     /// Marks the recorded failures that `known` covers regardless of the details of their runs.
     pub fn apply(&mut self, known: &KnownFailures) {
-        for night in self.sorted().0 {
-            for found in &night.found {
-                let details = self.details.entry(details_key(&night, found)).or_default();
-                let bug = details.bug.as_ref();
+        for line in &mut self.lines {
+            let NightlyEntry::Night(night) = line else {
+                continue;
+            };
+            for found in &mut night.found {
+                let bug = found.bug.as_ref();
                 if let Some(entry) = known.covering_bug(&found.scenario, &found.fingerprint, bug) {
-                    details.issue = Some(issue_of(found, entry));
+                    found.issue = Some(issue_of(&found.fingerprint, entry));
                 }
             }
         }
@@ -336,30 +314,6 @@ impl NightlyHistory {
         self.lines.len() + self.marks.len()
     }
 
-    /// Adds the details of the failures of `night`, whose JSON is `value`.
-    fn read_details(&mut self, night: &NightlyRun, value: &serde_json::Value) {
-        let commands = Vec::<StoredCommand>::deserialize(&value["commands"]).unwrap_or_default();
-        let issues = Vec::<StoredIssue>::deserialize(&value["issues"]).unwrap_or_default();
-        for (index, found) in night.found.iter().enumerate() {
-            let mut details =
-                FailureDetails::deserialize(&value["found"][index]).unwrap_or_default();
-            let seed = details.bug.as_ref().map(|_| found.seed.clone());
-            let own = (&found.scenario, &found.fingerprint, &seed);
-            let command =
-                (commands.iter()).find(|it| (&it.scenario, &it.fingerprint, &it.seed) == own);
-            let issue =
-                (issues.iter()).find(|it| (&it.scenario, &it.issue.fingerprint, &it.seed) == own);
-            // Another line may have the same nightly run.
-            let stored = self.details.entry(details_key(night, found)).or_default();
-            details.command = command
-                .map(|it| it.arguments.clone())
-                .or(stored.command.take());
-            details.issue = issue.map(|it| it.issue.clone()).or(stored.issue.take());
-            details.was_known = issue.is_some() || stored.was_known;
-            *stored = details;
-        }
-    }
-
     /// Adds one line, and returns whether it was intact.
     fn read_line(&mut self, line: &str, number: usize) -> Result<bool, ParseError> {
         let Ok(value) = serde_json::from_str::<serde_json::Value>(line) else {
@@ -384,10 +338,10 @@ impl NightlyHistory {
         if has_other_subject {
             return Ok(true);
         }
-        let Ok(line) = NightlyEntry::deserialize(&value) else {
+        let Ok(mut line) = NightlyEntry::deserialize(&value) else {
             return Ok(is_mark);
         };
-        if let NightlyEntry::Night(night) = &line {
+        if let NightlyEntry::Night(night) = &mut line {
             // If any line has the sweep as complete, it is.
             let missing = value["night"]["incomplete"].as_str().map(String::from);
             let stored = self.missing.entry((night.at, night.digest.clone()));
@@ -405,7 +359,7 @@ impl NightlyHistory {
                 let [cause, kind] = [cause, kind].map(|it| current_fingerprint(&it).into_owned());
                 self.consequences.insert((scenario, cause, kind));
             }
-            self.read_details(night, &value["night"]);
+            night.read_commands_and_issues(&value["night"]);
         }
         self.lines.push(line);
         Ok(true)
@@ -426,8 +380,9 @@ impl NightlyHistory {
 
     /// Returns the command that reproduces the latest occurrence of a finding.
     pub fn command(&self, finding: &Finding<'_>) -> CommandLine {
-        let (stored, found) = (&details_of(self, finding).command, finding.last);
-        stored
+        let found = finding.last;
+        found
+            .command
             .clone()
             .unwrap_or_else(|| match found.fingerprint.as_str() {
                 NOT_CAUGHT => CommandLine::new("sweep")
@@ -441,10 +396,11 @@ impl NightlyHistory {
 }
 
 /// Splits entries into nightly runs and known issues, each sorted and without duplicates.
-pub fn sort_nightly_entries(
+fn sort_nightly_entries(
     lines: impl IntoIterator<Item = NightlyEntry>,
 ) -> (Vec<NightlyRun>, Vec<KnownIssue>) {
-    let (mut nights, mut known) = (vec![], vec![]);
+    let mut nights = Vec::<NightlyRun>::new();
+    let mut known = Vec::<KnownIssue>::new();
     for line in lines {
         match line {
             NightlyEntry::Night(night) => nights.push(night),
@@ -452,7 +408,15 @@ pub fn sort_nightly_entries(
         }
     }
     nights.dyn_sort_by(|a, b| (a.at, &a.digest).cmp(&(b.at, &b.digest)));
-    nights.dedup_by(|a, b| (a.at, &a.digest) == (b.at, &b.digest));
+    nights.dedup_by(|later, first| {
+        let is_same = later.at == first.at && later.digest == first.digest;
+        if is_same {
+            for found in &mut first.found {
+                found.update(&later.found);
+            }
+        }
+        is_same
+    });
     known.dyn_sort_by(|a, b| (&a.fingerprint, a.until).cmp(&(&b.fingerprint, b.until)));
     known.dedup();
     (nights, known)
@@ -465,6 +429,14 @@ mod bug_tests;
 mod tests {
     use super::*;
 
+    fn findings<'n>(
+        nights: &'n [NightlyRun],
+        marks: &'n [KnownIssue],
+        now: u64,
+    ) -> Vec<Finding<'n>> {
+        NightlyHistory::default().findings(nights, marks, now)
+    }
+
     fn night(at: u64, runs: u64, failed: u64) -> NightlyRun {
         let found = NightlyFailure {
             scenario: "s".into(),
@@ -473,7 +445,7 @@ mod tests {
             count: failed,
             seed: at.to_string(),
             why: "two entries".into(),
-            kept: None,
+            ..NightlyFailure::default()
         };
         NightlyRun {
             format: FORMAT,
@@ -600,6 +572,23 @@ mod tests {
                 .to_string()
                 .contains("line 1 has format 2")
         );
+    }
+
+    #[test]
+    fn a_failure_with_an_unreadable_cause_counts_as_untested() {
+        let mut line = serde_json::json!(NightlyEntry::Night(night(1, 10, 1)));
+        line["night"]["found"][0]["cause"] = "of a later release".into();
+        let mut history = NightlyHistory::default();
+        assert_eq!(history.read(line.to_string().as_bytes()), Ok(vec![]));
+        assert_eq!(history.sorted().0, [night(1, 10, 1)]);
+    }
+
+    #[test]
+    fn a_second_line_of_a_nightly_run_adds_its_details() {
+        let mut detailed = night(1, 10, 1);
+        detailed.found[0].explanation = "needs a power loss".into();
+        let lines = [night(1, 10, 1), detailed.clone()].map(NightlyEntry::Night);
+        assert_eq!(sort_nightly_entries(lines).0, [detailed]);
     }
 
     #[test]

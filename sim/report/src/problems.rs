@@ -113,7 +113,7 @@ impl Sweep {
             let example = self.tally(it.scenario).empty_example.as_ref();
             let example = example.filter(|_| it.goal == GoalKind::Evidence);
             Problem {
-                command: example.and_then(|run| self.rerun_command(&run.record)),
+                command: example.and_then(|run| self.rerun_command(&run.result)),
                 ..problem(Some(it.scenario), "untested", it.message)
             }
         };

@@ -4,9 +4,11 @@ use crate::{RunReport, cause};
 use serde::{Deserialize, Serialize};
 use squall_judge::{Verdict, VerdictKind};
 
-/// The version of the record format. Version 1 differs in that it sets the `met` (passed) field to
-/// false for every canary run that found no violation.
-pub const FORMAT: u32 = 2;
+/// The version of the record format.
+///
+/// * Version 2 also has the keys `broken` and `sometimes`, and former names of kinds of violation.
+/// * Version 1 also sets `met` to false for every canary run that found no violation.
+pub const FORMAT: u32 = 3;
 
 /// The final status of a run: its verdict, or the reason why it has none.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
@@ -61,7 +63,7 @@ impl RunStatus {
 pub enum TestResult {
     /// The run passed. A run of a canary scenario has this result if it did not expose the planted
     /// bug, because another seed may still expose the bug. So does an
-    /// [empty run](crate::Record::is_empty_run), because another seed may test more.
+    /// [empty run](crate::result::RunResult::is_empty_run), because another seed may test more.
     Met,
     /// The run belongs to a canary scenario, and the expected checker found the planted bug.
     Caught,
@@ -142,7 +144,7 @@ fn checker_rank(name: &str) -> usize {
 }
 
 /// Returns the checker and the kind of the main violation, such as `liveness/not-served`.
-/// [`Record::fingerprint`](crate::Record::fingerprint) may add a cause.
+/// The fingerprint of a run may add a cause.
 pub fn fingerprint(verdicts: &[(&'static str, Verdict)]) -> Option<String> {
     let broken = verdicts.iter().filter_map(|(name, v)| {
         if let Verdict::Invalid(witness) = v {

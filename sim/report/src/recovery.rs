@@ -8,28 +8,36 @@ use squall_history::Recovery;
 #[derive(Clone, Debug, Default)]
 pub(crate) struct RecoveryTimes([Vec<u32>; 3]);
 
-/// The label of each kind of recovery time, and its current and deprecated keys in the JSON report.
-const KINDS: [(&str, [&str; 2]); 3] = [
-    ("without a leader", ["leaderless", "without a leader"]),
-    (
-        "first write after the faults end",
-        ["first_write", "from the heal to the first write"],
-    ),
-    (
-        "longest wait per client",
-        ["longest_client_wait", "a client's longest wait"],
-    ),
+/// A kind of recovery time.
+struct Kind {
+    /// The name in reports for people.
+    label: &'static str,
+    /// The key in the JSON report.
+    key: &'static str,
+}
+
+const KINDS: [Kind; 3] = [
+    Kind {
+        label: "without a leader",
+        key: "leaderless",
+    },
+    Kind {
+        label: "first write after the faults end",
+        key: "first_write",
+    },
+    Kind {
+        label: "longest wait per client",
+        key: "longest_client_wait",
+    },
 ];
 
 impl RecoveryTimes {
-    /// Returns the statistics of each kind that was measured, under each of its keys.
+    /// Returns the statistics of each kind that was measured.
     pub(crate) fn to_json(&self) -> Value {
         let mut all = json!({});
-        for (kind, (_, keys)) in KINDS.into_iter().enumerate() {
-            if let Some([n, p50, p90, max]) = spread([self].into_iter(), kind) {
-                for key in keys {
-                    all[key] = json!({ "n": n, "p50_s": p50, "p90_s": p90, "max_s": max });
-                }
+        for (index, kind) in KINDS.iter().enumerate() {
+            if let Some([n, p50, p90, max]) = spread([self].into_iter(), index) {
+                all[kind.key] = json!({ "n": n, "p50_s": p50, "p90_s": p90, "max_s": max });
             }
         }
         all
@@ -64,7 +72,7 @@ pub(crate) fn distributions<'t>(
     KINDS
         .into_iter()
         .enumerate()
-        .filter_map(|(kind, (name, _))| Some((name, spread(all.clone(), kind)?)))
+        .filter_map(|(index, kind)| Some((kind.label, spread(all.clone(), index)?)))
         .collect()
 }
 
@@ -85,9 +93,10 @@ mod tests {
             first_write: None,
             longest_gaps: vec![1.0, 6.0, 2.0],
         });
-        for key in ["longest_client_wait", "a client's longest wait"] {
-            assert_eq!(times.to_json()[key]["max_s"], 6.0);
-        }
+        let json = times.to_json();
+        let keys = Vec::from_iter(json.as_object().unwrap().keys());
+        assert_eq!(keys, ["leaderless", "longest_client_wait"]);
+        assert_eq!(json["longest_client_wait"]["max_s"], 6.0);
         let lines = distributions([&times].into_iter());
         assert_eq!(
             lines,

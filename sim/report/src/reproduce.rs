@@ -1,11 +1,11 @@
 //! Chooses the commands that reproduce a failure of a sweep.
 
-use crate::{CommandLine, Record, RunStatus, SelectedScenario, Sweep};
+use crate::{CommandLine, RunStatus, SelectedScenario, Sweep, result::RunResult};
 
 impl Sweep {
     /// Returns the command that replays the saved run of `record`. Returns `None` if the run was
     /// not saved, or if a replay would not reproduce the failure.
-    pub fn replay_command(&self, record: &Record) -> Option<CommandLine> {
+    pub fn replay_command(&self, record: &RunResult) -> Option<CommandLine> {
         // A single replay cannot show that two runs differ.
         record
             .kept
@@ -16,7 +16,7 @@ impl Sweep {
 
     /// Returns the command that reproduces `record` from its scenario file, or `None` if that file
     /// is unknown.
-    pub fn rerun_command(&self, record: &Record) -> Option<CommandLine> {
+    pub fn rerun_command(&self, record: &RunResult) -> Option<CommandLine> {
         let (file, is_plan) = &self
             .selected
             .iter()
@@ -57,7 +57,7 @@ impl Sweep {
 
     /// Returns the commands that reproduce a failed run: first the one that replays the saved run,
     /// then the one that runs the scenario file again.
-    pub fn commands(&self, record: &Record) -> Vec<CommandLine> {
+    pub fn commands(&self, record: &RunResult) -> Vec<CommandLine> {
         self.replay_command(record)
             .into_iter()
             .chain(self.rerun_command(record))

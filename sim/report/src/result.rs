@@ -1,6 +1,8 @@
 //! The result of one run: its findings, its coverage and its statistics.
 
 pub(crate) mod claims;
+mod line;
+mod stored;
 
 use crate::{
     BinaryDetails, CanaryResult, Provenance, RECORD_FORMAT, RunReport, RunStatus, TestResult,
@@ -9,7 +11,7 @@ use crate::{
     bugs::Cause,
     cause,
     coverage::{Coverage, GoalKind},
-    fingerprint, renamed,
+    fingerprint,
     requests::{DOUBT, Endpoints, doubt_note},
 };
 use claims::Claims;
@@ -18,7 +20,10 @@ use squall_collections::{Collect, DynSort};
 use squall_history::{
     Entry, ErrorLine, IncidentKind, Latency, NodeId, OpCounts, Recovery, Subject, log_summary,
 };
-use squall_judge::{EARLY_FAULTS, EMPTY_RUN, Finding, Symptom, Verdict, finding_of, row_of};
+use squall_judge::{
+    EARLY_FAULTS, EMPTY_RUN, Finding, Symptom, Verdict, finding_of, row_of,
+    stored::read_fingerprints,
+};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// The label of a finding or a note that comes from Squall instead of a checker.
@@ -32,6 +37,9 @@ pub(crate) const KNOWN_FAILURES: &str = "known-failures";
 
 /// The source of the note that names the bug which hid a failure.
 pub(crate) const MASKED: &str = "masked";
+
+/// The key in a record's `reasons` of the note that writes kept failing.
+const FAILING_WRITES: &str = "failing-writes";
 
 /// The label of the finding that a known failure may hide others.
 pub(crate) const UNEXAMINED: &str = "unexamined";
@@ -82,10 +90,10 @@ pub struct RunFinding {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub stable_name: Option<String>,
     /// The key that groups findings with the same probable cause.
-    #[serde(deserialize_with = "renamed::deserialize")]
+    #[serde(deserialize_with = "read_fingerprints")]
     pub fingerprint: String,
     /// The name under which reports list the finding, which is unique in its run.
-    #[serde(deserialize_with = "renamed::deserialize")]
+    #[serde(deserialize_with = "read_fingerprints")]
     pub label: String,
     /// A human-readable description.
     pub summary: String,
@@ -209,22 +217,27 @@ impl RunFinding {
 }
 
 /// The result of one run, which a sweep stores for each seed.
-///
-/// [`Record`](crate::Record) documents the fields that it shares with this type.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[non_exhaustive]
-#[allow(missing_docs)]
 pub struct RunResult {
+    /// The version of the record format. See [`RECORD_FORMAT`].
     pub format: u32,
+    /// The scenario's name.
     pub scenario: String,
+    /// The seed that produced the plan.
     pub seed: String,
     /// The name of the system file, or else of the pack. Earlier releases did not store it.
+    #[serde(skip_serializing_if = "Option::is_none")]
     pub system: Option<String>,
     /// True if the system has no system file.
-    #[serde(default)]
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub builtin: bool,
+    /// The final status.
     pub verdict: RunStatus,
+    /// For a canary scenario, the checker that should find the planted bug and whether it did.
+    #[serde(skip_serializing_if = "Option::is_none")]
     pub canary: Option<CanaryResult>,
+    /// Each checker's verdict.
     pub checkers: BTreeMap<String, RunStatus>,
     /// The reasons why the run is not valid. It is filed under the first one.
     pub findings: Vec<RunFinding>,
@@ -234,59 +247,116 @@ pub struct RunResult {
     #[serde(default)]
     pub(crate) claims: Claims,
     /// The names of the gaps that the scenario accepts.
-    #[serde(default)]
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub(crate) accepted_gaps: Vec<String>,
     /// The checkers that may have violations besides those in `findings`.
-    #[serde(default)]
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub unexamined: Vec<String>,
     /// Human-readable remarks, by their source.
-    #[serde(default)]
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub notes: BTreeMap<String, String>,
     /// The results of each command's tests, if a fault took effect.
-    #[serde(default)]
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub(crate) tests: BTreeMap<String, TestCounts>,
     /// The endpoints of a pair or a cut that has passed.
-    #[serde(default)]
+    #[serde(default, skip_serializing_if = "Endpoints::is_empty")]
     pub(crate) endpoints: Endpoints,
     /// The seconds that each late thing took.
-    #[serde(default)]
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub(crate) late_s: BTreeMap<Late, f64>,
     /// The nodes whose loss the cluster does not survive even without faults.
-    #[serde(default)]
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub(crate) untolerated_loss: Vec<NodeId>,
     /// The first line of each kind in the nodes' output that reads like an error.
-    #[serde(default)]
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub(crate) error_lines: Vec<ErrorLine>,
-    #[serde(default, with = "renamed")]
+    /// The key that groups failures with the same probable cause: `CHECKER/KIND`, followed by
+    /// `/CAUSE` for a panic, a fatal error or a crash. It is `unknown/CHECKER` if a checker could
+    /// not decide.
+    #[serde(default, deserialize_with = "read_fingerprints")]
     pub fingerprint: Option<String>,
+    /// The number of occurrences of each event.
     pub events: BTreeMap<String, u64>,
+    /// The number of faults that took effect, by kind.
     pub faults: BTreeMap<String, u64>,
-    #[serde(default)]
+    /// The number of faults that took effect, by the id that the scenario gives them. Faults
+    /// without such an id are omitted.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub named: BTreeMap<String, u64>,
+    /// The faults that fired but had no effect. Each is named by its id in the scenario, or by its
+    /// kind if it has no id.
     pub missed: Vec<String>,
+    /// The hash of the run's history, which is the same whenever the run is reproduced.
     pub digest: String,
+    /// The number of nodes.
     pub nodes: u32,
+    /// The length of the run in virtual seconds.
     pub sim_s: f64,
+    /// The CPU time in seconds, including the checkers.
     pub cpu_s: f64,
     /// The counted work of its first execution, or 0 if that is not known.
-    #[serde(default)]
+    #[serde(default, skip_serializing_if = "is_zero")]
     pub work: u64,
     /// In a sweep with a budget of work, the part of it that was spent when this was recorded.
-    #[serde(default)]
+    #[serde(skip_serializing_if = "Option::is_none")]
     pub budget_spent: Option<u64>,
+    /// The peak memory use of the process, in MiB.
     pub rss_mb: f64,
+    /// The outcomes of all operations.
     pub ops: OpCounts,
+    /// The outcome counts for each kind of operation, such as `put`.
     pub kinds: BTreeMap<String, OpCounts>,
+    /// The number of successful operations that each node served.
     pub answered_by: BTreeMap<String, u64>,
+    /// The latency of successful operations.
     pub latency_ms: Latency,
+    /// The time for which the cluster had no leader, in virtual seconds.
     pub leaderless_s: f64,
+    /// The times that the cluster took to recover, such as the length of each period without a
+    /// leader.
     pub recovery: Recovery,
+    /// The run's start time, the machine that ran it, and the commit that was tested.
+    #[serde(skip_serializing_if = "Option::is_none")]
     pub made: Option<Provenance>,
+    /// The directory in which the plan, history and verdict were saved, if any.
+    #[serde(skip_serializing_if = "Option::is_none")]
     pub kept: Option<String>,
 }
 
 /// The units of work that usually take a CPU-second on a 2 GHz processor.
 pub const WORK_PER_SECOND: u64 = 10_000;
+
+pub(crate) fn is_zero(count: &u64) -> bool {
+    *count == 0
+}
+
+/// Returns a finding for each verdict other than `valid`, the main one first.
+fn findings_of(verdicts: &[(&'static str, Verdict)], history: &[Entry]) -> Vec<RunFinding> {
+    let abort = verdicts
+        .iter()
+        .find(|(name, _)| *name == IncidentKind::Aborted.name());
+    let findings = verdicts.iter().filter_map(|(name, verdict)| match verdict {
+        Verdict::Valid => None,
+        Verdict::Unknown(reason) => {
+            let reason = match abort {
+                Some((_, Verdict::Unknown(why))) if why != reason => format!("{reason}; {why}"),
+                _ => reason.clone(),
+            };
+            Some(RunFinding::undecided(name, reason))
+        }
+        Verdict::Invalid(witness) => {
+            let mut finding = RunFinding::of(name, &finding_of(name, witness, history));
+            if let Some(cause) = Cause::of_requests(finding.subject.as_ref(), history) {
+                finding.cause = Some(cause.into());
+            }
+            Some(finding)
+        }
+    });
+    let mut findings = Vec::from_iter(findings);
+    let main = fingerprint(verdicts);
+    findings.dyn_sort_by_key(|finding| Some(finding.violation()) != main);
+    findings
+}
 
 fn rounded(x: f64) -> f64 {
     (x * 1000.0).round() / 1000.0
@@ -337,9 +407,26 @@ impl RunResult {
         }
     }
 
-    /// Creates the result of a checked run. Its coverage has only the `sometimes` events.
-    pub fn of(report: &RunReport, history: &[Entry]) -> RunResult {
-        RunResult::with_canary(report, history, report.canary.as_deref())
+    /// Creates a result that has only the checkers' verdicts, such as that of a real cluster.
+    pub fn of_verdicts(
+        scenario: &str,
+        seed: &str,
+        verdicts: &[(&'static str, Verdict)],
+        history: &[Entry],
+    ) -> RunResult {
+        let checkers = verdicts
+            .iter()
+            .map(|(name, verdict)| (name.to_string(), RunStatus::of_verdict(verdict.kind())))
+            .collect_map();
+        let worst = checkers
+            .values()
+            .copied()
+            .max()
+            .unwrap_or(RunStatus::Unknown);
+        RunResult {
+            checkers,
+            ..RunResult::new(scenario, seed, worst, findings_of(verdicts, history))
+        }
     }
 
     /// Like [`RunResult::of`], with the system that `details` names.
@@ -351,30 +438,12 @@ impl RunResult {
         result
     }
 
-    pub(crate) fn with_canary(report: &RunReport, history: &[Entry], canary: Option<&str>) -> Self {
-        let (facts, verdicts) = (&report.facts, report.verdicts.iter());
-        let abort = (verdicts.clone()).find(|it| it.0 == IncidentKind::Aborted.name());
-        let findings = verdicts.clone().filter_map(|(name, it)| match it {
-            Verdict::Valid => None,
-            Verdict::Unknown(reason) => {
-                let reason = match abort {
-                    Some((_, Verdict::Unknown(why))) if why != reason => format!("{reason}; {why}"),
-                    _ => reason.clone(),
-                };
-                Some(RunFinding::undecided(name, reason))
-            }
-            Verdict::Invalid(witness) => {
-                let mut finding = RunFinding::of(name, &finding_of(name, witness, history));
-                if let Some(cause) = Cause::of_requests(finding.subject.as_ref(), history) {
-                    finding.cause = Some(cause.into());
-                }
-                Some(finding)
-            }
-        });
-        let (mut findings, main) = (Vec::from_iter(findings), fingerprint(&report.verdicts));
-        findings.dyn_sort_by_key(|it| Some(it.violation()) != main);
-        let status = RunStatus::of(report);
-        let mut result = RunResult::new(&report.scenario, &report.seed, status, findings);
+    /// Creates the result of a checked run. Its coverage has only the `sometimes` events.
+    pub fn of(report: &RunReport, history: &[Entry]) -> RunResult {
+        let facts = &report.facts;
+        let mut result =
+            RunResult::of_verdicts(&report.scenario, &report.seed, &report.verdicts, history);
+        result.verdict = RunStatus::of(report);
         for fault in facts.faults.keys() {
             *result.faults.entry(fault.kind.clone()).or_default() += 1;
             if fault.name() != fault.kind {
@@ -396,13 +465,10 @@ impl RunResult {
         let mut result = RunResult {
             claims,
             error_lines: logs.errors,
-            canary: canary.map(|checker| CanaryResult {
+            canary: report.canary.as_deref().map(|checker| CanaryResult {
                 checker: checker.to_string(),
                 caught: report.violated().contains(&checker),
             }),
-            checkers: verdicts
-                .map(|(name, it)| (name.to_string(), RunStatus::of_verdict(it.kind())))
-                .collect(),
             events: events.map(|(it, n)| (it.name().to_string(), *n)).collect(),
             tests: tests_of(result.has_faults(), history),
             endpoints: Endpoints::of(history),
@@ -485,6 +551,12 @@ impl RunResult {
         let writes = Coverage::of_writes(self.verdict, self.ops, history);
         self.coverage.extend(writes);
         self.coverage.extend(Coverage::of_assertions(history));
+    }
+
+    /// Adds the names of faults that had no effect.
+    pub fn note_missed(&mut self, faults: impl IntoIterator<Item = String>) {
+        self.missed.extend(faults);
+        self.settle_claims();
     }
 
     /// Adds the reason why the run could not be saved.
@@ -571,6 +643,49 @@ impl RunResult {
         all.filter(|it| it.class == FindingClass::Violation)
     }
 
+    /// Returns the virtual second of each checker's first violation, by `CHECKER/KIND`.
+    pub(crate) fn violation_times(&self) -> BTreeMap<String, f64> {
+        self.violations()
+            .filter(|finding| !finding.is_later)
+            .filter_map(|finding| Some((finding.violation(), finding.at_s?)))
+            .collect()
+    }
+
+    /// Returns the reason of each finding by its label, and each note by its source.
+    pub(crate) fn reasons(&self) -> BTreeMap<&str, String> {
+        let mut reasons = BTreeMap::new();
+        for (source, note) in &self.notes {
+            reasons.insert(source.as_str(), note.clone());
+        }
+        for finding in &self.findings {
+            if finding.label != UNEXAMINED {
+                reasons.insert(&finding.label, finding.reason().to_string());
+            }
+        }
+        // The label of a later violation is not found from the run's fingerprint.
+        if let Some(main) = self.findings.first().filter(|main| main.is_later) {
+            reasons.insert(&main.fingerprint, main.reason().to_string());
+        }
+        if let Some(writes) = self.missed_goal(GoalKind::Writes) {
+            reasons.insert(FAILING_WRITES, writes.detail.clone());
+        }
+        if !self.unexamined.is_empty() {
+            let names = self.unexamined.join(", ");
+            reasons.insert(UNEXAMINED, format!("{UNEXAMINED_REASON}: {names}"));
+        }
+        reasons
+    }
+
+    /// Like [`RunResult::reasons`], but a checker's first violation is named by its row.
+    pub(crate) fn reasons_by_row(&self) -> impl Iterator<Item = (&str, String)> {
+        self.reasons().into_iter().map(|(label, reason)| {
+            let first = self
+                .violations()
+                .find(|finding| !finding.is_later && finding.label == label);
+            (first.map_or(label, RunFinding::row), reason)
+        })
+    }
+
     /// Returns the checker and the kind of the main finding, if it is a violation.
     pub fn filed_violation(&self) -> Option<(&str, &str)> {
         let main = self.findings.first()?;
@@ -607,7 +722,11 @@ impl RunResult {
     /// Returns the bug that hid the run's failure, why it was not saved, and why it is not a known failure.
     pub(crate) fn notes(&self) -> impl Iterator<Item = &str> {
         let notes = [MASKED, HARNESS, KNOWN_FAILURES].map(|source| self.notes.get(source));
-        notes.into_iter().flatten().map(String::as_str)
+        notes
+            .into_iter()
+            .flatten()
+            .map(String::as_str)
+            .filter(|note| *note != self.main_reason())
     }
 
     pub(crate) fn missed_goal(&self, goal: GoalKind) -> Option<&Coverage> {
@@ -626,7 +745,7 @@ mod tests {
         let mut result = RunResult::new("s", "0", RunStatus::Invalid, vec![finding("first")]);
         result.add_later(finding("key 7 is gone"));
         let key = format!("a/lost/{}/1", cause::of_summary("key 8 is gone"));
-        assert_eq!(result.to_record().reasons[&key], "key 7 is gone");
+        assert_eq!(result.reasons()[key.as_str()], "key 7 is gone");
         let later = &result.findings[1];
         assert_eq!((&later.label, &*later.fingerprint), (&key, "a/lost"));
     }

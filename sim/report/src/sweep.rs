@@ -1,14 +1,14 @@
 //! The report model for a sweep, which counts runs and holds the failed ones.
 
 use crate::{
-    AddResult, BinaryDetails, FailureSummary, KnownFailure, KnownFailures, Record, RunReport,
-    RunStatus, TestResult, VerdictCounts,
+    AddResult, BinaryDetails, FailureSummary, KnownFailure, KnownFailures, RunReport, RunStatus,
+    TestResult, VerdictCounts,
     binaries::system_label,
     cause::NOT_CAUGHT,
     coverage::{Coverage, GoalKind},
     known::Match,
     lines::Lines,
-    result::{FindingClass, RunFinding, RunResult},
+    result::{FindingClass, RunResult},
     seed::Seed,
     tally::{Frequency, FullRun, ScenarioTally, list_systems, slot},
 };
@@ -80,7 +80,7 @@ pub struct Sweep {
 pub struct ShrunkRun {
     /// The shrunk plan, in YAML.
     pub plan: String,
-    /// The events of the shrunk run, as formatted by [`format_client_traffic`](crate::format_client_traffic).
+    /// The events of the shrunk run, as text.
     pub story: String,
 }
 
@@ -94,151 +94,34 @@ pub struct FailureGroup<'s> {
     /// The number of failed runs.
     pub count: u64,
     /// The failed run that did the least work, among the saved ones if there are any.
-    pub cheapest: &'s Record,
+    pub cheapest: &'s RunResult,
 }
 
 /// The frequency of one kind of violation in a sweep.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct ViolationCount<'s> {
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct ViolationCount {
     /// The checker and the kind of witness, such as `liveness/not-served`.
-    pub kind: &'s str,
+    pub kind: String,
     /// The number of runs with this violation.
     pub runs: usize,
     /// The other kind of violation that most often came earlier in the same run, and the number of
     /// runs in which it came earlier.
-    pub after: Option<(&'s str, usize)>,
-}
-
-/// The methods of [`Sweep`] that work with whole results.
-pub trait SweepResults {
-    /// Adds a run. If the sweep already has its seed, the value reports whether the two runs agree.
-    fn add_result(&mut self, result: RunResult) -> AddResult;
-
-    /// Adds the assertions of `result` to the sweep, and removes from it those that add nothing, so
-    /// that a large catalog is stored once.
-    fn omit_repeated_assertions(&mut self, result: &mut RunResult);
-
-    /// Returns whether `result` has only known failures, each of which already has a saved run.
-    fn repeats_known(&self, result: &RunResult) -> bool;
-
-    /// Names the system of a scenario, even if it has no runs. See [`RunResult::set_system`].
-    fn set_system(&mut self, scenario: &str, system: &str, system_file: Option<&str>);
-
-    /// Returns whether the sweep has a run of this scenario with any of these seeds.
-    fn has_any(&self, scenario: &str, seeds: std::ops::Range<u64>) -> bool;
-
-    /// Returns a run that fails the sweep, filed under its first new finding.
-    fn failed_result(&self, scenario: &str, seed: &str) -> Option<&RunResult>;
-
-    /// Returns the same run, filed under each of its other independent violations that is not known.
-    fn secondary_results(&self, scenario: &str, seed: &str) -> Vec<&RunResult>;
-
-    /// Changes a run that fails the sweep, in a way that leaves its verdict as it is.
-    fn amend(&mut self, scenario: &str, seed: &str, change: &dyn Fn(&mut RunResult));
-
-    /// Returns the number of runs, without those that repeat a seed with a bug masked.
-    fn seeds_run(&self) -> usize;
-
-    /// Returns the number of failures among the runs that do, or that do not, have a bug masked.
-    fn count_failures(&self, is_masked: bool) -> u64;
-
-    /// Returns whether a run of `scenario` has passed, and has tested something.
-    fn has_passing_run(&self, scenario: &str) -> bool;
-
-    /// Returns the lines that the runs have reached, if they were measured.
-    fn lines(&self) -> Option<&Lines>;
-
-    /// Sets the result of [`SweepResults::lines`].
-    fn set_lines(&mut self, lines: Lines);
-
-    /// Adds CPU-seconds that belong to no record to the sweep's total cost.
-    fn add_other_cost(&mut self, cpu_s: f64);
-}
-
-impl SweepResults for Sweep {
-    fn amend(&mut self, scenario: &str, seed: &str, change: &dyn Fn(&mut RunResult)) {
-        slot(&mut self.tallies, scenario).amend(&Seed::of(seed), change);
-    }
-
-    fn seeds_run(&self) -> usize {
-        self.tallies().map(ScenarioTally::seeds).sum()
-    }
-
-    fn count_failures(&self, is_masked: bool) -> u64 {
-        self.failed_runs()
-            .filter(|it| it.result.is_masked() == is_masked)
-            .count() as u64
-    }
-
-    fn has_passing_run(&self, scenario: &str) -> bool {
-        let mut runs = self.tally(scenario).runs();
-        runs.any(|(_, it)| it.test_result == TestResult::Met && !it.is_empty)
-    }
-
-    fn add_other_cost(&mut self, cpu_s: f64) {
-        self.other_cpu_s += cpu_s;
-    }
-
-    fn lines(&self) -> Option<&Lines> {
-        self.lines.as_ref()
-    }
-
-    fn set_lines(&mut self, lines: Lines) {
-        self.lines = Some(lines);
-    }
-
-    fn add_result(&mut self, mut result: RunResult) -> AddResult {
-        self.omit_repeated_assertions(&mut result);
-        result.coverage.retain(|it| it.goal != GoalKind::Assertion);
-        let matches = self.classify(&mut result);
-        slot(&mut self.tallies, &result.scenario).add(result, matches)
-    }
-
-    fn omit_repeated_assertions(&mut self, result: &mut RunResult) {
-        result.coverage.retain(|it| self.merge_assertion(it));
-    }
-
-    fn repeats_known(&self, result: &RunResult) -> bool {
-        let matches = self.classify(&mut result.clone());
-        let is_saved = |found: Match| {
-            let known = &self.tally(&result.scenario).known;
-            let runs = known.get(&(found.entry, found.fingerprint));
-            let example = runs.map(|runs| &runs.example.result);
-            example.is_some_and(|it| it.kept.is_some() && it.seed != result.seed)
-        };
-        !matches.is_empty() && matches.into_iter().all(is_saved)
-    }
-
-    fn set_system(&mut self, scenario: &str, system: &str, system_file: Option<&str>) {
-        let name = system_file.unwrap_or(system).to_string();
-        let systems = &mut slot(&mut self.tallies, scenario).systems;
-        systems.insert((name, system_label(system, system_file)));
-    }
-
-    fn has_any(&self, scenario: &str, seeds: std::ops::Range<u64>) -> bool {
-        self.tally(scenario).has_any(seeds)
-    }
-
-    fn failed_result(&self, scenario: &str, seed: &str) -> Option<&RunResult> {
-        Some(&self.failed_run(scenario, seed)?.result)
-    }
-
-    fn secondary_results(&self, scenario: &str, seed: &str) -> Vec<&RunResult> {
-        let run = self.failed_run(scenario, seed).into_iter();
-        run.flat_map(|it| self.new_secondary(it))
-            .map(|it| &it.result)
-            .collect()
-    }
+    pub after: Option<(String, usize)>,
 }
 
 impl Sweep {
     /// Creates a sweep from records in any order.
-    pub fn of(selected: Vec<SelectedScenario>, records: impl IntoIterator<Item = Record>) -> Sweep {
+    pub fn of(
+        selected: Vec<SelectedScenario>,
+        records: impl IntoIterator<Item = RunResult>,
+    ) -> Sweep {
         let mut sweep = Sweep {
             selected,
             ..Sweep::default()
         };
-        records.into_iter().for_each(|record| _ = sweep.add(record));
+        records
+            .into_iter()
+            .for_each(|record| _ = sweep.add_result(record));
         sweep
     }
 
@@ -251,9 +134,93 @@ impl Sweep {
         }
     }
 
-    /// Adds the CPU-seconds of shrinking failures to the sweep's total cost.
-    pub fn add_shrinking_cost(&mut self, cpu_s: f64) {
-        self.add_other_cost(cpu_s);
+    /// Changes a run that fails the sweep, in a way that leaves its verdict as it is.
+    pub fn amend(&mut self, scenario: &str, seed: &str, change: &dyn Fn(&mut RunResult)) {
+        slot(&mut self.tallies, scenario).amend(&Seed::of(seed), change);
+    }
+
+    /// Returns the number of runs, without those that repeat a seed with a bug masked.
+    pub fn seeds_run(&self) -> usize {
+        self.tallies().map(ScenarioTally::seeds).sum()
+    }
+
+    /// Returns the number of failures among the runs that do, or that do not, have a bug masked.
+    pub fn count_failures(&self, is_masked: bool) -> u64 {
+        self.failed_runs()
+            .filter(|it| it.result.is_masked() == is_masked)
+            .count() as u64
+    }
+
+    /// Returns whether a run of `scenario` has passed, and has tested something.
+    pub fn has_passing_run(&self, scenario: &str) -> bool {
+        let mut runs = self.tally(scenario).runs();
+        runs.any(|(_, it)| it.test_result == TestResult::Met && !it.is_empty)
+    }
+
+    /// Adds CPU-seconds that belong to no record to the sweep's total cost.
+    pub fn add_other_cost(&mut self, cpu_s: f64) {
+        self.other_cpu_s += cpu_s;
+    }
+
+    /// Returns the lines that the runs have reached, if they were measured.
+    pub fn lines(&self) -> Option<&Lines> {
+        self.lines.as_ref()
+    }
+
+    /// Sets the result of [`Sweep::lines`].
+    pub fn set_lines(&mut self, lines: Lines) {
+        self.lines = Some(lines);
+    }
+
+    /// Adds a run. If the sweep already has its seed, the value reports whether the two runs agree.
+    pub fn add_result(&mut self, mut result: RunResult) -> AddResult {
+        self.omit_repeated_assertions(&mut result);
+        result.coverage.retain(|it| it.goal != GoalKind::Assertion);
+        let matches = self.classify(&mut result);
+        slot(&mut self.tallies, &result.scenario).add(result, matches)
+    }
+
+    /// Adds the assertions of `result` to the sweep, and removes from it those that add nothing, so
+    /// that a large catalog is stored once.
+    pub fn omit_repeated_assertions(&mut self, result: &mut RunResult) {
+        result.coverage.retain(|it| self.merge_assertion(it));
+    }
+
+    /// Returns whether `result` has only known failures, each of which already has a saved run.
+    pub fn repeats_known(&self, result: &RunResult) -> bool {
+        let matches = self.classify(&mut result.clone());
+        let is_saved = |found: Match| {
+            let known = &self.tally(&result.scenario).known;
+            let runs = known.get(&(found.entry, found.fingerprint));
+            let example = runs.map(|runs| &runs.example.result);
+            example.is_some_and(|it| it.kept.is_some() && it.seed != result.seed)
+        };
+        !matches.is_empty() && matches.into_iter().all(is_saved)
+    }
+
+    /// Names the system of a scenario, even if it has no runs. See [`RunResult::set_system`].
+    pub fn set_system(&mut self, scenario: &str, system: &str, system_file: Option<&str>) {
+        let name = system_file.unwrap_or(system).to_string();
+        let systems = &mut slot(&mut self.tallies, scenario).systems;
+        systems.insert((name, system_label(system, system_file)));
+    }
+
+    /// Returns whether the sweep has a run of this scenario with any of these seeds.
+    pub fn has_any(&self, scenario: &str, seeds: std::ops::Range<u64>) -> bool {
+        self.tally(scenario).has_any(seeds)
+    }
+
+    /// Returns a run that fails the sweep, filed under its first new finding.
+    pub fn failed_result(&self, scenario: &str, seed: &str) -> Option<&RunResult> {
+        Some(&self.failed_run(scenario, seed)?.result)
+    }
+
+    /// Returns the same run, filed under each of its other independent violations that is not known.
+    pub fn secondary_results(&self, scenario: &str, seed: &str) -> Vec<&RunResult> {
+        let run = self.failed_run(scenario, seed).into_iter();
+        run.flat_map(|it| self.new_secondary(it))
+            .map(|it| &it.result)
+            .collect()
     }
 
     /// Returns the failures that do not fail this sweep.
@@ -268,11 +235,6 @@ impl Sweep {
         }
     }
 
-    /// Returns whether `record` has only known failures, each of which already has a saved run.
-    pub fn repeats_known_failures(&self, record: &Record) -> bool {
-        self.repeats_known(&record.into())
-    }
-
     /// Adds an assertion to the sweep. Returns false if that changed nothing, and true for any
     /// other kind of goal.
     pub(crate) fn merge_assertion(&mut self, goal: &Coverage) -> bool {
@@ -284,15 +246,15 @@ impl Sweep {
         })
     }
 
-    /// Returns the number of runs that [tested nothing](Record::is_empty_run).
+    /// Returns the number of runs that [tested nothing](RunResult::is_empty_run).
     pub fn empty_runs(&self) -> usize {
         self.tallies().map(ScenarioTally::empty_runs).sum()
     }
 
     /// Returns one of the runs that tested nothing.
-    pub fn empty_example(&self) -> Option<&Record> {
+    pub fn empty_example(&self) -> Option<&RunResult> {
         self.tallies()
-            .find_map(|tally| Some(&tally.empty_example.as_ref()?.record))
+            .find_map(|tally| Some(&tally.empty_example.as_ref()?.result))
     }
 
     /// Returns the number of runs that failed only in known ways.
@@ -300,37 +262,9 @@ impl Sweep {
         self.tallies().map(ScenarioTally::known_runs).sum()
     }
 
-    /// Returns the record of a run that fails the sweep, filed under its first new violation.
-    pub fn failure(&self, scenario: &str, seed: &str) -> Option<&Record> {
-        Some(&self.failed_run(scenario, seed)?.record)
-    }
-
     fn failed_run(&self, scenario: &str, seed: &str) -> Option<&FullRun> {
         let run = self.tally(scenario).full_run(seed);
         run.filter(|run| run.result.test_result() == TestResult::Failed)
-    }
-
-    /// Returns the notes on the run of `record`.
-    pub(crate) fn notes_on(&self, record: &Record) -> impl Iterator<Item = &str> {
-        let result = self.failed_result(&record.scenario, &record.seed);
-        let notes = result.into_iter().flat_map(RunResult::notes);
-        notes.filter(|note| *note != record.main_reason())
-    }
-
-    /// Returns the reasons of a failed run. That of a checker's first violation is named by its row.
-    pub(crate) fn reasons_of<'r>(
-        &'r self,
-        record: &'r Record,
-    ) -> impl Iterator<Item = (&'r str, &'r str)> {
-        let result = self.failed_result(&record.scenario, &record.seed);
-        record.reasons.iter().map(move |(label, why)| {
-            let mut first = result
-                .into_iter()
-                .flat_map(RunResult::violations)
-                .filter(|it| !it.is_later);
-            let row = first.find(|it| it.label == *label).map(RunFinding::row);
-            (row.unwrap_or(label), why.as_str())
-        })
     }
 
     /// Returns the names of the selected scenarios that are not canaries.
@@ -342,12 +276,6 @@ impl Sweep {
     /// Returns the known failure that allows `canary` to miss its planted bug.
     pub(crate) fn known_miss(&self, canary: &SelectedScenario) -> Option<&KnownFailure> {
         self.known.covering_all(&canary.scenario, NOT_CAUGHT)
-    }
-
-    /// Adds a run. If the sweep already has a run with the same seed, the result says whether the
-    /// two runs agree.
-    pub fn add(&mut self, record: Record) -> AddResult {
-        self.add_result(record.into())
     }
 
     /// Creates a sweep that consists of a single run.
@@ -431,8 +359,8 @@ impl Sweep {
     }
 
     /// Returns the failed runs, grouped by scenario, except those that have only known failures.
-    pub fn failures(&self) -> Vec<&Record> {
-        self.failed_runs().map(|run| &run.record).collect()
+    pub fn failures(&self) -> Vec<&RunResult> {
+        self.failed_runs().map(|run| &run.result).collect()
     }
 
     pub(crate) fn failed_runs(&self) -> impl Iterator<Item = &FullRun> {
@@ -480,8 +408,8 @@ impl Sweep {
 
     /// Returns, for each canary whose planted bug was found, the expected checker and the first run
     /// that found the bug.
-    pub(crate) fn caught_canaries(&self) -> Vec<(&str, &Record)> {
-        let first = |scenario: &str| Some(&self.tally(scenario).caught()?.record);
+    pub(crate) fn caught_canaries(&self) -> Vec<(&str, &RunResult)> {
+        let first = |scenario: &str| Some(&self.tally(scenario).caught()?.result);
         self.selected
             .iter()
             .filter_map(|selected| Some((selected.canary.as_deref()?, first(&selected.scenario)?)))
@@ -511,9 +439,9 @@ impl Sweep {
                 .for_each(|name| _ = all.entry(name).or_default());
             for (name, more) in &self.tally(&s.scenario).verdict_counts {
                 let sum = all.entry(name).or_default();
-                sum.held += more.held;
-                sum.broken += more.broken;
-                sum.undecided += more.undecided;
+                sum.valid += more.valid;
+                sum.invalid += more.invalid;
+                sum.unknown += more.unknown;
             }
         }
         all
@@ -537,14 +465,14 @@ impl Sweep {
     pub fn groups(&self) -> Vec<FailureGroup<'_>> {
         let (mut groups, mut runs) = (BTreeMap::new(), Vec::from_iter(self.failed_runs()));
         runs.dyn_sort_by_key(|it| (it.result.kept.is_none(), it.result.cost()));
-        for FullRun { result, record, .. } in runs {
+        for FullRun { result, .. } in runs {
             let group = groups.entry(result.group()).or_insert(FailureGroup {
                 fingerprint: result.group().to_string(),
                 scenarios: BTreeSet::new(),
                 count: 0,
-                cheapest: record,
+                cheapest: result,
             });
-            group.scenarios.insert(&record.scenario);
+            group.scenarios.insert(&result.scenario);
             group.count += 1;
         }
         let mut groups = Vec::from_iter(groups.into_values());
@@ -555,30 +483,30 @@ impl Sweep {
     /// Returns the frequency of each kind of violation, the most frequent first.
     ///
     /// A violation that nearly always follows another one is probably its consequence.
-    pub fn violation_counts(&self) -> Vec<ViolationCount<'_>> {
-        let failures = self.failures();
-        let mut kinds: BTreeMap<&str, (usize, BTreeMap<&str, usize>)> = BTreeMap::new();
-        for record in &failures {
-            for (kind, at) in &record.broken {
-                let (runs, before) = kinds.entry(kind).or_default();
-                *runs += 1;
-                record
-                    .broken
-                    .iter()
-                    .filter(|(_, other)| *other < at)
-                    .for_each(|(other, _)| *before.entry(other).or_default() += 1);
+    pub fn violation_counts(&self) -> Vec<ViolationCount> {
+        #[derive(Default)]
+        struct Counts {
+            runs: usize,
+            /// The number of runs in which each other kind came earlier.
+            earlier: BTreeMap<String, usize>,
+        }
+        let mut kinds = BTreeMap::<String, Counts>::new();
+        for run in self.failed_runs() {
+            let times = run.result.violation_times();
+            for (kind, at) in &times {
+                let counts = slot(&mut kinds, kind);
+                counts.runs += 1;
+                for (other, _) in times.iter().filter(|(_, other_at)| *other_at < at) {
+                    *slot(&mut counts.earlier, other) += 1;
+                }
             }
         }
-        let after = |before: BTreeMap<_, usize>| before.into_iter().max_by_key(|(_, runs)| *runs);
-        let mut all: Vec<_> = kinds
-            .into_iter()
-            .map(|(kind, (runs, before))| ViolationCount {
-                kind,
-                runs,
-                after: after(before),
-            })
-            .collect();
-        all.dyn_sort_by_key(|broken| std::cmp::Reverse(broken.runs));
+        let mut all = Vec::from_iter(kinds.into_iter().map(|(kind, counts)| ViolationCount {
+            kind,
+            runs: counts.runs,
+            after: counts.earlier.into_iter().max_by_key(|(_, runs)| *runs),
+        }));
+        all.dyn_sort_by_key(|count| std::cmp::Reverse(count.runs));
         all
     }
 

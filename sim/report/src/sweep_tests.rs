@@ -1,7 +1,7 @@
 //! Tests for sweep reports: tables, grouping of failures, coverage and escaping.
 
 use super::*;
-use crate::{CanaryResult, Format};
+use crate::{CanaryResult, Format, result::RunFinding};
 use serde_json::Value;
 use squall_history::OpCounts;
 
@@ -14,19 +14,24 @@ fn json(sweep: &Sweep) -> Value {
     serde_json::from_str(&render("json", sweep)).unwrap()
 }
 
-fn record(scenario: &str, seed: &str, verdict: RunStatus, why: &str) -> Record {
-    let mut record = Record::without_verdict(scenario, seed, verdict, why.to_string());
-    record.met = record.test_result() != TestResult::Failed;
+fn record(scenario: &str, seed: &str, verdict: RunStatus, why: &str) -> RunResult {
     if verdict == RunStatus::Invalid {
-        record.fingerprint = Some("raft/election-safety".to_string());
+        return invalid(scenario, seed, "raft/election-safety", why);
     }
+    let mut record = RunResult::without_verdict(scenario, seed, verdict, why.to_string());
     if verdict == RunStatus::Valid {
-        (record.fingerprint, record.reasons) = (None, BTreeMap::new());
+        record.findings.clear();
+        record.fingerprint = None;
     }
     record
 }
 
-fn sweep(records: Vec<Record>) -> Sweep {
+fn invalid(scenario: &str, seed: &str, fingerprint: &str, why: &str) -> RunResult {
+    RunResult::aborted(scenario, seed, RunStatus::Invalid, fingerprint, why.into())
+}
+
+fn sweep(mut records: Vec<RunResult>) -> Sweep {
+    records.iter_mut().for_each(RunResult::settle_claims);
     let names: BTreeSet<String> = records.iter().map(|r| r.scenario.clone()).collect();
     let file = |name: &str| (format!("scenarios/{name}.yaml"), false);
     let selected = |scenario: String| SelectedScenario {
@@ -47,9 +52,9 @@ fn every_format_lists_what_no_run_reached_without_failing_the_sweep() {
         let mut record = record("s", &writes.to_string(), RunStatus::Valid, "");
         record.events.insert("write-acknowledged".into(), writes);
         record.kinds.entry("cas".into()).or_default().fail = 1;
-        record.note_goal(crate::Goal::Trigger, "rare", writes == 7);
-        record.note_goal(crate::Goal::Trigger, "absent", false);
-        Record::from_line(record.to_line().as_bytes()).unwrap()
+        record.note_goal(GoalKind::Trigger, "rare", u64::from(writes == 7));
+        record.note_goal(GoalKind::Trigger, "absent", 0);
+        RunResult::from_line(record.to_line().as_bytes()).unwrap()
     };
     let mut sweep = sweep([1, 7, 90].map(run).into());
     sweep.context.strict = true;
@@ -70,7 +75,7 @@ fn every_format_lists_what_no_run_reached_without_failing_the_sweep() {
 fn a_sweep_that_ends_before_its_first_cut_does_not_pass() {
     let run = |seed: u64| record("s", &seed.to_string(), RunStatus::Valid, "");
     let of = |runs: u64| {
-        let (mut sweep, mut last) = (sweep((1..runs).map(run).collect()), RunResult::from(run(0)));
+        let (mut sweep, mut last) = (sweep((1..runs).map(run).collect()), run(0));
         last.require_claim("cuts", "only pairs ran");
         sweep.add_result(last);
         sweep
@@ -88,7 +93,7 @@ fn an_interrupted_sweep_without_failures_is_not_called_failed() {
 
 #[test]
 fn failures_are_grouped_and_the_cheapest_is_shown() {
-    let mut records: Vec<Record> = (0..3)
+    let mut records: Vec<RunResult> = (0..3)
         .map(|i| record("s", &i.to_string(), RunStatus::Invalid, "two leaders"))
         .collect();
     for (record, cpu) in records.iter_mut().zip([3.0, 1.0, 2.0]) {
@@ -182,12 +187,12 @@ fn passing_sweep_reports_rate_bound_and_missing_events() {
 
 #[test]
 fn counts_verdicts_and_reports_checkers_without_any() {
-    let mut records: Vec<Record> = (0..20)
+    let mut records: Vec<RunResult> = (0..20)
         .map(|i| record("s", &i.to_string(), RunStatus::Valid, ""))
         .collect();
     for (i, record) in records.iter_mut().enumerate() {
-        let word = ["invalid", "unknown", "valid"][i.min(2)];
-        record.checkers = BTreeMap::from([("raft".to_string(), word.to_string())]);
+        let status = [RunStatus::Invalid, RunStatus::Unknown, RunStatus::Valid][i.min(2)];
+        record.checkers = BTreeMap::from([("raft".to_string(), status)]);
     }
     let mut all = sweep(records);
     assert!(all.has_full_coverage());
@@ -203,8 +208,8 @@ fn counts_verdicts_and_reports_checkers_without_any() {
         render("text", &all)
     );
     assert_eq!(
-        json(&all)["promises"]["raft"],
-        serde_json::json!({ "held": 18, "broken": 1, "undecided": 1 })
+        json(&all)["checkers"]["raft"],
+        serde_json::json!({ "valid": 18, "invalid": 1, "unknown": 1 })
     );
     let page = render("html", &all);
     assert!(
@@ -215,7 +220,7 @@ fn counts_verdicts_and_reports_checkers_without_any() {
 
 #[test]
 fn reports_faults_that_never_had_an_effect() {
-    let mut records: Vec<Record> = (0..3)
+    let mut records: Vec<RunResult> = (0..3)
         .map(|i| record("s", &i.to_string(), RunStatus::Valid, ""))
         .collect();
     records[0].missed = vec!["cut-off".into(), "kill".into()];
@@ -254,7 +259,7 @@ fn a_canary_must_fail_by_its_checker() {
         record("c", "1", RunStatus::Invalid, "x"),
     ];
     records.iter_mut().for_each(|r| r.canary = caught(false));
-    let of = |records: &[Record], seeds: u64| {
+    let of = |records: &[RunResult], seeds: u64| {
         let mut canary = sweep(records.to_vec());
         (canary.selected[0].canary, canary.selected[0].seeds) = (Some("raft".into()), seeds);
         canary
@@ -285,7 +290,7 @@ fn a_canary_must_fail_by_its_checker() {
         canary.summary()
     );
     assert!(render("text", &canary).contains("1 of 1 canaries caught"));
-    records.push(Record {
+    records.push(RunResult {
         canary: caught(false),
         ..record("c", "2", RunStatus::Crashed, "boom")
     });
@@ -302,13 +307,15 @@ fn a_canary_must_fail_by_its_checker() {
 
 #[test]
 fn reports_which_violation_came_first() {
-    let run = |seed: u32, broken: &[(&str, f64)]| Record {
-        fingerprint: Some(broken[0].0.to_string()),
-        broken: broken
-            .iter()
-            .map(|(kind, at)| ((*kind).to_string(), *at))
-            .collect(),
-        ..record("s", &seed.to_string(), RunStatus::Invalid, "x")
+    let run = |seed: u32, times: &[(&str, f64)]| {
+        let violation = |(name, at_s): &(&str, f64)| {
+            let (checker, kind) = name.split_once('/').unwrap();
+            RunFinding::violation_of(checker, kind, Some(*at_s), "x".into())
+        };
+        let findings = Vec::from_iter(times.iter().map(violation));
+        let mut run = invalid("s", &seed.to_string(), &findings[0].fingerprint, "x");
+        run.findings = findings;
+        run
     };
     let (log, read) = ("raft/log-matching", "linearizable/stale-read");
     let sweep = sweep(vec![
@@ -317,14 +324,17 @@ fn reports_which_violation_came_first() {
         run(3, &[(read, 1.0)]),
         run(4, &[(log, 1.0)]),
     ]);
-    let expected = |kind, after| ViolationCount {
-        kind,
+    let expected = |kind: &str, after| ViolationCount {
+        kind: kind.to_string(),
         runs: 3,
         after,
     };
     assert_eq!(
         sweep.violation_counts(),
-        [expected(read, Some((log, 2))), expected(log, None)]
+        [
+            expected(read, Some((log.to_string(), 2))),
+            expected(log, None)
+        ]
     );
     let text = render("text", &sweep);
     assert!(
@@ -363,7 +373,7 @@ fn parsed_record_gives_the_same_report() {
         good.latency_ms.p50,
         good.leaderless_s,
     ) = (vec![1.5], 3.5, 1.5);
-    let canary = Record {
+    let canary = RunResult {
         canary: Some(CanaryResult {
             checker: "raft".into(),
             caught: false,
@@ -375,7 +385,7 @@ fn parsed_record_gives_the_same_report() {
         canary,
         record("s", "2", RunStatus::Invalid, "two leaders"),
     ] {
-        let counted = Record::from_line(whole.to_line().as_bytes()).unwrap();
+        let counted = RunResult::from_line(whole.to_line().as_bytes()).unwrap();
         let [whole, counted] = [whole, counted].map(|record| sweep(vec![record]));
         assert_eq!(
             (json(&whole), render("wide", &whole)),
@@ -385,27 +395,31 @@ fn parsed_record_gives_the_same_report() {
 }
 
 #[test]
-fn only_a_passing_record_may_omit_unaggregated_fields() {
-    for (verdict, is_accepted) in [(RunStatus::Valid, true), (RunStatus::Invalid, false)] {
-        for field in ["checkers", "sometimes", "rss_mb"] {
-            let full = record("s", "1", verdict, "why");
-            let mut line = serde_json::to_value(&full).unwrap();
-            line.as_object_mut().unwrap().remove(field);
-            let parsed = Record::from_line(line.to_string().as_bytes()).ok();
-            assert_eq!(parsed, is_accepted.then_some(full), "{field}");
-        }
+fn the_json_summary_has_one_key_for_each_thing() {
+    let summary = json(&sweep(vec![record("s", "1", RunStatus::Invalid, "x")]));
+    for (former, current) in [
+        ("broken", "violations"),
+        ("promises", "checkers"),
+        ("mute_canaries", "missed_canaries"),
+        ("vacuous", "missing_events"),
+        ("unjudged", "idle_checkers"),
+        ("unanswered", "operations_without_success"),
+        ("unfired", "unfired_faults"),
+    ] {
+        assert!(summary.get(current).is_some(), "{current}");
+        assert_eq!(summary.get(former), None, "{former}");
     }
 }
 
 #[test]
 fn repeated_seed_counts_once() {
-    let run = |seed: &str, digest: &str| Record {
+    let run = |seed: &str, digest: &str| RunResult {
         digest: digest.into(),
         ..record("s", seed, RunStatus::Valid, "")
     };
     let mut all = sweep(vec![run("1", "a"), run("10", "b"), run("9", "c")]);
     let digest = all.records_digest();
-    assert_eq!(all.add(run("9", "c")), AddResult::Again);
+    assert_eq!(all.add_result(run("9", "c")), AddResult::Again);
     assert_eq!((all.runs(), all.records_digest()), (3, digest.clone()));
     assert_eq!(
         sweep(vec![run("9", "c"), run("10", "b"), run("1", "a")]).records_digest(),
@@ -424,7 +438,7 @@ fn repeated_seed_counts_once() {
     );
     // A different digest for the same seed is a determinism failure.
     assert_eq!(
-        (first.add(run("11", "e")), last.worst()),
+        (first.add_result(run("11", "e")), last.worst()),
         (AddResult::Differs, None)
     );
     assert_eq!(first.worst(), Some(RunStatus::NonDeterministic));
@@ -457,8 +471,8 @@ const HOSTILE: &str = "</script><b>|`x` ]]> <!-- & \"q\" 'a'\n::error::owned\r\n
 
 #[test]
 fn hostile_strings_stay_text_in_every_form() {
-    let mut bad = record(HOSTILE, HOSTILE, RunStatus::Invalid, HOSTILE);
-    (bad.fingerprint, bad.kept) = (Some(HOSTILE.to_string()), Some(HOSTILE.to_string()));
+    let mut bad = invalid(HOSTILE, HOSTILE, HOSTILE, HOSTILE);
+    bad.kept = Some(HOSTILE.to_string());
     let sweep = sweep(vec![bad]);
 
     let text = render("wide", &sweep);
@@ -518,9 +532,12 @@ fn hostile_strings_stay_text_in_every_form() {
 #[test]
 fn a_summary_is_bounded() {
     let many = (0..4_000).map(|i| {
-        let mut r = record("s", &i.to_string(), RunStatus::Invalid, &"why ".repeat(200));
-        r.fingerprint = Some(format!("raft/kind-{i}"));
-        r
+        invalid(
+            "s",
+            &i.to_string(),
+            &format!("raft/kind-{i}"),
+            &"why ".repeat(200),
+        )
     });
     let summary = render("markdown", &sweep(many.collect()));
     assert!(
@@ -532,7 +549,7 @@ fn a_summary_is_bounded() {
 
 #[test]
 fn counts_fired_faults_and_reports_unfired_ones() {
-    let mut records: Vec<Record> = (0..40)
+    let mut records: Vec<RunResult> = (0..40)
         .map(|i| record("s", &i.to_string(), RunStatus::Valid, ""))
         .collect();
     for (i, record) in records.iter_mut().enumerate() {
@@ -547,7 +564,7 @@ fn counts_fired_faults_and_reports_unfired_ones() {
         ]
         .into();
     }
-    let of = |records: &[Record]| {
+    let of = |records: &[RunResult]| {
         let mut sweep = sweep(records.to_vec());
         sweep.selected[0].faults = vec!["kill".into(), "wipe".into(), "torn".into()];
         sweep
@@ -586,7 +603,7 @@ fn counts_fired_faults_and_reports_unfired_ones() {
 
 #[test]
 fn reports_frequent_verbs_that_never_succeeded() {
-    let mut records: Vec<Record> = (0..4)
+    let mut records: Vec<RunResult> = (0..4)
         .map(|i| record("s", &i.to_string(), RunStatus::Valid, ""))
         .collect();
     let ops = |ok, fail, info| OpCounts { ok, fail, info };
@@ -608,7 +625,7 @@ fn reports_frequent_verbs_that_never_succeeded() {
         text.contains("s: none of 24 `work` operations succeeded"),
         "{text}"
     );
-    assert_eq!(json(&one)["unanswered"][0]["verb"], "work");
+    assert_eq!(json(&one)["operations_without_success"][0]["verb"], "work");
     assert!(render("github", &one).contains("::warning title=s::none of 24 `work` operations"));
     // Canaries are exempt.
     let mut canary = sweep(records.clone());
@@ -624,7 +641,7 @@ fn reports_frequent_verbs_that_never_succeeded() {
 fn a_failure_has_its_full_reason_and_an_unbroken_command() {
     let reason = format!("{}the end", "a long reason ".repeat(40));
     let kept = format!("my reports/{}s/1", "deep/".repeat(30));
-    let sweep = sweep(vec![Record {
+    let sweep = sweep(vec![RunResult {
         kept: Some(kept.clone()),
         ..record("s", "1", RunStatus::Invalid, &reason)
     }]);
@@ -691,7 +708,7 @@ fn a_fault_that_only_failing_runs_have_is_named() {
 
 #[test]
 fn a_warning_is_shown_although_the_sweep_passes() {
-    let mut sweep = sweep(vec![Record {
+    let mut sweep = sweep(vec![RunResult {
         events: [("no-peer-messages".to_string(), 1)].into(),
         ..record("s", "1", RunStatus::Valid, "")
     }]);

@@ -2,7 +2,7 @@
 //! run that failed or found a canary's planted bug.
 
 use crate::{
-    Record, RunStatus, TestResult,
+    RunStatus, TestResult,
     account::Account,
     coverage::GoalKind,
     known::Match,
@@ -34,8 +34,6 @@ pub(crate) struct RunSummary {
 #[derive(Clone, Debug)]
 pub(crate) struct FullRun {
     pub(crate) result: RunResult,
-    /// The released form of `result`, to which the API returns references.
-    pub(crate) record: Record,
     /// Copies of the run, filed under each of its other independent violations.
     pub(crate) secondary: Vec<FullRun>,
     /// True for the elements of `secondary`.
@@ -45,7 +43,6 @@ pub(crate) struct FullRun {
 impl FullRun {
     fn of(result: RunResult) -> FullRun {
         let new = |result: RunResult, secondary, is_secondary| FullRun {
-            record: result.to_record(),
             result,
             secondary,
             is_secondary,
@@ -89,11 +86,11 @@ pub(crate) struct Frequency {
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, serde::Serialize)]
 pub struct VerdictCounts {
     /// The number of `valid` verdicts.
-    pub held: u64,
+    pub valid: u64,
     /// The number of `invalid` verdicts.
-    pub broken: u64,
+    pub invalid: u64,
     /// The number of `unknown` verdicts.
-    pub undecided: u64,
+    pub unknown: u64,
 }
 
 /// The result of adding a run to a sweep.
@@ -390,9 +387,9 @@ impl ScenarioTally {
         for (checker, verdict) in &record.checkers {
             let counts = slot(&mut self.verdict_counts, checker);
             match verdict {
-                RunStatus::Valid => counts.held += 1,
-                RunStatus::Invalid => counts.broken += 1,
-                _ => counts.undecided += 1,
+                RunStatus::Valid => counts.valid += 1,
+                RunStatus::Invalid => counts.invalid += 1,
+                _ => counts.unknown += 1,
             }
         }
         self.times.add(&record.recovery);

@@ -1,14 +1,12 @@
 //! Describes a failure of `squall test`, without the terms of clusters and scenarios.
 
 use crate::{
-    FailureGroup, Sweep,
+    Sweep,
     bugs::{Bug, CauseLine, screen},
     lost_operations::{action, fate},
     plain::{count, flat},
-    result::RunResult,
     schedule::{held_position, schedule_lines},
     stalls::suspect_stalls,
-    sweep::SweepResults,
 };
 use squall_history::{
     Entry, Incident, IncidentKind, SimTime, View, calls::parse_trigger, incidents,
@@ -56,29 +54,15 @@ fn stalls(history: &[Entry], at: SimTime) -> Vec<String> {
 }
 
 impl Sweep {
-    /// Describes the example of `group`, which is a run of a test program with this `history`. `crash`
-    /// names its crash point, if it has one.
-    pub fn describe_test_failure(
-        &self,
-        group: &FailureGroup<'_>,
-        history: &[Entry],
-        crash: Option<&str>,
-    ) -> String {
-        let record = group.cheapest;
-        let result = self.failed_result(&record.scenario, &record.seed);
-        let result = result.cloned().unwrap_or_else(|| RunResult::from(record));
-        self.describe_test_bug(&Bug::single(&result, record), history, crash)
-    }
-
-    /// Like [`Sweep::describe_test_failure`], for a bug. `history` is that of the run with only the
-    /// needed faults, if there is one.
+    /// Describes a bug of a test program. `history` is that of the run with only the needed faults, if
+    /// there is one, or else of the example. `crash` names its crash point, if it has one.
     pub fn describe_test_bug(
         &self,
         bug: &Bug<'_>,
         history: &[Entry],
         crash: Option<&str>,
     ) -> String {
-        let (record, diagnosis, view) = (bug.record, self.diagnosis(bug), View::new(history));
+        let (record, diagnosis, view) = (bug.example, self.diagnosis(bug), View::new(history));
         let incident = incidents(history).find(|(.., it)| !it.is_expected);
         let reason = incident
             .as_ref()

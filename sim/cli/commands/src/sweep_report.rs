@@ -12,7 +12,7 @@ use squall_engine::{
     sweep::{LCOV_FILE, ReportOptions, SweepOutcome},
 };
 use squall_input::atomic;
-use squall_report::{Format, ReportKind, Sweep, SweepResults, escape_for_log};
+use squall_report::{Format, ReportKind, Sweep, escape_for_log};
 use std::path::Path;
 
 /// The JUnit report that is written when `--shard` selects no runs.

@@ -2,7 +2,7 @@
 
 use crate::support::{broken_store, expect_exit, files_below, quick, squall};
 use serde_json::{Value, json};
-use squall_report::{Format, Record, RunResult, RunStatus, SelectedScenario, Sweep, SweepResults};
+use squall_report::{Format, RunResult, RunStatus, SelectedScenario, Sweep};
 use std::{fs, path::Path};
 
 /// Returns a line as release 3c40734a wrote it, with goals and assertions in `sometimes`, and with
@@ -81,19 +81,24 @@ fn released_records_give_the_same_report_in_every_form() {
     let lines = Vec::from_iter((0..20).map(|seed| released_result(seed).to_line()));
     let stored = lines.iter().map(|it| RunResult::from_line(it.as_bytes()));
     assert_eq!(render("text", &sweep_of(stored.flatten())), text);
-    for lines in [lines, Vec::from_iter((0..20).map(released_line))] {
-        let records = lines.iter().flat_map(|it| Record::from_line(it.as_bytes()));
-        let sweep = Sweep::of(sweep_of([]).selected, records);
-        assert_eq!(render("text", &sweep), text);
-    }
 }
 
 #[test]
-fn a_record_has_typed_findings_and_coverage_besides_its_released_keys() {
+fn a_released_record_is_rewritten_with_typed_findings_and_coverage() {
     for seed in 0..3 {
-        let released: Record = serde_json::from_str(&released_line(seed)).unwrap();
-        let line = released_result(seed).to_line();
-        assert_eq!(serde_json::from_str::<Record>(&line).unwrap(), released);
+        let released: Value = serde_json::from_str(&released_line(seed)).unwrap();
+        let line: Value = serde_json::from_str(&released_result(seed).to_line()).unwrap();
+        for key in [
+            "met",
+            "checkers",
+            "reasons",
+            "fingerprint",
+            "missed",
+            "digest",
+        ] {
+            assert_eq!(line[key], released[key], "{key}");
+        }
+        assert_eq!(line["violations"], released["broken"]);
     }
     let line: Value = serde_json::from_str(&on_store(released_result(0)).to_line()).unwrap();
     insta::assert_snapshot!(format!("{line:#}"));
@@ -255,14 +260,16 @@ fn a_range_of_seeds_prints_the_records_of_a_sweep() {
         (records.len(), &records[0]["system"]),
         (2, &json!("primary-backup"))
     );
-    for key in ["write-acknowledged", "situation: overlapping clients"] {
-        assert!(records[0]["sometimes"][key].is_u64(), "{stored}");
-    }
     let goals = records[0]["coverage"].as_array().unwrap();
-    assert!(
-        goals.iter().any(|it| it["goal"] == "situation"),
-        "{goals:?}"
-    );
+    for (kind, name) in [
+        ("event", "write-acknowledged"),
+        ("situation", "overlapping clients"),
+    ] {
+        let is_listed = goals
+            .iter()
+            .any(|goal| goal["goal"] == kind && goal["name"] == name);
+        assert!(is_listed, "{name}: {goals:?}");
+    }
 }
 
 #[test]

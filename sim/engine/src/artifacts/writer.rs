@@ -20,8 +20,7 @@ use squall_history::{NodeId, Party, SimTime, stacks::StackDump};
 use squall_input::atomic;
 use squall_report::{
     BinaryDetails, FailingOperations, FailureSummary, Format, RunReport, StackLimits,
-    add_new_lines, format_stacks, node_log_files, saved_run_files_detailed, set_brief, set_params,
-    story_text,
+    add_new_lines, format_stacks, node_log_files, saved_run_files_detailed, story_text,
 };
 use squall_run::{Destination, RunOptions, TraceEvent, Traffic};
 use squall_scenario::Plan;
@@ -50,9 +49,7 @@ pub fn render_recorded(
 ) -> Result<String, Error> {
     let summary = summarize(checked, recording);
     let mut details = details(plan, checked, recording, &summary);
-    if recording.is_brief {
-        set_brief(&mut details);
-    }
+    details.is_brief = recording.is_brief;
     let is_page = format.name == Format::HTML.name;
     let traced = is_page.then(|| with_trace(plan, (checked, recording), &summary, &mut details).0);
     let report = traced.as_ref().unwrap_or(&checked.report);
@@ -75,7 +72,7 @@ fn details(
     summary: &FailureSummary,
 ) -> BinaryDetails {
     let mut details = checked.system_details();
-    set_params(&mut details, &plan.varied_params());
+    details.set_params(&plan.varied_params());
     details.environment = checked.pack.environment();
     details.output = recording.output();
     details.stacks = recording.stacks(&checked.report, &checked.run.history);

@@ -26,8 +26,8 @@ use crate::{
     scenario::{LoadedScenario, load_plan},
     violation::{Target, has_bug, saved_target},
 };
-use squall_judge::current_fingerprint;
-use squall_report::{KnownFailures, Record, RunReport, RunResult, TestResult};
+use squall_judge::stored::current_fingerprint;
+use squall_report::{KnownFailures, RunReport, RunResult, TestResult};
 use squall_scenario::{CommandPhase, Plan, PlannedStart, Regression, format_duration};
 use std::{
     fs,
@@ -127,14 +127,12 @@ pub(crate) fn describe_trigger(plan: &Plan, id: &str) -> Option<String> {
 
 /// Returns the record of an attempt. Unlike that of other runs, its `named` field also has the
 /// generated ids of faults, so that two faults of one kind can be distinguished.
-pub fn attempt_record(report: &RunReport) -> Record {
-    let mut record = Record::of(report, report.canary.as_deref());
+pub fn attempt_record(report: &RunReport) -> RunResult {
+    let mut record = RunResult::of(report, &[]);
     for fault in report.facts.faults.keys() {
         record.named.entry(fault.id.clone()).or_insert(1);
     }
-    record
-        .missed
-        .extend(crate::lab::experiment::failed_waits(report));
+    record.note_missed(crate::lab::experiment::failed_waits(report));
     record
 }
 
@@ -234,18 +232,8 @@ pub(crate) const DIR: &str = "scenarios/regressions";
 
 /// Returns the reason why passing `attempts` prove nothing, if the plan's faults no longer take
 /// effect, its check is gone, every attempt is an empty run, or one may have had a race.
-/// The records must come from [`attempt_record`].
-pub fn ineffective_faults(
-    plan: &Plan,
-    regression: &Regression,
-    attempts: &[Record],
-) -> Option<String> {
-    let results = Vec::from_iter(attempts.iter().cloned().map(RunResult::from));
-    why_untested(plan, regression, &results)
-}
-
-/// Like [`ineffective_faults`], for the results of attempts.
-pub(crate) fn why_untested(
+/// The results must name their faults as those of [`attempt_record`] do.
+pub fn why_untested(
     plan: &Plan,
     regression: &Regression,
     attempts: &[RunResult],
@@ -435,7 +423,7 @@ pub struct AttemptsOutcome {
     /// The zero-based number of the first attempt that failed, or that found a canary's planted
     /// bug. Pass it to [`attempt_plan`].
     pub decisive: Option<u64>,
-    /// The result of [`ineffective_faults`], if no attempt was decisive.
+    /// The result of [`why_untested`], if no attempt was decisive.
     pub ineffective_faults: Option<String>,
 }
 

@@ -19,7 +19,7 @@ use crate::{
     },
 };
 use serde::{Deserialize, Serialize};
-use squall_report::{Record, RunResult, RunStatus, Sweep, SweepResults, TestResult};
+use squall_report::{RunResult, RunStatus, Sweep, TestResult};
 use squall_scenario::Expect;
 use std::{
     fs,
@@ -69,7 +69,7 @@ impl Default for SeedsOptions {
 #[non_exhaustive]
 pub enum SeedsEvent<'a> {
     /// A run has finished.
-    Finished(&'a Record),
+    Finished(&'a RunResult),
     /// A run has ended. The fields hold the current totals.
     Progress {
         /// The number of finished runs.
@@ -155,7 +155,7 @@ pub fn run_seeds(
         },
         recheck_percent: if options.recheck { 100 } else { 0 },
     };
-    let on_result = |result: &RunResult| on_event(SeedsEvent::Finished(&result.to_record()));
+    let on_result = |result: &RunResult| on_event(SeedsEvent::Finished(result));
     let mut once = options.clone();
     once.seeds = 0..1;
     for probe in loaded.failed_probes(systems)? {

@@ -32,7 +32,6 @@ mod error;
 pub(crate) mod event;
 pub(crate) mod goals;
 pub(crate) mod launcher;
-pub(crate) mod legacy;
 pub(crate) mod lines;
 pub(crate) mod manifest;
 mod masks;
@@ -51,6 +50,7 @@ pub(crate) mod settings;
 mod settle;
 mod shard;
 mod shrinking;
+pub(crate) mod stored;
 mod test_facts;
 mod usage;
 

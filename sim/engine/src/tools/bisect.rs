@@ -18,7 +18,7 @@ use crate::{
     project, scenario,
 };
 use service::Service;
-use squall_report::{KnownFailures, Record};
+use squall_report::{KnownFailures, RunResult};
 use squall_scenario::Regression;
 use std::{
     ffi::OsString,
@@ -249,11 +249,10 @@ impl Tester<'_> {
                 return Ok(Tested::Unusable(EndProblem::NoBinary(self.binary.clone())));
             };
             let mut lines = output.stdout.split(|byte| *byte == b'\n');
-            let record = lines.find_map(|line| Record::from_line(line).ok());
+            let record = lines.find_map(|line| RunResult::from_line(line).ok());
             // A plan may expose a bug during startup, so early faults do not count against it.
-            let is_excused = record.is_some_and(|record| {
-                record.fingerprint.as_deref() == Some("unknown/early-faults")
-                    || self.known.covers(&record)
+let is_excused = record.is_some_and(|record| {
+record.fingerprint.as_deref() == Some("unknown/early-faults") || record.is_known(&self.known)
             });
             match output.status.code().unwrap_or(-1) {
                 0 => result = Tested::Passes,

@@ -13,7 +13,7 @@ use squall_engine::{
     NONDETERMINISM_CAUSES, Systems, regression,
     scenario::{self, LoadedScenario},
 };
-use squall_report::{CommandLine, RunResult, Sweep, SweepResults, TestResult};
+use squall_report::{CommandLine, Sweep, TestResult};
 use squall_scenario::Expect;
 use std::{ops::RangeInclusive, path::PathBuf};
 use worker::{Request, TestCall, WorkerError};
@@ -181,14 +181,13 @@ fn run_test(scenario: &Scenario, call: &TestCall, systems: &Systems) -> Result<(
         });
     }
     if let Some(settings) = &settings
-        && let Some(reason) = regression::ineffective_faults(&loaded.plan(0), settings, &records)
+        && let Some(reason) = regression::why_untested(&loaded.plan(0), settings, &records)
     {
         return Err(TestFailure::Untested(reason));
     }
     let expected = scenario::expectations(&loaded.scenario, &path, runs as u64);
     let mut sweep = Sweep::of(vec![expected], []);
-    for record in records {
-        let mut result = RunResult::from(record);
+    for mut result in records {
         squall_engine::sweep::note_claims(&mut result, &loaded.scenario);
         sweep.add_result(result);
     }

@@ -7,7 +7,7 @@
 
 use serde::{Deserialize, Serialize, de::DeserializeOwned};
 use squall_engine::{Error, Systems, artifacts, process, run, scenario};
-use squall_report::{Format, Record, TestResult};
+use squall_report::{Format, RunResult, TestResult};
 use squall_scenario::Plan;
 use std::{
     cell::Cell,
@@ -23,7 +23,7 @@ const WORKER_VARIABLE: &str = "SQUALL_TEST_WORKER";
 /// The file that gives a worker its [`Request`], and says which of the test's `Harness::test` calls
 /// made the request.
 const REQUEST_FILE: &str = "request.json";
-/// The file to which a worker writes its [`RunResult`] or an error message.
+/// The file to which a worker writes its [`FinishedRun`] or an error message.
 const RESULT_FILE: &str = "result.json";
 
 /// The work of one worker.
@@ -50,8 +50,8 @@ pub(super) struct Request {
 
 /// The result of a completed run.
 #[derive(Serialize, Deserialize)]
-pub(super) struct RunResult {
-    pub(super) record: Record,
+pub(super) struct FinishedRun {
+    pub(super) record: RunResult,
     pub(super) digest: String,
     /// The checkers' verdicts and the evidence for any violations, formatted for display.
     pub(super) text: String,
@@ -59,7 +59,7 @@ pub(super) struct RunResult {
     pub(super) report: String,
 }
 
-/// The reason why a worker returned no [`RunResult`].
+/// The reason why a worker returned no [`FinishedRun`].
 #[derive(Debug, thiserror::Error)]
 pub(super) enum WorkerError {
     #[error("cannot start a process for the run: {0}")]
@@ -116,7 +116,7 @@ impl TestCall {
 
     /// Executes `request` in a worker process. The worker's output becomes part of the test's
     /// captured output.
-    pub(super) fn run(&self, request: Request) -> Result<RunResult, WorkerError> {
+    pub(super) fn run(&self, request: Request) -> Result<FinishedRun, WorkerError> {
         self.perform(&Task::Run(request))
     }
 
@@ -196,7 +196,7 @@ impl TestCall {
     }
 }
 
-fn execute(request: &Request, systems: &Systems) -> Result<RunResult, Error> {
+fn execute(request: &Request, systems: &Systems) -> Result<FinishedRun, Error> {
     let plan = Plan::try_from(scenario::parse("plan", &request.plan, systems)?.scenario)
         .map_err(|reason| Error::harness(reason.to_string()))?;
     // Only a run that may be saved needs the output of its binaries.
@@ -225,7 +225,7 @@ fn execute(request: &Request, systems: &Systems) -> Result<RunResult, Error> {
             Err(error) => format!("not saved: {error}"),
         };
     }
-    Ok(RunResult {
+    Ok(FinishedRun {
         record,
         digest: checked.run.digest,
         text,

@@ -4,7 +4,7 @@ mod merge;
 
 use super::{BugKey, Cause, Extent, Place};
 use crate::{
-    Record, Sweep,
+    Sweep,
     cause::without_line,
     result::{RunFinding, RunResult},
     seed::Seed,
@@ -29,8 +29,6 @@ pub struct Bug<'s> {
     /// The run that represents the bug: a saved one, with the most fully tested cause, and then the
     /// cheapest.
     pub example: &'s RunResult,
-    /// The released form of `example`.
-    pub record: &'s Record,
     /// True if the saved run of `example` is filed under another violation, which commands then choose.
     pub is_secondary: bool,
     /// The runs whose cause was not tested, but that [may have](RunFinding::may_have) this bug. They
@@ -80,20 +78,18 @@ impl<'s> Bug<'s> {
             key,
             runs,
             example: &example.result,
-            record: &example.record,
             is_secondary: example.is_secondary,
             untested: None,
             merged: vec![],
         })
     }
 
-    /// Returns the bug of one run, whose released form is `record`.
-    pub(crate) fn single(example: &'s RunResult, record: &'s Record) -> Bug<'s> {
+    /// Returns the bug of one run.
+    pub(crate) fn single(example: &'s RunResult) -> Bug<'s> {
         Bug {
             key: example.bug(),
             runs: vec![example],
             example,
-            record,
             is_secondary: false,
             untested: None,
             merged: vec![],

@@ -4,7 +4,6 @@ use super::*;
 use crate::{
     Format, RunStatus, SelectedScenario, Sweep,
     result::{RunFinding, RunResult},
-    sweep::SweepResults,
 };
 use squall_history::{FileChange, LostOperation, NodeId, SimTime};
 

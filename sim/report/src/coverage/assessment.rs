@@ -193,13 +193,6 @@ impl Sweep {
         self.missed(GoalKind::Event, &[Standing::Gap, Standing::ByChance])
     }
 
-    /// Returns the events that a scenario lists under `sometimes` but that have not occurred yet,
-    /// as (scenario, event). Only scenarios with 1 to 19 valid, invalid or empty runs are included,
-    /// which is too few for [`Sweep::missing_events`] to report them.
-    pub fn pending_events(&self) -> Vec<(&str, &str)> {
-        self.missed(GoalKind::Event, &[Standing::Pending])
-    }
-
     /// Returns the faults that never fired in a scenario with at least 20 runs, as (scenario,
     /// fault). Canary scenarios are excluded.
     pub fn unfired_faults(&self) -> Vec<(&str, &str)> {

@@ -5,7 +5,6 @@ use crate::{
     Format, RunStatus, SelectedScenario, Sweep,
     bugs::{Cause, Extent, FileSite, Place, Signature},
     result::{RunFinding, RunResult},
-    sweep::SweepResults,
 };
 
 /// Returns a violation whose cause is the loss of `file`, or was not tested if that is empty.
@@ -128,7 +127,7 @@ impl Job {
     fn table(&self) -> Vec<String> {
         let (nights, marks) = self.0.sorted();
         let row = |it: &Finding<'_>| {
-            let bug = details_of(&self.0, it).bug.iter();
+            let bug = it.last.bug.iter();
             let file = bug
                 .flat_map(|it| &it.signature)
                 .flat_map(Signature::lost_sites)

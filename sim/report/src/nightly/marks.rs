@@ -1,22 +1,26 @@
 //! Derives known failures and their usual rates from a nightly history, and stores marks in it.
 
-use super::{FindingStatus, NightlyHistory, NightlyRun, details::as_cause, tracks::Occurrence};
+use super::{FindingStatus, NightlyHistory, NightlyRun, failure::as_cause, tracks::Occurrence};
 use crate::{
     KnownFailure, KnownFailures,
     bugs::{BugKey, Place},
     cause::{FAILED_CHECK, NOT_CAUGHT, covers},
     known::FailureRate,
-    renamed,
 };
 use serde::{Deserialize, Serialize};
 use squall_collections::Collect;
+use squall_judge::stored::read_fingerprints;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// The value of a `known` line. Scripts expect a `fingerprint` in each, but that is a condition only
 /// in a mark without `fingerprints` and `cause`.
 #[derive(Serialize, Deserialize)]
 pub(super) struct StoredMark {
-    #[serde(default, with = "renamed", skip_serializing_if = "Option::is_none")]
+    #[serde(
+        default,
+        deserialize_with = "read_fingerprints",
+        skip_serializing_if = "Option::is_none"
+    )]
     fingerprint: Option<String>,
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     fingerprints: Vec<String>,
@@ -99,10 +103,10 @@ pub struct Marking {
 /// Returns the occurrences that `entry` may cover. For a bug, they include the untested failures
 /// that look the same, so that a rate is never too low.
 fn candidates<'n>(entry: &KnownFailure, all: &[Occurrence<'n>]) -> Vec<Occurrence<'n>> {
-    let own = all.iter().filter(|it| it.details.bug == entry.bug);
+    let own = all.iter().filter(|it| it.found.bug == entry.bug);
     let fingerprints = own.map(|it| &it.found.fingerprint).collect_set();
     let fits = |it: &&Occurrence<'_>| {
-        let has_bug = match (&entry.bug, &it.details.bug) {
+        let has_bug = match (&entry.bug, &it.found.bug) {
             (None, _) => true,
             (Some(bug), Some(other)) => bug == other,
             (Some(_), None) => fingerprints.contains(&it.found.fingerprint),
@@ -198,7 +202,7 @@ impl NightlyHistory {
             .collect_set();
         let followers = own
             .iter()
-            .flat_map(|it| (it.details.consequences.iter()).map(|kind| (&it.found.scenario, kind)));
+            .flat_map(|it| (it.found.consequences.iter()).map(|kind| (&it.found.scenario, kind)));
         let mut entry = consequence_entry(cause, with.into_iter().collect(), followers)?;
         // Other seeds and scenarios show the same harm as a breach of another rule.
         let widened = entry.fingerprints.iter().map(|kind| {
@@ -226,14 +230,14 @@ impl NightlyHistory {
         let all = self.occurrences(&nights);
         let named = Vec::from_iter(all.iter().filter(|it| {
             (template.scenarios.is_empty() || template.scenarios.contains(&it.found.scenario))
-                && (it.details.ids.contains(name) || covers(name, &it.found.fingerprint))
+                && (it.found.ids.contains(name) || covers(name, &it.found.fingerprint))
         }));
         let newest = named.last()?;
         let last = newest.night;
         let latest = || named.iter().filter(|it| it.night == last);
         let mut entries = vec![];
         if is_wide || !latest().any(|it| it.is_tested()) {
-            let fingerprints = named.iter().map(|it| match it.details.ids.contains(name) {
+            let fingerprints = named.iter().map(|it| match it.found.ids.contains(name) {
                 true => it.found.fingerprint.clone(),
                 false => name.to_string(),
             });
@@ -247,7 +251,7 @@ impl NightlyHistory {
             open.retain(|it| it.status != FindingStatus::Resolved && it.known.is_none());
             let is_open =
                 |it: &&&Occurrence<'_>| open.iter().any(|open| std::ptr::eq(open.last, it.found));
-            let bug = |it: &&Occurrence<'_>| it.details.bug.clone();
+            let bug = |it: &&Occurrence<'_>| it.found.bug.clone();
             let mut bugs = named.iter().filter(is_open).filter_map(bug).collect_set();
             if bugs.is_empty() {
                 bugs.extend(latest().filter_map(bug));
@@ -258,7 +262,7 @@ impl NightlyHistory {
                 if bug.manifestation.starts_with(FAILED_CHECK) && entry.scenarios.is_empty() {
                     let own = named
                         .iter()
-                        .filter(|it| it.details.bug.as_ref() == Some(&bug));
+                        .filter(|it| it.found.bug.as_ref() == Some(&bug));
                     let scenarios = own.map(|it| it.found.scenario.clone()).collect_set();
                     entry.scenarios = scenarios.into_iter().collect();
                 }
@@ -277,7 +281,7 @@ impl NightlyHistory {
             })
             .max();
         Some(Marking {
-            fingerprint: match newest.details.ids.contains(name) {
+            fingerprint: match newest.found.ids.contains(name) {
                 true => newest.found.fingerprint.clone(),
                 false => name.to_string(),
             },
@@ -310,7 +314,7 @@ impl NightlyHistory {
         let all = self.occurrences(&nights);
         for (index, entry) in known.entries.iter().enumerate() {
             let covered = candidates(entry, &all);
-            let start = covered.iter().rfind(|it| !it.details.was_known);
+            let start = covered.iter().rfind(|it| !it.found.was_known);
             // The history cannot show which of its runs meet further conditions.
             let Some(start) = start.or(covered.first()).filter(|_| !entry.needs_details()) else {
                 continue;

@@ -1,6 +1,6 @@
 //! Combines the findings of one bug, from all scenarios, into one row with one status.
 
-use super::{FailureDetails, Finding, FindingStatus, NightlyHistory, NightlyRun, details_of};
+use super::{Finding, FindingStatus, NightlyFailure, NightlyHistory, NightlyRun};
 use crate::{
     bugs::BugKey,
     cause::{FAILED_CHECK, NOT_CAUGHT},
@@ -35,53 +35,46 @@ impl BugRow<'_> {
 type Subject<'n> = (Result<&'n BugKey, &'n str>, Option<&'n str>);
 
 /// Returns the bugs that were merged when they last occurred, each with the one that it is a part of.
-fn merged_bugs<'n>(
-    history: &'n NightlyHistory,
-    nights: &[NightlyRun],
-) -> BTreeMap<&'n BugKey, &'n BugKey> {
+fn merged_bugs(nights: &[NightlyRun]) -> BTreeMap<&BugKey, &BugKey> {
     let mut merged = BTreeMap::<&BugKey, &BugKey>::new();
     for night in nights {
-        let all = Vec::from_iter(night.found.iter().map(|it| history.details(night, it)));
-        let occurs = |bug: &BugKey| all.iter().any(|it| it.bug.as_ref() == Some(bug));
+        let all = &night.found;
+        let occurs = |bug: &BugKey| all.iter().any(|found| found.bug.as_ref() == Some(bug));
         // A sweep does not merge known failures, so those stay together while both occur.
         merged.retain(|part, whole| {
-            let mut own = all.iter().filter(|it| it.bug.as_ref() == Some(*part));
-            own.all(|it| it.was_known && occurs(whole))
+            let mut own = all.iter().filter(|found| found.bug.as_ref() == Some(*part));
+            own.all(|found| found.was_known && occurs(whole))
         });
         merged.extend(
-            all.into_iter()
-                .filter_map(|it| it.bug.as_ref().zip(it.merged_into.as_ref())),
+            all.iter()
+                .filter_map(|found| found.bug.as_ref().zip(found.merged_into.as_ref())),
         );
     }
     merged
 }
 
 /// Returns the subject of each of `findings`.
-fn subjects<'n>(
-    history: &'n NightlyHistory,
-    nights: &[NightlyRun],
-    findings: &[Finding<'n>],
-) -> Vec<Subject<'n>> {
-    let merged = merged_bugs(history, nights);
-    let bug_of = |details: &'n FailureDetails| {
-        let bug = [&details.bug, &details.merged_into, &details.follows]
+fn subjects<'n>(nights: &'n [NightlyRun], findings: &[Finding<'n>]) -> Vec<Subject<'n>> {
+    let merged = merged_bugs(nights);
+    let bug_of = |found: &'n NightlyFailure| {
+        let bug = [&found.bug, &found.merged_into, &found.follows]
             .into_iter()
             .flatten()
             .next()?;
         Some(merged.get(bug).copied().unwrap_or(bug))
     };
     let subject = |finding: &Finding<'n>| {
-        let (details, last) = (details_of(history, finding), finding.last);
+        let last = finding.last;
         // Untested runs count for a bug only if that changes neither its status nor its mark.
         let may_include = |other: &&Finding<'n>| {
-            !details.is_distinct
+            !last.is_distinct
                 && other.last.fingerprint == last.fingerprint
                 && other.known.is_some() == finding.known.is_some()
                 && (other.status.is_seen() || !finding.status.is_seen())
         };
         let alike = findings.iter().filter(may_include);
-        let alike = alike.filter_map(|it| Some((it.count, bug_of(details_of(history, it))?)));
-        let bug = bug_of(details).or_else(|| Some(alike.max()?.1));
+        let alike = alike.filter_map(|other| Some((other.count, bug_of(other.last)?)));
+        let bug = bug_of(last).or_else(|| Some(alike.max()?.1));
         // Each canary has its own bug, and each program of `squall test` a check with the same name.
         let is_local = last.fingerprint == NOT_CAUGHT || last.fingerprint.starts_with(FAILED_CHECK);
         (
@@ -93,25 +86,22 @@ fn subjects<'n>(
 }
 
 /// Returns the status of a bug with these findings. `earlier` are all findings before the last nightly run.
-fn status(
-    history: &NightlyHistory,
-    own: &[&Finding<'_>],
-    earlier: &[Finding<'_>],
-) -> FindingStatus {
+fn status(own: &[&Finding<'_>], earlier: &[Finding<'_>]) -> FindingStatus {
     use FindingStatus::{New, Ongoing, Quiet, Regressed, Resolved};
-    let has = |status| own.iter().any(|it| it.status == status);
-    let was_open = |it: &&Finding<'_>| {
-        let is_same =
-            |other: &&Finding<'_>| other.last == it.last && other.nights.1.at == it.nights.1.at;
-        it.status == Resolved
+    let has = |status| own.iter().any(|finding| finding.status == status);
+    let was_open = |finding: &&Finding<'_>| {
+        let is_same = |other: &&Finding<'_>| {
+            other.last == finding.last && other.nights.1.at == finding.nights.1.at
+        };
+        finding.status == Resolved
             && earlier
                 .iter()
                 .find(is_same)
-                .is_some_and(|it| it.status != Resolved)
+                .is_some_and(|before| before.status != Resolved)
     };
     let has_jumped =
-        |it: &&Finding<'_>| it.status == Regressed && details_of(history, it).jump.is_some();
-    if !own.iter().any(|it| it.status.is_seen()) {
+        |finding: &&Finding<'_>| finding.status == Regressed && finding.last.jump.is_some();
+    if !own.iter().any(|finding| finding.status.is_seen()) {
         if has(Quiet) { Quiet } else { Resolved }
     } else if own.iter().any(has_jumped) {
         Regressed
@@ -127,60 +117,58 @@ fn status(
 /// Returns a row for each bug among `findings`, the open and new ones first. `findings` must be derived
 /// from `nights`.
 pub fn bug_rows<'n>(
-    history: &'n NightlyHistory,
-    nights: &[NightlyRun],
+    history: &NightlyHistory,
+    nights: &'n [NightlyRun],
     findings: &[Finding<'n>],
 ) -> Vec<BugRow<'n>> {
     let earlier = history.findings(&nights[..nights.len().saturating_sub(1)], &[], 0);
     let mut by_subject = BTreeMap::<_, Vec<usize>>::new();
-    for (index, subject) in subjects(history, nights, findings).into_iter().enumerate() {
+    for (index, subject) in subjects(nights, findings).into_iter().enumerate() {
         by_subject.entry(subject).or_default().push(index);
     }
     let row = |((bug, _), mut members): (Subject<'n>, Vec<usize>)| {
         members.dyn_sort_by_key(|index| {
-            let (it, details) = (&findings[*index], details_of(history, &findings[*index]));
+            let finding = &findings[*index];
             (
                 (
-                    !it.status.is_seen(),
-                    it.status == FindingStatus::Resolved,
-                    it.known.is_some(),
+                    !finding.status.is_seen(),
+                    finding.status == FindingStatus::Resolved,
+                    finding.known.is_some(),
                 ),
                 (
-                    details.jump.is_none(),
-                    details.bug.as_ref() != bug.ok(),
-                    Reverse(it.nights.1.at),
+                    finding.last.jump.is_none(),
+                    finding.last.bug.as_ref() != bug.ok(),
+                    Reverse(finding.nights.1.at),
                 ),
                 (
-                    !details.is_example,
-                    it.last.kept.is_none(),
-                    details.reduced_run.is_none(),
+                    !finding.last.is_example,
+                    finding.last.kept.is_none(),
+                    finding.last.reduced_run.is_none(),
                 ),
                 // Earlier releases did not store those, and a longer explanation had more tests.
-                Reverse(details.explanation.len()),
+                Reverse(finding.last.explanation.len()),
             )
         });
-        let own = Vec::from_iter(members.iter().map(|it| &findings[*it]));
+        let own = Vec::from_iter(members.iter().map(|index| &findings[*index]));
         let mut finding = own[0].clone();
         // The runs of a consequence are those of its bug.
         let counted = own
             .iter()
             .enumerate()
-            .filter(|it| it.0 == 0 || details_of(history, it.1).follows.is_none());
-        finding.count = counted
-            .map(|it| it.1)
-            .fold(0, |sum, it| it.count.saturating_add(sum));
+            .filter(|(index, member)| *index == 0 || member.last.follows.is_none());
+        finding.count = counted.fold(0, |sum, (_, member)| member.count.saturating_add(sum));
         finding.nights.0 = own
             .iter()
-            .map(|it| it.nights.0)
-            .min_by_key(|it| it.at)
+            .map(|member| member.nights.0)
+            .min_by_key(|night| night.at)
             .unwrap_or(finding.nights.0);
         // A bug that is known in one scenario can still be new in another.
         let peers = own
             .iter()
-            .filter(|it| finding.known.is_some() || it.known.is_none());
-        finding.status = status(history, &Vec::from_iter(peers.copied()), &earlier);
+            .filter(|member| finding.known.is_some() || member.known.is_none());
+        finding.status = status(&Vec::from_iter(peers.copied()), &earlier);
         let mut scenarios = Vec::new();
-        for name in own.iter().map(|it| it.last.scenario.as_str()) {
+        for name in own.iter().map(|member| member.last.scenario.as_str()) {
             if !scenarios.contains(&name) {
                 scenarios.push(name);
             }
@@ -194,11 +182,11 @@ pub fn bug_rows<'n>(
     };
     let mut rows = Vec::from_iter(by_subject.into_iter().map(row));
     rows.dyn_sort_by_key(|row| {
-        let it = &row.finding;
+        let finding = &row.finding;
         (
-            it.known.is_some(),
-            it.status,
-            Reverse(it.count),
+            finding.known.is_some(),
+            finding.status,
+            Reverse(finding.count),
             row.members[0],
         )
     });

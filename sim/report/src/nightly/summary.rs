@@ -1,11 +1,11 @@
 //! Summarizes a sweep as a line of a nightly history.
 
 use super::{
-    FORMAT, FailureDetails, NightlyFailure, NightlyHistory, NightlyRun, ScenarioTotals,
-    StoredCommand, StoredIssue, issue_of,
+    FORMAT, NightlyFailure, NightlyHistory, NightlyRun, ScenarioTotals, StoredCommand, StoredIssue,
+    issue_of,
 };
 use crate::{
-    KnownFailure, Record, SelectedScenario, Sweep,
+    KnownFailure, SelectedScenario, Sweep,
     bugs::{Bug, BugKey, CauseLine},
     cause::{NO_PANIC, NOT_CAUGHT},
     diagnosis::Origin,
@@ -20,11 +20,8 @@ use std::collections::{BTreeMap, BTreeSet};
 
 /// The runs of one scenario with one tested bug, or the untested ones with one fingerprint.
 struct Group<'s> {
-    example: &'s Record,
-    fingerprint: &'s str,
-    why: &'s str,
-    count: u64,
-    details: FailureDetails,
+    example: &'s RunResult,
+    found: NightlyFailure,
     /// The entry that covers all of the runs.
     entry: Option<&'s KnownFailure>,
 }
@@ -57,20 +54,23 @@ impl<'s> Groups<'s> {
                 .get(MASKED)
                 .map(|it| CauseLine::new("note", it));
             let lines = lines.chain(hidden);
-            let details = FailureDetails {
+            let found = NightlyFailure {
+                scenario: run.result.scenario.clone(),
+                fingerprint: fingerprint.to_string(),
+                seed: run.result.seed.clone(),
+                why: why.to_string(),
+                kept: run.result.kept.clone(),
+                issue: entry.map(|entry| issue_of(fingerprint, entry)),
                 ids: bug.iter().map(BugKey::id).collect(),
                 needs: (tested.and_then(|it| it.cause.as_ref()))
                     .map_or_else(BTreeSet::new, |it| it.signature.needs.clone()),
                 explanation: lines.map(|line| line.to_string()).collect(),
                 bug,
-                ..FailureDetails::default()
+                ..NightlyFailure::default()
             };
             Group {
-                example: &run.record,
-                fingerprint,
-                why,
-                count: 0,
-                details,
+                example: &run.result,
+                found,
                 entry,
             }
         })
@@ -113,23 +113,23 @@ impl<'s> Groups<'s> {
                 bug.signature.is_none() && parts().any(is_alike) && bugs.iter().any(has_run);
             let (id, tested) = (bug.id(), Some(bug).filter(|it| it.signature.is_some()));
             let group = self.slot(run, (result.group(), result.main_reason()), tested, None);
-            if group.count == 0 {
-                group.details.is_example = bugs.iter().any(|bug| is_example(bug, result));
-                note_reduced_run(sweep, run, &mut group.details);
+            if group.found.count == 0 {
+                group.found.is_example = bugs.iter().any(|bug| is_example(bug, result));
+                note_reduced_run(sweep, run, &mut group.found);
             }
-            group.details.is_distinct |= is_distinct;
+            group.found.is_distinct |= is_distinct;
             if let Some(whole) = whole {
-                group.details.ids.insert(whole.key.id());
-                group.details.merged_into = Some(whole.key.clone());
+                group.found.ids.insert(whole.key.id());
+                group.found.merged_into = Some(whole.key.clone());
             }
-            group.count += 1;
-            group.details.masked += u64::from(result.is_masked());
-            group.details.ids.insert(id);
+            group.found.count += 1;
+            group.found.masked += u64::from(result.is_masked());
+            group.found.ids.insert(id);
             let former = result.findings.first().and_then(RunFinding::former_bug);
-            group.details.ids.extend(former.as_ref().map(BugKey::id));
-            if group.details.bug.is_some() {
+            group.found.ids.extend(former.as_ref().map(BugKey::id));
+            if group.found.bug.is_some() {
                 let rest = consequences(result, unexplained(result));
-                group.details.consequences.extend(rest);
+                group.found.consequences.extend(rest);
             }
         }
     }
@@ -146,18 +146,18 @@ impl<'s> Groups<'s> {
                 Some(entry),
             );
             if group.entry.is_some() {
-                group.count += runs.count();
+                group.found.count += runs.count();
                 let masked = &sweep.tally(&run.result.scenario).masked;
-                group.details.masked += runs.seeds.intersection(masked).count() as u64;
+                group.found.masked += runs.seeds.intersection(masked).count() as u64;
                 if !entry.with.is_empty() && runs.filed.is_empty() {
-                    group.details.follows =
+                    group.found.follows =
                         Some(run.result.bug()).filter(|it| it.signature.is_some());
                 }
             }
             let jump =
                 (jumps.iter()).find(|it| it.entry == *index && it.scenario == run.result.scenario);
             if let Some(jump) = jump.filter(|_| !runs.filed.is_empty()) {
-                group.details.jump = Some(jump.message.clone());
+                group.found.jump = Some(jump.message.clone());
             }
         }
         // A known failure that occurs only with new ones has not been resolved.
@@ -181,28 +181,28 @@ impl<'s> Groups<'s> {
                     entry.bug.clone(),
                     Some(entry),
                 );
-                group.count += u64::from(group.entry.is_some());
-                group.details.masked += u64::from(group.entry.is_some() && run.result.is_masked());
+                group.found.count += u64::from(group.entry.is_some());
+                group.found.masked += u64::from(group.entry.is_some() && run.result.is_masked());
             }
         }
     }
 }
 
 /// Adds the reduced run that a report shows for `run`, if it has one.
-fn note_reduced_run(sweep: &Sweep, run: &FullRun, details: &mut FailureDetails) {
-    let mut bug = Bug::single(&run.result, &run.record);
-    (bug.is_secondary, details.is_secondary) = (run.is_secondary, run.is_secondary);
+fn note_reduced_run(sweep: &Sweep, run: &FullRun, found: &mut NightlyFailure) {
+    let mut bug = Bug::single(&run.result);
+    bug.is_secondary = run.is_secondary;
+    found.is_secondary = run.is_secondary;
     let diagnosis = sweep.diagnosis(&bug);
     let below = |(shown, kept): (&String, &String)| {
         Some(shown.strip_prefix(kept)?.strip_prefix('/')?.to_string())
     };
-    details.reduced_run = diagnosis
+    found.reduced_run = diagnosis
         .shown
         .as_ref()
         .zip(run.result.kept.as_ref())
         .and_then(below);
-    details.reduced_why =
-        (diagnosis.origin != Origin::Example).then(|| diagnosis.reason.to_string());
+    found.reduced_why = (diagnosis.origin != Origin::Example).then(|| diagnosis.reason.to_string());
 }
 
 /// Returns one violation of each checker: the one under which the run is filed, or else the first.
@@ -252,24 +252,32 @@ impl NightlyRun {
             };
             (s.scenario.clone(), totals)
         };
-        let found = Groups::of(sweep).into_iter().map(|group| NightlyFailure {
-            scenario: group.example.scenario.clone(),
-            file: file(&group.example.scenario),
-            fingerprint: group.fingerprint.to_string(),
-            count: group.count,
-            seed: group.example.seed.clone(),
-            why: group.why.to_string(),
-            kept: group.example.kept.clone(),
+        let found = Groups::of(sweep).into_iter().map(|group| {
+            let example = group.example;
+            let is_masked = sweep.tally(&example.scenario).is_masked(&example.seed);
+            let replay = || sweep.replay_command(example).filter(|_| is_masked);
+            NightlyFailure {
+                file: file(&example.scenario),
+                command: sweep.rerun_command(example).or_else(replay),
+                ..group.found
+            }
         });
-        let missed = sweep.missed_canaries().into_iter().map(|s| NightlyFailure {
-            scenario: s.scenario.clone(),
-            file: file(&s.scenario),
-            fingerprint: NOT_CAUGHT.to_string(),
-            count: 1,
-            seed: sweep.context.first_seed.to_string(),
-            why: format!("the planted bug was not found in {} seeds", s.seeds),
-            kept: None,
-        });
+        let missed = sweep
+            .missed_canaries()
+            .into_iter()
+            .map(|canary| NightlyFailure {
+                scenario: canary.scenario.clone(),
+                file: file(&canary.scenario),
+                fingerprint: NOT_CAUGHT.to_string(),
+                count: 1,
+                seed: sweep.context.first_seed.to_string(),
+                why: format!("the planted bug was not found in {} seeds", canary.seeds),
+                command: sweep.canary_command(canary),
+                issue: sweep
+                    .known_miss(canary)
+                    .map(|entry| issue_of(NOT_CAUGHT, entry)),
+                ..NightlyFailure::default()
+            });
         NightlyRun {
             format: FORMAT,
             at,
@@ -284,66 +292,28 @@ impl NightlyRun {
 }
 
 impl NightlyHistory {
-    /// Serializes `night` as one line of JSON, without a trailing newline. The line includes the
-    /// cause of each failure and the command that reproduces it, which are derived from `sweep`.
+    /// Serializes `night`, which summarizes `sweep`, as one line of JSON without a trailing newline.
     pub fn line(night: &NightlyRun, sweep: &Sweep) -> String {
-        let (groups, mut line) = (Groups::of(sweep), json!({ "night": night }));
-        let (mut commands, mut issues) = (vec![], vec![]);
+        let mut line = json!({ "night": night });
+        let mut commands = vec![];
+        let mut issues = vec![];
         for (index, found) in night.found.iter().enumerate() {
-            let NightlyFailure {
-                scenario,
-                fingerprint,
-                seed,
-                ..
-            } = found;
-            let group = groups.iter().find(|it| {
-                (&it.example.scenario, &it.example.seed) == (scenario, seed)
-                    && it.fingerprint == fingerprint
-            });
             let stored = &mut line["night"]["found"][index];
-            stored["standard_fingerprint"] = fingerprint.as_str().into();
-            let details = json!(group.map(|it| &it.details));
-            for (key, value) in details.as_object().into_iter().flatten() {
-                stored[key] = value.clone();
+            stored["standard_fingerprint"] = found.fingerprint.as_str().into();
+            let has_place = found.bug.as_ref().is_some_and(|bug| !bug.is_former());
+            if has_place && !found.needs.is_empty() {
+                stored["cause"]["needs"] = json!(found.needs);
             }
-            if let Some(group) = group.filter(|it| {
-                it.details.bug.as_ref().is_some_and(|it| !it.is_former())
-                    && !it.details.needs.is_empty()
-            }) {
-                stored["cause"]["needs"] = json!(group.details.needs);
-            }
-            let canary = sweep.selected.iter().find(|it| it.scenario == *scenario);
-            let (arguments, entry) = match group {
-                Some(group) => {
-                    let replay = || {
-                        sweep
-                            .replay_command(group.example)
-                            .filter(|_| sweep.tally(scenario).is_masked(seed))
-                    };
-                    (
-                        sweep.rerun_command(group.example).or_else(replay),
-                        group.entry,
-                    )
-                }
-                None => (
-                    canary.and_then(|it| sweep.canary_command(it)),
-                    sweep.known.covering_all(scenario, fingerprint),
-                ),
-            };
-            // Only tested bugs can share a fingerprint with another element.
-            let seed = group
-                .and_then(|it| it.details.bug.as_ref())
-                .map(|_| seed.clone());
-            commands.extend(arguments.map(|arguments| StoredCommand {
-                scenario: scenario.clone(),
-                fingerprint: fingerprint.clone(),
-                seed: seed.clone(),
+            commands.extend(found.command.clone().map(|arguments| StoredCommand {
+                scenario: found.scenario.clone(),
+                fingerprint: found.fingerprint.clone(),
+                seed: found.distinguishing_seed(),
                 arguments,
             }));
-            issues.extend(entry.map(|entry| StoredIssue {
-                scenario: scenario.clone(),
-                seed,
-                issue: issue_of(found, entry),
+            issues.extend(found.issue.clone().map(|issue| StoredIssue {
+                scenario: found.scenario.clone(),
+                seed: found.distinguishing_seed(),
+                issue,
             }));
         }
         line["night"]["commands"] = json!(commands);

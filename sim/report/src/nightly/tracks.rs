@@ -4,10 +4,7 @@
 //! fingerprint. The first bug that is found with that fingerprint continues its history. A bug of
 //! release 75e0ba9b, which has no place, is continued in the same way.
 
-use super::{
-    FailureDetails, Finding, FindingStatus, KnownIssue, NightlyFailure, NightlyHistory, NightlyRun,
-    key,
-};
+use super::{Finding, FindingStatus, KnownIssue, NightlyFailure, NightlyHistory, NightlyRun, key};
 use crate::{
     bugs::{BugKey, Place, Signature},
     cause::{NOT_CAUGHT, covers},
@@ -17,7 +14,6 @@ use squall_collections::{Collect, DynSort};
 use std::{
     cmp::Reverse,
     collections::{BTreeMap, BTreeSet},
-    sync::LazyLock,
 };
 
 /// One failure of one nightly run.
@@ -26,23 +22,22 @@ pub(super) struct Occurrence<'n> {
     /// The index of the nightly run.
     pub(super) night: usize,
     pub(super) found: &'n NightlyFailure,
-    pub(super) details: &'n FailureDetails,
 }
 
 impl Occurrence<'_> {
     /// Returns the number of failed runs, without the reruns in which a bug was masked.
     pub(super) fn failed_seeds(&self) -> u64 {
-        self.found.count.saturating_sub(self.details.masked)
+        self.found.count.saturating_sub(self.found.masked)
     }
 
     pub(super) fn is_tested(&self) -> bool {
-        self.details.bug.is_some()
+        self.found.bug.is_some()
     }
 
     /// Returns whether this bug has a place, and succeeds the bug of `earlier`, which has none. `all`
     /// are the tested occurrences in their scenario.
     fn continues(&self, earlier: &Occurrence<'_>, all: &[Occurrence<'_>]) -> bool {
-        let (Some(own), Some(former)) = (&self.details.bug, &earlier.details.bug) else {
+        let (Some(own), Some(former)) = (&self.found.bug, &earlier.found.bug) else {
             return false;
         };
         let sites = |bug: &BugKey| bug.signature.as_ref().map(Signature::lost_sites);
@@ -53,10 +48,10 @@ impl Occurrence<'_> {
             && places.all(|it| !it.is_testable() || matches!(it, Place::Lost(_) | Place::Test(_)));
         let has_gained_place = former.is_former()
             && !own.is_former()
-            && (is_alike || self.details.ids.contains(&former.id()));
+            && (is_alike || self.found.ids.contains(&former.id()));
         (has_gained_place || own.widened().as_ref() == Some(former))
             // While a known failure has the former bug, sweeps still report it.
-            && all.iter().all(|it| it.night < self.night || it.details.bug != earlier.details.bug)
+            && all.iter().all(|it| it.night < self.night || it.found.bug != earlier.found.bug)
     }
 }
 
@@ -79,10 +74,10 @@ impl<'n> Track<'n> {
         let alike = (all.iter())
             .filter(|it| it.is_tested() != is_tested && it.found.fingerprint == fingerprint);
         // The history does not show whether the runs of a bug with a cure were repeated.
-        let was_hidden = own.iter().any(|it| it.details.masked > 0);
+        let was_hidden = own.iter().any(|it| it.found.masked > 0);
         let may_hide = |it: &&Occurrence<'n>| {
-            let mut signatures = it.details.bug.iter().flat_map(|it| &it.signature);
-            it.details.follows.is_none()
+            let mut signatures = it.found.bug.iter().flat_map(|it| &it.signature);
+            it.found.follows.is_none()
                 && (was_hidden || signatures.any(|it| !it.lost_sites().is_empty()))
         };
         let mut hidden = BTreeMap::<usize, u64>::new();
@@ -106,7 +101,7 @@ impl<'n> Track<'n> {
         let (mut bugs, mut tracks) = (BTreeMap::<_, Vec<_>>::new(), vec![]);
         for it in &tested {
             let heir = tested.iter().find(|other| other.continues(it, &tested));
-            bugs.entry(&heir.unwrap_or(it).details.bug)
+            bugs.entry(&heir.unwrap_or(it).found.bug)
                 .or_default()
                 .push(*it);
         }
@@ -121,7 +116,7 @@ impl<'n> Track<'n> {
                 .min_by_key(|it| (it.night, Reverse(it.found.count)));
             if let Some(heir) = heir {
                 let inherited = exact().filter(|it| it.night < heir.night);
-                bugs.entry(&heir.details.bug).or_default().extend(inherited);
+                bugs.entry(&heir.found.bug).or_default().extend(inherited);
             }
             // A fingerprint is also superseded by a longer one, unless the latest nightly run has it.
             let has_longer =
@@ -233,15 +228,15 @@ impl<'n> Track<'n> {
         nights: &[NightlyRun],
         now: u64,
     ) {
-        let issue = |it: &Occurrence<'n>| it.details.issue.as_ref().filter(|it| it.until >= now);
+        let issue = |it: &Occurrence<'n>| it.found.issue.as_ref().filter(|it| it.until >= now);
         let (last, earlier) = (
             &self.own[self.own.len() - 1],
             &self.own[..self.own.len() - 1],
         );
         finding.known = issue(last).or(finding.known);
-        if finding.status.is_seen() && last.details.jump.is_some() {
+        if finding.status.is_seen() && last.found.jump.is_some() {
             finding.known = None;
-            if earlier.last().is_some_and(|it| it.details.jump.is_none()) {
+            if earlier.last().is_some_and(|it| it.found.jump.is_none()) {
                 finding.status = FindingStatus::Regressed;
             }
         } else if finding.status.is_seen()
@@ -272,18 +267,17 @@ impl<'n> Track<'n> {
 
 impl NightlyHistory {
     /// Returns the failures of `nights`, in order.
-    pub(super) fn occurrences<'n>(&'n self, nights: &'n [NightlyRun]) -> Vec<Occurrence<'n>> {
+    pub(super) fn occurrences<'n>(&self, nights: &'n [NightlyRun]) -> Vec<Occurrence<'n>> {
         let of_night = |(index, night): (usize, &'n NightlyRun)| {
             night.found.iter().map(move |found| Occurrence {
                 night: index,
                 found,
-                details: self.details(night, found),
             })
         };
         nights.iter().enumerate().flat_map(of_night).collect()
     }
 
-    fn tracks<'n>(&'n self, nights: &'n [NightlyRun]) -> Vec<Track<'n>> {
+    fn tracks<'n>(&self, nights: &'n [NightlyRun]) -> Vec<Track<'n>> {
         let mut all = self.occurrences(nights);
         all.dyn_sort_by_key(|it| &it.found.scenario);
         let scenarios = all.chunk_by(|a, b| a.found.scenario == b.found.scenario);
@@ -293,7 +287,7 @@ impl NightlyHistory {
 
     /// Like [`NightlyHistory::findings`], with the track of each.
     pub(crate) fn tracked_findings<'n>(
-        &'n self,
+        &self,
         nights: &'n [NightlyRun],
         marks: &'n [KnownIssue],
         now: u64,
@@ -308,11 +302,12 @@ impl NightlyHistory {
         all
     }
 
-    /// Like [`findings`], but each tested bug is a finding, and a finding is also known if a list of
-    /// known failures covered its latest runs at their usual rate. `nights` and `marks` are the result
-    /// of [`NightlyHistory::sorted`].
+    /// Returns every finding with its current status, new and regressed ones first, and known ones
+    /// last. A finding is also known if a list of known failures covered its latest runs at their usual
+    /// rate. `nights` and `marks` are the result of [`NightlyHistory::sorted`]. `now` is in
+    /// milliseconds since the Unix epoch.
     pub fn findings<'n>(
-        &'n self,
+        &self,
         nights: &'n [NightlyRun],
         marks: &'n [KnownIssue],
         now: u64,
@@ -320,18 +315,4 @@ impl NightlyHistory {
         let all = self.tracked_findings(nights, marks, now).into_iter();
         all.map(|(finding, _)| finding).collect()
     }
-}
-
-/// Returns every finding with its current status, new and regressed ones first.
-///
-/// `nights` must be in chronological order. `now` is in milliseconds since the Unix epoch.
-pub fn findings<'n>(
-    nights: &'n [NightlyRun],
-    known: &'n [KnownIssue],
-    now: u64,
-) -> Vec<Finding<'n>> {
-    static EMPTY: LazyLock<NightlyHistory> = LazyLock::new(NightlyHistory::default);
-    let mut all = EMPTY.findings(nights, known, now);
-    all.dyn_sort_by_key(|it| (it.status, Reverse(it.count)));
-    all
 }

@@ -48,9 +48,9 @@ fn property(text: &str) -> String {
 /// and its systems, known failures, remarks and reach become notices.
 fn sweep(sweep: &Sweep) -> String {
     let failures = sweep.bugs().into_iter().map(|bug| {
-        let (r, diagnosis) = (bug.record, sweep.diagnosis(&bug));
+        let (r, diagnosis) = (bug.example, sweep.diagnosis(&bug));
         let line = |name: &str, text: &str| format!("{name}: {}", one_line(text, REASON_MAX));
-        let reasons = sweep.reasons_of(r).map(|(name, why)| line(name, why));
+        let reasons = r.reasons_by_row().map(|(name, why)| line(name, &why));
         let cause = diagnosis.lines.iter();
         let lines: Vec<String> = reasons
             .chain([line("bug", &bug.key.id())])

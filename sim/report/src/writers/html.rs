@@ -11,7 +11,6 @@ mod orders;
 mod run;
 mod sweep;
 
-pub use nightly::nightly_page;
 pub use run::run_page;
 pub(super) use run::run_page_detailed;
 

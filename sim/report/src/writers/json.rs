@@ -2,24 +2,23 @@
 
 use super::{CheckWriter, Format, RunsWriter};
 use crate::{
-    BinaryDetails, CheckedBy, ModelCheck, Record, RunReport, SelectedScenario, Sweep,
+    BinaryDetails, CheckedBy, ModelCheck, RunReport, SelectedScenario, Sweep,
     bugs::Bug,
     check::DetailedCheck,
     coverage::GoalKind,
     lost_operations::LostOperations,
     result::RunResult,
-    sweep::SweepResults,
     symptoms::{Symptoms, symptom_counts},
     tally::Frequency,
 };
 use serde_json::{Map, Value, json};
 use squall_collections::Collect;
 use squall_history::Entry;
-use squall_judge::{Verdict, former_fingerprint, former_kind};
+use squall_judge::Verdict;
 use squall_linear::{
     Anomaly, CallId, Counterexample, HistoryVerdict, PartialLinearization, Remark,
 };
-use std::{borrow::Cow, collections::BTreeMap, time::Duration};
+use std::{collections::BTreeMap, time::Duration};
 
 pub(super) const FORMAT: Format = Format {
     run: Some(|report, history| run(report, history, &BinaryDetails::default(), None)),
@@ -37,7 +36,7 @@ pub(super) const FORMAT: Format = Format {
 ///
 /// * Every object has `verdict`.
 /// * An unknown verdict adds `why`.
-/// * A violation adds `kind`, `standard_kind`, `summary`, `details`, `at_ns` (virtual nanoseconds)
+/// * A violation adds `kind`, `summary`, `details`, `at_ns` (virtual nanoseconds)
 ///   and `ops` (the ids of the witness's operations).
 /// * A wrong result may add `symptom`, with its `kind`, `summary` and `ops`.
 /// * A linearizability violation may add `surviving`. Each element has an `order` that explains
@@ -48,8 +47,7 @@ pub(super) fn verdict_json(checker: &str, verdict: &Verdict, symptoms: &Symptoms
         Verdict::Valid => {}
         Verdict::Unknown(why) => object["why"] = why.as_str().into(),
         Verdict::Invalid(witness) => {
-            object["kind"] = former_kind(checker, witness.kind).into();
-            object["standard_kind"] = witness.kind.into();
+            object["kind"] = witness.kind.into();
             object["summary"] = witness.summary.as_str().into();
             object["details"] = witness.details.clone().into();
             object["at_ns"] = witness.at.0.into();
@@ -93,7 +91,7 @@ pub(super) fn run(
     format!("{object}\n")
 }
 
-fn line(record: &Record) -> String {
+fn line(record: &RunResult) -> String {
     format!("{}\n", record.to_line())
 }
 
@@ -151,7 +149,6 @@ fn bug(sweep: &Sweep, bug: &Bug<'_>) -> Value {
     let diagnosis = sweep.diagnosis(bug);
     let mut all = json!({
         "id": bug.key.id(),
-        "former_id": bug.finding().and_then(|it| Some(it.former_bug()?.id())),
         "count": bug.count(),
         "tested": bug.is_tested() && bug.cause().is_some(),
         "reason": diagnosis.reason,
@@ -170,15 +167,6 @@ fn bug(sweep: &Sweep, bug: &Bug<'_>) -> Value {
     all
 }
 
-/// The deprecated keys of a sweep that are copies of a current key.
-const SWEEP_ALIASES: [(&str, &str); 5] = [
-    ("mute_canaries", "missed_canaries"),
-    ("vacuous", "missing_events"),
-    ("unjudged", "idle_checkers"),
-    ("unanswered", "operations_without_success"),
-    ("unfired", "unfired_faults"),
-];
-
 fn sweep(sweep: &Sweep) -> String {
     let scenarios = sweep
         .selected
@@ -186,7 +174,7 @@ fn sweep(sweep: &Sweep) -> String {
         .map(|selected| scenario(sweep, selected));
     let groups = sweep.groups().into_iter().map(|group| {
         let mut all = json!({
-            "fingerprint": former_fingerprint(&group.fingerprint),
+            "fingerprint": group.fingerprint,
             "standard_fingerprint": group.fingerprint,
             "count": group.count,
             "scenario": group.cheapest.scenario,
@@ -198,20 +186,16 @@ fn sweep(sweep: &Sweep) -> String {
             &mut all,
             results.filter(|it| it.group() == group.fingerprint),
         );
-        let (record, diagnose) = (group.cheapest, |bug| sweep.diagnosis(&bug).stacks);
-        let example = sweep.failed_result(&record.scenario, &record.seed);
-        let stacks = example.map_or(vec![], |it| diagnose(Bug::single(it, record)));
+        let stacks = sweep.diagnosis(&Bug::single(group.cheapest)).stacks;
         if !stacks.is_empty() {
             all["stacks"] = json!(stacks);
         }
         all
     });
-    let violations = |name: fn(&str) -> Cow<'_, str>| {
-        Value::from_iter(sweep.violation_counts().into_iter().map(|count| {
-            let after = count.after.map(|(kind, runs)| (name(kind), runs));
-            json!({ "kind": name(count.kind), "runs": count.runs, "after": after })
-        }))
-    };
+    let violations = sweep
+        .violation_counts()
+        .into_iter()
+        .map(|count| json!({ "kind": count.kind, "runs": count.runs, "after": count.after }));
     let missing_events = sweep
         .missing_events()
         .into_iter()
@@ -220,9 +204,10 @@ fn sweep(sweep: &Sweep) -> String {
         .checkers_without_verdict()
         .into_iter()
         .map(|(name, checker, runs)| json!({ "scenario": name, "checker": checker, "runs": runs }));
-    let failing_verbs = sweep.verbs_without_success().into_iter().map(
-        |(name, verb, n)| json!({ "scenario": name, "verb": verb, "attempts": n, "asked": n }),
-    );
+    let failing_verbs = sweep
+        .verbs_without_success()
+        .into_iter()
+        .map(|(name, verb, n)| json!({ "scenario": name, "verb": verb, "attempts": n }));
     let unfired_faults = sweep
         .unfired_faults()
         .into_iter()
@@ -255,12 +240,8 @@ fn sweep(sweep: &Sweep) -> String {
             "scenario": group.sample.example.result.scenario,
             "seed": group.sample.example.result.seed,
             "reason": group.sample.summary,
-            "commands": strings(&sweep.commands(&group.sample.example.record)),
+            "commands": strings(&sweep.commands(&group.sample.example.result)),
         })
-    });
-    let checkers = sweep.verdict_counts().into_iter().map(|(name, runs)| {
-        let runs = json!({ "valid": runs.held, "invalid": runs.broken, "unknown": runs.undecided });
-        (name, runs)
     });
     let mut all = json!({
         "format": 1,
@@ -271,12 +252,10 @@ fn sweep(sweep: &Sweep) -> String {
         "cut_short": sweep.cut_short,
         "scenarios": Value::from_iter(scenarios),
         "fingerprints": Value::from_iter(groups),
-        "violations": violations(|kind| kind.into()),
-        "broken": violations(former_fingerprint),
+        "violations": Value::from_iter(violations),
         "missed_canaries": Vec::from_iter(sweep.missed_canaries().iter().map(|s| &s.scenario)),
         "missing_events": Value::from_iter(missing_events),
-        "checkers": Value::from_iter(checkers),
-        "promises": sweep.verdict_counts(),
+        "checkers": sweep.verdict_counts(),
         "idle_checkers": Value::from_iter(idle_checkers),
         "operations_without_success": Value::from_iter(failing_verbs),
         "unfired_faults": Value::from_iter(unfired_faults),
@@ -297,9 +276,6 @@ fn sweep(sweep: &Sweep) -> String {
     all["claims"] = sweep.claims_json();
     if let Some(assertions) = sweep.assertions_json() {
         all["assertions"] = assertions;
-    }
-    for (deprecated, current) in SWEEP_ALIASES {
-        all[deprecated] = all[current].clone();
     }
     format!("{all}\n")
 }
@@ -336,12 +312,6 @@ fn check(check: &DetailedCheck<'_>) -> String {
                 .iter()
                 .map(|(name, v)| ((*name).to_string(), verdict_json(name, v, check.symptoms)))
                 .collect();
-            // `at`, in seconds, is the deprecated predecessor of `at_ns`.
-            for (name, verdict) in *verdicts {
-                if let Verdict::Invalid(witness) = verdict {
-                    object["checkers"][*name]["at"] = witness.at.as_secs_f64().into();
-                }
-            }
             object["cpu_ms"] = ms(*cpu).into();
             if let Some(why) = stopped {
                 object["why"] = (*why).into();
@@ -392,7 +362,6 @@ fn counterexample(why: &Counterexample) -> Value {
         "minimal": ids(&why.minimal),
         "one_minimal": why.one_minimal,
         "relaxed_calls": why.relaxed,
-        "whatever_became_of": why.relaxed,
         "looked_at": strings(&why.looked_at),
         "surviving": why.surviving.iter().map(surviving).collect::<Vec<_>>(),
         "about": strings(&why.about),

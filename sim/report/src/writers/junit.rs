@@ -5,17 +5,16 @@ pub(super) mod suites;
 
 use super::{CheckWriter, Format, RunsWriter};
 use crate::{
-    CommandLine, Problem, Record, RunStatus, Sweep, TestResult,
+    CommandLine, Problem, RunStatus, Sweep, TestResult,
     bugs::{Bug, BugKey, CauseLine},
     check::DetailedCheck,
     coverage::assessment::Shortfall,
     plain::{count, one_line, xml},
-    result::RunResult,
-    result::claims::LATENESS,
+    result::{RunResult, claims::LATENESS},
 };
 use quick_junit::{NonSuccessKind, Report, TestCase, TestCaseStatus, TestSuite};
 use squall_collections::Collect;
-use squall_judge::{VerdictKind, former_fingerprint};
+use squall_judge::VerdictKind;
 use std::{collections::BTreeMap, time::Duration};
 
 pub(super) const FORMAT: Format = Format {
@@ -79,7 +78,7 @@ fn describe_bug(sweep: &Sweep, bug: &Bug<'_>) -> String {
         sweep.diagnosis(bug),
     );
     let mut text = reason("bug", &format!("{id}: {runs}, {}", bug.title()));
-    let example = format!("{} seed {}", bug.record.scenario, bug.record.seed);
+    let example = format!("{} seed {}", bug.example.scenario, bug.example.seed);
     let symptom = one_line(diagnosis.reason, 1_000);
     text += &reason("example", &format!("{example}: {symptom}"));
     text.extend((diagnosis.lines.iter()).map(|it| reason(it.label, &it.joined())));
@@ -88,36 +87,25 @@ fn describe_bug(sweep: &Sweep, bug: &Bug<'_>) -> String {
 }
 
 /// Returns the case of a failed run. `bugs` has the description of each bug.
-fn failure_case(
-    sweep: &Sweep,
-    (record, result): (&Record, &RunResult),
-    bugs: &BTreeMap<&BugKey, String>,
-) -> TestCase {
-    let kind = if record.verdict == RunStatus::Invalid {
+fn failure_case(sweep: &Sweep, result: &RunResult, bugs: &BTreeMap<&BugKey, String>) -> TestCase {
+    let kind = if result.verdict == RunStatus::Invalid {
         NonSuccessKind::Failure
     } else {
         NonSuccessKind::Error
     };
-    let fingerprint = record
-        .fingerprint
-        .as_deref()
-        .unwrap_or(record.verdict.as_str());
-    let why = String::from_iter(
-        sweep
-            .reasons_of(record)
-            .map(|(name, why)| reason(name, why)),
-    );
+    let fingerprint = result.group();
+    let why = String::from_iter(result.reasons_by_row().map(|(row, why)| reason(row, &why)));
     let commands: Vec<String> = sweep
-        .commands(record)
+        .commands(result)
         .iter()
         .map(ToString::to_string)
         .collect();
-    let mut status = failed(kind, &former_fingerprint(fingerprint), fingerprint);
+    let mut status = failed(kind, fingerprint, fingerprint);
     let key = result.bug();
     let untested = || reason("cause", &CauseLine::not_tested().text);
     let bug = bugs.get(&key).cloned().unwrap_or_else(untested);
     status.set_description(cut(&why) + &cut(&bug));
-    let mut case = case(&record.scenario, format!("seed {}", record.seed), status);
+    let mut case = case(&result.scenario, format!("seed {}", result.seed), status);
     let symptom = result.findings.first().and_then(|it| it.symptom.as_ref());
     let mut message = fingerprint.to_string();
     message.extend(symptom.map(|it| format!(": {}", it.kind.label())));
@@ -154,7 +142,7 @@ fn known_cases(sweep: &Sweep, scenario: &str) -> Vec<TestCase> {
                 one_line(&format!("known {fingerprint} {link}"), 300),
                 status,
             );
-            if let Some(command) = sweep.commands(&runs.example.record).first() {
+            if let Some(command) = sweep.commands(&runs.example.result).first() {
                 case.set_system_out(command.to_string());
             }
             case
@@ -165,7 +153,7 @@ fn known_cases(sweep: &Sweep, scenario: &str) -> Vec<TestCase> {
 /// Returns one skipped case for the runs of a scenario that tested nothing.
 fn empty_case(sweep: &Sweep, scenario: &str) -> Option<TestCase> {
     let (tally, mut status) = (sweep.tally(scenario), TestCaseStatus::skipped());
-    let example = &tally.empty_example.as_ref()?.record;
+    let example = &tally.empty_example.as_ref()?.result;
     status.set_message(format!(
         "{} tested nothing",
         count(tally.empty_runs() as u64, "run")
@@ -279,7 +267,7 @@ fn add_suites(report: &mut Report, sweep: &Sweep) {
         let systems = sweep.tally(name).systems.iter();
         suite.add_properties(systems.map(|(_, label)| ("system", label.as_str())));
         let own = remarks.iter().filter(|(scenario, _)| *scenario == name);
-        let found = bugs.iter().filter(|bug| bug.record.scenario == name);
+        let found = bugs.iter().filter(|bug| bug.example.scenario == name);
         let found = found.take(LISTED_BUGS_MAX);
         let mut output = String::from_iter(found.map(|bug| cut(&texts[&bug.key]) + "\n"));
         output.extend(own.map(|(_, it)| it.to_text(name)));
@@ -317,7 +305,7 @@ fn add_suites(report: &mut Report, sweep: &Sweep) {
                 }
                 Some(run) => {
                     failures_left -= 1;
-                    failure_case(sweep, (&run.record, &run.result), &texts)
+                    failure_case(sweep, &run.result, &texts)
                 }
                 None if lists_passes => {
                     let mut listed = case(name, format!("seed {seed}"), TestCaseStatus::success());
@@ -383,7 +371,7 @@ fn check(check: &DetailedCheck<'_>) -> String {
         if finding.verdict != VerdictKind::Valid {
             let kind = finding.fingerprint();
             status
-                .set_type(former_fingerprint(&kind).into_owned())
+                .set_type(kind.clone())
                 .set_message(kind)
                 .set_description(cut(&reason(&finding.checker, &finding.why)));
         }
@@ -441,8 +429,13 @@ mod tests {
         }
     }
 
-    fn record(seed: usize, verdict: RunStatus) -> Record {
-        Record::without_verdict("a", &seed.to_string(), verdict, "why".to_string())
+    fn record(seed: usize, verdict: RunStatus) -> RunResult {
+        let mut result = RunResult::without_verdict("a", &seed.to_string(), verdict, "why".into());
+        if verdict == RunStatus::Valid {
+            result.findings.clear();
+            result.fingerprint = None;
+        }
+        result
     }
 
     /// Writes the sweep as JUnit XML, and returns the `type` attribute of each `<failure>` and

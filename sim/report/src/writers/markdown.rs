@@ -47,8 +47,8 @@ fn sweep(sweep: &Sweep) -> String {
     // Commands are in an indented code block, where no character needs an escape.
     let mut commands = String::new();
     for (i, bug) in bugs.iter().enumerate() {
-        let (r, diagnosis) = (bug.record, sweep.diagnosis(bug));
-        let notes = sweep.notes_on(r);
+        let (r, diagnosis) = (bug.example, sweep.diagnosis(bug));
+        let notes = r.notes();
         let reason = notes.fold(diagnosis.reason.to_string(), |all, it| {
             format!("{all} ({it})")
         });

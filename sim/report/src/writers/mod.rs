@@ -19,15 +19,15 @@ mod wide;
 
 pub use junit::{combined_junit, suites::tests_junit};
 
-pub use html::{nightly_page, run_page};
+pub use html::run_page;
 pub use replay_field::with_replay_command;
 
 #[cfg(test)]
 mod tests;
 
 use crate::{
-    BinaryDetails, CheckReport, FailureSummary, Record, RunReport, Sweep, check::DetailedCheck,
-    node_log::host_log, symptoms::Symptoms,
+    BinaryDetails, CheckReport, FailureSummary, RunReport, Sweep, check::DetailedCheck,
+    node_log::host_log, result::RunResult, symptoms::Symptoms,
 };
 use squall_collections::Collect;
 use squall_history::{Entry, NodeId, Party};
@@ -114,7 +114,7 @@ pub struct Format {
 #[derive(Clone, Copy)]
 pub enum RunsWriter {
     /// Writes each run as soon as it completes.
-    Each(fn(&Record) -> String),
+    Each(fn(&RunResult) -> String),
     /// Writes all runs after the last one completes.
     Together(fn(&Sweep) -> String),
 }
@@ -350,26 +350,6 @@ impl Format {
 }
 
 /// Returns the name and content of each report in a saved run's directory.
-pub fn saved_run_files(report: &RunReport, history: &[Entry]) -> Vec<(String, String)> {
-    saved_run_files_with(
-        report,
-        history,
-        &FailureSummary::of(report, history, &|_, _| None),
-    )
-}
-
-/// Returns the name and content of each report in a saved run's directory. Unlike with
-/// [`saved_run_files`], the HTML page also describes each violated rule in plain words, taken from
-/// `summary`.
-pub fn saved_run_files_with(
-    report: &RunReport,
-    history: &[Entry],
-    summary: &FailureSummary,
-) -> Vec<(String, String)> {
-    saved_run_files_detailed(report, history, summary, &BinaryDetails::default())
-}
-
-/// Like [`saved_run_files_with`], but the reports and the nodes' logs also include `details`.
 pub fn saved_run_files_detailed(
     report: &RunReport,
     history: &[Entry],

@@ -77,7 +77,7 @@ fn history() -> Vec<Entry> {
 }
 
 fn sweep(why: &str) -> Sweep {
-    let record = Record::without_verdict("s", "7", RunStatus::Crashed, why.to_string());
+    let record = RunResult::without_verdict("s", "7", RunStatus::Crashed, why.to_string());
     let selected = SelectedScenario {
         scenario: "s".into(),
         file: Default::default(),
@@ -301,7 +301,9 @@ fn every_format_escapes_untrusted_text() {
 
 #[test]
 fn saved_run_has_each_declared_file() {
-    let files = saved_run_files(&report(violation("two leaders")), &history());
+    let failed = report(violation("two leaders"));
+    let summary = FailureSummary::of(&failed, &history(), &|_, _| None);
+    let files = saved_run_files_detailed(&failed, &history(), &summary, &BinaryDetails::default());
     let file = |name: &str| {
         &files
             .iter()

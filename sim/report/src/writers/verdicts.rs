@@ -7,7 +7,7 @@ use crate::{
 };
 use serde_json::{Map, Value, json};
 use squall_history::Entry;
-use squall_judge::{Finding, Verdict, findings, former_fingerprint};
+use squall_judge::{Finding, Verdict, findings};
 
 pub(super) const FORMAT: Format = Format {
     run: Some(|report, history| write(report, history, &BinaryDetails::default(), None)),
@@ -38,7 +38,7 @@ pub(super) fn write(
     let mut all = json!({
         "format": VERSION,
         "verdict": report.verdict().as_str(),
-        "fingerprint": fingerprint.as_deref().map(former_fingerprint),
+        "fingerprint": fingerprint,
         "standard_fingerprint": fingerprint,
         "checkers": checkers,
         "not_applicable": report.not_applicable,

@@ -17,7 +17,7 @@ use squall_engine::{
 };
 use squall_history::SimTime;
 use squall_judge::{EARLY_FAULTS, VerdictKind};
-use squall_report::{CommandLine, FailureSummary, Format, ReportKind, RunsWriter, retry_rows};
+use squall_report::{CommandLine, FailureSummary, Format, ReportKind, RunsWriter};
 use squall_scenario::{Plan, Regression};
 use std::{
     ops::Range,
@@ -414,7 +414,7 @@ pub(crate) fn run_and_print(
         let read = |saved: &SavedRun| std::fs::read_to_string(saved.summary_path()).ok();
         let summary = saved.as_ref().ok().and_then(read);
         let summary = summary.and_then(|it| FailureSummary::from_json(&it).ok());
-        for row in summary.iter().flat_map(retry_rows) {
+        for row in summary.iter().flat_map(FailureSummary::retry_rows) {
             output.print_note(&format!("retry       {row}"));
         }
         output.print_note(&format!("replay      {}", artifacts::replay_hint(&saved)));

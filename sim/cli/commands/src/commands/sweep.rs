@@ -278,7 +278,7 @@ pub(super) fn warn_about_listings(lines: &str) {
     );
 }
 
-fn print_finding_cause(record: &squall_report::Record) {
+fn print_finding_cause(record: &squall_report::RunResult) {
     eprintln!(
         "{} seed {}: testing its cause",
         record.scenario, record.seed

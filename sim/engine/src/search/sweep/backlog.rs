@@ -7,7 +7,7 @@ use crate::{
     lab::work::Cost,
 };
 use squall_collections::{Collect, DynSort};
-use squall_report::{Extent, RunFinding, RunResult, Sweep, SweepResults};
+use squall_report::{Extent, RunFinding, RunResult, Sweep};
 use std::{
     cmp::Reverse,
     collections::{BTreeMap, BTreeSet},
@@ -68,7 +68,7 @@ impl Pending {
             return Ok(());
         }
         if !std::mem::replace(&mut self.is_announced, true) {
-            (launcher.on_event)(SweepEvent::FindingCause(&result.to_record()));
+            (launcher.on_event)(SweepEvent::FindingCause(result));
             if result.kept.is_none() {
                 result.kept = launcher.save(&self.request, result, &mut self.progress.bill)?;
                 self.result.kept.clone_from(&result.kept);

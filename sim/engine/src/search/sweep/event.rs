@@ -4,7 +4,7 @@ use crate::{
     Error,
     diagnose::shrink::{ShrinkProgress, ShrinkReport},
 };
-use squall_report::{Record, Sweep};
+use squall_report::{RunResult, Sweep};
 use std::path::Path;
 
 /// The callback that receives a sweep's events, possibly on several threads.
@@ -54,15 +54,15 @@ pub enum SweepEvent<'a> {
         total: usize,
     },
     /// Experiments are about to look for the cause of this failure.
-    FindingCause(&'a Record),
+    FindingCause(&'a RunResult),
     /// The experiments on this failure have found a new bug. The text is its cause.
-    CauseFound(&'a Record, &'a str),
+    CauseFound(&'a RunResult, &'a str),
     /// An experiment on this failure has ended with an error. The failure itself still counts.
-    CauseFailed(&'a Record, &'a Error),
+    CauseFailed(&'a RunResult, &'a Error),
     /// A run has failed, and not only in known ways.
-    RunFailed(&'a Record),
+    RunFailed(&'a RunResult),
     /// Follows [`SweepEvent::RunFailed`], with the name under which people see the failure.
-    FailureNamed(&'a Record, &'a str),
+    FailureNamed(&'a RunResult, &'a str),
     /// The CPU time so far and its division, as text.
     Costs(&'a str),
     /// A run is taking long, or could not be confirmed. The text is a whole line.

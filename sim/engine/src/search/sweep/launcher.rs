@@ -107,7 +107,7 @@ impl<'a> Launcher<'a> {
     /// Reports the error of an experiment on `result`.
     pub(super) fn warn(&self, result: &RunResult, error: &Error) {
         if !matches!(error, Error::Interrupted) {
-            (self.on_event)(SweepEvent::CauseFailed(&result.to_record(), error));
+            (self.on_event)(SweepEvent::CauseFailed(result, error));
         }
     }
 

@@ -5,7 +5,7 @@
 
 use crate::{Error, project::from_current_dir};
 use squall_input::atomic;
-use squall_report::{Lines, Sweep, SweepResults};
+use squall_report::{Lines, Sweep};
 use std::{
     collections::BTreeMap,
     fs,

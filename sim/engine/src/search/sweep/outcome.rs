@@ -92,7 +92,7 @@ pub(super) fn write_html(sweep: &Sweep, dir: &Path) -> Result<(), Error> {
 
 /// Returns the directories of the saved runs that represent a bug or a fingerprint.
 fn example_dirs(sweep: &Sweep) -> BTreeSet<String> {
-    let of_bugs = sweep.bugs().into_iter().map(|bug| bug.record);
+    let of_bugs = sweep.bugs().into_iter().map(|bug| bug.example);
     let of_groups = sweep.groups().into_iter().map(|group| group.cheapest);
     let all = of_bugs.chain(of_groups);
     all.filter_map(|record| record.kept.clone()).collect_set()

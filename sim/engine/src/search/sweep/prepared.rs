@@ -36,7 +36,7 @@ use crate::{
         feedback::{self, Feedback},
     },
 };
-use squall_report::{Lines, SelectedScenario, Sweep, SweepResults};
+use squall_report::{Lines, SelectedScenario, Sweep};
 use std::{
     fs::{self, File, TryLockError},
     path::{Path, PathBuf},
@@ -394,7 +394,7 @@ impl PreparedSweep {
                 limited.limits = limits;
             }
             shrink_examples(&sweep, deadline, &limited, cancel, on_event);
-            sweep.add_shrinking_cost(process_cpu_s() - start_s);
+            sweep.add_other_cost(process_cpu_s() - start_s);
             load_shrunk_plans(&mut sweep);
         }
         load_summaries(&mut sweep, on_event);

@@ -9,9 +9,9 @@ mod amendments;
 use super::{
     event::{OnEvent, SweepEvent},
     launcher::remove_saved,
-    legacy,
     manifest::Manifest,
     schedule::{ScheduledRun, expectations},
+    stored,
     usage::Usage,
 };
 use crate::{
@@ -20,9 +20,7 @@ use crate::{
 };
 use amendments::{Amendment, Amendments};
 use squall_collections::DynSort;
-use squall_report::{
-    AddResult, KnownFailures, RECORD_FORMAT, RunResult, RunStatus, Sweep, SweepResults,
-};
+use squall_report::{AddResult, KnownFailures, RECORD_FORMAT, RunResult, RunStatus, Sweep};
 use std::{
     collections::BTreeMap,
     fs::{self, File},
@@ -69,14 +67,14 @@ pub(crate) fn read_sweep(
     let (mut manifest, files) = (Manifest::read(dir)?, record_files(dir)?);
     let is_legacy = manifest.scenarios.is_empty();
     if is_legacy {
-        manifest.scenarios = legacy::infer_scenarios(&manifest.files, manifest.seeds, &files)?;
+        manifest.scenarios = stored::infer_scenarios(&manifest.files, manifest.seeds, &files)?;
     }
     let sources = KnownSources::default().or_recorded(&manifest.known_failures);
     let mut sweep = Sweep::with_known_failures(sources.load(histories)?);
     for path in files {
         for line in lines(&fs::read(&path).map_err(Error::io(&path))?) {
             if let Some(mut record) = parse_record(line, &path)? {
-                legacy::upgrade(&mut record, line, &manifest.scenarios);
+                stored::upgrade(&mut record, line, &manifest.scenarios);
                 sweep.add_result(record);
             }
         }
@@ -236,11 +234,11 @@ impl RecordLog {
         let Some(failure) = self.append(record)? else {
             return Ok(false);
         };
-        let (record, bug) = (failure.to_record(), failure.bug());
+        let bug = failure.bug();
         let id = bug.is_of_request().then(|| bug.id());
-        let name = id.as_ref().or(record.fingerprint.as_ref());
-        on_event(SweepEvent::RunFailed(&record));
-        on_event(SweepEvent::FailureNamed(&record, name.map_or("-", |it| it)));
+        let name = id.as_deref().or(failure.fingerprint.as_deref());
+        on_event(SweepEvent::RunFailed(failure));
+        on_event(SweepEvent::FailureNamed(failure, name.unwrap_or("-")));
         Ok(true)
     }
 

@@ -36,7 +36,7 @@ use crate::{
     plural::plural,
 };
 use reruns::{Batch, RerunDone, RerunStep};
-use squall_report::{RunResult, SweepResults, TestResult};
+use squall_report::{RunResult, TestResult};
 use std::{collections::BTreeSet, fs, ops::Range, path::Path};
 use step::{Arrived, Step};
 
@@ -450,10 +450,7 @@ impl Runner<'_> {
         {
             // A new bug must outlast a kill of the sweep.
             log.store_causes()?;
-            (self.on_event)(SweepEvent::CauseFound(
-                &result.to_record(),
-                &line.to_string(),
-            ));
+            (self.on_event)(SweepEvent::CauseFound(&result, &line.to_string()));
         }
         Ok(())
     }

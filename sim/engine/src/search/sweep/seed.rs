@@ -31,7 +31,7 @@ use crate::{
 use serde::{Deserialize, Serialize};
 use squall_history::SimTime;
 use squall_judge::{Verdict, VerdictKind};
-use squall_report::{RunFinding, RunResult, RunStatus, Sweep, SweepResults, TestResult};
+use squall_report::{RunFinding, RunResult, RunStatus, Sweep, TestResult};
 use squall_run::{Pack, has_spent_livelock_share, livelock_share};
 use squall_scenario::{Plan, Scenario, probe::Measurements};
 use std::{

@@ -237,7 +237,7 @@ impl Launcher<'_> {
             }
         }
         if let Some(plan) = unexplained {
-            (self.on_event)(SweepEvent::FindingCause(&run.record.to_record()));
+            (self.on_event)(SweepEvent::FindingCause(&run.record));
             let (context, record) = ((&self.executor, &self.known), &mut run.record);
             let mut outcome = self
                 .causes

@@ -16,7 +16,7 @@ use std::{path::Path, sync::atomic::AtomicBool};
 /// Returns the saved runs to shrink: the example of each bug, if it has a violation.
 fn examples(sweep: &Sweep) -> Vec<&Path> {
     let bugs = sweep.bugs().into_iter().filter(|bug| !bug.is_secondary);
-    bugs.map(|bug| bug.record)
+    bugs.map(|bug| bug.example)
         .filter(|record| record.filed_violation().is_some())
         .filter_map(|record| record.kept.as_deref().map(Path::new))
         .collect()

@@ -86,7 +86,7 @@ pub(super) fn describe_failure(sweep: &Sweep, bug: &Bug<'_>, systems: &Systems) 
         });
         Some((history, point))
     };
-    let dirs = [bug.cause_dir(), bug.record.kept.clone()];
+    let dirs = [bug.cause_dir(), bug.example.kept.clone()];
     let (history, point) = dirs.iter().flatten().find_map(load).unwrap_or_default();
     sweep.describe_test_bug(bug, &history, point.as_deref())
 }

@@ -14,7 +14,7 @@ use crate::{
     search::sweep::{manifest::Manifest, runner::StopReason},
 };
 use squall_collections::DynSort;
-use squall_report::{Cause, Record, RunStatus, Sweep, TestRow, TestVerdict, escape_line};
+use squall_report::{Cause, RunResult, RunStatus, Sweep, TestRow, TestVerdict, escape_line};
 use std::path::PathBuf;
 
 /// A suite passes only if it has this many explored tests for each one without a result.
@@ -141,7 +141,7 @@ struct Build<'a> {
     failures: String,
 }
 
-fn add_failure(row: &mut TestRow, sweep: &Sweep, record: &Record) {
+fn add_failure(row: &mut TestRow, sweep: &Sweep, record: &RunResult) {
     row.failure = Some(record.main_reason().to_string());
     row.fingerprint.clone_from(&record.fingerprint);
     row.replay = sweep.commands(record).first().map(ToString::to_string);
@@ -218,8 +218,8 @@ impl<'a> Build<'a> {
             let record = unit
                 .failure
                 .as_ref()
-                .and_then(|failure| sweep.failure(&failure.scenario, &failure.seed));
-            record.inspect(|record| add_failure(&mut row, &sweep, record));
+.and_then(|failure| sweep.failed_result(&failure.scenario, &failure.seed));
+record.inspect(|record| add_failure(&mut row, &sweep, record));
             row
         };
         let mut rows = Vec::from_iter(tests.units.iter().map(row));
@@ -234,7 +234,7 @@ impl<'a> Build<'a> {
             let is_own = |unit: &&Unit| {
                 unit.failure
                     .iter()
-                    .any(|failure| failure.scenario == bug.record.scenario)
+.any(|failure| failure.scenario == bug.example.scenario)
             };
             let own = tests.units.iter().position(|unit| is_own(&unit));
             if let Some((index, cause)) = own.zip(bug.cause()) {

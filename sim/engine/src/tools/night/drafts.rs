@@ -10,7 +10,7 @@ use crate::{
 use squall_input::atomic;
 use squall_report::{
     BugKey, BugRow, Cause, CommandLine, Finding, FindingStatus, NightlyHistory, bug_rows,
-    details_of, escape_line, escape_markdown, system_of,
+    escape_line, escape_markdown, system_of,
 };
 use std::{
     collections::BTreeSet,
@@ -39,8 +39,9 @@ pub struct Drafts {
 }
 
 /// Returns whether the bug of `row` needs an issue. `rows` are all bugs.
-fn needs_issue(row: &BugRow<'_>, rows: &[BugRow<'_>], history: &NightlyHistory) -> bool {
-    let (finding, details) = (&row.finding, details_of(history, &row.finding));
+fn needs_issue(row: &BugRow<'_>, rows: &[BugRow<'_>]) -> bool {
+    let finding = &row.finding;
+    let last = finding.last;
     // The issue of a tested bug also covers the untested runs that may have it.
     let covers = |other: &BugRow<'_>| {
         other.bug.is_some()
@@ -48,7 +49,7 @@ fn needs_issue(row: &BugRow<'_>, rows: &[BugRow<'_>], history: &NightlyHistory) 
             && other.finding.known.is_none()
             && other.finding.status != FindingStatus::Resolved
     };
-    let is_own = row.bug.is_some() || details.is_distinct || details.jump.is_some();
+    let is_own = row.bug.is_some() || last.is_distinct || last.jump.is_some();
     matches!(
         finding.status,
         FindingStatus::New | FindingStatus::Regressed
@@ -62,8 +63,9 @@ pub fn write_drafts(
     history: &NightlyHistory,
     dir: &Path,
 ) -> Result<Drafts, Error> {
-    let rows = bug_rows(history, &history.sorted().0, findings);
-    let subjects = Vec::from_iter(rows.iter().filter(|it| needs_issue(it, &rows, history)));
+    let (nights, _) = history.sorted();
+    let rows = bug_rows(history, &nights, findings);
+    let subjects = Vec::from_iter(rows.iter().filter(|it| needs_issue(it, &rows)));
     let (mut names, mut files) = (BTreeSet::new(), Vec::new());
     for row in subjects.iter().take(MAX_DRAFTS) {
         let (finding, id) = (&row.finding, row.bug.map(BugKey::id));
@@ -130,8 +132,7 @@ fn render_draft(
         .scenarios
         .get(&last.scenario)
         .map_or(0, |scenario| scenario.runs);
-    let details = details_of(history, finding);
-    let origin = match (status, &details.jump) {
+    let origin = match (status, &last.jump) {
         (_, Some(jump)) => format!("Its rate is new: {}", escape_markdown(jump)),
         (FindingStatus::Regressed, None) => format!(
             "This failure first appeared at commit {}, was resolved, and has returned.",
@@ -140,7 +141,7 @@ fn render_draft(
         _ => "It is new.".to_string(),
     };
     let system = system_of(history, finding).map(|it| format!(" on {}", escape_markdown(it)));
-    let cause = details.bug.as_ref().and_then(|bug| bug.signature.as_ref());
+    let cause = last.bug.as_ref().and_then(|bug| bug.signature.as_ref());
     let cause = cause
         .filter(|it| it.is_informative())
         .map(|it| format!(": {}", escape_markdown(&it.headline())));
@@ -153,7 +154,7 @@ fn render_draft(
         cause.unwrap_or_default(),
         code_block(
             "",
-            &escape_line(details.reduced_why.as_ref().unwrap_or(&last.why))
+            &escape_line(last.reduced_why.as_ref().unwrap_or(&last.why))
         ),
         last.count,
         escape_markdown(short_commit(&night.commit))
@@ -171,10 +172,10 @@ fn render_draft(
         let places = escape_markdown(&Vec::from_iter(places).join(", "));
         text.push_str(&format!("It also failed runs of {places}.\n\n"));
     }
-    if let Some(bug) = &details.bug {
+    if let Some(bug) = &last.bug {
         let (id, lines) = (
             escape_markdown(&bug.id()),
-            code_block("", &details.explanation),
+            code_block("", &last.explanation),
         );
         text.push_str(&format!(
             "The bug's id is {id}. Experiments show its cause:\n\n{lines}\n"
@@ -193,10 +194,10 @@ fn render_draft(
         return text + &format!("To reproduce it at commit {commit}:\n\n{rerun}\n");
     };
     // Earlier releases did not store the name, and a history is untrusted.
-    let name = details
+    let name = last
         .reduced_run
         .as_deref()
-        .or(details.bug.as_ref().map(|_| Cause::DIR));
+        .or(last.bug.as_ref().map(|_| Cause::DIR));
     let name = name.filter(|it| it.chars().all(|it| it.is_ascii_alphanumeric() || it == '-'));
     let reduced = name.map(|it| SavedRun::new(saved.dir().join(it)));
     let reduced = reduced.filter(|it| it.plan_path().exists());
@@ -224,7 +225,7 @@ fn render_draft(
         plan = smaller.take().or(plan);
     }
     // Only the main violation of a run is shrunk.
-    smaller.take_if(|_| details.is_secondary);
+    smaller.take_if(|_| last.is_secondary);
     let timeline = read(shown.story_path()).or_else(|| read(shown.dir().join("timeline.txt")));
     for (heading, language, excerpt) in [
         ("The plan", "yaml", plan),

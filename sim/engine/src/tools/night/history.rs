@@ -172,7 +172,7 @@ pub(super) fn check_finding(
     let (nights, _) = history.sorted();
     let findings = nights.iter().flat_map(|night| &night.found);
     let fingerprints: BTreeSet<&str> = findings.map(|f| f.fingerprint.as_str()).collect();
-    let fingerprint = squall_judge::current_fingerprint(fingerprint);
+    let fingerprint = squall_judge::stored::current_fingerprint(fingerprint);
     let prefix = format!("{fingerprint}/");
     if fingerprints
         .iter()

@@ -101,10 +101,11 @@ pub struct FailedRun {
     pub probe: Option<String>,
     /// The run's status.
     pub verdict: RunStatus,
-    /// The failure's [fingerprint](squall_report::Record::fingerprint). For a violation it starts with
-    /// `CHECKER/KIND`, where a renamed kind has its former name.
+    /// The failure's [fingerprint](RunResult::fingerprint). For a violation it starts with
+    /// `CHECKER/KIND`.
+    #[serde(deserialize_with = "squall_judge::stored::read_fingerprints")]
     pub fingerprint: String,
-    /// The fingerprint with the kind's current name.
+    /// The same, under the key that records also have.
     #[serde(default)]
     pub standard_fingerprint: String,
     /// The shell command that repeats the run. It is not read from stored results.
@@ -138,7 +139,7 @@ impl FailedRun {
             seed: step.seed,
             probe: step.probe.map(|probe| probe.seed.clone()),
             verdict: record.verdict,
-            fingerprint: squall_judge::former_fingerprint(&fingerprint).into_owned(),
+            fingerprint: fingerprint.clone(),
             standard_fingerprint: fingerprint,
             command: String::new(),
         }

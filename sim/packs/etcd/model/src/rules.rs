@@ -1,6 +1,6 @@
 //! One-sentence descriptions of the rules that this pack's checkers enforce.
 
-use squall_judge::current_kind;
+use squall_judge::stored::current_kind;
 
 /// One `CHECKER/KIND: RULE` per line. `docs/reference/violations.md` is generated from this file.
 const RULES: &str = include_str!("rules.txt");

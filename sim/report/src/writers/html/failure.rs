@@ -2,13 +2,14 @@
 //! events that led to it and the commands that reproduce it.
 
 use crate::{
-    CommandLine, Record, RunStatus, Sweep,
+    CommandLine, RunStatus, Sweep,
     bugs::SHRUNK_DIR,
     bugs::{Bug, CauseLine},
     diagnosis::Origin,
     lost_operations::{LostOperations, action, fate},
     narrative::{LineKind, StoryLine, seconds},
     plain::{count, flat, one_line, printable},
+    result::RunResult,
     stacks::{StackLimits, format_stacks},
 };
 use maud::{Markup, html};
@@ -74,7 +75,7 @@ pub(super) fn lost_operations(lost: &LostOperations) -> Markup {
 }
 
 /// Describes what went wrong in a run that has no violation.
-pub(super) fn ending(record: &Record) -> &'static str {
+pub(super) fn ending(record: &RunResult) -> &'static str {
     match record.verdict {
         _ if record.group() == "harness/unsupported" => {
             "The service failed to start, or did something that the simulator does not support."
@@ -104,7 +105,7 @@ pub(super) fn cause_entries(lines: &[CauseLine]) -> Markup {
 
 /// Renders the section for one bug. `position` is its index among the sweep's bugs.
 pub(super) fn failure(sweep: &Sweep, position: usize, bug: &Bug<'_>) -> Markup {
-    let (record, diagnosis) = (bug.record, sweep.diagnosis(bug));
+    let (record, diagnosis) = (bug.example, sweep.diagnosis(bug));
     let kept = record.kept.as_deref();
     let page = link(kept, "report.html").filter(|_| record.verdict != RunStatus::NonDeterministic);
     let example = format!("{} seed {}", flat(&record.scenario), flat(&record.seed));

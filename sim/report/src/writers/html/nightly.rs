@@ -3,7 +3,7 @@
 use super::{format_date, page};
 use crate::{
     Finding, KnownIssue, NightlyHistory, NightlyRun,
-    nightly::{BugRow, Track, bug_rows, details_of},
+    nightly::{BugRow, Track, bug_rows},
     plain::printable,
 };
 use maud::{Markup, html};
@@ -80,7 +80,6 @@ fn findings_table(
             tbody {
                 @for row in rows {
                     @let finding = &row.finding;
-                    @let details = details_of(history, finding);
                     @let recent = &nights[nights.len().saturating_sub(STALE_AFTER)..];
                     @let has_run = |name: &&str| recent.iter().any(|it| it.scenarios.contains_key(*name));
                     @let stale = !row.scenarios.iter().any(has_run);
@@ -105,7 +104,7 @@ fn findings_table(
                             @if finding.status.is_seen() { strong { (status) } } @else { (status) }
                             @if let Some(known) = finding.known {
                                 br; "known: " (printable(&known.link))
-                            } @else if let Some(jump) = &details.jump {
+                            } @else if let Some(jump) = &finding.last.jump {
                                 br; (printable(jump))
                             }
                         }
@@ -193,12 +192,6 @@ impl NightlyHistory {
         let (nights, known) = self.sorted();
         render(self, &nights, &known, now)
     }
-}
-
-/// Renders nightly runs, sorted oldest first, as an HTML page. Prefer [`NightlyHistory::page`],
-/// which also includes each sweep's options in the commands for reproducing failures.
-pub fn nightly_page(nights: &[NightlyRun], known: &[KnownIssue], now: u64) -> String {
-    render(&NightlyHistory::default(), nights, known, now)
 }
 
 fn render(

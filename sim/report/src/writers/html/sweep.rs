@@ -107,7 +107,7 @@ fn index(sweep: &Sweep, bugs: &[Bug<'_>]) -> Markup {
         let text = match (bug.cause(), sweep.diagnosis(bug).violation) {
             (Some(cause), _) => &cause.headline(),
             (None, Some(violation)) => violation.rule.as_ref().unwrap_or(&violation.summary),
-            (None, None) => ending(bug.record),
+            (None, None) => ending(bug.example),
         };
         one_line(text, 120)
     };
@@ -217,7 +217,7 @@ fn canaries(sweep: &Sweep) -> Markup {
                         }
                         td class="when" { code { (flat(checker)) } }
                         td {
-                            (one_line(record.reasons.get(checker).map_or("", String::as_str), 300))
+                            (one_line(record.reasons().get(checker).map_or("", String::as_str), 300))
                         }
                     }
                 } } }
@@ -295,7 +295,7 @@ fn verdict_table(sweep: &Sweep) -> Markup {
                         (flat(name))
                         @if counts == VerdictCounts::default() { strong { " had nothing to check" } }
                     }
-                    @for runs in [counts.held, counts.broken, counts.undecided] { td { (runs) } }
+                    @for runs in [counts.valid, counts.invalid, counts.unknown] { td { (runs) } }
                 }
                 @for ((_, row), runs) in rows.iter().filter(|((checker, _), _)| *checker == name) {
                     tr { td { "of which " (row) } td {} td { (runs) } td {} }
@@ -343,7 +343,7 @@ pub(super) fn write(sweep: &Sweep) -> String {
             @if bugs.len() > 1 { (index(sweep, &bugs)) }
             @for (position, bug) in bugs.iter().enumerate() {
                 (failure(sweep, position, bug))
-                @for note in sweep.notes_on(bug.record) {
+                @for note in bug.example.notes() {
                     p { b { "Note: " } (flat(note)) }
                 }
             }

@@ -7,7 +7,6 @@ use crate::{
     test_rows::{TestRow, TestVerdict},
 };
 use quick_junit::{NonSuccessKind, Report, TestCase, TestCaseStatus, TestSuite};
-use squall_judge::former_fingerprint;
 use std::time::Duration;
 
 /// Formats the tests of each named program. `problem` is the reason why the command does not pass.
@@ -45,8 +44,8 @@ fn test_case(program: &str, row: &TestRow) -> TestCase {
             TestCaseStatus::skipped()
         }
         TestVerdict::Fail => {
-            let kind = former_fingerprint(row.fingerprint.as_deref().unwrap_or_default());
-            failed(NonSuccessKind::Failure, &kind, &summary)
+            let kind = row.fingerprint.as_deref().unwrap_or_default();
+            failed(NonSuccessKind::Failure, kind, &summary)
         }
     };
     status.set_message(summary.clone());

@@ -1,11 +1,12 @@
 //! The parts of a sweep's text report that stand for longer ones, unless the user wants it whole.
 
 use crate::{
-    Record, RunStatus, Sweep,
+    RunStatus, Sweep,
     bugs::CauseLine,
     leads::LEADS,
     plain::{count, flat, one_line},
     remarks::{DOUBTS, ENDPOINTS, Remark},
+    result::RunResult,
     result::claims::LATENESS,
 };
 
@@ -13,7 +14,7 @@ use crate::{
 const EXAMPLE_MAX: usize = 200;
 
 /// Returns the statement of what happened in the run `record`.
-pub(super) fn reason(record: &Record, text: &str) -> CauseLine {
+pub(super) fn reason(record: &RunResult, text: &str) -> CauseLine {
     // A crash's reason is its standard error. In a checker's reason, a line break is part of a key
     // or a value.
     if matches!(record.verdict, RunStatus::Invalid | RunStatus::Unknown) {

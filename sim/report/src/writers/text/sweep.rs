@@ -212,7 +212,7 @@ fn field(label: &str, value: &str) -> String {
 
 /// Describes one bug.
 fn failure(sweep: &Sweep, bug: &Bug<'_>) -> String {
-    let (record, diagnosis) = (bug.record, sweep.diagnosis(bug));
+    let (record, diagnosis) = (bug.example, sweep.diagnosis(bug));
     let mut out = format!(
         "FAIL  {}: {}, such as {} seed {}\n",
         flat(&bug.name()),
@@ -229,7 +229,7 @@ fn failure(sweep: &Sweep, bug: &Bug<'_>) -> String {
         });
         let mut lines = Vec::from_iter(rule.map(|it| CauseLine::new("rule", it)));
         lines.push(brief::reason(record, diagnosis.reason));
-        lines.extend(sweep.notes_on(record).map(|it| CauseLine::new("note", it)));
+        lines.extend(record.notes().map(|it| CauseLine::new("note", it)));
         lines.extend(diagnosis.brief);
         out += &screen::fitted(lines, screen::LINES_MAX - 3);
         out.extend(diagnosis.next.map(|it| format!("  {it}\n")));
@@ -254,7 +254,7 @@ fn failure(sweep: &Sweep, bug: &Bug<'_>) -> String {
     }
     out += &field("reason", &reason);
     out.extend(bug.describe_symptoms().map(|it| field("seen", &it)));
-    out.extend(sweep.notes_on(record).map(|note| field("note", note)));
+    out.extend(record.notes().map(|note| field("note", note)));
     if !diagnosis.stacks.is_empty() {
         out += &field(
             "stacks",

@@ -7,9 +7,7 @@ use squall_engine::{
     known,
     night::{self, MAX_DRAFTS, MarkRequest, NightWarning, escape_line, mark_failure, short_commit},
 };
-use squall_report::{
-    BugKey, Finding, KnownFailure, Marking, NightlyHistory, NightlyRun, bug_rows, details_of,
-};
+use squall_report::{BugKey, Finding, KnownFailure, Marking, NightlyHistory, NightlyRun, bug_rows};
 use std::{cell::Cell, collections::BTreeSet, path::PathBuf};
 use tabled::{builder::Builder, settings::Style};
 
@@ -165,7 +163,7 @@ fn findings_table(
         .iter()
         .filter(|it| it.status.is_seen())
         .filter_map(|it| {
-            let jump = details_of(history, it).jump.as_ref()?;
+            let jump = it.last.jump.as_ref()?;
             Some(format!("{}: {jump}", it.last.scenario))
         });
     let notes = bugs.into_iter().map(describe).chain(jumps);

@@ -18,7 +18,7 @@ use crate::{
         settle::{Scope, Started},
     },
 };
-use squall_report::{RunResult, SweepResults, TestResult};
+use squall_report::{RunResult, TestResult};
 
 /// The task of one job: the first execution of a rerun, or else the rest of it.
 pub(super) struct RerunStep {

@@ -13,7 +13,7 @@ use crate::{
     },
 };
 use squall_collections::Collect;
-use squall_report::{RunResult, SweepResults, masked_seed};
+use squall_report::{RunResult, masked_seed};
 use std::{
     collections::BTreeMap,
     fs::{self, File},

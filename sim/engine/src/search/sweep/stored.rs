@@ -6,8 +6,9 @@
 
 use super::schedule::ScenarioEntry;
 use crate::Error;
+use serde::Deserialize;
 use squall_collections::DynSort;
-use squall_report::{CanaryResult, Record, RunResult, RunStatus, SelectedScenario};
+use squall_report::{CanaryResult, GoalKind, RunResult, RunStatus, SelectedScenario};
 use std::{
     collections::{BTreeMap, BTreeSet},
     fs,
@@ -21,6 +22,16 @@ const OLD_FORMAT: u32 = 1;
 /// Old records name the expected checker only if the run failed.
 const UNKNOWN_CHECKER: &str = "its checker";
 
+/// Returns the key `met` of a record. In format 1, it means "caught" for a canary, and "valid" for any
+/// other scenario.
+fn is_met(line: &[u8]) -> bool {
+    #[derive(Deserialize)]
+    struct Met {
+        met: bool,
+    }
+    serde_json::from_slice::<Met>(line).is_ok_and(|stored| stored.met)
+}
+
 /// The seeds and expectations of one scenario, as inferred from its records.
 #[derive(Default)]
 struct Observed {
@@ -30,9 +41,8 @@ struct Observed {
 }
 
 impl Observed {
-    fn add(&mut self, record: Record) {
-        // In format 1, `met` means "caught" for a canary and "valid" for any other scenario.
-        match (record.verdict, record.met) {
+    fn add(&mut self, record: RunResult, is_met: bool) {
+        match (record.verdict, is_met) {
             (RunStatus::Invalid, true) => {
                 let checker = record
                     .fingerprint
@@ -48,7 +58,9 @@ impl Observed {
             _ => {}
         }
         self.seeds.insert(record.seed);
-        self.sometimes.extend(record.sometimes.into_keys());
+        let goals = record.coverage.into_iter();
+        let events = goals.filter(|goal| goal.goal == GoalKind::Event);
+        self.sometimes.extend(events.map(|event| event.name));
     }
 }
 
@@ -62,14 +74,11 @@ pub(crate) fn infer_scenarios(
     let mut observed: BTreeMap<String, Observed> = BTreeMap::new();
     for path in record_files {
         let text = fs::read(path).map_err(Error::io(path))?;
-        for record in text
-            .split(|byte| *byte == b'\n')
-            .filter_map(|line| serde_json::from_slice::<Record>(line).ok())
-        {
-            observed
-                .entry(record.scenario.clone())
-                .or_default()
-                .add(record);
+        for line in text.split(|byte| *byte == b'\n') {
+            if let Ok(record) = RunResult::from_line(line) {
+                let seen = observed.entry(record.scenario.clone()).or_default();
+                seen.add(record, is_met(line));
+            }
         }
     }
     Ok(match_files(
@@ -177,7 +186,7 @@ pub(crate) fn upgrade(record: &mut RunResult, line: &[u8], scenarios: &[Scenario
     };
     record.canary = Some(CanaryResult {
         checker,
-        caught: Record::from_line(line).is_ok_and(|stored| stored.met),
+        caught: is_met(line),
     });
     record.format = squall_report::RECORD_FORMAT;
     true
