@@ -106,7 +106,8 @@ impl Target {
     /// Returns the violation of `finding`. A crash must have the same cause, and a wrong result a
     /// symptom of the same family.
     pub(crate) fn of_finding(finding: &RunFinding) -> Target {
-        let (checker, kind) = (finding.checker.clone(), finding.kind.clone());
+        let checker = finding.checker.clone();
+        let kind = finding.kind.clone();
         Target {
             cause: causes_in(finding)[0]
                 .map(str::to_string)
@@ -154,13 +155,16 @@ impl Target {
         };
         kind == self.violation.kind
             && self.cause.iter().all(has_cause)
-            && self.family.iter().all(|it| family == Some(it.as_str()))
-            && !self.known_witnesses.iter().any(|it| mentions(it))
+            && self.family.iter().all(|own| family == Some(own.as_str()))
+            && !self.known_witnesses.iter().any(|witness| mentions(witness))
     }
 
     /// Like [`Target::matches`], for a checker's finding.
     fn is(&self, finding: &Finding) -> bool {
-        let stated = finding.symptom.as_ref().map_or("", |it| &it.summary);
+        let stated = finding
+            .symptom
+            .as_ref()
+            .map_or("", |symptom| &symptom.summary);
         let mentions = |text: &str| finding.witness.summary.contains(text) || stated.contains(text);
         let causes = [stable_cause_of(finding), cause_of(finding)];
         self.matches(
@@ -179,16 +183,19 @@ impl Target {
     pub(crate) fn finding_in<'r>(&self, result: &'r RunResult) -> Option<&'r RunFinding> {
         let mut own = result
             .violations()
-            .filter(|it| it.checker == self.violation.checker);
-        own.find(|it| {
-            self.matches(&it.kind, (causes_in(it), it.family()), |text| {
-                it.mentions(text)
-            })
+            .filter(|finding| finding.checker == self.violation.checker);
+        own.find(|finding| {
+            self.matches(
+                &finding.kind,
+                (causes_in(finding), finding.family()),
+                |text| finding.mentions(text),
+            )
         })
     }
 
     pub(crate) fn find(&self, checked: &CheckedRun) -> Option<Witness> {
-        let (checker, first) = witnesses(checked).find(|(it, _)| *it == self.violation.checker)?;
+        let (checker, first) =
+            witnesses(checked).find(|(name, _)| *name == self.violation.checker)?;
         let matches =
             |witness: &Witness| self.is(&finding_of(checker, witness, &checked.run.history));
         match matches(first) {
@@ -229,13 +236,15 @@ impl Target {
 
 /// Returns whether a run has the violation `target`, or any violation if that is not known.
 pub(crate) fn has_bug(target: Option<&Target>, result: &RunResult) -> bool {
-    target.map_or(result.verdict == RunStatus::Invalid, |it| it.is_in(result))
+    target.map_or(result.verdict == RunStatus::Invalid, |target| {
+        target.is_in(result)
+    })
 }
 
 /// Returns the part that follows `CHECKER/KIND` in the stable name of a finding, and in its fingerprint.
 fn causes_in(finding: &RunFinding) -> [Option<&str>; 2] {
     let stable = finding.stable_name.as_ref().unwrap_or(&finding.fingerprint);
-    [stable, &finding.fingerprint].map(|it| it.splitn(3, '/').nth(2))
+    [stable, &finding.fingerprint].map(|name| name.splitn(3, '/').nth(2))
 }
 
 /// The rule for choosing one of a run's violations.
@@ -279,7 +288,8 @@ pub(crate) fn save_target(
 impl Target {
     /// Makes this the violation that commands choose in the saved run in `dir`.
     pub(crate) fn save_in(&self, dir: &Path) -> Result<(), Error> {
-        let (path, mut json) = (dir.join(TARGET_FILE), serde_json::json!(self));
+        let path = dir.join(TARGET_FILE);
+        let mut json = serde_json::json!(self);
         json["format"] = 1.into();
         atomic::write(&path, format!("{json}\n")).map_err(Error::io(&path))
     }
@@ -318,7 +328,7 @@ impl Selection {
             Selection::Earliest => witnesses(checked).min_by_key(|(_, witness)| witness.at),
             Selection::Matching(target) => {
                 let (checker, _) =
-                    witnesses(checked).find(|(it, _)| *it == target.violation.checker)?;
+                    witnesses(checked).find(|(name, _)| *name == target.violation.checker)?;
                 let finding = finding_of(checker, &target.find(checked)?, &checked.run.history);
                 return Some(Failure::new(target.clone(), &finding));
             }
@@ -376,7 +386,8 @@ impl Failure {
     }
 
     fn new(target: Target, finding: &Finding) -> Failure {
-        let (witness, symptom) = (&finding.witness, &finding.symptom);
+        let witness = &finding.witness;
+        let symptom = &finding.symptom;
         Failure {
             exact: Target {
                 cause: stable_cause_of(finding),
@@ -386,14 +397,21 @@ impl Failure {
             },
             target,
             at: witness.at,
-            summary: single_line(symptom.as_ref().map_or(&witness.summary, |it| &it.summary)),
+            summary: single_line(
+                symptom
+                    .as_ref()
+                    .map_or(&witness.summary, |found| &found.summary),
+            ),
             ops: witness.ops.clone(),
-            is_loss: symptom.as_ref().is_some_and(|it| {
-                matches!(it.kind, SymptomKind::LostWrite | SymptomKind::UndoneWrite)
+            is_loss: symptom.as_ref().is_some_and(|found| {
+                matches!(
+                    found.kind,
+                    SymptomKind::LostWrite | SymptomKind::UndoneWrite
+                )
             }),
             proof: symptom
                 .iter()
-                .flat_map(|it| &it.ops)
+                .flat_map(|symptom| &symptom.ops)
                 .map(|op| OpId(*op))
                 .collect(),
         }

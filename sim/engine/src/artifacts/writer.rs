@@ -51,13 +51,14 @@ pub fn render_recorded(
     let mut details = details(plan, checked, recording, &summary);
     details.is_brief = recording.is_brief;
     let is_page = format.name == Format::HTML.name;
-    let traced = is_page.then(|| with_trace(plan, (checked, recording), &summary, &mut details).0);
+    let traced = is_page.then(|| with_trace(plan, checked, recording, &summary, &mut details).0);
     let report = traced.as_ref().unwrap_or(&checked.report);
     Ok(format.run_detailed(report, &checked.run.history, &|| summary.clone(), &details)?)
 }
 
 fn summarize(checked: &CheckedRun, recording: &Recording) -> FailureSummary {
-    let (mut summary, lost) = (checked.failure_summary(), recording.lost_operations());
+    let mut summary = checked.failure_summary();
+    let lost = recording.lost_operations();
     summary.add_lost_operations(&checked.report, &checked.run.history, &lost);
     if let Some((checker, cause)) = &recording.cause {
         summary.set_cause(checker, cause);
@@ -139,7 +140,7 @@ pub fn save_recorded_to(
     let summary = summarize(checked, recording);
     let mut details = details(plan, checked, recording, &summary);
     let replay = checked.report.replay.clone();
-    let (report, trace_error) = with_trace(plan, (checked, recording), &summary, &mut details);
+    let (report, trace_error) = with_trace(plan, checked, recording, &summary, &mut details);
     let report = RunReport {
         replay: Some(replay.unwrap_or_else(|| saved.replay_command().to_string())),
         columns: None,
@@ -300,7 +301,8 @@ fn provenance(plan: &Plan, checked: &CheckedRun) -> Value {
 
 /// Returns the period whose messages the reports of `checked` show, if it has a violation.
 pub(crate) fn trace_window(plan: &Plan, checked: &CheckedRun) -> Option<(SimTime, SimTime)> {
-    let (summary, recording) = (checked.failure_summary(), Recording::default());
+    let summary = checked.failure_summary();
+    let recording = Recording::default();
     let details = details(plan, checked, &recording, &summary);
     FailingOperations::of(&checked.report, &checked.run.history, &summary, &details)
         .trace_window(&summary)
@@ -311,11 +313,13 @@ pub(crate) fn trace_window(plan: &Plan, checked: &CheckedRun) -> Option<(SimTime
 /// again. The error of that run is returned too, and takes the place of the messages.
 fn with_trace(
     plan: &Plan,
-    (checked, recording): (&CheckedRun, &Recording),
+    checked: &CheckedRun,
+    recording: &Recording,
     summary: &FailureSummary,
     details: &mut BinaryDetails,
 ) -> (RunReport, Option<Error>) {
-    let (mut report, history) = (checked.report.clone(), &checked.run.history);
+    let mut report = checked.report.clone();
+    let history = &checked.run.history;
     let failing = FailingOperations::of(&report, history, summary, details);
     let window = failing.trace_window(summary);
     let Some(window) = window.filter(|_| report.told.is_empty()) else {
@@ -345,7 +349,8 @@ fn retrace(
     (from, to): (SimTime, SimTime),
 ) -> Result<Traffic, Error> {
     let mut options = RunOptions::default();
-    (options.trace, options.until) = (Some((from, to)), Some(to));
+    options.trace = Some((from, to));
+    options.until = Some(to);
     options.limit_trace();
     let (rerun, traffic) = simulate::from_start(plan, checked.pack.clone(), options)?;
     // The messages of a run that went differently would mislead.

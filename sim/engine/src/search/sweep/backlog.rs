@@ -58,7 +58,8 @@ impl Pending {
     }
 
     fn try_test(&mut self, launcher: &Launcher<'_>, result: &mut RunResult) -> Result<(), Error> {
-        let (context, ledger) = ((&launcher.executor, &launcher.known), &launcher.causes);
+        let context = (&launcher.executor, &launcher.known);
+        let ledger = &launcher.causes;
         let (_, plan) = self.request.task.load(launcher.executor.systems())?;
         let is_new = ledger.match_repeats(context, (&plan, &mut self.progress), result);
         if is_new.map_err(|error| launcher.warn(result, &error)) == Ok(false)
@@ -83,7 +84,7 @@ pub(super) fn drop_unfinished(result: &mut RunResult) {
     for finding in &mut result.findings {
         finding
             .cause
-            .take_if(|it| it.extent != Extent::Repeat && !it.is_saved);
+            .take_if(|cause| cause.extent != Extent::Repeat && !cause.is_saved);
     }
 }
 
@@ -104,7 +105,7 @@ pub(super) fn open_secondary(
         .secondary_results(&run.scenario, &run.seed)
         .into_iter()
         .map(alone);
-    all.filter(|it| run.kept.is_some() && launcher.causes.is_open(it, &launcher.known))
+    all.filter(|result| run.kept.is_some() && launcher.causes.is_open(result, &launcher.known))
         .collect()
 }
 
@@ -122,14 +123,15 @@ impl Group {
         let new = self
             .waiting
             .iter()
-            .position(|it| ledger.is_first(it.finding()));
+            .position(|pending| ledger.is_first(pending.finding()));
         new.or((!self.waiting.is_empty()).then_some(0))
     }
 
     /// Returns the key by which groups take turns. The one whose cause should be done soonest is least.
     fn urgency(&self, ledger: &Ledger) -> Option<impl Ord + use<>> {
         let next = &self.waiting[self.next(ledger)?];
-        let (is_repeat, runs) = (!ledger.is_first(next.finding()), next.progress.runs());
+        let is_repeat = !ledger.is_first(next.finding());
+        let runs = next.progress.runs();
         // A rare failure needs many timings for each answer, and one that has taken long is rare.
         let left = USUAL_RUNS.saturating_sub(runs).max(runs / 2);
         let work = next.result.cost() * u64::from(left) / self.waiting.len().min(FREQUENT) as u64;
@@ -156,11 +158,12 @@ impl Backlog {
         &mut self,
         launcher: &Launcher<'_>,
         request: &Request,
-        (sweep, result): (&Sweep, RunResult),
+        sweep: &Sweep,
+        result: RunResult,
     ) {
         let secondary = open_secondary(launcher, sweep, &result)
             .into_iter()
-            .map(|it| (it, true));
+            .map(|result| (result, true));
         let main = launcher
             .causes
             .is_open(&result, &launcher.known)
@@ -196,8 +199,10 @@ impl Backlog {
         let next = self
             .groups
             .values()
-            .filter_map(|it| it.waiting.get(it.next(ledger)?));
-        let new = next.map(Pending::finding).filter(|it| ledger.is_first(it));
+            .filter_map(|group| group.waiting.get(group.next(ledger)?));
+        let new = next
+            .map(Pending::finding)
+            .filter(|finding| ledger.is_first(finding));
         new.map(RunFinding::manifestation).collect_set().len()
     }
 
@@ -222,20 +227,27 @@ impl Backlog {
 
     fn take_one(&mut self, ledger: &Ledger, stage: Stage) -> Option<Pending> {
         // Half of two causes is worth less than one, so the others do not take what the first waits for.
-        let is_started = |it: &Pending| it.progress.is_paused && ledger.is_first(it.finding());
+        let is_started =
+            |pending: &Pending| pending.progress.is_paused && ledger.is_first(pending.finding());
         let mut all = self
             .groups
             .values()
-            .filter_map(|it| it.waiting.get(it.next(ledger)?));
+            .filter_map(|group| group.waiting.get(group.next(ledger)?));
         let must_wait = stage == Stage::Searching && all.any(is_started);
-        let first = (self.groups.values().filter_map(|it| it.urgency(ledger))).min();
+        let first = (self
+            .groups
+            .values()
+            .filter_map(|group| group.urgency(ledger)))
+        .min();
         let candidates = self.groups.values_mut().filter_map(|group| {
             let index = group.next(ledger)?;
-            let (next, urgency) = (&group.waiting[index], group.urgency(ledger));
+            let next = &group.waiting[index];
+            let urgency = group.urgency(ledger);
             let finding = next.finding();
             let is_first = ledger.is_first(finding);
             // The search must have earned a run, or two for a manifestation that has a cause.
-            let (cpu_s, work) = (next.result.cpu_s, next.result.cost());
+            let cpu_s = next.result.cpu_s;
+            let work = next.result.cost();
             let needed = match stage {
                 Stage::Searching if is_first => Cost { cpu_s, work },
                 Stage::Searching => Cost { cpu_s, work } + Cost { cpu_s, work },
@@ -247,14 +259,15 @@ impl Backlog {
                 && ledger.allows(finding, terms, (&next.progress.bill, needed));
             is_due.then_some((urgency, &mut group.waiting, index))
         });
-        let (_, waiting, index) = candidates.min_by(|a, b| a.0.cmp(&b.0))?;
+        let (_, waiting, index) = candidates.min_by(|(one, ..), (other, ..)| one.cmp(other))?;
         // Parallel tests do not see each other's costs, so each needs an allowance of its own.
         if !self.busy.is_empty() && !ledger.has_floor(waiting[index].finding()) {
             return None;
         }
         let mut pending = waiting.remove(index);
         ledger.enlist(pending.finding());
-        (pending.progress.stage, pending.position) = (Some(stage), self.busy.len());
+        pending.progress.stage = Some(stage);
+        pending.position = self.busy.len();
         let was_idle = self
             .busy
             .insert(pending.finding().manifestation().to_string());

@@ -31,7 +31,10 @@ pub(crate) fn note_coverage(
         false => note_waits(result, plan, history),
     }
     for command in plan.possible_commands() {
-        let passed = result.kinds.get(&command.to_string()).map_or(0, |it| it.ok);
+        let passed = result
+            .kinds
+            .get(&command.to_string())
+            .map_or(0, |counts| counts.ok);
         result.note_goal(GoalKind::Command, &command.name, passed);
     }
     let triggers = triggers(plan, history);
@@ -63,8 +66,8 @@ pub(crate) fn note_coverage(
 
 /// Keeps the generated steps that only wait from counting as faults without an effect.
 fn forget_waits(result: &mut RunResult, plan: &Plan) {
-    let has_fault = |id: &str| plan.planned_faults().iter().any(|it| it.id == id);
-    for step in plan.steps().into_iter().filter(|it| !has_fault(&it.id)) {
+    let has_fault = |id: &str| plan.planned_faults().iter().any(|fault| fault.id == id);
+    for step in plan.steps().into_iter().filter(|step| !has_fault(&step.id)) {
         let wait = FaultRef::from_planned_id(&step.id);
         result.missed.retain(|name| name != wait.name());
     }
@@ -74,7 +77,7 @@ fn forget_waits(result: &mut RunResult, plan: &Plan) {
 fn note_waits(result: &mut RunResult, plan: &Plan, history: &[Entry]) {
     let waits = plan.wait_ids().into_iter().collect_set();
     if !waits.is_empty() {
-        for (id, _) in fired_calls(history).filter(|it| waits.contains(it.0)) {
+        for (id, _) in fired_calls(history).filter(|(id, _)| waits.contains(*id)) {
             let name = FaultRef::from_planned_id(id).name().to_string();
             *result.named.entry(name).or_default() += 1;
         }
@@ -117,7 +120,9 @@ pub(crate) fn trigger_name(filter: &CallFilter) -> String {
 fn note_sites(result: &mut RunResult, sites: &[Site], history: &[Entry]) {
     let calls = fired_calls(history).map(|(_, call)| call).collect_set();
     for site in sites {
-        let hits = calls.iter().filter(|it| is_at(site.call, &site.path, it));
+        let hits = calls
+            .iter()
+            .filter(|call| is_at(site.call, &site.path, call));
         let name = format!("{} {}", site.call.name(), site.path);
         result.note_goal(GoalKind::Site, &name, hits.count() as u64);
     }

@@ -115,7 +115,7 @@ impl<'a> Launcher<'a> {
     pub(super) fn store_inputs(&self) -> Result<(), Error> {
         self.inputs
             .iter()
-            .try_for_each(|it| it.update(&self.executor))
+            .try_for_each(|log| log.update(&self.executor))
     }
 
     /// Reports the inputs that have changed since the first run.
@@ -123,7 +123,7 @@ impl<'a> Launcher<'a> {
         let changes = self
             .inputs
             .as_ref()
-            .map(|it| it.close(self.executor.systems()));
+            .map(|log| log.close(self.executor.systems()));
         let (changes, listings) = changes.transpose()?.unwrap_or_default();
         if !listings.is_empty() {
             (self.on_event)(SweepEvent::ListingsChanged(&listings.to_string()));
@@ -159,7 +159,8 @@ impl<'a> Launcher<'a> {
             .may_share_process();
         let mut task = request.task.clone();
         let (purpose, start) = again.unwrap_or((Purpose::Search, Start::Clone));
-        (task.history, task.start) = (history.map(Into::into), start);
+        task.history = history.map(Into::into);
+        task.start = start;
         task.has_known_failures = !self.known.is_empty();
         let isolation = match start {
             Start::Scratch => Isolation::Fresh { may_share },
@@ -168,13 +169,19 @@ impl<'a> Launcher<'a> {
         let cutoff = request.cutoff.filter(|_| !is_repeated);
         let cutoff = cutoff.map(|limit| {
             let end = unix_ms().saturating_add(limit.as_millis() as u64);
-            (limit, self.default_deadline.is_some_and(|it| end >= it))
+            (
+                limit,
+                self.default_deadline
+                    .is_some_and(|deadline| end >= deadline),
+            )
         });
         let strict = cutoff.filter(|(_, ignores_load)| !ignores_load);
         task.clone_limit = strict.and_then(|(limit, _)| limit.checked_sub(self.startup));
         task.stops_at_limits = cutoff.is_none();
         let on_long_run = |waited: Duration| {
-            let (scenario, seed, seconds) = (&request.scenario, &request.seed, waited.as_secs());
+            let scenario = &request.scenario;
+            let seed = &request.seed;
+            let seconds = waited.as_secs();
             let what = if is_repeated {
                 "its rerun is"
             } else {
@@ -201,9 +208,9 @@ impl<'a> Launcher<'a> {
                     }
                 );
             record
-                .map(|it| SeedRun {
+                .map(|record| SeedRun {
                     is_cut_off,
-                    ..it.into()
+                    ..record.into()
                 })
                 .ok_or(error)
         })?;
@@ -215,7 +222,8 @@ impl<'a> Launcher<'a> {
             Some(_) => Purpose::Regressions,
             None => purpose,
         };
-        let (cpu_s, work) = (run.record.cpu_s, run.record.work);
+        let cpu_s = run.record.cpu_s;
+        let work = run.record.work;
         bill.account.charge(purpose, Cost { cpu_s, work });
         Ok(run)
     }
@@ -223,13 +231,15 @@ impl<'a> Launcher<'a> {
     /// Repeats the run of a clone, which also saves a failure.
     pub(super) fn confirm(
         &self,
-        (request, cloned): (&Request, &RunResult),
+        request: &Request,
+        cloned: &RunResult,
         histories: &[PathBuf; 2],
-        (purpose, bill): (Purpose, &mut Bill),
+        purpose: Purpose,
+        bill: &mut Bill,
     ) -> Result<SeedRun, Error> {
         // A run at a limit has no digest with which another could be compared.
         if request.repeat == Start::Scratch || cloned.digest.is_empty() {
-            return self.confirm_from_scratch((request, cloned), histories, (purpose, bill));
+            return self.confirm_from_scratch(request, cloned, histories, purpose, bill);
         }
         let start = match cloned.test_result() {
             TestResult::Met => Start::Clone,
@@ -241,7 +251,7 @@ impl<'a> Launcher<'a> {
             return Ok(run);
         }
         remove_saved(&mut run.record);
-        let mut third = self.confirm_from_scratch((request, cloned), histories, (purpose, bill))?;
+        let mut third = self.confirm_from_scratch(request, cloned, histories, purpose, bill)?;
         third.record.cpu_s = round_cpu_s(third.record.cpu_s + run.record.cpu_s);
         let clones = self.executor.systems().clones();
         if run.record.digest.is_empty() || third.record.digest != cloned.digest {
@@ -256,9 +266,11 @@ impl<'a> Launcher<'a> {
     /// deterministic at all.
     fn confirm_from_scratch(
         &self,
-        (request, cloned): (&Request, &RunResult),
+        request: &Request,
+        cloned: &RunResult,
         histories: &[PathBuf; 2],
-        (purpose, bill): (Purpose, &mut Bill),
+        purpose: Purpose,
+        bill: &mut Bill,
     ) -> Result<SeedRun, Error> {
         let again = Some((purpose, Start::Scratch));
         let mut run = self.execute(request, Some(&histories[0]), again, bill)?;
@@ -266,7 +278,8 @@ impl<'a> Launcher<'a> {
         // From scratch, a limit may come before the clone's violation.
         if is_at_limit(&run.record) && cloned.verdict == RunStatus::Invalid {
             let repeated = std::mem::replace(&mut run.record, cloned.clone());
-            (run.record.kept, run.record.cpu_s) = (repeated.kept, repeated.cpu_s);
+            run.record.kept = repeated.kept;
+            run.record.cpu_s = repeated.cpu_s;
             let replay = run
                 .record
                 .kept

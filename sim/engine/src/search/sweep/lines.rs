@@ -30,7 +30,8 @@ const SOURCE_EXTENSIONS: [&str; 15] = [
 const SOURCE_MAX: u64 = 16 << 20;
 
 fn is_plain_file(path: &Path) -> bool {
-    path.symlink_metadata().is_ok_and(|it| it.is_file())
+    path.symlink_metadata()
+        .is_ok_and(|metadata| metadata.is_file())
 }
 
 /// Makes the sweep in `dir` measure the files that `selection` chooses.
@@ -50,7 +51,11 @@ pub(crate) fn read_into(lines: &mut Lines, dir: &Path) -> Result<(), Error> {
     let dir = dir.join(DIR);
     for entry in fs::read_dir(&dir).map_err(Error::io(&dir))? {
         let path = entry.map_err(Error::io(&dir))?.path();
-        if path.extension().is_some_and(|it| it == "info") && is_plain_file(&path) {
+        if path
+            .extension()
+            .is_some_and(|extension| extension == "info")
+            && is_plain_file(&path)
+        {
             let bytes = fs::read(&path).map_err(Error::io(&path))?;
             lines.add_lcov(&String::from_utf8_lossy(&bytes));
         }
@@ -66,10 +71,15 @@ pub(crate) fn report(sweep: &mut Sweep, dir: &Path) -> Result<(), Error> {
     let mut lines = Lines::default();
     read_into(&mut lines, dir)?;
     relocate(&mut lines);
-    for (path, file) in lines.files.iter_mut().filter(|it| it.1.unreached() > 0) {
+    for (path, file) in lines
+        .files
+        .iter_mut()
+        .filter(|(_, file)| file.unreached() > 0)
+    {
         file.text = read_source(path.as_ref());
     }
-    let (path, text) = (dir.join(LCOV_FILE), lines.to_lcov());
+    let path = dir.join(LCOV_FILE);
+    let text = lines.to_lcov();
     sweep.set_lines(lines);
     atomic::write(&path, text).map_err(Error::io(&path))
 }
@@ -79,7 +89,7 @@ pub(crate) fn report(sweep: &mut Sweep, dir: &Path) -> Result<(), Error> {
 fn relocate(lines: &mut Lines) {
     let paths = Vec::from_iter(lines.files.keys().cloned());
     let mut found = BTreeMap::<&str, usize>::new();
-    for path in paths.iter().filter(|it| !Path::new(it).exists()) {
+    for path in paths.iter().filter(|path| !Path::new(path).exists()) {
         for (at, _) in path.match_indices('/') {
             let (prefix, rest) = path.split_at(at + 1);
             if Path::new(rest).is_file() {
@@ -98,7 +108,8 @@ fn relocate(lines: &mut Lines) {
 
 fn read_source(path: &Path) -> Option<String> {
     let path = path.canonicalize().ok()?;
-    let (extension, status) = (path.extension()?.to_str()?, path.metadata().ok()?);
+    let extension = path.extension()?.to_str()?;
+    let status = path.metadata().ok()?;
     if !SOURCE_EXTENSIONS.contains(&extension) || !status.is_file() || status.len() > SOURCE_MAX {
         return None;
     }
@@ -107,8 +118,9 @@ fn read_source(path: &Path) -> Option<String> {
 
 /// Combines the lines of the sweeps in `inputs` for the merged `sweep` in `dir`.
 pub(crate) fn merge_lines(inputs: &[&Path], sweep: &mut Sweep, dir: &Path) -> Result<(), Error> {
-    let (mut lines, mut selections) = (Lines::default(), Vec::new());
-    for input in inputs.iter().filter(|it| lines_dir(it).is_some()) {
+    let mut lines = Lines::default();
+    let mut selections = Vec::new();
+    for input in inputs.iter().filter(|input| lines_dir(input).is_some()) {
         let path = input.join(SELECTION_FILE);
         selections.push(fs::read_to_string(&path).map_err(Error::io(&path))?);
         read_into(&mut lines, input)?;
@@ -116,7 +128,11 @@ pub(crate) fn merge_lines(inputs: &[&Path], sweep: &mut Sweep, dir: &Path) -> Re
     let Some(first) = selections.first() else {
         return Ok(());
     };
-    lines.is_partial |= selections.iter().filter(|it| *it == first).count() < inputs.len();
+    lines.is_partial |= selections
+        .iter()
+        .filter(|selection| *selection == first)
+        .count()
+        < inputs.len();
     start(dir, first)?;
     let path = dir.join(DIR).join("merged.info");
     atomic::write(&path, lines.to_commented_lcov()).map_err(Error::io(&path))?;

@@ -205,7 +205,7 @@ impl Manifest {
         context.bugs.clone_from(&self.bugs);
         context.environment.clone_from(&self.environment);
         context.system_options.clone_from(&self.system_options);
-        context.is_shard = self.shard.is_some_and(|it| it.count() > 1);
+        context.is_shard = self.shard.is_some_and(|shard| shard.count() > 1);
         context.first_seed = self.seeds.0;
         context.timeout = limits.and_then(|limits| limits.wall_time);
         context.memory_limit = limits.and_then(|limits| limits.memory);
@@ -215,8 +215,8 @@ impl Manifest {
         let fixed = self
             .scenarios
             .iter()
-            .filter(|it| it.feedback == Some(false));
-        context.without_feedback = fixed.map(|it| it.expected.scenario.clone()).collect();
+            .filter(|entry| entry.feedback == Some(false));
+        context.without_feedback = fixed.map(|entry| entry.expected.scenario.clone()).collect();
         context.swarms = self.scenarios.iter().filter_map(swarm).collect();
         let points = |entry: &ScenarioEntry| {
             Some((

@@ -35,36 +35,47 @@ struct Failure {
     has_resisted: bool,
 }
 
+/// The curable bugs that a failed run is suspected of.
+enum Suspects {
+    /// Experiments have shown that the run has them.
+    Tested(Vec<BugKey>),
+    /// The cause of the run was not tested, and it only resembles them.
+    Guessed(Vec<BugKey>),
+}
+
+impl Suspects {
+    fn bugs(&self) -> &[BugKey] {
+        match self {
+            Suspects::Tested(bugs) | Suspects::Guessed(bugs) => bugs,
+        }
+    }
+}
+
 impl Failure {
     fn is_ready(&self, curable: &[BugKey]) -> bool {
-        self.rerun_seed.is_some() && !curable.is_empty() && !self.bugs(curable).0.is_empty()
+        self.rerun_seed.is_some()
+            && !curable.is_empty()
+            && !self.suspects(curable).bugs().is_empty()
     }
 
-    /// Returns the bugs among `curable` that the run has, and true, or else those that it may have.
-    fn bugs(&self, curable: &[BugKey]) -> (Vec<BugKey>, bool) {
+    /// Returns the bugs among `curable` that the run has, or else those that it may have.
+    fn suspects(&self, curable: &[BugKey]) -> Suspects {
         let tested = Vec::from_iter(self.violations.iter().map(RunFinding::bug));
-        let own = Vec::from_iter(curable.iter().filter(|it| tested.contains(it)).cloned());
+        let own = Vec::from_iter(curable.iter().filter(|bug| tested.contains(bug)).cloned());
         let may_guess = own.is_empty() && !self.has_resisted && tested[0].signature.is_none();
-        match may_guess {
-            true => (
-                curable
-                    .iter()
-                    .filter(|it| self.violations[0].may_have(it))
-                    .cloned()
-                    .collect(),
-                false,
-            ),
-            false => (own, true),
+        if !may_guess {
+            return Suspects::Tested(own);
         }
+        let main = &self.violations[0];
+        let similar = curable.iter().filter(|bug| main.may_have(bug));
+        Suspects::Guessed(similar.cloned().collect())
     }
 }
 
 /// A failed run, and the bugs to mask in it.
 pub(super) struct Rerun {
     failure: Failure,
-    bugs: Vec<BugKey>,
-    /// False if the cause of the run was not tested.
-    is_certain: bool,
+    suspects: Suspects,
     /// The assumption of its plan, once that has been made.
     assumption: String,
 }
@@ -77,8 +88,10 @@ impl Rerun {
         let Some(seed) = self.failure.rerun_seed.clone().filter(|_| is_search(&plan)) else {
             return Ok(None);
         };
-        let signatures = self.bugs.iter().flat_map(|it| &it.signature);
-        let sites = signatures.flat_map(|it| it.lost_sites()).collect_set();
+        let signatures = self.suspects.bugs().iter().flat_map(|bug| &bug.signature);
+        let sites = signatures
+            .flat_map(|signature| signature.lost_sites())
+            .collect_set();
         let mut scenario = surviving(&plan, &sites).into_scenario();
         scenario.seed = Some(seed.clone());
         let plan = Plan::try_from(scenario).expect("a plan with another name is a plan");
@@ -98,10 +111,11 @@ impl Rerun {
             .map(RunFinding::manifestation)
             .collect_set();
         // Only the rerun shows whether a guess was right.
-        let is_cured = |it: &&RunFinding| match self.is_certain {
-            true => self.bugs.iter().any(|bug| it.resembles(bug)),
-            false => {
-                !own.contains(it.manifestation()) && self.bugs.iter().any(|bug| it.may_have(bug))
+        let is_cured = |finding: &&RunFinding| match &self.suspects {
+            Suspects::Tested(bugs) => bugs.iter().any(|bug| finding.resembles(bug)),
+            Suspects::Guessed(bugs) => {
+                !own.contains(finding.manifestation())
+                    && bugs.iter().any(|bug| finding.may_have(bug))
             }
         };
         let earlier = &self.failure.violations;
@@ -109,7 +123,7 @@ impl Rerun {
         // A consequence that outlasts the cure of its bug has another cause.
         let others = earlier
             .iter()
-            .filter(|it| !cured.iter().any(|origin| it.may_result_from(origin)));
+            .filter(|finding| !cured.iter().any(|origin| finding.may_result_from(origin)));
         let others = others.map(RunFinding::manifestation).collect_set();
         result.test_result() == TestResult::Failed
             && result.filed_violation().is_some()
@@ -118,16 +132,26 @@ impl Rerun {
 
     /// Names the masked bugs in `result`.
     pub(super) fn describe_in(&self, result: &mut RunResult) {
-        result.note_hidden_by(&self.bugs, &self.failure.request.seed, &self.assumption);
+        result.note_hidden_by(
+            self.suspects.bugs(),
+            &self.failure.request.seed,
+            &self.assumption,
+        );
     }
+}
+
+/// The runs of one scenario whose rerun a limit has prevented.
+struct Unmade {
+    example: Request,
+    count: usize,
 }
 
 /// The failed runs of a sweep that a cure may yet apply to.
 #[derive(Default)]
 pub(super) struct Masks {
     waiting: Vec<Failure>,
-    /// For each scenario, one of the runs whose rerun a limit has prevented, and their number.
-    unmade: BTreeMap<String, (Request, usize)>,
+    /// The reruns that a limit has prevented, by scenario.
+    unmade: BTreeMap<String, Unmade>,
     /// The scenarios that have had a rerun.
     repeated: BTreeSet<String>,
     /// The number of batches so far.
@@ -166,15 +190,15 @@ impl Masks {
 
     /// Adopts the cause of the first finding of `tested`.
     pub(super) fn note_cause(&mut self, tested: &RunResult) {
-        let is_own = |it: &&mut Failure| {
-            (&it.request.scenario, &it.request.seed) == (&tested.scenario, &tested.seed)
+        let is_own = |failure: &&mut Failure| {
+            failure.request.scenario == tested.scenario && failure.request.seed == tested.seed
         };
         let own = self
             .waiting
             .iter_mut()
             .filter(is_own)
-            .flat_map(|it| &mut it.violations);
-        for finding in own.filter(|it| it.label == tested.findings[0].label) {
+            .flat_map(|failure| &mut failure.violations);
+        for finding in own.filter(|finding| finding.label == tested.findings[0].label) {
             finding.cause.clone_from(&tested.findings[0].cause);
         }
         self.has_changed = true;
@@ -183,18 +207,23 @@ impl Masks {
     /// Takes back a rerun that has failed just as its run did. If its bug was a guess, the run waits for
     /// its own cause, and this returns true.
     pub(super) fn put_back(&mut self, ledger: &Ledger, mut rerun: Rerun) -> bool {
-        if !rerun.is_certain {
+        let was_guess = matches!(rerun.suspects, Suspects::Guessed(_));
+        if was_guess {
             rerun.failure.has_resisted = true;
             self.wait(ledger, rerun.failure);
         }
-        !rerun.is_certain
+        was_guess
     }
 
     /// Takes back reruns that a limit has prevented.
     pub(super) fn give_up(&mut self, reruns: impl IntoIterator<Item = Rerun>) {
         for Rerun { failure, .. } in reruns {
             let scenario = self.unmade.entry(failure.request.scenario.clone());
-            scenario.or_insert((failure.request, 0)).1 += 1;
+            let unmade = scenario.or_insert(Unmade {
+                example: failure.request,
+                count: 0,
+            });
+            unmade.count += 1;
         }
     }
 
@@ -209,7 +238,7 @@ impl Masks {
 
     /// Returns the scenarios with runs that have not been repeated although their cure is known, and
     /// the number of those runs.
-    pub(super) fn unmade(&mut self, ledger: &Ledger, systems: &Systems) -> Vec<(String, usize)> {
+    pub(super) fn unmade(&mut self, ledger: &Ledger, systems: &Systems) -> BTreeMap<String, usize> {
         loop {
             let batch = self.take(ledger, true);
             if batch.is_empty() {
@@ -218,14 +247,14 @@ impl Masks {
             self.give_up(batch);
         }
         let is_due = |request: &Request| {
-            request
-                .task
-                .load(systems)
-                .ok()
-                .is_none_or(|it| is_search(&it.1))
+            let loaded = request.task.load(systems).ok();
+            loaded.is_none_or(|(_, plan)| is_search(&plan))
         };
-        let due = self.unmade.iter().filter(|(_, it)| is_due(&it.0));
-        due.map(|(scenario, it)| (scenario.clone(), it.1)).collect()
+        self.unmade
+            .iter()
+            .filter(|(_, unmade)| is_due(&unmade.example))
+            .map(|(scenario, unmade)| (scenario.clone(), unmade.count))
+            .collect()
     }
 
     /// Takes the next reruns if they fill a batch, or if `is_last` is true because no seed is left.
@@ -233,37 +262,24 @@ impl Masks {
         if self.waiting.is_empty() || !(std::mem::take(&mut self.has_changed) || is_last) {
             return vec![];
         }
-        let (curable, size) = (
-            ledger.curable_bugs(),
-            BATCH_MAX.min(1 << self.batches.min(BATCH_MAX)),
-        );
-        let is_ready = |it: &Failure| it.is_ready(&curable);
-        if !is_last
-            && self
-                .waiting
-                .iter()
-                .filter(|it| is_ready(it))
-                .take(size)
-                .count()
-                < size
-        {
+        let curable = ledger.curable_bugs();
+        let size = BATCH_MAX.min(1 << self.batches.min(BATCH_MAX));
+        let ready = self
+            .waiting
+            .iter()
+            .filter(|failure| failure.is_ready(&curable));
+        if !is_last && ready.take(size).count() < size {
             return vec![];
         }
-        let rerun = |failure: Failure| {
-            let (bugs, is_certain) = failure.bugs(&curable);
-            Rerun {
-                failure,
-                bugs,
-                is_certain,
-                assumption: String::new(),
-            }
+        let rerun = |failure: Failure| Rerun {
+            suspects: failure.suspects(&curable),
+            failure,
+            assumption: String::new(),
         };
-        let batch = Vec::from_iter(
-            self.waiting
-                .extract_if(.., |it| is_ready(it))
-                .take(size)
-                .map(rerun),
-        );
+        let ready = self
+            .waiting
+            .extract_if(.., |failure| failure.is_ready(&curable));
+        let batch = Vec::from_iter(ready.take(size).map(rerun));
         self.batches += usize::from(!batch.is_empty());
         self.has_changed = !batch.is_empty();
         batch

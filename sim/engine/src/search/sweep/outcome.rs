@@ -102,18 +102,22 @@ fn example_dirs(sweep: &Sweep) -> BTreeSet<String> {
 /// faults. Runs saved by older releases have no such file.
 pub(crate) fn load_summaries(sweep: &mut Sweep, on_event: OnEvent<'_>) {
     let examples = example_dirs(sweep).into_iter().map(SavedRun::new);
-    let runs = examples.flat_map(|it| {
+    let runs = examples.flat_map(|run| {
         [
-            it.shrunk_run(),
-            SavedRun::new(it.dir().join(Cause::DIR)),
-            it,
+            run.shrunk_run(),
+            SavedRun::new(run.dir().join(Cause::DIR)),
+            run,
         ]
     });
     let secondary = sweep
         .bugs()
         .into_iter()
-        .filter(|it| it.cause().is_some_and(|it| it.is_secondary));
-    let secondary = Vec::from_iter(secondary.filter_map(|it| it.cause_dir()).map(SavedRun::new));
+        .filter(|bug| bug.cause().is_some_and(|cause| cause.is_secondary));
+    let secondary = Vec::from_iter(
+        secondary
+            .filter_map(|bug| bug.cause_dir())
+            .map(SavedRun::new),
+    );
     for saved in runs.chain(secondary) {
         let path = saved.summary_path();
         match fs::read_to_string(&path).map(|text| FailureSummary::from_json(&text)) {

@@ -17,11 +17,11 @@ use std::{
     sync::atomic::{AtomicUsize, Ordering::Relaxed},
 };
 
-/// The key and the text of the note in the record of such a regression.
-const NOTE: (&str, &str) = (
-    "cache",
-    "not repeated: it has passed with the same code and inputs",
-);
+/// The source of [`NOTE`].
+const NOTE_SOURCE: &str = "cache";
+
+/// The note in the record of such a regression.
+const NOTE: &str = "not repeated: it has passed with the same code and inputs";
 
 /// The stored results of each system's regressions.
 #[derive(Default)]
@@ -35,7 +35,7 @@ impl<'s> Passed<'s> {
         let packs = systems.all().iter();
         Passed {
             caches: packs
-                .filter_map(|it| Some((it.name(), Cache::of_regressions(it)?)))
+                .filter_map(|pack| Some((pack.name(), Cache::of_regressions(pack)?)))
                 .collect(),
             used: AtomicUsize::new(0),
         }
@@ -44,20 +44,26 @@ impl<'s> Passed<'s> {
     /// Returns the result of the regression of `system` with this `key`, and what it is charged.
     pub(super) fn find(
         &self,
-        (system, key): (&str, &str),
+        system: &str,
+        key: &str,
         executor: &Executor<'_>,
     ) -> Option<(RunResult, Bill)> {
         let (json, inputs) = self.caches.get(system)?.get(key)?;
         let (mut result, work): (RunResult, u64) = serde_json::from_str(&json).ok()?;
         executor.add_observed(inputs.keys().cloned());
-        (result.kept, result.cpu_s) = (None, 0.0);
+        result.kept = None;
+        result.cpu_s = 0.0;
         // Nights are ordered by the time of their first record.
         for made in result.made.iter_mut() {
-            (made.at, made.took_s, made.twice) = (unix_ms(), 0.0, false);
+            made.at = unix_ms();
+            made.took_s = 0.0;
+            made.twice = false;
             made.machine = hostname().to_string();
             made.commit.clone_from(&build_info::current().commit);
         }
-        result.notes.insert(NOTE.0.to_string(), NOTE.1.to_string());
+        result
+            .notes
+            .insert(NOTE_SOURCE.to_string(), NOTE.to_string());
         let mut bill = Bill::default();
         (bill.account).charge(Purpose::Regressions, Cost { cpu_s: 0.0, work });
         self.used.fetch_add(1, Relaxed);
@@ -67,8 +73,10 @@ impl<'s> Passed<'s> {
     /// Stores `result` if it is a pass that needed no experiment.
     pub(super) fn store(
         &self,
-        (system, key): (&str, &str),
-        (result, bill): (&RunResult, &Bill),
+        system: &str,
+        key: &str,
+        result: &RunResult,
+        bill: &Bill,
         executor: &Executor<'_>,
     ) {
         let work = bill.account.of(Purpose::Regressions).work;

@@ -116,14 +116,17 @@ impl PreparedSweep {
             settings.budget_since = unix_ms();
         }
         manifest.options = Some(settings.clone());
-        (manifest.ended, manifest.ended_after, manifest.merged) = (None, None, vec![]);
+        manifest.ended = None;
+        manifest.ended_after = None;
+        manifest.merged = vec![];
         let files = manifest.files.iter().map(|(path, _)| path.as_path());
         let (mut scenarios, environment) = load_entries(files, &manifest.bugs, systems)?;
-        let (start_s, mut dry_runs) = (process_cpu_s(), DryRuns::default());
+        let start_s = process_cpu_s();
+        let mut dry_runs = DryRuns::default();
         for (index, entry) in scenarios.iter_mut().enumerate() {
             if let Some(stored) = manifest.scenarios.get_mut(index) {
-                (entry.measurements, entry.seed_count) =
-                    (stored.measurements.take(), stored.seed_count);
+                entry.measurements = stored.measurements.take();
+                entry.seed_count = stored.seed_count;
                 entry.feedback = stored.feedback;
             } else if entry.plan.is_none() {
                 let loaded = dry_runs.load(&entry.path, &[], systems)?;
@@ -172,7 +175,10 @@ impl PreparedSweep {
     /// Gives each scenario with `crash_points` or `requests` as many seeds as it needs to cover them.
     pub fn with_all_crash_points(mut self) -> PreparedSweep {
         for entry in &mut self.manifest.scenarios {
-            entry.seed_count = entry.measurements.as_ref().and_then(|it| it.seeds_needed());
+            entry.seed_count = entry
+                .measurements
+                .as_ref()
+                .and_then(|measured| measured.seeds_needed());
         }
         self
     }
@@ -182,8 +188,8 @@ impl PreparedSweep {
     pub fn with_feedback(mut self) -> PreparedSweep {
         if self.resumed_dir.is_none() && feedback::has_candidates(self.manifest.seeds.1) {
             let all = self.manifest.scenarios.iter_mut();
-            all.flat_map(|it| &mut it.feedback)
-                .for_each(|it| *it = true);
+            all.flat_map(|entry| &mut entry.feedback)
+                .for_each(|is_on| *is_on = true);
         }
         self
     }
@@ -205,7 +211,9 @@ impl PreparedSweep {
     /// Returns the reports to write when the sweep in `dir` is resumed with the options `given`.
     pub fn resumed_reports(dir: &Path, given: ReportOptions) -> Result<ReportOptions, Error> {
         // `resume` reports a manifest that cannot be read.
-        given.or(Manifest::read(dir).map(|it| it.reports).unwrap_or_default())
+        given.or(Manifest::read(dir)
+            .map(|manifest| manifest.reports)
+            .unwrap_or_default())
     }
 
     /// Stores the choice of reports for [`PreparedSweep::resumed_reports`].
@@ -242,9 +250,11 @@ impl PreparedSweep {
     /// Limits the sweep to these `units` of work, if there are any, in place of its former budget.
     pub fn with_work_budget(mut self, units: Option<u64>) -> PreparedSweep {
         if units.is_some() {
-            (self.settings.work_budget, self.settings.time_budget_ms) = (units, None);
+            self.settings.work_budget = units;
+            self.settings.time_budget_ms = None;
             if self.resumed_dir.is_some() {
-                (self.settings.budget_since, self.is_budget_spent) = (unix_ms(), false);
+                self.settings.budget_since = unix_ms();
+                self.is_budget_spent = false;
             }
             self.manifest.options = Some(self.settings.clone());
         }
@@ -318,10 +328,10 @@ impl PreparedSweep {
         let sweep = &mut execution.log.sweep;
         for entry in &self.manifest.scenarios {
             let name = &entry.expected.scenario;
-            if sweep.runs() == 0 && selected.iter().any(|it| it.scenario == *name) {
+            if sweep.runs() == 0 && selected.iter().any(|other| other.scenario == *name) {
                 let pack = systems.get(&entry.system)?;
                 let file = pack.binary_system();
-                sweep.set_system(name, pack.name(), file.as_ref().map(|it| &*it.name));
+                sweep.set_system(name, pack.name(), file.as_ref().map(|system| &*system.name));
             }
         }
         sweep.selected = selected;
@@ -389,7 +399,8 @@ impl PreparedSweep {
             write_interim_reports(&sweep, &dir, on_event);
             let start_s = process_cpu_s();
             // Limits need worker processes, which the defaults would not be worth.
-            let (mut limited, limits) = (systems.clone(), self.settings.limits());
+            let mut limited = systems.clone();
+            let limits = self.settings.limits();
             if limits != Settings::default().limits() {
                 limited.limits = limits;
             }
@@ -421,10 +432,8 @@ impl PreparedSweep {
 
     /// Returns the part of the budget that the runs in `log` have left, if it is one of work.
     fn work_left(&self, log: &RecordLog, on_event: OnEvent<'_>) -> Option<u64> {
-        let (all, used) = (
-            self.settings.work_budget?,
-            log.usage.work(self.settings.budget_since),
-        );
+        let all = self.settings.work_budget?;
+        let used = log.usage.work(self.settings.budget_since);
         let left = if self.is_budget_spent {
             0
         } else {
@@ -473,15 +482,17 @@ impl PreparedSweep {
             self.settings.causes,
             budget.or(self.settings.budget(deadline)),
         );
-        let (cpu_s, start_s) = (self.calibration_s, process_cpu_s());
+        let cpu_s = self.calibration_s;
+        let start_s = process_cpu_s();
         launcher
             .causes
             .charge(Purpose::Calibration, Cost { cpu_s, work: 0 });
-        (launcher.on_event, launcher.inputs) = (on_event, Some(log.input_log(dir)));
+        launcher.on_event = on_event;
+        launcher.inputs = Some(log.input_log(dir));
 
         // Without a scenario, the user has requested exactly these plans. Lines are never cached.
-        let has_seeds = self.manifest.runs(None).any(|it| it.seed.is_some());
-        let has_plans = runs.iter().any(|it| it.entry.plan.is_some());
+        let has_seeds = self.manifest.runs(None).any(|run| run.seed.is_some());
+        let has_plans = runs.iter().any(|run| run.entry.plan.is_some());
         let passed = match has_seeds && has_plans && lines_dir.is_none() {
             true => Passed::open(systems),
             false => Passed::default(),

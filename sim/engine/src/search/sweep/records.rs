@@ -64,7 +64,8 @@ pub(crate) fn read_sweep(
     dir: &Path,
     histories: Vec<PathBuf>,
 ) -> Result<(Manifest, Sweep, bool), Error> {
-    let (mut manifest, files) = (Manifest::read(dir)?, record_files(dir)?);
+    let mut manifest = Manifest::read(dir)?;
+    let files = record_files(dir)?;
     let is_legacy = manifest.scenarios.is_empty();
     if is_legacy {
         manifest.scenarios = stored::infer_scenarios(&manifest.files, manifest.seeds, &files)?;
@@ -83,7 +84,8 @@ pub(crate) fn read_sweep(
     // a record is selected.
     let mut selected = expectations(manifest.runs(manifest.shard.filter(|_| !is_legacy)));
     selected.retain(|entry| !is_legacy || sweep.runs_of(&entry.scenario) > 0);
-    (sweep.selected, sweep.context) = (selected, manifest.context());
+    sweep.selected = selected;
+    sweep.context = manifest.context();
     Ok((manifest, sweep, is_legacy))
 }
 
@@ -258,8 +260,9 @@ impl RecordLog {
     /// Adopts the cause and the saved run of a recorded failure, whose first finding has been `tested`.
     pub(super) fn add_cause(&mut self, tested: &RunResult) {
         if let Some(amendment) = Amendment::of(tested) {
-            self.sweep
-                .amend(&tested.scenario, &tested.seed, &|it| amendment.apply(it));
+            self.sweep.amend(&tested.scenario, &tested.seed, &|result| {
+                amendment.apply(result)
+            });
             let run = (tested.scenario.clone(), tested.seed.clone());
             self.amendments.entry(run).or_default().push(amendment);
         }
@@ -318,7 +321,8 @@ pub(crate) fn add_new_result(
     sweep: &mut Sweep,
     record: RunResult,
 ) -> Result<Option<&RunResult>, Error> {
-    let (scenario, seed) = (record.scenario.clone(), record.seed.clone());
+    let scenario = record.scenario.clone();
+    let seed = record.seed.clone();
     let original = record.fingerprint.clone();
     count(sweep, record);
     let failure = sweep.failed_result(&scenario, &seed);

@@ -35,7 +35,9 @@ impl ReportOptions {
     pub(super) fn stored(&self) -> ReportOptions {
         let junit = self.junit.as_deref().map(from_current_dir);
         ReportOptions {
-            junit: junit.filter(|it| it.to_str().is_some()).map(PathBuf::from),
+            junit: junit
+                .filter(|path| path.to_str().is_some())
+                .map(PathBuf::from),
             ..self.clone()
         }
     }

@@ -48,7 +48,8 @@ impl Request {
         bugs: &[String],
         param: Option<ParamChoice>,
     ) -> Request {
-        let (path, bugs) = (entry.path.clone(), bugs.to_vec());
+        let path = entry.path.clone();
+        let bugs = bugs.to_vec();
         let measurements = entry.measurements.as_ref().map(|all| all.for_seed(seed));
         Request {
             task: SeedTask::new(

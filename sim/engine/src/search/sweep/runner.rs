@@ -38,7 +38,7 @@ use crate::{
 use reruns::{Batch, RerunDone, RerunStep};
 use squall_report::{RunResult, TestResult};
 use std::{collections::BTreeSet, fs, ops::Range, path::Path};
-use step::{Arrived, Step};
+use step::{Arrived, Finished, Step};
 
 /// The most runs that may have started and still await their record, besides one for each job.
 const AHEAD_MAX: usize = 1_000;
@@ -152,7 +152,8 @@ impl Runner<'_> {
                 (self.on_event)(SweepEvent::WeakRegression(&run.entry.path));
             }
         }
-        let (total, executor) = (self.runs.len(), &self.launcher.executor);
+        let total = self.runs.len();
+        let executor = &self.launcher.executor;
         (self.on_event)(SweepEvent::Started { total });
         let backlog = self.earlier_backlog(&log);
         let masks = self.earlier_masks(&mut log);
@@ -174,7 +175,9 @@ impl Runner<'_> {
         };
         let next = |state: &mut State| {
             let work = self.next(state);
-            work.map_err(|it| state.execution.fail(it)).ok().flatten()
+            work.map_err(|error| state.execution.fail(error))
+                .ok()
+                .flatten()
         };
         let execute = |work| match work {
             Work::Run(ticket, index, step) => Done::Run(ticket, index, self.take_step(index, step)),
@@ -192,7 +195,7 @@ impl Runner<'_> {
         execution
             .log
             .store_causes()
-            .unwrap_or_else(|it| execution.fail(it));
+            .unwrap_or_else(|error| execution.fail(error));
         // Discarded runs may have left the directories of their scenarios empty.
         for scenario in BTreeSet::from_iter(self.runs.iter().map(ScheduledRun::scenario)) {
             _ = fs::remove_dir(self.dir.join(scenario));
@@ -260,7 +263,10 @@ impl Runner<'_> {
             state.granted = state.backlog.take(ledger, Stage::Finishing);
             state.granted.reverse();
         }
-        Ok(state.granted.pop().map(|it| Work::Cause(it.into())))
+        Ok(state
+            .granted
+            .pop()
+            .map(|pending| Work::Cause(pending.into())))
     }
 
     /// Records the finished runs of a sweep that was interrupted or has failed, despite any gaps.
@@ -273,12 +279,17 @@ impl Runner<'_> {
                 self.discard(&mut state.execution.log, arrived)?;
                 continue;
             }
-            let about = arrived
-                .record()
-                .map(|it| format!("{} seed {}: {}", it.scenario, it.seed, it.verdict.as_str()));
+            let about = arrived.record().map(|record| {
+                format!(
+                    "{} seed {}: {}",
+                    record.scenario,
+                    record.seed,
+                    record.verdict.as_str()
+                )
+            });
             // Most of the remaining steps need no execution, and so succeed even now.
             let step = self.record(state, index, arrived)?;
-            match (step.map(|it| self.take_step(index, it)), about) {
+            match (step.map(|step| self.take_step(index, step)), about) {
                 (Some(Ok(finished)), _) => _ = self.record(state, index, finished)?,
                 (Some(Err(_)), Some(about)) => (self.on_event)(SweepEvent::Note(&format!(
                     "{about}, but not yet confirmed; --resume repeats it"
@@ -291,7 +302,7 @@ impl Runner<'_> {
 
     /// Removes the files of a run that gets no record, unless another process has recorded it.
     fn discard(&self, log: &mut RecordLog, mut arrived: Arrived) -> Result<(), Error> {
-        if let Some(record) = arrived.record_mut().filter(|it| it.kept.is_some())
+        if let Some(record) = arrived.record_mut().filter(|record| record.kept.is_some())
             && !log.has_record(record, self.on_event)?
         {
             remove_saved(record);
@@ -302,7 +313,8 @@ impl Runner<'_> {
     /// Returns whether the run at `index` would have started if all earlier ones had been recorded
     /// first. If a limit would have prevented it, the sweep stops.
     fn admits(&self, execution: &mut Execution, index: usize) -> bool {
-        let (run, log) = (&self.runs[index], &execution.log);
+        let run = &self.runs[index];
+        let log = &execution.log;
         let is_caught = run.entry.expected.canary.is_some() && log.sweep.is_caught(run.scenario());
         if execution.stop.is_none() && !is_caught {
             execution.stop = self.limit_reached(log, index);
@@ -312,11 +324,9 @@ impl Runner<'_> {
 
     /// Returns the saved failures whose causes an earlier process has not finished.
     fn earlier_backlog(&self, log: &RecordLog) -> Backlog {
-        let (mut backlog, launcher) = (Backlog::default(), self.launcher);
-        let failures = log.sweep.failures().into_iter();
-        for mut result in
-            failures.filter_map(|it| log.sweep.failed_result(&it.scenario, &it.seed).cloned())
-        {
+        let mut backlog = Backlog::default();
+        let launcher = self.launcher;
+        for mut result in log.sweep.failures().into_iter().cloned() {
             drop_unfinished(&mut result);
             launcher.causes.note(&result, Bill::default());
             let is_open = launcher.causes.is_open(&result, &launcher.known)
@@ -325,7 +335,7 @@ impl Runner<'_> {
             match saved.map(|dir| SavedRun::new(dir).load_plan(launcher.executor.systems())) {
                 Some(Ok(plan)) => {
                     let request = Request::of_plan(&plan, String::new(), None);
-                    backlog.add(launcher, &request, (&log.sweep, result));
+                    backlog.add(launcher, &request, &log.sweep, result);
                 }
                 Some(Err(error)) => launcher.warn(&result, &error),
                 None => {}
@@ -364,20 +374,26 @@ impl Runner<'_> {
     /// probably reach a limit.
     fn must_wait(&self, state: &State, run: &ScheduledRun<'_>) -> bool {
         let log = &state.execution.log;
-        let waiting = || state.queue.results().filter_map(|(_, it)| it.record());
-        let is_new = |it: &&RunResult| {
-            it.test_result() == TestResult::Failed && !it.is_known(&self.launcher.known)
+        let waiting = || {
+            state
+                .queue
+                .results()
+                .filter_map(|(_, arrived)| arrived.record())
+        };
+        let is_new = |record: &&RunResult| {
+            record.test_result() == TestResult::Failed && !record.is_known(&self.launcher.known)
         };
         let work_left = self.launcher.causes.work_left();
         !log.can_choose(run)
             || state
                 .queue
                 .results()
-                .any(|it| matches!(it.1, Arrived::Failed(_)))
+                .any(|(_, arrived)| matches!(arrived, Arrived::Failed(_)))
             || state.queue.len() >= AHEAD_MAX + self.launcher.executor.jobs()
             || self.failures(log) + waiting().filter(is_new).count() as u64
                 >= self.settings.max_fail
-            || work_left.is_some_and(|left| waiting().map(|it| it.work).sum::<u64>() >= left)
+            || work_left
+                .is_some_and(|left| waiting().map(|record| record.work).sum::<u64>() >= left)
     }
 
     /// Returns the number of failures that count towards their limit.
@@ -399,7 +415,8 @@ impl Runner<'_> {
 
     /// Returns the limit that prevents starting the run at `index`, if one has been reached.
     fn limit_reached(&self, log: &RecordLog, index: usize) -> Option<StopReason> {
-        let (run, settings) = (&self.runs[index], self.settings);
+        let run = &self.runs[index];
+        let settings = self.settings;
         if self.failures(log) >= settings.max_fail {
             return Some(StopReason::MaxFailures);
         }
@@ -427,9 +444,11 @@ impl Runner<'_> {
             Done::Run(ticket, index, result) => {
                 let arrived = match result {
                     Err(Error::Interrupted) => None,
-                    result => Some(result.unwrap_or_else(|it| Arrived::Failed(it.into()))),
+                    result => Some(result.unwrap_or_else(|error| Arrived::Failed(error.into()))),
                 };
-                state.queue.deliver(ticket, arrived.map(|it| (index, it)));
+                state
+                    .queue
+                    .deliver(ticket, arrived.map(|arrived| (index, arrived)));
                 return Ok(());
             }
             Done::Cause(result, pending) => (result, pending),
@@ -442,10 +461,14 @@ impl Runner<'_> {
         self.show_costs(state);
         let log = &mut state.execution.log;
         log.add_cause(&result);
-        let causes = result.findings.iter().take(1).flat_map(|it| &it.cause);
+        let causes = result
+            .findings
+            .iter()
+            .take(1)
+            .flat_map(|finding| &finding.cause);
         if let Some(line) = causes
-            .filter(|it| it.is_saved)
-            .flat_map(|it| it.lines())
+            .filter(|cause| cause.is_saved)
+            .flat_map(|cause| cause.lines())
             .next()
         {
             // A new bug must outlast a kill of the sweep.
@@ -471,10 +494,15 @@ impl Runner<'_> {
         index: usize,
         arrived: Arrived,
     ) -> Result<Option<Step>, Error> {
-        let (record, request, bill) = match arrived {
+        let Finished {
+            record,
+            request,
+            bill,
+        } = match arrived {
             Arrived::Finished(finished) => *finished,
             Arrived::Started(mut started) => {
-                let (log, record) = (&mut state.execution.log, &started.first.record);
+                let log = &mut state.execution.log;
+                let record = &started.first.record;
                 // The files are then those of another process too.
                 if record.kept.is_some() && log.has_record(record, self.on_event)? {
                     started.may_stay_unsaved = false;
@@ -508,7 +536,8 @@ impl Runner<'_> {
         record.budget_spent = ledger.work_left().map(|_| ledger.account().total().work);
         self.show_costs(state);
         state.masks.add(ledger, request, &record);
-        let (scenario, seed) = (record.scenario.clone(), record.seed.clone());
+        let scenario = record.scenario.clone();
+        let seed = record.seed.clone();
         let log = &mut state.execution.log;
         let has_only_plan = record.is_masked() && self.store_plan(log, request, &mut record);
         log.report(record, self.on_event)?;
@@ -517,7 +546,7 @@ impl Runner<'_> {
             failure.kept.take_if(|_| has_only_plan);
             state
                 .backlog
-                .add(self.launcher, request, (&log.sweep, failure));
+                .add(self.launcher, request, &log.sweep, failure);
             ledger.reserve(reserved_ms(&log.sweep, self.settings));
         }
         (self.on_event)(SweepEvent::Progress {

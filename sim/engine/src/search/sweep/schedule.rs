@@ -50,7 +50,9 @@ pub(crate) struct ScenarioEntry {
 
 impl ScenarioEntry {
     pub(crate) fn failed_probes(&self) -> impl Iterator<Item = &FailedProbe> {
-        self.measurements.iter().flat_map(|it| it.failed_probes())
+        self.measurements
+            .iter()
+            .flat_map(|measured| measured.failed_probes())
     }
 }
 
@@ -118,9 +120,11 @@ pub(super) fn schedule(
         .into_iter()
         .partition(|entry| entry.within_seeds.is_some());
     let cases_of = |entry: &ScenarioEntry| entry.measurements.as_ref()?.request_cases();
-    let (listed, ordinary): (Vec<_>, Vec<_>) =
-        ordinary.into_iter().partition(|it| cases_of(it).is_some());
-    let (first_seed, plan_count) = (seeds.start, plans.len() as u64);
+    let (listed, ordinary): (Vec<_>, Vec<_>) = ordinary
+        .into_iter()
+        .partition(|entry| cases_of(entry).is_some());
+    let first_seed = seeds.start;
+    let plan_count = plans.len() as u64;
     let plan_runs = plans.into_iter().zip(0..).map(|(entry, i)| ScheduledRun {
         entry,
         seed: None,
@@ -172,12 +176,12 @@ pub(super) fn schedule(
     });
     let probes = entries
         .iter()
-        .flat_map(|entry| entry.failed_probes().map(move |it| (entry, it)));
+        .flat_map(|entry| entry.failed_probes().map(move |probe| (entry, probe)));
     let probe_runs = probes.zip(0..).map(move |((entry, probe), i)| {
         // A probe can catch a canary, and so shares the shard of its seeds.
         let canary = canary_keys
             .iter()
-            .position(|it| **it == entry.expected.scenario);
+            .position(|name| **name == entry.expected.scenario);
         ScheduledRun {
             entry,
             seed: None,

@@ -227,7 +227,8 @@ impl SeedTask {
                 (loaded, plan)
             }
             Source::Planned { plan, scenario } => {
-                let (plan, source) = (systems.parse_plan(plan)?, scenario.clone());
+                let plan = systems.parse_plan(plan)?;
+                let source = scenario.clone();
                 // A caller of the library may have built the scenario without a text.
                 let parsed = systems.parse("scenario", &source);
                 let mut scenario = parsed.unwrap_or_else(|_| plan.clone().into_scenario());
@@ -252,7 +253,9 @@ impl SeedTask {
         match &self.save {
             Save::Nowhere => None,
             Save::In(dir) => Some(Ok(run_dir(dir.as_ref(), plan))),
-            Save::Below(dir) => Some(create_report_dir(dir.as_ref()).map(|it| run_dir(&it, plan))),
+            Save::Below(dir) => {
+                Some(create_report_dir(dir.as_ref()).map(|created| run_dir(&created, plan)))
+            }
         }
     }
 
@@ -356,7 +359,9 @@ fn with_coverage(scenario: &Scenario, plan: &Plan, checked: &CheckedRun) -> RunR
 
 fn with_fault_classes(mut record: RunResult, plan: &Plan, checked: &CheckedRun) -> RunResult {
     let fired = &checked.report.facts.faults;
-    note_fault_classes(&mut record, plan, |id| fired.keys().any(|it| it.id == id));
+    note_fault_classes(&mut record, plan, |id| {
+        fired.keys().any(|fault| fault.id == id)
+    });
     record
 }
 
@@ -432,7 +437,7 @@ pub fn sweep_of_run(
 pub(super) fn set_system(record: &mut RunResult, pack: &dyn Pack) {
     record.set_system(
         pack.name(),
-        pack.binary_system().as_ref().map(|it| &*it.name),
+        pack.binary_system().as_ref().map(|file| &*file.name),
     );
 }
 
@@ -453,10 +458,8 @@ impl Task for SeedTask {
             setup_work,
         }) = ran
         else {
-            let (seed, reason) = (
-                plan.seed.as_deref().unwrap_or_default(),
-                "the run was cut off".to_string(),
-            );
+            let seed = plan.seed.as_deref().unwrap_or_default();
+            let reason = "the run was cut off".to_string();
             let record = RunResult::without_verdict(&plan.name, seed, RunStatus::TimedOut, reason);
             return Ok(SeedRun {
                 is_cut_off: true,
@@ -493,7 +496,8 @@ impl Task for SeedTask {
             let calls = calls_path(path);
             recording.write_calls(&calls).map_err(Error::io(&calls))?;
         }
-        let (mut record, mut notice) = (self.record(&loaded.scenario, &plan, &checked), None);
+        let mut record = self.record(&loaded.scenario, &plan, &checked);
+        let mut notice = None;
         // Whether a run is saved depends on others, so the work of that is left out.
         record.work = spent.own;
         if exceeded.is_some() {
@@ -501,7 +505,8 @@ impl Task for SeedTask {
             record.digest.clear();
         }
         let is_abandoned = has_spent_livelock_share(&checked.run.history);
-        let is_over_share = is_unrecorded && livelock_share().is_some_and(|it| 2 * spent.own > it);
+        let is_over_share =
+            is_unrecorded && livelock_share().is_some_and(|share| 2 * spent.own > share);
         let is_costly = record.test_result() == TestResult::Failed
             && self.attempt.is_none()
             && (is_abandoned || is_over_share);
@@ -518,13 +523,13 @@ impl Task for SeedTask {
         {
             let source = Some(loaded.source.as_str());
             let saved =
-                dir.and_then(|it| save_recorded_to(&plan, source, &checked, &recording, &it));
+                dir.and_then(|path| save_recorded_to(&plan, source, &checked, &recording, &path));
             // The verdict is reported even if the run cannot be saved.
             match &saved {
                 Ok(saved) => record.kept = Some(saved.dir().display().to_string()),
                 Err(error) => record.note_unsaved(error),
             }
-            let first = record.violations().filter(|it| !it.is_later);
+            let first = record.violations().filter(|finding| !finding.is_later);
             let rows = Vec::from_iter(first.map(RunFinding::row)).join(", ");
             notice = Some(Notice {
                 exit: checked.exit(),

@@ -101,7 +101,8 @@ impl Selection {
             }
             return Ok(files);
         }
-        let (mut originals, dir) = (find_files(&paths)?, reports.join("bites"));
+        let mut originals = find_files(&paths)?;
+        let dir = reports.join("bites");
         originals.retain(|file| !known::is_list(file));
         let mut changed = Vec::new();
         for file in &originals {
@@ -121,17 +122,17 @@ impl Selection {
     fn is_quick(&self, reports: &Path) -> bool {
         let is_whole_project = || {
             let file = project::search::read(&project::path(PROJECT_FILE));
-            file.is_ok_and(|it| {
-                Vec::from_iter(it.scenarios.iter().map(project::path)) == self.paths
+            file.is_ok_and(|settings| {
+                Vec::from_iter(settings.scenarios.iter().map(project::path)) == self.paths
             })
         };
         let count = self.seeds.end.saturating_sub(self.seeds.start);
-        let are_named = || !self.paths.iter().any(|it| it.is_dir()) && !is_whole_project();
+        let are_named = || !self.paths.iter().any(|path| path.is_dir()) && !is_whole_project();
         self.shard.is_none()
             && !self
                 .paths
                 .iter()
-                .any(|it| it.starts_with(reports.join("tests")))
+                .any(|path| path.starts_with(reports.join("tests")))
             && (count < DEFAULT_SEED_COUNT || (count == DEFAULT_SEED_COUNT && are_named()))
     }
 
@@ -151,22 +152,28 @@ impl Selection {
             self.paths
                 .iter()
                 .map(real)
-                .filter(|it| it.starts_with(&top)),
+                .filter(|path| path.starts_with(&top)),
         );
-        let (mut others, mut runs) = (Vec::new(), 0);
+        let mut others = Vec::new();
+        let mut runs = 0;
         for file in files.iter() {
             let path = real(file);
-            let is_implied = path.starts_with(&top) && !named.iter().any(|it| path.starts_with(it));
+            let is_implied =
+                path.starts_with(&top) && !named.iter().any(|given| path.starts_with(given));
             // A file with an error stays, so that the sweep reports it.
             let loaded = is_implied.then(|| scenario::load_unmeasured(file, &[], systems).ok());
-            match loaded.flatten().and_then(|it| regression::runs(&it, file)) {
+            match loaded
+                .flatten()
+                .and_then(|scenario| regression::runs(&scenario, file))
+            {
                 Some(count) => runs += count,
                 None => others.push(file.clone()),
             }
         }
         let own = (self.seeds.end.saturating_sub(self.seeds.start)) * others.len() as u64;
         if !others.is_empty() && runs > own.max(QUICK_REGRESSION_RUNS) {
-            let (count, dir) = (files.len() - others.len(), &dir);
+            let count = files.len() - others.len();
+            let dir = &dir;
             on_event(SweepEvent::RegressionsSkipped { count, runs, dir });
             *files = others;
         }

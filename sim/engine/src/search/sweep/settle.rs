@@ -39,11 +39,13 @@ pub(super) enum Scope {
 }
 
 /// The files for two histories that are compared. Dropping this removes them.
-struct Histories([PathBuf; 2]);
+struct Histories {
+    files: [PathBuf; 2],
+}
 
 impl Drop for Histories {
     fn drop(&mut self) {
-        for file in &self.0 {
+        for file in &self.files {
             _ = fs::remove_file(file);
             _ = fs::remove_file(calls_path(file));
         }
@@ -54,15 +56,17 @@ impl Drop for Histories {
 pub(super) struct Started {
     pub(super) request: Request,
     pub(super) first: SeedRun,
-    recheck: bool,
+    is_rechecked: bool,
     /// True if the run is saved only if too few like it are.
     pub(super) may_stay_unsaved: bool,
     /// Its plan, if it has a violation that is not known and that experiments may test now.
     unexplained: Option<Plan>,
     progress: CauseProgress,
     histories: Histories,
-    /// The start of the first execution in milliseconds since the Unix epoch, and its duration.
-    period_ms: (u64, u64),
+    /// The start of the first execution, in milliseconds since the Unix epoch.
+    started_ms: u64,
+    /// The duration of the first step, in milliseconds.
+    took_ms: u64,
 }
 
 impl Started {
@@ -89,55 +93,61 @@ impl Launcher<'_> {
 
     /// Executes a run once, and tests whether its failures are known.
     pub(super) fn start(&self, request: &Request, recheck: Recheck) -> Result<Started, Error> {
-        let (must_boot, recheck) = (recheck == Recheck::FromScratch, recheck != Recheck::No);
+        let must_boot = recheck == Recheck::FromScratch;
+        let is_rechecked = recheck != Recheck::No;
         // The names include the process id, because another process may run the same seed.
-        let (pid, index) = (
-            std::process::id(),
-            self.launched.fetch_add(1, Ordering::Relaxed),
-        );
-        let histories =
-            Histories(['a', 'b'].map(|c| self.dir.join(format!(".{c}-{pid}-{index}.jsonl"))));
-        let (at, mut request, mut progress) =
-            (unix_ms(), request.clone(), CauseProgress::default());
+        let pid = std::process::id();
+        let index = self.launched.fetch_add(1, Ordering::Relaxed);
+        let file = |side| self.dir.join(format!(".{side}-{pid}-{index}.jsonl"));
+        let histories = Histories {
+            files: ['a', 'b'].map(file),
+        };
+        let started_ms = unix_ms();
+        let mut request = request.clone();
+        let mut progress = CauseProgress::default();
         // A known failure may hide a new one, under which the run must then be saved.
         let may_stay_unsaved = self.causes.has_cheap_repeats()
-            && !recheck
+            && !is_rechecked
             && self.known.is_empty()
             && request.task.attempt.is_none();
         if may_stay_unsaved {
             request.task.saved_enough = self.causes.saved_enough();
         }
-        let history = recheck.then_some(&*histories.0[0]);
+        let history = is_rechecked.then_some(&*histories.files[0]);
         let mut first = self.execute(&request, history, None, &mut progress.bill)?;
         request.task.saved_enough.clear();
-        (request.task.trace, request.task.concluded) = (first.trace, first.concluded.take());
+        request.task.trace = first.trace;
+        request.task.concluded = first.concluded.take();
         if !must_boot && first.setup_work >= Some(COSTLY_SETUP) {
             request.repeat = Start::RecordedClone;
         }
         // With a stage, the caller does not order its runs.
-        (progress.stage, progress.ignores_bugs) = (self.stage, self.stage.is_none());
+        progress.stage = self.stage;
+        progress.ignores_bugs = self.stage.is_none();
         let may_test =
             !first.is_cut_off && self.causes.may_test(&first.record, &self.known, &progress);
         let plan = may_test.then(|| request.task.load(self.executor.systems()).ok());
         let plan = plan.flatten().map(|(_, plan)| plan);
         let unexplained =
-            plan.filter(|it| self.is_unexplained((it, &mut progress), &mut first.record));
+            plan.filter(|plan| self.is_unexplained(plan, &mut progress, &mut first.record));
         Ok(Started {
             request,
             first,
-            recheck,
+            is_rechecked,
             may_stay_unsaved,
             unexplained,
             progress,
             histories,
-            period_ms: (at, unix_ms().saturating_sub(at)),
+            started_ms,
+            took_ms: unix_ms().saturating_sub(started_ms),
         })
     }
 
     /// Tests whether the failures of a run are repeats. Returns true if one needs an investigation.
     fn is_unexplained(
         &self,
-        (plan, progress): (&Plan, &mut CauseProgress),
+        plan: &Plan,
+        progress: &mut CauseProgress,
         record: &mut RunResult,
     ) -> bool {
         let is_new =
@@ -163,18 +173,23 @@ impl Launcher<'_> {
         mut started: Started,
         scope: Scope,
     ) -> Result<(SeedRun, Bill), Error> {
-        let (resumed, (at, first_ms), twice) = (unix_ms(), started.period_ms, started.recheck);
-        let (request, work) = (started.request.clone(), started.first.record.work);
-        let twice = twice && !started.first.is_costly;
+        let resumed_ms = unix_ms();
+        let started_ms = started.started_ms;
+        let first_step_ms = started.took_ms;
+        let request = started.request.clone();
+        let work = started.first.record.work;
+        let twice = started.is_rechecked && !started.first.is_costly;
         if started.progress.stage.is_none() && scope == Scope::Sweep {
             started.progress.ignores_bugs = false;
-            let (progress, record) = (&mut started.progress, &mut started.first.record);
+            let progress = &mut started.progress;
+            let record = &mut started.first.record;
             started.unexplained =
-                (started.unexplained).filter(|it| self.is_unexplained((it, progress), record));
+                (started.unexplained).filter(|plan| self.is_unexplained(plan, progress, record));
         }
-        let (mut run, bill) = match started.first.is_cut_off {
-            true => (started.first, started.progress.bill),
-            false => self.settle(started, scope)?,
+        let (mut run, bill) = if started.first.is_cut_off {
+            (started.first, started.progress.bill)
+        } else {
+            self.settle(started, scope)?
         };
         let record = &mut run.record;
         set_system(record, &*self.executor.systems().get(&request.system)?);
@@ -185,8 +200,8 @@ impl Launcher<'_> {
         record.canary = record.canary.take().or(request.canary.map(uncaught));
         record.work = work;
         record.made = Some(Provenance {
-            at,
-            took_s: (first_ms + unix_ms().saturating_sub(resumed)) as f64 / 1e3,
+            at: started_ms,
+            took_s: (first_step_ms + unix_ms().saturating_sub(resumed_ms)) as f64 / 1e3,
             commit: build_info::current().commit.clone(),
             machine: hostname().to_string(),
             twice,
@@ -198,7 +213,7 @@ impl Launcher<'_> {
         let Started {
             mut request,
             mut first,
-            recheck,
+            is_rechecked,
             may_stay_unsaved,
             unexplained,
             mut progress,
@@ -216,20 +231,28 @@ impl Launcher<'_> {
             // The runs that make it a repeat had not ended when it started.
             remove_saved(&mut first.record);
         }
-        let (tested, files, bill) = (first.record.clone(), &histories.0, &mut progress.bill);
-        let purpose = match recheck && tested.test_result() == TestResult::Met {
-            true => Purpose::Rechecks,
-            false => Purpose::Confirmations,
+        let tested = first.record.clone();
+        let files = &histories.files;
+        let bill = &mut progress.bill;
+        let purpose = if is_rechecked && tested.test_result() == TestResult::Met {
+            Purpose::Rechecks
+        } else {
+            Purpose::Confirmations
         };
-        let mut run = match (is_unsaved, first.is_unrecorded) {
-            _ if first.is_costly => first,
-            (true, _) if unexplained.is_none() => first,
-            (true, _) => self.confirm((&request, &tested), files, (purpose, bill))?,
-            (_, true) if recheck || self.needs_confirmation(&tested, scope) => {
-                self.confirm((&request, &tested), files, (purpose, bill))?
-            }
-            (_, false) if recheck => self.repeat(&request, first, files, bill)?,
-            _ => first,
+        let must_confirm = if first.is_costly {
+            false
+        } else if is_unsaved {
+            unexplained.is_some()
+        } else {
+            first.is_unrecorded && (is_rechecked || self.needs_confirmation(&tested, scope))
+        };
+        let is_recorded = !first.is_costly && !is_unsaved && !first.is_unrecorded;
+        let mut run = if must_confirm {
+            self.confirm(&request, &tested, files, purpose, bill)?
+        } else if is_recorded && is_rechecked {
+            self.repeat(&request, first, files, bill)?
+        } else {
+            first
         };
         if run.record.digest == tested.digest {
             for (finding, earlier) in run.record.findings.iter_mut().zip(tested.findings) {
@@ -238,7 +261,8 @@ impl Launcher<'_> {
         }
         if let Some(plan) = unexplained {
             (self.on_event)(SweepEvent::FindingCause(&run.record));
-            let (context, record) = ((&self.executor, &self.known), &mut run.record);
+            let context = (&self.executor, &self.known);
+            let record = &mut run.record;
             let mut outcome = self
                 .causes
                 .investigate(context, (&plan, &mut progress), record);

@@ -162,7 +162,8 @@ fn detect(env: impl Fn(&str) -> Option<String>) -> Result<Shard, ShardError> {
         let parsed = value.trim().parse();
         parsed.map_err(|_| ShardError::NotANumber { variable, value })
     };
-    let (mut task, count) = (number(scheduler.index)?, number(scheduler.count)?);
+    let mut task = number(scheduler.index)?;
+    let count = number(scheduler.count)?;
     if scheduler.name == "Slurm" {
         // An array can start at any index and have a step: --array=1-10:4 has 1, 5 and 9.
         let first = number("SLURM_ARRAY_TASK_MIN")?;

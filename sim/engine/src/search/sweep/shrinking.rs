@@ -40,10 +40,12 @@ pub(super) fn shrink_examples(
     cancel: &AtomicBool,
     on_event: OnEvent<'_>,
 ) {
-    let (examples, options) = (examples(sweep), ShrinkOptions::default());
+    let examples = examples(sweep);
+    let options = ShrinkOptions::default();
     let on_progress = |progress| on_event(SweepEvent::ShrinkProgress(progress));
     for (index, dir) in examples.iter().enumerate() {
-        let (now, remaining) = (unix_ms(), (examples.len() - index) as u64);
+        let now = unix_ms();
+        let remaining = (examples.len() - index) as u64;
         let deadline = deadline.map(|end| now + end.saturating_sub(now) / remaining);
         let Allowance { time, work } = Allowance::usual(options.budget);
         let budget = Budget::start(time, cancel)

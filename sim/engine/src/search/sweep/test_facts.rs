@@ -32,8 +32,8 @@ impl TestFacts {
     pub(super) fn of(history: &[Entry], recording: Option<&Recording>) -> TestFacts {
         let mut lines = recording.map(Recording::output).unwrap_or_default();
         // This stream stands for omitted lines.
-        let is_complete = lines.iter().all(|it| it.about != "squall");
-        lines.retain(|it| is_complete && it.about == "stdout");
+        let is_complete = lines.iter().all(|line| line.about != "squall");
+        lines.retain(|line| is_complete && line.about == "stdout");
         let mut places = Places::default();
         places.add(history);
         TestFacts {
@@ -42,12 +42,12 @@ impl TestFacts {
             unavailable: unavailable_calls(history),
             hidden: missing_files(history)
                 .into_iter()
-                .filter(|it| std::path::Path::new(it).is_file())
+                .filter(|path| std::path::Path::new(path).is_file())
                 .collect(),
             received_panics: thread_panics(history, PanicFate::Received),
             lost_panics: thread_panics(history, PanicFate::Lost),
             traps: traps(history),
-            output: lines.into_iter().map(|it| it.text).collect(),
+            output: lines.into_iter().map(|line| line.text).collect(),
         }
     }
 }

@@ -62,7 +62,8 @@ impl Usage {
     /// that started at `since` or later.
     pub(super) fn busy_ms(&mut self, since: u64) -> u64 {
         self.intervals.dyn_sort();
-        let (mut busy, mut covered) = (0, since);
+        let mut busy = 0;
+        let mut covered = since;
         for (start, end) in self.intervals.iter().filter(|(start, _)| *start >= since) {
             busy += end.saturating_sub(covered.max(*start));
             covered = covered.max(*end);

@@ -65,12 +65,14 @@ pub fn write_drafts(
 ) -> Result<Drafts, Error> {
     let (nights, _) = history.sorted();
     let rows = bug_rows(history, &nights, findings);
-    let subjects = Vec::from_iter(rows.iter().filter(|it| needs_issue(it, &rows)));
-    let (mut names, mut files) = (BTreeSet::new(), Vec::new());
+    let subjects = Vec::from_iter(rows.iter().filter(|row| needs_issue(row, &rows)));
+    let mut names = BTreeSet::new();
+    let mut files = Vec::new();
     for row in subjects.iter().take(MAX_DRAFTS) {
-        let (finding, id) = (&row.finding, row.bug.map(BugKey::id));
-        let others = row.members[1..].iter().map(|it| &findings[*it]);
-        let others = &Vec::from_iter(others.filter(|it| it.status.is_seen()));
+        let finding = &row.finding;
+        let id = row.bug.map(BugKey::id);
+        let others = row.members[1..].iter().map(|index| &findings[*index]);
+        let others = &Vec::from_iter(others.filter(|other| other.status.is_seen()));
         fs::create_dir_all(dir).map_err(Error::io(dir))?;
         let slug = |text: &str| {
             text.chars()
@@ -140,11 +142,11 @@ fn render_draft(
         ),
         _ => "It is new.".to_string(),
     };
-    let system = system_of(history, finding).map(|it| format!(" on {}", escape_markdown(it)));
+    let system = system_of(history, finding).map(|label| format!(" on {}", escape_markdown(label)));
     let cause = last.bug.as_ref().and_then(|bug| bug.signature.as_ref());
     let cause = cause
-        .filter(|it| it.is_informative())
-        .map(|it| format!(": {}", escape_markdown(&it.headline())));
+        .filter(|signature| signature.is_informative())
+        .map(|signature| format!(": {}", escape_markdown(&signature.headline())));
     let mut text = format!(
         "# {} in {}{}{}\n\n{}\nThis failure occurred in {} of {runs} runs at commit {}. It has \
          occurred {count} times across all recorded sweeps. {origin}\n\n",
@@ -173,10 +175,8 @@ fn render_draft(
         text.push_str(&format!("It also failed runs of {places}.\n\n"));
     }
     if let Some(bug) = &last.bug {
-        let (id, lines) = (
-            escape_markdown(&bug.id()),
-            code_block("", &last.explanation),
-        );
+        let id = escape_markdown(&bug.id());
+        let lines = code_block("", &last.explanation);
         text.push_str(&format!(
             "The bug's id is {id}. Experiments show its cause:\n\n{lines}\n"
         ));
@@ -198,9 +198,9 @@ fn render_draft(
         .reduced_run
         .as_deref()
         .or(last.bug.as_ref().map(|_| Cause::DIR));
-    let name = name.filter(|it| it.chars().all(|it| it.is_ascii_alphanumeric() || it == '-'));
-    let reduced = name.map(|it| SavedRun::new(saved.dir().join(it)));
-    let reduced = reduced.filter(|it| it.plan_path().exists());
+    let name = name.filter(|name| name.chars().all(|c| c.is_ascii_alphanumeric() || c == '-'));
+    let reduced = name.map(|dir| SavedRun::new(saved.dir().join(dir)));
+    let reduced = reduced.filter(|run| run.plan_path().exists());
     let shown = reduced.as_ref().unwrap_or(&saved);
     // A single replay cannot show that two runs differ.
     if !last.fingerprint.starts_with("harness/non-deterministic") {
@@ -220,7 +220,8 @@ fn render_draft(
         text.push_str("If this run also has a known failure, its timeline may show that one.\n\n");
     }
     let read = |path: PathBuf| fs::read_to_string(path).ok();
-    let (mut plan, mut smaller) = (read(shown.plan_path()), read(saved.shrunk_plan_path()));
+    let mut plan = read(shown.plan_path());
+    let mut smaller = read(saved.shrunk_plan_path());
     if shown.dir() == saved.shrunk_run().dir() {
         plan = smaller.take().or(plan);
     }

@@ -29,7 +29,7 @@ use std::{
 /// Describes the first thing that a scenario requires, but that no run of `sweep` has tested.
 fn first_gap(sweep: &squall_report::Sweep) -> Option<String> {
     let mut problems = sweep.problems().into_iter();
-    let problem = problems.find(|it| ["untested", "not-run"].contains(&it.kind))?;
+    let problem = problems.find(|gap| ["untested", "not-run"].contains(&gap.kind))?;
     Some(format!("{}: {}", problem.scenario?, problem.message))
 }
 
@@ -83,7 +83,8 @@ pub fn add_sweeps(
         let is_same = |other: &NightlyRun| {
             other.digest == night.digest && (is_undated || other.at == night.at)
         };
-        let earlier = history.sorted().0.into_iter().find(is_same);
+        let (nights, _) = history.sorted();
+        let earlier = nights.into_iter().find(is_same);
         // A resumed sweep can be complete without having a new run.
         let is_complete = sweep.context.incomplete.is_none();
         let is_new = earlier
@@ -97,7 +98,8 @@ pub fn add_sweeps(
         }
         if let Some(earlier) = &earlier {
             // The result reflects the current known failures, which may uncover other violations.
-            (night.at, night.commit) = (earlier.at, earlier.commit.clone());
+            night.at = earlier.at;
+            night.commit = earlier.commit.clone();
             history.remove(earlier);
         }
         let line = NightlyHistory::line(&night, &sweep);
@@ -141,10 +143,8 @@ pub fn add_known_failure(
     on_warning: &dyn Fn(NightWarning),
 ) -> Result<Option<KnownFailure>, Error> {
     known::append(list, entry)?;
-    let (path, mut history) = (
-        &crate::project::path(known::DEFAULT_HISTORY),
-        NightlyHistory::default(),
-    );
+    let path = &crate::project::path(known::DEFAULT_HISTORY);
+    let mut history = NightlyHistory::default();
     // The failure may come from a job whose history is elsewhere.
     if !path.exists() {
         return Ok(None);

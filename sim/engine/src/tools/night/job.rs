@@ -108,7 +108,8 @@ pub fn generate_job_with(
 
 /// Renders the scheduler's templates, and writes the files.
 fn write_job(options: &JobOptions, values: &Values) -> Result<GeneratedJob, Error> {
-    let (scheduler, mode) = (options.scheduler, options.kind.name());
+    let scheduler = options.scheduler;
+    let mode = options.kind.name();
     let mut files = Vec::new();
     for (name, template) in scheduler.templates() {
         let path = options.out.join(name.replace("MODE", mode));

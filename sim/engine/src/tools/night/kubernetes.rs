@@ -38,7 +38,9 @@ pub(super) fn sources(
     systems: &Systems,
     on_warning: OnWarning<'_>,
 ) -> Result<Values, Error> {
-    let (mut clone, mut data, mut items) = (String::new(), Vec::new(), Vec::new());
+    let mut clone = String::new();
+    let mut data = Vec::new();
+    let mut items = Vec::new();
     if options.repository.is_some() || setup.needs_sources {
         let url = options
             .repository
@@ -117,7 +119,7 @@ fn add_service_files(
 fn reject_secrets(files: &Files, extras: &JobExtras) -> Result<(), Error> {
     let is_secret = |path: &&PathBuf| {
         path.canonicalize()
-            .is_ok_and(|it| extras.secret_files.contains(&it))
+            .is_ok_and(|real| extras.secret_files.contains(&real))
     };
     match files.keys().find(is_secret) {
         Some(path) => Err(Error::Usage(format!(
@@ -131,7 +133,8 @@ fn reject_secrets(files: &Files, extras: &JobExtras) -> Result<(), Error> {
 
 /// Reads the files at or below `path`. Returns `None` if a ConfigMap cannot hold them.
 fn read_text_below(path: &Path) -> Option<Files> {
-    let (mut files, mut space) = (Files::new(), MAX_CONFIG_MAP_BYTES as u64);
+    let mut files = Files::new();
+    let mut space = MAX_CONFIG_MAP_BYTES as u64;
     let walk = WalkDir::new(path).follow_links(true).into_iter();
     for entry in walk.filter_entry(|entry| entry.file_name() != "__pycache__") {
         let entry = entry.ok()?;
@@ -149,7 +152,8 @@ fn read_text_below(path: &Path) -> Option<Files> {
 /// Returns the YAML lines of a ConfigMap's `data` and of its volume's `items`.
 fn config_map(files: &Files) -> Result<(Vec<String>, Vec<String>), Error> {
     let quote = |text: &str| serde_json::Value::from(text).to_string();
-    let (mut data, mut items) = (Vec::new(), Vec::new());
+    let mut data = Vec::new();
+    let mut items = Vec::new();
     for (i, (path, text)) in files.iter().enumerate() {
         data.push(format!("file-{i}: {}", quote(text)));
         let mounted = quote(&Path::new("project").join(path).to_string_lossy());

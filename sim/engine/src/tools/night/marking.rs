@@ -39,10 +39,8 @@ pub fn mark_failure(
     on_warning: OnWarning<'_>,
 ) -> Result<Marking, Error> {
     let default = project::path(known::DEFAULT_HISTORY);
-    let (path, mut history) = (
-        request.nights.unwrap_or(&default),
-        NightlyHistory::default(),
-    );
+    let path = request.nights.unwrap_or(&default);
+    let mut history = NightlyHistory::default();
     let has_history = request.nights.is_some() || path.exists();
     if has_history {
         read_into(&mut history, path, on_warning)?;
@@ -79,7 +77,9 @@ pub fn mark_failure(
     };
     marking.consequences.retain(|_| request.with_consequences);
     let entries = [&marking.entries[..], &marking.consequences].concat();
-    let lines = entries.iter().map(|it| mark_line(it, &marking.fingerprint));
+    let lines = entries
+        .iter()
+        .map(|entry| mark_line(entry, &marking.fingerprint));
     match request.nights {
         Some(path) => append(path, &Vec::from_iter(lines).join("\n"))?,
         None => known::append_all(request.list, &entries)?,
@@ -102,6 +102,6 @@ fn add_in_memory(history: &mut NightlyHistory, dir: &Path, path: &Path) {
 
 /// Returns whether `name` has the form of a bug's id, such as `missed-write-3fa9c1`.
 fn is_bug_id(name: &str) -> bool {
-    let is_hash = |text: &str| text.len() == 6 && text.bytes().all(|it| it.is_ascii_hexdigit());
+    let is_hash = |text: &str| text.len() == 6 && text.bytes().all(|byte| byte.is_ascii_hexdigit());
     !name.contains('/') && name.rsplit_once('-').is_some_and(|(_, end)| is_hash(end))
 }

@@ -29,7 +29,7 @@ impl Release<'_> {
         let path = Path::new(location);
         let is_in_project = path
             .components()
-            .all(|it| matches!(it, Component::Normal(_) | Component::CurDir));
+            .all(|part| matches!(part, Component::Normal(_) | Component::CurDir));
         let is_url = match location.split_once("://") {
             Some((_, rest))
                 if rest
@@ -59,7 +59,8 @@ impl Release<'_> {
 
     /// Returns the lines of a script that writes `bin/squall` below `root`.
     pub(super) fn install_commands(&self, root: &str) -> String {
-        let (location, file) = (CommandLine::quote(self.location), format!("{root}/release"));
+        let location = CommandLine::quote(self.location);
+        let file = format!("{root}/release");
         let fetch = match self.is_url {
             true => format!(
                 "curl --fail --silent --show-error --location --retry 3 --output {file} {location}"

@@ -92,7 +92,8 @@ impl Fit {
                 Err(Error::WrongSystemFile { .. }) => {}
                 Err(Error::Scenario(errors)) => {
                     let first = &errors.all[0];
-                    let (line, reason) = (first.position().0, first.message.clone());
+                    let line = first.position().0;
+                    let reason = first.message.clone();
                     fit.rejected
                         .push(NightWarning::ScenarioLeftOut { path, line, reason });
                 }

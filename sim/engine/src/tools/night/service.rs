@@ -57,7 +57,9 @@ pub(super) fn steps(
     host: Host,
     on_warning: OnWarning<'_>,
 ) -> Result<Values, NightError> {
-    let (mut packages, mut search_path, mut install) = (String::new(), String::new(), Vec::new());
+    let mut packages = String::new();
+    let mut search_path = String::new();
+    let mut install = Vec::new();
     match host {
         Host::Local => search_path = local_path(extras, on_warning).join("\n"),
         Host::Remote => {
@@ -68,7 +70,7 @@ pub(super) fn steps(
                 && options.image.is_none()
             {
                 for (image, command) in std::mem::take(&mut extras.image_commands) {
-                    extras.images.retain(|it| *it != image);
+                    extras.images.retain(|other| *other != image);
                     install.push(command);
                 }
             }
@@ -201,7 +203,7 @@ fn is_left_out_of_git(path: &Path) -> bool {
 fn is_image(path: &Path) -> bool {
     let name = path.to_string_lossy();
     let extensions = [".tar", ".tar.gz", ".tar.zst", ".tgz"];
-    extensions.iter().any(|it| name.ends_with(it)) || path.join("oci-layout").exists()
+    extensions.iter().any(|extension| name.ends_with(extension)) || path.join("oci-layout").exists()
 }
 
 /// Returns whether `path` is an executable or a library, a Java class or archive, or a .NET

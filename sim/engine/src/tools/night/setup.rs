@@ -173,7 +173,8 @@ impl Setup {
         if host == Host::Remote {
             warn_if_local(&url, "--git", on_warning);
         }
-        let (url, commit) = (CommandLine::quote(url), CommandLine::quote(commit));
+        let url = CommandLine::quote(url);
+        let commit = CommandLine::quote(commit);
         Ok(Setup {
             build: format!(
                 "RUSTFLAGS=\"--cfg madsim\" cargo install --locked --root {INSTALL_ROOT} \
@@ -191,7 +192,7 @@ impl Setup {
         host: Host,
     ) -> Result<Setup, NightError> {
         let others = [&options.git, &options.rev, &options.binary];
-        if host == Host::Image || others.iter().any(|it| it.is_some()) {
+        if host == Host::Image || others.iter().any(|option| option.is_some()) {
             return Err(NightError::UnusableRelease(
                 "--git, --rev, --squall and a Kubernetes --image also provide the program. Pass only one",
             ));

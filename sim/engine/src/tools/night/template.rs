@@ -25,7 +25,8 @@ pub(super) fn render(template: &str, values: &Values) -> String {
             .unwrap_or_else(|| panic!("no value for {name}"))
             .1
     };
-    let (mut out, mut conditions) = (String::new(), Vec::new());
+    let mut out = String::new();
+    let mut conditions = Vec::new();
     for line in template.lines() {
         if let Some(name) = line.strip_prefix("%if ") {
             conditions.push(!value(name).is_empty());
@@ -36,7 +37,8 @@ pub(super) fn render(template: &str, values: &Values) -> String {
             conditions.pop();
         } else if conditions.iter().all(|is_true| *is_true) {
             let newline = format!("\n{}", &line[..line.len() - line.trim_start().len()]);
-            let (mut filled, mut rest) = (String::new(), line);
+            let mut filled = String::new();
+            let mut rest = line;
             // Values are not searched for placeholders.
             while let Some((before, after)) = rest.split_once('@') {
                 filled.push_str(before);

@@ -41,10 +41,8 @@ impl PreparedSweep {
         if selection.seeds.end.saturating_sub(selection.seeds.start) > MAX_SEEDS {
             return Err(SweepError::TooManySeeds { max: MAX_SEEDS }.into());
         }
-        let (files, settings) = (
-            regression_files(systems)?,
-            Settings::default().with(options),
-        );
+        let files = regression_files(systems)?;
+        let settings = Settings::default().with(options);
         let mut manifest = Manifest::new(&files, selection)?;
         (manifest.scenarios, manifest.environment) =
             load_entries(files.iter().map(PathBuf::as_path), &[], systems)?;
@@ -52,7 +50,7 @@ impl PreparedSweep {
             let packs = systems
                 .all()
                 .iter()
-                .filter(|it| it.binary_system().is_some());
+                .filter(|pack| pack.binary_system().is_some());
             manifest.environment = inputs::environment(packs);
         }
         manifest.options = Some(settings.clone());
@@ -78,7 +76,8 @@ impl PreparedSweep {
         on_event: OnEvent<'a>,
     ) -> Result<OpenSweep<'a>, Error> {
         spawn::require_workers()?;
-        let (manifest, settings) = (&self.manifest, &self.settings);
+        let manifest = &self.manifest;
+        let settings = &self.settings;
         let known = manifest.known_failures.load(vec![])?;
         let dir = create_report_dir(&self.reports)?;
         manifest.save(&dir)?;
@@ -89,10 +88,8 @@ impl PreparedSweep {
         launcher.inputs = Some(log.input_log(&dir));
         // The search of a test ends with its first failure.
         launcher.stage = Some(Stage::Finishing);
-        (launcher.causes, launcher.on_event) = (
-            Ledger::new(settings.causes, settings.budget(deadline)),
-            on_event,
-        );
+        launcher.causes = Ledger::new(settings.causes, settings.budget(deadline));
+        launcher.on_event = on_event;
         let runner = Runner {
             runs: &Vec::from_iter(manifest.runs(manifest.shard)),
             launcher: &launcher,
@@ -134,7 +131,8 @@ impl OpenSweep<'_> {
         stop: Option<StopReason>,
         cancel: &AtomicBool,
     ) -> Result<SweepOutcome, Error> {
-        let (manifest, sweep) = (&mut self.prepared.manifest, &mut self.log.sweep);
+        let manifest = &mut self.prepared.manifest;
+        let sweep = &mut self.log.sweep;
         for entry in scenarios {
             let mut selected = entry.expected.clone();
             selected.seeds = sweep.runs_of(&selected.scenario) as u64;
@@ -145,7 +143,8 @@ impl OpenSweep<'_> {
             manifest.scenarios.push(entry);
         }
         manifest.save(&self.dir)?;
-        let (systems, on_event) = (self.launcher.executor.systems(), self.launcher.on_event);
+        let systems = self.launcher.executor.systems();
+        let on_event = self.launcher.on_event;
         let error = self.launcher.check_inputs().err();
         drop(self.launcher);
         let execution = Execution {

@@ -34,7 +34,11 @@ impl Amendment {
     }
 
     pub(super) fn apply(&self, result: &mut RunResult) {
-        if let Some(finding) = result.findings.iter_mut().find(|it| it.label == self.label) {
+        if let Some(finding) = result
+            .findings
+            .iter_mut()
+            .find(|finding| finding.label == self.label)
+        {
             finding.cause = self.cause.clone().or(finding.cause.take());
             result.kept = result.kept.take().or(self.kept.clone());
         }
@@ -54,21 +58,25 @@ pub(super) fn lock_finished(path: &Path) -> io::Result<Option<File>> {
 pub(super) fn rewrite(path: &Path, all: &Amendments) -> io::Result<Option<File>> {
     let file = File::open(path)?;
     let mut copy = tempfile::NamedTempFile::new_in(path.parent().unwrap_or(Path::new(".")))?;
-    let (mut out, mut is_changed) = (BufWriter::new(&mut copy), false);
+    let mut out = BufWriter::new(&mut copy);
+    let mut is_changed = false;
     for line in BufReader::new(&file).split(b'\n') {
         let mut line = line?;
         // Most runs pass, and parsing their records would take long.
-        let may_have_failed = str::from_utf8(&line).is_ok_and(|it| it.contains("\"invalid\""));
+        let may_have_failed = str::from_utf8(&line).is_ok_and(|text| text.contains("\"invalid\""));
         if may_have_failed
             && let Ok(mut result) = RunResult::from_line(&line)
             && let Some(amendments) = all.get(&(result.scenario.clone(), result.seed.clone()))
         {
             // A shared file system may not show the lock of another machine.
-            if result.made.iter().any(|it| it.machine != hostname()) {
+            if result.made.iter().any(|made| made.machine != hostname()) {
                 return Ok(None);
             }
-            amendments.iter().for_each(|it| it.apply(&mut result));
-            (line, is_changed) = (result.to_line().into_bytes(), true);
+            amendments
+                .iter()
+                .for_each(|amendment| amendment.apply(&mut result));
+            line = result.to_line().into_bytes();
+            is_changed = true;
         }
         line.push(b'\n');
         out.write_all(&line)?;

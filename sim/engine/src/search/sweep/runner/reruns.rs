@@ -2,7 +2,10 @@
 //!
 //! Those of one batch run in parallel, and are recorded in order before the next seed is.
 
-use super::{Runner, State, StopReason, step::Arrived};
+use super::{
+    Runner, State, StopReason,
+    step::{Arrived, Finished},
+};
 use crate::{
     Error,
     artifacts::{run_dir, save_plan},
@@ -60,21 +63,24 @@ impl Runner<'_> {
         matches!(state.execution.stop, None | Some(StopReason::MaxFailures))
             && self.may_fail(&state.execution.log)
             && self.launcher.causes.work_left() != Some(0)
-            && self.deadline.is_none_or(|it| unix_ms() < it)
+            && self.deadline.is_none_or(|deadline| unix_ms() < deadline)
     }
 
     /// Notes the reruns that a finished sweep has not made, and the limit that prevented them.
     pub(super) fn note_unmade_reruns(&self, state: &mut State) {
-        let (ledger, systems) = (&self.launcher.causes, self.launcher.executor.systems());
+        let ledger = &self.launcher.causes;
+        let systems = self.launcher.executor.systems();
         state.masks.give_up(state.batch.unstarted.drain(..));
         let unmade = state.masks.unmade(ledger, systems);
-        let count = state.batch.queue.len() + unmade.iter().map(|it| it.1).sum::<usize>();
+        let count = state.batch.queue.len() + unmade.values().sum::<usize>();
         let sweep = &state.execution.log.sweep;
-        let is_hidden = |it: &String| !state.masks.has_rerun(it) && !sweep.has_passing_run(it);
-        state.execution.hidden_scenario = unmade.into_iter().map(|it| it.0).find(is_hidden);
+        let is_hidden = |scenario: &String| {
+            !state.masks.has_rerun(scenario) && !sweep.has_passing_run(scenario)
+        };
+        state.execution.hidden_scenario = unmade.into_keys().find(is_hidden);
         let limit = if ledger.work_left() == Some(0) {
             StopReason::WorkBudget
-        } else if self.deadline.is_some_and(|it| unix_ms() >= it) {
+        } else if self.deadline.is_some_and(|deadline| unix_ms() >= deadline) {
             StopReason::TimeBudget
         } else {
             StopReason::MaxFailures
@@ -100,7 +106,8 @@ impl Runner<'_> {
                 state.masks.give_up(state.batch.unstarted.drain(..));
             }
             if let Some(rerun) = state.batch.unstarted.pop() {
-                let (ticket, started) = (state.batch.queue.join(), None);
+                let ticket = state.batch.queue.join();
+                let started = None;
                 return Ok(Some(RerunStep {
                     ticket,
                     rerun,
@@ -131,8 +138,7 @@ impl Runner<'_> {
                 let mut request = started.request.clone();
                 request.task.concluded = None;
                 let finished = self.launcher.finish(*started, Scope::Sweep);
-                finished
-                    .map(|(run, bill)| Some(Arrived::Finished((run.record, request, bill).into())))
+                finished.map(|(run, bill)| Some(Arrived::finished(run.record, request, bill)))
             }
         };
         RerunDone(ticket, rerun, result)
@@ -159,7 +165,7 @@ impl Runner<'_> {
         state
             .batch
             .queue
-            .deliver(ticket, arrived.map(|it| (rerun, it)));
+            .deliver(ticket, arrived.map(|step| (rerun, step)));
         outcome
     }
 
@@ -178,7 +184,8 @@ impl Runner<'_> {
                     true => self.has_room(state),
                     false => self.may_fail(&state.execution.log),
                 };
-                let (log, record) = (&mut state.execution.log, &mut started.first.record);
+                let log = &mut state.execution.log;
+                let record = &mut started.first.record;
                 // The files are then those of an earlier process.
                 let is_recorded = log.has_record(record, self.on_event)?;
                 record.kept.take_if(|_| is_recorded);
@@ -213,7 +220,11 @@ impl Runner<'_> {
                 self.launcher.causes.pay(started.abandon());
             }
             Arrived::Finished(finished) => {
-                let (mut record, request, bill) = *finished;
+                let Finished {
+                    mut record,
+                    request,
+                    bill,
+                } = *finished;
                 rerun.describe_in(&mut record);
                 self.add_record(state, record, &request, bill)?;
             }
@@ -236,10 +247,8 @@ impl Runner<'_> {
         if record.kept.is_some() {
             return false;
         }
-        let (dir, loaded) = (
-            without_leading_dash(self.dir),
-            request.task.load(self.launcher.executor.systems()),
-        );
+        let dir = without_leading_dash(self.dir);
+        let loaded = request.task.load(self.launcher.executor.systems());
         match loaded.and_then(|(_, plan)| save_plan(&plan, &run_dir(&dir, &plan))) {
             Ok(saved) => record.kept = Some(saved.dir().display().to_string()),
             Err(error) => record.note_unsaved(error),

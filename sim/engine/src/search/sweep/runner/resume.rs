@@ -38,12 +38,13 @@ impl Runner<'_> {
             .create(true)
             .append(true)
             .open(self.dir.join(UNRECORDED));
-        _ = file.and_then(|mut it| it.write_all(line.as_bytes()));
+        _ = file.and_then(|mut log| log.write_all(line.as_bytes()));
     }
 
     /// Returns the failures of earlier processes that have had no rerun, including the known ones.
     pub(super) fn earlier_masks(&self, log: &mut RecordLog) -> Masks {
-        let (mut masks, ledger) = (Masks::default(), &self.launcher.causes);
+        let mut masks = Masks::default();
+        let ledger = &self.launcher.causes;
         let mut failures = std::mem::take(&mut log.earlier_failures);
         if failures.is_empty() || !ledger.tests_causes() {
             return masks;
@@ -99,7 +100,7 @@ impl Runner<'_> {
                 .map(|dir| SavedRun::new(dir).load_plan(systems));
             return Ok(plan
                 .transpose()?
-                .map(|it| Request::of_plan(&it, String::new(), None)));
+                .map(|plan| Request::of_plan(&plan, String::new(), None)));
         }
         let find = |seed| origins.get(&(result.scenario.as_str(), seed)).copied();
         let seeded = || find(None).zip(result.seed.parse::<u64>().ok());

@@ -28,11 +28,18 @@ pub(super) enum Step {
     Finish(Box<Started>),
 }
 
+/// A run that needs no further step.
+pub(super) struct Finished {
+    pub(super) record: RunResult,
+    /// The request with which to test its cause.
+    pub(super) request: Request,
+    pub(super) bill: Bill,
+}
+
 /// The result of a [`Step`].
 pub(super) enum Arrived {
     Started(Box<Started>),
-    /// The record, the request with which to test its cause, and the costs.
-    Finished(Box<(RunResult, Request, Bill)>),
+    Finished(Box<Finished>),
     /// The time budget ended between the attempts of a regression.
     OutOfTime,
     /// The sweep itself has failed, unless the run proves to be beyond a limit.
@@ -40,10 +47,18 @@ pub(super) enum Arrived {
 }
 
 impl Arrived {
+    pub(super) fn finished(record: RunResult, request: Request, bill: Bill) -> Arrived {
+        Arrived::Finished(Box::new(Finished {
+            record,
+            request,
+            bill,
+        }))
+    }
+
     pub(super) fn record(&self) -> Option<&RunResult> {
         match self {
             Arrived::Started(started) => Some(&started.first.record),
-            Arrived::Finished(finished) => Some(&finished.0),
+            Arrived::Finished(finished) => Some(&finished.record),
             Arrived::OutOfTime | Arrived::Failed(_) => None,
         }
     }
@@ -51,7 +66,7 @@ impl Arrived {
     pub(super) fn record_mut(&mut self) -> Option<&mut RunResult> {
         match self {
             Arrived::Started(started) => Some(&mut started.first.record),
-            Arrived::Finished(finished) => Some(&mut finished.0),
+            Arrived::Finished(finished) => Some(&mut finished.record),
             Arrived::OutOfTime | Arrived::Failed(_) => None,
         }
     }
@@ -69,7 +84,7 @@ impl Runner<'_> {
         request.task.save = Save::In(without_leading_dash(self.dir).into());
         let recheck = request.recheck(self.is_first(index), self.settings.recheck_percent);
         if let Some((plan, settings)) = self.regression(run) {
-            return self.run_regression(run, (&plan, &settings), request, recheck);
+            return self.run_regression(run, &plan, &settings, request, recheck);
         }
         let started = self.launcher.start(&request, recheck)?;
         match self.is_ordered() && self.launcher.depends_on_order(&started) {
@@ -87,7 +102,7 @@ impl Runner<'_> {
 
     /// Returns true for the first seed of a scenario or, if the sweep has none, for its first run.
     fn is_first(&self, index: usize) -> bool {
-        index == (self.runs.iter().position(|it| it.seed.is_some())).unwrap_or(0)
+        index == (self.runs.iter().position(|run| run.seed.is_some())).unwrap_or(0)
     }
 
     fn finish(&self, run: &ScheduledRun<'_>, started: Started) -> Result<Arrived, Error> {
@@ -102,27 +117,30 @@ impl Runner<'_> {
             let note = record.notes.entry(NOTE_SOURCE.to_string());
             note.or_insert_with(|| probe.about.clone());
         }
-        Ok(Arrived::Finished((record, request, bill).into()))
+        Ok(Arrived::finished(record, request, bill))
     }
 
     fn run_regression(
         &self,
         run: &ScheduledRun<'_>,
-        regression: (&Plan, &Regression),
+        plan: &Plan,
+        settings: &Regression,
         mut request: Request,
         recheck: Recheck,
     ) -> Result<Arrived, Error> {
-        let (launcher, mut bill) = (self.launcher, Bill::default());
-        let (plan, system) = (regression.0.to_yaml_text(), request.system.clone());
+        let launcher = self.launcher;
+        let mut bill = Bill::default();
+        let plan_text = plan.to_yaml_text();
+        let system = request.system.clone();
         let terms = (recheck, self.settings.limits(), launcher.known.is_empty());
         let file = std::path::absolute(&run.entry.path).ok();
-        let key = format!("{terms:?} {file:?} {:?} {plan}", regression.1);
-        if let Some((record, bill)) = self.passed.find((&system, &key), &launcher.executor) {
+        let key = format!("{terms:?} {file:?} {settings:?} {plan_text}");
+        if let Some((record, bill)) = self.passed.find(&system, &key, &launcher.executor) {
             launcher.store_inputs()?;
-            return Ok(Arrived::Finished((record, request, bill).into()));
+            return Ok(Arrived::finished(record, request, bill));
         }
         let mut is_complete = true;
-        let record = regression::sweep_attempts(regression, &launcher.known, |number| {
+        let record = regression::sweep_attempts((plan, settings), &launcher.known, |number| {
             if number > 0 && self.deadline.is_some_and(|deadline| unix_ms() >= deadline) {
                 return Ok(None);
             }
@@ -137,11 +155,11 @@ impl Runner<'_> {
         })?;
         if let Some(record) = record.as_ref().filter(|_| is_complete) {
             self.passed
-                .store((&system, &key), (record, &bill), &launcher.executor);
+                .store(&system, &key, record, &bill, &launcher.executor);
         }
         // A new failure is that of the last attempt.
-        Ok(record.map_or(Arrived::OutOfTime, |it| {
-            Arrived::Finished((it, request, bill).into())
+        Ok(record.map_or(Arrived::OutOfTime, |record| {
+            Arrived::finished(record, request, bill)
         }))
     }
 
