@@ -14,7 +14,7 @@ use crate::{
 };
 use serde_json::{Value, json};
 use squall_history::SimTime;
-use squall_report::{Format, SelectedScenario, Sweep, SweepResults};
+use squall_report::{Format, SelectedScenario, Sweep};
 use squall_run::Exemption;
 use squall_scenario::shrink::PlanSize;
 

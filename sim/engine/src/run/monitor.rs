@@ -22,7 +22,7 @@ impl StopAt {
     pub fn violation(checker: &str, kind: &str) -> StopAt {
         StopAt {
             checkers: vec![checker.to_string()],
-            kind: Some(squall_judge::current_kind(checker, kind).to_string()),
+            kind: Some(squall_judge::stored::current_kind(checker, kind).to_string()),
         }
     }
 

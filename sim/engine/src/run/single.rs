@@ -24,7 +24,7 @@ use squall_history::{
 };
 use squall_judge::{Verdict, acknowledged_writes, check_history};
 use squall_report::{
-    BinaryDetails, FailureSummary, Format, PlanInfo, RunReport, RunStatus, TestResult, set_system,
+    BinaryDetails, FailureSummary, Format, PlanInfo, RunReport, RunStatus, TestResult,
 };
 use squall_run::{CloneRecording, Pack, Run, RunOptions, Traffic};
 use squall_scenario::Plan;
@@ -79,13 +79,9 @@ impl CheckedRun {
 
     /// Returns the details with which a report names the system.
     pub(crate) fn system_details(&self) -> BinaryDetails {
-        let mut details = BinaryDetails::default();
-        let file = self.pack.binary_system();
-        set_system(
-            &mut details,
-            self.pack.name(),
-            file.as_ref().map(|file| &*file.name),
-        );
+let mut details = BinaryDetails::default();
+let file = self.pack.binary_system();
+details.set_system(self.pack.name(), file.as_ref().map(|file| &*file.name));
         details
     }
 

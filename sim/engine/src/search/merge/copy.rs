@@ -3,9 +3,9 @@
 use super::input::InputSweep;
 use crate::{
     Error,
-    search::sweep::{legacy, records::parse_record},
+    search::sweep::{records::parse_record, stored},
 };
-use squall_report::{AddResult, CommandLine, RunResult, Sweep, SweepResults, with_replay_command};
+use squall_report::{AddResult, CommandLine, RunResult, Sweep, with_replay_command};
 use std::{
     fs::{self, File},
     io::{self, BufRead, BufReader, Write},
@@ -46,11 +46,9 @@ pub(super) fn copy_sweep(
                 mut record,
             } = parsed;
             count += 1;
-            let is_upgraded = legacy::upgrade(&mut record, &line, &input.manifest.scenarios);
-            let earlier = || sweep.failure(&record.scenario, &record.seed);
-            if listings_differ
-                && earlier().is_some_and(|earlier| earlier.fingerprint == record.fingerprint)
-            {
+let is_upgraded = stored::upgrade(&mut record, &line, &input.manifest.scenarios);
+let earlier = || sweep.failed_result(&record.scenario, &record.seed);
+if listings_differ && earlier().is_some_and(|earlier| earlier.fingerprint == record.fingerprint) {
                 continue;
             }
             let new_dir = copy_saved_run(&record, input, dir)?;

@@ -8,10 +8,10 @@ use crate::{
     search::sweep::{
         SweepEvent,
         event::OnEvent,
-        legacy,
         manifest::{MANIFEST_FILE, Manifest, MergedShard},
         records::record_files,
         schedule::ScenarioEntry,
+        stored,
     },
 };
 use std::{
@@ -169,7 +169,7 @@ fn complete_legacy_manifests(inputs: &mut [InputSweep]) -> Result<(), Error> {
         None => {
             let files: Vec<_> = inputs.iter().flat_map(|i| i.record_files.clone()).collect();
             let manifest = &inputs[0].manifest;
-            legacy::infer_scenarios(&manifest.files, manifest.seeds, &files)?
+            stored::infer_scenarios(&manifest.files, manifest.seeds, &files)?
         }
     };
     for input in inputs.iter_mut().filter(|input| is_legacy(input)) {
