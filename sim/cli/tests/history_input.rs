@@ -76,7 +76,7 @@ fn gzip(bytes: &[u8]) -> Vec<u8> {
 }
 
 #[test]
-fn files_and_pipes_in_any_encoding_give_the_same_verdict() {
+fn files_and_pipes_in_each_encoding_give_the_same_verdict() {
     let dir = tempfile::tempdir().unwrap();
     for history in [STALE_READ, NATIVE] {
         for path in ["-", "/dev/stdin"] {
@@ -84,17 +84,16 @@ fn files_and_pipes_in_any_encoding_give_the_same_verdict() {
         }
         let windows = format!("\u{feff}{}", history.replace('\n', "\r\n"));
         let utf16: Vec<u8> = windows.encode_utf16().flat_map(u16::to_le_bytes).collect();
-        for bytes in [
-            gzip(history.as_bytes()),
-            windows.into(),
-            utf16,
-            history.replace('\n', "\r").into(),
-            history.replace('\n', "\n\n").into(),
+        for (name, bytes) in [
+            ("history.gz", gzip(history.as_bytes())),
+            ("history", windows.into()),
+            ("history", utf16),
+            ("history", history.replace('\n', "\n\n").into()),
         ] {
-            fs::write(dir.path().join("history"), bytes).unwrap();
+            fs::write(dir.path().join(name), bytes).unwrap();
             assert!(
                 expect_exit(
-                    &squall(dir.path(), &["check", "history", "--model", "register"]),
+                    &squall(dir.path(), &["check", name, "--model", "register"]),
                     1
                 )
                 .contains("3 calls")
@@ -110,19 +109,26 @@ fn unreadable_input_is_named() {
         b"JEPSEN\0\0\0\x01\xc0",
         "- --model register",
         2,
-        "standard input: this is Jepsen's binary",
+        "standard input: line 1, column 7: found a NUL",
     );
+    let compressed = gzip(STALE_READ.as_bytes());
+    assert_check(&compressed, "- --model register", 2, "`zcat`");
+    let dir = tempfile::tempdir().unwrap();
+    let truncated = dir.path().join("history.gz");
+    fs::write(&truncated, &compressed[..40]).unwrap();
+    let args = format!("{} --model register", truncated.display());
+    assert_check("", &args, 2, "truncated");
     assert_check(
-        &gzip(STALE_READ.as_bytes())[..40],
+        STALE_READ.replace('\n', "\r"),
         "- --model register",
         2,
-        "truncated",
+        "line 1, column 22: found a carriage return",
     );
     assert_check(
         [NATIVE.as_bytes(), b"\xe9"].concat(),
         "-",
         2,
-        "line 8 contains bytes that are not UTF-8",
+        "line 8, column 1: found invalid bytes",
     );
     assert_check(
         NATIVE,

@@ -54,11 +54,15 @@ fn encodings_and_pipes_give_the_same_plan() {
     };
     let expected = plan(source.as_bytes());
     let gzipped = piped(Command::new("gzip"), &utf16(&source)).stdout;
+    fs::write(dir.path().join("s.yaml.gz"), gzipped).unwrap();
+    assert_eq!(
+        expect_exit(&squall(dir.path(), &["plan", "s.yaml.gz"]), 0),
+        expected
+    );
     for bytes in [
         utf16(&source),
         format!("\u{feff}{source}").into_bytes(),
-        source.replace('\n', "\r").into_bytes(),
-        gzipped,
+        source.replace('\n', "\r\n").into_bytes(),
     ] {
         assert_eq!(plan(&bytes), expected);
         assert_eq!(
@@ -97,6 +101,30 @@ fn run_and_replay_give_the_same_digest_for_a_piped_utf16_file() {
         )),
         expected
     );
+}
+
+#[test]
+fn nothing_is_guessed_from_the_contents() {
+    let dir = tempfile::tempdir().unwrap();
+    let source = quick("unmarked", "");
+    let utf32 = source.chars().flat_map(|c| u32::from(c).to_le_bytes());
+    let gzipped = piped(Command::new("gzip"), source.as_bytes()).stdout;
+    for (bytes, fix) in [
+        (utf32.collect(), "`iconv "),
+        (utf16(&source)[2..].to_vec(), "`iconv "),
+        (gzipped, "`zcat`"),
+        (source.replace('\n', "\r").into_bytes(), "`tr "),
+        (source.replace(": ", ":\u{a0}").into_bytes(), "U+00A0"),
+    ] {
+        fs::write(dir.path().join("s.yaml"), bytes).unwrap();
+        let output = squall(dir.path(), &["lint", "s.yaml"]);
+        expect_exit(&output, 65);
+        let shown = text(&output.stderr);
+        assert!(
+            shown.contains(fix) && shown.contains("s.yaml:1:"),
+            "{shown}"
+        );
+    }
 }
 
 #[test]

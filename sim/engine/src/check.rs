@@ -1,7 +1,7 @@
 //! Checks a history that Squall or another tool recorded.
 //!
 //! Besides Squall's `history.jsonl`, this reads EDN, JSON, and the logs of Jepsen and Porcupine,
-//! optionally gzipped.
+//! from a file that may be named `.gz`.
 
 mod error;
 mod limits;

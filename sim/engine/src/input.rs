@@ -1,11 +1,12 @@
 //! Reads scenario and plan files. All commands use this module, so they all accept the same text
-//! encodings, gzip files, pipes and `-` for standard input.
+//! encodings, `.gz` files, pipes and `-` for standard input.
 
 use crate::Error;
 use sha2::{Digest, Sha256};
 use squall_input::{atomic, bounded};
 use squall_scenario::yaml::SOURCE_MAX;
 use std::{
+    collections::BTreeMap,
     fs,
     path::{Path, PathBuf},
     sync::{Mutex, PoisonError},
@@ -13,7 +14,7 @@ use std::{
 
 /// A cache of the contents of each pipe or other stream read so far. A stream can be read only
 /// once, but some commands read their input twice.
-static STREAMS: Mutex<Vec<(PathBuf, Vec<u8>)>> = Mutex::new(Vec::new());
+static STREAMS: Mutex<BTreeMap<PathBuf, Vec<u8>>> = Mutex::new(BTreeMap::new());
 
 /// Returns true if the path is `-`, a pipe or a device.
 pub(crate) fn is_stream(path: &Path) -> bool {
@@ -29,11 +30,11 @@ fn read_bytes(path: &Path) -> Result<Vec<u8>, Error> {
         return read().map_err(Error::io(path));
     }
     let mut streams = STREAMS.lock().unwrap_or_else(PoisonError::into_inner);
-    if let Some((_, bytes)) = streams.iter().find(|(known, _)| known == path) {
+    if let Some(bytes) = streams.get(path) {
         return Ok(bytes.clone());
     }
     let bytes = read().map_err(Error::io(path))?;
-    streams.push((path.to_path_buf(), bytes.clone()));
+    streams.insert(path.to_path_buf(), bytes.clone());
     Ok(bytes)
 }
 
@@ -52,7 +53,8 @@ pub(crate) fn persist_streams(paths: &[PathBuf], reports: &Path) -> Result<Vec<P
         if !is_stream(path) {
             return Ok(path.clone());
         }
-        let (text, dir) = (read(path)?, reports.join("stdin"));
+        let text = read(path)?;
+        let dir = reports.join("stdin");
         let hash = hex::encode(&Sha256::digest(text.as_bytes())[..6]);
         let copy = dir.join(format!("{hash}.yaml"));
         fs::create_dir_all(&dir)

@@ -1,6 +1,6 @@
 //! The reasons why input cannot be read as text.
 
-use crate::binary::Binary;
+use crate::lines::position;
 use std::io;
 
 /// An error in reading input as text. The message names the cause and the fix, but not the file or
@@ -11,8 +11,11 @@ pub enum Error {
     /// The file or standard input could not be read.
     #[error(transparent)]
     Io(#[from] io::Error),
-    /// The gzip stream is truncated or corrupt.
-    #[error("the gzip data is truncated or corrupt ({0}); check the file with `gzip -t`")]
+    /// A file named `.gz` is truncated, corrupt or not compressed.
+    #[error(
+        "the name ends in `.gz`, but the data is truncated or is not gzip ({0}); check the file \
+         with `gzip -t`, or rename it if it is not compressed"
+    )]
     Gzip(io::Error),
     /// The gzip stream expands beyond the caller's limit.
     #[error(
@@ -23,42 +26,56 @@ pub enum Error {
         /// The limit, in bytes.
         limit: u64,
     },
-    /// The input is in a binary format.
-    #[error("this is {}, not text; {}", .0.name(), .0.fix())]
-    Binary(Binary),
-    /// A byte is not part of a valid UTF-8 sequence.
-    #[error(
-        "byte 0x{byte:02X} is not valid UTF-8; the file may be Latin-1 or Windows-1252, so \
-         save it as UTF-8"
-    )]
-    InvalidUtf8 {
-        /// The first invalid byte.
-        byte: u8,
-        /// The invalid byte's line, counted from 1.
+    /// The input is not text in a supported form.
+    #[error("{flaw}")]
+    Text {
+        /// What was found.
+        flaw: Flaw,
+        /// The flaw's line, counted from 1.
         line: usize,
-        /// The invalid byte's column in characters, counted from 1.
-        column: usize,
-    },
-    /// The input starts as UTF-16 or UTF-32, but has an invalid or incomplete character.
-    #[error("the file is {encoding}, but has an invalid or incomplete character; save it as UTF-8")]
-    InvalidWide {
-        /// `UTF-16` or `UTF-32`.
-        encoding: &'static str,
-        /// The invalid character's line, counted from 1.
-        line: usize,
-        /// The invalid character's column, counted in characters from 1.
+        /// The flaw's column in characters, counted from 1.
         column: usize,
     },
 }
 
+/// The encodings that can be read.
+const ENCODINGS: &str = "UTF-8, or UTF-16 with a byte order mark";
+
+/// The command that converts any other encoding.
+const ICONV: &str = "`iconv -f ENCODING -t UTF-8`";
+
+/// What makes input unreadable as text.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
+pub enum Flaw {
+    /// Bytes that are not valid in the encoding, as in a Latin-1 file.
+    #[error("found invalid bytes, but expected {ENCODINGS}; save it as UTF-8, or use {ICONV}")]
+    InvalidBytes,
+    /// A NUL, as in binary data, UTF-32, or UTF-16 without a byte order mark.
+    #[error(
+        "found a NUL, but expected text in {ENCODINGS}; convert another encoding with {ICONV}, \
+         and pipe gzip data through `zcat` or name the file `.gz`"
+    )]
+    Nul,
+    /// A CR that no LF follows.
+    #[error(
+        "found a carriage return without a line feed, but lines must end in LF or CRLF; convert \
+         the file with `tr '\\r' '\\n'`"
+    )]
+    LoneCarriageReturn,
+}
+
 impl Error {
+    /// Creates the error for a flaw at a byte offset of `text`.
+    pub(crate) fn at(text: &str, offset: usize, flaw: Flaw) -> Error {
+        let (line, column) = position(text, offset);
+        Error::Text { flaw, line, column }
+    }
+
     /// Returns the line and column of the error, both counted from 1, if it has a position.
     pub fn position(&self) -> Option<(usize, usize)> {
         match self {
-            Error::InvalidUtf8 { line, column, .. } | Error::InvalidWide { line, column, .. } => {
-                Some((*line, *column))
-            }
-            Error::Io(_) | Error::Gzip(_) | Error::TooLarge { .. } | Error::Binary(_) => None,
+            Error::Text { line, column, .. } => Some((*line, *column)),
+            Error::Io(_) | Error::Gzip(_) | Error::TooLarge { .. } => None,
         }
     }
 

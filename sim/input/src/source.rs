@@ -1,6 +1,6 @@
 //! Reads files, pipes and standard input.
 
-use crate::{encoding::decode, error::Error};
+use crate::{encoding::decode, error::Error, gzip::decompress};
 use std::{
     fs,
     io::{self, Read},
@@ -25,10 +25,10 @@ pub fn read_bytes(path: &Path) -> io::Result<Vec<u8>> {
     Ok(bytes)
 }
 
-/// Reads a file with [`read_bytes`] and decodes it with [`decode`].
+/// Reads a file with [`read_bytes`], [`decompress`] and [`decode`].
 ///
 /// # Errors
-/// If either step fails.
+/// If a step fails.
 pub fn read_text(path: &Path, gzip_limit: u64) -> Result<String, Error> {
-    decode(read_bytes(path)?, gzip_limit)
+    decode(decompress(path, read_bytes(path)?, gzip_limit)?)
 }

@@ -184,35 +184,35 @@ pub fn has_top_level_key(source: &str, key: &str) -> bool {
     tree.is_ok_and(|tree| tree.get(key).is_some_and(|value| !value.is_null()))
 }
 
-/// Decodes the contents of a scenario or plan file to text for [`parse`]: UTF-8, UTF-16 or UTF-32,
-/// with any line ends, plain or gzipped.
+/// Decodes the contents of a scenario or plan file to text for [`parse`]. They must be UTF-8, or
+/// UTF-16 with a byte order mark, and are decompressed first if `name` ends in `.gz`.
 ///
 /// # Errors
 /// If the bytes are not text, or are or expand to more than a scenario may hold.
 pub fn decode(name: &str, bytes: Vec<u8>) -> Result<String, Diagnostics> {
-    if let Err(error) = squall_input::bounded::check(&bytes, yaml::SOURCE_MAX) {
-        let error = Diagnostic::new(yaml::SourceLocation::START, error.to_string());
-        return Err(Diagnostics::new(name, "", vec![error]));
-    }
-    squall_input::decode(bytes.clone(), yaml::SOURCE_MAX as u64).map_err(|error| {
+    let report = |error: squall_input::Error, source: &str| {
         let (line, column) = error.position().unwrap_or((1, 1));
-        let shown = error
-            .position()
-            .and_then(|_| squall_input::decode_lossy(bytes, yaml::SOURCE_MAX as u64).ok());
-        let error = Diagnostic::new(
-            yaml::SourceLocation {
-                line,
-                column,
-                length: 1,
-            },
-            error.to_string(),
-        );
+        let place = yaml::SourceLocation {
+            line,
+            column,
+            length: 1,
+        };
         Diagnostics::new(
             name,
-            shown.as_ref().map_or("", |lossy| &lossy.text),
-            vec![error],
+            source,
+            vec![Diagnostic::new(place, error.to_string())],
         )
-    })
+    };
+    let path = std::path::Path::new(name);
+    let decoded = squall_input::bounded::check(&bytes, yaml::SOURCE_MAX)
+        .map_err(squall_input::Error::Io)
+        .and_then(|()| squall_input::decompress(path, bytes, yaml::SOURCE_MAX as u64))
+        .and_then(squall_input::decode_lossy)
+        .map_err(|error| report(error, ""))?;
+    decoded
+        .check_valid()
+        .map_err(|error| report(error, &decoded.text))?;
+    Ok(squall_input::normalize_owned(decoded.text))
 }
 
 /// Returns the JSON Schema (draft-07) of scenario files, for completion in editors. The names of

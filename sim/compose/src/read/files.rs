@@ -119,9 +119,9 @@ impl Files {
 }
 
 fn decode(path: &Path, bytes: Vec<u8>) -> Result<String, String> {
-    let text = squall_input::decode(bytes, SOURCE_MAX as u64);
-    text.map(squall_input::normalize_owned)
-        .map_err(|error| format!("{}: {error}", path.display()))
+    squall_input::decompress(path, bytes, SOURCE_MAX as u64)
+        .and_then(squall_input::decode)
+        .map_err(|error| format!("{}: {}", path.display(), error.with_position()))
 }
 
 /// Replaces each directory in `given` with its Compose file.

@@ -209,8 +209,10 @@ fn general_symptom(
 
 /// Adds the symptom of a model's violation to its outcome.
 fn with_symptom(mut outcome: CheckOutcome, symptom: Option<Symptom>) -> CheckOutcome {
-    if let (Results::Model(by), Some(symptom)) = (&outcome.results, symptom) {
-        outcome.symptoms.insert(by.model.clone(), symptom);
+    if let Results::Model(result) = &outcome.results
+        && let Some(symptom) = symptom
+    {
+        outcome.symptoms.insert(result.model.clone(), symptom);
     }
     outcome
 }

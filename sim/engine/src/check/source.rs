@@ -84,7 +84,8 @@ pub(super) fn read(
         );
     }
     let bytes = squall_input::read_bytes(path).map_err(Error::io(path))?;
-    let input = squall_input::decode_lossy(bytes, GZIP_LIMIT)
+    let input = squall_input::decompress(path, bytes, GZIP_LIMIT)
+        .and_then(squall_input::decode_lossy)
         .map_err(|error| CheckError::input(path, error.with_position()))?;
     let first_object = input.text.trim_start().strip_prefix('{');
     if first_object.is_some_and(|rest| rest.trim_start().starts_with("\"squall_history\"")) {
@@ -107,21 +108,20 @@ fn parse_native(
     input: LossyText,
     packs: &[Arc<dyn Pack>],
 ) -> Result<Source, CheckError> {
-    if input.replaced
-        && let Some(offset) = input.text.find(char::REPLACEMENT_CHARACTER)
-    {
-        let (line, _) = squall_input::position(&input.text, offset);
-        let reason =
-            format!("line {line} contains bytes that are not UTF-8; save the file as UTF-8");
-        return Err(CheckError::input(path, reason));
-    }
+    input
+        .check_valid()
+        .map_err(|error| CheckError::input(path, error.with_position()))?;
     let parse = |text: &str, context: &str| {
         // The pack that decodes the most lines has the most relevant error.
         let mut furthest: Option<ReadError> = None;
         for pack in packs {
             match read_jsonl(text.as_bytes(), pack.dialect()) {
                 Ok(history) => return Ok(Source::Native(history, pack.clone())),
-                Err(error) if furthest.as_ref().is_none_or(|e| e.line() < error.line()) => {
+                Err(error)
+                    if furthest
+                        .as_ref()
+                        .is_none_or(|best| best.line() < error.line()) =>
+                {
                     furthest = Some(error)
                 }
                 Err(_) => {}

@@ -1,7 +1,6 @@
 //! Detects a history's syntax from its text.
 
 use super::line_shape::{Prefix, after_any_prefix, is_comment, logged_message, split_event, trim};
-use squall_input::lines;
 
 /// The number of bytes that are examined to decide whether a line starts an EDN or JSON history.
 const LOOKAHEAD: usize = 512;
@@ -18,7 +17,8 @@ pub(super) fn detect(text: &str) -> Option<Layout> {
     // A line with a `history.txt` event or a Jepsen log event settles the format. Other matches are
     // only fallbacks, because a log can contain anything.
     let (mut is_first, mut maps, mut other) = (true, None, None);
-    for line in lines(text)
+    for line in text
+        .lines()
         .map(|line| trim(line).trim_start_matches('\u{1e}'))
         .filter(|line| !line.is_empty())
     {

@@ -173,6 +173,10 @@ pub fn guess(text: &str) -> Option<Format> {
 /// # Ok::<(), formats::ReadError>(())
 /// ```
 pub fn read(text: &str, options: ReadOptions) -> Result<(Format, RawHistory), ReadError> {
+    squall_input::check_characters(text).map_err(|error| ReadError::Line {
+        line: error.position().map_or(1, |(line, _column)| line),
+        what: error.to_string(),
+    })?;
     let source = Source {
         text,
         lossy: false,
@@ -196,7 +200,7 @@ pub fn read(text: &str, options: ReadOptions) -> Result<(Format, RawHistory), Re
 /// use squall_linear::{NilReads, formats};
 ///
 /// let bytes = b"0 :invoke :read nil\n0 :ok :read nil".to_vec();
-/// let text = squall_input::decode_lossy(bytes, 1 << 20).unwrap();
+/// let text = squall_input::decode_lossy(bytes).unwrap();
 /// let loaded = formats::load(&text, formats::ReadOptions::default()).unwrap();
 /// // Pass this on in `Options::reads` when checking the history.
 /// assert_eq!(loaded.reads, NilReads::NilIsUnknown);
@@ -265,7 +269,8 @@ impl Source<'_> {
 
     fn load(&self, pool: &mut Pool) -> Result<Loaded, ReadError> {
         let is_blank = || {
-            squall_input::lines(self.text)
+            self.text
+                .lines()
                 .map(line_shape::trim)
                 .all(|line| line.is_empty() || line_shape::is_comment(line))
         };
@@ -360,7 +365,7 @@ impl Source<'_> {
         let result = match layout {
             Layout::Lines(prefix) => text_log::read(text, self.lossy, prefix, pool, &mut builder),
             Layout::Maps { json, start } => {
-                let banner = squall_input::lines(&text[..start]).map(line_shape::trim);
+                let banner = text[..start].lines().map(line_shape::trim);
                 for line in banner.filter(|line| {
                     !line.is_empty() && *line != "\u{1e}" && !line_shape::is_comment(line)
                 }) {

@@ -7,7 +7,7 @@ use serde_json::{Value as Json, json};
 use squall_history::{SeededStream, stream};
 
 fn input(bytes: impl Into<Vec<u8>>) -> Option<LossyText> {
-    squall_input::decode_lossy(bytes.into(), 1 << 20).ok()
+    squall_input::decode_lossy(bytes.into()).ok()
 }
 
 fn edn_value(rng: &mut SeededStream, depth: u32) -> String {
@@ -321,7 +321,7 @@ fn fuzz(seeds: std::ops::Range<u64>) {
                         message.len() < 2000 && !message.contains(squall_input::needs_escape),
                         "seed {seed}: {message:?}"
                     );
-                    let lines = squall_input::lines(&text.text).count();
+                    let lines = text.text.lines().count();
                     assert!(
                         !matches!(error, ReadError::Line { line, .. } if line > lines),
                         "seed {seed}: {message}"

@@ -83,9 +83,7 @@ impl<'t, 'p> Reader<'t, 'p> {
     /// Returns an error that names what was expected and quotes the rest of the line.
     #[cold]
     pub(super) fn expected<T>(&self, what: &str) -> Result<T, Error> {
-        let found = squall_input::lines(&self.text[self.at..])
-            .next()
-            .unwrap_or("");
+        let found = self.text[self.at..].lines().next().unwrap_or("");
         self.error(format!("expected {what}, found `{}`", excerpt(found)))
     }
 
@@ -110,7 +108,7 @@ impl<'t, 'p> Reader<'t, 'p> {
                     self.nested(Reader::skip_value)?;
                 }
                 rest @ ([b';', ..] | [b'#', b' ', ..] | [b'/', b'/', ..]) => {
-                    self.at += memchr::memchr2(b'\n', b'\r', rest).unwrap_or(rest.len());
+                    self.at += memchr::memchr(b'\n', rest).unwrap_or(rest.len());
                 }
                 [0xEF, 0xBB, 0xBF, ..] => self.at += 3,
                 _ => return Ok(()),

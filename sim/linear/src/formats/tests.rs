@@ -6,7 +6,7 @@ use crate::{call::NEVER, raw::RawOutcome};
 const INDEPENDENT: ReadOptions = ReadOptions { independent: true };
 
 fn input(bytes: impl AsRef<[u8]>) -> LossyText {
-    squall_input::decode_lossy(bytes.as_ref().to_vec(), 1 << 20).unwrap()
+    squall_input::decode_lossy(bytes.as_ref().to_vec()).unwrap()
 }
 
 fn loaded(text: impl AsRef<[u8]>) -> Loaded {
@@ -188,12 +188,19 @@ fn every_layout_gives_the_same_calls() {
         ),
     ];
     for (format, text) in layouts {
-        for line_end in ["\n", "\r\n", "\r"] {
+        for line_end in ["\n", "\r\n"] {
             let (found, history) = read(&text.replace('\n', line_end), ReadOptions::default())
                 .unwrap_or_else(|e| panic!("{e}\n{text}"));
             assert_eq!((found, &history.calls), (format, &calls), "{text}");
         }
     }
+}
+
+#[test]
+fn lines_that_end_in_a_lone_carriage_return_are_rejected() {
+    let text = "0 :invoke :read nil\n0 :info :read nil\r1 :invoke :read nil\r";
+    let error = read(text, ReadOptions::default()).unwrap_err().to_string();
+    assert!(error.contains("line 2: found a carriage return"), "{error}");
 }
 
 #[test]
@@ -234,7 +241,7 @@ fn different_values_stay_different() {
     let json = [
         "1.5", "\"1.5\"", "0.1", "0.10000000000000001", "18446744073709551616",
         "18446744073709551617", "1e400", "1e401", "-1e-400", r#"{"1":0}"#, r#"{"01":0}"#,
-        r#"{"+1":0}"#, "NaN", "\"a\rb\"", "\"a\nb\"",
+        r#"{"+1":0}"#, "NaN", "\"a\\rb\"", "\"a\nb\"",
     ];
     for text in [edn_writes(&edn), text_writes(&edn), json_writes(&json)] {
         // The second half repeats the first.
@@ -325,7 +332,7 @@ fn contradictory_events_are_rejected_with_their_line() {
             "but this event acknowledges the value `2`",
         ),
         (
-            "\r\r1 :ok :read 9",
+            "\r\n\r\n1 :ok :read 9",
             "line 4: process 1 completes a call, but has no open invocation",
         ),
         ("0 :ok", "line 2: expected an operation"),

@@ -13,7 +13,7 @@ use super::{
     syntax::{Error, Reader},
 };
 use crate::raw::Value;
-use squall_input::{excerpt, lines};
+use squall_input::excerpt;
 
 const EVENT_SYNTAX: &str =
     "an event of the form `PROCESS :invoke|:ok|:fail|:info :OPERATION VALUE`";
@@ -51,7 +51,7 @@ pub(super) fn read(
         consumed: 0,
     };
     let (mut stray, mut next_test) = (Stray::Banner, None);
-    for line in lines(text).map(trim) {
+    for line in text.lines().map(trim) {
         let at = this.offset(line);
         if line.is_empty() || at < this.consumed || (prefix == Prefix::None && is_comment(line)) {
             continue;
@@ -208,7 +208,7 @@ impl<'t> Lines<'t, '_> {
         let mut reader = self.reader(slice);
         maps::value(&mut reader, event)?;
         let rest = &reader.text[reader.at..];
-        Ok(lines(rest).next().unwrap_or(rest))
+        Ok(rest.lines().next().unwrap_or(rest))
     }
 
     /// Reads a pretty-printed value, which starts with `first` and continues on indented lines.
@@ -216,7 +216,7 @@ impl<'t> Lines<'t, '_> {
         let (text, start) = (self.text, self.offset(first));
         let continues =
             |line: &&str| line.starts_with([' ', '\t']) && after_any_prefix(line).is_none();
-        let last = lines(&text[start..]).skip(1).take_while(continues).last()?;
+        let last = text[start..].lines().skip(1).take_while(continues).last()?;
         let after = self
             .value(&text[start..self.offset(last) + last.len()], event)
             .ok()?;
