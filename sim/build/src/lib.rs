@@ -1,7 +1,7 @@
 //! Support for the build scripts of Squall's crates.
 //!
-//! This crate has no dependencies, so a build script can report a missing `--cfg madsim` flag
-//! within seconds.
+//! This crate depends only on `shlex`, so a build script can report a missing `--cfg madsim`
+//! flag within seconds.
 
 mod origin;
 
@@ -50,12 +50,9 @@ pub fn install_advice(origin: &Origin, package_dir: &std::path::Path) -> String 
 
 /// Quotes `word` for a POSIX shell, unless it needs no quotes.
 pub fn shell_quote(word: &str) -> String {
-    let is_plain = |c: char| c.is_ascii_alphanumeric() || "/:@._-+".contains(c);
-    if !word.is_empty() && word.chars().all(is_plain) {
-        word.to_string()
-    } else {
-        format!("'{}'", word.replace('\'', r"'\''"))
-    }
+    let quoter = shlex::Quoter::new().allow_nul(true);
+    let quoted = quoter.quote(word).expect("only a NUL can be rejected");
+    quoted.into_owned()
 }
 
 #[cfg(test)]
@@ -74,7 +71,7 @@ mod tests {
         assert!(install_advice(&git, Path::new("/src")).contains(command));
         let unpacked = install_advice(&Origin::default(), Path::new("/it's here"));
         assert!(
-            unpacked.contains(r"--locked --path '/it'\''s here'"),
+            unpacked.contains(r#"--locked --path "/it's here""#),
             "{unpacked}"
         );
     }

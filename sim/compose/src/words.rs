@@ -2,18 +2,18 @@
 
 /// Returns `word` as a shell must read it.
 pub(crate) fn quote(word: &str) -> String {
-    let is_plain = |c: char| c.is_ascii_alphanumeric() || "_-./:@+".contains(c);
-    match !word.is_empty() && word.chars().all(is_plain) {
-        true => word.to_string(),
-        false => format!("'{}'", word.replace('\'', r"'\''")),
-    }
+    let quoter = shlex::Quoter::new().allow_nul(true);
+    let quoted = quoter.quote(word).expect("only a NUL can be rejected");
+    quoted.into_owned()
 }
 
 /// Splits `text` as Compose does. No shell is involved, and an unquoted operator ends the command.
 pub(crate) fn split(text: &str) -> Result<Vec<String>, &'static str> {
     const UNCLOSED: &str =
         "has an unclosed quotation mark or a final backslash: write it as a list";
-    let (mut words, mut word, mut quote) = (Vec::new(), None::<String>, None);
+    let mut words = Vec::new();
+    let mut word: Option<String> = None;
+    let mut quote = None;
     let mut chars = text.chars();
     while let Some(c) = chars.next() {
         match (quote, c) {
@@ -30,15 +30,20 @@ pub(crate) fn split(text: &str) -> Result<Vec<String>, &'static str> {
                         other => other,
                     })
             }
-            (None, '"' | '\'') => (quote, word) = (Some(c), Some(word.unwrap_or_default())),
-            (None, '`' | '(') if c == '`' || word.as_ref().is_some_and(|it| it.ends_with('$')) => {
+            (None, '"' | '\'') => {
+                quote = Some(c);
+                word.get_or_insert_default();
+            }
+            (None, '`' | '(')
+                if c == '`' || word.as_ref().is_some_and(|word| word.ends_with('$')) =>
+            {
                 quote = Some(if c == '(' { ')' } else { c });
                 word.get_or_insert_default().push(c);
             }
             (None, '(' | ')') => return Err("has an unquoted parenthesis: write it as a list"),
             (None, ';' | '&' | '|' | '<' | '>') => {
                 // The number in `2>` belongs to the operator.
-                word.take_if(|it| c == '>' && it.parse::<u32>().is_ok());
+                word.take_if(|word| c == '>' && word.parse::<u32>().is_ok());
                 break;
             }
             (None, ' ' | '\t' | '\r' | '\n') => words.extend(word.take()),

@@ -279,9 +279,11 @@ fn is_visible(c: char) -> bool {
 fn quote(word: &[u8]) -> String {
     let is_plain = |byte: &u8| byte.is_ascii_alphanumeric() || b"/:@._-+,%".contains(byte);
     match std::str::from_utf8(word) {
+        // shlex would also quote `,` and `%`, which are common in the values of flags.
         Ok(text) if !text.is_empty() && word.iter().all(is_plain) => text.to_string(),
         Ok(text) if text.chars().all(is_visible) && !text.contains("  ") => {
-            format!("'{}'", text.replace('\'', r"'\''"))
+            let quoted = shlex::try_quote(text).expect("visible text has no NUL");
+            quoted.into_owned()
         }
         _ => {
             // dash has no $'...'. Command substitution drops final newlines, so these come from
@@ -318,6 +320,7 @@ mod tests {
             "a  b",
             "é\u{202e}1",
             "~*#;&|<>(){}!",
+            "^it's $5, é\\!",
         ];
         let mut words: Vec<&[u8]> = texts.iter().map(|text| text.as_bytes()).collect();
         words.push(b"\xff1");
