@@ -6,6 +6,7 @@ use crate::{
     hpack::{HeaderDecoder, Headers},
     message::{ConnectionEnd, MessageKind},
 };
+use percent_encoding::percent_decode_str;
 use std::{collections::BTreeMap, sync::Arc};
 
 /// The state of one HTTP/2 stream, including each end's partially received message.
@@ -160,8 +161,9 @@ impl Calls {
             Some(status) => {
                 let has_response = call.has_response;
                 self.0.remove(&number);
+                let encoded = header("grpc-message").unwrap_or_default();
+                let text = percent_decode_str(encoded).decode_utf8_lossy().into_owned();
                 // Report an OK status only if the call had no response message.
-                let text = percent_decoded(header("grpc-message").unwrap_or_default());
                 (status != 0 || !has_response).then_some(MessageKind::Status(status, text))
             }
             None if call.is_grpc => None,
@@ -188,27 +190,4 @@ impl Call {
             MessageKind::Compressed(message.len())
         })
     }
-}
-
-/// Decodes the percent-encoding of a `grpc-message` header, in which `%20` is a space.
-fn percent_decoded(text: &str) -> String {
-    let mut bytes = vec![];
-    let mut rest = text.as_bytes();
-    while let Some((first, after)) = rest.split_first() {
-        let code = after
-            .get(..2)
-            .and_then(|code| std::str::from_utf8(code).ok())
-            .and_then(|code| u8::from_str_radix(code, 16).ok());
-        match code.filter(|_| *first == b'%') {
-            Some(byte) => {
-                bytes.push(byte);
-                rest = &after[2..];
-            }
-            None => {
-                bytes.push(*first);
-                rest = after;
-            }
-        }
-    }
-    String::from_utf8_lossy(&bytes).into_owned()
 }

@@ -1,5 +1,6 @@
 //! Formats Protocol Buffers messages without a schema, and converts them to JSON and back.
 
+use prost::encoding::{decode_varint, encode_varint};
 use serde_json::{Map, Value};
 use squall_collections::DynSort;
 use std::fmt::Write as _;
@@ -16,19 +17,6 @@ pub fn format_protobuf(bytes: &[u8]) -> Option<String> {
     fields(bytes, DEPTH_MAX)
 }
 
-fn varint(bytes: &mut &[u8]) -> Option<u64> {
-    let mut value = 0;
-    for shift in (0..64).step_by(7) {
-        let (first, rest) = bytes.split_first()?;
-        *bytes = rest;
-        value |= u64::from(first & 0x7f) << shift;
-        if first & 0x80 == 0 {
-            return Some(value);
-        }
-    }
-    None
-}
-
 fn take<'b>(bytes: &mut &'b [u8], length: usize) -> Option<&'b [u8]> {
     let (taken, rest) = bytes.split_at_checked(length)?;
     *bytes = rest;
@@ -38,16 +26,16 @@ fn take<'b>(bytes: &mut &'b [u8], length: usize) -> Option<&'b [u8]> {
 fn fields(mut bytes: &[u8], depth: usize) -> Option<String> {
     let mut all = String::new();
     while !bytes.is_empty() {
-        let key = varint(&mut bytes)?;
+        let key = decode_varint(&mut bytes).ok()?;
         let number = key >> 3;
         if number == 0 || number > 0x1fff_ffff {
             return None;
         }
         let value = match key & 7 {
-            0 => varint(&mut bytes)?.to_string(),
+            0 => decode_varint(&mut bytes).ok()?.to_string(),
             1 => u64::from_le_bytes(*take(&mut bytes, 8)?.first_chunk()?).to_string(),
             2 => {
-                let length = usize::try_from(varint(&mut bytes)?).ok()?;
+                let length = usize::try_from(decode_varint(&mut bytes).ok()?).ok()?;
                 content(take(&mut bytes, length)?, depth)
             }
             5 => u32::from_le_bytes(*take(&mut bytes, 4)?.first_chunk()?).to_string(),
@@ -85,17 +73,20 @@ pub(crate) fn to_json(bytes: &[u8]) -> Option<Value> {
 fn object(mut bytes: &[u8], depth: usize) -> Option<Value> {
     let mut all = Map::new();
     while !bytes.is_empty() {
-        let key = varint(&mut bytes).filter(|it| (1..=0x1fff_ffff).contains(&(it >> 3)))?;
+        let key = decode_varint(&mut bytes).ok()?;
+        if !(1..=0x1fff_ffff).contains(&(key >> 3)) {
+            return None;
+        }
         let mut fixed = |prefix: &str, length| {
             let bytes = take(&mut bytes, length)?.iter().rev();
-            let number = bytes.fold(0, |sum, it| sum << 8 | u64::from(*it));
+            let number = bytes.fold(0, |sum, byte| sum << 8 | u64::from(*byte));
             Some(Value::from(format!("{prefix}{number}")))
         };
         let value = match key & 7 {
-            0 => varint(&mut bytes)?.into(),
+            0 => decode_varint(&mut bytes).ok()?.into(),
             1 => fixed(FIXED64, 8)?,
             2 => {
-                let length = usize::try_from(varint(&mut bytes)?).ok()?;
+                let length = usize::try_from(decode_varint(&mut bytes).ok()?).ok()?;
                 json_content(take(&mut bytes, length)?, depth)
             }
             5 => fixed(FIXED32, 4)?,
@@ -115,21 +106,13 @@ fn json_content(bytes: &[u8], depth: usize) -> Value {
         !text.chars().any(char::is_control)
             && ![BYTES, FIXED32, FIXED64]
                 .iter()
-                .any(|it| text.starts_with(it))
+                .any(|prefix| text.starts_with(prefix))
     };
     let text = std::str::from_utf8(bytes).ok().filter(is_plain);
     let nested = || object(bytes, depth.checked_sub(1)?);
     (text.map(Value::from))
-        .or_else(|| nested().filter(|it| from_json(it).as_deref() == Some(bytes)))
+        .or_else(|| nested().filter(|message| from_json(message).as_deref() == Some(bytes)))
         .unwrap_or_else(|| format!("{BYTES}{}", hex::encode(bytes)).into())
-}
-
-fn put_varint(out: &mut Vec<u8>, mut value: u64) {
-    while value >= 0x80 {
-        out.push(value as u8 | 0x80);
-        value >>= 7;
-    }
-    out.push(value as u8);
 }
 
 /// The inverse of [`to_json`].
@@ -137,15 +120,16 @@ pub(crate) fn from_json(message: &Value) -> Option<Vec<u8>> {
     let number = |key: &str| key.strip_prefix('f')?.parse::<u32>().ok();
     let fields = message.as_object()?.iter();
     let fields = fields.map(|(key, value)| Some((u64::from(number(key)?), value)));
-    let (mut fields, mut out) = (fields.collect::<Option<Vec<_>>>()?, Vec::new());
-    fields.dyn_sort_by_key(|it| it.0);
+    let mut fields = fields.collect::<Option<Vec<_>>>()?;
+    fields.dyn_sort_by_key(|(number, _)| *number);
+    let mut out = Vec::new();
     for (number, value) in fields {
         let items = value.as_array().map(Vec::as_slice);
         for item in items.unwrap_or(std::slice::from_ref(value)) {
             let (kind, content) = encoded(item)?;
-            put_varint(&mut out, number << 3 | kind);
+            encode_varint(number << 3 | kind, &mut out);
             if kind == 2 {
-                put_varint(&mut out, content.len() as u64);
+                encode_varint(content.len() as u64, &mut out);
             }
             out.extend(content);
         }
@@ -158,7 +142,7 @@ fn encoded(value: &Value) -> Option<(u64, Vec<u8>)> {
     let after = |prefix| value.as_str()?.strip_prefix(prefix);
     Some(if let Some(number) = value.as_u64() {
         let mut bytes = Vec::new();
-        put_varint(&mut bytes, number);
+        encode_varint(number, &mut bytes);
         (0, bytes)
     } else if let Some(number) = after(FIXED64) {
         (1, number.parse::<u64>().ok()?.to_le_bytes().into())
