@@ -4,9 +4,9 @@
 use super::{
     Diagnostic, SourceLocation, hints,
     node::{Kind, NULLS, Node},
-    spaces::{Position, with_spaces},
+    spaces::{ScalarExtent, find_misplaced},
 };
-use saphyr_parser::{Event, Marker, Parser, ScalarStyle, ScanError, Span};
+use saphyr_parser::{Event, Parser, ScalarStyle, ScanError, Span};
 use squall_collections::Collect;
 use std::{
     borrow::Cow,
@@ -29,7 +29,10 @@ const EXPANDED_BYTES_MAX: usize = 16 << 20;
 const NODES_MAX: usize = 4_000_000;
 
 /// A parser event and its position.
-type Token = (Event<'static>, Span);
+struct Token {
+    event: Event<'static>,
+    span: Span,
+}
 
 fn place(span: &Span) -> SourceLocation {
     let length = if span.end.line() == span.start.line() {
@@ -67,10 +70,11 @@ fn reindented(source: &str) -> Option<String> {
     let mut lines = Vec::from_iter(source.split_inclusive('\n').map(String::from));
     for _ in 0..ATTEMPTS_MAX.min(SOURCE_MAX / source.len().max(1)) {
         let text = lines.concat();
-        let Err(error) = scan(&text) else {
+        let Some(error) = scan(&text).error else {
             return Some(text);
         };
-        let (index, column) = (error.marker().line().checked_sub(1)?, error.marker().col());
+        let index = error.marker().line().checked_sub(1)?;
+        let column = error.marker().col();
         let words = Vec::from_iter(error.info().split(' '));
         let range = match words[..] {
             ["invalid", "indentation"] | [_, "indentation", _, "flow", _] => index..=index,
@@ -78,7 +82,7 @@ fn reindented(source: &str) -> Option<String> {
                 let rest = lines
                     .get(index..)?
                     .iter()
-                    .flat_map(|it| it.chars())
+                    .flat_map(|line| line.chars())
                     .skip(column);
                 index + 1..=index + breaks_in_quotes(rest)?
             }
@@ -94,11 +98,12 @@ fn reindented(source: &str) -> Option<String> {
 /// Counts the line breaks in the quoted scalar with which `chars` starts.
 fn breaks_in_quotes(chars: impl Iterator<Item = char>) -> Option<usize> {
     let mut chars = chars.peekable();
-    let (quote, mut count) = (chars.next()?, 0);
+    let quote = chars.next()?;
+    let mut count = 0;
     loop {
         match (quote, chars.next()?) {
             (_, '\n') => count += 1,
-            ('"', '\\') => _ = chars.next_if(|it| *it != '\n'),
+            ('"', '\\') => _ = chars.next_if(|escaped| *escaped != '\n'),
             ('\'', '\'') if chars.next_if_eq(&quote).is_some() => {}
             (_, c) if c == quote => return Some(count),
             _ => {}
@@ -140,14 +145,17 @@ fn documents(source: &str, resolver: Option<Resolver>) -> Result<Vec<Node>, Diag
         expanded_nodes: 0,
         expanded_bytes: 0,
     };
-    let (mut at, mut all) = (0, Vec::new());
-    while let Some((event, span)) = tokens.get(at) {
+    let mut at = 0;
+    let mut all = Vec::new();
+    while let Some(Token { event, span }) = tokens.get(at) {
         at += 1;
         if !matches!(event, Event::DocumentStart(_)) {
             continue;
         }
         let node = builder.node(&mut at, 0)?;
-        all.extend(Some(node).filter(|it| !it.is_empty()));
+        if !node.is_empty() {
+            all.push(node);
+        }
         if all.len() > 1 && resolver.is_none() {
             let error = Diagnostic::new(
                 place(span),
@@ -162,69 +170,49 @@ fn documents(source: &str, resolver: Option<Resolver>) -> Result<Vec<Node>, Diag
 }
 
 /// Parses a file into YAML parser events.
-///
-/// A tab after a colon, a non-breaking space and similar characters count as spaces between tokens,
-/// but are preserved inside scalars. To tell the two cases apart, the file is parsed twice: first
-/// with all such characters replaced by spaces, and then with those inside scalars restored.
-/// Positions do not change.
 fn events(source: &str) -> Result<Vec<Token>, Diagnostic> {
-    let all_replaced = with_spaces(source, |_| true);
-    if all_replaced == source {
-        return scan(source).map_err(|error| explain(&error, source));
+    let Scan { tokens, error } = scan(source);
+    let scalars = tokens.iter().filter_map(|token| match &token.event {
+        // An empty value has the position of the next token.
+        Event::Scalar(text, ScalarStyle::Plain, ..) if text.is_empty() => None,
+        Event::Scalar(_, style, ..) => Some(ScalarExtent::new(token.span, *style)),
+        _ => None,
+    });
+    // A misplaced space is the likely cause of a syntax error that follows it.
+    let last_line = error
+        .as_ref()
+        .map_or(usize::MAX, |error| error.marker().line());
+    let space = find_misplaced(source, scalars).filter(|space| space.place.line <= last_line);
+    match space.or_else(|| error.map(|error| explain(&error, source))) {
+        Some(diagnostic) => Err(diagnostic),
+        None => Ok(tokens),
     }
-    let tokens = match scan(&all_replaced) {
-        Ok(tokens) => tokens,
-        // The replacement can itself be the cause, as in `about: Note:<no-break space>text`.
-        Err(error) => return scan(source).map_err(|_| explain(&error, source)),
-    };
-    let lines: Vec<&str> = all_replaced.split('\n').collect();
-    let scalars: Vec<(Position, Position)> = tokens
-        .iter()
-        .filter_map(|token| extent(token, &lines))
-        .collect();
-    let is_between_tokens = |at: Position| {
-        scalars
-            .get(scalars.partition_point(|(_, end)| *end <= at))
-            .is_none_or(|(start, _)| at < *start)
-    };
-    Ok(scan(&with_spaces(source, is_between_tokens)).unwrap_or(tokens))
 }
 
-/// Returns the start and end of a scalar.
-fn extent((event, span): &Token, lines: &[&str]) -> Option<(Position, Position)> {
-    let Event::Scalar(text, style, ..) = event else {
-        return None;
-    };
-    let position = |marker: Marker| (marker.line(), marker.col());
-    let (start, (line, mut column)) = (position(span.start), position(span.end));
-    if *style == ScalarStyle::Plain && text.is_empty() {
-        return None;
-    }
-    // The span of a quoted scalar may include the spaces after it.
-    if matches!(style, ScalarStyle::SingleQuoted | ScalarStyle::DoubleQuoted)
-        && lines.get(line - 1).is_some_and(|text| text.len() < 4096)
-    {
-        column = lines[line - 1]
-            .chars()
-            .take(column)
-            .collect::<String>()
-            .trim_end()
-            .chars()
-            .count();
-    }
-    Some((start, (line, column)))
+/// The events of a text up to its first syntax error.
+struct Scan {
+    tokens: Vec<Token>,
+    error: Option<ScanError>,
 }
 
-/// Runs the YAML parser on the text and returns its events. Stops early, without an error, if the
-/// text has more values than a scenario may have.
-fn scan(source: &str) -> Result<Vec<Token>, ScanError> {
+/// Runs the YAML parser on the text. Stops early, without an error, if the text has more values
+/// than a scenario may have.
+fn scan(source: &str) -> Scan {
     let mut tokens = Vec::new();
     let mut nodes = 0;
-    for token in Parser::new_from_str(source) {
+    for parsed in Parser::new_from_str(source) {
         if nodes > NODES_MAX {
             break;
         }
-        let (event, span) = token?;
+        let (event, span) = match parsed {
+            Ok(parsed) => parsed,
+            Err(error) => {
+                return Scan {
+                    tokens,
+                    error: Some(error),
+                };
+            }
+        };
         nodes += usize::from(matches!(
             event,
             Event::Scalar(..)
@@ -232,23 +220,26 @@ fn scan(source: &str) -> Result<Vec<Token>, ScanError> {
                 | Event::MappingStart(..)
                 | Event::Alias(_)
         ));
-        let tag =
+        let owned =
             |tag: Option<Cow<'_, saphyr_parser::Tag>>| tag.map(|tag| Cow::Owned(tag.into_owned()));
         let event = match event {
-            Event::Scalar(text, style, anchor, it) => {
-                Event::Scalar(Cow::Owned(text.into_owned()), style, anchor, tag(it))
+            Event::Scalar(text, style, anchor, tag) => {
+                Event::Scalar(Cow::Owned(text.into_owned()), style, anchor, owned(tag))
             }
-            Event::SequenceStart(anchor, it) => Event::SequenceStart(anchor, tag(it)),
-            Event::MappingStart(anchor, it) => Event::MappingStart(anchor, tag(it)),
+            Event::SequenceStart(anchor, tag) => Event::SequenceStart(anchor, owned(tag)),
+            Event::MappingStart(anchor, tag) => Event::MappingStart(anchor, owned(tag)),
             Event::SequenceEnd => Event::SequenceEnd,
             Event::MappingEnd => Event::MappingEnd,
             Event::Alias(anchor) => Event::Alias(anchor),
             Event::DocumentStart(explicit) => Event::DocumentStart(explicit),
             Event::Nothing | Event::StreamStart | Event::StreamEnd | Event::DocumentEnd => continue,
         };
-        tokens.push((event, span));
+        tokens.push(Token { event, span });
     }
-    Ok(tokens)
+    Scan {
+        tokens,
+        error: None,
+    }
 }
 
 /// Converts a syntax error into a diagnostic with its likely cause.
@@ -259,8 +250,13 @@ fn explain(error: &ScanError, source: &str) -> Diagnostic {
         column: at.col() + 1,
         length: 1,
     };
-    Diagnostic::new(place, format!("invalid YAML: {}", error.info()))
-        .help(hints::syntax(source, place))
+    let help = match error.info() {
+        "':' must be followed by a valid YAML whitespace" => {
+            "replace the tab after the colon with a space".to_string()
+        }
+        _ => hints::syntax(source, place),
+    };
+    Diagnostic::new(place, format!("invalid YAML: {}", error.info())).help(help)
 }
 
 /// A builder that turns YAML parser events into nodes. It expands an alias by replaying the events
@@ -282,8 +278,9 @@ struct Builder<'t> {
 impl Builder<'_> {
     /// Builds the value whose first event is at `at`, and moves `at` past its last event.
     fn node(&mut self, at: &mut usize, depth: usize) -> Result<Node, Diagnostic> {
-        let (first, tokens) = (*at, self.tokens);
-        let (event, span) = &tokens[first];
+        let first = *at;
+        let tokens = self.tokens;
+        let Token { event, span } = &tokens[first];
         let mut here = place(span);
         *at += 1;
         self.count(event, here, depth)?;
@@ -309,13 +306,13 @@ impl Builder<'_> {
                     .resolver
                     .filter(|_| *style == ScalarStyle::Plain && tag.is_none());
                 let text = resolver
-                    .and_then(|it| it(text))
+                    .and_then(|resolve| resolve(text))
                     .unwrap_or_else(|| text.to_string());
                 (Kind::Scalar(text), *anchor, tag)
             }
             Event::SequenceStart(anchor, tag) => {
                 let mut items = Vec::new();
-                while !matches!(tokens[*at].0, Event::SequenceEnd) {
+                while !matches!(tokens[*at].event, Event::SequenceEnd) {
                     items.push(self.node(at, depth + 1)?);
                 }
                 *at += 1;
@@ -323,8 +320,8 @@ impl Builder<'_> {
             }
             Event::MappingStart(anchor, tag) => {
                 // A block mapping has no bracket to point at: point at its first key.
-                if !matches!(tokens[*at].0, Event::MappingEnd) {
-                    here = place(&tokens[*at].1);
+                if !matches!(tokens[*at].event, Event::MappingEnd) {
+                    here = place(&tokens[*at].span);
                 }
                 (Kind::Map(self.entries(at, depth)?), *anchor, tag)
             }
@@ -422,10 +419,11 @@ impl Builder<'_> {
     /// Builds the entries of a mapping. The mapping's own keys override those that `<<` merges in,
     /// and an earlier merged mapping overrides a later one.
     fn entries(&mut self, at: &mut usize, depth: usize) -> Result<Vec<(Node, Node)>, Diagnostic> {
-        let (mut entries, mut merges) = (Vec::new(), Vec::new());
-        while !matches!(self.tokens[*at].0, Event::MappingEnd) {
+        let mut entries = Vec::new();
+        let mut merges = Vec::new();
+        while !matches!(self.tokens[*at].event, Event::MappingEnd) {
             let is_merge = matches!(
-                &self.tokens[*at].0,
+                &self.tokens[*at].event,
                 Event::Scalar(text, ScalarStyle::Plain, ..) if text == "<<"
             );
             let key = self.node(at, depth + 1)?;
@@ -438,19 +436,12 @@ impl Builder<'_> {
                     ..key.place
                 };
             }
-            match (is_merge, value.kind) {
-                (true, Kind::List(items)) => merges.extend(items),
-                (true, kind) => merges.push(Node {
-                    place: value.place,
-                    kind,
-                }),
-                (false, kind) => entries.push((
-                    key,
-                    Node {
-                        place: value.place,
-                        kind,
-                    },
-                )),
+            if !is_merge {
+                entries.push((key, value));
+            } else if let Kind::List(items) = value.kind {
+                merges.extend(items);
+            } else {
+                merges.push(value);
             }
         }
         *at += 1;
@@ -490,7 +481,7 @@ mod tests {
             Kind::Map(all) => format!(
                 "{{{}}}",
                 all.iter()
-                    .map(|(k, v)| format!("{}={}", flow(k), flow(v)))
+                    .map(|(key, value)| format!("{}={}", flow(key), flow(value)))
                     .collect::<Vec<_>>()
                     .join(",")
             ),
@@ -502,32 +493,49 @@ mod tests {
     }
 
     #[test]
-    fn tabs_and_wide_spaces_separate_tokens_but_are_kept_in_text() {
+    fn unusual_spaces_are_kept_in_text() {
         for (source, expected) in [
-            (
-                "a:\tx\nb:\t{ c:\t\t3 }\nd:\t\"e:\tf\"\n",
-                "{a=x,b={c=3},d=e:\tf}",
-            ),
-            (
-                "a:\u{a0}x\u{a0}\nb:\n\u{a0}\u{a0}-\u{a0}c:\u{a0}1\n\
-                 \u{a0}\u{a0}\u{a0}\u{a0}d:\u{2003}2\n",
-                "{a=x,b=[{c=1,d=2}]}",
-            ),
-            (
-                "a:\u{a0}x\u{a0}y\u{a0}# z\nb: '\u{a0}é\u{a0}'\u{a0}\n",
-                "{a=x\u{a0}y,b=\u{a0}é\u{a0}}",
-            ),
-            ("a: Note:\u{a0}text\n", "{a=Note:\u{a0}text}"),
-            ("a: |-\n  x:\ty\u{a0}\n  z\n", "{a=x:\ty\u{a0}\nz}"),
+            ("a: x\u{a0}y # z:\u{a0}\n", "{a=x\u{a0}y}"),
+            ("#\u{a0}z\né: '\u{a0}é:\u{a0}'\n", "{é=\u{a0}é:\u{a0}}"),
+            ("a: [\"\u{a0}\", 5\u{202f}%]", "{a=[\u{a0},5\u{202f}%]}"),
+            ("a: |-\n  x:\u{a0}\n  z\u{3000}", "{a=x:\u{a0}\nz\u{3000}}"),
         ] {
             assert_eq!(read(source), expected, "{source:?}");
         }
-        let many = |space: &str| {
-            (0..300)
-                .map(|i| format!("k{i}:{space}v\n"))
-                .collect::<String>()
-        };
-        assert_eq!(parse_tree(&many("\t")), parse_tree(&many(" ")));
+    }
+
+    #[test]
+    fn a_no_break_space_between_tokens_is_named_at_its_position() {
+        // Each `_` stands for a no-break space.
+        for (source, line, column) in [
+            ("a:_x\n", 1, 3),
+            ("a:_x\nb: y\n", 1, 3),
+            ("a: x\nb:_y\nc: z\n", 2, 3),
+            ("é: x_\n", 1, 5),
+            ("a: _x\n", 1, 4),
+            ("a_: x\n", 1, 2),
+            ("a: x_# c\n", 1, 5),
+            ("a: 'x #'_\n", 1, 9),
+            ("a: &x_y\n", 1, 6),
+            ("a: [x,_y]\n", 1, 7),
+            ("a:\n  -_x\n", 2, 4),
+            ("a:\n__b: x\n", 2, 1),
+            ("a: |\n  x\n  _y\n", 3, 3),
+        ] {
+            let error = parse_tree(&source.replace('_', "\u{a0}")).expect_err(source);
+            assert!(
+                error.message.contains("no-break space (U+00A0)"),
+                "{source}: {error:?}"
+            );
+            assert_eq!(error.position(), (line, column), "{source}");
+        }
+    }
+
+    #[test]
+    fn a_rejected_tab_after_a_colon_is_named() {
+        let error = parse_tree("a: 1\nb:\tx\n").unwrap_err();
+        assert_eq!(error.place.line, 2);
+        assert!(error.help.unwrap().contains("tab"));
     }
 
     #[test]
@@ -580,8 +588,7 @@ mod tests {
         for (source, line) in [(bomb, 6), (wide, 2)] {
             let error = parse_tree(&source).unwrap_err();
             assert!(
-                error.message.contains("aliases can expand to at most")
-                    && error.position().0 == line,
+                error.message.contains("aliases can expand to at most") && error.place.line == line,
                 "{error:?}"
             );
         }

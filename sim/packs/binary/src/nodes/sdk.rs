@@ -1,7 +1,6 @@
 //! Acts on the messages that programs send through the protocol of the Antithesis SDKs.
 
 mod message;
-mod repair;
 
 use crate::file::ExpectedFailure;
 use message::{Assertion, Message, excerpt};
@@ -81,8 +80,11 @@ impl Sender<'_> {
             location,
             ..
         } = assertion;
-        let is_expected =
-            *has_failed && self.expected.iter().any(|it| it.covers_assertion(message));
+        let is_expected = *has_failed
+            && self
+                .expected
+                .iter()
+                .any(|expected| expected.covers_assertion(message));
         let failure = if is_expected {
             Facts::FAILED_AS_EXPECTED
         } else {

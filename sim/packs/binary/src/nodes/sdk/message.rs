@@ -1,6 +1,5 @@
 //! Parses the messages of the SDKs' protocol.
 
-use super::repair::repair;
 use serde_json::{Deserializer, Value};
 use squall_history::assertions::{Facts, escape, short_message};
 
@@ -46,50 +45,39 @@ pub(super) fn parse(line: &[u8]) -> Vec<Result<Message, String>> {
             "it is empty or unreadable. Pass a JSON object and its length".to_string(),
         )];
     }
-    let read = |text: &str| {
-        Vec::from_iter(
-            Deserializer::from_str(text)
-                .into_iter::<Value>()
-                .scan(false, |has_failed, value| {
-                    (!std::mem::replace(has_failed, value.is_err())).then_some(value)
-                }),
-        )
-    };
-    let mut values = read(text);
-    if values.iter().any(Result::is_err) {
-        let repaired = read(&repair(text));
-        if repaired.iter().all(Result::is_ok) {
-            values = repaired;
-        }
-    }
-    let invalid = |problem: String| {
+    let invalid = |problem: &str| {
         Err(format!(
             "`{}` {problem}. Write one JSON object per line, in UTF-8",
             excerpt(text, EXCERPT_MAX)
         ))
     };
-    let messages = values.into_iter().flat_map(|value| match value {
-        Ok(Value::Object(all)) => all
-            .into_iter()
-            .map(|(key, body)| interpret(&key, body))
-            .collect(),
-        Ok(_) => vec![invalid("is not an object".to_string())],
-        Err(error) => vec![invalid(format!("is not JSON: {error}"))],
-    });
-    messages.collect()
+    let mut messages = Vec::new();
+    for value in Deserializer::from_str(text).into_iter::<Value>() {
+        match value {
+            Ok(Value::Object(entries)) => {
+                messages.extend(entries.into_iter().map(|(key, body)| interpret(&key, body)));
+            }
+            Ok(_) => messages.push(invalid("is not an object")),
+            Err(error) => {
+                messages.push(invalid(&format!("is not JSON: {error}")));
+                break;
+            }
+        }
+    }
+    messages
 }
 
 fn interpret(key: &str, body: Value) -> Result<Message, String> {
     let is_reserved = key.to_ascii_lowercase().starts_with("antithesis");
     let is_assertion = ["assert_type", "hit", "condition"]
         .iter()
-        .all(|it| body.get(it).is_some());
+        .all(|name| body.get(name).is_some());
     Ok(match key {
         "antithesis_assert" => Message::Assertion(assertion(body)?),
         // The TypeScript SDK sends the status without an object around it.
         "antithesis_setup" if body == "complete" => Message::SetupComplete,
-        "antithesis_setup" => field(key, &body, "status", "\"complete\"", |it| {
-            (it == "complete").then_some(Message::SetupComplete)
+        "antithesis_setup" => field(key, &body, "status", "\"complete\"", |status| {
+            (status == "complete").then_some(Message::SetupComplete)
         })?,
         "antithesis_error" | "antithesis_warning" => {
             Message::Diagnostic(excerpt(&format!("{key}: {body}"), 500))
@@ -113,8 +101,8 @@ fn field<'v, T>(
     read: impl FnOnce(&'v Value) -> Option<T>,
 ) -> Result<T, String> {
     read(&body[name]).ok_or_else(|| {
-        let found = body.get(name).map_or("missing".to_string(), |it| {
-            excerpt(&it.to_string(), EXCERPT_MAX)
+        let found = body.get(name).map_or("missing".to_string(), |value| {
+            excerpt(&value.to_string(), EXCERPT_MAX)
         });
         format!("`{key}.{name}` is {found}. Set it to {expected}")
     })
@@ -124,13 +112,14 @@ fn field<'v, T>(
 fn assertion(mut body: Value) -> Result<Assertion, String> {
     const KEY: &str = "antithesis_assert";
     const TYPES: &str = "\"always\", \"sometimes\" or \"reachability\"";
-    let message = field(KEY, &body, "message", "a string", |it| {
-        it.as_str().or(body["id"].as_str())
+    let message = field(KEY, &body, "message", "a string", |value| {
+        value.as_str().or(body["id"].as_str())
     })?;
     let flag = |name| field(KEY, &body, name, "true or false", Value::as_bool);
-    let kind = field(KEY, &body, "assert_type", TYPES, |it| {
-        it.as_str()
-            .filter(|it| ["always", "sometimes", "reachability"].contains(it))
+    let kind = field(KEY, &body, "assert_type", TYPES, |value| {
+        value
+            .as_str()
+            .filter(|kind| ["always", "sometimes", "reachability"].contains(kind))
     })?;
     let is_hit = flag("hit")?;
     let (has_failed, is_reached) = match kind {
@@ -167,7 +156,7 @@ mod tests {
         parse(line.as_bytes())
             .remove(0)
             .map(|message| match message {
-                Message::Assertion(it) => it,
+                Message::Assertion(assertion) => assertion,
                 other => panic!("{other:?}"),
             })
     }
@@ -205,17 +194,17 @@ mod tests {
     }
 
     #[test]
-    fn unusual_details_do_not_hide_a_failure() {
-        let deep = "[".repeat(9_999) + r#""]\"""# + &"]".repeat(9_999);
-        for details in [
-            "[NaN, -Infinity, 1e999]",
-            r#""é\udc80 \\ud800 \ud83d\ude00\ud800""#,
-            &deep,
-        ] {
-            let fields = format!(
-                r#""details":{details},"assert_type":"always","hit":true,"condition":false"#
-            );
-            assert!(parse_assertion(&fields).unwrap().has_failed);
+    fn details_that_are_not_json_make_the_message_invalid() {
+        let deep = "[".repeat(9_999) + &"]".repeat(9_999);
+        for details in ["NaN", "-Infinity", "1e999", r#""\udc80""#, &deep] {
+            for condition in [false, true] {
+                let fields = format!(
+                    r#""details":{details},"assert_type":"always","hit":true,"condition":{condition}"#
+                );
+                let error = parse_assertion(&fields).unwrap_err();
+                assert!(error.contains("is not JSON"), "{error}");
+                assert!(error.contains("column"), "{error}");
+            }
         }
     }
 
