@@ -68,7 +68,7 @@ impl<const LIMIT: u64> ByteRange<LIMIT> {
         if self.min == self.max {
             return self.min;
         }
-        let bits = |n: u64| u64::from(u64::BITS - n.leading_zeros());
+        let bits = |size: u64| u64::from(u64::BITS - size.leading_zeros());
         let high = ((1_u128 << rng.in_range(bits(self.min)..=bits(self.max))) - 1) as u64;
         rng.in_range(high.div_ceil(2).max(self.min)..=high.min(self.max))
     }
@@ -84,7 +84,8 @@ impl<const LIMIT: u64> Value for ByteRange<LIMIT> {
                 return Err("write a range with two dots".to_string());
             }
             let (min, max) = text.split_once("..").unwrap_or((text, text));
-            let (min, max) = (units::bytes(min)?, units::bytes(max)?);
+            let min = units::bytes(min)?;
+            let max = units::bytes(max)?;
             if min > max {
                 Err("put the smaller value first".to_string())
             } else if max > LIMIT {
@@ -96,9 +97,10 @@ impl<const LIMIT: u64> Value for ByteRange<LIMIT> {
     }
 
     fn write(&self) -> Yaml {
-        match self.min == self.max {
-            true => format(self.min).into(),
-            false => format!("{}..{}", format(self.min), format(self.max)).into(),
+        if self.min == self.max {
+            format(self.min).into()
+        } else {
+            format!("{}..{}", format(self.min), format(self.max)).into()
         }
     }
 

@@ -56,13 +56,11 @@ impl Range {
         magnitude: impl Fn(&str) -> Result<u128, String>,
     ) -> Option<Range> {
         let signed = |text: &str| -> Result<i64, String> {
-            let (sign, text) = text
-                .trim()
-                .strip_prefix(['-', '\u{2212}'])
-                .map_or((1, text), |text| (-1, text));
-            Ok(sign
-                * i64::try_from(magnitude(text)?)
-                    .map_err(|_| "the value is too large".to_string())?)
+            let negated = text.trim().strip_prefix(['-', '\u{2212}']);
+            let sign = if negated.is_some() { -1 } else { 1 };
+            let value = i64::try_from(magnitude(negated.unwrap_or(text))?)
+                .map_err(|_| "the value is too large".to_string())?;
+            Ok(sign * value)
         };
         decoder.parsed(node, what, |text| {
             if text.contains("...") {
@@ -72,7 +70,8 @@ impl Range {
                 .split_once("..")
                 .or_else(|| text.split_once(" to "))
                 .unwrap_or((text, text));
-            let (min, max) = (signed(min)?, signed(max)?);
+            let min = signed(min)?;
+            let max = signed(max)?;
             if min <= max {
                 Ok(Range { min, max })
             } else {
@@ -108,11 +107,11 @@ impl Value for Shift {
     }
 
     fn write(&self) -> Yaml {
-        let text = |n: i64| {
+        let text = |nanos: i64| {
             format!(
                 "{}{}",
-                if n < 0 { "-" } else { "" },
-                format_duration(Duration::from_nanos(n.unsigned_abs()))
+                if nanos < 0 { "-" } else { "" },
+                format_duration(Duration::from_nanos(nanos.unsigned_abs()))
             )
         };
         self.0.to_text(text).into()
@@ -199,7 +198,7 @@ impl Value for RateError {
 
 impl From<Span> for Range {
     fn from(span: Span) -> Range {
-        let nanos = |d: Duration| i64::try_from(d.as_nanos()).unwrap_or(i64::MAX);
+        let nanos = |time: Duration| i64::try_from(time.as_nanos()).unwrap_or(i64::MAX);
         Range {
             min: nanos(span.min),
             max: nanos(span.max),

@@ -25,17 +25,14 @@ pub(crate) fn side_and_method(name: &str) -> (&'static str, &str) {
         ("Reply", "response"),
         ("Request", "request"),
     ];
-    let split = |(suffix, side)| {
-        Some((
-            side,
-            name.strip_suffix::<&str>(suffix)
-                .filter(|it| !it.is_empty())?,
-        ))
-    };
-    suffixes
-        .into_iter()
-        .find_map(split)
-        .unwrap_or(("request", name))
+    for (suffix, side) in suffixes {
+        if let Some(method) = name.strip_suffix(suffix)
+            && !method.is_empty()
+        {
+            return (side, method);
+        }
+    }
+    ("request", name)
 }
 
 fn read_pattern(decoder: &mut Decoder, node: &Node) -> Option<Vec<String>> {
@@ -52,21 +49,26 @@ fn read_pattern(decoder: &mut Decoder, node: &Node) -> Option<Vec<String>> {
     let Some(known) = decoder.scope.profile.methods else {
         return Some(vec![text.to_string()]);
     };
-    if let Some((_, methods)) = known.synonyms.iter().find(|it| it.0 == text) {
-        return Some(methods.iter().map(|it| it.to_string()).collect());
+    if let Some((_, methods)) = known.synonyms.iter().find(|(synonym, _)| *synonym == text) {
+        return Some(methods.iter().map(|method| method.to_string()).collect());
     }
     let all = if decoder.is_plan() {
         vec![]
     } else {
         (known.all)()
     };
-    if all.is_empty() || all.iter().any(|it| matches_method(text, it)) {
+    if all.is_empty() || all.iter().any(|method| matches_method(text, method)) {
         return Some(vec![text.to_string()]);
     }
-    let names = all.iter().filter_map(|it| it.rsplit('/').next());
-    let names = known.synonyms.iter().map(|it| it.0).chain(names);
-    let (names, (side, method)) = (Vec::from_iter(names.collect_set()), side_and_method(text));
-    let help = match names.iter().find(|it| it.eq_ignore_ascii_case(text)) {
+    let names = all.iter().filter_map(|path| path.rsplit('/').next());
+    let names = known
+        .synonyms
+        .iter()
+        .map(|(synonym, _)| *synonym)
+        .chain(names);
+    let names = Vec::from_iter(names.collect_set());
+    let (side, method) = side_and_method(text);
+    let help = match names.iter().find(|name| name.eq_ignore_ascii_case(text)) {
         Some(name) => format!("methods are case-sensitive: write `{name}`"),
         None if names.contains(&method) => format!("write `{side}: {method}`"),
         None => suggest(text, &names),
@@ -88,7 +90,7 @@ impl Value for Methods {
             Kind::List(items) if !items.is_empty() => items,
             _ => std::slice::from_ref(node),
         };
-        let all = Vec::from_iter(items.iter().map(|it| read_pattern(decoder, it)));
+        let all = Vec::from_iter(items.iter().map(|item| read_pattern(decoder, item)));
         Some(Methods(
             all.into_iter().collect::<Option<Vec<_>>>()?.concat(),
         ))
@@ -134,8 +136,8 @@ impl Messages {
     pub(crate) fn of(filter: Option<&MessageFilter>) -> Messages {
         let side = |is_response| {
             filter
-                .filter(|it| it.is_response == is_response)
-                .map(|it| Methods(it.patterns.clone()))
+                .filter(|filter| filter.is_response == is_response)
+                .map(|filter| Methods(filter.patterns.clone()))
         };
         Messages {
             request: side(false),

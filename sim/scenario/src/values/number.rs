@@ -70,7 +70,7 @@ impl<const MIN: u64, const MAX: u64> Value for Number<MIN, MAX> {
     fn read(decoder: &mut Decoder, node: &Node) -> Option<Self> {
         let read = |text: &str| {
             Some(parse_integer(text)?)
-                .filter(|n| (MIN..=MAX).contains(n))
+                .filter(|number| (MIN..=MAX).contains(number))
                 .map(Number)
                 .ok_or_else(String::new)
         };

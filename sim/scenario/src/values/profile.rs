@@ -31,7 +31,8 @@ impl Value for Tolerance {
             return Some(Tolerance::Count(count.to_u32()));
         }
         decoder.scalar(node, &Self::form(), |text| {
-            Some(WORDS.iter().find(|(word, _)| is_same_word(word, text))?.1)
+            let (_, tolerance) = WORDS.iter().find(|(word, _)| is_same_word(word, text))?;
+            Some(*tolerance)
         })
     }
 

@@ -22,13 +22,11 @@ fn probability(text: &str) -> Result<Probability, String> {
     };
     let too_large = || "a probability can be at most 100%".to_string();
     if let Some((above, below)) = text.split_once('/') {
-        let (numerator, denominator) = (
-            parse_integer(above)?,
-            u32::try_from(parse_integer(below)?).map_err(|_| too_fine())?,
-        );
+        let numerator = parse_integer(above)?;
+        let denominator = u32::try_from(parse_integer(below)?).map_err(|_| too_fine())?;
         let numerator = u32::try_from(numerator)
             .ok()
-            .filter(|n| *n <= denominator && denominator > 0)
+            .filter(|numerator| *numerator <= denominator && denominator > 0)
             .ok_or_else(too_large)?;
         return Ok(Probability {
             numerator,
@@ -36,17 +34,16 @@ fn probability(text: &str) -> Result<Probability, String> {
         });
     }
     let (number, unit) = Decimal::split(text)?;
-    let (numerator, denominator) = match (number.fraction(), unit) {
-        ((numerator, denominator), "%") => (numerator, denominator * 100),
-        ((numerator, denominator), "")
-            if numerator > denominator && numerator <= denominator * 100 =>
-        {
+    let (numerator, denominator) = number.fraction();
+    let denominator = match unit {
+        "%" => denominator * 100,
+        "" if numerator > denominator && numerator <= denominator * 100 => {
             return Err(format!(
                 "a probability without `%` must be from 0 to 1; for a percentage, write `{}%`",
                 text.trim()
             ));
         }
-        (fraction, "") => fraction,
+        "" => denominator,
         _ => return Err(String::new()),
     };
     if numerator > denominator {
@@ -55,21 +52,27 @@ fn probability(text: &str) -> Result<Probability, String> {
     // Scripts print floats with 17 digits. Nine decimals are the most that fit into 32 bits.
     const FINEST: u128 = 1_000_000_000;
     let step = (denominator / FINEST).max(1);
-    let (numerator, denominator) = ((numerator + step / 2) / step, denominator / step);
+    let numerator = (numerator + step / 2) / step;
+    let denominator = denominator / step;
     if numerator == 0 && !number.is_zero() {
         return Err("the smallest probability above 0 is 1e-9".to_string());
     }
     if (numerator * 100).is_multiple_of(denominator) {
         return Ok(Probability::percent((numerator * 100 / denominator) as u32));
     }
-    let (mut divisor, mut rest) = (denominator, numerator);
-    while rest > 0 {
-        (divisor, rest) = (rest, divisor % rest);
-    }
+    let divisor = greatest_common_divisor(denominator, numerator);
     Ok(Probability {
         numerator: (numerator / divisor) as u32,
         denominator: (denominator / divisor) as u32,
     })
+}
+
+fn greatest_common_divisor(a: u128, b: u128) -> u128 {
+    if b == 0 {
+        a
+    } else {
+        greatest_common_divisor(b, a % b)
+    }
 }
 
 /// Parses `200/s`, `200 ops/sec` or `600/min`.
@@ -84,10 +87,8 @@ fn per_second(text: &str) -> Result<PerSecond, String> {
     let period = Some(unit.trim())
         .filter(|unit| unit.chars().all(char::is_alphabetic))
         .and_then(|unit| units::duration(&format!("1{unit}")).ok());
-    let (scaled, period) = (
-        u128::from(count) * 1_000_000_000,
-        period.ok_or_else(String::new)?.as_nanos(),
-    );
+    let period = period.ok_or_else(String::new)?.as_nanos();
+    let scaled = u128::from(count) * 1_000_000_000;
     let rate = u32::try_from(scaled / period)
         .ok()
         .filter(|rate| *rate > 0 && scaled.is_multiple_of(period));

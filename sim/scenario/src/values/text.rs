@@ -13,7 +13,7 @@ pub(crate) fn is_valid_name(text: &str) -> bool {
         && text.len() <= 80
         && text
             .bytes()
-            .all(|b| b.is_ascii_alphanumeric() || b == b'-' || b == b'_')
+            .all(|byte| byte.is_ascii_alphanumeric() || byte == b'-' || byte == b'_')
 }
 
 /// A prefix of keys or paths.
@@ -58,7 +58,7 @@ impl Value for PathPrefix {
     fn read(decoder: &mut Decoder, node: &Node) -> Option<Self> {
         let plain = |text: &str| {
             text.bytes()
-                .all(|b| b.is_ascii_alphanumeric() || b"-_./".contains(&b))
+                .all(|byte| byte.is_ascii_alphanumeric() || b"-_./".contains(&byte))
                 .then(|| text.to_string())
         };
         decoder

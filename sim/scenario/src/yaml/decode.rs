@@ -33,46 +33,61 @@ pub(crate) fn invalid(node: &Node, what: &str) -> Diagnostic {
 /// Inserts the name of the offending key into each error that [`invalid`] created. A decoding
 /// function sees only the value, so the key is looked up by the error's position.
 pub(crate) fn name_keys(errors: &mut [Diagnostic], tree: &Node) {
-    fn collect<'n>(
-        node: &'n Node,
-        name: Option<(&'n str, bool)>,
-        names: &mut BTreeMap<(usize, usize), (&'n str, bool)>,
-    ) {
-        if let Some(name) = name {
-            names
-                .entry((node.place.line, node.place.column))
-                .or_insert(name);
-        }
-        match &node.kind {
-            Kind::Scalar(_) => {}
-            Kind::List(items) => items
-                .iter()
-                .for_each(|item| collect(item, name.map(|(key, _)| (key, true)), names)),
-            Kind::Map(entries) => {
-                for (key, value) in entries {
-                    let key = key.as_text().map(|key| (key, false));
-                    // An empty value is positioned at its key, as is the mapping that starts with
-                    // that key.
-                    if let Some(key) = key.filter(|_| value.is_empty()) {
-                        names.insert((value.place.line, value.place.column), key);
-                    }
-                    collect(value, key, names);
-                }
-            }
+    let mut owners = BTreeMap::new();
+    collect_owners(tree, None, &mut owners);
+    for error in errors {
+        if let Some(rest) = error.message.strip_prefix(UNNAMED)
+            && let Some(owner) = owners.get(&error.position())
+        {
+            let prefix = if owner.is_item { "each item of " } else { "" };
+            error.message = format!("{prefix}`{}`{rest}", excerpt(owner.key));
         }
     }
-    let mut names = BTreeMap::new();
-    collect(tree, None, &mut names);
-    for error in errors {
-        if let (Some(rest), Some((key, is_item))) = (
-            error.message.strip_prefix(UNNAMED),
-            names.get(&error.position()),
-        ) {
-            error.message = format!(
-                "{}`{}`{rest}",
-                if *is_item { "each item of " } else { "" },
-                excerpt(key)
-            );
+}
+
+/// The key that a value belongs to.
+#[derive(Clone, Copy)]
+struct Owner<'n> {
+    key: &'n str,
+    /// Whether the value is an item of the key's list.
+    is_item: bool,
+}
+
+/// Records the owner of `node` and of each value in it, by line and column.
+fn collect_owners<'n>(
+    node: &'n Node,
+    owner: Option<Owner<'n>>,
+    owners: &mut BTreeMap<(usize, usize), Owner<'n>>,
+) {
+    if let Some(owner) = owner {
+        owners
+            .entry((node.place.line, node.place.column))
+            .or_insert(owner);
+    }
+    match &node.kind {
+        Kind::Scalar(_) => {}
+        Kind::List(items) => {
+            let owner = owner.map(|owner| Owner {
+                is_item: true,
+                ..owner
+            });
+            for item in items {
+                collect_owners(item, owner, owners);
+            }
+        }
+        Kind::Map(entries) => {
+            for (key, value) in entries {
+                let owner = key.as_text().map(|key| Owner {
+                    key,
+                    is_item: false,
+                });
+                // An empty value is positioned at its key, as is the mapping that starts with that
+                // key.
+                if let Some(owner) = owner.filter(|_| value.is_empty()) {
+                    owners.insert((value.place.line, value.place.column), owner);
+                }
+                collect_owners(value, owner, owners);
+            }
         }
     }
 }
@@ -182,7 +197,10 @@ impl<S> Decoder<S> {
             _ if node.is_null() => &[],
             Kind::Scalar(_) | Kind::List(_) => {
                 let is_word = |text: &str| {
-                    text.len() < 40 && text.bytes().all(|b| b.is_ascii_lowercase() || b == b'-')
+                    text.len() < 40
+                        && text
+                            .bytes()
+                            .all(|byte| byte.is_ascii_lowercase() || byte == b'-')
                 };
                 let help = node.as_text().and_then(|text| match what {
                     "a workload" if is_word(text) => Some(format!("write `{text}: {{}}`")),
@@ -209,7 +227,11 @@ impl<S> Decoder<S> {
         let mut seen = BTreeSet::new();
         for (key, value) in entries {
             match key.as_text() {
-                Some(name) if seen.insert(name) => fields.left.push((name, key.place, value)),
+                Some(name) if seen.insert(name) => fields.left.push(Entry {
+                    name,
+                    place: key.place,
+                    value,
+                }),
                 Some(name) => {
                     let error =
                         Diagnostic::new(key.place, format!("duplicate key `{}`", excerpt(name)));
@@ -250,10 +272,19 @@ fn excerpt_of_hint(hint: &str) -> String {
 pub struct Fields<'n> {
     what: &'static str,
     pub(crate) place: SourceLocation,
-    left: Vec<(&'n str, SourceLocation, &'n Node)>,
+    left: Vec<Entry<'n>>,
     known: Vec<&'static str>,
     taken: Vec<(&'static str, SourceLocation)>,
     aliases: Vec<Alias>,
+}
+
+/// A key of a mapping, with its value.
+#[derive(Clone, Copy)]
+struct Entry<'n> {
+    name: &'n str,
+    /// The location of the key.
+    place: SourceLocation,
+    value: &'n Node,
 }
 
 impl<'n> Fields<'n> {
@@ -264,9 +295,11 @@ impl<'n> Fields<'n> {
     pub fn alias<S>(&mut self, decoder: &mut Decoder<S>, alias: Alias) {
         self.aliases.push(alias);
         let Alias { original, standard } = alias;
-        let index = |key: &str| self.left.iter().position(|(name, ..)| *name == key);
-        if let (Some(a), Some(b)) = (index(original), index(standard)) {
-            let (_, place, _) = self.left.remove(a.max(b));
+        let index = |key: &str| self.left.iter().position(|entry| entry.name == key);
+        if let Some(old) = index(original)
+            && let Some(current) = index(standard)
+        {
+            let place = self.left.remove(old.max(current)).place;
             let message = format!(
                 "{} cannot have both `{standard}` and `{original}`",
                 self.what
@@ -289,14 +322,14 @@ impl<'n> Fields<'n> {
         let spellings = [key, self.standard(key)];
         self.left
             .iter()
-            .position(|(name, ..)| spellings.contains(name))
+            .position(|entry| spellings.contains(&entry.name))
     }
 
     /// Returns the name, old or current, under which `key` appears in the mapping. Call this before
     /// the key is removed with [`Fields::take`].
     pub(crate) fn spelling(&self, key: &'static str) -> &'static str {
         match self.index_of(key) {
-            Some(index) if self.left[index].0 == key => key,
+            Some(index) if self.left[index].name == key => key,
             _ => self.standard(key),
         }
     }
@@ -317,7 +350,7 @@ impl<'n> Fields<'n> {
     pub fn take(&mut self, key: &'static str) -> Option<&'n Node> {
         self.known.push(self.standard(key));
         let at = self.index_of(key)?;
-        let (.., node) = self.left.remove(at);
+        let node = self.left.remove(at).value;
         self.taken.push((key, node.place));
         Some(node)
     }
@@ -349,7 +382,7 @@ impl<'n> Fields<'n> {
 
     /// Returns a key's value without removing the key from the mapping.
     pub fn peek(&self, key: &str) -> Option<&'n Node> {
-        self.index_of(key).map(|index| self.left[index].2)
+        self.index_of(key).map(|index| self.left[index].value)
     }
 
     /// Removes `key` from the mapping and returns its value. Records an error if the key is
@@ -359,12 +392,12 @@ impl<'n> Fields<'n> {
         match self.take(key) {
             Some(node) => Some(node),
             // If a similar key is present, report it as a misspelling instead.
-            None => match self.left.iter().position(|(name, ..)| {
-                closest(name, &[standard, key]).is_some()
-                    || (matches!(key, "target" | "for") && is_synonym(name, key))
+            None => match self.left.iter().position(|entry| {
+                closest(entry.name, &[standard, key]).is_some()
+                    || (matches!(key, "target" | "for") && is_synonym(entry.name, key))
             }) {
                 Some(at) => {
-                    let (name, place, _) = self.left.remove(at);
+                    let Entry { name, place, .. } = self.left.remove(at);
                     decoder.error(
                         self.unknown(name, place)
                             .maybe_help(self.suggestion(name, &[standard])),
@@ -385,21 +418,27 @@ impl<'n> Fields<'n> {
         decoder: &mut Decoder<S>,
         keys: &[&'static str],
     ) -> Option<(&'static str, &'n Node)> {
-        let mut found: Vec<_> = keys
-            .iter()
-            .filter_map(|&key| {
-                let place = self.index_of(key).map(|index| self.left[index].1);
-                let spelling = self.spelling(key);
-                Some((key, self.take(key)?, spelling, place?))
-            })
-            .collect();
-        found.dyn_sort_by_key(|(.., place)| (place.line, place.column));
-        match found[..] {
-            [(key, node, ..)] => Some((key, node)),
+        struct Found<'n> {
+            key: &'static str,
+            entry: Entry<'n>,
+        }
+        let mut found = Vec::new();
+        for &key in keys {
+            let entry = self.index_of(key).map(|index| self.left[index]);
+            // This also records an absent key as known.
+            self.take(key);
+            found.extend(entry.map(|entry| Found { key, entry }));
+        }
+        found.dyn_sort_by_key(|found| (found.entry.place.line, found.entry.place.column));
+        match &found[..] {
+            [only] => Some((only.key, only.entry.value)),
             [] => decoder.error(self.missing(keys)),
-            [(.., first, _), (.., second, place), ..] => decoder.error(Diagnostic::new(
-                place,
-                format!("{} cannot have both `{first}` and `{second}`", self.what),
+            [first, second, ..] => decoder.error(Diagnostic::new(
+                second.entry.place,
+                format!(
+                    "{} cannot have both `{}` and `{}`",
+                    self.what, first.entry.name, second.entry.name
+                ),
             )),
         }
     }
@@ -414,15 +453,15 @@ impl<'n> Fields<'n> {
             format!("{} needs one of the keys {}", self.what, quoted(keys)),
         );
         // Point at an unknown key, which is probably a misspelling of one of `keys`.
-        if let Some((_, place, _)) = self.left.first() {
-            diagnostic.place = *place;
+        if let Some(entry) = self.left.first() {
+            diagnostic.place = entry.place;
         }
-        if let Some((place, help)) = self
-            .left
-            .iter()
-            .find_map(|(name, place, _)| Some((*place, self.suggestion(name, keys)?)))
-        {
-            (diagnostic.place, diagnostic.help) = (place, Some(help));
+        for entry in &self.left {
+            if let Some(help) = self.suggestion(entry.name, keys) {
+                diagnostic.place = entry.place;
+                diagnostic.help = Some(help);
+                break;
+            }
         }
         // Listings show a nested kind as `clock-jump`, but a scenario must write `clock: { jump:
         // ... }`.
@@ -432,17 +471,13 @@ impl<'n> Fields<'n> {
                     .is_some_and(|rest| rest.starts_with('-'))
             })?)
         };
-        if let Some((name, place, key)) = self
-            .left
-            .iter()
-            .find_map(|(name, place, _)| Some((*name, *place, group(name)?)))
-            && !keys.contains(&name)
+        if let Some(entry) = self.left.iter().find(|entry| group(entry.name).is_some())
+            && let Some(key) = group(entry.name)
+            && !keys.contains(&entry.name)
         {
-            diagnostic.place = place;
-            diagnostic.help = Some(format!(
-                "write `{key}: {{ {}: ... }}`",
-                &name[key.len() + 1..]
-            ));
+            let nested = &entry.name[key.len() + 1..];
+            diagnostic.place = entry.place;
+            diagnostic.help = Some(format!("write `{key}: {{ {nested}: ... }}`"));
         }
         diagnostic
     }
@@ -450,17 +485,17 @@ impl<'n> Fields<'n> {
     /// Removes a key for which an error has already been recorded, so that it is not also reported
     /// as unknown.
     pub fn discard(&mut self, key: &str) {
-        self.left.retain(|(name, ..)| *name != key);
+        self.left.retain(|entry| entry.name != key);
     }
 
     /// Returns the first key that has not been read from the mapping yet, and its location.
     pub fn first_remaining(&self) -> Option<(&'n str, SourceLocation)> {
-        self.left.first().map(|(name, place, _)| (*name, *place))
+        self.left.first().map(|entry| (entry.name, entry.place))
     }
 
     /// Records an unknown-key error for each key that has not been read from the mapping.
     pub fn finish<S>(self, decoder: &mut Decoder<S>) {
-        for (name, place, _) in &self.left {
+        for Entry { name, place, .. } in &self.left {
             let help = match *name {
                 "anchors" | "defaults" | "definitions" | "templates" | "common" | "vars"
                     if self.what == "a scenario" =>

@@ -96,10 +96,16 @@ impl Diagnostics {
 /// The maximum number of characters of a source line that a diagnostic shows.
 const LINE_MAX: usize = 240;
 
-/// Returns the part of a source line around `column`, and the column's position within that part.
-/// Each unprintable character is replaced with exactly one character, so that the error marker
-/// stays aligned.
-fn window(line: &str, column: usize) -> (String, usize) {
+/// The part of a source line that a diagnostic shows.
+struct Window {
+    text: String,
+    /// The error's column within `text`, from 1.
+    column: usize,
+}
+
+/// Returns the part of a source line around `column`. Each unprintable character is replaced with
+/// exactly one character, so that the error marker stays aligned.
+fn window(line: &str, column: usize) -> Window {
     let skipped = if column > LINE_MAX * 3 / 4 {
         column - LINE_MAX / 2
     } else {
@@ -113,32 +119,30 @@ fn window(line: &str, column: usize) -> (String, usize) {
         c => c,
     };
     let shown: String = rest.by_ref().take(LINE_MAX).map(printable).collect();
-    let (before, after) = (
-        if skipped > 0 { "…" } else { "" },
-        if rest.next().is_some() { "…" } else { "" },
-    );
-    (
-        format!("{before}{shown}{after}"),
-        column - skipped + usize::from(skipped > 0),
-    )
+    let before = if skipped > 0 { "…" } else { "" };
+    let after = if rest.next().is_some() { "…" } else { "" };
+    Window {
+        text: format!("{before}{shown}{after}"),
+        column: column - skipped + usize::from(skipped > 0),
+    }
 }
 
 impl fmt::Display for Diagnostics {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let lines: Vec<&str> = self.source.lines().collect();
-        for (i, d) in self.all.iter().enumerate() {
-            if i > 0 {
+        for (index, error) in self.all.iter().enumerate() {
+            if index > 0 {
                 writeln!(f)?;
             }
             let SourceLocation {
                 line,
                 column,
                 length,
-            } = d.place;
-            writeln!(f, "error: {}", escape(&d.message))?;
+            } = error.place;
+            writeln!(f, "error: {}", escape(&error.message))?;
             writeln!(f, "  --> {}:{line}:{column}", escape(&self.name))?;
             if let Some(text) = lines.get(line.saturating_sub(1)) {
-                let (text, column) = window(text, column);
+                let Window { text, column } = window(text, column);
                 let gutter = line.to_string();
                 let pad = " ".repeat(gutter.len());
                 writeln!(f, " {pad} |")?;
@@ -151,7 +155,7 @@ impl fmt::Display for Diagnostics {
                     "^".repeat(length.clamp(1, left))
                 )?;
             }
-            if let Some(help) = &d.help {
+            if let Some(help) = &error.help {
                 writeln!(f, "   help: {}", escape(help))?;
             }
         }

@@ -43,7 +43,7 @@ fn block(value: &Value, indent: usize, out: &mut String) {
                 let is_fault = indent <= 2
                     && item
                         .as_mapping()
-                        .is_some_and(|m| m.len() > 1 && m.values().any(Value::is_mapping));
+                        .is_some_and(|map| map.len() > 1 && map.values().any(Value::is_mapping));
                 if line.len() + indent + 2 <= COLUMNS && !is_fault {
                     out.push_str(&format!("{pad}- {line}\n"));
                     continue;
@@ -78,7 +78,7 @@ pub fn flow(value: &Value) -> String {
         Value::Mapping(map) => {
             let entries: Vec<String> = map
                 .iter()
-                .map(|(k, v)| format!("{}: {}", scalar(k), flow(v)))
+                .map(|(key, value)| format!("{}: {}", scalar(key), flow(value)))
                 .collect();
             format!("{{ {} }}", entries.join(", "))
         }
@@ -209,15 +209,15 @@ mod tests {
                 (text, Value::from(vec![Value::from(text)])),
             ]
             .into_iter()
-            .map(|(k, v)| (Value::from(k), v))
+            .map(|(key, value)| (Value::from(key), value))
             .collect::<serde_yaml::Mapping>()
             .into();
             let written = emit(&value);
             let back: Value = serde_yaml::from_str(&written)
-                .unwrap_or_else(|e| panic!("{text:?}: {e}\n{written}"));
+                .unwrap_or_else(|error| panic!("{text:?}: {error}\n{written}"));
             assert_eq!(back, value, "{text:?}:\n{written}");
             let tree = crate::yaml::parse_tree(&written)
-                .unwrap_or_else(|e| panic!("{text:?}: {e:?}\n{written}"));
+                .unwrap_or_else(|error| panic!("{text:?}: {error:?}\n{written}"));
             let crate::yaml::Kind::Map(entries) = tree.kind else {
                 panic!("{written}")
             };

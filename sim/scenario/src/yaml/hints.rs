@@ -138,27 +138,33 @@ pub(super) fn closest<'w>(text: &str, words: &[&'w str]) -> Option<&'w str> {
         return None;
     }
     let text = text.to_lowercase();
-    let ranked = words.iter().map(|word| {
-        (
-            strsim::osa_distance(&text, &word.to_lowercase()),
-            DRASTIC.contains(word),
-            *word,
-        )
+    let candidates = words.iter().map(|word| Candidate {
+        distance: strsim::osa_distance(&text, &word.to_lowercase()),
+        is_drastic: DRASTIC.contains(word),
+        word,
     });
-    let (distance, is_drastic, word) = ranked.min()?;
-    let is_typo = distance <= 1 && text.chars().next() == word.chars().next();
-    (if is_drastic {
-        is_typo
+    let best = candidates.min()?;
+    let is_close = if best.is_drastic {
+        best.distance <= 1 && text.chars().next() == best.word.chars().next()
     } else {
-        distance <= 1 + length / 4 && !has_another_part(&text, word)
-    })
-    .then_some(word)
+        best.distance <= 1 + length / 4 && !has_another_part(&text, best.word)
+    };
+    is_close.then_some(best.word)
+}
+
+/// A possible correction. The order of the fields ranks candidates, with the best first.
+#[derive(PartialEq, Eq, PartialOrd, Ord)]
+struct Candidate<'w> {
+    distance: usize,
+    is_drastic: bool,
+    word: &'w str,
 }
 
 /// Returns whether two compound words differ in a whole part, as `member-demoted` and `member-removed`
 /// do. The parts that they share make them look like misspellings of each other.
 fn has_another_part(text: &str, word: &str) -> bool {
-    let [written, valid] = [text, word].map(|it| Vec::from_iter(it.split(['-', '_'])));
+    let written = Vec::from_iter(text.split(['-', '_']));
+    let valid = Vec::from_iter(word.split(['-', '_']));
     let is_typo = |(a, b): (&&str, &&str)| {
         let has_same_start = a.chars().next() == b.chars().next();
         a.starts_with(b)

@@ -42,7 +42,7 @@ impl Node {
             Yaml::Sequence(items) => Kind::List(items.iter().map(Node::of).collect()),
             Yaml::Mapping(map) => Kind::Map(
                 map.iter()
-                    .map(|(k, v)| (Node::of(k), Node::of(v)))
+                    .map(|(key, value)| (Node::of(key), Node::of(value)))
                     .collect(),
             ),
             Yaml::Tagged(tagged) => return Node::of(&tagged.value),

@@ -108,19 +108,37 @@ impl<'n> NodeDeserializer<'n> {
 
     fn parsed<T: std::str::FromStr>(self, what: &str) -> Result<T, DeserializeError> {
         let grouped = |text: &str| {
-            Some(
-                Decimal::split(text)
-                    .ok()
-                    .filter(|(_, rest)| rest.is_empty() && text.contains('_'))?
-                    .0
-                    .whole()?
-                    .to_string(),
-            )
+            let (number, rest) = Decimal::split(text).ok()?;
+            if !rest.is_empty() || !text.contains('_') {
+                return None;
+            }
+            Some(number.whole()?.to_string())
         };
         let parsed = self
             .scalar()
             .and_then(|text| text.parse().ok().or_else(|| grouped(text)?.parse().ok()));
         parsed.ok_or_else(|| self.error(format!("{} is not {what}", self.describe())))
+    }
+}
+
+/// Visits a scalar as the type that its text suggests.
+fn visit_scalar<'de, V: Visitor<'de>>(
+    text: &str,
+    visitor: V,
+) -> Result<V::Value, DeserializeError> {
+    // Rust also parses words such as `inf` as floats.
+    let is_numeric =
+        text.starts_with(|first: char| first.is_ascii_digit() || "+-.".contains(first));
+    if let Ok(flag) = text.parse() {
+        visitor.visit_bool(flag)
+    } else if let Ok(number) = text.parse() {
+        visitor.visit_u64(number)
+    } else if let Ok(number) = text.parse() {
+        visitor.visit_i64(number)
+    } else if is_numeric && let Ok(number) = text.parse() {
+        visitor.visit_f64(number)
+    } else {
+        visitor.visit_str(text)
     }
 }
 
@@ -143,25 +161,7 @@ impl<'de> de::Deserializer<'de> for NodeDeserializer<'_> {
                 entries: entries.iter(),
                 value: None,
             }),
-            Kind::Scalar(text) => match (
-                text.as_str(),
-                text.parse::<u64>(),
-                text.parse::<i64>(),
-                text.parse::<f64>(),
-            ) {
-                ("true", ..) => visitor.visit_bool(true),
-                ("false", ..) => visitor.visit_bool(false),
-                (_, Ok(number), ..) => visitor.visit_u64(number),
-                (_, _, Ok(number), _) => visitor.visit_i64(number),
-                (_, _, _, Ok(number))
-                    if text.starts_with(|first: char| {
-                        first.is_ascii_digit() || "+-.".contains(first)
-                    }) =>
-                {
-                    visitor.visit_f64(number)
-                }
-                (text, ..) => visitor.visit_str(text),
-            },
+            Kind::Scalar(text) => visit_scalar(text, visitor),
         };
         found.map_err(DeserializeError::at(self.0.place))
     }
@@ -224,9 +224,18 @@ impl<'de> de::Deserializer<'de> for NodeDeserializer<'_> {
         known: &'static [&'static str],
         visitor: V,
     ) -> Result<V::Value, DeserializeError> {
-        let (name, value) = match &self.0.kind {
-            Kind::Scalar(_) => (self.0, None),
-            Kind::Map(entries) if entries.len() == 1 => (&entries[0].0, Some(&entries[0].1)),
+        let variant = match &self.0.kind {
+            Kind::Scalar(_) => Variant {
+                name: self.0,
+                value: None,
+            },
+            Kind::Map(entries) if entries.len() == 1 => {
+                let (name, value) = &entries[0];
+                Variant {
+                    name,
+                    value: Some(value),
+                }
+            }
             _ => {
                 return Err(self.error(format!(
                     "{} is not one of {}",
@@ -235,9 +244,10 @@ impl<'de> de::Deserializer<'de> for NodeDeserializer<'_> {
                 )));
             }
         };
+        let place = variant.name.place;
         visitor
-            .visit_enum(Variant { name, value })
-            .map_err(DeserializeError::at(name.place))
+            .visit_enum(variant)
+            .map_err(DeserializeError::at(place))
     }
 
     forward_to_deserialize_any! {
@@ -377,12 +387,9 @@ mod tests {
         Many(BTreeMap<String, Vec<f64>>),
     }
 
-    fn read(text: &str) -> Result<Request, (usize, usize, String)> {
+    fn read(text: &str) -> Result<Request, DeserializeError> {
         let node = parse_tree(text).expect("YAML");
-        Request::deserialize(NodeDeserializer(&node)).map_err(|error| {
-            let place = error.place.expect("the error has a location");
-            (place.line, place.column, error.text)
-        })
+        Request::deserialize(NodeDeserializer(&node))
     }
 
     #[test]
@@ -403,7 +410,7 @@ mod tests {
         ] {
             let text = serde_yaml::to_string(&serde_json::to_value(&request).expect("JSON"))
                 .expect("YAML");
-            assert_eq!(read(&text), Ok(request), "{text}");
+            assert_eq!(read(&text).expect(&text), request, "{text}");
         }
     }
 
@@ -438,9 +445,14 @@ mod tests {
                 "`300` is not a number from 0 to 255",
             ),
         ] {
-            let (at_line, at_column, message) = read(text).expect_err(text);
-            assert_eq!((at_line, at_column), (line, column), "{text}: {message}");
-            assert!(message.contains(part), "{text}: {message}");
+            let error = read(text).expect_err(text);
+            let place = error.place.expect("the error has a location");
+            assert_eq!(
+                (place.line, place.column),
+                (line, column),
+                "{text}: {error}"
+            );
+            assert!(error.text.contains(part), "{text}: {error}");
         }
     }
 }
