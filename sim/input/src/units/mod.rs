@@ -5,6 +5,10 @@
 //! is ignored unless it changes the meaning. Arithmetic is exact: no floats are involved. The
 //! functions can be used directly as clap value parsers.
 //!
+//! Stored scenarios must keep their plans, which rules out the usual libraries. `parse-size` rounds
+//! to the nearest byte, so it changes `0.7GB`. `humantime` rejects `0.001h`, `1e3ms` and
+//! `5 milliseconds`, and reads `5M` as months and `1 5s` as 15 seconds.
+//!
 //! ```
 //! use squall_input::units;
 //!
