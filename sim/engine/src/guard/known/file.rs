@@ -184,6 +184,10 @@ pub(crate) fn append_all(path: &Path, new: &[KnownFailure]) -> Result<(), Error>
     if added.is_empty() {
         return Ok(());
     }
+    if squall_input::is_gzip(path) {
+        let reason = "cannot append to a compressed file: decompress it with `gunzip` first";
+        return Err(Error::invalid_file(path, reason));
+    }
     let expected = [&entries[..], &added].concat();
     let head = source.trim_end().trim_end_matches(" []");
     // The entry must be indented like the existing ones.

@@ -221,8 +221,10 @@ fn write_with_sensitivity(
     // Naming the directory after the contents separates files of the same name, and keeps the
     // commands in earlier reports valid.
     let dir = dir.join(format!("{:010x}", seed_from_text(&text)));
-    let name = file.file_name().unwrap_or_default().to_string_lossy();
-    let path = dir.join(name.strip_suffix(".gz").unwrap_or(&name));
+    let mut path = dir.join(file.file_name().unwrap_or_default());
+    if squall_input::is_gzip(&path) {
+        path.set_extension("");
+    }
     fs::create_dir_all(&dir)
         .and_then(|()| atomic::write(&path, &text))
         .map_err(Error::io(&path))?;

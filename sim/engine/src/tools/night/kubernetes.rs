@@ -79,6 +79,11 @@ fn sweep_files(
     paths.extend_from_slice(&extras.known_failures);
     paths.extend(system_file().map(Path::to_path_buf));
     let read = |path: PathBuf| match within_project(&path) {
+        Some(_) if squall_input::is_gzip(&path) => Err(Error::invalid_file(
+            &path,
+            "the job's ConfigMap holds only text. Decompress the file with `gunzip`, or pass \
+             --repository URL or --image NAME",
+        )),
         Some(name) => Ok((name, input::read(&path)?)),
         None => Err(NightError::ScenarioOutsideProject(path).into()),
     };
