@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# The scripts of docs/performance.md that compare two builds or servers run, and more random histories agree.
+# The scripts of CONTRIBUTING.md that compare two builds or servers run, and more random histories agree.
 # shellcheck source=.ci/lib.sh
 source "$(dirname "$0")/../../lib.sh"
 

@@ -2,6 +2,16 @@
 //!
 //! The sender cannot distinguish such a loss from a slow disk, so it sends the peer status probes. A
 //! peer that is still working keeps its time (`stall.rs`). If it is idle, no response will come.
+//!
+//! If two probes find the peer idle, the transfer starts again after a maximum election timeout.
+//! That wait doubles with each loss, so that late messages still arrive, and shrinks with each
+//! quick response. The reply to a probe also repeats the response to a snapshot. A peer that does
+//! not know the probe always counts as working.
+//!
+//! Other lost messages need no probe. Heartbeats and forwarded requests move to a new stream after
+//! a silence (`multiplexer.rs`). A forwarded read is sent once more, but a write is not, because it
+//! may have taken effect. The next election replaces a lost vote, pre-vote or transfer of
+//! leadership.
 
 use super::beats::BeatClient;
 use crate::{bug::Bug, pb::raft as pb};

@@ -4,6 +4,16 @@
 //! longer than the election timeout, a fixed timer would therefore never let an election finish.
 //! Likewise, two candidates split the vote again and again unless their timers differ by more than
 //! the time that a request takes.
+//!
+//! A node postpones its election:
+//!
+//! * while it saves its own vote, and afterwards for as long as that took, up to one election
+//!   timeout;
+//! * while it waits for a voter that has proved to be slow, for up to twice that voter's last
+//!   latency. A voter that is only silent may be dead, and delays nothing;
+//! * for a random time after a slow response;
+//! * for one election timeout after a leadership transfer has begun, so that a slow target can
+//!   campaign.
 
 use rand::Rng as _;
 use squall_env::{Env, LocalInstant};

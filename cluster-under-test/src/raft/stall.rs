@@ -3,6 +3,10 @@
 //! The time that a transfer needs depends on its size, the link and the peer's disk, so it has no
 //! deadline. Only the time without progress is limited. `loss.rs` ends a transfer sooner if the peer
 //! reports that it is not working on it.
+//!
+//! Entries stall after a maximum election timeout without progress, and a snapshot after three. A
+//! peer that still responds on the connection may be waiting for its disk. It gets eight times the
+//! limit, and twice as much on each further attempt.
 
 use squall_env::{Env, LocalInstant};
 use squall_rpc::{Channel, Pacing};

@@ -1,5 +1,9 @@
 //! Piggybacks the commit index on responses to forwarded requests, so that the forwarding member
 //! need not wait for the leader's next append.
+//!
+//! A new commit index waits for the next append with entries, for at most one heartbeat interval.
+//! It is sent at once during a membership change, or if the follower has a watch, lock or election
+//! waiting. A member that forwards a request learns the commit index from the response.
 
 use super::{Replica, replica::timed_out};
 use crate::{

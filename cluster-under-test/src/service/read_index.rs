@@ -7,6 +7,10 @@
 //!
 //! openraft's own implementation sends a heartbeat to every member for each read, through the Raft
 //! cores of both sender and receiver.
+//!
+//! The leader first queries only as many members as it needs, as many again after a sixteenth of an
+//! election timeout, and all of them after another sixteenth or on an error. Unresponsive members
+//! are queried last next time.
 
 use super::{
     Replica, planted,

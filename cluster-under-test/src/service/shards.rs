@@ -3,6 +3,24 @@
 //! An unsharded cluster has one group for everything. In a sharded one, group 0 stores the leases
 //! and the owner of each slot, and the *data groups* store the keys ([`super::route`]). Before a
 //! put with a lease, the lease is attached to the key's group ([`crate::mvcc`] applies the steps).
+//!
+//! * **Moves.** Group 0 records the owner and epoch of every moved slot. Its leader drives a move
+//!   through freeze, copy, install, announce and cleanup. Each step is logged and idempotent, so a
+//!   new leader can continue. A request names its slot and epoch. Writes are validated when
+//!   applied, and reads when served. After a rejection, the receiving node looks up the owner again
+//!   and retries.
+//! * **Leases.** Group 0 records a group before the lease's first key is written there. Each put
+//!   names the specific grant, since a lease ID can be reused. An ended lease is revoked in each
+//!   recorded group, in one revision per group, before any client sees it as gone. Group 0's leader
+//!   completes interrupted revocations. The grant number remains as a tombstone that rejects late
+//!   puts.
+//! * **Sessions** are opened in group 0 and then in the other groups. Each group caches its own
+//!   responses. A shard moves with its responses and with each session's acknowledged sequence
+//!   number. The new owner closes the sessions that the old one has evicted, because their
+//!   responses are lost.
+//! * **Balancing.** A member that leads more slots than another transfers a group after three quiet
+//!   seconds. After a membership change, one entry in group 0 starts the moves that equalize slots
+//!   across groups (`mvcc/rebalance.rs`). A manually moved slot stays in place until then.
 
 use super::{
     epoch::ShardTarget,

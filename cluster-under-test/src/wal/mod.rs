@@ -15,6 +15,11 @@
 //! corruption ([`segment`]), each record stores its offset, an end mark, and how much of its
 //! segment was durable when it was written. Each sector stores where it belongs. Recovery discards
 //! torn records, which were never acknowledged, and reports corruption with its file and offset.
+//!
+//! One task performs group commit. A full disk rejects new entries early, and votes use the
+//! reserved space. A vote is synced before it takes effect. The later record that its candidate has
+//! won waits for the next sync, because it does not change the node's choice. The last segment is
+//! rewritten at boot, because the page cache cannot be trusted after a failed sync.
 
 mod log;
 mod record;

@@ -1,4 +1,14 @@
 //! The directory of unpacked images, which concurrent processes share.
+//!
+//! * `DIGEST/config.json` is the configuration.
+//! * `DIGEST/index` has the attributes of all files. Workers map it, and read only what they look
+//!   up.
+//! * `DIGEST/squall-root/` has each regular file at its path in the image, so that a real mapping
+//!   reveals the node's path. A file with hard links has only its first path.
+//! * `note-*` lists the images in an archive, by its inode, size and times, or the digest for a
+//!   tool's id. A warm load therefore does not open the archive.
+//! * `lock` lets one process at a time unpack into `partial`, and rename it. The next removes what
+//!   an interruption has left.
 
 use crate::{
     digest,

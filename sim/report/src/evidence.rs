@@ -1,4 +1,9 @@
 //! Derives a run's [hints](crate::hints) from its output and its trace.
+//!
+//! Passing runs do not pay for a trace. The run that confirms a clone's failure also traces its
+//! messages, and otherwise saving a failure simulates it again. Above 100,000 units of work, that
+//! happens only if the system has several roles, and in a worker only if less than a third of
+//! `--run-timeout` has passed.
 
 use crate::{
     BinaryDetails, FailureSummary, RunReport,

@@ -1,5 +1,9 @@
 //! Finds the error lines that appear only after faults, and only in few runs of a scenario. They
 //! point at code that seldom runs, and never decide a verdict.
+//!
+//! A lead appears in at most a tenth of the runs with faults, and in at least one run without a
+//! violation. It comes from a node whose synced data is intact. Lines that differ only in numbers
+//! and ids count as one.
 
 use crate::{
     RunStatus,

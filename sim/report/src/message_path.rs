@@ -1,6 +1,31 @@
 //! Follows operations through the messages between services.
 //!
-//! `docs/internals/message-paths.md` describes the rules. They only choose what a report shows.
+//! These rules only choose what a report shows, and never affect a verdict or a fingerprint.
+//!
+//! The failing operations are the last four that prove the symptom, or else those of the witness,
+//! or else the last that did not succeed. An *exchange* is a request with its responses. An
+//! *identifier* is a word with a digit that few requests have. An exchange belongs to an operation
+//! in these cases:
+//!
+//! * Its *trigger* belongs to the operation, as when a proxy forwards the request.
+//! * A host on the path sends it while the operation is pending, and it names the key but no
+//!   identifier, as when the application removes the key from a cache.
+//! * For a write, its response shares an identifier with the operation's requests, as when a
+//!   waiting worker receives the task. This starts *background work*.
+//! * In the background, it shares an identifier, or has none and is among the next few. That
+//!   selects the worker's queries, but not its next task.
+//! * It repeats a request from the background, or has an identifier that was returned for the
+//!   written value, as when the task runs a second time.
+//! * It has a value that a failing operation wrote, as when another read fills a cache with the old
+//!   value. The exchange that gave it to the sender belongs too.
+//!
+//! A trigger is one of the messages that the sender has just received: the one that shares the
+//! rarest word with the request, or else one on the same connection, or else the latest. This is a
+//! guess, and can be wrong if a service handles several requests for one key at once.
+//!
+//! The story prefers the exchanges with the values, and omits handshakes and `BEGIN`. Unless the
+//! cause was tested, it also has each fault that hit a host within 200 ms after one of these
+//! messages.
 
 mod retry;
 

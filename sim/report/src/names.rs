@@ -1,4 +1,8 @@
 //! The names by which reports refer to the nodes of a system with several roles.
+//!
+//! A node is shown as `db`, or as `web-2` if its role has several nodes. Stored stories, JSON and
+//! plans keep the ids, and names replace them when a report is written. A checker's summary keeps
+//! its ids outside the story, because known failures match it.
 
 use crate::plain::flat;
 use serde::{Deserialize, Serialize};

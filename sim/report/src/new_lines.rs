@@ -1,5 +1,11 @@
 //! Finds the lines of output that a failing run has and passing runs do not. They are hints, and
 //! never decide a verdict.
+//!
+//! The *template* of a line is its words, without those that have a digit and without the names of
+//! days and months. A line is new if it precedes the violation, and no passing run of the plan has
+//! its template. Without such a run, the comparison is with the same run before its first fault.
+//! The most recent templates with a word such as `error` or `panic` are shown, or else a few
+//! others.
 
 use crate::{
     names::NodeNames,

@@ -2,6 +2,22 @@
 //!
 //! Like the shrinker, this module only proposes plans and interprets their results. The engine runs
 //! them.
+//!
+//! A calibration has these probes:
+//!
+//! * `startup` makes 40 writes, idles, and crashes all nodes. It measures a start, a write and a
+//!   restart, the calls between services, and the sites of a recovery.
+//! * `load` writes for about 25,000 system calls, or 100,000 if no file rotates, and stops all
+//!   nodes gracefully. It measures the cost of an operation, and the sites of load and shutdown.
+//! * `failover` cuts the leader's power, or tries three nodes in turn if there is no leader.
+//! * `catch-up` keeps a follower down until the others have rotated their files.
+//! * `values` tries values of 16 KiB, 2 KiB and 256 bytes, unless the scenario states `value_size`.
+//! * `keys` tries 24, 5 and 1 keys for `chains`, unless the scenario states `keys`.
+//! * `assertion` runs and restarts all nodes if no write was acknowledged, to collect the
+//!   assertions that programs reach.
+//!
+//! If the user's tests are the workload, each execution that passes counts as a write, and probes
+//! make about a tenth as many.
 
 mod assertions;
 mod calibrate;

@@ -9,6 +9,9 @@
 //!   sends, and is on no caller's only way to that role.
 //!
 //! A system is a *stack* if the roles that respond to clients are not peers, and call other roles.
+//!
+//! This uses only which node opened each TCP connection, how many bytes went each way, and which
+//! roles run the same program. It never uses a name or a protocol.
 
 #[cfg(test)]
 mod tests;

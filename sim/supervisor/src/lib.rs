@@ -31,6 +31,31 @@
 //! **Architecture Invariant:** a program holds no real descriptor while it runs, and only system
 //! calls that affect its own memory and threads reach the kernel. It therefore cannot send a real
 //! packet or change a real file. Any call that is not simulated ends the run.
+//!
+//! # Design
+//!
+//! * **The supervisor chooses every address.** A process executes a stub, and the supervisor maps
+//!   the executable, the dynamic loader and the stack. `PR_SET_MM_MAP`, which needs no capability,
+//!   moves the heap. Each `mmap`, `mremap` and `shmat` gets the address that a recent Linux chooses
+//!   without randomization, which sanitizers expect.
+//! * **`fork` is a real `clone` with `CLONE_PARENT`.** Every process is a child of the supervisor,
+//!   which reaps it. Parents, `wait` and `SIGCHLD` are simulated.
+//! * **`execve` starts a fresh traced process**, which takes over the caller's virtual id,
+//!   descriptors and signal state. No path of the host passes through the program, and a failure
+//!   leaves the caller intact.
+//! * **Under a container's seccomp filter, threads stop with `PTRACE_SYSEMU`**, before all filters.
+//!   That filter would otherwise fail calls such as `clone3` without a trap, and change the run.
+//! * **Handlers take typed parameters.** One adapter decodes the registers, and the call log
+//!   derives from the same types. Structures come from `libc` and `linux-raw-sys`. They are written
+//!   field by field into zeroed bytes, so their padding repeats too.
+//! * **The vDSO is replaced, not patched.** The program gets a small library that reads virtual
+//!   time from a shared page. Patching would depend on the layout of the kernel's vDSO.
+//! * **The supervisor's thread makes `cpuid` and `rdtsc` fault too, and shares one core with its
+//!   programs.** Otherwise the kernel reprograms the CPU at every context switch, which makes a run
+//!   in a virtual machine three times slower.
+//! * **The default CPU has no XSAVE, and so no AVX.** `xsave` cannot be intercepted, and saves the
+//!   host's registers. The x86-64-v3 model therefore reports a fixed buffer size that is large
+//!   enough for AVX-512 and AMX, and has no compacted format.
 
 #![cfg_attr(
     not(all(target_os = "linux", target_arch = "x86_64")),

@@ -1,5 +1,9 @@
 //! Recognizes the protocols that can only be decoded from the start of a connection, and describes
 //! each write on such a connection.
+//!
+//! PostgreSQL is recognized by its startup message, and Redis by a first command that is an array.
+//! Other protocols, TLS, malformed bytes, a message above 4 MiB and a Redis message with more than
+//! 100 collections are shown as a printable prefix.
 
 use crate::{
     ConnectionEnd,

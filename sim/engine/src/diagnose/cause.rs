@@ -5,6 +5,10 @@
 //! one cures the failure (`files`), finds the place that identifies the bug (`place`), and narrows an
 //! outage to its messages (`messages`). A sweep first tests whether a failure merely repeats a bug that
 //! it has (`repeat`), and limits the cost of all this (`ledger`).
+//!
+//! A window reaches back at most 8 calls, and at most 12 power losses are tried on the ext4 model.
+//! Stalls are narrowed to one of at most four functions, and network faults to one of the three
+//! most frequent methods.
 
 mod allowance;
 mod bench;

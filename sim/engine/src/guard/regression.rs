@@ -3,6 +3,9 @@
 //! Any change to a service, even a log line, gives a plan a different run. A regression therefore
 //! has several *attempts*: the plan's own timing seed, followed by a fixed sequence of others.
 //! If those pass, its variations look for the same violation.
+//!
+//! The first eight attempts each have their own setup phase, and later ones share one in groups of
+//! eight.
 
 pub(crate) mod header;
 mod invariant;

@@ -1,6 +1,10 @@
 //! Decides whether a bug is fixed, by running its plan under many timing seeds and comparing the
 //! failure rate with the one that was measured before. Only the runs in which the bug's situation
 //! arose count, and a search near the plan must find nothing.
+//!
+//! If too few runs count, further ones get up to 16 times the work. If every timing failed before,
+//! four failures in a row end the timings, and a pair or a cut gets only those that 99% confidence
+//! needs.
 
 mod evidence;
 mod moved;

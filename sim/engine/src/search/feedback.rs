@@ -9,6 +9,12 @@
 //!
 //! A result counts only after a fixed number of further choices, which grows with the search. That
 //! many runs can be in progress, and the seeds are the same however many of them are.
+//!
+//! A chain states its *aims*, and an *outline* lists those of a seed without planning it fully. The
+//! features that nine in ten runs of a bug share predict its repeats, so seeds with them lose
+//! priority. Only the symptom identifies a bug here, so that the choice does not depend on when
+//! causes are tested. One run in five ignores the feedback, so that a wrong prediction starves
+//! nothing. The state follows from the records, so nothing else is stored.
 
 mod repeats;
 #[cfg(test)]

@@ -1,7 +1,12 @@
 //! Reads values in EDN or JSON syntax.
 //!
 //! One reader handles both, because JSON differs only in its atoms and in the colon after a key. It
-//! makes a single pass and builds no syntax tree (ADR 14). Commas are whitespace in both syntaxes.
+//! makes a single pass and builds no syntax tree. Commas are whitespace in both syntaxes.
+//!
+//! Histories can have millions of events, and parsing would otherwise take longer than checking. A
+//! general EDN crate builds a tree of the whole file. `serde_json` converts large integers and
+//! decimals to floating point, so that different values can become equal, and keeps only the last
+//! of two equal keys. Valid EDN that no tool writes into a history may be rejected.
 
 use super::{escapes::unescape, number, pool::Pool};
 use crate::raw::Value;

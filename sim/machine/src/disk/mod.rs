@@ -15,6 +15,10 @@
 //!
 //! **Architecture Invariant:** a power loss never changes data that a completed `sync_data`
 //! covered, except after a fault: a failed sync, a misdirected write (see [`inode`]) or corruption.
+//!
+//! Each truncation and each batch of writes leaves a layer of previous contents. A failed sync
+//! leaves *ghost* sectors in the cache, marked clean, and its changes of length *uncommitted*. The
+//! *misplaced* and *stray* sectors of a misdirected write become visible once the cache is lost.
 
 mod blocking;
 mod cache;

@@ -1,4 +1,12 @@
 //! Decides which violations of one run are signs of separate bugs.
+//!
+//! These count as consequences:
+//!
+//! * anything that follows a violation which shows that the service's state is corrupt;
+//! * an outage in a run with such a violation or with a program's failure, and a second outage;
+//! * a second wrong result, unless the two have symptoms of different families, or a broken rule
+//!   precedes the corruption;
+//! * a violation that needs the loss of the same files as another.
 
 use super::{Place, rules::is_outage};
 use crate::{

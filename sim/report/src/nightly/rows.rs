@@ -1,4 +1,8 @@
 //! Combines the findings of one bug, from all scenarios, into one row with one status.
+//!
+//! Untested failures join the row of a bug that they may have, unless that would change its status
+//! or its mark, and get no issue draft while that bug is open. A merged bug gets its own row again
+//! once a night has it on its own.
 
 use super::{Finding, FindingStatus, NightlyFailure, NightlyHistory, NightlyRun};
 use crate::{

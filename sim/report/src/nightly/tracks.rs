@@ -3,6 +3,10 @@
 //! A failure whose cause was not tested, like each one of an earlier release, is followed by its
 //! fingerprint. The first bug that is found with that fingerprint continues its history. A bug of
 //! release 75e0ba9b, which has no place, is continued in the same way.
+//!
+//! A night with untested failures does not resolve a bug with their fingerprint, nor the reverse. A
+//! run that ends in a bug which needs lost files does not count towards resolving another. For a
+//! bug that was hidden, no failed run does.
 
 use super::{Finding, FindingStatus, KnownIssue, NightlyFailure, NightlyHistory, NightlyRun, key};
 use crate::{

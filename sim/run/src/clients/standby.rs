@@ -2,6 +2,10 @@
 //!
 //! A program belongs to a simulated process, so its host keeps running. The client's task is then
 //! sent to that process instead of booting a new one.
+//!
+//! The programs of clients that the plan lacks are killed at time 0. The final reads need a program
+//! without cached data, so c1 has a second one that performs no operation until then. It is dropped
+//! if it contacts a node or listens on a port while it starts.
 
 use crate::clients::client_program::{ClientProgram, StartedProgram};
 use squall_history::ClientId;

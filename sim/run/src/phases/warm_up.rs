@@ -1,4 +1,9 @@
 //! The part of the setup phase in which clients work: c1 writes, and then client programs start.
+//!
+//! The disks are synced before the warm-up and not after it, so a power loss exposes a missing sync
+//! of a file that the first request creates. The writes are ordinary entries of the history, which
+//! code that measures a run's own load skips with `after_warm_up`. Their values have the client
+//! number 999, and rotated keys start at 101, so that the run does not overwrite them.
 
 use crate::{
     clients::{client_program::StartedProgram, connect::connector, driver::Driver},

@@ -1,4 +1,12 @@
 //! Macros that derive the parser, printer, planner, schema and documentation of scenario values.
+//!
+//! `arguments!` takes a struct whose fields have doc comments and value types, and also generates
+//! the written and the planned struct and the shrinker's support. `words!` does the same for enums.
+//! Six separate lists of the same arguments would drift apart. A derive macro would need another
+//! crate, and would move keys and defaults into attributes.
+//!
+//! The doc comments are shown to users. They become table cells, so they have no initial capital or
+//! full stop.
 
 /// Implements the planning items of [`Value`](crate::language::Value) for a type that has no random
 /// choices. `Planned` is the type itself, and `plan`, `planned` and `unplanned` return a clone.

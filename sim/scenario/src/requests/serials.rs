@@ -3,6 +3,9 @@
 //! They are the same in two executions from the same state, so no difference reveals them. The response
 //! to a creation has such a *serial* if it calls it an id, if a URL ends with it, or if its status is
 //! 201 and the tests use the number in a path.
+//!
+//! In a plan that sends such a creation, the fields that show its ids vary if they have the same
+//! name, or that of its kind, as `card` and `card_id` have for `POST /cards`.
 
 use super::{
     leaves::{Leaf, field_of, header_leaves, leaves, pattern_of},

@@ -2,6 +2,9 @@
 //!
 //! The tests then run up to the script's first request, and the script *takes over* from them. Its
 //! variables get their values from the requests and the responses so far.
+//!
+//! Every request of the tests is held and released in the same way, so one template can advance
+//! from request to request, and the cost stays linear.
 
 use super::{
     awaited::Awaited,

@@ -17,6 +17,9 @@
 //!
 //! The shrinker runs nothing itself: an [`Oracle`] runs the candidates and accepts those that
 //! fail. A fault's start and end are always removed together.
+//!
+//! The shrinker trades up to a third of the failing timing seeds for fewer clients. A
+//! candidate runs only the relevant checker, and only as many timing seeds as needed.
 
 mod descent;
 mod draw;

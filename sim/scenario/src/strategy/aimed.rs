@@ -13,6 +13,10 @@
 //! throughout.
 //!
 //! A sequence consists of ordinary faults with `when` triggers, so plans need nothing new.
+//!
+//! Most runs are short, and long ones get a lighter load: otherwise a tenth of the runs would use
+//! half of the CPU time. Scenarios with different kinds of workload draw different faults from one
+//! seed, so that a sweep does not repeat each sequence. The weights are tuned with `squall score`.
 
 mod events;
 mod strike;

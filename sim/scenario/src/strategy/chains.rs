@@ -12,6 +12,14 @@
 //!
 //! Consecutive seeds take turns among the chains. All times derive from the calibration, and the
 //! result consists of ordinary faults.
+//!
+//! A power loss of all nodes at the end makes the final reads test the disks, and a change of
+//! leader makes them test another replica. Some runs end without either, because a restart can cure
+//! a stuck node before liveness is checked.
+//!
+//! One run in six has kills in place of all its power losses, so that a bug which every power loss
+//! exposes cannot hide the others. Costs are estimated in system calls, which unlike CPU time are
+//! the same on every machine.
 
 mod actions;
 mod allowed;

@@ -1,4 +1,9 @@
 //! Estimates how fast a service works in one run, and what simulating it costs.
+//!
+//! The load is a *suite* if all clients run commands, and one execution takes at least 1,600 system
+//! calls. It runs only as often as the faults need: on one or two clients, with a pause of about
+//! one failover or one execution. A chain then waits for one execution where it would wait for
+//! several requests.
 
 use crate::{
     Cluster, SiteCause,

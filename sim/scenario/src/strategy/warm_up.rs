@@ -2,6 +2,12 @@
 //!
 //! Clients start there, and most setups of a cluster serve enough writes to have snapshots and rotated
 //! logs. Each distinct warm-up needs a template, so it depends on little else than the scenario.
+//!
+//! The writes come from the first workload that only stores data, and aim at the rarest site that
+//! is affordable. They stop an eighth of a cycle before its second occurrence, or else just after
+//! or before its first. A single node gets few, because more find no more bugs there. Some bugs
+//! need young files, so a third of a cluster's ordinary seeds, and half of a single node's, have
+//! only one write.
 
 use super::Strategy;
 use crate::{

@@ -1,5 +1,8 @@
 //! Parses YAML into a tree. Aliases and merge keys are expanded here, and depth and size are
 //! bounded.
+//!
+//! An expanded value is positioned at its alias and its parts at the anchor, and an error that
+//! several aliases share is reported once.
 
 use super::{
     Diagnostic, SourceLocation, hints,

@@ -6,6 +6,10 @@
 //!
 //! The templates of a sweep record their setup phase. A failure can then be saved from a clone, with
 //! the same output and calls as from scratch.
+//!
+//! That happens if the setup takes 2,000 units of work or more, and nine of ten rechecks are then
+//! clones too. The others, and the recheck of the first seed, start from scratch, and so test the
+//! cloning.
 
 mod checkpoint;
 mod child;

@@ -2,6 +2,9 @@
 //!
 //! The cure is the survival of the files whose loss the bug needs. The seed keeps its own record, and the
 //! rerun gets another only if it shows a further violation.
+//!
+//! A violation that may have been a consequence of the masked bug counts as a further one if the
+//! rerun still has it. A rerun that has another curable bug is repeated in turn, up to three times.
 
 use super::request::Request;
 use crate::{

@@ -1,4 +1,8 @@
 //! The options of a sweep, and their stored form.
+//!
+//! With a budget, a run's *share* is a sixth of it, and at least 500,000 units. Once the nodes have
+//! spent their allowance in a livelock, a run may do only its share of further work. A failed run
+//! in a clone that took more than half of its share is not repeated to confirm and save it.
 
 use crate::{
     diagnose::cause::{CauseOptions, SweepBudget},

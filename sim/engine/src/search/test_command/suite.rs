@@ -4,6 +4,8 @@
 //! the time that a test may have cost in total, so cheap tests get many schedules before a heavy one
 //! gets its next run. Tests with one thread and no replies wait until the others are done, or for the
 //! last quarter.
+//!
+//! Without `--recheck`, rechecks get at most a tenth of the time.
 
 use super::{
     crashes,

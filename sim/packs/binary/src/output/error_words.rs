@@ -1,4 +1,8 @@
 //! Recognises the lines of output that may be leads. They never decide a verdict.
+//!
+//! Such a line has a word such as `error`, `exception` or `corrupt`, or a level such as `[ERR]` or
+//! glog's `E0101`, and is not logged as information. It does not name the direct result of a fault,
+//! such as a refused connection, unless it also has `panic`, `assert` or `corrupt`.
 
 /// The number of bytes at the start of a line that are searched.
 const SEARCHED_MAX: usize = 400;

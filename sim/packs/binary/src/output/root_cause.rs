@@ -1,4 +1,9 @@
 //! Finds the error behind an exit in a program's last lines, which often only announce the shutdown.
+//!
+//! The search prefers the first fatal entry, such as PostgreSQL's `PANIC` or a JSON line with that
+//! level. Otherwise it takes the last error of a runtime, or PostgreSQL's `FATAL`, within 25
+//! unindented lines of the end, or else the last error in JSON within 60 lines. Warnings do not
+//! count.
 
 use regex_lite::Regex;
 use serde_json::Value as Json;

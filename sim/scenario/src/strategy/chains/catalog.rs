@@ -1,4 +1,8 @@
 //! The kinds of chain, and the systems that each applies to.
+//!
+//! With `chains: all`, rounds get three fifths of a cluster's seeds. `crash-after-reply`,
+//! `late-messages`, `lost-reply`, `clock` and `long-tail` then get few, because rounds have most of
+//! their faults.
 
 use super::{actions, allowed::allows, assertions, concurrency, deploy, stack, timeline::Timeline};
 use crate::{

@@ -1,6 +1,11 @@
 //! Makes the nodes of a cluster take a snapshot or rotate their logs during a run's faults.
 //!
 //! The warm-up stops shortly before that, so it costs few writes.
+//!
+//! Half of those runs keep a follower away during the rotation, so that their first chain meets it
+//! while it catches up. The others add a burst after their first chain, if its load has not reached
+//! the rotation. A run does neither if its clients are pinned or run commands, or if the writes
+//! would cost more than a typical run.
 
 use super::timeline::Timeline;
 use crate::model::Chain;

@@ -8,6 +8,19 @@
 //!
 //! A removed node stays away until the quorum needs it, so it returns with an old log and old
 //! beliefs. The chains differ only in the moves that they favour.
+//!
+//! A move is small and knows no bug. Each round draws its moves anew, because a budget may hold
+//! only a few runs. A run also has *favourites*, which three rounds in four have: with equal odds,
+//! three terms in a row would rarely have the same rare move. Rounds send their own writes and
+//! reads under a light load, because operations cost more than elections do.
+//!
+//! An inferred leader is known only after its first messages, because one round trip does not
+//! distinguish a vote from any other request. A brief term therefore follows the calls: the first
+//! follower to change a file is the candidate, the next messages to it are votes, and its next send
+//! is that of a leader. A wrong guess wastes only that round.
+//!
+//! A step cannot branch. If an election fails, its round waits until the timeout, and then removes
+//! the previous leader again.
 
 use super::{
     actions::requests,

@@ -1,4 +1,12 @@
 //! Computes which site and which fault have their turn at a seed.
+//!
+//! A *combination* is a site, a role and a fault: a crash, an error, a read error or a stall. Each
+//! chain has a fixed order of its combinations, and its consecutive seeds begin with consecutive
+//! ones. The rest of a run draws other sites.
+//!
+//! A site has no call stack, because five CPU-minutes hardly suffice for the 76 combinations that a
+//! small cluster has without one. Of two callers of the same call, a crash reaches the rarer one
+//! through the site that precedes it.
 
 use super::{
     allowed::allows,

@@ -3,6 +3,23 @@
 //! The calibration lists a stack's dependencies, so these chains have a finite number of [`StackCase`]s.
 //! [`StackCases`] gives most seeds one case each, in a fixed order. Such a run ends without a restart,
 //! which would cure a caller that is stuck.
+//!
+//! Most bugs of a stack are in its calls: a missing timeout, a connection that is never reopened, a
+//! step that runs twice. The cases are:
+//!
+//! * `silent`: a pause that ends in a power loss, so that no connection is closed. Later rounds use
+//!   a partition, or only the pause.
+//! * `down`: a kill, whose length differs between rounds.
+//! * `slow`: some requests arrive two operations late, during a burst on one key.
+//! * `lost-reply`: a reset just before the first response to a caller, then before the second, and
+//!   so on.
+//! * `restarted`: a graceful restart, and then a crash.
+//! * For `between-calls`: a kill of the caller just after its first request, then after the second
+//!   and the third. Overlapping requests and handshakes can shift that count.
+//!
+//! Every dependency gets one kind of failure before any gets the next. A role with several nodes
+//! first loses one of them, which is its leader if it has one, and then all. `dependency` gets half
+//! of the seeds and `between-calls` a quarter, or a third and a sixth if the stack has replicas.
 
 #[cfg(test)]
 mod tests;

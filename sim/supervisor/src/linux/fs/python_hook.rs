@@ -1,4 +1,14 @@
 //! The Python modules through which a test's interpreters report their places.
+//!
+//! An interpreter's machine code shows nothing of the program that it runs, so places come from the
+//! bytecode. Each process whose executable is named `python...` loads `sitecustomize` from
+//! `/opt/squall/python`, which traces nothing until Python code starts a thread or forks.
+//!
+//! A place is a point at which CPython can switch threads: the start of a function, after a call,
+//! the end of a loop's body, and around the entry of a `with`. In 3.8 and 3.9, and without the GIL,
+//! each line and each store is one too. Places that use variables or attributes of the same name
+//! count as touching the same data. The standard library and installed packages get fewer holds
+//! than the project.
 
 use crate::program::PYTHON_HOOK_DIR;
 use std::ffi::CString;

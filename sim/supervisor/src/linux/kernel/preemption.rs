@@ -37,6 +37,21 @@
 //! timeout. Only a *late* hold ignores those sleeps and timeouts. A test's replies are held in the same
 //! way (`events`). If a thread is found spinning during a hold, it waits for the held threads, whose
 //! places then get no further holds.
+//!
+//! # Mechanisms
+//!
+//! * **A server profiles its loads and stores in the same run,** with the record of shared data
+//!   that a test's profile uses. A list from the calibration would lack the code that only faults
+//!   reach.
+//! * **The sites of locks are their callers,** because all mutexes share the C library's few atomic
+//!   instructions.
+//! * **An update is split by restoring its operand.** The supervisor reads the value when the hold
+//!   starts, and writes it back just before the instruction runs.
+//! * **A busy wait without a counter restarts the run.** The next attempt delays the thread at its
+//!   last trap before the loop, which is a repeatable point.
+//! * **Loops count their passes.** A jump leads from each loop to a stub that decrements the
+//!   thread's slice. No place or branch target lies within the replaced bytes, and gdb sees the
+//!   original code.
 
 use super::{
     profile::Profiler,

@@ -1,4 +1,21 @@
 //! Clones a simulation: the supervisor's process, and every program of the calling thread.
+//!
+//! * **Only the real kernel's state is copied explicitly.** Descriptors, timers and ids are
+//!   simulated, so they are in Squall's memory. The template injects a fork into each process and
+//!   detaches from the copy. The clone traces it, creates its threads, and restores their
+//!   registers, signal masks, alternate stacks and pending signals. No snapshot is taken during a
+//!   `vfork`.
+//! * **Clones use the template's shared memory in turn.** Mapped files and System V segments are
+//!   memfds, and shared anonymous memory is moved to memfds once. The template restores their
+//!   contents before each clone. This costs time for data but not for holes, and all mappings stay
+//!   valid.
+//! * **All programs of a clone are children of the template,** in process groups that it knows. It
+//!   reaps them and collects their CPU time however the clone ends. `PR_SET_PDEATHSIG` and
+//!   `PTRACE_O_EXITKILL` end everything if the template dies. `PR_SET_PTRACER` lets a clone trace
+//!   its siblings under Yama.
+//! * **No run can see whether Linux has merged two mappings,** which it does less often after a
+//!   fork. `/proc/PID/maps` shows such neighbours as one, and `mremap` works across them in
+//!   anonymous memory.
 
 mod backup;
 mod running;

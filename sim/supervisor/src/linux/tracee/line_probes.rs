@@ -3,6 +3,8 @@
 //! A hit does not end the thread's turn, so the simulation never learns of it. Where the `preempt`
 //! fault has a site at the same instruction, the breakpoint belongs to that fault, and its hit
 //! counts for both. The argument `is_stall_site` identifies those addresses.
+//!
+//! A line traps about once in a sweep, so the cost falls as lines are reached.
 
 use super::{
     line_table::{LineTable, Probe, first_byte_of, lines_dir, offset_of},

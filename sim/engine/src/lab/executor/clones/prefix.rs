@@ -2,6 +2,10 @@
 //!
 //! A checkpoint must repeat the setup phase. It is therefore taken once the repeated prefixes have
 //! cost as much as that.
+//!
+//! The run pauses within a poll that would happen anyway, because every poll draws random numbers.
+//! Afterwards it gets back its registers and shared memory. A process keeps only its latest
+//! checkpoint.
 
 use super::checkpoint::Checkpoint;
 use crate::{

@@ -2,6 +2,8 @@
 //!
 //! The run is repeated once, and pauses before each execution that is examined. Trials are clones of
 //! that pause. Their results are the same as those of reruns from the start.
+//!
+//! Repeating a failure does not confirm these clones, but `SQUALL_CLONES=0` does.
 
 use super::checkpoint::Checkpoint;
 use crate::lab::{change::Change, work};
