@@ -58,9 +58,10 @@ impl Silence {
     pub(crate) fn limit<E: Env>(limit: Duration) -> Silence {
         Silence {
             now: E::now(),
-            limit: match E::bug(Bug::LostMessageStalls) {
-                true => Duration::MAX,
-                false => limit,
+            limit: if E::bug(Bug::LostMessageStalls) {
+                Duration::MAX
+            } else {
+                limit
             },
         }
     }

@@ -474,13 +474,14 @@ impl Flags {
                 }
             }
         }
-        match is_unknown {
-            true => Err(SetupError::NotAdded {
+        if is_unknown {
+            Err(SetupError::NotAdded {
                 peers,
                 url: urls.to_string(),
                 name: self.name.clone(),
-            }),
-            false => Err(SetupError::Nobody { peers, why }),
+            })
+        } else {
+            Err(SetupError::Nobody { peers, why })
         }
     }
 }

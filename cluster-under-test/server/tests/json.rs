@@ -471,11 +471,12 @@ impl Comparison {
         });
         let mut body = String::new();
         loop {
-            let mut request = match self.generator.chance(10) {
-                true => pb::WatchRequest {
+            let mut request = if self.generator.chance(10) {
+                pb::WatchRequest {
                     request_union: Some(ProgressRequest(pb::WatchProgressRequest {})),
-                },
-                false => self.generator.watch(),
+                }
+            } else {
+                self.generator.watch()
             };
             if let Some(CreateRequest(create)) = &mut request.request_union {
                 // etcd drops a deletion at the compacted revision from its history, but

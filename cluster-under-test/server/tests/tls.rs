@@ -253,19 +253,20 @@ fn json_gateway_applies_the_same_tls_rules_as_grpc() {
         // `--ca`.
         for client_cert in [None, Some(&untrusted)] {
             let result = send(client_cert, "/v3/kv/range", r#"{"key":"Zm9v"}"#);
-            match requires_client_cert {
-                false => assert!(
-                    result
-                        .as_ref()
-                        .is_ok_and(|text| text.contains("\"value\":\"YmFy\"")),
-                    "{result:?}"
-                ),
-                true => assert!(
+            if requires_client_cert {
+                assert!(
                     result
                         .as_ref()
                         .is_err_and(|e| e.kind() != io::ErrorKind::WouldBlock),
                     "{result:?}"
-                ),
+                )
+            } else {
+                assert!(
+                    result
+                        .as_ref()
+                        .is_ok_and(|text| text.contains("\"value\":\"YmFy\"")),
+                    "{result:?}"
+                )
             }
         }
         // A client that trusts a different CA rejects the server.

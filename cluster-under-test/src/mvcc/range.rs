@@ -40,9 +40,10 @@ pub(crate) fn range_with_bugs(
     let mut count = found.len() as i64;
     let between = |n: i64, min: i64, max: i64| (min == 0 || n >= min) && (max == 0 || n <= max);
     found.retain(|(_, v)| {
-        let created = match bugs.create_filter_uses_mod {
-            true => v.mod_revision,
-            false => v.create_revision,
+        let created = if bugs.create_filter_uses_mod {
+            v.mod_revision
+        } else {
+            v.create_revision
         };
         between(
             v.mod_revision,

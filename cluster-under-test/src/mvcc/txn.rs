@@ -149,9 +149,10 @@ impl WriteBatch<'_> {
                 Some(Request::RequestRange(request)) => {
                     // Reads inside a transaction see its earlier writes.
                     let shown = std::mem::replace(&mut self.store.revision, self.revision);
-                    let result = match self.bugs.reads_now {
-                        true => planted::range_ignoring_revision(self.store, request),
-                        false => range_with_bugs(self.store, request, self.bugs.range),
+                    let result = if self.bugs.reads_now {
+                        planted::range_ignoring_revision(self.store, request)
+                    } else {
+                        range_with_bugs(self.store, request, self.bugs.range)
                     };
                     self.store.revision = shown;
                     Response::ResponseRange(RangeResponse {

@@ -140,17 +140,18 @@ impl NodeConfig {
     pub(super) fn raft_config<E: Env>(&self) -> Result<Arc<Config>, StartError> {
         let ms = |d: Duration| d.as_millis() as u64;
         let defaults = Config::default();
-        let range = match self.from_last_heartbeat {
-            true => self
-                .election_window()
-                .openraft_range(self.election_timeout_min),
-            false => self.election_timeout_min..self.election_timeout_max,
+        let range = if self.from_last_heartbeat {
+            self.election_window()
+                .openraft_range(self.election_timeout_min)
+        } else {
+            self.election_timeout_min..self.election_timeout_max
         };
         // openraft requires its heartbeat interval to be below this range, which for eager elections
         // covers only part of the timeout.
-        let heartbeat_interval = match self.from_last_heartbeat {
-            true => ms(self.heartbeat).min(ms(range.start).saturating_sub(1).max(1)),
-            false => ms(self.heartbeat),
+        let heartbeat_interval = if self.from_last_heartbeat {
+            ms(self.heartbeat).min(ms(range.start).saturating_sub(1).max(1))
+        } else {
+            ms(self.heartbeat)
         };
         let config = Config {
             cluster_name: "squall".to_string(),

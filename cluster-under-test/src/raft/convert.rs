@@ -46,9 +46,10 @@ pub fn vote_to_pb<E: Env>(vote: &Vote<E>) -> pb::VoteState {
 }
 
 pub fn vote_from_pb<E: Env>(vote: &pb::VoteState) -> Vote<E> {
-    match vote.committed {
-        true => Vote::<E>::new_committed(vote.term, vote.voted_for),
-        false => Vote::<E>::new(vote.term, vote.voted_for),
+    if vote.committed {
+        Vote::<E>::new_committed(vote.term, vote.voted_for)
+    } else {
+        Vote::<E>::new(vote.term, vote.voted_for)
     }
 }
 

@@ -116,9 +116,10 @@ impl<E: Env> LossDetector<E> {
             let mut was_idle = false;
             loop {
                 let silence = E::now().since(pacing.last_progress().max(since));
-                let status = match silence >= base / 2 {
-                    true => timeout::<E, _>(base, beats.status(group)).await.ok(),
-                    false => None,
+                let status = if silence >= base / 2 {
+                    timeout::<E, _>(base, beats.status(group)).await.ok()
+                } else {
+                    None
                 };
                 let status = status.and_then(Result::ok).unwrap_or_default();
                 if snapshot.is_some() && status.vote.zip(status.log_id) == snapshot {

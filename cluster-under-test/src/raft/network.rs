@@ -389,9 +389,10 @@ impl<E: Env> RaftNetworkV2<Types<E>> for Peer<E> {
         // This is reset when the response arrives.
         self.0.snapshot_failed = true;
         let delay = option.soft_ttl();
-        let deadline = match E::bug(Bug::FixedSnapshotDeadline) {
-            true => delay + Duration::from_micros(snapshot.snapshot.len() as u64 / 4),
-            false => NO_TIMEOUT,
+        let deadline = if E::bug(Bug::FixedSnapshotDeadline) {
+            delay + Duration::from_micros(snapshot.snapshot.len() as u64 / 4)
+        } else {
+            NO_TIMEOUT
         };
         let link = &mut self.0.link;
         // openraft creates a client for each snapshot, and reuses it for the retries.
@@ -472,9 +473,10 @@ impl<E: Env> RaftNetworkV2<Types<E>> for Peer<E> {
 
 /// Returns the time after which a vote, a pre-vote or a leadership transfer is abandoned.
 fn vote_timeout<E: Env>(option: &RPCOption) -> Duration {
-    match E::bug(Bug::FixedVoteDeadline) {
-        true => option.hard_ttl(),
-        false => option.hard_ttl() + VOTE_GRACE,
+    if E::bug(Bug::FixedVoteDeadline) {
+        option.hard_ttl()
+    } else {
+        option.hard_ttl() + VOTE_GRACE
     }
 }
 

@@ -492,9 +492,10 @@ impl<E: Env> RaftStateMachine<Types<E>> for StateMachine<E> {
             store.overwrite_epochs(meta.last_log_id.map_or(0, |id| id.index));
         }
         let chain = store.running_hash();
-        let membership = match E::bug(Bug::SnapshotKeepsMembers) {
-            true => self.state().membership.clone(),
-            false => meta.last_membership.clone(),
+        let membership = if E::bug(Bug::SnapshotKeepsMembers) {
+            self.state().membership.clone()
+        } else {
+            meta.last_membership.clone()
         };
         {
             let mut state = self.state();

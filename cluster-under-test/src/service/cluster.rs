@@ -272,9 +272,10 @@ impl<E: Env> Members<E> {
                 "etcdserver: unhealthy cluster",
             )));
         }
-        let change = match voters.contains(&id) {
-            true => ChangeMembers::RemoveVoters([id].into()),
-            false => ChangeMembers::RemoveNodes([id].into()),
+        let change = if voters.contains(&id) {
+            ChangeMembers::RemoveVoters([id].into())
+        } else {
+            ChangeMembers::RemoveNodes([id].into())
         };
         self.apply_change(id, || self.change_members(change.clone()))
             .await

@@ -105,9 +105,10 @@ fn padded_ttl(ttl: i64) -> Duration {
 /// Returns the current time for computing lease deadlines. It uses the monotonic clock, unless a
 /// planted bug selects the wall clock.
 fn now<E: Env>() -> LocalInstant {
-    match E::bug(Bug::LeaseByWallClock) {
-        true => LocalInstant(E::wall_now().0.unsigned_abs()),
-        false => E::now(),
+    if E::bug(Bug::LeaseByWallClock) {
+        LocalInstant(E::wall_now().0.unsigned_abs())
+    } else {
+        E::now()
     }
 }
 
@@ -493,12 +494,10 @@ impl<E: Env> lease_server::Lease for LeaseService<E> {
                 })
             }
         });
-        Ok(Response::new(match requires_leader {
-            true => require_leader::end_when_leaderless(
-                Box::pin(responses),
-                self.lessor.replica.clone(),
-            ),
-            false => Box::pin(responses),
+        Ok(Response::new(if requires_leader {
+            require_leader::end_when_leaderless(Box::pin(responses), self.lessor.replica.clone())
+        } else {
+            Box::pin(responses)
         }))
     }
 

@@ -51,12 +51,13 @@ fn next_change(current: &MemberMap, wanted: &MemberMap) -> Option<Change> {
             .map(|current| (*id, current, wanted))
     });
     if let Some((id, current, wanted)) = changed {
-        return Some(match current.0 == wanted.0 {
-            false => Change::Update(Update {
+        return Some(if current.0 == wanted.0 {
+            Change::Promote(id)
+        } else {
+            Change::Update(Update {
                 id,
                 peer_urls: urls(&wanted.0),
-            }),
-            true => Change::Promote(id),
+            })
         });
     }
     current

@@ -160,9 +160,10 @@ impl<E: Env> Replica<E> {
         let (mut in_flight, mut pending, mut failed) =
             (FuturesUnordered::new(), BTreeSet::new(), vec![]);
         // The planted bug imitates openraft, which queries every voter for every read.
-        let mut to_send = match E::bug(Bug::StaleContact) {
-            true => usize::MAX,
-            false => quorum.missing(),
+        let mut to_send = if E::bug(Bug::StaleContact) {
+            usize::MAX
+        } else {
+            quorum.missing()
         };
         let mut retry_timer = E::sleep(self.election_timeout / 16);
         loop {

@@ -316,9 +316,10 @@ impl<E: Env> WaitQueues<E> {
                     .map(|(_, v)| v.create_revision)
                     .filter(|r| *r < ticket.revision)
                     .collect();
-                let must_wait = match E::bug(Bug::CampaignWatchesOne) {
-                    true => planted::predecessor_remains(&older, before),
-                    false => !older.is_empty(),
+                let must_wait = if E::bug(Bug::CampaignWatchesOne) {
+                    planted::predecessor_remains(&older, before)
+                } else {
+                    !older.is_empty()
                 };
                 (is_queued || E::bug(Bug::LockAfterExpiry), must_wait)
             };
@@ -354,9 +355,10 @@ impl<E: Env> WaitQueues<E> {
             key: ticket.key.clone(),
             ..Default::default()
         }));
-        let compare = match E::bug(Bug::StaleResignDeletes) {
-            true => vec![],
-            false => vec![created_at(&ticket.key, ticket.revision)],
+        let compare = if E::bug(Bug::StaleResignDeletes) {
+            vec![]
+        } else {
+            vec![created_at(&ticket.key, ticket.revision)]
         };
         let txn = TxnRequest {
             compare,

@@ -282,9 +282,10 @@ impl<E: Env> Wal<E> {
             vote,
             committed,
             purged,
-            bytes: match E::bug(Bug::LargeEntryBreaksLog) {
-                true => self.space.segment_bytes,
-                false => bytes,
+            bytes: if E::bug(Bug::LargeEntryBreaksLog) {
+                self.space.segment_bytes
+            } else {
+                bytes
             },
             before,
         };

@@ -72,11 +72,12 @@ pub(super) fn scan(
             .iter()
             .all(empty_beyond)
     {
-        return match (at as u64) < durable {
-            true => corrupt(&format!(
+        return if (at as u64) < durable {
+            corrupt(&format!(
                 "data is missing, although the first {durable} bytes were durable"
-            )),
-            false => Ok(Scanned { records, end: at }),
+            ))
+        } else {
+            Ok(Scanned { records, end: at })
         };
     }
     if validation == Validation::Skip {
@@ -106,9 +107,10 @@ pub(super) fn scan(
     if guards[sector_of(at)..].contains(&Guard::Foreign) {
         return corrupt("a sector is misplaced or damaged");
     }
-    match was_written_whole(&stream, &guards, at) {
-        true => corrupt("a fully written record is damaged"),
-        false => Ok(Scanned { records, end: at }),
+    if was_written_whole(&stream, &guards, at) {
+        corrupt("a fully written record is damaged")
+    } else {
+        Ok(Scanned { records, end: at })
     }
 }
 

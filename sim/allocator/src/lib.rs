@@ -21,9 +21,10 @@ fn is_overaligned(layout: Layout) -> bool {
 // pass only such blocks back.
 unsafe impl GlobalAlloc for Allocator {
     unsafe fn alloc(&self, layout: Layout) -> *mut u8 {
-        match is_overaligned(layout) {
-            true => unsafe { mi::mi_malloc_aligned(layout.size(), layout.align()).cast() },
-            false => unsafe { mi::mi_malloc(layout.size()).cast() },
+        if is_overaligned(layout) {
+            unsafe { mi::mi_malloc_aligned(layout.size(), layout.align()).cast() }
+        } else {
+            unsafe { mi::mi_malloc(layout.size()).cast() }
         }
     }
 

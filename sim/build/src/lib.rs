@@ -5,9 +5,7 @@
 
 mod origin;
 
-pub use origin::is_release;
-pub use origin::record;
-pub use origin::{Origin, portable_url};
+pub use origin::{Origin, is_release, portable_url, record};
 
 use std::{env, path::PathBuf};
 

@@ -59,9 +59,10 @@ fn bugs_with_one_fingerprint_are_told_apart_by_their_causes() {
         panic!("each plan must have a record");
     };
     // The run that did less work is investigated, and the other repeats it.
-    let (name, unsynced, repeat) = match b["extent"] == "repeat" {
-        true => ("c", c, b),
-        false => ("b", b, c),
+    let (name, unsynced, repeat) = if b["extent"] == "repeat" {
+        ("c", c, b)
+    } else {
+        ("b", b, c)
     };
     assert_eq!(buffered["needs"], json!(["restart"]));
     assert_eq!(buffered["kill_is_enough"], true);

@@ -97,9 +97,10 @@ impl Launch {
             if entry.key.is_empty() || entry.key.contains('=') {
                 return Err(entry.error("the name of a variable must not be empty or contain `=`"));
             }
-            let value = match entry.is_null() {
-                true => entry.origin.variables.get(&entry.key),
-                false => Some(entry.text()?.to_string()),
+            let value = if entry.is_null() {
+                entry.origin.variables.get(&entry.key)
+            } else {
+                Some(entry.text()?.to_string())
             };
             self.env.extend(value.map(|it| (entry.key.clone(), it)));
         }

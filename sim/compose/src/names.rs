@@ -65,9 +65,10 @@ impl Names {
 
     /// Returns the names of the service's container with this number, which counts from 1.
     pub fn of_container(&self, number: u32) -> Vec<String> {
-        let own = match self.is_numbered {
-            true => format!("{}-{number}", self.container),
-            false => self.container.clone(),
+        let own = if self.is_numbered {
+            format!("{}-{number}", self.container)
+        } else {
+            self.container.clone()
         };
         let networks = self.networks.iter();
         let qualified =

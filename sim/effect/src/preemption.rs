@@ -75,9 +75,10 @@ impl fmt::Display for Preemption {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         if let Some(holds) = &self.holds {
             let names = Vec::from_iter(holds.iter().map(|it| it.at.as_str()));
-            return match names.is_empty() {
-                true => f.write_str("at any place"),
-                false => write!(f, "at {}", names.join(", ")),
+            return if names.is_empty() {
+                f.write_str("at any place")
+            } else {
+                write!(f, "at {}", names.join(", "))
             };
         }
         let used = StallPoint::WORDS

@@ -74,13 +74,14 @@ impl Span {
 
     /// Formats the span as in a scenario: `1s` or `1s..3s`.
     pub fn to_text(self) -> String {
-        match self.is_fixed() {
-            true => format_duration(self.min),
-            false => format!(
+        if self.is_fixed() {
+            format_duration(self.min)
+        } else {
+            format!(
                 "{}..{}",
                 format_duration(self.min),
                 format_duration(self.max)
-            ),
+            )
         }
     }
 }

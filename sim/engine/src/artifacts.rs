@@ -26,9 +26,8 @@ pub(crate) use directory::{create_report_dir, link_latest, run_dir};
 pub use saved_run::{
     BuildMismatch, SavedDigest, SavedRun, environment_mismatch, plan_path, smallest_plan_path,
 };
-pub use writer::save_unfinished;
 pub use writer::{
     render, render_recorded, replay_hint, save, save_if_aborted, save_plan_if_aborted,
-    save_recorded, save_recorded_to, save_to,
+    save_recorded, save_recorded_to, save_to, save_unfinished,
 };
 pub(crate) use writer::{save_aborted, save_plan, trace_window};

@@ -89,9 +89,12 @@ fn search(
     for _ in 0..=(ENTRIES_MAX / history.len().max(1)).clamp(BRIEF, limit) {
         // The whole history met the checker's precondition, so its parts need not.
         let sink = Sink::new(checker.name, limit);
-        let rest = sink.check(&history, |view| match (checker.applies)(view) {
-            true => (checker.check)(view),
-            false => Verdict::Valid,
+        let rest = sink.check(&history, |view| {
+            if (checker.applies)(view) {
+                (checker.check)(view)
+            } else {
+                Verdict::Valid
+            }
         });
         let collected = sink.take();
         if !collected.iter().all(&mut *visit) {

@@ -79,23 +79,22 @@ mod tool;
 mod tools;
 mod violation;
 
-pub use diagnose::cause::assumption;
-pub use diagnose::{explain, shrink};
+pub use diagnose::{cause::assumption, explain, shrink};
 pub use error::{Aborted, BINARY_NONDETERMINISM_CAUSES, Error, NONDETERMINISM_CAUSES};
 pub use exit_code::Exit;
 pub use guard::{keep, known, regression, verify};
-pub use inputs::EnvironmentMismatch;
-pub use inputs::key_problem;
+pub use inputs::{EnvironmentMismatch, key_problem};
 pub use lab::budget::Allowance;
 pub use lab::budget::process_cpu_s;
 pub use lab::executor::entry::{serve_if_worker, worker_options};
 pub use lab::executor::limits::{Limits, Watchdog};
 pub use lab::further_runs::{Launcher, launch_with};
 pub use lab::jobs::serve;
-pub use search::dry_run::DryRuns;
-pub use search::{merge, sweep, test_command};
+pub use search::{dry_run::DryRuns, merge, sweep, test_command};
 pub use stamp::Stamp;
 pub use systems::Systems;
-pub use tools::bisect::service::Service as BisectService;
-pub use tools::{bisect, night, record, score, tune};
+pub use tools::{
+    bisect::{self, service::Service as BisectService},
+    night, record, score, tune,
+};
 pub use violation::Violation;

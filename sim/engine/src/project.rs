@@ -47,9 +47,10 @@ pub(crate) fn relocate(stored: &Path) -> PathBuf {
     let moved = path(PathBuf::from_iter(
         parts.skip_while(|part| *part == Component::ParentDir),
     ));
-    match root().is_some() && !stored.exists() && moved.exists() {
-        true => moved,
-        false => stored.to_path_buf(),
+    if root().is_some() && !stored.exists() && moved.exists() {
+        moved
+    } else {
+        stored.to_path_buf()
     }
 }
 

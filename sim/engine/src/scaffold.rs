@@ -33,9 +33,10 @@ pub fn create_scenario(path: &Path, systems: &Systems) -> Result<(), Error> {
         || Error::Usage("cannot write a scenario: the default system has no workloads".to_string());
     let pack = systems.all().first().ok_or_else(no_workloads)?;
     let text = if let Some(binary) = pack.binary_system() {
-        let cluster = match binary.roles.is_empty() {
-            true => "cluster: { nodes: 1 }\n",
-            false => "",
+        let cluster = if binary.roles.is_empty() {
+            "cluster: { nodes: 1 }\n"
+        } else {
+            ""
         };
         let workload = binary.all_workloads.first().map(String::as_str);
         let workload = workload.or(pack.workloads().first().map(|first| first.example));

@@ -377,9 +377,10 @@ impl Failure {
     /// of an expensive run may not be minimized, so the proof of its symptom replaces it.
     pub(crate) fn to_run(&self, history: History, is_expensive: bool) -> FailingRun {
         let mut run = FailingRun::new(history, self.at);
-        run.ops = match is_expensive && !self.proof.is_empty() {
-            true => self.proof.clone(),
-            false => self.ops.clone(),
+        run.ops = if is_expensive && !self.proof.is_empty() {
+            self.proof.clone()
+        } else {
+            self.ops.clone()
         };
         run.hosts = squall_judge::named_hosts(&self.summary).collect();
         run

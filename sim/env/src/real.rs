@@ -363,12 +363,13 @@ impl File for RealFile {
             Ok(())
         };
         // A small write takes less time than waking another thread.
-        match data_len <= INLINE_WRITE_MAX {
-            true => write(
+        if data_len <= INLINE_WRITE_MAX {
+            write(
                 &self.file,
                 &mut self.end.lock().expect("this mutex is never poisoned"),
-            ),
-            false => self.with(write).await,
+            )
+        } else {
+            self.with(write).await
         }
     }
 

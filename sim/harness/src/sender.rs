@@ -33,9 +33,10 @@ pub(crate) fn factory<O: Operation, A: Response, C: Client<Op = O, Answer = A>>(
 ) -> ClientFactory {
     Arc::new(move |config| {
         let clients = config.nodes.iter().copied().map(&create).collect();
-        match config.uses_env {
-            true => router::<SimEnv, C>(config, clients, payloads),
-            false => router::<HostEnv, C>(config, clients, payloads),
+        if config.uses_env {
+            router::<SimEnv, C>(config, clients, payloads)
+        } else {
+            router::<HostEnv, C>(config, clients, payloads)
         }
     })
 }

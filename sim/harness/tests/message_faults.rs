@@ -47,9 +47,10 @@ async fn call(node: SocketAddr, request: Request) -> Result<Response, CallError>
         .await?;
     stream.shutdown().await?;
     stream.read_to_string(&mut text).await?;
-    match text.is_empty() {
-        true => Err(CallError::unknown("no response")),
-        false => Response::from_json(&request, None).map_err(CallError::unknown),
+    if text.is_empty() {
+        Err(CallError::unknown("no response"))
+    } else {
+        Response::from_json(&request, None).map_err(CallError::unknown)
     }
 }
 

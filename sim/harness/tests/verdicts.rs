@@ -438,9 +438,10 @@ fn a_node_that_neither_listens_nor_sends_is_not_ready() {
         let harness = register(2).service(move |node: Node| {
             let hangs = node.id() == 2 && boots.lock().unwrap().next() >= Some(working_boots);
             async move {
-                match hangs {
-                    true => std::future::pending().await,
-                    false => serve(node, Some).await,
+                if hangs {
+                    std::future::pending().await
+                } else {
+                    serve(node, Some).await
                 }
             }
         });

@@ -93,9 +93,10 @@ pub struct ErrorLevel {
 impl fmt::Display for ErrorLevel {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let all: ErrorCount = self.samples.iter().map(|it| it.count).sum();
-        match self.is_control {
-            true => write!(f, "fails {all} such requests in a rerun without faults"),
-            false => write!(f, "still fails {all} repeated requests"),
+        if self.is_control {
+            write!(f, "fails {all} such requests in a rerun without faults")
+        } else {
+            write!(f, "still fails {all} repeated requests")
         }
     }
 }

@@ -174,9 +174,10 @@ impl ExecutionRecord {
 /// Writes a phrase that follows the client's name.
 impl fmt::Display for ExecutionRecord {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let met = match self.periods.iter().any(Period::is_outage) {
-            true => "met an outage",
-            false => "met no outage",
+        let met = if self.periods.iter().any(Period::is_outage) {
+            "met an outage"
+        } else {
+            "met no outage"
         };
         write!(f, "{met} in {} ({})", self.command.name, self.op)
     }

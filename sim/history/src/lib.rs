@@ -74,12 +74,12 @@ pub use command::{CommandExit, CommandOp, Schedule};
 pub use command_results::{CommandResults, command_results, executions};
 pub use dependency::{Dependency, DependencyKind};
 pub use digest::digest_of;
-pub use effect::ADMIN_TIMED_OUT;
-pub use effect::{Change as EffectChange, Effect, EffectResult, FaultRef, Link, Party, PowerLoss};
+pub use effect::{
+    ADMIN_TIMED_OUT, Change as EffectChange, Effect, EffectResult, FaultRef, Link, Party, PowerLoss,
+};
 pub use entry::{AvailableUntil, Entry, EntryKind, EventLimit, History};
 pub use error_level::{ErrorCount, ErrorLevel, ErrorSample};
-pub use event::MEMBER_PROMOTED;
-pub use event::{CustomEvent, Event, EventKind, EventSubject, LEADER_INFERRED};
+pub use event::{CustomEvent, Event, EventKind, EventSubject, LEADER_INFERRED, MEMBER_PROMOTED};
 pub use execution::{
     Conclusion, ExecutionRecord, ExecutionStatus, ExperimentResult, FailedTest, OutageSign, Period,
     Reply, Ruling, SlowResponses, Variation,
@@ -87,9 +87,9 @@ pub use execution::{
 pub use file_calls::{Access as FileAccess, FileCallRecord};
 pub use identity::{Identity, Subject};
 pub use ids::{ClientId, NodeId, OpId};
-pub use incident::{Incident, IncidentKind};
 pub use incident::{
-    concluded, conclusion_of, error_incident, identity_of, in_test, named_incident,
+    Incident, IncidentKind, concluded, conclusion_of, error_incident, identity_of, in_test,
+    named_incident,
 };
 pub use log_summary::{ErrorLine, InvariantState, LogSummary, line_template};
 pub use loss::{Loss, LossRun, LossStep, list_nodes};
@@ -114,8 +114,7 @@ pub use stall::Stall;
 pub use stats::{Latency, OpCounts, Recovery, RunStats};
 pub use targets::target_nodes;
 pub use time::{SimTime, format_duration};
-pub use view::{CompletedOp, OpEnd, View};
-pub use view::{attach, attachment, exit_details_in, inherit};
+pub use view::{CompletedOp, OpEnd, View, attach, attachment, exit_details_in, inherit};
 pub use watched::{
     ENTRY_APPENDED, ENTRY_COMMITTED, LEADER_DEPOSED, LEADER_ELECTED, NodeEvent, STEPS_COMPLETED,
     VOTE_GRANTED, WATCHED_EVENTS, general_events,

@@ -60,12 +60,13 @@ fn temporary_dir() -> io::Result<PathBuf> {
     let dir = env::temp_dir().join(format!("squall-cache-{user}"));
     create_private(&dir)?;
     let found = dir.symlink_metadata()?;
-    match found.is_dir() && found.uid() == user && found.mode() & 0o022 == 0 {
-        true => Ok(dir),
-        false => Err(io::Error::other(format!(
+    if found.is_dir() && found.uid() == user && found.mode() & 0o022 == 0 {
+        Ok(dir)
+    } else {
+        Err(io::Error::other(format!(
             "another user can change {}",
             dir.display()
-        ))),
+        )))
     }
 }
 

@@ -10,25 +10,27 @@ pub(crate) fn of(bytes: impl AsRef<[u8]>) -> String {
 /// Returns the digits of `digest`, which are safe as a file's name. Its prefix is optional.
 pub(crate) fn digits(digest: &str) -> io::Result<&str> {
     let digits = digest.strip_prefix("sha256:").unwrap_or(digest);
-    match digits.len() == 64
+    if digits.len() == 64
         && digits
             .bytes()
             .all(|it| matches!(it, b'0'..=b'9' | b'a'..=b'f'))
     {
-        true => Ok(digits),
-        false => Err(io::Error::other(format!(
+        Ok(digits)
+    } else {
+        Err(io::Error::other(format!(
             "`{digest:.80}` is not a SHA-256 digest"
-        ))),
+        )))
     }
 }
 
 pub(crate) fn verify(found: &str, expected: &str) -> io::Result<()> {
     let (found, expected) = (digits(found)?, digits(expected)?);
-    match found == expected {
-        true => Ok(()),
-        false => Err(io::Error::other(format!(
+    if found == expected {
+        Ok(())
+    } else {
+        Err(io::Error::other(format!(
             "the data has the digest {found} instead of {expected}, so it is damaged. Save the image again"
-        ))),
+        )))
     }
 }
 

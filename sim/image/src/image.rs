@@ -189,9 +189,10 @@ impl Image {
     /// Opens the regular file at `path`. Only the contents of the result are those of the image.
     pub fn open(&self, path: &str) -> io::Result<File> {
         let node = self.find(path).ok_or(io::ErrorKind::NotFound)?;
-        let cached = self.cached_path(path).ok_or(match node.is_dir() {
-            true => io::ErrorKind::IsADirectory,
-            false => io::ErrorKind::InvalidInput,
+        let cached = self.cached_path(path).ok_or(if node.is_dir() {
+            io::ErrorKind::IsADirectory
+        } else {
+            io::ErrorKind::InvalidInput
         })?;
         match (self.access.open)(&cached) {
             Ok(file) if file.metadata()?.len() == node.len => Ok(file),

@@ -145,9 +145,10 @@ impl Index {
         let bytes = unsafe { Mmap::map(file) }?;
         let [count, text_len] = words(&bytes).unwrap_or_default().map(|it| it as usize);
         let text_start = HEADER_LEN + count * WORDS * 4;
-        match count > 0 && bytes.len() == text_start + text_len {
-            true => Ok(Index { bytes, text_start }),
-            false => Err(io::Error::other("the index has the wrong size")),
+        if count > 0 && bytes.len() == text_start + text_len {
+            Ok(Index { bytes, text_start })
+        } else {
+            Err(io::Error::other("the index has the wrong size"))
         }
     }
 

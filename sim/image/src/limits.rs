@@ -28,12 +28,13 @@ pub(crate) const TEXT: Limit = limit(512 << 20, "more than 512 MiB of paths");
 
 impl Limit {
     pub(crate) fn check(&self, amount: u64) -> io::Result<()> {
-        match amount <= self.max {
-            true => Ok(()),
-            false => Err(io::Error::other(format!(
+        if amount <= self.max {
+            Ok(())
+        } else {
+            Err(io::Error::other(format!(
                 "Squall does not accept {}",
                 self.excess
-            ))),
+            )))
         }
     }
 

@@ -31,9 +31,10 @@ fn normalize(path: &[u8]) -> io::Result<String> {
 
 /// Opens a file, unless it is one such as a pipe, which could block.
 fn open_regular(path: &Path) -> io::Result<File> {
-    match path.metadata()?.is_file() {
-        true => File::open(path),
-        false => Err(io::Error::other("it is not a regular file")),
+    if path.metadata()?.is_file() {
+        File::open(path)
+    } else {
+        Err(io::Error::other("it is not a regular file"))
     }
 }
 

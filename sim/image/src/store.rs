@@ -124,9 +124,10 @@ impl Store {
 
     /// Returns the directory of the unpacked image. Paths and `images/` are relative to `dir`.
     pub fn fetch(&self, reference: &str, dir: &Path) -> Result<PathBuf, String> {
-        let found = match is_path(reference) {
-            true => self.select(reference, dir).map(Some),
-            false => self.search(reference, dir),
+        let found = if is_path(reference) {
+            self.select(reference, dir).map(Some)
+        } else {
+            self.search(reference, dir)
         };
         let result = found.and_then(|found| match found {
             Some(Collection {
@@ -153,9 +154,10 @@ impl Store {
 
     /// Returns the archive or the layout that has the image, if it is named by its path or is in `images/`.
     pub fn file_of(&self, reference: &str, dir: &Path) -> Option<PathBuf> {
-        match is_path(reference) {
-            true => Some(reference::split_path(reference, dir).0),
-            false => Some(self.search_in(reference, &dir.join(BESIDE)).ok()??.path),
+        if is_path(reference) {
+            Some(reference::split_path(reference, dir).0)
+        } else {
+            Some(self.search_in(reference, &dir.join(BESIDE)).ok()??.path)
         }
     }
 

@@ -184,14 +184,15 @@ impl Site {
 fn assert_plain(path: &Path) {
     use std::os::unix::fs::MetadataExt;
     let found = path.symlink_metadata().unwrap();
-    match found.is_dir() {
-        true => fs::read_dir(path)
+    if found.is_dir() {
+        fs::read_dir(path)
             .unwrap()
-            .for_each(|it| assert_plain(&it.unwrap().path())),
-        false => assert!(
+            .for_each(|it| assert_plain(&it.unwrap().path()))
+    } else {
+        assert!(
             found.is_file() && found.nlink() == 1 && found.mode() & 0o7000 == 0,
             "{path:?}"
-        ),
+        )
     }
 }
 

@@ -11,10 +11,13 @@ mod project_file;
 mod source;
 mod template;
 
-pub use binary::compose::{ComposeDraft, ComposeSystem, path_from};
-pub use binary::{Service, create_for_binary};
 pub use binary::{
-    backing::Backing, create_with_backing, database::Database, own_server::OwnServer,
+    Service,
+    backing::Backing,
+    compose::{ComposeDraft, ComposeSystem, path_from},
+    create_for_binary, create_with_backing,
+    database::Database,
+    own_server::OwnServer,
 };
 pub use error::Error;
 pub use project_file::{PROJECT_FILE, ProjectFile, ProjectFileError};
@@ -124,9 +127,10 @@ fn layout_of(dir: &Path) -> Result<Layout, Error> {
     match fs::read_dir(dir) {
         // A fresh `git init` counts as empty.
         Ok(mut entries) => {
-            match entries.all(|entry| entry.is_ok_and(|entry| entry.file_name() == ".git")) {
-                true => Ok(Layout::NewProject),
-                false => Err(Error::NotEmpty(dir.to_path_buf())),
+            if entries.all(|entry| entry.is_ok_and(|entry| entry.file_name() == ".git")) {
+                Ok(Layout::NewProject)
+            } else {
+                Err(Error::NotEmpty(dir.to_path_buf()))
             }
         }
         Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(Layout::NewProject),

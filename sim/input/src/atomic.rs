@@ -92,9 +92,12 @@ pub fn append(path: &Path, contents: impl AsRef<[u8]>) -> io::Result<()> {
     _ = file.lock();
     let len = file.metadata()?.len();
     let result = file.write_all(contents.as_ref()).and_then(|()| sync(&file));
-    result.inspect_err(|_| match is_new && len == 0 {
-        true => _ = fs::remove_file(path),
-        false => _ = file.set_len(len),
+    result.inspect_err(|_| {
+        if is_new && len == 0 {
+            _ = fs::remove_file(path)
+        } else {
+            _ = file.set_len(len)
+        }
     })
 }
 

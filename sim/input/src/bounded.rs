@@ -8,9 +8,10 @@ use std::{
 
 /// Opens a file, a pipe or, for `-`, standard input.
 pub fn open(path: &Path) -> io::Result<Box<dyn Read>> {
-    Ok(match crate::source::is_stdin(path) {
-        true => Box::new(io::stdin()),
-        false => Box::new(File::open(path)?),
+    Ok(if crate::source::is_stdin(path) {
+        Box::new(io::stdin())
+    } else {
+        Box::new(File::open(path)?)
     })
 }
 

@@ -14,12 +14,11 @@ pub(crate) fn no_leader_hint(view: &View<'_>) -> &'static str {
             }
         })
     };
-    match roles().next().is_some() && roles().all(|role| role != Role::Leader) {
-        true => {
-            ": the cluster never elected a leader. Check that the election timeout is much longer \
+    if roles().next().is_some() && roles().all(|role| role != Role::Leader) {
+        ": the cluster never elected a leader. Check that the election timeout is much longer \
              than a network round trip plus a disk sync, and much shorter than `liveness.within`"
-        }
-        false => "",
+    } else {
+        ""
     }
 }
 

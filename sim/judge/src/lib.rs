@@ -74,19 +74,16 @@ mod unwritable;
 mod verdict;
 
 pub use anomaly_names::common_name;
-pub use early_faults::{EARLY_FAULTS_ALLOWED, check_fault_times};
-pub use early_faults::{EarlyFaults, find_early_faults};
+pub use early_faults::{EARLY_FAULTS_ALLOWED, EarlyFaults, check_fault_times, find_early_faults};
 pub use empty_run::{CONVERGENCE, EARLY_FAULTS, EMPTY_RUN, FAULTS_UNNOTICED, check_empty_run};
 pub use failing_writes::{failing_writes, frequent_errors};
 pub use finding::Finding;
 pub use hosts::named_hosts;
-pub use leadership::LEADERSHIP_UNDECIDED;
-pub use leadership::{Elections, LEADERSHIP_DUE};
+pub use leadership::{Elections, LEADERSHIP_DUE, LEADERSHIP_UNDECIDED};
 pub use livelock::BUSY_WITHOUT_PROGRESS;
-pub use liveness::FINAL_STATE_MISSING;
 pub use liveness::{
-    DELIVERED_LATE, FINAL_READ_FAILED, OVERLOADED, RECOVERED_LATE, is_rejection,
-    unreadable::FAULT_FREE,
+    DELIVERED_LATE, FINAL_READ_FAILED, FINAL_STATE_MISSING, OVERLOADED, RECOVERED_LATE,
+    is_rejection, unreadable::FAULT_FREE,
 };
 pub use log_index_map::LogIndexMap;
 pub use model::{check_linearizable, check_linearizable_with, without_minimization};

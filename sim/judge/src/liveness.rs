@@ -242,11 +242,12 @@ fn check_replicas(
             EntryKind::Event { event, .. } => *event == FINAL_STATE_MISSING,
             _ => false,
         });
-        return match expects_final_state {
-            true => Verdict::Unknown(
+        return if expects_final_state {
+            Verdict::Unknown(
                 "the replicas could not be compared: no node reported its final state".to_string(),
-            ),
-            false => Verdict::Valid,
+            )
+        } else {
+            Verdict::Valid
         };
     }
     // A node that was removed from the cluster need not catch up.
@@ -380,13 +381,14 @@ fn check_writes(view: &View<'_>, healed: SimTime, last: SimTime, within: Duratio
         );
         return Verdict::invalid("no-writes", deadline, text);
     }
-    match succeeded_since(healed) {
-        true => Verdict::Valid,
-        false => Verdict::Unknown(format!(
+    if succeeded_since(healed) {
+        Verdict::Valid
+    } else {
+        Verdict::Unknown(format!(
             "cannot tell whether the service accepts writes again: the last write ({}, at {}) did \
              not succeed, and no later write was attempted",
             latest.id, latest.invoked
-        )),
+        ))
     }
 }
 

@@ -250,13 +250,14 @@ fn check(view: &View<'_>) -> Verdict {
             return violation;
         }
     }
-    match targets.is_empty() {
-        true => Verdict::Unknown(
+    if targets.is_empty() {
+        Verdict::Unknown(
             "writes to the quorum could not be checked: the clients do not report which node they \
              send requests to"
                 .to_string(),
-        ),
-        false => Verdict::Valid,
+        )
+    } else {
+        Verdict::Valid
     }
 }
 
@@ -310,16 +311,17 @@ mod tests {
         history.push((60, event(QUORUM_DUE, None)));
         history.extend(entries);
         for (op, &(at, node, succeeds)) in (1..).map(OpId).zip(writes) {
-            let end = match succeeds {
-                true => EntryKind::Ok {
+            let end = if succeeds {
+                EntryKind::Ok {
                     op,
                     output: Untyped("done".into()).into(),
                     position: None,
-                },
-                false => EntryKind::Info {
+                }
+            } else {
+                EntryKind::Info {
                     op,
                     why: String::new(),
-                },
+                }
             };
             history.push((
                 at,

@@ -68,15 +68,16 @@ fn check_group(view: &View<'_>, group: u64) -> Verdict {
             Observation::Final { applied, hash } => {
                 let (first, by) = *finals.entry(*applied).or_insert((*hash, node));
                 (first != *hash).then(|| {
-                    let text = match by == node {
-                        true => format!(
+                    let text = if by == node {
+                        format!(
                             "{node} reported two different final states at applied index \
                                  {applied}"
-                        ),
-                        false => format!(
+                        )
+                    } else {
+                        format!(
                             "the final states of {by} and {node} differ, although both are at \
                                  applied index {applied}"
-                        ),
+                        )
                     };
                     Verdict::invalid("divergence-at-the-end", at, text)
                 })

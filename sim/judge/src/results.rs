@@ -62,19 +62,18 @@ pub fn check_history(history: &[Entry], only: &[String], own: &'static [Checker]
             .any(|(checked, verdict)| checked == name && matches!(verdict, Verdict::Invalid(_)))
     });
     // The precondition verifies nothing about the service.
-    match verdicts
+    if verdicts
         .iter()
         .all(|(name, _)| *name == PRECONDITION || not_applicable.contains(name))
     {
-        true => {
-            for (name, verdict) in &mut verdicts {
-                if *verdict == Verdict::Valid && not_applicable.contains(name) {
-                    *verdict = Verdict::Unknown("none of its operations succeeded".to_string());
-                }
+        for (name, verdict) in &mut verdicts {
+            if *verdict == Verdict::Valid && not_applicable.contains(name) {
+                *verdict = Verdict::Unknown("none of its operations succeeded".to_string());
             }
-            not_applicable.retain(|name| verdicts.iter().all(|(checked, _)| checked != name));
         }
-        false => verdicts.retain(|(name, _)| !not_applicable.contains(name)),
+        not_applicable.retain(|name| verdicts.iter().all(|(checked, _)| checked != name));
+    } else {
+        verdicts.retain(|(name, _)| !not_applicable.contains(name))
     }
     verdicts.extend(check_empty_run(history, &verdicts));
     verdicts.extend(check_abort(history));

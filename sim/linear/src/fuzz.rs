@@ -287,9 +287,10 @@ fn compare_erased(model: &Erased<'_>, calls: &[OpaqueCall]) -> Result<Round, Str
         compare_searches(model, calls, legal)?;
         compare_shortcuts(model, calls, legal)?;
         compare_incremental(model, calls, legal)?;
-        match legal {
-            true => check_reductions(model, calls).map(|()| 0),
-            false => check_counterexample(model, calls),
+        if legal {
+            check_reductions(model, calls).map(|()| 0)
+        } else {
+            check_counterexample(model, calls)
         }
     };
     let minimal = compare_all().map_err(|what| {
@@ -457,9 +458,10 @@ fn compare_incremental(
     events.dyn_sort_by_key(|(at, ..)| *at);
     let mut stuck = false;
     for (_, returns, call) in events {
-        match returns {
-            false => stream.invoke(call.id, call.input.clone()),
-            true => stuck |= stream.returned(call.id, call.output.clone()).is_err(),
+        if returns {
+            stuck |= stream.returned(call.id, call.output.clone()).is_err()
+        } else {
+            stream.invoke(call.id, call.input.clone())
         }
     }
     stuck |= stream.finish().is_err();

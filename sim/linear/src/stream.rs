@@ -134,9 +134,10 @@ impl<M: Model> IncrementalChecker<M> {
             }
             self.events.pop_front();
             let mut watchdog: fn(Progress) -> bool = unlimited;
-            let step = match returns {
-                false => self.engine.invoke(context, call, &mut watchdog),
-                true => self.engine.process_return(context, call, &mut watchdog),
+            let step = if returns {
+                self.engine.process_return(context, call, &mut watchdog)
+            } else {
+                self.engine.invoke(context, call, &mut watchdog)
             };
             match step {
                 Ok(()) => {}

@@ -152,9 +152,10 @@ impl ContactLog {
     pub(crate) fn note_close(&self, from: IpAddr, is_peer_alive: bool) {
         self.update(from, |log, from| {
             let is_awaited = log.responses.get(&from).is_some_and(|it| it.is_awaited);
-            match !is_awaited && is_peer_alive {
-                true => log.response(from).closes += 1,
-                false => log.response(from).breaks += 1,
+            if !is_awaited && is_peer_alive {
+                log.response(from).closes += 1
+            } else {
+                log.response(from).breaks += 1
             }
         });
     }

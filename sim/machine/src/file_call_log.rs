@@ -52,18 +52,15 @@ impl FileCallLog {
     /// that names its frames.
     pub fn offer(&self, call: FileCallRecord, capture: impl FnOnce() -> Resolve) {
         let mut all = self.lock();
-        let is_wanted = match call.has_failed() {
-            true => {
-                let kind = |it: &FileCallRecord| {
-                    (it.node, it.call, it.error.clone(), site_pattern(&it.path))
-                };
-                let (own, failed) = (kind(&call), all.iter().filter(|it| it.0.has_failed()));
-                all.len() < CALLS_MAX && failed.filter(|it| kind(&it.0) == own).count() < ALIKE_MAX
-            }
-            false => self
-                .watched
+        let is_wanted = if call.has_failed() {
+            let kind =
+                |it: &FileCallRecord| (it.node, it.call, it.error.clone(), site_pattern(&it.path));
+            let (own, failed) = (kind(&call), all.iter().filter(|it| it.0.has_failed()));
+            all.len() < CALLS_MAX && failed.filter(|it| kind(&it.0) == own).count() < ALIKE_MAX
+        } else {
+            self.watched
                 .iter()
-                .any(|lost| lost.is_made_by(&call) && !all.iter().any(|it| lost.is_made_by(&it.0))),
+                .any(|lost| lost.is_made_by(&call) && !all.iter().any(|it| lost.is_made_by(&it.0)))
         };
         if is_wanted {
             all.push((call, LazyLock::new(capture())));

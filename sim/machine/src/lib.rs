@@ -109,12 +109,9 @@ pub use call_state::CallObserver;
 pub use clock::{SimSleep, WALL_START};
 pub use contacts::{Contact, Declined, Responses};
 pub use disk::{
-    Adoption, AnyOrigin, FIRST_ADOPTED_ID, LayerLookup, ROOT_LAYER, Store, VOLUMES_DIR, adopted_id,
-    is_in_root_layer,
-};
-pub use disk::{
-    BlockingSync, DiskGuarantees, DiskProfile, FileAttributes, FileContents, FileImage, FileStatus,
-    FileView, SECTOR, SimDir, SimDisk, SimFile, Volume,
+    Adoption, AnyOrigin, BlockingSync, DiskGuarantees, DiskProfile, FIRST_ADOPTED_ID,
+    FileAttributes, FileContents, FileImage, FileStatus, FileView, LayerLookup, ROOT_LAYER, SECTOR,
+    SimDir, SimDisk, SimFile, Store, VOLUMES_DIR, Volume, adopted_id, is_in_root_layer,
 };
 pub use env::SimEnv;
 pub use failpoint_state::FailpointHit;
@@ -124,12 +121,11 @@ pub use hosting::{ThreadWrapper, set_thread_wrapper};
 pub use ids::HostId;
 pub use machine::{Machine, MachineConfig};
 pub use net::{
-    BACKLOG, BROADCAST, Binding, CONNECT_TIMEOUT, Datagram, Keepalive, Lingering, LinkProfile,
-    RETRANSMIT_TIMEOUT, RTO_MAX, RTO_MIN, SimListener, SimNet, SimStream, SimUdpSocket,
-    StreamStatus, TcpInfo, TcpOptions, TcpState, USER_TIMEOUT, UdpOptions, WINDOW, host_ipv6,
-    is_broadcast,
+    BACKLOG, BROADCAST, Binding, CONNECT_TIMEOUT, CutOff, CutOffKind, Datagram, Interceptor,
+    Keepalive, Lingering, LinkProfile, MessageSelector, RETRANSMIT_TIMEOUT, RTO_MAX, RTO_MIN,
+    RelayedWrite, SentMessage, SimListener, SimNet, SimStream, SimUdpSocket, StreamStatus, TcpInfo,
+    TcpOptions, TcpState, USER_TIMEOUT, UdpOptions, WINDOW, host_ipv6, is_broadcast,
 };
-pub use net::{CutOff, CutOffKind, Interceptor, MessageSelector, RelayedWrite, SentMessage};
 pub use pause::Pauses;
 pub use preemption::ActivePreemption;
 pub use process::{Process, SimJoin, take_panic};

@@ -222,9 +222,10 @@ fn with_original_wording(words: String) -> String {
     phrases.fold(words, |words, (current, original)| {
         let [current, original] = [current, original].map(constant_words);
         // A stored history has the original, which may contain the current phrase.
-        match words.contains(&original) && original.contains(&current) {
-            true => words,
-            false => words.replace(&current, &original),
+        if words.contains(&original) && original.contains(&current) {
+            words
+        } else {
+            words.replace(&current, &original)
         }
     })
 }

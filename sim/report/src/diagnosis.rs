@@ -66,15 +66,18 @@ fn where_lines(bug: &Bug<'_>, stacks: &[StackDump], hints: &Hints) -> Vec<CauseL
         None => seen.iter().map(CodePlace::line).collect(),
     };
     lines.extend(hints.printed.iter().map(CodePlace::line));
-    lines.extend(bug.may_mix().then(|| match lines.is_empty() {
-        true => CauseLine::new(
-            "where",
-            "no place in the program is known, so this group may mix bugs",
-        ),
-        false => CauseLine::new(
-            "note",
-            "the runs may differ in the code that failed, so this group may mix bugs",
-        ),
+    lines.extend(bug.may_mix().then(|| {
+        if lines.is_empty() {
+            CauseLine::new(
+                "where",
+                "no place in the program is known, so this group may mix bugs",
+            )
+        } else {
+            CauseLine::new(
+                "note",
+                "the runs may differ in the code that failed, so this group may mix bugs",
+            )
+        }
     }));
     lines
 }
@@ -149,12 +152,13 @@ fn is_unfinished(bug: &Bug<'_>) -> bool {
 
 /// Returns the line that takes the place of the cause of `bug`.
 fn not_tested(bug: &Bug<'_>) -> CauseLine {
-    match bug.is_secondary {
-        true => CauseLine::new(
+    if bug.is_secondary {
+        CauseLine::new(
             "cause",
             "not tested; run `squall sweep --resume` to find it",
-        ),
-        false => CauseLine::not_tested(),
+        )
+    } else {
+        CauseLine::not_tested()
     }
 }
 
@@ -256,9 +260,10 @@ impl Sweep {
         let other_plan = plan_path.filter(|_| origin != Origin::Shrunk);
         brief.extend(other_plan.map(|it| CauseLine::new("shrunk", it)));
         brief.extend(vague_id_line(bug));
-        let own_run = match bug.is_secondary {
-            true => bug.cause_dir(),
-            false => record.kept.clone(),
+        let own_run = if bug.is_secondary {
+            bug.cause_dir()
+        } else {
+            record.kept.clone()
         };
         let explain = own_run.filter(|_| is_unfinished(bug) && plan.is_none());
         let explain = explain.map(|dir| self.with_system(CommandLine::new("explain").path(dir)));

@@ -174,9 +174,10 @@ fn earliest(sides: &[Side<'_>; 2], found: Difference) -> (SimTime, usize, usize)
 /// is none. If `ignores_times` is true, only what each node, client and fault does is compared.
 pub fn history_difference(histories: [(&str, &[Entry]); 2], ignores_times: bool) -> Option<String> {
     let sides = histories.map(Side::new);
-    let found = match ignores_times {
-        true => first_unequal_of_an_actor(&sides)?,
-        false => first_unequal(&sides)?,
+    let found = if ignores_times {
+        first_unequal_of_an_actor(&sides)?
+    } else {
+        first_unequal(&sides)?
     };
     let (_, index, first) = earliest(&sides, found);
     let (leading, signs) = (&sides[first], ['-', '+']);
@@ -208,13 +209,14 @@ pub fn history_difference(histories: [(&str, &[Entry]); 2], ignores_times: bool)
     }
 
     let mut out = format!("- {}\n+ {}\n", flat(sides[0].name), flat(sides[1].name));
-    out += &match ignores_times {
-        true => format!(
+    out += &if ignores_times {
+        format!(
             "apart from times, they first differ at entry {} of `{}`:",
             index + 1,
             signs[first]
-        ),
-        false => format!("they first differ at entry {}:", index + 1),
+        )
+    } else {
+        format!("they first differ at entry {}:", index + 1)
     };
     rows.iter_mut().for_each(|row| row.2 = one_line(&row.2, 40));
     let width = rows

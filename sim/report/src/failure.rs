@@ -379,13 +379,14 @@ impl FailureSummary {
     /// Returns the additions to the story of `violation`. Only the main one has more than names and parameters.
     pub(crate) fn hints_on(&self, violation: &Violation) -> Hints {
         let hints = self.hints.clone().unwrap_or_default();
-        match self.violations.first() == Some(violation) {
-            true => hints,
-            false => Hints {
+        if self.violations.first() == Some(violation) {
+            hints
+        } else {
+            Hints {
                 names: hints.names,
                 varied: hints.varied,
                 ..Hints::default()
-            },
+            }
         }
     }
 

@@ -49,9 +49,10 @@ impl Sweep {
         let causes_s = causes.map(|it| (it.cpu_s * 1e3) as u64).sum::<u64>() as f64 / 1e3;
         let cpu =
             self.tallies().map(ScenarioTally::cpu_s).sum::<f64>() + self.other_cpu_s + causes_s;
-        let share = match causes_s > 0.0 {
-            true => format!(", {causes_s:.1} of them to find causes"),
-            false => String::new(),
+        let share = if causes_s > 0.0 {
+            format!(", {causes_s:.1} of them to find causes")
+        } else {
+            String::new()
         };
         let reruns = if self.rechecked > 0 {
             format!("; {} rerun to check determinism", self.rechecked)

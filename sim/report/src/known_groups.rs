@@ -91,9 +91,10 @@ impl Sweep {
                     runs: tally.seeds() as u64,
                 };
                 // The usual rate may come from sweeps that steered away from the failure.
-                let failed = match self.context.without_feedback.contains(&example.scenario) {
-                    true => seen.failed / UNGUIDED_EVERY,
-                    false => seen.failed,
+                let failed = if self.context.without_feedback.contains(&example.scenario) {
+                    seen.failed / UNGUIDED_EVERY
+                } else {
+                    seen.failed
                 };
                 let compared = FailureRate { failed, ..seen };
                 let usual = self

@@ -113,9 +113,10 @@ impl Leads {
             );
             one_line(&text, LINE_MAX)
         };
-        let more = match listed.len() < all.len() {
-            true => format!(", of which {} shown", listed.len()),
-            false => String::new(),
+        let more = if listed.len() < all.len() {
+            format!(", of which {} shown", listed.len())
+        } else {
+            String::new()
         };
         (!all.is_empty()).then(|| Remark {
             label: LEADS,

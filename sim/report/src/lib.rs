@@ -91,14 +91,11 @@ mod triggering_calls;
 mod values;
 mod writers;
 
-pub use binaries::BinaryDetails;
-pub use binaries::{declare_own_system, system_label};
-pub use bugs::family_of;
+pub use binaries::{BinaryDetails, declare_own_system, system_label};
 pub use bugs::{
-    Bug, BugKey, Cause, CauseLine, CodePlace, Ext4Test, Extent, FileSite, NeededFault, Place,
-    Signature, Trials,
+    Bug, BugKey, Cause, CauseLine, CodePlace, Ext4Test, Extent, FileSite, FiredFault, NeededFault,
+    Place, Signature, Trials, family_of, fired_faults, stalled_functions,
 };
-pub use bugs::{FiredFault, fired_faults, stalled_functions};
 pub use cause::{cause_of, fingerprint_of, stable_cause_of, without_line};
 pub use check::{CheckReport, CheckedBy, ModelCheck};
 pub use context::SweepContext;
@@ -107,36 +104,35 @@ pub use difference::history_difference;
 pub use evidence::{FailingOperations, add_new_lines, story_text};
 pub use failure::FailureSummary;
 pub use focus::Focus;
-pub use known::FailureRate;
-pub use known::{KnownFailure, KnownFailures, crash_cause};
+pub use known::{FailureRate, KnownFailure, KnownFailures, crash_cause};
 pub use lines::{Lines, SourceFile};
 pub use masked::masked_seed;
 pub use model::{PlanInfo, RunReport};
 pub use moment::Moment;
 pub use new_lines::LogTemplates;
+pub use nightly::{
+    BugRow, Finding, FindingStatus, KnownIssue, Marking, NightlyEntry, NightlyFailure,
+    NightlyHistory, NightlyRun, ScenarioTotals, bug_rows, mark_line, system_of,
+};
 pub use parse_error::ParseError;
-pub use plain::escape_for_log;
-pub use plain::{escape_line, escape_markdown, wrap_text};
+pub use plain::{escape_for_log, escape_line, escape_markdown, wrap_text};
 pub use problems::Problem;
 pub use program::{
-    CommandLine, RUN_PROGRAMS, clear_system_options, command, program, set_program_path,
-    set_system_options, system_options,
+    CommandLine, RUN_PROGRAMS, UNPACKED_PROGRAMS, clear_system_options, command, program,
+    set_printed_program, set_program_path, set_project_system, set_system_options, system_options,
 };
-pub use program::{UNPACKED_PROGRAMS, set_printed_program, set_project_system};
 pub use record::{
     CanaryResult, FORMAT as RECORD_FORMAT, Provenance, RunStatus, TestResult, fingerprint,
 };
 pub use result::{FindingClass, RunFinding, RunResult, WORK_PER_SECOND, claims::LATENESS};
 pub use stacks::{StackLimits, format_stacks};
+pub use sweep::{FailureGroup, SelectedScenario, ShrunkRun, Sweep, ViolationCount};
 pub use symptoms::{Symptoms, symptoms_of};
 pub use tally::{AddResult, VerdictCounts};
 pub use test_rows::{TestRow, TestVerdict};
 pub use thresholds::UNGUIDED_EVERY;
 pub use trace::format_trace;
-pub use writers::tests_junit;
 pub use writers::{
     Format, REGISTRY, ReportKind, RunsWriter, UnsupportedReport, combined_junit, node_log_files,
-    run_page, saved_run_files_detailed, with_replay_command,
+    run_page, saved_run_files_detailed, tests_junit, with_replay_command,
 };
-pub use nightly::{BugRow, Marking, bug_rows, mark_line, system_of, Finding, FindingStatus, KnownIssue, NightlyEntry, NightlyFailure, NightlyHistory, NightlyRun, ScenarioTotals};
-pub use sweep::{FailureGroup, SelectedScenario, ShrunkRun, Sweep, ViolationCount};

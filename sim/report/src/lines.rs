@@ -129,9 +129,10 @@ impl Lines {
     pub fn warnings(&self) -> Vec<String> {
         let mut warnings = Vec::new();
         if self.files.is_empty() || !self.unmeasured.is_empty() {
-            let programs = match self.unmeasured.is_empty() {
-                true => "any program that ran".to_string(),
-                false => Vec::from_iter(self.unmeasured.iter().cloned()).join(", "),
+            let programs = if self.unmeasured.is_empty() {
+                "any program that ran".to_string()
+            } else {
+                Vec::from_iter(self.unmeasured.iter().cloned()).join(", ")
             };
             warnings.push(format!(
                 "--lines found no lines to measure in {programs}. Build with line tables (`-g` for C \

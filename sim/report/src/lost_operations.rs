@@ -81,17 +81,19 @@ impl LostOperations {
 
     /// Returns the words that follow "undone by".
     pub(crate) fn origin(&self) -> &'static str {
-        match self.after_abort {
-            true => "the aborted journal or a power loss",
-            false => "a power loss",
+        if self.after_abort {
+            "the aborted journal or a power loss"
+        } else {
+            "a power loss"
         }
     }
 
     /// Returns the words that follow the heading, which say whether the operations matter.
     pub(crate) fn standing(&self) -> &'static str {
-        match self.tested {
-            true => "the failure does not occur if they survive",
-            false => NOT_TESTED,
+        if self.tested {
+            "the failure does not occur if they survive"
+        } else {
+            NOT_TESTED
         }
     }
 

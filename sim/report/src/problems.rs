@@ -147,14 +147,13 @@ impl Sweep {
         for group in grouped.chunk_by(|a, b| (a.scenario, a.standing) == (b.scenario, b.standing)) {
             let names = Vec::from_iter(group.iter().map(|it| it.name)).join("`, `");
             let runs = count(self.runs_of(group[0].scenario) as u64, "run");
-            let message = match group[0].standing == Standing::ByChance {
-                true => {
-                    format!("`{names}` did not occur in {runs} of the swarm, possibly by chance")
-                }
-                false => format!(
+            let message = if group[0].standing == Standing::ByChance {
+                format!("`{names}` did not occur in {runs} of the swarm, possibly by chance")
+            } else {
+                format!(
                     "`{names}` did not happen in {runs} (`sometimes` is enforced only with at \
                      least {SEEDS_FOR_SOMETIMES} runs)"
-                ),
+                )
             };
             gaps.push((group[0].scenario, message));
         }

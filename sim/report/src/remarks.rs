@@ -183,9 +183,10 @@ impl Basis {
     fn skip_remark(&self, is_single_run: bool) -> Option<Remark> {
         let describe = |skip: &crate::result::claims::Skip| {
             let runs = count(self.account.claims.get(skip.event)?.untested, "valid run");
-            Some(match is_single_run {
-                true => format!("{} ({})", skip.check, skip.reason),
-                false => format!("{} in {runs} ({})", skip.check, skip.reason),
+            Some(if is_single_run {
+                format!("{} ({})", skip.check, skip.reason)
+            } else {
+                format!("{} in {runs} ({})", skip.check, skip.reason)
             })
         };
         let parts = Vec::from_iter(SKIPS.iter().filter_map(describe));
@@ -211,9 +212,10 @@ impl Basis {
         let late = self.late.iter().map(|(late, all)| {
             let slowest = late.describe(all.longest_s);
             let (runs, seed) = (count(all.runs, "valid run"), &all.seed);
-            let text = match is_single_run {
-                true => slowest,
-                false => format!("{runs}; at worst, in seed {seed}, {slowest}"),
+            let text = if is_single_run {
+                slowest
+            } else {
+                format!("{runs}; at worst, in seed {seed}, {slowest}")
             };
             Remark {
                 label: if is_single_run { "late" } else { late.label() },

@@ -192,9 +192,10 @@ impl RunFinding {
 
     /// Returns the name that reports show in place of the checker's, such as `tests`.
     pub fn row(&self) -> &str {
-        match self.class == FindingClass::Violation {
-            true => row_of(&self.checker, &self.kind),
-            false => &self.checker,
+        if self.class == FindingClass::Violation {
+            row_of(&self.checker, &self.kind)
+        } else {
+            &self.checker
         }
     }
 
@@ -631,9 +632,10 @@ impl RunResult {
 
     /// Returns whether the run passed, failed or found a canary's planted bug.
     pub fn test_result(&self) -> TestResult {
-        match self.is_empty_run() {
-            true => TestResult::Met,
-            false => TestResult::of(self.verdict, self.canary.as_ref().map(|it| it.caught)),
+        if self.is_empty_run() {
+            TestResult::Met
+        } else {
+            TestResult::of(self.verdict, self.canary.as_ref().map(|it| it.caught))
         }
     }
 

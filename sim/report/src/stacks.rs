@@ -199,12 +199,15 @@ pub(crate) fn title(dump: &StackDump, names: &NodeNames) -> String {
 }
 
 fn owners(stack: &Stack, limit: usize) -> Vec<String> {
-    let describe = |it: &ThreadState| match it.process == it.id {
-        true => format!("  thread {} ({}) {}", it.id, it.name, it.state),
-        false => format!(
-            "  thread {} ({}, process {}) {}",
-            it.id, it.name, it.process, it.state
-        ),
+    let describe = |it: &ThreadState| {
+        if it.process == it.id {
+            format!("  thread {} ({}) {}", it.id, it.name, it.state)
+        } else {
+            format!(
+                "  thread {} ({}, process {}) {}",
+                it.id, it.name, it.process, it.state
+            )
+        }
     };
     let mut lines = Vec::from_iter(stack.threads.iter().take(limit).map(describe));
     match stack.count.saturating_sub(lines.len()) as u64 {
@@ -224,12 +227,11 @@ fn frames(stack: &Stack, limits: StackLimits) -> Vec<String> {
         Vec::from_iter(stack.frames.iter().enumerate()),
         limits.frames,
     );
-    let first = match limits.lists_runtime {
-        true => (stack.focus.saturating_sub(limit / 2)).min(all.len().saturating_sub(limit)),
-        false => {
-            all.retain(|(index, it)| *index >= stack.focus && !is_runtime(it));
-            0
-        }
+    let first = if limits.lists_runtime {
+        (stack.focus.saturating_sub(limit / 2)).min(all.len().saturating_sub(limit))
+    } else {
+        all.retain(|(index, it)| *index >= stack.focus && !is_runtime(it));
+        0
     };
     let shown = all.iter().skip(first).take(limit);
     let mut lines =

@@ -240,9 +240,10 @@ pub(crate) fn list_systems<'t>(
 ) -> Option<String> {
     let mut labels = Vec::from_iter(systems.into_iter().map(|(_, label)| label.as_str()));
     let last = labels.pop()?;
-    Some(match labels.is_empty() {
-        true => last.to_string(),
-        false => format!("{} and {last}", labels.join(", ")),
+    Some(if labels.is_empty() {
+        last.to_string()
+    } else {
+        format!("{} and {last}", labels.join(", "))
     })
 }
 

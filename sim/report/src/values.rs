@@ -82,13 +82,14 @@ pub(crate) fn response(op: &CompletedOp, output: &Output, others: &[&CompletedOp
         Some(many) => format!("with {many} copies of {}", abbreviate(value)),
     };
     let notes = Vec::from_iter(notable.iter().take(ELEMENTS_MAX).map(describe));
-    match notes.is_empty() {
-        true => text,
-        false => format!(
+    if notes.is_empty() {
+        text
+    } else {
+        format!(
             "{}, {}",
             count(members.len() as u64, "value"),
             notes.join(", ")
-        ),
+        )
     }
 }
 

@@ -101,9 +101,10 @@ pub fn run_with_traffic(
 ) -> Result<(Run, Traffic), RunError> {
     let nodes = node_hosts(plan);
     let trace = options.trace.map(|(from, to)| {
-        let trace = match options.is_trace_limited {
-            true => Trace::new(from, to, nodes, pack.secrets()).limited(),
-            false => Trace::new(from, to, nodes, pack.secrets()),
+        let trace = if options.is_trace_limited {
+            Trace::new(from, to, nodes, pack.secrets()).limited()
+        } else {
+            Trace::new(from, to, nodes, pack.secrets())
         };
         (Arc::new(trace), pack.schema())
     });

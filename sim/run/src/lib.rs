@@ -111,14 +111,20 @@ mod system;
 mod thresholds;
 mod trial;
 
-pub use clients::command_failure::CommandFailure;
-pub use clients::command_host::{CommandHost, CommandHostContext, Execution};
-pub use clients::driver::Driver;
-pub use clients::target_tracker::TargetTracker;
-pub use clients::{retry, router};
+pub use clients::{
+    client_program::{ClientProgram, StartedProgram},
+    command_failure::CommandFailure,
+    command_host::{
+        CommandHost, CommandHostContext, Execution,
+        evidence::{ExecutionEvidence, Request, TestResult},
+    },
+    driver::Driver,
+    retry, router,
+    target_tracker::TargetTracker,
+};
 pub use entry_points::{
-    RunOptions, RunSnapshot, run, run_by_phases, run_captured, run_template, run_to,
-    run_to_with_stacks, run_with,
+    RunOptions, RunSnapshot, run, run_by_phases, run_captured, run_recorded_template, run_template,
+    run_to, run_to_with_stacks, run_with, run_with_pauses, run_with_traffic,
 };
 pub use faults::load_factor::LoadFactor;
 pub use finished::{BranchEnd, Run};
@@ -128,45 +134,41 @@ pub use pack::{
     BoxFuture, Client, ClientContext, CloneFn, Connect, NewClient, NodeContext, Pack, PackModel,
     RealContext, Reporter, StreamSink, StreamingCheck, service,
 };
-pub use phases::branch::Branch;
-pub use phases::setup::setup_key;
-pub use phases::simulation::{ForkFn, RunError};
-pub use record::binary_recorder::BinaryRecorder;
-pub use record::call_log::{CallDifference, CallLog};
-pub use record::call_survey::CallSurvey;
-pub use record::disk_survey::{DiskSurvey, NodeFiles};
-pub use record::history_sink::HistorySink;
-pub use record::io_tracker::{CLIENT_SIDE_ROUTING, NO_PEER_MESSAGES, RESTART_WITHOUT_DISK_READ};
-pub use record::recorder::{ContinueFn, HISTORY_MAX};
-pub use record::time_limits::record_time_limits;
-pub use service_events::Repetition;
-pub use service_events::{FinalReads, ServiceEvents, with_reported_events};
-pub use squall_judge::{TEST_EMPTY, TEST_PASSED};
+pub use phases::{
+    branch::Branch,
+    pauses::{PauseFn, Resumption},
+    setup::setup_key,
+    simulation::{Continuation, ForkFn, RunError, ServeFn},
+    work_limit::{
+        has_reached_work_limit, has_spent_livelock_share, livelock_share, set_livelock_share,
+        stop_runs_when,
+    },
+};
+pub use record::{
+    binary_recorder::BinaryRecorder,
+    call_log::{CallDifference, CallLog, redact_calls},
+    call_survey::{BUG_REACHED, BUG_TRIGGERED, CallSurvey},
+    disk_survey::{DiskSurvey, NodeFiles},
+    history_sink::HistorySink,
+    invariants::{CapturedGroup, CapturedValues, InvariantRule},
+    io_tracker::{CLIENT_SIDE_ROUTING, NO_PEER_MESSAGES, RESTART_WITHOUT_DISK_READ},
+    link_survey::Links,
+    recorder::{ContinueFn, HISTORY_MAX},
+    setup_recorder::{CloneRecording, SetupRecorder},
+    test_observations::{
+        PanicFate, missing_file, missing_files, thread_panic, thread_panics, trap, traps,
+        unavailable_call, unavailable_calls,
+    },
+    time_limits::record_time_limits,
+};
+pub use service_events::{FinalReads, Repetition, ServiceEvents, with_reported_events};
+pub use squall_judge::{Checker, TEST_EMPTY, TEST_PASSED};
 pub use system::{AsSystem, Nodes, Suite, System, Transport};
 
-pub use clients::client_program::{ClientProgram, StartedProgram};
-pub use clients::command_host::evidence::{ExecutionEvidence, Request, TestResult};
-pub use entry_points::{run_recorded_template, run_with_pauses, run_with_traffic};
 pub use host_inputs::{HostInputs, build::BuildInputs};
-pub use phases::pauses::{PauseFn, Resumption};
-pub use phases::simulation::{Continuation, ServeFn};
-pub use phases::work_limit::{
-    has_reached_work_limit, has_spent_livelock_share, livelock_share, set_livelock_share,
-    stop_runs_when,
-};
 pub use pins::{pinned, pins_for_worker};
-pub use record::call_log::redact_calls;
-pub use record::call_survey::{BUG_REACHED, BUG_TRIGGERED};
-pub use record::invariants::{CapturedGroup, CapturedValues, InvariantRule};
-pub use record::link_survey::Links;
-pub use record::setup_recorder::{CloneRecording, SetupRecorder};
-pub use record::test_observations::{
-    PanicFate, missing_file, missing_files, thread_panic, thread_panics, trap, traps,
-    unavailable_call, unavailable_calls,
-};
 pub use requests::{Control, Order};
 pub use squall_effect::Exemption;
-pub use squall_judge::Checker;
 pub use squall_linear::StreamingVerdict;
 pub use squall_machine::{SimDisk, SimEnv, SimNet, cpu_clock};
 pub use squall_scenario::{

@@ -182,9 +182,10 @@ impl FinalReadPlan {
             polls: final_reads.looks(),
             overtime: Duration::ZERO,
             unserved_failures_max: crate::thresholds::UNSERVED_FINAL_READS_MAX,
-            poll_timeout: match final_reads.polls_follow_reads() {
-                true => final_reads.lives(),
-                false => final_reads.lives() + slack,
+            poll_timeout: if final_reads.polls_follow_reads() {
+                final_reads.lives()
+            } else {
+                final_reads.lives() + slack
             },
         }
     }

@@ -38,41 +38,41 @@ pub use effect::{
     Admin, ArmedFailpoint, ClockChange, ClusterView, Damage, DiskAccess, DiskChange, Effect, Errno,
     FailpointAction, Link, LinkChange, Party, PowerLoss, RunSize,
 };
-pub use faults::FAULT_KINDS;
-pub use faults::fault::Sends;
-pub use faults::message::{on_messages, selects_messages};
-pub use faults::message_rule::{MessageAction, MessageRule};
 pub use faults::{
+    FAULT_KINDS,
     build::{instant_restart, with_total_loss},
-    fault::Unseen,
+    fault::{Sends, Unseen},
+    message::{on_messages, selects_messages},
+    message_rule::{MessageAction, MessageRule},
 };
-pub use model::claims::RequiredClaim;
-pub use model::states_argument::CrashStates;
 pub use model::{
-    ATTEMPTS_MAX, Available, ClientOptions, Cluster, Disk, Expect, Heal, KindCount, LatencyBound,
-    Liveness, Network, Never, Nodes, PlannedFault, PlannedStart, PlannedTrigger, QuorumWrites,
-    Regression, Scenario, ScheduledFault, Sensitivity, Sticky, Swarm, Trigger, Vary, When, Zones,
-    parse_with_profiles,
+    ATTEMPTS_MAX, Aim, Available, CANDIDATES_PER_RUN, Calibration, Capacity, ClientOptions,
+    Cluster, Disk, Expect, FAULTS_EXTENDED, Heal, KindCount, LIST_TESTS, LatencyBound, Liveness,
+    NODES_MAX, Network, Never, Nodes, Places, PlannedFault, PlannedStart, PlannedTrigger,
+    PlannedWarmUp, QuorumWrites, Regression, Scenario, ScheduledFault, Sensitivity, Site,
+    SiteCause, Step, Sticky, Swarm, Trigger, Vary, WAIT_KIND, WARM_UP_CLIENT, WARMED_UP, WhatIf,
+    When, Zones, after_warm_up, claims::RequiredClaim, held_places, parse_with_profiles,
+    states_argument::CrashStates,
 };
-pub use model::{Aim, CANDIDATES_PER_RUN, Capacity, FAULTS_EXTENDED, NODES_MAX, WhatIf};
-pub use model::{Calibration, Site, SiteCause};
-pub use model::{LIST_TESTS, PlannedWarmUp, WARM_UP_CLIENT, WARMED_UP, after_warm_up};
-pub use model::{Places, Step, WAIT_KIND, held_places};
-pub use plan::outline::{Outline, Outliner, has_feedback};
-pub use plan::{NotAPlan, Plan, plan};
+pub use plan::{
+    NotAPlan, Plan,
+    outline::{Outline, Outliner, has_feedback},
+    plan,
+};
 pub use probe::places::{profile_plan, set_places};
 pub use squall_effect::budget::Tolerance;
 pub use target::{PlannedTarget, ProcessScope, ProcessTarget, RoleTarget, TARGET_WORDS, Target};
 pub use topology::Topology;
 pub use values::{Number, Probability, SampledSpan, Span, format_duration, parse_duration};
-pub use vocabulary::profile::KnownMethods;
 pub use vocabulary::{
     AllowedParams, BinarySystem, Capabilities, CommandPhase, CommandSpec, Decoder, EventInfo,
     Failpoint, Framing, GracefulRestarts, Guarantees, HolderTarget, NamedItem, NodeRole, Params,
-    Placement, Precondition, Profile, Service, Vocabulary,
+    Placement, Precondition, Profile, Service, Vocabulary, profile::KnownMethods,
 };
-pub use yaml::tree::{Resolver, parse_documents, split_tag};
-pub use yaml::{Diagnostic, Diagnostics, as_written};
+pub use yaml::{
+    Diagnostic, Diagnostics, as_written,
+    tree::{Resolver, parse_documents, split_tag},
+};
 
 /// The version of the scenario and plan format that this build reads and writes.
 pub const FORMAT: u64 = 1;

@@ -386,12 +386,13 @@ fn enforce_damage_budget(plan: &mut Scenario, nodes: u32, faults: &mut Vec<Plann
                 with_these.insert(node.0.into());
                 may
             });
-        match is_within_budget {
-            true => damaged = with_these,
-            false => dropped.push(format!(
+        if is_within_budget {
+            damaged = with_these
+        } else {
+            dropped.push(format!(
                 "{}: it would damage the data of too many nodes",
                 fault.id
-            )),
+            ))
         }
         is_within_budget
     });

@@ -200,10 +200,11 @@ pub fn measure(scenario: &mut Scenario, run: &mut Runner<'_>) -> (Vec<String>, V
     }
     if scenario.crash_points.is_some() && scenario.crash_list.is_none() {
         let measure = |run: &mut Runner<'_>| crash_points::list(scenario, run);
-        let (measured, failed) = match scenario.runs_test() {
+        let (measured, failed) = if scenario.runs_test() {
             // The last crash point follows the exit, so its seeds repeat the whole probe.
-            true => (test_points::list(scenario, run), vec![]),
-            false => failures::collect(scenario, "crash-points", run, measure),
+            (test_points::list(scenario, run), vec![])
+        } else {
+            failures::collect(scenario, "crash-points", run, measure)
         };
         let mut list = measured.value;
         list.failed_probes = failed;

@@ -206,9 +206,10 @@ impl Layout {
 fn installed_path(executable: &Path) -> Option<PathBuf> {
     let absolute = host::absolute(executable).ok()?;
     let dir = host::canonicalize(absolute.parent()?).ok()?;
-    match host::exists(&dir.with_file_name("pyvenv.cfg")) {
-        true => Some(dir.join(absolute.file_name()?)),
-        false => host::canonicalize(&absolute).ok(),
+    if host::exists(&dir.with_file_name("pyvenv.cfg")) {
+        Some(dir.join(absolute.file_name()?))
+    } else {
+        host::canonicalize(&absolute).ok()
     }
 }
 

@@ -82,8 +82,10 @@ pub use blame::blame_sender;
 pub use command::CommandRunner;
 pub use container::{Container, HostedVolume, User, VolumeKind, VolumeMount};
 pub use fingerprint::{file_hashes, fingerprint};
-pub use host::containers::{describe_file, locate_image, open_image};
-pub use host::withheld::{withheld_files, withhold};
+pub use host::{
+    containers::{describe_file, locate_image, open_image},
+    withheld::{withheld_files, withhold},
+};
 pub use layout::disk_dir;
 #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
 pub use linux::debugger;
@@ -100,8 +102,7 @@ pub use program::{
     Program, Project, Requirement, RunOptions, SDK_MESSAGE_MAX, UnavailableCalls,
 };
 pub use secrets::{add_secret_texts, add_secret_variable, secrets_of};
-pub use traffic::{Exchange, Reply};
-pub use traffic::{Outage, Traffic};
+pub use traffic::{Exchange, Outage, Reply, Traffic};
 #[cfg(not(all(target_os = "linux", target_arch = "x86_64")))]
 pub use unavailable::prepare_stalls;
 #[cfg(not(all(target_os = "linux", target_arch = "x86_64")))]

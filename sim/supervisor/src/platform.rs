@@ -10,8 +10,9 @@ pub(crate) const PROBLEM: &str = "unmodified binaries run only on Linux on x86-6
 /// # Errors
 /// Names the platform that programs need.
 pub fn check_platform() -> Result<(), &'static str> {
-    match cfg!(all(target_os = "linux", target_arch = "x86_64")) {
-        true => Ok(()),
-        false => Err(PROBLEM),
+    if cfg!(all(target_os = "linux", target_arch = "x86_64")) {
+        Ok(())
+    } else {
+        Err(PROBLEM)
     }
 }

@@ -64,9 +64,10 @@ fn hide_in_strings(secrets: &Secrets, json: &str) -> String {
         let Some((string, after)) = after.split_once(is_end) else {
             break;
         };
-        hidden += &match after.trim_start().starts_with(':') {
-            true => format!("{syntax}\"{string}\""),
-            false => format!("{syntax}\"{}\"", secrets.hide(string)),
+        hidden += &if after.trim_start().starts_with(':') {
+            format!("{syntax}\"{string}\"")
+        } else {
+            format!("{syntax}\"{}\"", secrets.hide(string))
         };
         rest = after;
     }

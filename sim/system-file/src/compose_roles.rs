@@ -78,9 +78,10 @@ pub(super) fn expand(tree: &mut Node, dir: &Path) -> Result<Option<Project>, Vec
     let (place, nodes) = (key.place, tree.get("nodes").filter(|it| !it.is_null()));
     let own = entries(nodes);
     let has_services = own.iter().any(|it| it.1.get("service").is_some());
-    let (unused, reason) = match has_services {
-        true => (&SELECTING_KEYS[..], "if a role has a `service`"),
-        false => (&["checksum"][..], "unless a role has a `service`"),
+    let (unused, reason) = if has_services {
+        (&SELECTING_KEYS[..], "if a role has a `service`")
+    } else {
+        (&["checksum"][..], "unless a role has a `service`")
     };
     if let Some((key, _)) = entries(Some(section))
         .iter()

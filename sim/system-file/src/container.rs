@@ -131,13 +131,14 @@ impl Value for Volume {
         if let Kind::Map(_) = node.kind {
             return StoredVolume::read(decoder, node).map(Volume::Stored);
         }
-        match decoder.word(
+        if decoder.word(
             node,
             "a kind of volume",
             &[("disk", true), ("memory", false)],
         )? {
-            true => Some(Volume::Stored(default_arguments())),
-            false => Some(Volume::Memory),
+            Some(Volume::Stored(default_arguments()))
+        } else {
+            Some(Volume::Memory)
         }
     }
 

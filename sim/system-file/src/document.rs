@@ -499,9 +499,12 @@ impl Document {
         for (binary, upgrade, mounts, container) in roles.chain([top]) {
             let is_on_host = !has_common_image && container.image.is_none();
             let mounts = mounts.0.iter_mut().map(|(_, source)| source);
-            let upgrade = upgrade.iter_mut().flat_map(|upgrade| match is_on_host {
-                true => &mut upgrade.binary,
-                false => &mut upgrade.image,
+            let upgrade = upgrade.iter_mut().flat_map(|upgrade| {
+                if is_on_host {
+                    &mut upgrade.binary
+                } else {
+                    &mut upgrade.image
+                }
             });
             mounts
                 .chain(upgrade)

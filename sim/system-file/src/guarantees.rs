@@ -45,9 +45,10 @@ impl Value for Graceful {
             if let (None, Some(error)) = (is_guaranteed, decoder.mistakes.last_mut()) {
                 error.help = Some(format!("write {}", Self::form()));
             }
-            return Some(Graceful(match is_guaranteed? {
-                true => GracefulRestarts::All,
-                false => GracefulRestarts::None,
+            return Some(Graceful(if is_guaranteed? {
+                GracefulRestarts::All
+            } else {
+                GracefulRestarts::None
             }));
         };
         if items.is_empty() {

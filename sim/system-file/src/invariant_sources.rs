@@ -161,8 +161,9 @@ fn require<'k>(
         return Ok(());
     };
     let error = Diagnostic::new(*place, format!("{problem} `{}`", excerpt(word)));
-    Err(match distinct.is_empty() {
-        true => error.help(help),
-        false => error.help(suggest(word, &distinct)),
+    Err(if distinct.is_empty() {
+        error.help(help)
+    } else {
+        error.help(suggest(word, &distinct))
     })
 }

@@ -67,9 +67,10 @@ impl Value for Choices {
 
     fn write(&self) -> Yaml {
         let values = Yaml::from(self.values.clone());
-        match self.is_varied {
-            true => Yaml::Mapping([("vary".into(), values)].into_iter().collect()),
-            false => values,
+        if self.is_varied {
+            Yaml::Mapping([("vary".into(), values)].into_iter().collect())
+        } else {
+            values
         }
     }
 

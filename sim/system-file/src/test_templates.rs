@@ -73,9 +73,10 @@ impl Templates {
         let Templates(root, _, contents) = self;
         let convert = |(template, file, phase): &(String, String, Schedule)| {
             let name = format!("{template}/{file}");
-            let (mount_point, path) = match contents.is_single {
-                true => (format!("{MOUNT_POINT}/{template}"), file),
-                false => (MOUNT_POINT.to_string(), &name),
+            let (mount_point, path) = if contents.is_single {
+                (format!("{MOUNT_POINT}/{template}"), file)
+            } else {
+                (MOUNT_POINT.to_string(), &name)
             };
             let program = Template::parse_file(&format!("{}/{path}", root.0));
             let command = Command {
@@ -156,9 +157,10 @@ fn contents(root: &Path) -> Result<Contents, Problem> {
             return Err((message, "move the commands into a template".to_string()));
         }
     }
-    match contents.commands.is_empty() {
-        true => Err((format!("{root:?} has no test commands"), naming_help())),
-        false => Ok(contents),
+    if contents.commands.is_empty() {
+        Err((format!("{root:?} has no test commands"), naming_help()))
+    } else {
+        Ok(contents)
     }
 }
 

@@ -105,9 +105,10 @@ impl Scalar for Name {
     const FORM: &str = "a name of letters, digits and dashes";
 
     fn parse(text: &str) -> Result<Self, (String, String)> {
-        match is_name(text) {
-            true => Ok(Name(text.to_string())),
-            false => Err(("this is not a valid name".into(), NAME_HELP.into())),
+        if is_name(text) {
+            Ok(Name(text.to_string()))
+        } else {
+            Err(("this is not a valid name".into(), NAME_HELP.into()))
         }
     }
 
@@ -186,12 +187,13 @@ impl Scalar for NodePath {
     const FORM: &str = "an absolute path";
 
     fn parse(text: &str) -> Result<Self, (String, String)> {
-        match text.starts_with('/') {
-            true => Ok(NodePath(text.to_string())),
-            false => Err((
+        if text.starts_with('/') {
+            Ok(NodePath(text.to_string()))
+        } else {
+            Err((
                 "this path must be absolute".into(),
                 "start it with `/`".into(),
-            )),
+            ))
         }
     }
 

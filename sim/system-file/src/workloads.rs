@@ -69,9 +69,10 @@ impl Value for Implemented {
     }
 
     fn write(&self) -> Yaml {
-        match self.operations.is_empty() {
-            true => self.workload.name.into(),
-            false => single_entry(self.workload.name, self.operations.clone().into()),
+        if self.operations.is_empty() {
+            self.workload.name.into()
+        } else {
+            single_entry(self.workload.name, self.operations.clone().into())
         }
     }
 

@@ -59,9 +59,10 @@ impl ConnectionDecoder {
     pub fn sent(&mut self, at: SimTime, by: ConnectionEnd, bytes: &[u8]) {
         let side = by as usize;
         self.directions[side].written += bytes.len() as u64;
-        let mut decoded = match self.is_other_protocol() {
-            true => vec![],
-            false => self.decoders[side].feed(bytes, &mut self.calls),
+        let mut decoded = if self.is_other_protocol() {
+            vec![]
+        } else {
+            self.decoders[side].feed(bytes, &mut self.calls)
         };
         if self.is_other_protocol() {
             decoded.push((

@@ -58,8 +58,9 @@ pub(crate) fn show_value(bytes: &[u8]) -> String {
 pub(crate) fn whole_value(bytes: &[u8]) -> String {
     let is_json = bytes.starts_with(b"{");
     let is_plain = |byte: &u8| byte.is_ascii_graphic() || (is_json && *byte == b' ');
-    match !bytes.is_empty() && bytes.iter().all(is_plain) {
-        true => String::from_utf8_lossy(bytes).into_owned(),
-        false => format!("\"{}\"", bytes.escape_ascii()),
+    if !bytes.is_empty() && bytes.iter().all(is_plain) {
+        String::from_utf8_lossy(bytes).into_owned()
+    } else {
+        format!("\"{}\"", bytes.escape_ascii())
     }
 }

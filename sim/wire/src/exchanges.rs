@@ -118,9 +118,10 @@ impl Exchanges {
     pub fn sent(&mut self, at: SimTime, by: ConnectionEnd, bytes: &[u8]) {
         if let Protocol::Undecided = self.protocol {
             // Only an HTTP/2 server may speak first.
-            self.protocol = match by == Server || bytes.starts_with(PREFACE) {
-                true => Protocol::Grpc(Box::default()),
-                false => Protocol::Http1(Box::new([Client, Server].map(Sender::new))),
+            self.protocol = if by == Server || bytes.starts_with(PREFACE) {
+                Protocol::Grpc(Box::default())
+            } else {
+                Protocol::Http1(Box::new([Client, Server].map(Sender::new)))
             };
         }
         let is_understood = match &mut self.protocol {

@@ -233,9 +233,10 @@ mod tests {
     fn of_message(text: &str, is_sql: bool, is_read: impl Fn(&str) -> bool) -> Footprint {
         let (sql, parameters) = text.split_at(text.find(" with (").unwrap_or(text.len()));
         let words = |it: &str| Statement::Command(it.split(' ').map(String::from).collect());
-        let statements = match is_sql {
-            true => split_sql(sql, parameters),
-            false => text.split("; ").map(words).collect(),
+        let statements = if is_sql {
+            split_sql(sql, parameters)
+        } else {
+            text.split("; ").map(words).collect()
         };
         Footprint::of_statements(&statements, is_read)
     }

@@ -12,9 +12,10 @@ use crate::{
 /// and as much of the body as `bytes` contains. Returns `None` if the first line or the headers are
 /// incomplete or invalid.
 pub(crate) fn parse(bytes: &[u8]) -> Option<(String, Vec<u8>)> {
-    let mut parser = Parser::new(match bytes.starts_with(b"HTTP/1") {
-        true => ConnectionEnd::Server,
-        false => ConnectionEnd::Client,
+    let mut parser = Parser::new(if bytes.starts_with(b"HTTP/1") {
+        ConnectionEnd::Server
+    } else {
+        ConnectionEnd::Client
     });
     let Step::Next(_, Part::Head { line, body, .. }) = parser.parse(bytes) else {
         return None;

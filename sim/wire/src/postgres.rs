@@ -82,9 +82,10 @@ impl Postgres {
             Frontend::Bind(bind) => {
                 let parameters = || bind.parameters.iter().map(|it| it.as_deref());
                 let values = list(parameters(), show_value);
-                let values = match bind.parameters.is_empty() {
-                    true => String::new(),
-                    false => format!(" with {values}"),
+                let values = if bind.parameters.is_empty() {
+                    String::new()
+                } else {
+                    format!(" with {values}")
                 };
                 let statement = self.statements.get(&bind.statement_name);
                 out.add_statements(|| match statement {
@@ -136,9 +137,10 @@ impl Postgres {
 
 fn push_statement(sql: &str, values: &str, out: &mut Description) {
     let text = Vec::from_iter(sql.split_whitespace()).join(" ") + values;
-    match text.eq_ignore_ascii_case("begin") {
-        true => out.push_routine(&text),
-        false => out.push(&text),
+    if text.eq_ignore_ascii_case("begin") {
+        out.push_routine(&text)
+    } else {
+        out.push(&text)
     }
 }
 

@@ -135,11 +135,10 @@ async fn forward(
     // Until its first message has arrived, a connection counts as idle and can be evicted.
     let busy = slot.mark_busy();
     let (drop_guard, response_dropped) = oneshot::channel();
-    let requests = match method.is_client_streaming() {
-        true => request_stream(first, reader, method.name() == "Watch", response_dropped).boxed(),
-        false => {
-            stream::iter([first.unwrap_or_else(|| DynamicMessage::new(method.input()))]).boxed()
-        }
+    let requests = if method.is_client_streaming() {
+        request_stream(first, reader, method.name() == "Watch", response_dropped).boxed()
+    } else {
+        stream::iter([first.unwrap_or_else(|| DynamicMessage::new(method.input()))]).boxed()
     };
     let mut call = tonic::Request::new(requests);
     for name in [http::header::AUTHORIZATION.as_str(), GRPC_TIMEOUT] {

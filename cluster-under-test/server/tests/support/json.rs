@@ -140,9 +140,10 @@ impl JsonWriter {
             },
             (_, Value::String(text)) => serde_json::Value::from(text.as_str()).to_string(),
             (_, Value::Bytes(bytes)) => {
-                let text = match self.is_lenient {
-                    true => BASE64_URL_SAFE_NO_PAD.encode(bytes),
-                    false => BASE64_STANDARD.encode(bytes),
+                let text = if self.is_lenient {
+                    BASE64_URL_SAFE_NO_PAD.encode(bytes)
+                } else {
+                    BASE64_STANDARD.encode(bytes)
                 };
                 // Some clients escape slashes, although JSON does not require it.
                 let slash = self.pick(&["/", "\\/", "\\u002f"]);

@@ -66,9 +66,10 @@ impl<E: Env> StreamState<E> {
             }
         };
         let progress_due = async {
-            match wants_progress {
-                true => E::sleep_until(self.next_progress_at).await,
-                false => std::future::pending().await,
+            if wants_progress {
+                E::sleep_until(self.next_progress_at).await
+            } else {
+                std::future::pending().await
             }
         };
         tokio::select! {
@@ -83,9 +84,10 @@ impl<E: Env> StreamState<E> {
 /// Yields once, so that other ready tasks can run.
 async fn yield_now() {
     let mut waited = false;
-    std::future::poll_fn(|cx| match std::mem::replace(&mut waited, true) {
-        true => std::task::Poll::Ready(()),
-        false => {
+    std::future::poll_fn(|cx| {
+        if std::mem::replace(&mut waited, true) {
+            std::task::Poll::Ready(())
+        } else {
             cx.waker().wake_by_ref();
             std::task::Poll::Pending
         }

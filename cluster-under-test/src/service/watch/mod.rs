@@ -170,9 +170,10 @@ impl<E: Env> watch_server::Watch for WatchService<E> {
                 }))
             }
         };
-        Ok(Response::new(match requires_leader {
-            true => require_leader::end_when_leaderless(responses, self.shards.first().clone()),
-            false => responses,
+        Ok(Response::new(if requires_leader {
+            require_leader::end_when_leaderless(responses, self.shards.first().clone())
+        } else {
+            responses
         }))
     }
 }

@@ -78,9 +78,10 @@ impl<E: Env> StreamState<E> {
             }
             id => id,
         };
-        let range_end = match E::bug(Bug::WatchKeyAsPrefix) && range_end.is_empty() {
-            true => Bytes::from([&key[..], b"\xff"].concat()),
-            false => range_end,
+        let range_end = if E::bug(Bug::WatchKeyAsPrefix) && range_end.is_empty() {
+            Bytes::from([&key[..], b"\xff"].concat())
+        } else {
+            range_end
         };
         let filters = |kind: FilterType| create.filters.contains(&kind.into());
         let (now, floor, term) = {

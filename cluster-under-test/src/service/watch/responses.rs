@@ -46,9 +46,10 @@ impl<E: Env> StreamState<E> {
                             return ControlFlow::Break(());
                         }
                         if !batch.admits::<E>(&change) {
-                            upto = match E::bug(Bug::FullBatchSkips) {
-                                true => revision,
-                                false => batch.last_revision,
+                            upto = if E::bug(Bug::FullBatchSkips) {
+                                revision
+                            } else {
+                                batch.last_revision
                             };
                             return ControlFlow::Break(());
                         }

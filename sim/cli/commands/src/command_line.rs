@@ -136,8 +136,9 @@ pub fn command() -> clap::Command {
 
 /// Returns the limits that the user has put on each run.
 pub(crate) fn limits(given: &Invocation) -> Result<Limits, clap::Error> {
-    match WITH_LIMITS.contains(&given.name.as_str()) {
-        true => LimitOptions::from_arg_matches(&given.matches).map(Limits::from),
-        false => Ok(Limits::default()),
+    if WITH_LIMITS.contains(&given.name.as_str()) {
+        LimitOptions::from_arg_matches(&given.matches).map(Limits::from)
+    } else {
+        Ok(Limits::default())
     }
 }

@@ -159,9 +159,12 @@ impl Defaults {
                 find_files(&inputs).is_ok_and(|all| all.iter().any(is_file))
             }
             // A system file replaces the built-in system that has the name of its protocol.
-            _ => all_subjects(&inputs, |it| match it.is_plan {
-                true => it.system_file.is_none(),
-                false => names_built_in(it, builtin) && it.system != value("protocol"),
+            _ => all_subjects(&inputs, |it| {
+                if it.is_plan {
+                    it.system_file.is_none()
+                } else {
+                    names_built_in(it, builtin) && it.system != value("protocol")
+                }
             }),
         };
         if is_for_other {
@@ -197,9 +200,12 @@ impl Defaults {
             };
             not_required(arg).default_values(values.iter().map(leak))
         };
-        map_commands(program, &|other, command| match other == name {
-            true => command.mut_args(with_default),
-            false => command,
+        map_commands(program, &|other, command| {
+            if other == name {
+                command.mut_args(with_default)
+            } else {
+                command
+            }
         })
     }
 }

@@ -51,11 +51,10 @@ fn grouped(program: Command, is_all: bool) -> Command {
         template += &format!("{header}{heading}:{header:#}\n{lines}\n");
     }
     template += &format!("{header}Options:{header:#}\n{{options}}{{after-help}}");
-    program.help_template(template).after_help(match is_all {
-        true => "Use `help COMMAND` for the options of a command.",
-        false => {
-            "Use `help COMMAND` for the options of a command, and `help --all` for more commands."
-        }
+    program.help_template(template).after_help(if is_all {
+        "Use `help COMMAND` for the options of a command."
+    } else {
+        "Use `help COMMAND` for the options of a command, and `help --all` for more commands."
     })
 }
 

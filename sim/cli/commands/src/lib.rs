@@ -107,9 +107,10 @@ fn run(builtin: &Systems) -> Result<Exit, Stop> {
         .try_get_matches_from(groups::arguments())?;
     let mut command = Cli::from_arg_matches(&matches)?.command;
     let complete = Invocation::new(&program, &matches).matches;
-    let mut options = match given.accepts("node_binary") {
-        true => SystemOptions::from_arg_matches(&complete)?,
-        false => SystemOptions::default().or_file(project_system),
+    let mut options = if given.accepts("node_binary") {
+        SystemOptions::from_arg_matches(&complete)?
+    } else {
+        SystemOptions::default().or_file(project_system)
     };
     if let Command::Night(args) = &mut command {
         args.enter_project(&mut options)?;
@@ -161,9 +162,10 @@ fn find_defaults(
     builtin: &Systems,
 ) -> Result<(Defaults, Option<PathBuf>), Error> {
     let (run, mut ignored) = (given.paths("plan").pop(), Vec::new());
-    let project = match WITHOUT_PROJECT.contains(&given.name.as_str()) {
-        true => None,
-        false => UserProject::find(run.as_deref(), &mut ignored)?,
+    let project = if WITHOUT_PROJECT.contains(&given.name.as_str()) {
+        None
+    } else {
+        UserProject::find(run.as_deref(), &mut ignored)?
     };
     project.iter().for_each(|it| project::set_root(&it.root));
     let defaults = Defaults::of(given, project.as_ref());

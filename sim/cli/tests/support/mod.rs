@@ -96,9 +96,10 @@ pub fn binary() -> &'static Path {
 /// profile use its debug build, because its features would need a second release build.
 pub fn other_program(name: &str) -> PathBuf {
     let dir = binary().parent().unwrap();
-    let path = match dir.ends_with("release") {
-        true => dir.with_file_name("debug").join(name),
-        false => dir.join(name),
+    let path = if dir.ends_with("release") {
+        dir.with_file_name("debug").join(name)
+    } else {
+        dir.join(name)
     };
     assert!(
         path.is_file(),

@@ -195,9 +195,10 @@ impl Visit<'_> for Visitor {
     }
 
     fn visit_impl_item_fn(&mut self, method: &syn::ImplItemFn) {
-        match is_test(&method.attrs) {
-            true => self.skip(method),
-            false => visit::visit_impl_item_fn(self, method),
+        if is_test(&method.attrs) {
+            self.skip(method)
+        } else {
+            visit::visit_impl_item_fn(self, method)
         }
     }
 

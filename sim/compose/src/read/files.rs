@@ -129,18 +129,21 @@ fn decode(path: &Path, bytes: Vec<u8>) -> Result<String, String> {
 /// # Errors
 /// If a directory has no Compose file.
 pub fn find_files(given: &[PathBuf]) -> Result<Vec<PathBuf>, String> {
-    let find = |path: &PathBuf| match path.is_dir() {
-        true => (NAMES
-            .iter()
-            .map(|name| clean(&path.join(name)))
-            .find(|it| it.is_file()))
-        .ok_or_else(|| {
-            format!(
-                "{} has no compose.yaml: pass the file itself",
-                path.display()
-            )
-        }),
-        false => Ok(clean(path)),
+    let find = |path: &PathBuf| {
+        if path.is_dir() {
+            (NAMES
+                .iter()
+                .map(|name| clean(&path.join(name)))
+                .find(|it| it.is_file()))
+            .ok_or_else(|| {
+                format!(
+                    "{} has no compose.yaml: pass the file itself",
+                    path.display()
+                )
+            })
+        } else {
+            Ok(clean(path))
+        }
     };
     given.iter().map(find).collect()
 }

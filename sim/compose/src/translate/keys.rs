@@ -201,14 +201,15 @@ impl Keys {
                     keys.check(it, &format!("{path}."), owner, remarks);
                 }
             } else if let Some((_, reason)) = self.rejected.iter().find(|it| is_in(it.0)) {
-                match entry
+                if entry
                     .items()
                     .iter()
                     .all(|it| it.as_text().is_some_and(|it| HARMLESS.contains(&it)))
                 {
-                    true => remarks.ignore(&path, owner),
-                    false => remarks
-                        .reject(entry.problem(format!("of `{owner}` is not supported: {reason}"))),
+                    remarks.ignore(&path, owner)
+                } else {
+                    remarks
+                        .reject(entry.problem(format!("of `{owner}` is not supported: {reason}")))
                 }
             } else if is_in(self.ignored) {
                 remarks.ignore(&path, owner);

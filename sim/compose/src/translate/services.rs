@@ -29,9 +29,10 @@ pub struct Choices {
 impl Choices {
     /// Returns the name by which errors refer to a choice, which has this flag or this key.
     pub(super) fn source(&self, flag: &str, key: &str) -> String {
-        match self.is_stored {
-            true => format!("`compose.{key}`"),
-            false => flag.to_string(),
+        if self.is_stored {
+            format!("`compose.{key}`")
+        } else {
+            flag.to_string()
         }
     }
 }
@@ -141,12 +142,13 @@ fn disabled(project: &Project, choices: &Choices) -> Result<Vec<String>, String>
             choices.source("--profile", "profiles")
         ));
     }
-    let enabled = match choices.profiles.is_empty() {
-        true => project
+    let enabled = if choices.profiles.is_empty() {
+        project
             .variables
             .get("COMPOSE_PROFILES")
-            .unwrap_or_default(),
-        false => choices.profiles.join(","),
+            .unwrap_or_default()
+    } else {
+        choices.profiles.join(",")
     };
     let is_enabled = |it: &Value| {
         it.items_at("profiles").is_empty() || enabled.split(',').any(|name| has(it, name.trim()))

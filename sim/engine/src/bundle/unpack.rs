@@ -66,8 +66,9 @@ pub(super) fn too_large() -> io::Error {
 fn write_file(contents: &mut impl Read, size: u64, target: &Path) -> io::Result<()> {
     target.parent().map_or(Ok(()), fs::create_dir_all)?;
     // The extra byte reveals a false size, and makes the reader verify the checksum.
-    match io::copy(&mut contents.take(size + 1), &mut File::create(target)?)? == size {
-        true => Ok(()),
-        false => Err(io::Error::other("it does not have its declared size")),
+    if io::copy(&mut contents.take(size + 1), &mut File::create(target)?)? == size {
+        Ok(())
+    } else {
+        Err(io::Error::other("it does not have its declared size"))
     }
 }

@@ -29,10 +29,13 @@ pub(super) fn service_faults(history: &[Entry]) -> Vec<Range<SimTime>> {
                     periods.push(start..*t);
                 }
             }
-            EntryKind::Effect(effect) if affects_service(effect) => match effect.is_start() {
-                true => active.push((&effect.fault, *t)),
-                false => periods.push(*t..*t),
-            },
+            EntryKind::Effect(effect) if affects_service(effect) => {
+                if effect.is_start() {
+                    active.push((&effect.fault, *t))
+                } else {
+                    periods.push(*t..*t)
+                }
+            }
             EntryKind::Healed { .. } => {
                 periods.extend(active.drain(..).map(|(_, start)| start..*t))
             }

@@ -455,12 +455,13 @@ fn settings(
 
 /// Returns what the regression expects: a planted bug must be found, and a real one must be gone.
 fn expectation(plan: &Scenario, target: &Target) -> Expect {
-    match plan.bugs.is_empty() {
-        true => Expect::Valid,
-        false => Expect::Violation {
+    if plan.bugs.is_empty() {
+        Expect::Valid
+    } else {
+        Expect::Violation {
             checker: target.violation.checker.clone(),
             within_seeds: 1,
-        },
+        }
     }
 }
 

@@ -102,9 +102,10 @@ pub(crate) fn has_situation(plan: &Plan, regression: &Regression, run: &RunResul
 /// Returns whether the fault `id` had an effect in an attempt or, if that is a step that only waits,
 /// whether its event came.
 pub(crate) fn has_occurred(plan: &Plan, run: &RunResult, id: &str) -> bool {
-    match plan.wait_ids().contains(&id) {
-        true => run.missed.iter().all(|missed| missed != id),
-        false => run.named.contains_key(id),
+    if plan.wait_ids().contains(&id) {
+        run.missed.iter().all(|missed| missed != id)
+    } else {
+        run.named.contains_key(id)
     }
 }
 

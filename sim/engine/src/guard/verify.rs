@@ -264,9 +264,10 @@ pub fn verify(
     on_progress: &(dyn Fn(AttemptProgress) + Sync),
 ) -> Result<Verification, Error> {
     let budget = Budget::start(options.budget, cancel).with_work(systems.work_budget);
-    let limit = match options.is_budget_flexible {
-        true => budget.share(OVERRUN_MAX),
-        false => budget,
+    let limit = if options.is_budget_flexible {
+        budget.share(OVERRUN_MAX)
+    } else {
+        budget
     };
     let opened = RunInput::open(path)?;
     let file = match SavedRun::new(&opened.path).regression_path() {
@@ -383,12 +384,13 @@ pub fn verify(
     };
     let variations =
         (options.timings).map_or(2 * nearby::ROUND, |timings| timings.max(nearby::ROUND));
-    let near = match needs_search {
-        true => search.run(&before, survived, enough, variations)?,
-        false => Outcome {
+    let near = if needs_search {
+        search.run(&before, survived, enough, variations)?
+    } else {
+        Outcome {
             survived,
             ..Outcome::default()
-        },
+        }
     };
     let failing = (0..).zip(&results);
     let failing = failing

@@ -74,9 +74,10 @@ impl InputLog {
     /// Stores `record` as the inputs of all results in `dir`.
     pub(crate) fn write(dir: &Path, record: Record) -> Result<(), Error> {
         let log = InputLog::new(dir, 1, Record::default());
-        match record.is_empty() && !log.path.exists() {
-            true => Ok(()),
-            false => log.save(&record),
+        if record.is_empty() && !log.path.exists() {
+            Ok(())
+        } else {
+            log.save(&record)
         }
     }
 

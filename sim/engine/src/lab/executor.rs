@@ -57,9 +57,10 @@ pub(crate) trait Job: Serialize + DeserializeOwned + Send + 'static {
         let cancel = AtomicBool::new(false);
         let executor = Executor::new(systems, 1, &cancel);
         let may_share = systems.get(&plan.system)?.may_share_process();
-        match executor.stays_here(may_share) {
-            true => self.execute(plan, systems),
-            false => executor.call(Planned::new(self, plan), Isolation::Fresh { may_share }),
+        if executor.stays_here(may_share) {
+            self.execute(plan, systems)
+        } else {
+            executor.call(Planned::new(self, plan), Isolation::Fresh { may_share })
         }
     }
 }

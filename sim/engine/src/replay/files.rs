@@ -65,9 +65,10 @@ impl Job for FilesJob {
     type Output = WrittenFiles;
 
     fn execute(self, plan: &Plan, systems: &Systems) -> Result<WrittenFiles, Error> {
-        let survey = Arc::new(DiskSurvey::with_files(match self.only_durable {
-            true => FileView::Durable,
-            false => FileView::Current,
+        let survey = Arc::new(DiskSurvey::with_files(if self.only_durable {
+            FileView::Durable
+        } else {
+            FileView::Current
         }));
         let mut options = RunOptions::default();
         options.disks = Some(survey.clone());
@@ -125,8 +126,9 @@ pub(super) fn require_unused(dir: &Path) -> Result<(), Error> {
         Err(error) if error.kind() == ErrorKind::NotADirectory => true,
         Err(error) => return Err(Error::io(dir)(error)),
     };
-    match is_used {
-        true => Err(ReplayError::DirectoryInUse { path: dir.into() }.into()),
-        false => Ok(()),
+    if is_used {
+        Err(ReplayError::DirectoryInUse { path: dir.into() }.into())
+    } else {
+        Ok(())
     }
 }

@@ -79,9 +79,9 @@ impl CheckedRun {
 
     /// Returns the details with which a report names the system.
     pub(crate) fn system_details(&self) -> BinaryDetails {
-let mut details = BinaryDetails::default();
-let file = self.pack.binary_system();
-details.set_system(self.pack.name(), file.as_ref().map(|file| &*file.name));
+        let mut details = BinaryDetails::default();
+        let file = self.pack.binary_system();
+        details.set_system(self.pack.name(), file.as_ref().map(|file| &*file.name));
         details
     }
 
@@ -332,7 +332,8 @@ fn check(
     if let Some(count) = results.facts.events.get_mut(&Event::WriteAcknowledged) {
         *count = acknowledged_writes(squall_scenario::after_warm_up(&run.history));
     }
-    let evaluated = assertion_summary(&run.history).map_or(0, |facts| facts.count(Facts::EVALUATED));
+    let evaluated =
+        assertion_summary(&run.history).map_or(0, |facts| facts.count(Facts::EVALUATED));
     if evaluated > 0 {
         results.facts.events.insert(ASSERTION_EVALUATED, evaluated);
     }

@@ -156,13 +156,14 @@ fn is_unserved(execution: &ExecutionRecord) -> bool {
 }
 
 fn describe(execution: &ExecutionRecord, output: &[TraceEvent]) -> String {
-    let advice = match execution
+    let advice = if execution
         .periods
         .iter()
         .any(|period| period.has(Reply::Error))
     {
-        true => "The service responds with errors. Check its setup, such as its migrations",
-        false => "Its connections are refused. Check that it uses a node's address and port",
+        "The service responds with errors. Check its setup, such as its migrations"
+    } else {
+        "Its connections are refused. Check that it uses a node's address and port"
     };
     let mut text = format!("{}\n{advice}.", title(&execution.message));
     let mut add_lines = |label: String, is_wanted: &dyn Fn(&TraceEvent) -> bool| {

@@ -158,9 +158,10 @@ impl Feedback {
 
     /// Returns the number of the recent runs whose results count for the next choice.
     fn due(&self) -> usize {
-        match self.has_lag {
-            true => (self.recent.len() + 1).saturating_sub(LAG + self.chosen / CHOICES_PER_LAG),
-            false => self.recent.len(),
+        if self.has_lag {
+            (self.recent.len() + 1).saturating_sub(LAG + self.chosen / CHOICES_PER_LAG)
+        } else {
+            self.recent.len()
         }
     }
 

@@ -17,7 +17,5 @@ mod toolchain;
 pub(crate) mod unit;
 
 pub use files::TestFiles;
-pub use options::TestCommand;
-pub use options::{TestRun, set_crash_states};
-pub use outcome::TestOutcome;
-pub use outcome::{ProgramOutcome, SuiteOutcome};
+pub use options::{TestCommand, TestRun, set_crash_states};
+pub use outcome::{ProgramOutcome, SuiteOutcome, TestOutcome};

@@ -205,9 +205,10 @@ impl Tester<'_> {
     }
 
     fn check_cancelled(&self) -> Result<(), Error> {
-        match self.cancel.load(Ordering::Relaxed) {
-            true => Err(Error::Interrupted),
-            false => Ok(()),
+        if self.cancel.load(Ordering::Relaxed) {
+            Err(Error::Interrupted)
+        } else {
+            Ok(())
         }
     }
 
@@ -251,8 +252,9 @@ impl Tester<'_> {
             let mut lines = output.stdout.split(|byte| *byte == b'\n');
             let record = lines.find_map(|line| RunResult::from_line(line).ok());
             // A plan may expose a bug during startup, so early faults do not count against it.
-let is_excused = record.is_some_and(|record| {
-record.fingerprint.as_deref() == Some("unknown/early-faults") || record.is_known(&self.known)
+            let is_excused = record.is_some_and(|record| {
+                record.fingerprint.as_deref() == Some("unknown/early-faults")
+                    || record.is_known(&self.known)
             });
             match output.status.code().unwrap_or(-1) {
                 0 => result = Tested::Passes,

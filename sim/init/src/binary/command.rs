@@ -94,9 +94,10 @@ impl Command {
         }
         for arg in args {
             let previous = command.args.last().map_or("", String::as_str);
-            let translated = match CLASS_PATH_OPTIONS.contains(&previous) {
-                true => command.translate_class_path(arg)?,
-                false => command.translate(arg)?,
+            let translated = if CLASS_PATH_OPTIONS.contains(&previous) {
+                command.translate_class_path(arg)?
+            } else {
+                command.translate(arg)?
             };
             command.args.push(translated);
         }
@@ -146,9 +147,10 @@ impl Command {
                 .strip_suffix('*')
                 .map_or((entry, ""), |dir| (dir, "/*"));
             let path = self.working_dir.join(path);
-            match path.exists() && !path.starts_with("/usr") {
-                true => Ok(self.expose(&path)? + wildcard),
-                false => Ok(entry.to_string()),
+            if path.exists() && !path.starts_with("/usr") {
+                Ok(self.expose(&path)? + wildcard)
+            } else {
+                Ok(entry.to_string())
             }
         };
         let entries: Result<Vec<String>, Error> = list.split(':').map(translate).collect();
@@ -170,9 +172,10 @@ impl Command {
             .find(|dir| path.starts_with(dir))
             .map_or(nearest, |dir| dir)
             .to_path_buf();
-        let mut visible = match top == self.root {
-            true => "{system_dir}".to_string(),
-            false => self.mount(text(&relative(&self.root, &top))?),
+        let mut visible = if top == self.root {
+            "{system_dir}".to_string()
+        } else {
+            self.mount(text(&relative(&self.root, &top))?)
         };
         for name in path.iter().skip(top.iter().count()) {
             visible += &format!(

@@ -193,9 +193,10 @@ fn overrides(system: &ComposeSystem) -> String {
         let keys = Vec::from_iter(keys.iter().filter(|it| it.1.contains(role)).map(|it| it.0));
         lines += &format!("  {}: {{ {} }}\n", quote(role), keys.join(", "));
     }
-    match lines.is_empty() {
-        true => "# nodes:\n#   SERVICE: { cache: true }\n".to_string(),
-        false => format!("nodes:\n{lines}"),
+    if lines.is_empty() {
+        "# nodes:\n#   SERVICE: { cache: true }\n".to_string()
+    } else {
+        format!("nodes:\n{lines}")
     }
 }
 

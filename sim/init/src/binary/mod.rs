@@ -218,9 +218,10 @@ fn flow_map(mut all: Vec<(String, String)>) -> String {
             entries.push(format!("{name}: {}", quote(&value)));
         }
     }
-    match entries.is_empty() {
-        true => "{}".to_string(),
-        false => format!("{{ {} }}", entries.join(", ")),
+    if entries.is_empty() {
+        "{}".to_string()
+    } else {
+        format!("{{ {} }}", entries.join(", "))
     }
 }
 

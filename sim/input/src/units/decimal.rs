@@ -73,15 +73,16 @@ impl Decimal {
             return None;
         }
         let (number, power) = (significant.parse::<u128>().ok()?, 10u128.pow(shift as u32));
-        Some(match exponent >= 0 {
-            true => Decimal {
+        Some(if exponent >= 0 {
+            Decimal {
                 numerator: number * power,
                 denominator: 1,
-            },
-            false => Decimal {
+            }
+        } else {
+            Decimal {
                 numerator: number,
                 denominator: power,
-            },
+            }
         })
     }
 

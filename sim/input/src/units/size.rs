@@ -78,14 +78,15 @@ pub fn byte_rate(text: &str) -> Result<u64, UnitError> {
 }
 
 fn split(text: &str) -> Result<(Decimal, &str), UnitError> {
-    match text
+    if text
         .trim_start()
         .starts_with(|c: char| c.is_ascii_digit() || "+-.\u{2212}".contains(c))
     {
-        true => Decimal::split(text),
-        false => Err(UnitError::new(
+        Decimal::split(text)
+    } else {
+        Err(UnitError::new(
             "write a number and a unit, as in `64KiB` or `2GiB`",
-        )),
+        ))
     }
 }
 

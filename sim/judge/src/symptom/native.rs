@@ -170,8 +170,9 @@ fn describe(op: &CompletedOp) -> String {
 /// Quotes a key or a value unless it is one plain word.
 fn show(text: &&str) -> String {
     let is_plain = |c: char| c.is_ascii_alphanumeric() || "-_/".contains(c);
-    match !text.is_empty() && text.chars().all(is_plain) {
-        true => abbreviate(text),
-        false => format!("{:?}", abbreviate(text)),
+    if !text.is_empty() && text.chars().all(is_plain) {
+        abbreviate(text)
+    } else {
+        format!("{:?}", abbreviate(text))
     }
 }

@@ -53,9 +53,10 @@ impl<V> Step<V> {
 
     /// Returns whether this step can have come before `other`.
     pub(super) fn may_precede(&self, other: &Step<V>) -> bool {
-        match self.op.id == other.op.id {
-            true => self.index < other.index,
-            false => !other.op.precedes(&self.op),
+        if self.op.id == other.op.id {
+            self.index < other.index
+        } else {
+            !other.op.precedes(&self.op)
         }
     }
 }

@@ -189,13 +189,14 @@ impl<'s, V: Clone + Ord> Register<'s, V> {
             let readers = readers.filter(|it| self.only_source(it).is_some());
             successors.extend(readers.map(|it| (it.op.id, it.index)));
         }
-        let is_newer = |step: &&Step<V>| match is_read(step) {
-            // A read of an even older value is wrong itself, and proves nothing.
-            true => self.only_source(step).is_some_and(|write| {
-                follows_sources(write)
-                    || (follows_sources(step) && sources.iter().all(|it| it.may_precede(write)))
-            }),
-            false => {
+        let is_newer = |step: &&Step<V>| {
+            if is_read(step) {
+                // A read of an even older value is wrong itself, and proves nothing.
+                self.only_source(step).is_some_and(|write| {
+                    follows_sources(write)
+                        || (follows_sources(step) && sources.iter().all(|it| it.may_precede(write)))
+                })
+            } else {
                 let is_successor = |it: &(u64, usize)| it.0 == step.op.id && it.1 < step.index;
                 let is_source = || sources.iter().any(|it| it.op.id == step.op.id);
                 follows_sources(step) || (successors.iter().any(is_successor) && !is_source())
@@ -320,12 +321,11 @@ impl<'s, V: Clone + Ord> Register<'s, V> {
 
     fn describe(&self, miss: &Miss<'s, V>, newer: &Step<V>) -> String {
         let result = self.result(miss.read);
-        match is_read(newer) {
-            true => format!("{result}, although {} earlier", self.result(newer)),
-            false => {
-                let write = self.object.name(newer);
-                format!("{result}, although {write} had been acknowledged")
-            }
+        if is_read(newer) {
+            format!("{result}, although {} earlier", self.result(newer))
+        } else {
+            let write = self.object.name(newer);
+            format!("{result}, although {write} had been acknowledged")
         }
     }
 

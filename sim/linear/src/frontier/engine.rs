@@ -328,9 +328,10 @@ impl<M: Model> Engine<M> {
         let mut earlier = 0;
         for other in ones(0, self.overwriters.word(0)) {
             if call(other).input == entry.input && after(call(other)) == after(entry) {
-                match end(other) < end(slot) {
-                    true => earlier |= 1 << other,
-                    false => self.returns_earlier[other as usize] |= 1 << slot,
+                if end(other) < end(slot) {
+                    earlier |= 1 << other
+                } else {
+                    self.returns_earlier[other as usize] |= 1 << slot
                 }
             }
         }
@@ -339,9 +340,10 @@ impl<M: Model> Engine<M> {
 
     pub(super) fn tick(&mut self, watchdog: Watchdog<'_>) -> Result<(), Halt<M::State>> {
         self.event += 1;
-        match self.event.is_multiple_of(4096) && !watchdog(self.progress()) {
-            true => Err(Halt::Stopped),
-            false => Ok(()),
+        if self.event.is_multiple_of(4096) && !watchdog(self.progress()) {
+            Err(Halt::Stopped)
+        } else {
+            Ok(())
         }
     }
 

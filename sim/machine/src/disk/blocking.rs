@@ -36,9 +36,12 @@ impl DiskState {
 
     pub(super) fn truncate(&mut self, inode: u64, len: usize) {
         let now = self.now;
-        self.record(inode, |file| match len < file.len() {
-            true => Undo::Truncation,
-            false => file.undo_of(now, file.data().len()..len),
+        self.record(inode, |file| {
+            if len < file.len() {
+                Undo::Truncation
+            } else {
+                file.undo_of(now, file.data().len()..len)
+            }
         });
         self.resize(inode, |file| file.truncate(now, len));
     }

@@ -59,9 +59,10 @@ impl SimFile {
         on_disk(&self.process, |_, state, host| {
             let disk = state.store(host, self.volume);
             let (file, end) = (disk.inode(self.inode), bytes.end as usize);
-            let end = match end < file.len() {
-                true => end / BLOCK,
-                false => file.len().div_ceil(BLOCK),
+            let end = if end < file.len() {
+                end / BLOCK
+            } else {
+                file.len().div_ceil(BLOCK)
             };
             let blocks = (bytes.start as usize).div_ceil(BLOCK).min(end)..end;
             file.evict(blocks.clone());

@@ -186,9 +186,10 @@ impl SimFile {
             state.hosts[host].saw_injected_error |= admitted != Ok(len);
             let len = admitted.map_err(|errno| io::Error::from_raw_os_error(errno.number()))?;
             let file = state.store(host, self.volume).inode(self.inode);
-            Ok(match is_direct {
-                true => file.read_direct(offset, len),
-                false => file.read(offset, len),
+            Ok(if is_direct {
+                file.read_direct(offset, len)
+            } else {
+                file.read(offset, len)
             })
         })
     }

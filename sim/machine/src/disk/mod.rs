@@ -471,9 +471,10 @@ impl DiskState {
 
     /// Returns the additional space that a write to `bytes` of a file takes.
     fn space_for(&self, inode: u64, bytes: Range<usize>) -> u64 {
-        match self.allocates_blocks {
-            true => (self.inodes[&inode].blocks_for(bytes) * BLOCK) as u64,
-            false => self.inodes[&inode].space_for(bytes) as u64,
+        if self.allocates_blocks {
+            (self.inodes[&inode].blocks_for(bytes) * BLOCK) as u64
+        } else {
+            self.inodes[&inode].space_for(bytes) as u64
         }
     }
 

@@ -20,9 +20,10 @@ impl Traffic<'_> {
         let this = &mut conn.ends[end];
         this.corked.extend_from_slice(bytes);
         let len = this.corked.len();
-        let partial = match this.is_corked() && this.send_capacity() > 0 {
-            true => len % packet,
-            false => 0,
+        let partial = if this.is_corked() && this.send_capacity() > 0 {
+            len % packet
+        } else {
+            0
         };
         if let Some(timer) = this.cork_timer.take_if(|_| partial < len) {
             self.queue.cancel(timer);

@@ -43,9 +43,10 @@ impl Traffic<'_> {
                 io::Error::new(io::ErrorKind::AddrInUse, "all ephemeral ports are in use")
             })?;
         }
-        let is_in_use = match may_overlap {
-            true => listeners.bound_to(host, addr).is_some(),
-            false => listeners.is_in_use(host, Binding::new(addr, v6_only)),
+        let is_in_use = if may_overlap {
+            listeners.bound_to(host, addr).is_some()
+        } else {
+            listeners.is_in_use(host, Binding::new(addr, v6_only))
         };
         if is_in_use {
             return Err(io::Error::new(
@@ -105,9 +106,10 @@ impl Traffic<'_> {
         self.net.next_conn += 1;
         let remote = destination(remote);
         let local = self.source(host, bound, remote);
-        let target = match remote.ip().is_loopback() {
-            true => Some(host),
-            false => self.net.host_of(remote.ip()),
+        let target = if remote.ip().is_loopback() {
+            Some(host)
+        } else {
+            self.net.host_of(remote.ip())
         };
         let attempt = Attempt::Waiting;
         let connecting = Connecting {
@@ -171,9 +173,10 @@ impl Traffic<'_> {
         if c.attempt != Attempt::Waiting {
             return;
         }
-        match now >= c.deadline() {
-            true => self.finish_attempt(now, id, Attempt::Failed(io::ErrorKind::TimedOut)),
-            false => self.send_syn(now, id),
+        if now >= c.deadline() {
+            self.finish_attempt(now, id, Attempt::Failed(io::ErrorKind::TimedOut))
+        } else {
+            self.send_syn(now, id)
         }
     }
 
@@ -360,9 +363,10 @@ impl Traffic<'_> {
             self.connect_dropped(now, id);
         }
         for addr in self.net.listening.of_process(host, incarnation) {
-            match self.net.nics[host].powered {
-                true => self.unlisten(now, host, addr),
-                false => _ = self.net.listening.remove(host, addr),
+            if self.net.nics[host].powered {
+                self.unlisten(now, host, addr)
+            } else {
+                _ = self.net.listening.remove(host, addr)
             }
         }
     }

@@ -103,9 +103,10 @@ impl Traffic<'_> {
             return self.schedule_pieces(id, end, false);
         }
         pipe.queue.push_back(segment);
-        match cut {
-            true => self.stall(now, id, end),
-            false => self.transmit(now, id, end, size),
+        if cut {
+            self.stall(now, id, end)
+        } else {
+            self.transmit(now, id, end, size)
         }
     }
 
@@ -220,9 +221,10 @@ impl Traffic<'_> {
             return self.abort(now, id, end, io::ErrorKind::TimedOut);
         }
         let size = pipe.queue.iter().map(|s| s.body.len()).sum();
-        match cut {
-            true => self.stall(now, id, end),
-            false => self.transmit(now, id, end, size),
+        if cut {
+            self.stall(now, id, end)
+        } else {
+            self.transmit(now, id, end, size)
         }
     }
 
@@ -352,9 +354,10 @@ impl Traffic<'_> {
         if count == 0 || pipe.stall.is_some() {
             return;
         }
-        match cut {
-            true => self.stall(now, id, end),
-            false => self.transmit(now, id, end, size),
+        if cut {
+            self.stall(now, id, end)
+        } else {
+            self.transmit(now, id, end, size)
         }
     }
 

@@ -159,9 +159,12 @@ impl SimUdpSocket {
     /// `ConnectionRefused` once after the peer has reported a closed port.
     pub fn receive(&self, peek: bool) -> io::Result<Option<Datagram>> {
         self.take_error()?;
-        let datagram = self.with_endpoint(|endpoint| match peek {
-            true => endpoint.inbox.front().cloned(),
-            false => endpoint.pop(),
+        let datagram = self.with_endpoint(|endpoint| {
+            if peek {
+                endpoint.inbox.front().cloned()
+            } else {
+                endpoint.pop()
+            }
         });
         if let Some(Datagram { from, .. }) = &datagram {
             let contacts = &self.process.boot.contacts;
@@ -197,17 +200,16 @@ impl SimUdpSocket {
     /// # Errors
     /// `ConnectionRefused` if the peer has reported a closed port since the last call.
     pub fn take_error(&self) -> io::Result<()> {
-        match self.with_endpoint(|endpoint| std::mem::take(&mut endpoint.is_refused)) {
-            true => {
-                let (contacts, kind) = (
-                    &self.process.boot.contacts,
-                    io::ErrorKind::ConnectionRefused,
-                );
-                Err(self
-                    .peer_addr()
-                    .map_or(kind.into(), |peer| contacts.note_error(peer.ip(), kind)))
-            }
-            false => Ok(()),
+        if self.with_endpoint(|endpoint| std::mem::take(&mut endpoint.is_refused)) {
+            let (contacts, kind) = (
+                &self.process.boot.contacts,
+                io::ErrorKind::ConnectionRefused,
+            );
+            Err(self
+                .peer_addr()
+                .map_or(kind.into(), |peer| contacts.note_error(peer.ip(), kind)))
+        } else {
+            Ok(())
         }
     }
 }

@@ -29,14 +29,15 @@ mod tests;
 use squall_system_file::{events, template};
 
 pub use error::Error;
-pub use file::SystemFile;
 pub use file::{
-    default_port_warning, resolved_roles, stale_copy_warning, test_files, volume_notes,
+    SystemFile, default_port_warning, resolved_roles, stale_copy_warning, test_files, volume_notes,
 };
 pub use inputs::user_builds::stale_program_warning;
 pub use needs::HostNeeds;
-pub use nodes::BinaryNodes;
-pub use nodes::images::{image_problems, is_path as is_image_path, load as load_image};
-pub use nodes::programs::Overrides;
+pub use nodes::{
+    BinaryNodes,
+    images::{image_problems, is_path as is_image_path, load as load_image},
+    programs::Overrides,
+};
 pub use pack::BinaryPack;
 pub use standalone::{HiddenSecrets, SCRIPT, Standalone, Violation};

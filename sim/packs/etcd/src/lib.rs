@@ -151,18 +151,20 @@ impl Nodes for ClusterNodes {
                 from_last_heartbeat: node.cluster.prompt_elections,
                 // If elections are short, requests wait for a new leader, as they do in
                 // `squall-node`.
-                looks_for_leader: match node.cluster.prompt_elections {
-                    true => Duration::from_secs(5),
-                    false => node.cluster.election_timeout.0.min,
+                looks_for_leader: if node.cluster.prompt_elections {
+                    Duration::from_secs(5)
+                } else {
+                    node.cluster.election_timeout.0.min
                 },
                 pre_vote: node.cluster.pre_vote,
                 snapshot_every: node.cluster.snapshot_every.0,
                 keep_entries: node.cluster.snapshot_every.0 / 5,
                 // Small segments make short runs rotate the log. But a rotation takes several
                 // syncs, which a slow disk cannot afford for every large entry.
-                segment_bytes: match node.cluster.disk.sync.0.max < Duration::from_millis(100) {
-                    true => 16 << 10,
-                    false => 512 << 10,
+                segment_bytes: if node.cluster.disk.sync.0.max < Duration::from_millis(100) {
+                    16 << 10
+                } else {
+                    512 << 10
                 },
                 auto_compaction: Some((Duration::from_secs(5), 1_000)),
                 // Short enough to occur during a single watch of the `watch` workload.
@@ -213,9 +215,10 @@ impl Nodes for ClusterNodes {
                 Box::pin(async move {
                     match action {
                         Admin::TransferLeader { to } => {
-                            match admin.transfer_leader(u64::from(to.0)).await? {
-                                true => Ok(()),
-                                false => Err(ADMIN_TIMED_OUT.to_string()),
+                            if admin.transfer_leader(u64::from(to.0)).await? {
+                                Ok(())
+                            } else {
+                                Err(ADMIN_TIMED_OUT.to_string())
                             }
                         }
                         Admin::Compact { keep } => admin.compact(keep).await.map(drop),

@@ -88,9 +88,10 @@ fn put<S: SerializeStruct, T>(out: &mut S, name: &'static str, value: &T) -> Res
 where
     T: Serialize + Default + PartialEq,
 {
-    match *value == T::default() {
-        true => out.skip_field(name),
-        false => out.serialize_field(name, value),
+    if *value == T::default() {
+        out.skip_field(name)
+    } else {
+        out.serialize_field(name, value)
     }
 }
 

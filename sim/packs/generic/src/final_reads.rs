@@ -220,9 +220,10 @@ impl FinalReads for Tracker {
         let unique = unique_value(0, REPETITIONS_FROM + serial);
         let repeat = |(op, key, value): (&'static OpSpec, &str, &str)| {
             let is_step = request.operation().returns == Returns::Steps;
-            let mut new = match is_step {
-                true => request.sibling(op, key),
-                false => request.clone(),
+            let mut new = if is_step {
+                request.sibling(op, key)
+            } else {
+                request.clone()
             };
             let mut name = key.to_string();
             new.replica = None;

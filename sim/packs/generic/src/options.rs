@@ -69,9 +69,10 @@ impl Value for Settle {
 
 /// Returns the inspection of the first key, from which a workload derives its other requests.
 pub(crate) fn template(workload: &WorkloadSpec, guarantee: Guarantee, settle: Settle) -> Request {
-    let settle_ms = match guarantee.allows_stale_reads() {
-        true => settle.0.as_millis() as u32,
-        false => 0,
+    let settle_ms = if guarantee.allows_stale_reads() {
+        settle.0.as_millis() as u32
+    } else {
+        0
     };
     Request {
         guarantee,

@@ -212,9 +212,10 @@ impl fmt::Display for Request {
                 write!(f, " {field} {number}")?;
             }
         }
-        match self.owner.is_empty() {
-            true => Ok(()),
-            false => write!(f, " as {}", abbreviate(&self.owner)),
+        if self.owner.is_empty() {
+            Ok(())
+        } else {
+            write!(f, " as {}", abbreviate(&self.owner))
         }
     }
 }

@@ -198,9 +198,12 @@ fn counts(value: &Json) -> Option<BTreeMap<String, i64>> {
 fn steps(request: &Request, value: &Json) -> Option<Response> {
     let items = value.as_array()?;
     let results = request.accesses().zip(items);
-    let results = results.map(|((op, ..), item)| match op.observes() {
-        true => list(item),
-        false => Some(Vec::new()),
+    let results = results.map(|((op, ..), item)| {
+        if op.observes() {
+            list(item)
+        } else {
+            Some(Vec::new())
+        }
     });
     let results = results.collect::<Option<_>>()?;
     (items.len() == request.steps.len()).then_some(Response::Steps(results))
@@ -208,9 +211,10 @@ fn steps(request: &Request, value: &Json) -> Option<Response> {
 
 /// Returns a value for display. Anything but letters and digits is quoted and escaped.
 pub(crate) fn show(value: &str) -> String {
-    match !value.is_empty() && value.bytes().all(|byte| byte.is_ascii_alphanumeric()) {
-        true => abbreviate(value),
-        false => format!("{:?}", abbreviate(value)),
+    if !value.is_empty() && value.bytes().all(|byte| byte.is_ascii_alphanumeric()) {
+        abbreviate(value)
+    } else {
+        format!("{:?}", abbreviate(value))
     }
 }
 

@@ -195,9 +195,10 @@ impl Cause {
         let plain = label
             .chars()
             .map(|it| if it.is_ascii_alphanumeric() { it } else { '-' });
-        match self.is_secondary {
-            true => format!("{}-{}", Cause::DIR, String::from_iter(plain.take(200))),
-            false => Cause::DIR.to_string(),
+        if self.is_secondary {
+            format!("{}-{}", Cause::DIR, String::from_iter(plain.take(200)))
+        } else {
+            Cause::DIR.to_string()
         }
     }
 

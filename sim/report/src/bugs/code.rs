@@ -118,9 +118,10 @@ impl Cause {
 
     /// Returns the lines that say where the bug is. `fallback` takes the place of a saved run's places.
     pub(crate) fn where_lines(&self, fallback: Vec<CodePlace>) -> Vec<CauseLine> {
-        let code = match self.code.is_empty() {
-            true => [self.file_places(&|_| None), fallback].concat(),
-            false => self.code.clone(),
+        let code = if self.code.is_empty() {
+            [self.file_places(&|_| None), fallback].concat()
+        } else {
+            self.code.clone()
         };
         let named = self.signature.place.iter().filter_map(|place| match place {
             Place::Test(_) | Place::LocalRead | Place::Race(_) => Some(place.headline()),

@@ -99,9 +99,10 @@ impl RunFinding {
     /// A wrong local read has missed a write, even if the history does not show which.
     fn manifestation_at(&self, signature: Option<&Signature>) -> &str {
         let is_local = signature.is_some_and(|it| it.place.contains(&Place::LocalRead));
-        match is_local && Place::may_be_local(&self.checker, self.family()) {
-            true => MISSED_WRITE,
-            false => self.manifestation(),
+        if is_local && Place::may_be_local(&self.checker, self.family()) {
+            MISSED_WRITE
+        } else {
+            self.manifestation()
         }
     }
 
@@ -111,9 +112,10 @@ impl RunFinding {
 
     /// Returns whether `bug` shows itself as this finding does.
     pub fn resembles(&self, bug: &BugKey) -> bool {
-        match bug.is_former() {
-            true => bug.manifestation == self.former_manifestation(),
-            false => bug.manifestation == self.manifestation_at(bug.signature.as_ref()),
+        if bug.is_former() {
+            bug.manifestation == self.former_manifestation()
+        } else {
+            bug.manifestation == self.manifestation_at(bug.signature.as_ref())
         }
     }
 
@@ -133,9 +135,10 @@ impl RunFinding {
     /// Returns the identity of the bug behind this finding.
     pub fn bug(&self) -> BugKey {
         let found = self.cause.iter().flat_map(|it| it.signature.place.clone());
-        let signature = match self.is_rule() {
-            true => Signature::at([Place::Rule]),
-            false => Signature::at(found),
+        let signature = if self.is_rule() {
+            Signature::at([Place::Rule])
+        } else {
+            Signature::at(found)
         };
         match self.former_bug() {
             Some(former) if signature.place.is_empty() => former,

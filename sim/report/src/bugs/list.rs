@@ -179,9 +179,10 @@ impl<'s> Bug<'s> {
 
     /// Returns the name under which people see the bug.
     pub(crate) fn name(&self) -> String {
-        match self.key.is_of_request() {
-            true => self.key.id(),
-            false => self.title(),
+        if self.key.is_of_request() {
+            self.key.id()
+        } else {
+            self.title()
         }
     }
 

@@ -45,12 +45,13 @@ fn last_traceback(lines: &[&str]) -> Option<CodePlace> {
 /// Parses a frame of Go's race detector, which has two lines, or of ThreadSanitizer.
 fn race_frame(previous: &str, text: &str) -> Option<String> {
     let mut words = text.split(' ');
-    let (function, position) = match text.starts_with('#') {
-        true => (
+    let (function, position) = if text.starts_with('#') {
+        (
             words.nth(1)?,
             words.find(|it| it.contains('/') || it.contains('.'))?,
-        ),
-        false => (previous.strip_suffix("()")?, words.next()?),
+        )
+    } else {
+        (previous.strip_suffix("()")?, words.next()?)
     };
     let mut parts = position.split(':');
     frame(
@@ -93,9 +94,10 @@ impl CodePlace {
     pub(crate) fn of_output<'t>(lines: impl Iterator<Item = &'t str>) -> Vec<CodePlace> {
         let lines = Vec::from_iter(lines.map(str::trim));
         let accesses = racing_accesses(&lines);
-        match accesses.is_empty() {
-            true => Vec::from_iter(last_traceback(&lines)),
-            false => accesses,
+        if accesses.is_empty() {
+            Vec::from_iter(last_traceback(&lines))
+        } else {
+            accesses
         }
     }
 }

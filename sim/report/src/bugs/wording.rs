@@ -63,9 +63,10 @@ impl CauseLine {
 
     /// Returns the text and the items as one line, without the label.
     pub(crate) fn joined(&self) -> String {
-        match self.items.is_empty() {
-            true => self.text.clone(),
-            false => format!("{}: {}", self.text, self.items.join("; ")),
+        if self.items.is_empty() {
+            self.text.clone()
+        } else {
+            format!("{}: {}", self.text, self.items.join("; "))
         }
     }
 }
@@ -83,9 +84,10 @@ impl fmt::Display for CauseLine {
 fn enumerate(phrases: impl IntoIterator<Item = String>) -> String {
     let mut all = Vec::from_iter(phrases);
     let last = all.pop().unwrap_or_default();
-    match all.is_empty() {
-        true => last,
-        false => format!("{} and {last}", all.join(", ")),
+    if all.is_empty() {
+        last
+    } else {
+        format!("{} and {last}", all.join(", "))
     }
 }
 

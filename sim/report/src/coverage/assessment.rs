@@ -255,9 +255,10 @@ impl<'s> Assessor<'s, '_> {
         let Some(example) = &tally.empty_example else {
             return;
         };
-        let tested = match tally.has_faults() {
-            true => tally.runs_with_tested_faults,
-            false => runs - empty,
+        let tested = if tally.has_faults() {
+            tally.runs_with_tested_faults
+        } else {
+            runs - empty
         };
         let standing = if empty == runs && (has_enough || sweep.enforces_claims()) {
             Standing::Untested
@@ -390,9 +391,10 @@ impl<'s> Assessor<'s, '_> {
         let has_enough = runs >= SEEDS_FOR_SOMETIMES;
         let faults = self.selected.faults.iter();
         for fault in faults.filter(|it| tally.effects(it) > 0 || !tally.missed.contains(*it)) {
-            let standing = match self.may_miss(fault) {
-                true => Standing::ByChance,
-                false => Standing::Gap,
+            let standing = if self.may_miss(fault) {
+                Standing::ByChance
+            } else {
+                Standing::Gap
             };
             // A regression reports a required fault itself, and may ignore the others.
             let is_scripted = self.swarm().is_none() && !self.selected.file.1;

@@ -258,9 +258,10 @@ impl Sweep {
             has_gap |= shortfall != Shortfall::Failed && !all.is_empty();
         }
         if has_gap && !self.is_whole(self.runs()) {
-            let condition = match self.context.is_shard {
-                true => "after the shards are merged".to_string(),
-                false => format!("with at least {SEEDS_FOR_SOMETIMES} runs"),
+            let condition = if self.context.is_shard {
+                "after the shards are merged".to_string()
+            } else {
+                format!("with at least {SEEDS_FOR_SOMETIMES} runs")
             };
             lines.push(format!("coverage is enforced only {condition}"));
         }

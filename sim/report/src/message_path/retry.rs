@@ -31,9 +31,10 @@ impl Graph<'_> {
                 continue;
             }
             let route = (event.from, format!("{:?}", event.to), self.shape(exchange));
-            let earlier = match is_answered {
-                true => unanswered.remove(&route),
-                false => unanswered.insert(route, exchange),
+            let earlier = if is_answered {
+                unanswered.remove(&route)
+            } else {
+                unanswered.insert(route, exchange)
             };
             let describe =
                 |it: &Exchange| self.line(it, &[&it.requests[..], &it.responses].concat(), &[]);

@@ -290,9 +290,10 @@ fn a_jump_fails_every_night_until_the_rate_is_accepted() {
     for (file, is_released) in [("table", false), ("", false), ("", true)] {
         let mut job = Job::default();
         job.night(&[(4, lost(file))]);
-        match is_released {
-            true => job.read(r#"{"known":{"fingerprint":"a/lost","link":"T-1","until":9}}"#),
-            false => _ = job.mark("a/lost"),
+        if is_released {
+            job.read(r#"{"known":{"fingerprint":"a/lost","link":"T-1","until":9}}"#)
+        } else {
+            _ = job.mark("a/lost")
         }
         assert!(job.night(&[(9, lost(file))]).passed());
         for status in ["regressed 53", "ongoing 93", "ongoing 133"] {

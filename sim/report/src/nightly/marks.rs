@@ -237,9 +237,12 @@ impl NightlyHistory {
         let latest = || named.iter().filter(|it| it.night == last);
         let mut entries = vec![];
         if is_wide || !latest().any(|it| it.is_tested()) {
-            let fingerprints = named.iter().map(|it| match it.found.ids.contains(name) {
-                true => it.found.fingerprint.clone(),
-                false => name.to_string(),
+            let fingerprints = named.iter().map(|it| {
+                if it.found.ids.contains(name) {
+                    it.found.fingerprint.clone()
+                } else {
+                    name.to_string()
+                }
             });
             entries.push(KnownFailure {
                 fingerprints: Vec::from_iter(fingerprints.into_iter().collect_set()),
@@ -281,9 +284,10 @@ impl NightlyHistory {
             })
             .max();
         Some(Marking {
-            fingerprint: match newest.found.ids.contains(name) {
-                true => newest.found.fingerprint.clone(),
-                false => name.to_string(),
+            fingerprint: if newest.found.ids.contains(name) {
+                newest.found.fingerprint.clone()
+            } else {
+                name.to_string()
             },
             consequences: entries
                 .iter()

@@ -188,9 +188,10 @@ impl<'n> Track<'n> {
                 (Some(before), Some(last)) => {
                     (runs, since) = (runs + ran.runs, 0);
                     Some(Finding {
-                        status: match before.status == FindingStatus::Resolved {
-                            true => FindingStatus::Regressed,
-                            false => FindingStatus::Ongoing,
+                        status: if before.status == FindingStatus::Resolved {
+                            FindingStatus::Regressed
+                        } else {
+                            FindingStatus::Ongoing
                         },
                         last,
                         nights: (before.nights.0, night),
@@ -213,9 +214,10 @@ impl<'n> Track<'n> {
                     let rate = before.count as f64 / (runs - since).max(1) as f64;
                     let probability = (1.0 - rate.min(1.0)).powf(since as f64);
                     let is_caught = self.fingerprint == NOT_CAUGHT && ran.caught == Some(true);
-                    let status = match is_caught || probability < RESOLVED_SIGNIFICANCE {
-                        true => FindingStatus::Resolved,
-                        false => before.status.max(FindingStatus::Quiet),
+                    let status = if is_caught || probability < RESOLVED_SIGNIFICANCE {
+                        FindingStatus::Resolved
+                    } else {
+                        before.status.max(FindingStatus::Quiet)
                     };
                     Some(Finding { status, ..before })
                 }

@@ -294,9 +294,10 @@ pub(crate) fn how_to_accept(name: &str) -> String {
         .chars()
         .all(|it| it.is_ascii_alphanumeric() || it == '-')
         || name.starts_with(INVARIANT);
-    let value = match is_plain {
-        true => name.to_string(),
-        false => serde_json::Value::from(name).to_string(),
+    let value = if is_plain {
+        name.to_string()
+    } else {
+        serde_json::Value::from(name).to_string()
     };
     format!("To accept that, add `allow_untested: [{value}]` to the scenario")
 }

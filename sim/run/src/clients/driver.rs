@@ -387,9 +387,10 @@ impl<E: Env> Driver<E> {
                 }
             }
             let follows_reads = session.shared.lock().final_reads.polls_follow_reads();
-            let mut polls = match follows_reads {
-                true => session.shared.lock().final_reads.looks(),
-                false => plan.polls,
+            let mut polls = if follows_reads {
+                session.shared.lock().final_reads.looks()
+            } else {
+                plan.polls
             };
             let poll_deadline = history.now() + plan.poll_timeout;
             let mut is_overtime = false;

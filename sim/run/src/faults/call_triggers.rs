@@ -104,9 +104,10 @@ impl Group {
         };
         let is_earlier = matches!(it.call, NodeCall::File(call, paths)
             if call == earlier && paths.iter().any(|path| matches_pattern(pattern, path)));
-        match is_earlier && it.side == Side::After {
-            true => !self.prepared.insert((it.host, it.boot)),
-            false => self.prepared.contains(&(it.host, it.boot)),
+        if is_earlier && it.side == Side::After {
+            !self.prepared.insert((it.host, it.boot))
+        } else {
+            self.prepared.contains(&(it.host, it.boot))
         }
     }
 

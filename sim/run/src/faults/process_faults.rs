@@ -131,9 +131,10 @@ impl ProcessFaults {
             // The process or its node has already ended.
             _ => return vec![],
         };
-        let shown = match command_line.contains(name) {
-            true => command_line.clone(),
-            false => format!("{name}: {command_line}"),
+        let shown = if command_line.contains(name) {
+            command_line.clone()
+        } else {
+            format!("{name}: {command_line}")
         };
         let text = format!("{action} process {pid} of {host} ({shown:.COMMAND_SHOWN$})");
         context.record_effect(fault, vec![host], Change::Said { text }, result);

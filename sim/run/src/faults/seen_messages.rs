@@ -42,9 +42,10 @@ impl SeenMessages {
                 }
             )
         }));
-        match lists.is_empty() {
-            true => format!("no message matched, because none was sent {scope}"),
-            false => format!("no message matched; sent {scope}: {}", lists.join("; ")),
+        if lists.is_empty() {
+            format!("no message matched, because none was sent {scope}")
+        } else {
+            format!("no message matched; sent {scope}: {}", lists.join("; "))
         }
     }
 }

@@ -255,9 +255,12 @@ impl Commands<'_> {
     /// Gives the service time to send the setup message, in case it has one.
     async fn allow_setup_message(self) {
         let recorder = &self.context.recorder;
-        let limit = || match recorder.with_assertions(|it| it.is_sdk_in_use) {
-            true => SDK_SETUP_TIME,
-            false => SCRIPT_SETUP_TIME,
+        let limit = || {
+            if recorder.with_assertions(|it| it.is_sdk_in_use) {
+                SDK_SETUP_TIME
+            } else {
+                SCRIPT_SETUP_TIME
+            }
         };
         self.await_setup_message(|waited| waited >= limit()).await;
         recorder.with_assertions(|it| it.is_setup_overdue = true);

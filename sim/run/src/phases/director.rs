@@ -307,9 +307,10 @@ impl Director {
             deadline = later;
         }
         healer.note_overload();
-        match driver.has_recovered() {
-            true => healer.note_if_late(healed, healed),
-            false => context.note_stuck(),
+        if driver.has_recovered() {
+            healer.note_if_late(healed, healed)
+        } else {
+            context.note_stuck()
         }
         try_restart(&self.interpreter, &driver).await;
         driver.thin_after(None);

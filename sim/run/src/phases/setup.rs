@@ -52,9 +52,10 @@ pub(crate) async fn set_up(
     machine.begin_setup();
     nodes.iter().for_each(|id| membership.boot(*id));
     let phase = async {
-        match context.plan.runs_test() {
-            true => await_collection(context, membership).await,
-            false => run_setup(context, membership).await,
+        if context.plan.runs_test() {
+            await_collection(context, membership).await
+        } else {
+            run_setup(context, membership).await
         }
         settle(context, &**pack, nodes.to_vec()).await;
         if context.plan.planned_warm_up().is_some() {

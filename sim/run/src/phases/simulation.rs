@@ -233,12 +233,13 @@ fn attempt(
     };
     let recorder = Arc::new_cyclic(|recorder| {
         // Even if this plan does not need the leader, a clone's plan may.
-        let tap = match branch.plan.can_infer_leader() {
-            true => Some(tee(
+        let tap = if branch.plan.can_infer_leader() {
+            Some(tee(
                 Arc::new(DeliveryTap::new(first.nodes, recorder.clone())),
                 tap,
-            )),
-            false => tap,
+            ))
+        } else {
+            tap
         };
         Recorder::new(first.nodes, pack.service_events(), tap, pack.tracks_io())
     });
@@ -425,9 +426,10 @@ impl Simulation {
         );
         director.apply_zones(&config.link);
         if let Some(should_continue) = branch.should_continue {
-            let schedule = match branch.by_phases {
-                true => MonitorSchedule::BetweenPhases,
-                false => MonitorSchedule::Often,
+            let schedule = if branch.by_phases {
+                MonitorSchedule::BetweenPhases
+            } else {
+                MonitorSchedule::Often
             };
             recorder.monitor(should_continue, schedule, plan.command_host().is_some());
         }

@@ -136,9 +136,10 @@ impl WorkLimit {
 
     /// Returns the event with which the run is `exhausted`, and the reason for its verdict.
     pub(crate) fn ending(&self) -> (Event, &'static str) {
-        match self.has_spent_share() {
-            true => (SHARE_SPENT, SHARE_SPENT_REASON),
-            false => (EXHAUSTED, WORK_LIMIT_REASON),
+        if self.has_spent_share() {
+            (SHARE_SPENT, SHARE_SPENT_REASON)
+        } else {
+            (EXHAUSTED, WORK_LIMIT_REASON)
         }
     }
 

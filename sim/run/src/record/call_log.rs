@@ -191,9 +191,10 @@ impl Iterator for CallLog {
 /// # Errors
 /// If the log cannot be read, or has a newer format.
 pub fn redact_calls(mut log: CallLog) -> io::Result<Vec<u8>> {
-    let header = match log.is_legacy()? {
-        true => GzBuilder::new(),
-        false => GzBuilder::new().comment(REDACTED_FORMAT),
+    let header = if log.is_legacy()? {
+        GzBuilder::new()
+    } else {
+        GzBuilder::new().comment(REDACTED_FORMAT)
     };
     let mut out = BufWriter::with_capacity(1 << 16, header.write(Vec::new(), Compression::fast()));
     let mut line = Vec::new();

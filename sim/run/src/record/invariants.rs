@@ -203,9 +203,10 @@ impl Tracker {
         self.is_tested |= rule == Unique;
         let is_full = self.reports.len() >= INVARIANT_KEYS_MAX;
         let Some(stored) = self.reports.get_mut(&key) else {
-            match is_full {
-                true => _ = self.problem.get_or_insert_with(describe_excess),
-                false => _ = self.reports.insert(key, vec![report]),
+            if is_full {
+                _ = self.problem.get_or_insert_with(describe_excess)
+            } else {
+                _ = self.reports.insert(key, vec![report])
             }
             return None;
         };
@@ -298,9 +299,10 @@ fn violation(values: CapturedValues<'_>, earlier: &Report, later: &Report) -> In
         per => format!(" for {}", describe(per)),
     };
     let Source { at, node, boot } = earlier.source;
-    let restart = match node == later.source.node && boot != later.source.boot {
-        true => ", before a restart",
-        false => "",
+    let restart = if node == later.source.node && boot != later.source.boot {
+        ", before a restart"
+    } else {
+        ""
     };
     let contradiction = match values.rule {
         InvariantRule::Unique => format!("as {node} did"),

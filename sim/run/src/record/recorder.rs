@@ -520,9 +520,10 @@ impl Recorder {
         schedule: MonitorSchedule,
         has_commands: bool,
     ) {
-        let step = match has_commands {
-            true => Monitor::COMMAND_STEP,
-            false => Monitor::STEP,
+        let step = if has_commands {
+            Monitor::COMMAND_STEP
+        } else {
+            Monitor::STEP
         };
         self.lock().monitor = Some(Monitor {
             should_continue,

@@ -117,9 +117,10 @@ pub(crate) async fn try_restart(interpreter: &Interpreter, driver: &Driver<SimEn
     while !driver.has_recovered() && context.now() < end {
         context.sleep(POLL).await;
     }
-    let event = match driver.has_recovered() {
-        true => RESTART_HELPED,
-        false => RESTART_DID_NOT_HELP,
+    let event = if driver.has_recovered() {
+        RESTART_HELPED
+    } else {
+        RESTART_DID_NOT_HELP
     };
     context.record(EntryKind::Event { event, node: None });
 }

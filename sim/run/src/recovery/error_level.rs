@@ -179,10 +179,10 @@ impl Test {
     /// Sends a share of all requests, and returns those that failed.
     async fn survey(&mut self) -> Vec<Suspect> {
         let requests = self.sampler.request_count();
-        let size = match self.context.plan.repeats_early_faults() {
-            true => (self.operations as usize / 16)
-                .clamp(SWARM_SURVEY_REQUESTS.0, SWARM_SURVEY_REQUESTS.1),
-            false => requests.clamp(SURVEY_REQUESTS.0, SURVEY_REQUESTS.1),
+        let size = if self.context.plan.repeats_early_faults() {
+            (self.operations as usize / 16).clamp(SWARM_SURVEY_REQUESTS.0, SWARM_SURVEY_REQUESTS.1)
+        } else {
+            requests.clamp(SURVEY_REQUESTS.0, SURVEY_REQUESTS.1)
         };
         let (mut suspects, mut errors) = (Vec::<Suspect>::new(), 0);
         for request in (0..requests).cycle().take(size) {

@@ -148,9 +148,10 @@ impl<'r> Healer<'r> {
         *self.within.get_or_init(|| {
             let (mut load, capacity) = (LoadMeter::default(), Capacity::of(&context.plan));
             let timeout = timeouts::healed_clients(&context.plan).timeout;
-            match load.fits(context, capacity, timeout) {
-                true => context.plan.liveness.within + load.catch_up_time(context, capacity),
-                false => context.plan.liveness.within,
+            if load.fits(context, capacity, timeout) {
+                context.plan.liveness.within + load.catch_up_time(context, capacity)
+            } else {
+                context.plan.liveness.within
             }
         })
     }
@@ -164,9 +165,10 @@ impl<'r> Healer<'r> {
         let context = &self.interpreter.context;
         *self.overtime.get_or_init(|| {
             let is_success = |it: &EntryKind| matches!(it, EntryKind::Ok { .. });
-            match context.recorder.has_recorded(is_success) || context.recorder.has_had_faults() {
-                true => context.plan.overtime(),
-                false => Duration::ZERO,
+            if context.recorder.has_recorded(is_success) || context.recorder.has_had_faults() {
+                context.plan.overtime()
+            } else {
+                Duration::ZERO
             }
         })
     }

@@ -169,9 +169,10 @@ async fn trial(
     record(LossStep::Began);
     loss.lost.iter().for_each(|it| cut_off(interpreter, *it));
     // Commands are expensive, and only an extended trial reports the time of its success.
-    let (shortest, share) = match writer.runs_commands() && !is_extended {
-        true => (PAUSE * 10, 1),
-        false => (PAUSE, 4),
+    let (shortest, share) = if writer.runs_commands() && !is_extended {
+        (PAUSE * 10, 1)
+    } else {
+        (PAUSE, 4)
     };
     // A control run that gave up early would excuse the loss.
     let is_control = matches!(plan.loss_run(), Some(LossRun::Control(_)));

@@ -81,8 +81,9 @@ pub(crate) fn interchangeable_nodes(history: &[Entry]) -> BTreeSet<NodeId> {
             has_returned |= has_served;
         }
     }
-    match has_returned && switches.len() >= SERVER_SWITCHES_MIN.max(repeats / REPEATS_PER_SWITCH) {
-        true => switches.into_iter().flatten().collect(),
-        false => BTreeSet::new(),
+    if has_returned && switches.len() >= SERVER_SWITCHES_MIN.max(repeats / REPEATS_PER_SWITCH) {
+        switches.into_iter().flatten().collect()
+    } else {
+        BTreeSet::new()
     }
 }

@@ -56,9 +56,10 @@ impl WriteRecovery {
     /// `healed`. No write is needed after a scripted workload whose last write succeeded, because
     /// an extra write could overwrite the state that the script set up.
     pub(crate) fn is_pending(&self, healed: SimTime) -> bool {
-        let expected = match self.pack_has_no_probe {
-            true => self.writers.values().any(|plain| *plain),
-            false => !self.writers.is_empty() || self.unacknowledged.is_some(),
+        let expected = if self.pack_has_no_probe {
+            self.writers.values().any(|plain| *plain)
+        } else {
+            !self.writers.is_empty() || self.unacknowledged.is_some()
         };
         expected && self.acknowledged.is_none_or(|at| at < healed)
     }

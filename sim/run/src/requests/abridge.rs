@@ -26,9 +26,10 @@ pub(super) fn shortened(text: &str, limit: usize) -> String {
     let is_in_word = |c: char| c.is_ascii_alphanumeric() || c == '-';
     let abbreviate = |part: &str| {
         let word = part.trim_end_matches(|c| !is_in_word(c));
-        match word.len() >= ID_LENGTHS[0] && word.contains(|c: char| c.is_ascii_digit()) {
-            true => format!("{}...{}", &word[..ID_LENGTHS[1]], &part[word.len()..]),
-            false => part.to_string(),
+        if word.len() >= ID_LENGTHS[0] && word.contains(|c: char| c.is_ascii_digit()) {
+            format!("{}...{}", &word[..ID_LENGTHS[1]], &part[word.len()..])
+        } else {
+            part.to_string()
         }
     };
     let parts = text.split_inclusive(|c| !is_in_word(c));

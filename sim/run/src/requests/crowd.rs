@@ -42,9 +42,10 @@ impl<'c> Crowd<'c> {
                 reads.push(step);
             }
         }
-        match reads.is_empty() {
-            true => Err("the plan has no read that a crowd could repeat".to_string()),
-            false => Ok(Crowd { sender, tap, reads }),
+        if reads.is_empty() {
+            Err("the plan has no read that a crowd could repeat".to_string())
+        } else {
+            Ok(Crowd { sender, tap, reads })
         }
     }
 

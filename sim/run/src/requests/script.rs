@@ -298,9 +298,10 @@ impl Script<'_> {
         };
         let (is_limited, replies) = join(crowd.read(), own).await;
         let mut answers = replies.iter().flatten().flatten();
-        match is_limited || answers.any(|it| it.answer.status.0 == TOO_MANY_REQUESTS) {
-            true => Err("the service limited the crowd".to_string()),
-            false => replies,
+        if is_limited || answers.any(|it| it.answer.status.0 == TOO_MANY_REQUESTS) {
+            Err("the service limited the crowd".to_string())
+        } else {
+            replies
         }
     }
 
@@ -523,9 +524,10 @@ impl Script<'_> {
         let reply = sent.as_mut().take_output().expect("the request has ended");
         drop(sent);
         self.settle(!reply.answer.status.is_success()).await;
-        let retry = match reply.answer.status.is_success() {
-            true => None,
-            false => Some(self.tell(1, step, ATTEMPTS).await),
+        let retry = if reply.answer.status.is_success() {
+            None
+        } else {
+            Some(self.tell(1, step, ATTEMPTS).await)
         };
         (self.record.call, self.record.killed) = (Some(text), killed);
         Ok([Some(reply), retry])

@@ -81,9 +81,10 @@ impl Sender<'_> {
             headers: (host.into_iter())
                 .chain(headers.map(|it| encoded_credentials(&it.0, &revealed(&it.1))))
                 .collect(),
-            body: match step.binary {
-                true => revealed(&step.body.0).chars().map(|it| it as u8).collect(),
-                false => revealed(&step.body.0).into_bytes(),
+            body: if step.binary {
+                revealed(&step.body.0).chars().map(|it| it as u8).collect()
+            } else {
+                revealed(&step.body.0).into_bytes()
             },
         };
         let (status, mut response) = tokio::select! {
@@ -98,9 +99,10 @@ impl Sender<'_> {
         for (_, value) in &mut response.headers {
             *value = self.secrets.to_variables(value);
         }
-        let values = match step.keep.0.is_empty() {
-            true => vec![],
-            false => [leaves(&body), header_leaves(&response.headers)].concat(),
+        let values = if step.keep.0.is_empty() {
+            vec![]
+        } else {
+            [leaves(&body), header_leaves(&response.headers)].concat()
         };
         let answer = Answer {
             request: step.send.0.clone(),

@@ -116,9 +116,10 @@ pub fn on_messages(
         until: None,
         duration: Span::fixed(duration),
     };
-    match drops {
-        true => Box::new(DropMessages { selector }),
-        false => Box::new(HoldMessages { selector }),
+    if drops {
+        Box::new(DropMessages { selector })
+    } else {
+        Box::new(HoldMessages { selector })
     }
 }
 

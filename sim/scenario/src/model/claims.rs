@@ -26,9 +26,10 @@ impl Scenario {
     pub fn required_claims(&self) -> Vec<RequiredClaim> {
         let is_generated =
             self.world_seed.is_some() && (self.seed.is_some() || self.regression.is_some());
-        match self.expect != Expect::Valid || self.runs_test() || is_generated {
-            true => vec![],
-            false => self.requested_claims(),
+        if self.expect != Expect::Valid || self.runs_test() || is_generated {
+            vec![]
+        } else {
+            self.requested_claims()
         }
     }
 
@@ -43,9 +44,10 @@ impl Scenario {
             let is_left_out = ![FAULTS, RACES, CUTS].contains(&name)
                 && !self.checkers.is_empty()
                 && self.checkers.iter().all(|checker| checker != name);
-            let reason = match is_left_out {
-                true => "`checkers` leaves it out. Add it there",
-                false => reason,
+            let reason = if is_left_out {
+                "`checkers` leaves it out. Add it there"
+            } else {
+                reason
             };
             if all.iter().all(|claim| claim.name != name) {
                 all.push(RequiredClaim {

@@ -205,9 +205,10 @@ impl Document {
 /// Returns the value of an omitted `liveness.within`. It is constant in a plan, so that a saved plan
 /// keeps its meaning.
 fn default_deadline(cluster: &Cluster, failover: Option<Duration>, is_plan: bool) -> Duration {
-    match is_plan {
-        true => Liveness::default().within,
-        false => cluster.recovery_time_with(failover),
+    if is_plan {
+        Liveness::default().within
+    } else {
+        cluster.recovery_time_with(failover)
     }
 }
 
@@ -414,9 +415,10 @@ impl Scenario {
     fn liveness_section(&self) -> LivenessSection {
         let Liveness { heal, within } = self.liveness;
         let is_plan = self.world_seed.is_some();
-        let may_omit = match is_plan {
-            true => heal == Heal::All,
-            false => self.derives_deadline,
+        let may_omit = if is_plan {
+            heal == Heal::All
+        } else {
+            self.derives_deadline
         };
         let default = default_deadline(&self.cluster, self.profile.failover, is_plan);
         let is_omitted = may_omit && within == default;

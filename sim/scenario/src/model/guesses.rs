@@ -391,9 +391,10 @@ pub(super) fn guessed_event(d: &mut Decoder, node: &Node) -> Option<Diagnostic> 
     let before = d.mistakes.len();
     let is_valid = Event::read(d, event).is_some();
     d.mistakes.truncate(before);
-    let help = match is_valid {
-        true => format!("write only the name, `{}`", event.as_text()?),
-        false => "write only the name of an event from `squall list events`".to_string(),
+    let help = if is_valid {
+        format!("write only the name, `{}`", event.as_text()?)
+    } else {
+        "write only the name of an event from `squall list events`".to_string()
     };
     Some(invalid(node, "an event").help(help))
 }

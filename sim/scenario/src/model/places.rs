@@ -289,9 +289,10 @@ mod tests {
         let place = |number| ReachedPlace {
             name: format!("f#{number}"),
             arrivals: 2,
-            sharing: match number < contended {
-                true => Sharing::Contended,
-                false => Sharing::Private,
+            sharing: if number < contended {
+                Sharing::Contended
+            } else {
+                Sharing::Private
             },
             ..ReachedPlace::default()
         };

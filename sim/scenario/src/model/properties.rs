@@ -68,9 +68,10 @@ arguments! {
 impl LivenessSection {
     /// Returns the value of an omitted `overtime`. A deadline that a user or a plan states is final.
     pub(super) fn default_overtime(&self, is_plan: bool) -> Duration {
-        match is_plan || self.within.is_some() {
-            true => Duration::ZERO,
-            false => Duration::from_secs(180),
+        if is_plan || self.within.is_some() {
+            Duration::ZERO
+        } else {
+            Duration::from_secs(180)
         }
     }
 }

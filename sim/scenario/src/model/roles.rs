@@ -159,9 +159,10 @@ impl Scenario {
 
     /// Returns the jobs that have completed before the first fault.
     pub(crate) fn finished_jobs(&self, size: u32) -> Vec<NodeId> {
-        match self.has_setup_phase() {
-            true => self.jobs(size),
-            false => Vec::new(),
+        if self.has_setup_phase() {
+            self.jobs(size)
+        } else {
+            Vec::new()
         }
     }
 

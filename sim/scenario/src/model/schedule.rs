@@ -244,14 +244,13 @@ impl Value for ScheduledFault {
         let id = match fields.optional("id") {
             None => Some(None),
             Some(node) => Name::read(d, node).and_then(|Name(id)| {
-                match id.len() > ID_MAX && fields.peek("every").is_some() {
-                    true => {
-                        let text = format!(
-                            "the `id` of a repeating fault can have at most {ID_MAX} characters"
-                        );
-                        d.error(Diagnostic::new(node.place, text))
-                    }
-                    false => Some(Some(id)),
+                if id.len() > ID_MAX && fields.peek("every").is_some() {
+                    let text = format!(
+                        "the `id` of a repeating fault can have at most {ID_MAX} characters"
+                    );
+                    d.error(Diagnostic::new(node.place, text))
+                } else {
+                    Some(Some(id))
                 }
             }),
         };

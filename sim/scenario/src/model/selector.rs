@@ -51,9 +51,12 @@ impl Selector {
                 .map(PathPattern),
             during: filter.and_then(|filter| filter.during),
             on: on.or(NodeEvent::of(event).map(|node_event| node_event.on)),
-            to: filter.and_then(|filter| match filter.to.is_empty() {
-                true => filter.receiving_role(),
-                false => Some(Callers::Nodes(&filter.to)),
+            to: filter.and_then(|filter| {
+                if filter.to.is_empty() {
+                    filter.receiving_role()
+                } else {
+                    Some(Callers::Nodes(&filter.to))
+                }
             }),
             follows: filter
                 .and_then(|filter| filter.follows.clone())

@@ -141,9 +141,10 @@ pub(super) fn check(d: &mut Decoder, scenario: &Scenario, tree: &Node) {
 
 impl Scenario {
     pub(super) fn setup_time(&self) -> SetupTime {
-        match self.sets_up_during_faults {
-            true => SetupTime::DuringFaults,
-            false => SetupTime::BeforeFaults,
+        if self.sets_up_during_faults {
+            SetupTime::DuringFaults
+        } else {
+            SetupTime::BeforeFaults
         }
     }
 

@@ -78,9 +78,10 @@ impl<'s> Draft<'s> {
         plan.seed = Some(turn.to_string());
         // All tests of a program share one setup phase.
         if plan.has_setup_phase() && !plan.runs_test() {
-            let spacing = match plan.swarm_shape.feedback {
-                true => CANDIDATES_PER_RUN,
-                false => 1,
+            let spacing = if plan.swarm_shape.feedback {
+                CANDIDATES_PER_RUN
+            } else {
+                1
             };
             plan.setup_seed
                 .get_or_insert(turn / (SEEDS_PER_SETUP * spacing));

@@ -220,9 +220,10 @@ impl Probes<'_, '_> {
             pause + Duration::from_millis(2),
         );
         let schedule = after_writes(LAST, self.first_writes(), pause);
-        let state = match self.scenario.swarm_cuts_power() {
-            true => CrashState::Random,
-            false => CrashState::Killed,
+        let state = if self.scenario.swarm_cuts_power() {
+            CrashState::Random
+        } else {
+            CrashState::Killed
         };
         let fault = (schedule, build::crash(state, &Target::All, Some(INSTANT)));
         let stop = Stop {
@@ -369,9 +370,10 @@ impl Probes<'_, '_> {
 
     /// Returns the replicas of a stack, or else all nodes.
     fn peers(&self) -> Vec<NodeId> {
-        match self.values.replicas.is_empty() {
-            true => (1..=self.base.0.cluster.smallest()).map(NodeId).collect(),
-            false => self.nodes_of(self.values.replicas.iter()),
+        if self.values.replicas.is_empty() {
+            (1..=self.base.0.cluster.smallest()).map(NodeId).collect()
+        } else {
+            self.nodes_of(self.values.replicas.iter())
         }
     }
 

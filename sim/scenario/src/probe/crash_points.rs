@@ -118,9 +118,10 @@ fn cue(change: &Change, side: Side, count: u32) -> Cue {
     let (call, _) = change.site;
     let mut filter = CallFilter::new(CallPoint::File(side, call));
     filter.on = Some(Callers::Node(change.node));
-    filter.during = Some(match change.in_recovery {
-        true => Period::Recovery,
-        false => Period::Service,
+    filter.during = Some(if change.in_recovery {
+        Period::Recovery
+    } else {
+        Period::Service
     });
     Cue::Call(filter, count)
 }

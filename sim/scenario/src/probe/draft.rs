@@ -57,22 +57,24 @@ impl Draft {
         (draft.available, draft.quorum_writes, draft.prompt) = Default::default();
         draft.expect = Expect::Valid;
         draft.cluster.nodes = Nodes(vec![scenario.cluster.smallest()]);
-        draft.duration = match draft
+        draft.duration = if draft
             .workloads
             .iter()
             .all(|workload| workload.last_at().is_some())
         {
-            true => (draft.duration + Duration::from_secs(10)).min(DURATION),
-            false => DURATION,
+            (draft.duration + Duration::from_secs(10)).min(DURATION)
+        } else {
+            DURATION
         };
         for workload in &mut draft.workloads {
             let old = weights(&**workload);
             let factor = |op| if may_write(&**workload, op) { 8 } else { 1 };
             *workload = with_weights(&**workload, |op| old[op] * factor(op));
         }
-        let clients = match draft.command_clients().is_empty() {
-            true => CLIENTS.div_ceil(draft.workloads.len().max(1) as u32),
-            false => 1,
+        let clients = if draft.command_clients().is_empty() {
+            CLIENTS.div_ceil(draft.workloads.len().max(1) as u32)
+        } else {
+            1
         };
         Draft(draft).with(SharedArgument::Clients(clients))
     }

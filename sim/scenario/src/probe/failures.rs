@@ -65,9 +65,10 @@ pub(super) fn collect<T>(
         let is_new = |run: &Observed| run.failure().is_none_or(|kind| !kinds.contains(&kind));
         if is_new(&observed)
             && let Some(short) = suspect_part(scenario, plan, stop, &observed)
-            && let Some(whole) = match observed.is_spinning {
-                true => Some(observed.clone()),
-                false => check(&short, observed.violation.is_some(), run).filter(is_new),
+            && let Some(whole) = if observed.is_spinning {
+                Some(observed.clone())
+            } else {
+                check(&short, observed.violation.is_some(), run).filter(is_new)
             }
             && let Some(kind) = whole.failure()
         {
@@ -81,9 +82,10 @@ pub(super) fn collect<T>(
             ));
             kinds.push(kind);
         }
-        match observed.is_spinning {
-            true => Err(SPINNING.to_string()),
-            false => Ok(observed),
+        if observed.is_spinning {
+            Err(SPINNING.to_string())
+        } else {
+            Ok(observed)
         }
     });
     (result, failed)

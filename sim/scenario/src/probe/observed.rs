@@ -75,9 +75,10 @@ impl Stop {
         if self.is_checked {
             return false;
         }
-        let enough = match run.has_other_writes {
-            true => WRITES_AFTERWARDS,
-            false => COMMANDS_AFTERWARDS,
+        let enough = if run.has_other_writes {
+            WRITES_AFTERWARDS
+        } else {
+            COMMANDS_AFTERWARDS
         };
         let has_result = run
             .effect(LAST)
@@ -206,9 +207,10 @@ impl Observed {
                     self.failed_writes.extend(self.pending.remove(op));
                 }
                 EntryKind::Event { event, node } if *event == LEADER_INFERRED => {
-                    match self.effects.contains_key(LAST) {
-                        true => self.successor = *node,
-                        false => self.has_inferred_leader = true,
+                    if self.effects.contains_key(LAST) {
+                        self.successor = *node
+                    } else {
+                        self.has_inferred_leader = true
                     }
                 }
                 EntryKind::Effect(effect) => {

@@ -387,9 +387,10 @@ impl Lister<'_> {
         if other.endpoint != own.endpoint && own.is_write && other.keys.iter().any(is_created) {
             return false;
         }
-        let has_write = match other.is_accepted {
-            true => own.is_write || other.is_write,
-            false => own.is_write && other.is_write,
+        let has_write = if other.is_accepted {
+            own.is_write || other.is_write
+        } else {
+            own.is_write && other.is_write
         };
         has_write && self.builder.slice(first, Some(second)).is_some()
     }
@@ -533,12 +534,13 @@ impl Cases {
             }
         }
         // A worker's tests can only advance, so each pass through a live suite costs one execution.
-        lister
-            .cases
-            .dyn_sort_by_key(|Listed { round, first, .. }| match suite.is_live {
-                true => (*round > Round::Neighbours, *first, *round),
-                false => (false, 0, *round),
-            });
+        lister.cases.dyn_sort_by_key(|Listed { round, first, .. }| {
+            if suite.is_live {
+                (*round > Round::Neighbours, *first, *round)
+            } else {
+                (false, 0, *round)
+            }
+        });
         let cases = Cases {
             account: account::of(recording, &suite, &lister.uses, &section.except.0),
             why_none: lister

@@ -243,9 +243,10 @@ impl Resend {
         };
         let count = kinds.len() as u64;
         let [calls, start] = self.window();
-        let (mut varied, start) = match self.with.is_some() && index % count >= 2 {
-            true => (self.clone().swapped(), 1),
-            false => (self.clone(), start),
+        let (mut varied, start) = if self.with.is_some() && index % count >= 2 {
+            (self.clone().swapped(), 1)
+        } else {
+            (self.clone(), start)
         };
         varied.call = Number(match index / count {
             turn if turn < calls => start + turn,

@@ -124,16 +124,15 @@ impl<'s> Builder<'s> {
                         && is_accepted_write(user)
                         && !all[first].keys.contains(key)
                 };
-                match suite.is_local(key) && index + TEST_LENGTH >= first {
-                    true => {
-                        open.extend(users.filter(|user| is_earlier_write(user) || is_between(user)))
-                    }
-                    false => open.extend(
+                if suite.is_local(key) && index + TEST_LENGTH >= first {
+                    open.extend(users.filter(|user| is_earlier_write(user) || is_between(user)))
+                } else {
+                    open.extend(
                         users
                             .take(2)
                             .filter(|user| *user < index)
                             .find(is_earlier_write),
-                    ),
+                    )
                 }
             }
         }
@@ -162,9 +161,10 @@ impl<'s> Builder<'s> {
         self.with_producers(request, &|need| {
             let is_in_line = line.contains(&format!("${{{}", need.name()));
             let mut alike = self.alike(need.producer, available);
-            match available.contains(&need.producer) && !is_in_line {
-                true => Some(need.producer),
-                false => alike.nth(if is_in_line { rank } else { 0 }),
+            if available.contains(&need.producer) && !is_in_line {
+                Some(need.producer)
+            } else {
+                alike.nth(if is_in_line { rank } else { 0 })
             }
         })
     }
@@ -202,9 +202,12 @@ impl<'s> Builder<'s> {
         let other = others.min_by_key(|other| other.abs_diff(index))?;
         self.slice(other, None)
             .filter(|other_slice| !other_slice.contains(&index))?;
-        self.with_producers(own.clone(), &|need| match need.producer == user.producer {
-            true => Some(other),
-            false => Some(need.producer),
+        self.with_producers(own.clone(), &|need| {
+            if need.producer == user.producer {
+                Some(other)
+            } else {
+                Some(need.producer)
+            }
         })
     }
 
@@ -222,13 +225,13 @@ impl<'s> Builder<'s> {
                 .iter()
                 .filter(|header| header.is_credential())
         };
-        let other = |need: &Variable| match credentials()
-            .any(|Header(_, value)| value.contains(&need.name()))
-        {
-            true => self
-                .alike(need.producer, slice)
-                .find(|other| *other != need.producer),
-            false => Some(need.producer),
+        let other = |need: &Variable| {
+            if credentials().any(|Header(_, value)| value.contains(&need.name())) {
+                self.alike(need.producer, slice)
+                    .find(|other| *other != need.producer)
+            } else {
+                Some(need.producer)
+            }
         };
         let changed = self.with_producers(write.clone(), &other);
         changed.filter(|changed| changed.step != write.step)
@@ -417,12 +420,11 @@ impl<'s> Builder<'s> {
         {
             let request = &all[index];
             let producers = all[index].needs.iter().map(|need| need.producer);
-            let is_wanted = match request.is_write {
-                true => later.len() < LATER_WRITES_MAX && suite.share_data(first, index),
-                false => {
-                    rest.len() < 2 * LATER_WRITES_MAX
-                        && producers.clone().any(|producer| later.contains(&producer))
-                }
+            let is_wanted = if request.is_write {
+                later.len() < LATER_WRITES_MAX && suite.share_data(first, index)
+            } else {
+                rest.len() < 2 * LATER_WRITES_MAX
+                    && producers.clone().any(|producer| later.contains(&producer))
             };
             let can_send = producers.clone().all(|producer| {
                 known.contains(&producer)
@@ -550,9 +552,10 @@ impl<'s> Builder<'s> {
             ),
             ..Resend::empty()
         };
-        let resend = with_shared_parts(match self.suite.is_live {
-            true => takeover::adapt(resend, self.suite, first, &slice, &needs),
-            false => resend,
+        let resend = with_shared_parts(if self.suite.is_live {
+            takeover::adapt(resend, self.suite, first, &slice, &needs)
+        } else {
+            resend
         });
         let observers = after
             .into_iter()

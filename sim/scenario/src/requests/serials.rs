@@ -107,11 +107,12 @@ impl Serials {
         let kind = words.iter().rfind(|word| !["", "*"].contains(word));
         for leaf in all {
             let is_number = leaf.value.parse::<u64>().is_ok();
-            let is_echo = match is_number {
-                true => sent.iter().any(|sent_leaf| sent_leaf.path == leaf.path),
-                false => [&request.line, &request.body]
+            let is_echo = if is_number {
+                sent.iter().any(|sent_leaf| sent_leaf.path == leaf.path)
+            } else {
+                [&request.line, &request.body]
                     .iter()
-                    .any(|text| text.contains(&leaf.value)),
+                    .any(|text| text.contains(&leaf.value))
             };
             let is_candidate = is_created && is_number && leaf.path.starts_with('/');
             if (is_id(&leaf) || is_candidate)

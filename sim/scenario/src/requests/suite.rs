@@ -252,9 +252,10 @@ impl Suite {
         let suite = Suite::with_mode(recording, except, recording.is_fresh);
         // Such tests reset their database, or insert their records without a request.
         let is_prepared_directly = recording.has_other_protocol && suite.users.is_empty();
-        match is_prepared_directly && !suite.is_live {
-            true => Suite::with_mode(recording, except, true),
-            false => suite,
+        if is_prepared_directly && !suite.is_live {
+            Suite::with_mode(recording, except, true)
+        } else {
+            suite
         }
     }
 
@@ -308,9 +309,10 @@ impl Suite {
             let variables = mentions.variables.iter().cloned().map(Key::Variable);
             requests.push(Request {
                 turn: both[0].turn,
-                generated: match is_live {
-                    true => generated(both, &step),
-                    false => vec![],
+                generated: if is_live {
+                    generated(both, &step)
+                } else {
+                    vec![]
                 },
                 step,
                 operation,

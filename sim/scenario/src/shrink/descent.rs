@@ -64,9 +64,10 @@ impl Beliefs {
     /// Returns the expected gain of the candidate for its cost, or 0 if it is not worth a run.
     fn value(&self, outline: &Outline) -> f64 {
         let chance = self.chance(outline);
-        match chance >= CHANCE_MIN && outline.gain >= GAIN_MIN {
-            true => chance * outline.gain / outline.cost,
-            false => 0.0,
+        if chance >= CHANCE_MIN && outline.gain >= GAIN_MIN {
+            chance * outline.gain / outline.cost
+        } else {
+            0.0
         }
     }
 

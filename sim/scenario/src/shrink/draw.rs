@@ -302,9 +302,12 @@ impl Timeline {
         }
         let end = self.anchors[self.anchors.len() - 1];
         plan.duration = round_up(end.new + slack);
-        map_windows(&mut plan, |at| match at < end.old {
-            true => self.map(at),
-            false => Duration::MAX,
+        map_windows(&mut plan, |at| {
+            if at < end.old {
+                self.map(at)
+            } else {
+                Duration::MAX
+            }
         });
         cut(&plan, plan.duration)
     }

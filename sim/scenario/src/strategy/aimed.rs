@@ -89,9 +89,10 @@ fn draw(plan: &Scenario, seed: u64, nodes: u32, limit: usize) -> Vec<ScheduledFa
         all.extend(fault.map(|fault| ScheduledFault::new(None, When::At(margin), fault)));
     }
     all.truncate(limit);
-    let every = match aimed.every == default_arguments::<Aimed>().every {
-        true => plan.stretch_span(aimed.every.0),
-        false => aimed.every.0,
+    let every = if aimed.every == default_arguments::<Aimed>().every {
+        plan.stretch_span(aimed.every.0)
+    } else {
+        aimed.every.0
     };
     for number in 1.. {
         let mut own = stream(seed, &format!("swarm chain {number}"));
@@ -273,9 +274,10 @@ impl Planner<'_> {
 
     /// Returns a start that follows `last` after a short delay, so that two faults overlap.
     fn soon_after(&self, last: When, rng: &mut SeededStream) -> When {
-        let delay = match rng.ratio(1, 2) {
-            true => self.delay(rng),
-            false => span(Duration::ZERO, self.failover()).draw(rng),
+        let delay = if rng.ratio(1, 2) {
+            self.delay(rng)
+        } else {
+            span(Duration::ZERO, self.failover()).draw(rng)
         };
         let delay = delay.min(self.plan.duration.saturating_sub(last.earliest()) / 2);
         let When::On(trigger) = last else {
@@ -288,9 +290,10 @@ impl Planner<'_> {
     /// Draws the target of a fault that starts at `when`. `previous` is the name for the previous
     /// fault's targets, if it has any.
     fn target(&self, when: When, previous: Option<&str>, rng: &mut SeededStream) -> Target {
-        let (leader, follower) = match self.plan.profile.capabilities.leaders {
-            true => (Target::LEADER, Target::OneFollower),
-            false => (Target::One, Target::One),
+        let (leader, follower) = if self.plan.profile.capabilities.leaders {
+            (Target::LEADER, Target::OneFollower)
+        } else {
+            (Target::One, Target::One)
         };
         let mut choices = vec![(leader, 6), (follower, 3)];
         choices.extend([(Target::All, 1), (Target::Minority, 1)]);

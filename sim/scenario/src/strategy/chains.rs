@@ -109,9 +109,10 @@ fn draw(draft: &mut Draft<'_>, main: Chain) {
     if main != Chain::TornWrite && rng.ratio(1, 6) {
         timeline.keep_power();
     }
-    let budget = match is_full {
-        true => u64::MAX,
-        false => timeline.pace.budget(nodes) * *rng.pick(&[1, 1, 2, 2]) / 2,
+    let budget = if is_full {
+        u64::MAX
+    } else {
+        timeline.pace.budget(nodes) * *rng.pick(&[1, 1, 2, 2]) / 2
     };
     match main {
         _ if main.has_rounds() => rounds::play(&mut timeline, main, budget),
@@ -122,9 +123,10 @@ fn draw(draft: &mut Draft<'_>, main: Chain) {
         }
         _ => draw_several(&mut timeline, main, budget, &mut rng),
     }
-    let end = match is_full {
-        true => plan.duration,
-        false => (timeline.now + timeline.slack).min(plan.duration),
+    let end = if is_full {
+        plan.duration
+    } else {
+        (timeline.now + timeline.slack).min(plan.duration)
     };
     let size = f64::from(nodes) / f64::from(plan.cluster.smallest());
     draft.cost = timeline.relative_cost() * size;

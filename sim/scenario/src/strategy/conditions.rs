@@ -55,8 +55,8 @@ impl Strategy for Conditions {
             let length = deadline.unwrap_or(plan.liveness.within) + OVERTIME;
             let kinds = plan.swarm.iter().flat_map(|swarm| &swarm.kinds.0);
             let kinds = Vec::from_iter(kinds.map(|kind| kind.0));
-            let draw = |_| match is_always {
-                true => {
+            let draw = |_| {
+                if is_always {
                     let earlier = draft.faults.iter().map(|occurrence| &*occurrence.fault);
                     long_fault::draw_for_quorum(
                         &mut rng,
@@ -65,8 +65,9 @@ impl Strategy for Conditions {
                         earlier,
                         length,
                     )
+                } else {
+                    long_fault::draw(&mut rng, plan.profile.capabilities, nodes, length)
                 }
-                false => long_fault::draw(&mut rng, plan.profile.capabilities, nodes, length),
             };
             let fault = (0..ATTEMPTS)
                 .map(draw)

@@ -58,9 +58,10 @@ fn add_crash(plan: &mut Scenario, id: &str, moment: &Occurrence, crash: Crash, d
             (reply.into_event(), 1, Some(Span { min, max }))
         }
     };
-    let target = match crash.hits_all {
-        true => Target::All,
-        false => Target::node(moment.node.0),
+    let target = if crash.hits_all {
+        Target::All
+    } else {
+        Target::node(moment.node.0)
     };
     let when = When::once(event, count, Duration::ZERO, within);
     let fault = build::crash(crash.state, &target, Some(down));
@@ -103,9 +104,10 @@ fn add_faults(plan: &mut Scenario, scenario: &Scenario, seed: u64) -> Option<()>
     // A crash during the startup can leave all clients waiting for their first connection.
     let stall = plan.client_options.timeout * u32::from(moment.at < list.startup);
     let end = whole_micros(moment.at + down + list.recovery + stall + DOWN * 2).min(DURATION_MAX);
-    plan.duration = match plan.needs_whole_run() {
-        true => plan.duration.max(end),
-        false => end,
+    plan.duration = if plan.needs_whole_run() {
+        plan.duration.max(end)
+    } else {
+        end
     };
     if let Some(first) = &moment.after {
         add_first_crash(plan, "first-crash", first);

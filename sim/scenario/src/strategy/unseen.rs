@@ -98,9 +98,10 @@ fn draw(plan: &Scenario, pace: &Pace, nodes: u32, rng: &mut SeededStream) -> Res
     let is_parallel = |command: &&CommandOp| command.phase == Schedule::During;
     let clients = plan.command_clients().len() as u32;
     let cycle = (pace.operation + pace.think).max(Duration::from_millis(1));
-    let (rounds, round) = match plan.chosen_commands().iter().any(is_parallel) {
-        true => (executions.div_ceil(clients.into()).max(3), cycle),
-        false => (executions, (cycle / clients).max(pace.operation)),
+    let (rounds, round) = if plan.chosen_commands().iter().any(is_parallel) {
+        (executions.div_ceil(clients.into()).max(3), cycle)
+    } else {
+        (executions, (cycle / clients).max(pace.operation))
     };
     let end = build::whole_micros(pace.startup + round * rounds as u32).min(plan.duration);
     // The last restart needs time to receive its responses.
@@ -140,9 +141,10 @@ fn response_to_write(plan: &Scenario, pace: &Pace) -> Option<Event> {
     });
     // In a stack, the node that writes need not be the one that responds. The restart itself waits for
     // the next response.
-    let mut filter = CallFilter::new(match plan.dependencies().is_empty() {
-        true => CallPoint::Reply(Side::After),
-        false => CallPoint::File(Side::After, FileCall::Write),
+    let mut filter = CallFilter::new(if plan.dependencies().is_empty() {
+        CallPoint::Reply(Side::After)
+    } else {
+        CallPoint::File(Side::After, FileCall::Write)
     });
     filter.path = writes.min_by_key(|site| site.writes)?.path.clone();
     Some(filter.into_event())

@@ -65,9 +65,10 @@ fn shorten(draft: &mut Draft<'_>) {
     if !rng.ratio(short.share.numerator.into(), short.share.denominator.into()) {
         return;
     }
-    plan.duration = match short.duration == default {
-        true => stretched.draw(&mut rng),
-        false => short.duration.0.draw(&mut rng),
+    plan.duration = if short.duration == default {
+        stretched.draw(&mut rng)
+    } else {
+        short.duration.0.draw(&mut rng)
     };
     draft.is_short = true;
     draft.nodes = plan.cluster.smallest();

@@ -188,9 +188,10 @@ fn only_writes(workload: &dyn Workload) -> Box<dyn Workload> {
     let old = weights(workload);
     let used = Vec::from_iter((0..old.len()).filter(|op| old[*op] > 0));
     let first = used.iter().find(|op| workloads::may_write(workload, **op));
-    match used.iter().all(|op| workloads::may_write(workload, *op)) {
-        true => workload.boxed(),
-        false => with_weights(workload, |op| u64::from(Some(&op) == first)),
+    if used.iter().all(|op| workloads::may_write(workload, *op)) {
+        workload.boxed()
+    } else {
+        with_weights(workload, |op| u64::from(Some(&op) == first))
     }
 }
 

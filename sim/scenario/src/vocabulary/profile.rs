@@ -68,9 +68,10 @@ impl Profile {
             failover: None,
             tolerance: Tolerance::Minority,
             role_tolerance: BTreeMap::new(),
-            framing: match capabilities.http2 {
-                true => Framing::Http2,
-                false => Framing::Opaque,
+            framing: if capabilities.http2 {
+                Framing::Http2
+            } else {
+                Framing::Opaque
             },
             unsupported_faults: file.map_or(vec![], |file| file.unsupported_faults.clone()),
             opt_in_faults: file.map_or(vec![], |file| file.opt_in_faults.clone()),

@@ -248,9 +248,10 @@ impl Credentials {
             .map(|(owner, ids)| owner.filter(|_| may_gain).unwrap_or(ids.effective));
         let is_root = |id| id == 0 && !self.has_secure_bit(SECBIT_NOROOT);
         let (mut sets, acts_as_root) = (self.capabilities, is_root(user));
-        let mut granted = match acts_as_root || is_root(self.user.real) {
-            true => sets.bounding | sets.inheritable,
-            false => 0,
+        let mut granted = if acts_as_root || is_root(self.user.real) {
+            sets.bounding | sets.inheritable
+        } else {
+            0
         };
         let changes_ids = user != self.user.effective || !self.is_in_group(group);
         if changes_ids {
@@ -294,9 +295,10 @@ impl Credentials {
                 (sets.permitted, sets.effective) = (0, 0);
             }
         }
-        let (ids, affected) = match matches!(change, IdChange::File(_)) {
-            true => ((old.file, new.file), Capability::FOR_FILES),
-            false => ((old.effective, new.effective), Capability::ALL),
+        let (ids, affected) = if matches!(change, IdChange::File(_)) {
+            ((old.file, new.file), Capability::FOR_FILES)
+        } else {
+            ((old.effective, new.effective), Capability::ALL)
         };
         match ids {
             (0, 1..) => sets.effective &= !affected,

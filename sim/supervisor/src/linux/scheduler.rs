@@ -518,9 +518,10 @@ impl Scheduler {
             Trap::Call => {
                 clock.spend(timing.call_cost());
                 thread.call = Some(Call::default());
-                let pause = match has_polled && has_other_threads {
-                    true => Some(timing.polling_pause(clock.now())),
-                    false => timing.random_pause(clock.now()),
+                let pause = if has_polled && has_other_threads {
+                    Some(timing.polling_pause(clock.now()))
+                } else {
+                    timing.random_pause(clock.now())
                 };
                 thread.wait = pause.map(|nanos| Wait::delay(clock.after(nanos)));
                 let (number, _) = thread.traced.call();

@@ -58,9 +58,12 @@ fn transcripts(program: Program, clones: usize, is_temporary: bool) -> Vec<Strin
         }
         let (mut snapshot, mut transcripts) = (None, Vec::new());
         for _ in 0..clones {
-            let own = snapshot.get_or_insert_with(|| match is_temporary {
-                true => Snapshot::take_temporarily().unwrap(),
-                false => Snapshot::take().unwrap(),
+            let own = snapshot.get_or_insert_with(|| {
+                if is_temporary {
+                    Snapshot::take_temporarily().unwrap()
+                } else {
+                    Snapshot::take().unwrap()
+                }
             });
             let Forked::Template(clone) = own.fork().unwrap() else {
                 drop(snapshot);

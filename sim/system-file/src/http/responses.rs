@@ -118,9 +118,10 @@ impl Value for Status {
     }
 
     fn write(&self) -> Yaml {
-        match self.0.start() == self.0.end() {
-            true => (*self.0.start()).into(),
-            false => format!("{}xx", self.0.start() / 100).into(),
+        if self.0.start() == self.0.end() {
+            (*self.0.start()).into()
+        } else {
+            format!("{}xx", self.0.start() / 100).into()
         }
     }
 

@@ -127,9 +127,10 @@ impl Divider {
         } else if by == Client && frame.stream > self.last_opened {
             (self.last_opened, unit.role) = (frame.stream, Role::Opening);
             let is_grpc = field("content-type").starts_with("application/grpc");
-            let name = match is_grpc {
-                true => field(":path").into_owned(),
-                false => format!("{} {}", field(":method"), field(":path")),
+            let name = if is_grpc {
+                field(":path").into_owned()
+            } else {
+                format!("{} {}", field(":method"), field(":path"))
             };
             let name = name.split('?').next().unwrap_or_default().into();
             self.calls.insert(

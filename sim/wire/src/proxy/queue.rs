@@ -111,15 +111,16 @@ impl Direction {
             self.expected.pop_front_if(|it| it.len == 0);
             self.backlog += len * usize::from(!passes && unit.role == Role::Bytes);
             let (bytes, offset) = (&self.arrived.make_contiguous()[..len], self.offset);
-            match passes {
-                true => out.extend_from_slice(bytes),
-                false => self.waiting.push(Waiting {
+            if passes {
+                out.extend_from_slice(bytes)
+            } else {
+                self.waiting.push(Waiting {
                     unit,
                     bytes: bytes.to_vec(),
                     offset,
                     since: now,
                     is_diverted: false,
-                }),
+                })
             }
             self.arrived.drain(..len);
             self.offset += len as u64;

@@ -37,9 +37,10 @@ impl Responses {
                 let code = fields
                     .split(|it| *it == 0)
                     .find_map(|it| it.strip_prefix(b"C"));
-                match code.is_some_and(|code| FAILURES.iter().any(|it| code.starts_with(it))) {
-                    true => Step::Next(len, Reply::ServerError),
-                    false => Step::Next(len, Reply::Normal),
+                if code.is_some_and(|code| FAILURES.iter().any(|it| code.starts_with(it))) {
+                    Step::Next(len, Reply::ServerError)
+                } else {
+                    Step::Next(len, Reply::Normal)
                 }
             }
             _ => Step::Next(len, Reply::Normal),

@@ -48,9 +48,10 @@ impl Responses {
         };
         self.missing = self.missing.saturating_sub(1) + values;
         let code = text.split(|it| *it == b' ').next().unwrap_or_default();
-        match *kind == b'-' && !REJECTIONS.iter().any(|it| it.as_bytes() == code) {
-            true => Step::Next(len, Reply::ServerError),
-            false => Step::Next(len + body, Reply::Normal),
+        if *kind == b'-' && !REJECTIONS.iter().any(|it| it.as_bytes() == code) {
+            Step::Next(len, Reply::ServerError)
+        } else {
+            Step::Next(len + body, Reply::Normal)
         }
     }
 }

@@ -154,9 +154,10 @@ pub(crate) fn run(args: &Args, systems: &Systems) -> Result<Exit, Error> {
         });
         (turn.index, turn.exit) = (turn.index + 1, worse(turn.exit, exit));
     }
-    match turn.index < args.plan.len() {
-        true => Ok(worse(give_up(&args.plan[turn.index..]), Exit::Interrupted)),
-        false => Ok(turn.exit),
+    if turn.index < args.plan.len() {
+        Ok(worse(give_up(&args.plan[turn.index..]), Exit::Interrupted))
+    } else {
+        Ok(turn.exit)
     }
 }
 

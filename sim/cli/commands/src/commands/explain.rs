@@ -65,9 +65,10 @@ pub(crate) fn run(args: &Args, systems: &Systems) -> Result<Exit, Error> {
     };
     let explanation = explain(&args.plan, &options, systems, interrupt::flag(), &on_event)?;
     drop(progress);
-    match args.json {
-        true => println!("{}", explain_json(&explanation)),
-        false => print!("{}", explanation.footer()),
+    if args.json {
+        println!("{}", explain_json(&explanation))
+    } else {
+        print!("{}", explanation.footer())
     }
     Ok(explanation.exit())
 }

@@ -68,9 +68,10 @@ pub(crate) fn run(args: &Args, systems: &Systems) -> Result<Exit, Error> {
         progress.update(|| event.to_string())
     })?;
     drop(progress);
-    match args.json {
-        true => println!("{}", keep_json(&report)),
-        false => println!("{report}"),
+    if args.json {
+        println!("{}", keep_json(&report))
+    } else {
+        println!("{report}")
     }
     if let Some(warning) = report.warning() {
         eprintln!("warning: {warning}");

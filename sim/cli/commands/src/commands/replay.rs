@@ -178,9 +178,10 @@ fn print_moment(moment: &Moment<'_>, format: &Format) {
 }
 
 fn write_files(replay: &Replay<'_>, dir: &Path, args: &Args) -> Result<(), Error> {
-    let (view, subject) = match args.after_power_loss {
-        true => (FileView::Durable, "Durable files"),
-        false => (FileView::Current, "Files"),
+    let (view, subject) = if args.after_power_loss {
+        (FileView::Durable, "Durable files")
+    } else {
+        (FileView::Current, "Files")
     };
     let written = replay.write_files(dir, args.until.map(|until| SimTime(0) + until), view)?;
     if !args.output.format().for_people {

@@ -51,9 +51,10 @@ pub(crate) fn run(args: &Args, systems: &Systems) -> Result<Exit, Error> {
         progress.update(|| event.to_string())
     })?;
     drop(progress);
-    match args.json {
-        true => println!("{}", shrink_json(&report)),
-        false => println!("{report}"),
+    if args.json {
+        println!("{}", shrink_json(&report))
+    } else {
+        println!("{report}")
     }
     report.into_exit()
 }

@@ -143,13 +143,15 @@ pub(crate) fn run(args: &Args, systems: &Systems) -> Result<Exit, Error> {
             None => {
                 let sweep =
                     PreparedSweep::new(&args.selection()?, &args.options(), systems, &on_event)?;
-                let sweep = match args.seeds.is_explicit() {
-                    true => sweep,
-                    false => sweep.with_feedback(),
+                let sweep = if args.seeds.is_explicit() {
+                    sweep
+                } else {
+                    sweep.with_feedback()
                 };
-                match args.seeds.has_count() {
-                    true => sweep,
-                    false => sweep.with_all_crash_points(),
+                if args.seeds.has_count() {
+                    sweep
+                } else {
+                    sweep.with_all_crash_points()
                 }
             }
         };

@@ -71,9 +71,10 @@ pub(crate) fn run(args: &Args, system: &SystemOptions, systems: &Systems) -> Res
         for warning in verification.warnings() {
             eprintln!("warning: {warning}");
         }
-        match args.json {
-            true => println!("{}", verify_json(&verification)),
-            false => println!("{verification}"),
+        if args.json {
+            println!("{}", verify_json(&verification))
+        } else {
+            println!("{verification}")
         }
         args.junit.write(|| verify_junit(&verification))?;
         Ok(verification.exit())

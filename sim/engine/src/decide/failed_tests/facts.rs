@@ -62,9 +62,12 @@ impl Facts {
                 _ => {}
             }
         }
-        let disturbed = |execution: &ExecutionRecord| match execution.starts_disturbed {
-            true => Some(execution.start),
-            false => execution.faults.first().copied(),
+        let disturbed = |execution: &ExecutionRecord| {
+            if execution.starts_disturbed {
+                Some(execution.start)
+            } else {
+                execution.faults.first().copied()
+            }
         };
         facts.first_fault = facts.executions.iter().filter_map(disturbed).min();
         facts

@@ -185,9 +185,10 @@ impl<'i, 'l> Inquiry<'i, 'l> {
                     _ => outages.get(outages.len() / 2),
                 };
                 let probe = probe.copied().unwrap_or((from + to) / 2);
-                match self.hide(&all[probe])?.passes() {
-                    true => from = probe + 1,
-                    false => to = probe,
+                if self.hide(&all[probe])?.passes() {
+                    from = probe + 1
+                } else {
+                    to = probe
                 }
                 continue;
             }
@@ -310,9 +311,10 @@ impl<'i, 'l> Inquiry<'i, 'l> {
         }
         // The rest can arrive together with the last part that the test read. That part must still
         // arrive if the test went on to use the recovered service.
-        let from = match hidden.has_request_since(thaw) {
-            true => moment.at + 2 * LEAD,
-            false => moment.at,
+        let from = if hidden.has_request_since(thaw) {
+            moment.at + 2 * LEAD
+        } else {
+            moment.at
         };
         let cut = Cut {
             node: None,
@@ -379,9 +381,10 @@ impl<'i, 'l> Inquiry<'i, 'l> {
             // A test that continues may have repeated a request that had already taken effect.
             let rest = moment.period.until..self.case.test.ended.unwrap_or(SimTime::MAX);
             let continues = |period: &Period| !period.is_outage() && rest.contains(&period.from);
-            return Ok(match self.case.execution.periods.iter().any(continues) {
-                true => Blame::Decided(self.unclear(Doubt::UnknownProtocol)),
-                false => Blame::Freeze,
+            return Ok(if self.case.execution.periods.iter().any(continues) {
+                Blame::Decided(self.unclear(Doubt::UnknownProtocol))
+            } else {
+                Blame::Freeze
             });
         }
         let thaw = thaw
@@ -435,9 +438,10 @@ impl<'i, 'l> Inquiry<'i, 'l> {
         {
             let is_confirmed = self.cut_off(moment, true, LONGER_CUT)?.has_failed == Some(true)
                 || self.cut_off(moment, true, LONGER_CUT / 1000)?.has_failed == Some(true);
-            return Ok(match is_confirmed {
-                true => Ruling::LostReply,
-                false => self.unclear(Doubt::TimingsDisagree),
+            return Ok(if is_confirmed {
+                Ruling::LostReply
+            } else {
+                self.unclear(Doubt::TimingsDisagree)
             });
         } else if has_error {
             // The service reported its outage, and the test does not accept that report.
@@ -445,9 +449,10 @@ impl<'i, 'l> Inquiry<'i, 'l> {
         } else if let Some(ruling) = self.case.other_excuse()? {
             return Ok(ruling);
         }
-        Ok(match self.cut_off(moment, false, LONGER_CUT)?.passes() {
-            true => Ruling::Fault,
-            false => self.unclear(Doubt::TimingsDisagree),
+        Ok(if self.cut_off(moment, false, LONGER_CUT)?.passes() {
+            Ruling::Fault
+        } else {
+            self.unclear(Doubt::TimingsDisagree)
         })
     }
 

@@ -51,9 +51,10 @@ pub(super) fn moments<'e>(
     let mut previous = None::<&Period>;
     for period in &execution.periods {
         let since = previous.map_or(execution.start, |previous| previous.last);
-        let end = match period.is_outage() {
-            true => period.until,
-            false => period.last.max(period.until),
+        let end = if period.is_outage() {
+            period.until
+        } else {
+            period.last.max(period.until)
         };
         let within = |at: &SimTime| since < *at && *at <= end;
         let own = Vec::from_iter(faults.iter().copied().filter(within));
@@ -140,9 +141,10 @@ pub(super) fn cuts(moment: &Moment<'_>, loses_reply: bool, extra: Duration) -> V
             continue;
         }
         // Without the fault, the request may be sent a little earlier.
-        let from = match index == 0 && !loses_reply && sign.reply == Reply::Refused {
-            true => (sign.from - LEAD).min(moment.spared.max(moment.at + LEAD)),
-            false => sign.from - LEAD,
+        let from = if index == 0 && !loses_reply && sign.reply == Reply::Refused {
+            (sign.from - LEAD).min(moment.spared.max(moment.at + LEAD))
+        } else {
+            sign.from - LEAD
         };
         cuts.push(Cut {
             node: sign.node,

@@ -77,9 +77,12 @@ fn statuses(record: &ResendRecord, separator: &str) -> String {
 }
 
 fn shown(values: &[String]) -> String {
-    let short = |value: &String| match value.is_empty() {
-        true => "\"\"".to_string(),
-        false => String::from_iter(value.chars().take(VALUE_MAX)),
+    let short = |value: &String| {
+        if value.is_empty() {
+            "\"\"".to_string()
+        } else {
+            String::from_iter(value.chars().take(VALUE_MAX))
+        }
     };
     let mut all = Vec::from_iter(values.iter().take(VALUES_MAX).map(short));
     all.extend((values.len() > VALUES_MAX).then(|| "...".to_string()));

@@ -84,9 +84,12 @@ fn a_change_is_accepted_if_any_matching_order_makes_it() {
         .into(),
         ..record([201, 404], "")
     };
-    let mut run_again = |control: Control| match control.order.unwrap().is_swapped {
-        true => Ok(Arc::new(read_first.clone())),
-        false => Ok(Arc::new(record([201, 200], ""))),
+    let mut run_again = |control: Control| {
+        if control.order.unwrap().is_swapped {
+            Ok(Arc::new(read_first.clone()))
+        } else {
+            Ok(Arc::new(record([201, 200], "")))
+        }
     };
     let resend = parse_value("script", script).unwrap();
     let comparison = conclude(&mut run_again, &resend, &read_first).unwrap();

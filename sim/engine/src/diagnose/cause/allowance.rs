@@ -73,17 +73,21 @@ pub(super) struct Claim {
 
 impl Claim {
     pub(super) fn is_granted(&self) -> bool {
-        let seconds = |cost: Cost| match self.is_timed {
-            true => cost.cpu_s,
-            false => cost.usual_s(),
+        let seconds = |cost: Cost| {
+            if self.is_timed {
+                cost.cpu_s
+            } else {
+                cost.usual_s()
+            }
         };
         let search = self.account.of(Purpose::Search);
         let causes = self.account.of(Purpose::Causes);
         // Confirmations never count, or a service with more bugs would get fewer causes. Whether
         // probes and regressions run at all depends on a cache.
-        let total_s = match self.is_timed {
-            true => (self.account.total() - self.account.of(Purpose::Confirmations)).cpu_s,
-            false => seconds(search + causes),
+        let total_s = if self.is_timed {
+            (self.account.total() - self.account.of(Purpose::Confirmations)).cpu_s
+        } else {
+            seconds(search + causes)
         };
         let causes_s = seconds(causes);
         let is_in_share = causes_s < self.share * total_s;
@@ -93,9 +97,12 @@ impl Claim {
         let is_earned = is_in_share
             && spares_search
             && self.repeats.is_none_or(|repeats| seconds(repeats) < half_s);
-        let is_modest = self.repeats.is_none_or(|repeats| match self.is_timed {
-            true => repeats.cpu_s < REPEATS_S + half_s,
-            false => repeats.usual_s() < half_s || repeats.is_within(REPEATS_S + half_s),
+        let is_modest = self.repeats.is_none_or(|repeats| {
+            if self.is_timed {
+                repeats.cpu_s < REPEATS_S + half_s
+            } else {
+                repeats.usual_s() < half_s || repeats.is_within(REPEATS_S + half_s)
+            }
         });
         let has_floor = (self.rank < MANIFESTATIONS_MAX || causes.is_within(CHEAP_S))
             && self.manifestation.is_within(FINISH_S);

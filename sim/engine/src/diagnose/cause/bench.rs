@@ -136,9 +136,10 @@ impl<'a> Bench<'a> {
             experiment.plan.to_yaml_text()
         );
         let job = ObserveJob {
-            target: match self.is_broad {
-                true => self.target.violation.clone().into(),
-                false => self.target.clone(),
+            target: if self.is_broad {
+                self.target.violation.clone().into()
+            } else {
+                self.target.clone()
             },
             change: experiment.change.clone(),
             question,

@@ -523,12 +523,13 @@ impl Reduction {
         let Some(count) = enough_timings(rate, TIMINGS_MAX) else {
             return Ok(evidence);
         };
-        Ok(match tally(&candidate, count, true)?.none_failed() {
-            true => Some(Evidence {
+        Ok(if tally(&candidate, count, true)?.none_failed() {
+            Some(Evidence {
                 runs: runs + count as u32,
                 is_certain: true,
-            }),
-            false => evidence,
+            })
+        } else {
+            evidence
         })
     }
 
@@ -579,16 +580,17 @@ impl Reduction {
             .fired()
             .filter_map(|fault| Some((fault, self.run.fault(id_of(fault))?)))
         {
-            let evidence = match redundant.contains(&fired.id) {
+            let evidence = if redundant.contains(&fired.id) {
                 // The latest fault of a class carries the doubt about all of them.
-                true => self.by_id.get(&fired.id).or_else(|| {
+                self.by_id.get(&fired.id).or_else(|| {
                     let latest = self
                         .fired()
                         .rfind(|other| class_of(other) == class_of(fault));
                     let of_class = self.by_class.get(class_of(fault));
                     of_class.filter(|evidence| !evidence.is_certain && latest == Some(fault))
-                }),
-                false => self.by_class.get(class_of(fault)),
+                })
+            } else {
+                self.by_class.get(class_of(fault))
             };
             let Some(&Evidence { runs, is_certain }) = evidence else {
                 cause.untested.push(fired.id.clone());

@@ -41,12 +41,11 @@ pub(super) fn shortest(
         let Some(plan) = replaced(&reduction.plan, |fault| fault.fault.with_wait(*middle)) else {
             return Ok(None);
         };
-        match bench.fails(plan)? {
-            true => {
-                enough = *middle;
-                open = shorter;
-            }
-            false => open = longer,
+        if bench.fails(plan)? {
+            enough = *middle;
+            open = shorter;
+        } else {
+            open = longer
         }
     }
     Ok(Some(enough))

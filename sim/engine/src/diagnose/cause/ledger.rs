@@ -159,9 +159,10 @@ fn signatures<'b>(bugs: impl IntoIterator<Item = &'b BugKey>, of: &RunFinding) -
 
 /// Returns the cause of a failure that only repeats the bug with this signature.
 fn repeat_of(signature: &Signature) -> Cause {
-    let signature = match signature.place.is_empty() {
-        true => signature.clone(),
-        false => place::implied(&signature.place),
+    let signature = if signature.place.is_empty() {
+        signature.clone()
+    } else {
+        place::implied(&signature.place)
     };
     Cause::new(signature, Extent::Repeat)
 }
@@ -327,9 +328,10 @@ impl Ledger {
 
     /// Returns the signatures of the sweep's bugs that `finding` may have.
     fn found(&self, finding: &RunFinding, ignores_bugs: bool) -> Vec<Signature> {
-        match ignores_bugs {
-            true => vec![],
-            false => signatures(&self.state().bugs, finding),
+        if ignores_bugs {
+            vec![]
+        } else {
+            signatures(&self.state().bugs, finding)
         }
     }
 
@@ -535,11 +537,12 @@ impl Ledger {
             .bill
             .charge_cause(finding.manifestation(), bench.used());
         bench.finish()?;
-        match is_lost && !executor.is_cancelled() {
-            true => Err(Error::NonDeterminism(
+        if is_lost && !executor.is_cancelled() {
+            Err(Error::NonDeterminism(
                 "a rerun of the plan did not fail in the same way".to_string(),
-            )),
-            false => Ok(()),
+            ))
+        } else {
+            Ok(())
         }
     }
 

@@ -141,18 +141,20 @@ fn own_place(target: &Target) -> Option<Place> {
     if let Some(endpoint) = &target.endpoint {
         return Some(Place::Request(endpoint.clone()));
     }
-    match has_only_name.contains(&&*target.violation.kind) {
-        true => target.test.clone().map(Place::Test),
-        false => target.cause.as_ref().map(|_| Place::Error),
+    if has_only_name.contains(&&*target.violation.kind) {
+        target.test.clone().map(Place::Test)
+    } else {
+        target.cause.as_ref().map(|_| Place::Error)
     }
 }
 
 /// Returns the place of a failure whose plan has been reduced so far, if no further experiment can
 /// change it.
 pub(super) fn evident(target: &Target, reduction: &Reduction) -> Option<Place> {
-    match Place::is_rule(&target.violation.checker, target.family()) {
-        true => Some(Place::Rule),
-        false => own_place(target).filter(|_| !reduction.classes().any(is_on_disk)),
+    if Place::is_rule(&target.violation.checker, target.family()) {
+        Some(Place::Rule)
+    } else {
+        own_place(target).filter(|_| !reduction.classes().any(is_on_disk))
     }
 }
 
@@ -199,9 +201,10 @@ pub(super) fn note_failed_calls(
         .classes()
         .filter(|class| !accesses(class).is_empty())
         .collect_set();
-    let calls = match classes.is_empty() {
-        true => vec![],
-        false => failed_calls(bench, &reduction.plan, reduction.run.violated_at)?,
+    let calls = if classes.is_empty() {
+        vec![]
+    } else {
+        failed_calls(bench, &reduction.plan, reduction.run.violated_at)?
     };
     let first = |class: &&str| {
         calls
@@ -254,9 +257,10 @@ pub(super) fn find(
         );
     }
     if place.is_empty() {
-        place = match is_local_read(bench, &reduction.plan, &reduction.run)? {
-            true => [Place::LocalRead].into(),
-            false => by_faults(reduction, &cause.failed_calls),
+        place = if is_local_read(bench, &reduction.plan, &reduction.run)? {
+            [Place::LocalRead].into()
+        } else {
+            by_faults(reduction, &cause.failed_calls)
         };
     }
     cause.signature.place = evident(bench.target, reduction).map_or(place, |part| [part].into());

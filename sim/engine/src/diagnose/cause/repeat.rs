@@ -92,9 +92,10 @@ pub(super) fn has_signature(
         }
     }
     for class in &signature.needs {
-        let cured = match class == POWER_LOSS && !signature.files.is_empty() {
-            true => Some(surviving(plan, &signature.files)),
-            false => lacking(&failing, class),
+        let cured = if class == POWER_LOSS && !signature.files.is_empty() {
+            Some(surviving(plan, &signature.files))
+        } else {
+            lacking(&failing, class)
         };
         if cured.map_or(Ok(true), |plan| bench.fails(plan))? {
             return Ok(false);

@@ -137,9 +137,12 @@ impl Job for CandidateJob {
             wants_history,
         } = self;
         let found = target.detect(plan, &Default::default(), systems)?;
-        Ok(found.map(|(failure, history)| match wants_history {
-            true => (failure, history::encode(&history)),
-            false => (failure, String::new()),
+        Ok(found.map(|(failure, history)| {
+            if wants_history {
+                (failure, history::encode(&history))
+            } else {
+                (failure, String::new())
+            }
         }))
     }
 }

@@ -83,9 +83,10 @@ pub(super) fn proposals(
     };
     let before = Before {
         survey,
-        at: match selects_messages(&*plan.faults[index].fault) {
-            true => start,
-            false => at,
+        at: if selects_messages(&*plan.faults[index].fault) {
+            start
+        } else {
+            at
         },
         names_node: plan.nodes() > 1,
     };
@@ -157,9 +158,10 @@ impl Before<'_> {
                 && other.matches(&call.site)
         };
         let mut filter = self.filter(CallPoint::File(side, call.kind), &call.site, call.node);
-        filter.during = Some(match call.in_recovery {
-            true => Period::Recovery,
-            false => Period::Service,
+        filter.during = Some(if call.in_recovery {
+            Period::Recovery
+        } else {
+            Period::Service
         });
         let earlier = self.calls_of(call.node).filter(|other| other.at <= call.at);
         Anchor {

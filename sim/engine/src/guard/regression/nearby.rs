@@ -117,9 +117,12 @@ pub(crate) fn variation(plan: &Plan, index: u64) -> Variation {
     if plan.runs_test() && move_holds(&mut scenario, index) {
         return finish(plan, scenario, "holds at nearby places".to_string(), index);
     }
-    let drawn = |percent: u64, rng: &mut SeededStream| match is_first || percent < 100 {
-        true => percent,
-        false => rng.in_range(50 + percent / 2..=percent * 5 / 4),
+    let drawn = |percent: u64, rng: &mut SeededStream| {
+        if is_first || percent < 100 {
+            percent
+        } else {
+            rng.in_range(50 + percent / 2..=percent * 5 / 4)
+        }
     };
     let about = match KINDS[(index % ROUND) as usize] {
         Kind::Delay => {

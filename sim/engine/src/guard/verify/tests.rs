@@ -313,10 +313,11 @@ fn only_another_violation_or_a_proven_other_place_fails_differently() {
     check("NOT FIXED", &[
         ("the experiments have no result", "", placed(|_| Err(timed_out()))),
         ("the failure does not recur", "", placed(|_| Ok(false))),
-        ("the new cause is incomplete", "", placed(|plan| match plan.faults.is_empty() {
-            true => Err(timed_out()),
-            false => Ok(true),
-        })),
+        ("the new cause is incomplete", "", placed(|plan| if plan.faults.is_empty() {
+Err(timed_out())
+} else {
+Ok(true)
+})),
     ]);
 }
 

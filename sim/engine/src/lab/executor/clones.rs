@@ -136,9 +136,10 @@ impl Clones {
             self.disable("the clients run inside Squall's process");
             return None;
         }
-        let spare = match branch.plan.cpus().is_some() || branch.plan.planned_warm_up().is_some() {
-            true => SPARE_VARIED_TEMPLATES,
-            false => SPARE_TEMPLATES,
+        let spare = if branch.plan.cpus().is_some() || branch.plan.planned_warm_up().is_some() {
+            SPARE_VARIED_TEMPLATES
+        } else {
+            SPARE_TEMPLATES
         };
         let idle = self.acquire(&key, spare);
         let mut template = match idle.map(|template| template.reach(&branch.plan)) {

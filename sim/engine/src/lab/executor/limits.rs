@@ -175,9 +175,10 @@ impl Meter {
         };
         let most =
             (self.limits.memory).map(|limit| limit.saturating_add(limit / MEMORY_GRACE_DIVISOR));
-        match self.waited >= *end || most.is_some_and(|limit| self.exceeds_memory(limit)) {
-            true => Err(limit.clone().into_error(self.cpu_s())),
-            false => Ok(()),
+        if self.waited >= *end || most.is_some_and(|limit| self.exceeds_memory(limit)) {
+            Err(limit.clone().into_error(self.cpu_s()))
+        } else {
+            Ok(())
         }
     }
 

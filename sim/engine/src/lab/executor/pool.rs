@@ -136,9 +136,10 @@ mod tests {
         };
         let ended = Pool::new(jobs).stream(budget, 0..count, work, |item| {
             delivered.push(item);
-            match item == last {
-                true => ControlFlow::Break(()),
-                false => ControlFlow::Continue(()),
+            if item == last {
+                ControlFlow::Break(())
+            } else {
+                ControlFlow::Continue(())
             }
         });
         (delivered, ended)

@@ -134,9 +134,10 @@ pub(super) fn serve(forks: bool, handlers: &[Handler], systems: &Systems) -> Res
     die_with_parent();
     let input = io::stdin().as_fd().try_clone_to_owned();
     let mut socket = Socket(BufReader::new(input.map_err(socket_error)?.into()));
-    let mut next = match forks {
-        true => fork_for_each_request(&mut socket, systems)?,
-        false => socket.receive()?,
+    let mut next = if forks {
+        fork_for_each_request(&mut socket, systems)?
+    } else {
+        socket.receive()?
     };
     set_charged(0.0);
     while let Some(request) = next {

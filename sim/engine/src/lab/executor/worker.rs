@@ -311,9 +311,10 @@ impl Worker {
         meter: &mut Meter,
         options: WorkerOptions<'_>,
     ) -> Result<(), Error> {
-        let checked = match options.cancel.load(Ordering::Relaxed) {
-            true => Err(Error::Interrupted),
-            false => meter.check(|limit| self.request_stop(limit)),
+        let checked = if options.cancel.load(Ordering::Relaxed) {
+            Err(Error::Interrupted)
+        } else {
+            meter.check(|limit| self.request_stop(limit))
         };
         checked.inspect_err(|_| _ = self.reap())?;
         if let Some(on_long_run) = options.on_long_run

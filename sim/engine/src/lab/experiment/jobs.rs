@@ -235,9 +235,12 @@ impl Job for ResultJob {
             Start::Scratch | Start::Recorded => recording.run_until(plan, None, systems),
         };
         // A known failure is recognized by its summary, which minimization can change.
-        let (checked, spent) = work::metered(|| match self.finds_later {
-            true => run(),
-            false => without_minimization(run),
+        let (checked, spent) = work::metered(|| {
+            if self.finds_later {
+                run()
+            } else {
+                without_minimization(run)
+            }
         });
         let checked = checked?;
         let mut run = match self.start {

@@ -46,9 +46,11 @@ pub(super) fn copy_sweep(
                 mut record,
             } = parsed;
             count += 1;
-let is_upgraded = stored::upgrade(&mut record, &line, &input.manifest.scenarios);
-let earlier = || sweep.failed_result(&record.scenario, &record.seed);
-if listings_differ && earlier().is_some_and(|earlier| earlier.fingerprint == record.fingerprint) {
+            let is_upgraded = stored::upgrade(&mut record, &line, &input.manifest.scenarios);
+            let earlier = || sweep.failed_result(&record.scenario, &record.seed);
+            if listings_differ
+                && earlier().is_some_and(|earlier| earlier.fingerprint == record.fingerprint)
+            {
                 continue;
             }
             let new_dir = copy_saved_run(&record, input, dir)?;

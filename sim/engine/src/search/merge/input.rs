@@ -134,13 +134,14 @@ fn require_same_inputs(
         .with_environments(&first.manifest.environment, &second.manifest.environment)
         .of_software();
     changes.take_listings(records);
-    match changes.is_empty() || std::ptr::eq(first, second) {
-        true => Ok(()),
-        false => Err(Error::Merge(MergeError::DifferentEnvironment {
+    if changes.is_empty() || std::ptr::eq(first, second) {
+        Ok(())
+    } else {
+        Err(Error::Merge(MergeError::DifferentEnvironment {
             first: first.dir.clone(),
             second: second.dir.clone(),
             differences: changes.to_string(),
-        })),
+        }))
     }
 }
 

@@ -26,9 +26,10 @@ pub(crate) fn note_coverage(
     if plan.resend().is_some() {
         return;
     }
-    match scenario.steps().is_empty() {
-        true => forget_waits(result, plan),
-        false => note_waits(result, plan, history),
+    if scenario.steps().is_empty() {
+        forget_waits(result, plan)
+    } else {
+        note_waits(result, plan, history)
     }
     for command in plan.possible_commands() {
         let passed = result
@@ -96,9 +97,10 @@ fn note_selected_claims(
     asks_for: impl Fn(&str) -> bool,
 ) {
     for claim in scenario.required_claims() {
-        match asks_for(&claim.name) {
-            true => result.require_claim(&claim.name, &claim.reason),
-            false => result.note_gap(&claim.name, "short runs omit it".to_string()),
+        if asks_for(&claim.name) {
+            result.require_claim(&claim.name, &claim.reason)
+        } else {
+            result.note_gap(&claim.name, "short runs omit it".to_string())
         }
     }
     result.accept_gaps(scenario.accepted_gaps());

@@ -94,13 +94,12 @@ impl<'a> Launcher<'a> {
                 bill,
             )?
             .record;
-        match first.digest.is_empty() || again.digest.is_empty() || again.digest == first.digest {
-            true => Ok(again.kept),
-            false => {
-                let reason = differs_from_clone(&request.seed);
-                self.executor.systems().clones().disable(&reason);
-                Err(Error::NonDeterminism(reason))
-            }
+        if first.digest.is_empty() || again.digest.is_empty() || again.digest == first.digest {
+            Ok(again.kept)
+        } else {
+            let reason = differs_from_clone(&request.seed);
+            self.executor.systems().clones().disable(&reason);
+            Err(Error::NonDeterminism(reason))
         }
     }
 

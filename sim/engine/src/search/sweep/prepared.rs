@@ -493,9 +493,10 @@ impl PreparedSweep {
         // Without a scenario, the user has requested exactly these plans. Lines are never cached.
         let has_seeds = self.manifest.runs(None).any(|run| run.seed.is_some());
         let has_plans = runs.iter().any(|run| run.entry.plan.is_some());
-        let passed = match has_seeds && has_plans && lines_dir.is_none() {
-            true => Passed::open(systems),
-            false => Passed::default(),
+        let passed = if has_seeds && has_plans && lines_dir.is_none() {
+            Passed::open(systems)
+        } else {
+            Passed::default()
         };
         let runner = Runner {
             runs: &runs,

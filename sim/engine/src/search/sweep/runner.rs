@@ -252,9 +252,10 @@ impl Runner<'_> {
             return Ok(Some(run));
         }
         let has_stopped = state.execution.stop.is_some();
-        let has_all_records = match self.is_ordered() {
-            true => has_stopped || (state.indexes.is_empty() && state.queue.is_empty()),
-            false => has_stopped || state.indexes.is_empty(),
+        let has_all_records = if self.is_ordered() {
+            has_stopped || (state.indexes.is_empty() && state.queue.is_empty())
+        } else {
+            has_stopped || state.indexes.is_empty()
         };
         if has_all_records && let Some(step) = self.next_rerun(state, true)? {
             return Ok(Some(Work::Rerun(step.into())));
@@ -398,9 +399,10 @@ impl Runner<'_> {
 
     /// Returns the number of failures that count towards their limit.
     fn failures(&self, log: &RecordLog) -> u64 {
-        match self.settings.causes.cheap_repeats {
-            true => log.sweep.distinct_failures() as u64,
-            false => log.sweep.count_failures(false),
+        if self.settings.causes.cheap_repeats {
+            log.sweep.distinct_failures() as u64
+        } else {
+            log.sweep.count_failures(false)
         }
     }
 

@@ -145,9 +145,10 @@ impl TestFiles {
         if let Some((covered, total)) = sweep.covered_crash_points(&self.scenario_name(CRASHES)) {
             let points = plural(total, "crash point");
             let states = plural(self.command.states as usize, "disk state");
-            parts.push(match sweep.failures().is_empty() {
-                true => format!("covered {covered} of {points}, {states} each"),
-                false => format!("{} at {points}", plural(crashes, "run")),
+            parts.push(if sweep.failures().is_empty() {
+                format!("covered {covered} of {points}, {states} each")
+            } else {
+                format!("{} at {points}", plural(crashes, "run"))
             });
         }
         parts.push(format!(

@@ -154,9 +154,10 @@ impl TestCommand {
             .iter_mut()
             .filter(|(name, value)| may_be_secret(name, value));
         secrets.for_each(|(_, value)| value.clear());
-        match kept.iter().any(|name| name.starts_with(&literal)) {
-            true => literal,
-            false => public.hashed_name(program, &|path| in_copy(path, project_root(&program.dir))),
+        if kept.iter().any(|name| name.starts_with(&literal)) {
+            literal
+        } else {
+            public.hashed_name(program, &|path| in_copy(path, project_root(&program.dir)))
         }
     }
 
@@ -206,9 +207,10 @@ fn locate(binary: &str, dir: &Path, base: &Path) -> Result<String, Error> {
     ) {
         (Ok(_), true) => {
             let path = dir.join(binary);
-            return match binary.starts_with('/') && !is_in_project(&path, project_root(dir)) {
-                true => Ok(binary.to_string()),
-                false => between(base, &path),
+            return if binary.starts_with('/') && !is_in_project(&path, project_root(dir)) {
+                Ok(binary.to_string())
+            } else {
+                between(base, &path)
             };
         }
         (Ok(_), false) => return Ok(binary.to_string()),
@@ -342,18 +344,22 @@ impl TestFiles {
             if is_in_project(&real, root) {
                 continue;
             }
-            let source = match path.is_relative() {
-                true => between(&base, &real)?,
-                false => text_of(&real)?,
+            let source = if path.is_relative() {
+                between(&base, &real)?
+            } else {
+                text_of(&real)?
             };
             let beside = beside_copy(&real, root).filter(|_| path.is_relative());
             for at in beside.into_iter().chain([text_of(&real)?]) {
                 mounts.insert(at, source.clone().into());
             }
         }
-        let python = python_of(program).map(|python| match is_in_project(&python, root) {
-            true => between(&base, &python),
-            false => text_of(&python),
+        let python = python_of(program).map(|python| {
+            if is_in_project(&python, root) {
+                between(&base, &python)
+            } else {
+                text_of(&python)
+            }
         });
         let mut system = json!({
             "format": 1,

@@ -69,9 +69,10 @@ impl TestCommand {
 
     /// Returns the time by which a schedule can make a thread late. It does not count as a hang.
     pub(super) fn lateness(&self) -> Duration {
-        match self.max_stall > USUAL_STALL_MAX {
-            true => self.max_stall,
-            false => Duration::ZERO,
+        if self.max_stall > USUAL_STALL_MAX {
+            self.max_stall
+        } else {
+            Duration::ZERO
         }
     }
 }

@@ -218,8 +218,8 @@ impl<'a> Build<'a> {
             let record = unit
                 .failure
                 .as_ref()
-.and_then(|failure| sweep.failed_result(&failure.scenario, &failure.seed));
-record.inspect(|record| add_failure(&mut row, &sweep, record));
+                .and_then(|failure| sweep.failed_result(&failure.scenario, &failure.seed));
+            record.inspect(|record| add_failure(&mut row, &sweep, record));
             row
         };
         let mut rows = Vec::from_iter(tests.units.iter().map(row));
@@ -234,7 +234,7 @@ record.inspect(|record| add_failure(&mut row, &sweep, record));
             let is_own = |unit: &&Unit| {
                 unit.failure
                     .iter()
-.any(|failure| failure.scenario == bug.example.scenario)
+                    .any(|failure| failure.scenario == bug.example.scenario)
             };
             let own = tests.units.iter().position(|unit| is_own(&unit));
             if let Some((index, cause)) = own.zip(bug.cause()) {
@@ -323,9 +323,10 @@ record.inspect(|record| add_failure(&mut row, &sweep, record));
         let gap = totals.gap(stop).filter(|_| !files.has_only_regressions);
         let Decision { exit, gap } = decide(self.exit, gap, stop);
         let is_idle = exit == Exit::Inconclusive && self.exit.is_none() && totals.is_idle();
-        let word = match is_idle && !terms.has_one_program {
-            true => "SKIP",
-            false => word(exit, self.has_failed()),
+        let word = if is_idle && !terms.has_one_program {
+            "SKIP"
+        } else {
+            word(exit, self.has_failed())
         };
         let is_whole = self
             .tests

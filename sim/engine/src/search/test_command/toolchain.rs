@@ -107,11 +107,12 @@ impl Program {
 
     /// Fails if a Go test binary would only list its tests.
     pub(super) fn require_tests(&self) -> Result<(), Error> {
-        match self.args.iter().any(|arg| arg.starts_with("-test.list")) {
-            true => Err(Error::Usage(
+        if self.args.iter().any(|arg| arg.starts_with("-test.list")) {
+            Err(Error::Usage(
                 "`-list` runs no tests: use `-run`".to_string(),
-            )),
-            false => Ok(()),
+            ))
+        } else {
+            Ok(())
         }
     }
 
@@ -324,9 +325,10 @@ fn read_json<T: DeserializeOwned>(mut command: Command, name: &str) -> Result<T,
         .stderr(Stdio::inherit())
         .output()
         .map_err(|error| failed(&error))?;
-    match output.status.success() {
-        true => serde_json::from_slice(&output.stdout).map_err(|error| failed(&error)),
-        false => Err(failed(&output.status)),
+    if output.status.success() {
+        serde_json::from_slice(&output.stdout).map_err(|error| failed(&error))
+    } else {
+        Err(failed(&output.status))
     }
 }
 

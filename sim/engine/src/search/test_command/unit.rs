@@ -153,9 +153,10 @@ impl Unit {
         let lacking = SCHEDULES_MIN.saturating_sub(self.schedules) as u64;
         let is_within_reach =
             (1..left_ms / CATCH_UP).contains(&self.shortest_ms.saturating_mul(lacking));
-        match is_within_reach && self.scope != Scope::Together && self.unfinished.is_empty() {
-            true => self.spent_ms.div_ceil(CATCH_UP),
-            false => self.spent_ms,
+        if is_within_reach && self.scope != Scope::Together && self.unfinished.is_empty() {
+            self.spent_ms.div_ceil(CATCH_UP)
+        } else {
+            self.spent_ms
         }
     }
 
@@ -277,32 +278,36 @@ impl Unit {
         let schedules = plural(self.schedules, "schedule");
         let held = self.held.len();
         let places = plural(self.places.len(), "place");
-        let mut done = match self.has_one_thread() && self.has_explored() && !self.has_held_a_step()
-        {
-            true => format!("{schedules}, with late replies to its one thread"),
-            false => format!("{schedules}, held a thread at {held} of {places}"),
+        let mut done = if self.has_one_thread() && self.has_explored() && !self.has_held_a_step() {
+            format!("{schedules}, with late replies to its one thread")
+        } else {
+            format!("{schedules}, held a thread at {held} of {places}")
         };
         if self.known_failures > 0 {
             done += &format!("; {}", plural(self.known_failures, "known failure"));
         }
-        let unfinished = |text: String| match is_out_of_time && self.spent_ms > 0 {
-            true => (
-                TestVerdict::Unknown,
-                format!("too slow: {text}. Raise --budget, or select fewer tests"),
-            ),
-            false => (
-                TestVerdict::Unfinished,
-                format!("the search ended early: {text}"),
-            ),
+        let unfinished = |text: String| {
+            if is_out_of_time && self.spent_ms > 0 {
+                (
+                    TestVerdict::Unknown,
+                    format!("too slow: {text}. Raise --budget, or select fewer tests"),
+                )
+            } else {
+                (
+                    TestVerdict::Unfinished,
+                    format!("the search ended early: {text}"),
+                )
+            }
         };
         let endless = self.unfinished.iter().find(|run| run.cuts > 1);
         let seconds = self.longest_ms as f64 / 1e3;
         match (&self.stage, self.places.unexplored_runtime(), endless) {
             (Stage::Ended(verdict, reason), ..) => (*verdict, reason.clone()),
             (_, Some(runtime), _) => {
-                let delayed = match self.held.iter().any(|place| is_event_place(place)) {
-                    true => ", with late timers or replies,",
-                    false => "",
+                let delayed = if self.held.iter().any(|place| is_event_place(place)) {
+                    ", with late timers or replies,"
+                } else {
+                    ""
                 };
                 let summary = format!(
                     "{schedules}{delayed} showed no failure. That is not a pass, because Squall \

@@ -163,12 +163,13 @@ fn render_draft(
     );
     if !others.is_empty() {
         let places = others.iter().map(|Finding { last: other, .. }| {
-            match other.fingerprint == last.fingerprint {
-                true => format!("{} ({})", other.scenario, other.count),
-                false => format!(
+            if other.fingerprint == last.fingerprint {
+                format!("{} ({})", other.scenario, other.count)
+            } else {
+                format!(
                     "{} ({}, as {})",
                     other.scenario, other.count, other.fingerprint
-                ),
+                )
             }
         });
         let places = escape_markdown(&Vec::from_iter(places).join(", "));

@@ -61,16 +61,18 @@ impl Release<'_> {
     pub(super) fn install_commands(&self, root: &str) -> String {
         let location = CommandLine::quote(self.location);
         let file = format!("{root}/release");
-        let fetch = match self.is_url {
-            true => format!(
+        let fetch = if self.is_url {
+            format!(
                 "curl --fail --silent --show-error --location --retry 3 --output {file} {location}"
-            ),
-            false => format!("cp -f -- {location} {file}"),
+            )
+        } else {
+            format!("cp -f -- {location} {file}")
         };
         // Unlike pip, unzip is in every default image.
-        let extract = match self.location.ends_with(".whl") {
-            true => format!("unzip -p {file} '*.data/scripts/squall'"),
-            false => format!("tar -xzOf {file} --wildcards '*/bin/squall'"),
+        let extract = if self.location.ends_with(".whl") {
+            format!("unzip -p {file} '*.data/scripts/squall'")
+        } else {
+            format!("tar -xzOf {file} --wildcards '*/bin/squall'")
         };
         let mut lines = vec![format!("mkdir -p {root}/bin"), fetch];
         lines.extend(

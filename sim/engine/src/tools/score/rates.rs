@@ -165,9 +165,10 @@ fn common_ratio(pairs: &[[Rate; 2]]) -> Option<Estimate> {
                 excess += first.detections as f64 - both * share;
                 variance += both * share * (1.0 - share);
             }
-            match excess > z * variance.sqrt() {
-                true => low = middle,
-                false => high = middle,
+            if excess > z * variance.sqrt() {
+                low = middle
+            } else {
+                high = middle
             }
         }
         low.exp()

@@ -38,13 +38,16 @@ fn fresh_tree(root: &Path) -> PathBuf {
 
 /// Returns the names and contents of everything below `dir`.
 fn listing(dir: &Path) -> String {
-    let describe = |entry: fs::DirEntry| match entry.metadata().unwrap().is_dir() {
-        true => format!("{:?}[{}]", entry.file_name(), listing(&entry.path())),
-        false => format!(
-            "{:?}={:?}",
-            entry.file_name(),
-            fs::read_to_string(entry.path()).unwrap()
-        ),
+    let describe = |entry: fs::DirEntry| {
+        if entry.metadata().unwrap().is_dir() {
+            format!("{:?}[{}]", entry.file_name(), listing(&entry.path()))
+        } else {
+            format!(
+                "{:?}={:?}",
+                entry.file_name(),
+                fs::read_to_string(entry.path()).unwrap()
+            )
+        }
     };
     let mut entries: Vec<String> = fs::read_dir(dir)
         .unwrap()

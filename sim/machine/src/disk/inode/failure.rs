@@ -47,9 +47,10 @@ impl Inode {
                 Some(later) if later.truncation.is_none() => later.first_writes.insert(block),
                 Some(_) | None => self.unwritten.insert(block),
             }
-            match aftermath.strands_blocks {
-                true => self.stranded.insert(block),
-                false => self.unreadable.insert(block),
+            if aftermath.strands_blocks {
+                self.stranded.insert(block)
+            } else {
+                self.unreadable.insert(block)
             };
         }
         self.is_reclaimable = aftermath.evicts_pages;

@@ -196,12 +196,11 @@ impl Inode {
     fn end_of_writes(&self, bytes: Range<usize>) -> usize {
         let end_of = |it: &Operation| {
             let (start, end) = (it.bytes.start.max(bytes.start), it.bytes.end.min(bytes.end));
-            match it.call == FileChange::Store {
+            if it.call == FileChange::Store {
                 // A store is recorded with its whole sector.
-                true => {
-                    Some(start + self.data.get(start..end)?.iter().rposition(|it| *it != 0)? + 1)
-                }
-                false => (start < end).then_some(end),
+                Some(start + self.data.get(start..end)?.iter().rposition(|it| *it != 0)? + 1)
+            } else {
+                (start < end).then_some(end)
             }
         };
         let operations = self.layers.iter().flat_map(|layer| &layer.operations.0);

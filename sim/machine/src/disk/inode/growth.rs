@@ -34,9 +34,10 @@ impl Inode {
         // A sync of anything may commit the journal, and so does its timer.
         let since = growth.first()?.at;
         let interval = COMMIT_INTERVAL.as_nanos() as usize;
-        let exposure = match loss.last_sync > Some(since) {
-            true => interval,
-            false => interval.min(loss.now.0.saturating_sub(since.0) as usize),
+        let exposure = if loss.last_sync > Some(since) {
+            interval
+        } else {
+            interval.min(loss.now.0.saturating_sub(since.0) as usize)
         };
         if !loss.reorders(exposure, 4 * interval) {
             return None;

@@ -127,9 +127,10 @@ impl Inode {
                 });
                 holes.get_or_insert_with(|| take(&mut self.holes));
             }
-            match tails.is_empty() && layer.is_being_written(self.syncs) && loss.reorders(1, 2) {
-                true => self.undo_truncation_but_keep_last_block(layer),
-                false => self.undo_truncation(layer),
+            if tails.is_empty() && layer.is_being_written(self.syncs) && loss.reorders(1, 2) {
+                self.undo_truncation_but_keep_last_block(layer)
+            } else {
+                self.undo_truncation(layer)
             }
         }
         let (failures, layers) = (self.take_failures(), take(&mut self.layers));
@@ -225,9 +226,10 @@ impl Inode {
         };
         if let Some(recorded) = recorded {
             (zeros_end, end) = (recorded.written_from, recorded.len);
-            self.padded_len = match end > self.data.len() {
-                true => end,
-                false => self.padded_len.min(end),
+            self.padded_len = if end > self.data.len() {
+                end
+            } else {
+                self.padded_len.min(end)
             };
         }
         self.data.truncate(end);

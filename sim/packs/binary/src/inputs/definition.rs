@@ -64,9 +64,10 @@ impl HostView for Definition {
             (Aspect::Definition, name) => {
                 let path = self.files.get(name)?;
                 let hash = Sha256::digest(fs::read(path).ok()?);
-                match withheld_files().contains(path) {
-                    true => (format!("checksum {:02x}", hash[0]), Some(hash)),
-                    false => (format!("sha256:{}", hex::encode(hash)), None),
+                if withheld_files().contains(path) {
+                    (format!("checksum {:02x}", hash[0]), Some(hash))
+                } else {
+                    (format!("sha256:{}", hex::encode(hash)), None)
                 }
             }
             _ => return None,

@@ -90,9 +90,12 @@ impl Accounts {
             .and_then(|it| u32::try_from(it).ok());
         let listed = || entries(file).find(|it| it.name == name).map(|it| it.id);
         let id = number.or_else(listed).or((name == "root").then_some(0));
-        id.ok_or_else(|| match self.has_image {
-            true => format!("the image has no {what} `{name}`: write one that it has, or a number"),
-            false => format!("without an image, the {what} `{name}` must be `root` or a number"),
+        id.ok_or_else(|| {
+            if self.has_image {
+                format!("the image has no {what} `{name}`: write one that it has, or a number")
+            } else {
+                format!("without an image, the {what} `{name}` must be `root` or a number")
+            }
         })
     }
 }

@@ -49,9 +49,10 @@ pub(crate) fn find(name: &Path, dir: &Path, search_path: &OsStr) -> Result<Execu
             Some(_) => {}
         }
     }
-    let hint = match host::is_file(&dir.join(name)) {
-        true => format!(" (for the file of that name, write `./{}`)", name.display()),
-        false => String::new(),
+    let hint = if host::is_file(&dir.join(name)) {
+        format!(" (for the file of that name, write `./{}`)", name.display())
+    } else {
+        String::new()
     };
     Err(format!("`{}` is not in PATH{hint}", name.display()))
 }

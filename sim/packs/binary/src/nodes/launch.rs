@@ -348,9 +348,10 @@ impl Launch {
 /// Returns the executable that `name` means in the image of `program`.
 fn image_path(program: &Program, name: &str) -> PathBuf {
     let workdir = program.container.workdir.as_deref().unwrap_or("/");
-    match name.contains('/') {
-        true => Path::new(workdir).join(name).components().collect(),
-        false => name.into(),
+    if name.contains('/') {
+        Path::new(workdir).join(name).components().collect()
+    } else {
+        name.into()
     }
 }
 

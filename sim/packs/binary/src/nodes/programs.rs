@@ -58,9 +58,10 @@ fn client_surroundings(
 
 /// Finds the program of a command or a client in an image. A relative path is beside the system file.
 fn tool_in_image(file: &SystemFile, node: &Surroundings, name: &str) -> Result<Launch, String> {
-    match name.contains('/') && !name.starts_with(['/', '{']) {
-        true => Launch::in_image(file, node, &format!("{{system_dir}}/{name}")),
-        false => Launch::in_image(file, node, name),
+    if name.contains('/') && !name.starts_with(['/', '{']) {
+        Launch::in_image(file, node, &format!("{{system_dir}}/{name}"))
+    } else {
+        Launch::in_image(file, node, name)
     }
 }
 

@@ -161,9 +161,10 @@ impl Progress {
         // The monitor refers to the node's state, which holds the function below.
         let (monitor, port) = (Arc::downgrade(&self.monitor), kind.ports.client());
         let has_exited = !self.lifecycle.is_first_boot() && !self.lifecycle.has_had_faults();
-        let symptom = match has_exited && kind.ready.is_none() && !kind.is_job {
-            true => "it exited and was restarted".to_string(),
-            false => symptom,
+        let symptom = if has_exited && kind.ready.is_none() && !kind.is_job {
+            "it exited and was restarted".to_string()
+        } else {
+            symptom
         };
         self.lifecycle.set_starting(move || {
             let output = output.lock().expect("this mutex is never poisoned");

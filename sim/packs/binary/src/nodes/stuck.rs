@@ -16,15 +16,16 @@ pub(crate) fn deadlock(places: &[(String, String)]) -> Incident {
 }
 
 pub(crate) fn endless_loop(function: Option<&str>, is_spinning: bool) -> Incident {
-    let (message, note) = match is_spinning {
-        true => (
+    let (message, note) = if is_spinning {
+        (
             "a thread spins",
             "[its loop changes nothing, and no other thread has released it]",
-        ),
-        false => (
+        )
+    } else {
+        (
             "a thread computes without end",
             "[if the computation is finite, raise SQUALL_WATCHDOG (seconds)]",
-        ),
+        )
     };
     let identity = Identity::error(message.to_string(), None, function.map(String::from));
     error_incident(IncidentKind::EndlessLoop, identity, vec![note.to_string()])

@@ -73,16 +73,18 @@ impl Reports {
     pub(crate) fn finish(&mut self) -> Option<Incident> {
         let (error, lines) = self.open.take()?;
         let paragraphs = lines.split(String::is_empty);
-        let (kind, stacks, error) = match error.starts_with(RACE) {
-            true => (IncidentKind::DataRace, 2, "accesses"),
-            false => (IncidentKind::Sanitizer, 1, &*error),
+        let (kind, stacks, error) = if error.starts_with(RACE) {
+            (IncidentKind::DataRace, 2, "accesses")
+        } else {
+            (IncidentKind::Sanitizer, 1, &*error)
         };
         // The order of two racing accesses varies between seeds.
         let mut functions = Vec::from_iter(paragraphs.clone().filter_map(function).take(stacks));
         functions.dyn_sort();
-        let message = match functions.is_empty() {
-            true => format!("{error} in unknown code"),
-            false => format!("{error} in {}", functions.join(" and ")),
+        let message = if functions.is_empty() {
+            format!("{error} in unknown code")
+        } else {
+            format!("{error} in {}", functions.join(" and "))
         };
         let shown = paragraphs
             .take(SHOWN.1)

@@ -22,9 +22,10 @@ fn quoted(value: &Json) -> String {
 }
 
 fn with_body(line: String, body: &Json) -> String {
-    match text(body).is_empty() {
-        true => line,
-        false => format!("{line} {}", quoted(body)),
+    if text(body).is_empty() {
+        line
+    } else {
+        format!("{line} {}", quoted(body))
     }
 }
 
@@ -91,9 +92,10 @@ pub(super) fn requests(data: &Json) -> String {
             ));
         }
     }
-    match lines.is_empty() {
-        true => String::new(),
-        false => format!("\n## Requests\n{}", quoted_block(&lines.join("\n"))),
+    if lines.is_empty() {
+        String::new()
+    } else {
+        format!("\n## Requests\n{}", quoted_block(&lines.join("\n")))
     }
 }
 

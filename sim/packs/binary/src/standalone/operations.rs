@@ -215,9 +215,12 @@ impl<'a> Operations<'a> {
 
     /// Returns whether reads can show a missing write, and if so the seconds for which they may lag.
     pub(super) fn lag_of_reads(&self) -> Option<f64> {
-        let lag = |it: &Request| match it.guarantee == Default::default() {
-            true => 0.0,
-            false => (f64::from(it.settle_ms) / 1e3).max(10.0),
+        let lag = |it: &Request| {
+            if it.guarantee == Default::default() {
+                0.0
+            } else {
+                (f64::from(it.settle_ms) / 1e3).max(10.0)
+            }
         };
         let reads = self.reads().into_iter();
         reads

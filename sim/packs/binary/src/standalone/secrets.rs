@@ -30,9 +30,10 @@ fn marker_name(name: &str) -> String {
 
 /// Returns the secret of a file such as `db.password`, whose only line is one.
 fn whole_file(name: &str, text: &str) -> Vec<(String, String)> {
-    match text.trim().contains(char::is_whitespace) {
-        true => vec![],
-        false => find_in_variable(name.rsplit('/').next().unwrap_or(name), text.trim()),
+    if text.trim().contains(char::is_whitespace) {
+        vec![]
+    } else {
+        find_in_variable(name.rsplit('/').next().unwrap_or(name), text.trim())
     }
 }
 

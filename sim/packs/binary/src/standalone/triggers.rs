@@ -97,9 +97,10 @@ pub(super) fn firings(plan: &Plan, history: &[Entry], start: usize) -> Vec<Firin
         let from = SimTime(0) + trigger.within.map(|it| it.min).unwrap_or_default();
         let is_step =
             |it: &Entry| matches!(it.what, EntryKind::Invoke { .. } | EntryKind::Effect(_));
-        let (armed, count) = match is_own_count {
-            true => (history.partition_point(|it| it.t < from), trigger.count),
-            false => (history[..fired].iter().rposition(is_step).unwrap_or(0), 1),
+        let (armed, count) = if is_own_count {
+            (history.partition_point(|it| it.t < from), trigger.count)
+        } else {
+            (history[..fired].iter().rposition(is_step).unwrap_or(0), 1)
         };
         let previous = all
             .iter()

@@ -90,9 +90,10 @@ impl TestThreads {
                     self.add(DeathKind::Panic(pid), thread);
                 } else if !is_shutdown {
                     let place = thread.place.unwrap_or_else(|| "an unknown place".into());
-                    let fate = match is_detached {
-                        true => PanicFate::Lost,
-                        false => PanicFate::Received,
+                    let fate = if is_detached {
+                        PanicFate::Lost
+                    } else {
+                        PanicFate::Received
                     };
                     self.panics.insert((place, pid, fate));
                 }
@@ -138,12 +139,13 @@ impl TestThreads {
 
     /// Returns the Rust panics that may be deliberate. Only other runs of the test can show that.
     pub(crate) fn panics(&self) -> impl Iterator<Item = Observation> {
-        self.panics
-            .iter()
-            .map(|(place, pid, fate)| match self.catchers.contains(pid) {
-                true => thread_panic(place, PanicFate::Received),
-                false => thread_panic(place, *fate),
-            })
+        self.panics.iter().map(|(place, pid, fate)| {
+            if self.catchers.contains(pid) {
+                thread_panic(place, PanicFate::Received)
+            } else {
+                thread_panic(place, *fate)
+            }
+        })
     }
 
     /// Returns the first death that is a failure. `has_runner` is true if a runner has passed a test.

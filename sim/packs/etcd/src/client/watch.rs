@@ -58,12 +58,13 @@ pub(super) fn to_stream_event(reply: &WatchResponse) -> StreamEvent {
     if reply.created {
         return StreamEvent::Created { revision };
     }
-    match reply.events.is_empty() {
-        true => StreamEvent::Progress { revision },
-        false => StreamEvent::Events {
+    if reply.events.is_empty() {
+        StreamEvent::Progress { revision }
+    } else {
+        StreamEvent::Events {
             revision,
             events: reply.events.iter().filter_map(to_watch_event).collect(),
-        },
+        }
     }
 }
 

@@ -64,9 +64,10 @@ fn errors(view: &View<'_>, calls: &[Call<'_>]) -> String {
         }
         _ => None,
     }));
-    match shown.is_empty() {
-        true => "No operation completed".to_string(),
-        false => format!("The errors were: {shown}"),
+    if shown.is_empty() {
+        "No operation completed".to_string()
+    } else {
+        format!("The errors were: {shown}")
     }
 }
 
@@ -196,9 +197,10 @@ fn deletions_of(object: &Object<'_>) -> impl Fn(usize, usize) -> bool {
     let all = object.writes().map(|it| (it.op.returns, it.call));
     let (mut spans, mut latest) = (Vec::new(), 0);
     for (_, call) in all.filter(|it| it.0 == Returns::Removal && it.1.may_have_applied()) {
-        latest = latest.max(match call.is_unknown() {
-            true => call.op.invoked_at,
-            false => call.op.ended_at,
+        latest = latest.max(if call.is_unknown() {
+            call.op.invoked_at
+        } else {
+            call.op.ended_at
         });
         spans.push((call.op.invoked_at, latest));
     }

@@ -19,9 +19,10 @@ fn history(perform: Perform, count: usize, is_faulty: bool, rng: &mut SeededStre
     let (mut states, mut calls) = (vec![Vec::new()], Vec::new());
     let reach = if is_faulty { rng.in_range(1..=4) } else { 16 };
     for id in 0..count {
-        let mut state = match is_faulty && rng.ratio(1, 3) {
-            true => rng.pick(&states).clone(),
-            false => states[states.len() - 1].clone(),
+        let mut state = if is_faulty && rng.ratio(1, 3) {
+            rng.pick(&states).clone()
+        } else {
+            states[states.len() - 1].clone()
         };
         let (kind, input, result) = perform(&mut state, id as i64, rng);
         let position = |step: usize| (step * count + id) * 4;
@@ -98,17 +99,21 @@ fn queues_agree_with_the_search() {
 
 #[test]
 fn counters_agree_with_the_search() {
-    let perform: Perform = |state, _, rng| match rng.ratio(1, 2) {
-        true => {
+    let perform: Perform = |state, _, rng| {
+        if rng.ratio(1, 2) {
             state.push(Value::Nil);
             ("add", Value::Int(1), None)
+        } else {
+            ("read", Value::Nil, Some(Value::Int(state.len() as i64)))
         }
-        false => ("read", Value::Nil, Some(Value::Int(state.len() as i64))),
     };
     // These reads can also be too high.
-    let jumping: Perform = |_, id, rng| match rng.ratio(2, 3) {
-        true => ("add", Value::Int(1), None),
-        false => ("read", Value::Nil, Some(Value::Int(id * 2 / 3))),
+    let jumping: Perform = |_, id, rng| {
+        if rng.ratio(2, 3) {
+            ("add", Value::Int(1), None)
+        } else {
+            ("read", Value::Nil, Some(Value::Int(id * 2 / 3)))
+        }
     };
     let is_linearizable = |history: &RawHistory| {
         let found = counter_order::contradiction(&history.calls);

@@ -43,9 +43,10 @@ fn check_object(view: &View<'_>, object: &Object<'_>) -> Verdict {
     let check = |read: &Access<'_>| durable(view, object, read);
     // If one replica has every write, nothing is lost. `convergence` reports the others.
     let mut replicas = object.replica_reads().into_iter();
-    match replicas.any(|read| check(read) == Verdict::Valid) {
-        true => Verdict::Valid,
-        false => check(last),
+    if replicas.any(|read| check(read) == Verdict::Valid) {
+        Verdict::Valid
+    } else {
+        check(last)
     }
 }
 
@@ -69,9 +70,10 @@ pub(crate) fn check_collection(view: &View<'_>, object: &Object<'_>, last: &Acce
         members.dyn_sort();
         members.dedup();
         let whole = raw_call(access.call, Value::Nil);
-        let (kind, input, result) = match access.op.observes() {
-            true => ("read", Value::Nil, Some(list(&members))),
-            false => ("add", Value::text(access.value), None),
+        let (kind, input, result) = if access.op.observes() {
+            ("read", Value::Nil, Some(list(&members)))
+        } else {
+            ("add", Value::text(access.value), None)
         };
         RawCall {
             kind: kind.into(),

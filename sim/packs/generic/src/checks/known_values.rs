@@ -100,9 +100,10 @@ fn check_value<'v>(
         _ => 1,
     };
     let first = readers[0];
-    (readers.len() > allowed).then(|| match first.op.id == read.op.id {
-        true => violation("duplicate", returned() + " twice", &[*write, read]),
-        false => {
+    (readers.len() > allowed).then(|| {
+        if first.op.id == read.op.id {
+            violation("duplicate", returned() + " twice", &[*write, read])
+        } else {
             let summary = format!("{}, which {first} also returned", returned());
             violation("duplicate", summary, &[*write, first, read])
         }

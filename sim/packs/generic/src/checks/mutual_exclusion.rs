@@ -137,9 +137,10 @@ fn check_tenures(view: &View<'_>, tenures: &[Tenure<'_>]) -> Verdict {
         "two-holders" => "two clients held a lock at once",
         _ => "a fencing token did not increase",
     };
-    witness.summary = match descriptions.is_empty() {
-        true => problem.to_string(),
-        false => format!("{problem}: {}", descriptions.join("; ")),
+    witness.summary = if descriptions.is_empty() {
+        problem.to_string()
+    } else {
+        format!("{problem}: {}", descriptions.join("; "))
     };
     let ops = involved
         .iter()

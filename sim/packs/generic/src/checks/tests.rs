@@ -152,9 +152,10 @@ impl Store {
                 Fault::SlowReplica | Fault::SlowAndHangingReplicas => self.is_early(),
                 _ => false,
             };
-            let values = match is_behind && request.replica == Some(NodeId(2)) {
-                true => vec![],
-                false => self.read(&request.key),
+            let values = if is_behind && request.replica == Some(NodeId(2)) {
+                vec![]
+            } else {
+                self.read(&request.key)
             };
             return match (request.workload, values.last(), self.fault) {
                 ("register", Some(value), Fault::WrappedReads) => {

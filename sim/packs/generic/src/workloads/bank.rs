@@ -224,9 +224,10 @@ fn durable(_: &View<'_>, bank: &Object<'_>, last: &Access<'_>) -> Verdict {
         let found = balances(last.call).and_then(|all| all.get(&account));
         let found = found.unwrap_or(&INITIAL);
         if !(least..=most).contains(found) {
-            let expected = match least == most {
-                true => least.to_string(),
-                false => format!("{least} to {most}"),
+            let expected = if least == most {
+                least.to_string()
+            } else {
+                format!("{least} to {most}")
             };
             let summary = format!(
                 "the transfers leave {expected} in account {account} of {}, but the final read \

@@ -24,9 +24,10 @@ fn ranges(file: &SourceFile, budget: &mut usize) -> Markup {
     for range in file.unreached_ranges() {
         let (first, last) = (*range.start() as usize, *range.end() as usize);
         let Some(lines) = text.get(first - 1..last).filter(|_| *budget > 0) else {
-            others.push(match first == last {
-                true => first.to_string(),
-                false => format!("{first}-{last}"),
+            others.push(if first == last {
+                first.to_string()
+            } else {
+                format!("{first}-{last}")
             });
             continue;
         };

@@ -16,9 +16,10 @@ const LINES_MAX: usize = 10;
 pub(super) fn assertion_lines(report: &RunReport, history: &[Entry]) -> String {
     let Some(summary) = assertion_summary(history) else {
         let has_invariants = log_summary(history).is_some_and(|it| it.has_tested_invariant());
-        return match has_invariants {
-            true => other_failures(report, history),
-            false => String::new(),
+        return if has_invariants {
+            other_failures(report, history)
+        } else {
+            String::new()
         };
     };
     let mut out = format!("assertions  {}\n", totals(&summary)) + &other_failures(report, history);

@@ -45,9 +45,10 @@ pub(in super::super) fn sweep(sweep: &Sweep, wide: bool) -> String {
             ));
         }
     }
-    sections.extend(match sweep.is_brief {
-        true => vec![canaries(sweep), known_failures(sweep), brief::limits(sweep)],
-        false => details(sweep),
+    sections.extend(if sweep.is_brief {
+        vec![canaries(sweep), known_failures(sweep), brief::limits(sweep)]
+    } else {
+        details(sweep)
     });
     let bugs = sweep.bugs();
     sections.extend(bugs.iter().map(|bug| failure(sweep, bug)));
@@ -291,12 +292,13 @@ pub(super) fn runs(sweep: &Sweep) -> String {
     let warnings = warnings(sweep);
     let points = crash_points(sweep) + &sweep.describe_assertions().unwrap_or_default();
     let remarks = remarks(sweep);
-    let (executables, events) = match sweep.is_brief {
-        true => Default::default(),
-        false => (
+    let (executables, events) = if sweep.is_brief {
+        Default::default()
+    } else {
+        (
             executable_lines(&sweep.context.environment),
             format!("; {}", flat(&coverage.join(", "))),
-        ),
+        )
     };
     let bugs = String::from_iter(sweep.bugs().iter().map(|bug| failure(sweep, bug) + "\n"));
     let no_pass = no_pass(sweep);

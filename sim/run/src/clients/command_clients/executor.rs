@@ -408,9 +408,10 @@ impl Executor {
         evidence: &ExecutionEvidence,
         has_passed: bool,
     ) -> ExecutionRecord {
-        let faults = match attempt.command.phase.is_initial() {
-            true => Vec::new(),
-            false => self.disturbances(|it| it.starts_since(attempt.start)),
+        let faults = if attempt.command.phase.is_initial() {
+            Vec::new()
+        } else {
+            self.disturbances(|it| it.starts_since(attempt.start))
         };
         let active = self.disturbances(|it| it.periods_since(attempt.start));
         let trial = self.context.trial();
@@ -513,9 +514,10 @@ impl Executor {
             self.note_unfinished(command, "was not served after the faults");
             return Ending::Failed;
         }
-        match may_be_outage {
-            true => unknown(),
-            false => fail("command-failed"),
+        if may_be_outage {
+            unknown()
+        } else {
+            fail("command-failed")
         }
         // Without any response, both runs of a pair would be the same.
         let is_explained = was_hit

@@ -168,16 +168,17 @@ impl CommandClients {
 
     /// Kills a client with its command, or restarts it. Returns whether that changed anything.
     pub(crate) fn set_down(&self, client: ClientId, is_down: bool) -> bool {
-        self.update(|state| match is_down {
-            true => {
+        self.update(|state| {
+            if is_down {
                 state
                     .running
                     .get(&client)
                     .into_iter()
                     .for_each(|it| it.notify_one());
                 state.down.insert(client)
+            } else {
+                state.down.remove(&client)
             }
-            false => state.down.remove(&client),
         })
     }
 
@@ -451,9 +452,10 @@ impl CommandClients {
             self.context.record(EntryKind::Event { event, node: None });
         }
         let load = self.commands(Schedule::is_load);
-        self.executor.require_requests(&match load.is_empty() {
-            true => self.commands(Schedule::is_final),
-            false => load,
+        self.executor.require_requests(&if load.is_empty() {
+            self.commands(Schedule::is_final)
+        } else {
+            load
         });
         for command in self.commands(|it| !it.is_initial()) {
             self.executor.require_work(command);

@@ -230,9 +230,10 @@ impl Faults<'_> {
             let event = STEPS_COMPLETED;
             context.record(EntryKind::Event { event, node: None });
         }
-        self.steps.stage = match context.plan.ends_with_steps() {
-            true => Stage::Ending(context.now(), context.faults_end()),
-            false => Stage::Finished,
+        self.steps.stage = if context.plan.ends_with_steps() {
+            Stage::Ending(context.now(), context.faults_end())
+        } else {
+            Stage::Finished
         };
         self.fit_end_to_steps();
     }

@@ -170,10 +170,10 @@ impl Model {
             .filter(|(id, _)| *id == server)
             .map_or(0, |(_, count)| count);
         self.streak = Some((server, earlier + 1));
-        match self.is_leader_absent(now) && !(self.forwards || may_have_forwarded || may_be_deposed)
-        {
-            true => self.elect(now, server),
-            false => self.review(now),
+        if self.is_leader_absent(now) && !(self.forwards || may_have_forwarded || may_be_deposed) {
+            self.elect(now, server)
+        } else {
+            self.review(now)
         }
     }
 

@@ -250,9 +250,10 @@ impl<'r> ProgressGate<'r> {
         };
         let usual = (plan.slowest_failover() * failovers).max(self.slowest * 2);
         let mut members = membership.members().into_iter();
-        match members.any(|id| membership.is_starting(id)) {
-            true => usual.max(plan.liveness.within),
-            false => usual,
+        if members.any(|id| membership.is_starting(id)) {
+            usual.max(plan.liveness.within)
+        } else {
+            usual
         }
     }
 

@@ -44,9 +44,10 @@ pub(super) async fn check_health(context: &RunContext, membership: &Membership) 
         (awaits_restart || machine.is_running(machine.node(*id)))
             && !context.recorder.is_damaged(*id)
     });
-    let timeout = match is_whole {
-        true => context.plan.liveness.within + context.plan.overtime(),
-        false => Duration::ZERO,
+    let timeout = if is_whole {
+        context.plan.liveness.within + context.plan.overtime()
+    } else {
+        Duration::ZERO
     };
     for node in members {
         let Some(failure) = lasting_failure(context, membership, node, timeout).await else {

@@ -131,9 +131,10 @@ impl Livelock {
 
     fn add_excess(&mut self, before: Work, work: Work) {
         let seconds = work.elapsed.since(before.elapsed).as_secs_f64();
-        let for_clients = match self.wait.is_some_and(|it| work.elapsed < it.due) {
-            true => (work.total - before.total) - (work.of_nodes - before.of_nodes),
-            false => 0,
+        let for_clients = if self.wait.is_some_and(|it| work.elapsed < it.due) {
+            (work.total - before.total) - (work.of_nodes - before.of_nodes)
+        } else {
+            0
         } * BUSY_WORK_PER_CLIENT_WORK;
         self.excess = from_fn(|kind| {
             let excused = if kind == TRANSFERS {

@@ -61,9 +61,10 @@ impl Peers {
         let own = self.losses();
         let mut of_tier = Vec::from_iter(self.as_tier.iter().flat_map(|it| it.losses()));
         of_tier.retain(|loss| own.iter().all(|it| it.lost != loss.lost));
-        match is_tier_first {
-            true => [of_tier, own].concat(),
-            false => [own, of_tier].concat(),
+        if is_tier_first {
+            [of_tier, own].concat()
+        } else {
+            [own, of_tier].concat()
         }
     }
 

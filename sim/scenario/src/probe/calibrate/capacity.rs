@@ -106,9 +106,10 @@ impl Probes<'_, '_> {
         let entries = Vec::from_iter(BTreeSet::from_iter(entries)).join(", ");
         // `workload_options` applies only to `workloads: all`, and only to the generic workloads.
         let has_options = !scenario.stated.binds_probes("workloads") && scenario.system == GENERIC;
-        let place = match has_options {
-            true => format!("in the system file: `workload_options: {{ {entries} }}`"),
-            false => format!("in the scenario: `workloads: [{entries}]`"),
+        let place = if has_options {
+            format!("in the system file: `workload_options: {{ {entries} }}`")
+        } else {
+            format!("in the scenario: `workloads: [{entries}]`")
         };
         let about = format!(
             "{load} break the service ({}). If it need not support them, declare its limit {place}",

@@ -570,9 +570,10 @@ impl Survey {
         if may_differ && !knows_leader {
             order[..outline.nodes as usize].rotate_left(turn % outline.nodes as usize);
         }
-        match self.may_renumber_nodes {
-            true => with_chosen_nodes(&candidate, &order, outline.nodes),
-            false => candidate,
+        if self.may_renumber_nodes {
+            with_chosen_nodes(&candidate, &order, outline.nodes)
+        } else {
+            candidate
         }
     }
 }

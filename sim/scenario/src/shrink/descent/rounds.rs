@@ -169,14 +169,15 @@ impl Shrinker<'_> {
             } else {
                 (low + high) / 2
             };
-            match self.offer_rounds(|_| {
+            if self.offer_rounds(|_| {
                 vec![Excerpt {
                     kept: 0..end,
                     timing: 0,
                 }]
             }) {
-                true => high = end,
-                false => low = end + 1,
+                high = end
+            } else {
+                low = end + 1
             }
         }
         high < count

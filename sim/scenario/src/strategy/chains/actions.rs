@@ -46,9 +46,10 @@ pub(super) fn requests(scenario: &Scenario) -> Vec<Request<'_>> {
             .binary
             .iter()
             .flat_map(|binary| binary.actions());
-        match kind.name == Action::NAME {
-            true => all.extend(declared.map(|action| Request::Declared(&action.name))),
-            false => all.push(Request::BuiltIn(kind)),
+        if kind.name == Action::NAME {
+            all.extend(declared.map(|action| Request::Declared(&action.name)))
+        } else {
+            all.push(Request::BuiltIn(kind))
         }
     }
     all

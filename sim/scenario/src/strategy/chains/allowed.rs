@@ -19,14 +19,15 @@ fn is_usable(scenario: &Scenario, kind: &FaultKind) -> bool {
 
 fn selected_kinds(scenario: &Scenario) -> Vec<&'static FaultKind> {
     let is_unlimited = |swarm: &Swarm| swarm.kinds.0.is_empty() && swarm.families.0.is_empty();
-    match scenario.swarm.iter().any(is_unlimited) {
+    if scenario.swarm.iter().any(is_unlimited) {
         // No chain adds a learner.
-        true => Vec::from_iter(
+        Vec::from_iter(
             faults::REGISTRY
                 .iter()
                 .filter(|kind| kind.name != faults::PROMOTE),
-        ),
-        false => scenario.swarm_kinds().collect(),
+        )
+    } else {
+        scenario.swarm_kinds().collect()
     }
 }
 

@@ -49,9 +49,10 @@ impl Timeline<'_> {
     /// Crashes, pauses or isolates the node that reaches an assertion, or one that waits for it.
     pub(super) fn at_assertion(&mut self) {
         let site = self.rng.pick(sites(self.plan));
-        let count = match site.repeats {
-            true => self.pick(&[1, 1, 2, 5]),
-            false => 1,
+        let count = if site.repeats {
+            self.pick(&[1, 1, 2, 5])
+        } else {
+            1
         };
         let mut reached = CallFilter::new(CallPoint::Reached);
         reached.message = Some(short_message(&site.message.0));

@@ -216,9 +216,10 @@ impl Timeline<'_> {
 
     /// Aims the later crashes at the `known` site, or else at any of the recovery's first changes.
     fn crash_twice(&mut self, known: Option<Site>) {
-        let (call, when) = match reports(self.plan, FileCall::Write) {
-            true => self.pick(&[(FileCall::Write, After), (FileCall::Sync, Before)]),
-            false => (FileCall::Sync, Before),
+        let (call, when) = if reports(self.plan, FileCall::Write) {
+            self.pick(&[(FileCall::Write, After), (FileCall::Sync, Before)])
+        } else {
+            (FileCall::Sync, Before)
         };
         let site = self.common_site(call);
         let side = self.pick(&[Before, After]);
@@ -249,9 +250,10 @@ impl Timeline<'_> {
             let place = known.as_ref().map_or("recovery".to_string(), Site::name);
             self.aim(&[&place, &format!("{side:?} call {count}")]);
             total += count;
-            match self.one_in(3) {
-                true => self.crash_in(CrashState::Killed, again.nth(total), &target, down),
-                false => self.crash(again.nth(total), &target, down),
+            if self.one_in(3) {
+                self.crash_in(CrashState::Killed, again.nth(total), &target, down)
+            } else {
+                self.crash(again.nth(total), &target, down)
             }
             self.wait(down + self.pace.restart / 2);
         }

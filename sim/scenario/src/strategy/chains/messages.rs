@@ -56,9 +56,10 @@ impl Timeline<'_> {
             let client = Target::SomeClients(1);
             let length = Duration::from_secs(seconds);
             self.aim_at_variant("absent", seconds);
-            match self.one_in(4) && self.allows(Kill::NAME) {
-                true => self.add_now(build::kill(&client, length)),
-                false => self.add_now(build::pause(&client, length)),
+            if self.one_in(4) && self.allows(Kill::NAME) {
+                self.add_now(build::kill(&client, length))
+            } else {
+                self.add_now(build::pause(&client, length))
             }
             self.wait(length / 2);
         }

@@ -161,9 +161,10 @@ pub(super) fn play(timeline: &mut Timeline<'_>, main: Chain, budget: u64) {
     let mut leader = rounds.wait_for_leader(Duration::ZERO);
     for _ in 0..ROUNDS_MAX {
         rounds.depose(leader, main == Chain::OneMessage);
-        leader = match rounds.plays(Move::Brief) {
-            true => rounds.brief_term(),
-            false => rounds.term(),
+        leader = if rounds.plays(Move::Brief) {
+            rounds.brief_term()
+        } else {
+            rounds.term()
         };
         if rounds.cost > budget || rounds.now >= rounds.plan.duration {
             break;
@@ -184,9 +185,10 @@ impl Rounds<'_, '_> {
             .iter()
             .find(|odds| odds.action == what)
             .map_or(1, |odds| odds.one_in);
-        match self.favourites.contains(&what) {
-            true => self.rng.ratio(3, 4),
-            false => self.one_in(odds),
+        if self.favourites.contains(&what) {
+            self.rng.ratio(3, 4)
+        } else {
+            self.one_in(odds)
         }
     }
 
@@ -239,9 +241,10 @@ impl Rounds<'_, '_> {
             .sites
             .iter()
             .any(|site| site.cause == SiteCause::Failover);
-        let point = match saves || (self.plan.profile.capabilities.durable && !self.one_in(3)) {
-            true => self.any_change(Side::After),
-            false => CallPoint::Send(Side::Before),
+        let point = if saves || (self.plan.profile.capabilities.durable && !self.one_in(3)) {
+            self.any_change(Side::After)
+        } else {
+            CallPoint::Send(Side::Before)
         };
         self.timeline.wait(self.pace.operation * 2);
         self.wait_for_call(point, Callers::Followers, 1, self.pace.failover * 3 / 4);
@@ -313,9 +316,10 @@ impl Rounds<'_, '_> {
         self.rng.shuffle(&mut ends);
         let messages = (self.pick(&[0, 0, 1, 2]), self.pick(&[1, 1, 2]));
         let selector = Selector::some(ends, messages, self.failovers(80, 400));
-        match self.one_in(4) {
-            true => self.add_now(Box::new(DropMessages { selector })),
-            false => self.add_now(Box::new(HoldMessages { selector })),
+        if self.one_in(4) {
+            self.add_now(Box::new(DropMessages { selector }))
+        } else {
+            self.add_now(Box::new(HoldMessages { selector }))
         }
     }
 
@@ -362,9 +366,10 @@ impl Rounds<'_, '_> {
         if self.plays(Move::Interrupt) {
             self.wait_for_candidate();
             let change = self.any_change(Side::After);
-            match self.plan.profile.capabilities.durable && self.one_in(2) {
-                true => self.wait_for_call(change, Callers::Followers, 6, Duration::ZERO),
-                false => self.wait_for_votes(1),
+            if self.plan.profile.capabilities.durable && self.one_in(2) {
+                self.wait_for_call(change, Callers::Followers, 6, Duration::ZERO)
+            } else {
+                self.wait_for_votes(1)
             }
             self.bounce(&Target::SUBJECT);
         }

@@ -38,9 +38,10 @@ pub(crate) fn combinations(scenario: &Scenario) -> Vec<Combination> {
     let mut all = Vec::new();
     for site in sites_of(scenario) {
         // The other sites occur while roles change, or in only one role.
-        let roles = match has_leader && site.cause == SiteCause::Load {
-            true => &[Some(Callers::Leader), Some(Callers::Followers)][..],
-            false => &[None],
+        let roles = if has_leader && site.cause == SiteCause::Load {
+            &[Some(Callers::Leader), Some(Callers::Followers)][..]
+        } else {
+            &[None]
         };
         for on in roles.iter().copied() {
             let fitting = faults.iter().filter(|fault| fault.fits(&site));

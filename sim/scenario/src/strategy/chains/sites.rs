@@ -86,9 +86,10 @@ impl Timeline<'_> {
 
     /// Returns the point of all changes to files that the system reports.
     pub(super) fn any_change(&self, side: Side) -> CallPoint {
-        match reports(self.plan, FileCall::Write) {
-            true => CallPoint::Change(side),
-            false => CallPoint::File(side, FileCall::Sync),
+        if reports(self.plan, FileCall::Write) {
+            CallPoint::Change(side)
+        } else {
+            CallPoint::File(side, FileCall::Sync)
         }
     }
 
@@ -100,9 +101,10 @@ impl Timeline<'_> {
         let measured = by_bytes.unwrap_or(u64::MAX).min(site.writes) * 5 / 4 + 12;
         // Larger values are costly.
         let affordable = self.pace.budget(self.nodes) / self.pace.operation_cost / 2;
-        match self.pace.value_size > site.value_size {
-            true => measured.min(affordable.max(12)),
-            false => measured,
+        if self.pace.value_size > site.value_size {
+            measured.min(affordable.max(12))
+        } else {
+            measured
         }
     }
 

@@ -215,9 +215,10 @@ impl Strategy for StackCases {
         timeline.chain = chain.name();
         timeline.work();
         timeline.stack_case(case, round);
-        let end = match plan.needs_whole_run() || plan.available.is_some() {
-            true => plan.duration,
-            false => timeline.now.min(plan.duration),
+        let end = if plan.needs_whole_run() || plan.available.is_some() {
+            plan.duration
+        } else {
+            timeline.now.min(plan.duration)
         };
         let drawn = timeline.finish(end);
         draft.pending = drawn.faults;
@@ -240,10 +241,11 @@ impl Strategy for StackCases {
 pub(in crate::strategy) fn stack_slots(scenario: &Scenario) -> Vec<Option<Chain>> {
     let fail = Some(Chain::Dependency);
     let kill = Some(Chain::BetweenCalls);
-    let mut slots = match scenario.is_stack_without_peers() {
-        true => vec![fail, kill, fail, None],
+    let mut slots = if scenario.is_stack_without_peers() {
+        vec![fail, kill, fail, None]
+    } else {
         // The chains that test replication need their share.
-        false => vec![fail, None, kill, None, fail, None],
+        vec![fail, None, kill, None, fail, None]
     };
     let chosen = (scenario.swarm_shape.chains.as_ref()).map_or(vec![], Chains::list);
     let fits = |chain| chosen.contains(&chain) && why_unfit(scenario, chain).is_none();
@@ -282,9 +284,10 @@ fn draw_load(draft: &mut Draft<'_>, chain: Chain, case: &StackCase) -> Pace {
     let kinds = plan.workloads.len() as u32;
     // Late requests matter only if others contend for the same key.
     let is_contended = matches!(case.step, Step::Fail(_, Failure::Slow));
-    let clients = match is_contended {
-        true => (12 / kinds).clamp(2, 4),
-        false => 4_u32.div_ceil(kinds).max(2),
+    let clients = if is_contended {
+        (12 / kinds).clamp(2, 4)
+    } else {
+        4_u32.div_ceil(kinds).max(2)
     };
     // Between bursts, a request seldom overlaps another, so a trigger can count its calls.
     let pause = Pace::of(plan, draft.nodes).operation * clients * kinds;
@@ -403,9 +406,10 @@ impl Timeline<'_> {
                 }
                 let down = self.moment();
                 let mut caches = self.plan.caches(self.nodes).into_iter();
-                match caches.any(|cache| target.named().contains(&Party::Node(cache))) {
-                    true => self.cut_power(self.here(), target, down),
-                    false => self.crash(self.here(), target, down),
+                if caches.any(|cache| target.named().contains(&Party::Node(cache))) {
+                    self.cut_power(self.here(), target, down)
+                } else {
+                    self.crash(self.here(), target, down)
                 }
                 self.wait(down);
             }
@@ -469,9 +473,10 @@ impl Timeline<'_> {
             return None;
         }
         let mut sends = CallFilter::new(CallPoint::Send(side));
-        sends.on = Some(match senders.len() > 1 && self.has_leader(roles[0]) {
-            true => Callers::Leader,
-            false => Callers::Node(self.pick(&senders)),
+        sends.on = Some(if senders.len() > 1 && self.has_leader(roles[0]) {
+            Callers::Leader
+        } else {
+            Callers::Node(self.pick(&senders))
         });
         sends.to = receivers;
         sends.during = Some(Period::Service);

@@ -30,9 +30,10 @@ impl Timeline<'_> {
     }
 
     pub(super) fn if_leader_known(&self, target: Target, otherwise: Target) -> Target {
-        match self.knows_leader() {
-            true => target,
-            false => otherwise,
+        if self.knows_leader() {
+            target
+        } else {
+            otherwise
         }
     }
 
@@ -61,9 +62,10 @@ impl Timeline<'_> {
         let indexes = Vec::from_iter(
             (0..roles.len()).filter(|i| !roles[*i].serves_clients && !roles[*i].is_job),
         );
-        match indexes.is_empty() {
-            true => self.followers().remove(0),
-            false => Target::Role(RoleTarget::all(roles, self.pick(&indexes))),
+        if indexes.is_empty() {
+            self.followers().remove(0)
+        } else {
+            Target::Role(RoleTarget::all(roles, self.pick(&indexes)))
         }
     }
 
@@ -75,9 +77,10 @@ impl Timeline<'_> {
                 .copied()
                 .filter(|choice| self.allows(kind(*choice))),
         );
-        match allowed.is_empty() {
-            true => self.pick(choices),
-            false => self.pick(&allowed),
+        if allowed.is_empty() {
+            self.pick(choices)
+        } else {
+            self.pick(&allowed)
         }
     }
 
@@ -98,9 +101,10 @@ impl Timeline<'_> {
 
     /// Like [`crash`](Self::crash), but loses as much as a power loss can.
     pub(super) fn cut_power(&mut self, start: Start, target: &Target, down: Duration) {
-        match self.allows(LoseUnsynced::NAME) {
-            true => self.crash_in(CrashState::Lost, start, target, down),
-            false => self.crash_in(CrashState::Random, start, target, down),
+        if self.allows(LoseUnsynced::NAME) {
+            self.crash_in(CrashState::Lost, start, target, down)
+        } else {
+            self.crash_in(CrashState::Random, start, target, down)
         }
     }
 
@@ -174,9 +178,10 @@ impl Timeline<'_> {
 
     /// Lets the clients complete some operations without faults.
     pub(super) fn work(&mut self) {
-        let rounds = match self.pace.is_suite {
-            true => 1,
-            false => self.pick(&[2, 3, 6]),
+        let rounds = if self.pace.is_suite {
+            1
+        } else {
+            self.pick(&[2, 3, 6])
         };
         self.wait((self.pace.think + self.pace.operation) * rounds);
     }

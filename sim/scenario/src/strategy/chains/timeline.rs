@@ -354,9 +354,10 @@ impl<'p> Timeline<'p> {
         let is_costly = self.plan.system_file().is_some()
             && self.plan.command_clients().is_empty()
             && (length >= self.pace.operation * FAILED_WRITES_MAX || self.chain == "disk-error");
-        let spike = match is_costly {
-            true => build::rush(BURST, FAILED_WRITES_MAX.into(), length),
-            false => faults::load(BURST, length),
+        let spike = if is_costly {
+            build::rush(BURST, FAILED_WRITES_MAX.into(), length)
+        } else {
+            faults::load(BURST, length)
         };
         self.add(start, spike);
         self.charge(length, self.burst_think());

@@ -15,9 +15,10 @@ pub(super) fn disrupted_period(occurrence: &Occurrence, end: Duration) -> Option
     let PlannedStart::At(min) = occurrence.start else {
         return None;
     };
-    let max = match occurrence.fault.written().stays_down() {
-        true => end,
-        false => end.min(min + occurrence.fault.max_duration()),
+    let max = if occurrence.fault.written().stays_down() {
+        end
+    } else {
+        end.min(min + occurrence.fault.max_duration())
     };
     occurrence
         .fault

@@ -244,9 +244,10 @@ impl Load {
             }
             _ => (clients, operations),
         };
-        let think = match pace.is_suite {
-            true => pace.failover.max(pace.operation),
-            false => pace.failover * clients / operations,
+        let think = if pace.is_suite {
+            pace.failover.max(pace.operation)
+        } else {
+            pace.failover * clients / operations
         };
         let millis = (think.as_millis() as u64).max(1);
         let mix = Mix::writes_to_reads;
@@ -255,9 +256,10 @@ impl Load {
                 count @ 3.. => clients.div_ceil(count).max(2),
                 count => clients.div_ceil(count.max(1)),
             },
-            omitted: match rng.ratio(1, 2) {
-                true => rng.below(u64::MAX),
-                false => 0,
+            omitted: if rng.ratio(1, 2) {
+                rng.below(u64::MAX)
+            } else {
+                0
             },
             keeps_rare: rng.ratio(2, 3),
             has_readers,
@@ -300,10 +302,11 @@ impl Load {
                 _ => *rng.pick(&[10, 30]),
             },
             value_size: value_size.min(largest),
-            think: match pace.is_suite {
+            think: if pace.is_suite {
                 // Each round must have an execution.
-                true => Span::millis(millis * 3 / 4, millis),
-                false => Span::millis(0, millis * 2),
+                Span::millis(millis * 3 / 4, millis)
+            } else {
+                Span::millis(0, millis * 2)
             },
         }
     }
@@ -341,9 +344,10 @@ impl Load {
         let Mix { writes, reads } = self.mix;
         let has_reads = (0..old.len()).any(|op| old[op] > 0 && !may_write(workload, op));
         let is_rare = |op: usize| old[op] > 0 && old.iter().any(|other| *other > old[op] * 10);
-        let scale = match self.keeps_rare && (0..old.len()).any(is_rare) {
-            true => 5,
-            false => 1,
+        let scale = if self.keeps_rare && (0..old.len()).any(is_rare) {
+            5
+        } else {
+            1
         };
         let writes_of = |op: &usize| old[*op] > 0 && may_write(workload, *op);
         let first_write = (0..old.len()).find(writes_of);
@@ -362,9 +366,12 @@ impl Load {
             false if op == 0 => writes.min(2) + 1,
             false => reads + 1 + reads / 3 * 2,
         };
-        let scaled = |op| match is_rare(op) {
-            true => weight(op).min(1),
-            false => weight(op) * scale,
+        let scaled = |op| {
+            if is_rare(op) {
+                weight(op).min(1)
+            } else {
+                weight(op) * scale
+            }
         };
         with_weights(workload, scaled)
     }

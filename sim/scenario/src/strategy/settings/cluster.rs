@@ -126,9 +126,10 @@ pub(super) fn sync_and_timers(draft: &mut Draft<'_>, rng: &mut SeededStream) {
     let cluster = &mut draft.plan.cluster;
     let profile = &draft.plan.profile;
     // A short run needs fast elections, to fit several of them.
-    let (heartbeat, low) = *rng.pick(match draft.is_short {
-        true => &[(50, 150), (50, 150), (50, 150), (100, 300)],
-        false => &[(50, 150), (100, 300), (100, 300), (250, 1_000)],
+    let (heartbeat, low) = *rng.pick(if draft.is_short {
+        &[(50, 150), (50, 150), (50, 150), (100, 300)]
+    } else {
+        &[(50, 150), (100, 300), (100, 300), (250, 1_000)]
     });
     let snapshot_every = *rng.pick(&[40, 200, 500, 5_000]);
     let sync = *rng.pick(&[between(FAST / 2, FAST / 2), millis(1, 3), millis(3, 25)]);

@@ -47,9 +47,10 @@ fn scale(draft: &mut Draft<'_>, key: &str, most: u64, rng: &mut SeededStream) {
 
 /// Multiplies all pauses between operations by one random factor.
 pub(super) fn pace(draft: &mut Draft<'_>, rng: &mut SeededStream) {
-    let quarters: u32 = match is_long(draft) {
-        true => *rng.pick(&[4, 8, 12, 16, 16, 80]),
-        false => *rng.pick(&[1, 2, 4, 4, 4, 4, 8, 8, 12, 80]),
+    let quarters: u32 = if is_long(draft) {
+        *rng.pick(&[4, 8, 12, 16, 16, 80])
+    } else {
+        *rng.pick(&[1, 2, 4, 4, 4, 4, 8, 8, 12, 80])
     };
     for workload in &mut draft.plan.workloads {
         (**workload).parts(&mut |key, part| {

@@ -157,9 +157,10 @@ fn start_transfer(k: &mut Kernel, block: &Block) -> Reply<Progress> {
     };
     let request = Request::new(block.fd, buffers, 0).with_options(k, block.options)?;
     let (is_direct, open) = (request.is_direct(k)?, k.file(block.fd)?);
-    let is_allowed = match is_write {
-        true => open.is_writable(),
-        false => open.is_readable(),
+    let is_allowed = if is_write {
+        open.is_writable()
+    } else {
+        open.is_readable()
     };
     let request = match &open.object {
         _ if !is_allowed => return Err(Errno::EBADF.into()),
@@ -169,9 +170,10 @@ fn start_transfer(k: &mut Kernel, block: &Block) -> Reply<Progress> {
     };
     // The time that a direct transfer takes delays its event instead of the caller.
     k.call().has_waited |= is_direct;
-    let reply = match is_write {
-        true => transfer::send(k, request),
-        false => transfer::receive(k, request),
+    let reply = if is_write {
+        transfer::send(k, request)
+    } else {
+        transfer::receive(k, request)
     };
     if !is_direct {
         return accepted(reply);

@@ -119,9 +119,10 @@ formats! {
 }
 
 fn quote(bytes: &[u8], limit: usize, out: &mut String) -> fmt::Result {
-    match bytes.len() > limit {
-        true => write!(out, "\"{}\"...", bytes[..limit].escape_ascii()),
-        false => write!(out, "\"{}\"", bytes.escape_ascii()),
+    if bytes.len() > limit {
+        write!(out, "\"{}\"...", bytes[..limit].escape_ascii())
+    } else {
+        write!(out, "\"{}\"", bytes.escape_ascii())
     }
 }
 

@@ -27,9 +27,10 @@ fn require_regular(files: &[Status]) -> Result<(), Errno> {
 pub(super) fn check_pair(k: &mut Kernel, from: i32, to: i32) -> Result<(), Errno> {
     require_regular(&[status(k, from)?, status(k, to)?])?;
     let (is_readable, target) = (k.file(from)?.is_readable(), k.file(to)?);
-    match is_readable && target.is_writable() && !target.has_flag(libc::O_APPEND) {
-        true => Ok(()),
-        false => Err(Errno::EBADF),
+    if is_readable && target.is_writable() && !target.has_flag(libc::O_APPEND) {
+        Ok(())
+    } else {
+        Err(Errno::EBADF)
     }
 }
 

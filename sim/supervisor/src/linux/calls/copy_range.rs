@@ -46,9 +46,10 @@ pub(super) fn copy_file_range(
     }
     let copied = copy_to_file(k, to, Some(offset), (from, start), len)?;
     for (fd, address, position) in [(from, from_address, start), (to, to_address, offset)] {
-        match address.is_null() {
-            true => k.file(fd)?.offset = position + copied as u64,
-            false => k.memory().set(address, position + copied as u64)?,
+        if address.is_null() {
+            k.file(fd)?.offset = position + copied as u64
+        } else {
+            k.memory().set(address, position + copied as u64)?
         }
     }
     Ok(copied)

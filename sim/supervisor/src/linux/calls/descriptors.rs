@@ -140,10 +140,13 @@ pub(super) fn fcntl(k: &mut Kernel, fd: i32, command: Command, argument: u64) ->
             k.memory().set(pointer.cast(), owner)?;
         }
         libc::F_GETOWN => return Ok(k.files.owner(id).into()),
-        libc::F_SETOWN => match value != 0 && k.processes_named(value).is_empty() {
-            true => return Err(Errno::ESRCH.into()),
-            false => k.files.set_owner(id, value),
-        },
+        libc::F_SETOWN => {
+            if value != 0 && k.processes_named(value).is_empty() {
+                return Err(Errno::ESRCH.into());
+            } else {
+                k.files.set_owner(id, value)
+            }
+        }
         libc::F_SETFL => {
             open.flags = open.flags & !SETTABLE | value & SETTABLE;
             open.apply_flags();

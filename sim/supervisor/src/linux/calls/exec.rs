@@ -123,9 +123,10 @@ pub(super) fn execveat(
     if flags & !(libc::AT_EMPTY_PATH | libc::AT_SYMLINK_NOFOLLOW) != 0 {
         return Err(Errno::EINVAL.into());
     }
-    let location = match path.is_empty() && flags & libc::AT_EMPTY_PATH != 0 {
-        true => Location::Descriptor(dir),
-        false => resolve(k, dir, &path, Last::Followed)?,
+    let location = if path.is_empty() && flags & libc::AT_EMPTY_PATH != 0 {
+        Location::Descriptor(dir)
+    } else {
+        resolve(k, dir, &path, Last::Followed)?
     };
     let image = open_executable(k, &location, &path)?;
     let mut space = STRINGS_MAX;

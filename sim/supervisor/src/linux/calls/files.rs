@@ -139,9 +139,10 @@ pub(super) fn start_sync_of(
     }
     let sync = async move {
         for (file, bytes) in ranges {
-            match with_attributes {
-                true => file.file.sync_with_attributes(bytes).await?,
-                false => file.file.sync_range(bytes).await?,
+            if with_attributes {
+                file.file.sync_with_attributes(bytes).await?
+            } else {
+                file.file.sync_range(bytes).await?
             }
         }
         Ok(())

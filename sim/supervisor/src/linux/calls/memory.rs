@@ -32,9 +32,10 @@ pub(super) fn update_times(k: &mut Kernel, status: Status) -> Result<bool, End> 
     if status.volume.is_none() || !k.mappings().may_have_stores(status.inode) {
         return Ok(false);
     }
-    match status.len <= QUICK_SEARCH_MAX {
-        true => collect_stores(k, status.inode, DataFile::ALL)?,
-        false => update_mappings(k)?,
+    if status.len <= QUICK_SEARCH_MAX {
+        collect_stores(k, status.inode, DataFile::ALL)?
+    } else {
+        update_mappings(k)?
     }
     Ok(true)
 }

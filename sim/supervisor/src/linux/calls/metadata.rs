@@ -32,9 +32,10 @@ fn is_read_only(k: &mut Kernel, location: &Location) -> Result<bool, Errno> {
 /// Returns the metadata at `location`, with times that include stores to mappings.
 fn current_status(k: &mut Kernel, location: &Location) -> Reply<Status> {
     let status = status_of(k, location)?;
-    match update_times(k, status)? {
-        true => Ok(status_of(k, location)?),
-        false => Ok(status),
+    if update_times(k, status)? {
+        Ok(status_of(k, location)?)
+    } else {
+        Ok(status)
     }
 }
 
@@ -249,9 +250,10 @@ fn read_times<T: Time>(k: &Kernel, times: Ptr<T>) -> Result<Option<Times>, Errno
 
 /// Sets the times of `path`, or of `dir` if that is null. The default is the present.
 fn set_times(k: &mut Kernel, dir: i32, path: Text, flags: i32, times: Option<Times>) -> Reply {
-    let location = match path.is_null() {
-        true => Location::Descriptor(dir),
-        false => locate_with_flags(k, dir, path, flags)?,
+    let location = if path.is_null() {
+        Location::Descriptor(dir)
+    } else {
+        locate_with_flags(k, dir, path, flags)?
     };
     let convert = |[seconds, nanos]: [i64; 2]| match nanos {
         libc::UTIME_NOW => Ok(Some(k.clock.wall() as i64)),

@@ -188,14 +188,16 @@ pub(super) fn openat(k: &mut Kernel, dir: Dir, path: Text, flags: OpenFlags, mod
     let has = |flag: i32| flags & flag == flag;
     k.fds().lowest_free(0)?;
     let is_kept = has(libc::O_NOFOLLOW) || has(libc::O_CREAT | libc::O_EXCL);
-    let last = match has(libc::O_CREAT) && (!is_kept || path.ends_with('/')) {
-        true => Last::FollowedToCreate,
-        false => Last::kept_if(is_kept),
+    let last = if has(libc::O_CREAT) && (!is_kept || path.ends_with('/')) {
+        Last::FollowedToCreate
+    } else {
+        Last::kept_if(is_kept)
     };
     // A copy of the vendor's library on a writable file system is replaced too.
-    let location = match is_sdk_library(&path) && flags & (libc::O_ACCMODE | libc::O_CREAT) == 0 {
-        true => Location::Path(format!("/usr/lib/{SDK_LIBRARY}")),
-        false => resolve(k, dir.0, &path, last)?,
+    let location = if is_sdk_library(&path) && flags & (libc::O_ACCMODE | libc::O_CREAT) == 0 {
+        Location::Path(format!("/usr/lib/{SDK_LIBRARY}"))
+    } else {
+        resolve(k, dir.0, &path, last)?
     };
     // The name of a pipe may be removed while this call waits for the other end.
     let object = match k.call().pipe.take_if(|pipe| pipe.has_had_partner()) {

@@ -118,9 +118,10 @@ fn descriptor(k: &mut Kernel, pid: u32, fd: i32) -> Option<ProcEntry> {
         (Object::Device(_), _) => "/dev/null".to_string(),
         _ => format!("anon_inode:[{inode}]"),
     };
-    let location = match pid == k.pid() {
-        true => Location::Descriptor(fd),
-        false => Location::Foreign(id, format!("/proc/{pid}/fd/{fd}")),
+    let location = if pid == k.pid() {
+        Location::Descriptor(fd)
+    } else {
+        Location::Foreign(id, format!("/proc/{pid}/fd/{fd}"))
     };
     Some(ProcEntry::Descriptor(location, text))
 }

@@ -53,9 +53,10 @@ fn transfer(k: &Kernel, pid: i32, lists: [List; 2], flags: Flags, is_read: bool)
     permit(k.may_inspect(pid))?;
     let other = &k.processes[&pid];
     let (local, remote) = ((k.memory(), local), (&other.tracee.memory, remote));
-    copy(match is_read {
-        true => [remote, local],
-        false => [local, remote],
+    copy(if is_read {
+        [remote, local]
+    } else {
+        [local, remote]
     })
 }
 

@@ -25,9 +25,10 @@ fn send_message(k: &mut Kernel, text: Ptr<u8>, len: u64) -> Reply {
     let len = (len as usize).min(SDK_MESSAGE_MAX + 1);
     let mut bytes = k.memory().read(text, len).unwrap_or_default();
     complete_object(k, text, &mut bytes);
-    let event = match bytes.len() > SDK_MESSAGE_MAX {
-        true => ProcessEvent::SdkMessageTooLong,
-        false => ProcessEvent::SdkMessage(bytes.strip_suffix(b"\n").unwrap_or(&bytes)),
+    let event = if bytes.len() > SDK_MESSAGE_MAX {
+        ProcessEvent::SdkMessageTooLong
+    } else {
+        ProcessEvent::SdkMessage(bytes.strip_suffix(b"\n").unwrap_or(&bytes))
     };
     k.report_message(k.pid(), event);
     Ok(0)

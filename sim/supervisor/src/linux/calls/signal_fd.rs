@@ -31,9 +31,12 @@ pub(super) fn signalfd4(k: &mut Kernel, fd: i32, set: Ptr<u64>, len: u64, flags:
 
 /// Returns the `signalfd_siginfo` of a signal.
 fn record(signal: Signal) -> Vec<u8> {
-    let fields_if = |applies: bool| match applies {
-        true => signal.fields,
-        false => SignalFields::default(),
+    let fields_if = |applies: bool| {
+        if applies {
+            signal.fields
+        } else {
+            SignalFields::default()
+        }
     };
     let timer = fields_if(signal.code == libc::SI_TIMER);
     let sender = fields_if(signal.code != libc::SI_TIMER);

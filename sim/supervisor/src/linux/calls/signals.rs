@@ -86,9 +86,10 @@ pub(super) fn rt_sigtimedwait(
     let deadline = timeout_at(k, timeout)?;
     let set = k.memory().get(set)?;
     let Some(signal) = k.take_signal(set) else {
-        return match k.has_passed(deadline) {
-            true => Err(Errno::EAGAIN.into()),
-            false => Err(Wait::sleep(deadline, OnSignal::Fail).into()),
+        return if k.has_passed(deadline) {
+            Err(Errno::EAGAIN.into())
+        } else {
+            Err(Wait::sleep(deadline, OnSignal::Fail).into())
         };
     };
     k.memory().set_optional(info, signal.packed())?;
@@ -190,12 +191,13 @@ fn read_signal(
     let len = offset_of!(SignalInfo, unused);
     let SignalInfo { code, fields, .. } = k.memory().get_prefix(address, len)?;
     // A process cannot pose as the kernel or as `kill` towards another one.
-    match (code >= 0 || code == libc::SI_TKILL) && pid as u32 != k.pid() {
-        true => Err(Errno::EPERM),
-        false => Ok(Signal {
+    if (code >= 0 || code == libc::SI_TKILL) && pid as u32 != k.pid() {
+        Err(Errno::EPERM)
+    } else {
+        Ok(Signal {
             fields,
             ..Signal::new(number, code)
-        }),
+        })
     }
 }
 

@@ -124,9 +124,10 @@ pub(super) fn get_robust_list(k: &mut Kernel, id: u32, out: Ptr<u64>, len: Ptr<u
 
 pub(super) fn arch_prctl(k: &mut Kernel, request: u64, _address: Ptr) -> Reply {
     const SEGMENT_BASE_REQUESTS: std::ops::RangeInclusive<u64> = 0x1001..=0x1004;
-    match SEGMENT_BASE_REQUESTS.contains(&request) {
-        true => k.forward(),
-        false => Err(unavailable(Errno::EINVAL, format!("{request:#x}"))),
+    if SEGMENT_BASE_REQUESTS.contains(&request) {
+        k.forward()
+    } else {
+        Err(unavailable(Errno::EINVAL, format!("{request:#x}")))
     }
 }
 
@@ -188,9 +189,10 @@ pub(super) fn sched_yield(k: &mut Kernel) -> Reply {
     }
     k.thread().yields = (k.thread().yields + 1).min(YIELD_BACKOFF_MAX);
     k.thread().all_yields = k.thread().all_yields.saturating_add(1);
-    let yields = match k.timing.is_punctual {
-        true => k.thread().all_yields,
-        false => k.thread().yields,
+    let yields = if k.timing.is_punctual {
+        k.thread().all_yields
+    } else {
+        k.thread().yields
     };
     Err(Wait::delay(k.clock.after(k.timing.yield_pause(yields))).into())
 }

@@ -162,9 +162,10 @@ pub(super) fn clock_nanosleep(
             }
         }))
     })?;
-    match k.has_passed(deadline) {
-        true => Ok(0),
-        false => Err(Wait::sleep(deadline, OnSignal::Fail).into()),
+    if k.has_passed(deadline) {
+        Ok(0)
+    } else {
+        Err(Wait::sleep(deadline, OnSignal::Fail).into())
     }
 }
 

@@ -168,14 +168,13 @@ pub(super) fn timer_create(
     let id = (0..)
         .find(|id| posix_timer(k, *id).is_err())
         .expect("some id is free");
-    let (value, number, method, thread) = match event.is_null() {
-        true => (id as u64, libc::SIGALRM, libc::SIGEV_SIGNAL, 0),
-        false => {
-            let len = offset_of!(sigevent, sigev_notify_thread_id) + size_of::<libc::pid_t>();
-            let event = k.memory().get_prefix(event, len)?;
-            let (value, thread) = (event.sigev_value.sival_ptr, event.sigev_notify_thread_id);
-            (value as u64, event.sigev_signo, event.sigev_notify, thread)
-        }
+    let (value, number, method, thread) = if event.is_null() {
+        (id as u64, libc::SIGALRM, libc::SIGEV_SIGNAL, 0)
+    } else {
+        let len = offset_of!(sigevent, sigev_notify_thread_id) + size_of::<libc::pid_t>();
+        let event = k.memory().get_prefix(event, len)?;
+        let (value, thread) = (event.sigev_value.sival_ptr, event.sigev_notify_thread_id);
+        (value as u64, event.sigev_signo, event.sigev_notify, thread)
     };
     let mut signal = Signal::new(number, libc::SI_TIMER);
     (signal.fields.source, signal.fields.value) = (id, value);

@@ -106,12 +106,13 @@ impl Request {
         if (offset as i64) < 0 {
             return Err(Errno::EINVAL);
         }
-        match k.usable_file(self.fd)?.is_seekable() {
-            false => Err(Errno::ESPIPE),
-            true => Ok(Request {
+        if k.usable_file(self.fd)?.is_seekable() {
+            Ok(Request {
                 offset: Some(offset),
                 ..self
-            }),
+            })
+        } else {
+            Err(Errno::ESPIPE)
         }
     }
 
@@ -152,20 +153,22 @@ impl Request {
 
     /// Fails if the transfer is direct, unless it is of whole sectors.
     fn check_alignment(&self, k: &mut Kernel, offset: u64) -> Result<(), Errno> {
-        match self.is_direct(k)?
+        if self.is_direct(k)?
             && !(offset.is_multiple_of(SECTOR as u64) && self.buffers.is_aligned(SECTOR))
         {
-            true => Err(Errno::EINVAL),
-            false => Ok(()),
+            Err(Errno::EINVAL)
+        } else {
+            Ok(())
         }
     }
 
     /// Returns the outcome of a transfer that cannot continue yet. `timeout` is the socket option
     /// that limits the wait.
     fn wait(&self, k: &mut Kernel, timeout: i32) -> Reply {
-        let stop = match self.has_flag(libc::MSG_DONTWAIT) {
-            true => Errno::EAGAIN.into(),
-            false => would_block(k, self.fd, timeout, Errno::EAGAIN),
+        let stop = if self.has_flag(libc::MSG_DONTWAIT) {
+            Errno::EAGAIN.into()
+        } else {
+            would_block(k, self.fd, timeout, Errno::EAGAIN)
         };
         match (stop, k.call().transferred) {
             (Stop::Failed(_), transferred @ 1..) => Ok(transferred as i64),
@@ -322,9 +325,10 @@ fn write_file(k: &mut Kernel, request: &Request, file: DataFile) -> Reply {
         k.wait_on(request.fd);
         wait_for(k, file.volume)?;
         let open = k.file(request.fd)?;
-        let offset = match open.has_flag(libc::O_APPEND) || request.has_option(libc::RWF_APPEND) {
-            true => file.status()?.len,
-            false => request.offset.unwrap_or(open.offset),
+        let offset = if open.has_flag(libc::O_APPEND) || request.has_option(libc::RWF_APPEND) {
+            file.status()?.len
+        } else {
+            request.offset.unwrap_or(open.offset)
         };
         request.check_no_wait(k, &file, offset)?;
         request.check_alignment(k, offset)?;
@@ -537,13 +541,15 @@ pub(super) fn sendfile(k: &mut Kernel, fd: i32, source: i32, start: Ptr<u64>, le
     if (offset as i64) < 0 || appends {
         return Err(Errno::EINVAL.into());
     }
-    let sent = match is_file {
-        true => copy_to_file(k, fd, None, (source, offset), len)?,
-        false => send_from_file(k, fd, source, offset, len)?,
+    let sent = if is_file {
+        copy_to_file(k, fd, None, (source, offset), len)?
+    } else {
+        send_from_file(k, fd, source, offset, len)?
     } as u64;
-    match start.is_null() {
-        true => k.file(source)?.offset = offset + sent,
-        false => k.memory().set(start, offset + sent)?,
+    if start.is_null() {
+        k.file(source)?.offset = offset + sent
+    } else {
+        k.memory().set(start, offset + sent)?
     }
     Ok(sent as i64)
 }

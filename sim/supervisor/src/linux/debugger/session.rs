@@ -152,9 +152,10 @@ impl Session {
             if self.last_turn < at {
                 self.target.stopped_at = at;
             }
-            let predicate = match self.target.stopped_at > at + Duration::from_millis(1) {
-                true => format!("is stopped at its start, because it was not running at {at}"),
-                false => "is stopped".to_string(),
+            let predicate = if self.target.stopped_at > at + Duration::from_millis(1) {
+                format!("is stopped at its start, because it was not running at {at}")
+            } else {
+                "is stopped".to_string()
             };
             self.pause(&predicate)?;
         }
@@ -206,9 +207,10 @@ impl Session {
         } = self.target;
         let is_due =
             destination.is_none_or(|(Destination::Time(at) | Destination::Failure(at))| at <= now);
-        match is_due && self.target.thread(self.current).is_some() {
-            true => self.pause(reason),
-            false => Ok(()),
+        if is_due && self.target.thread(self.current).is_some() {
+            self.pause(reason)
+        } else {
+            Ok(())
         }
     }
 
@@ -325,11 +327,12 @@ impl Session {
         };
         self.target.stopped_at = self.target.now;
         self.target.must_rewind &= matches!(self.link, Link::Attached(_));
-        match self.target.must_rewind || matches!(self.link, Link::Killed) {
-            true => Err(End::Internal(
+        if self.target.must_rewind || matches!(self.link, Link::Killed) {
+            Err(End::Internal(
                 "the debugger abandoned the replay".to_string(),
-            )),
-            false => Ok(()),
+            ))
+        } else {
+            Ok(())
         }
     }
 

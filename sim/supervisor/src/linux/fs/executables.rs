@@ -71,20 +71,19 @@ impl FileSystem {
             &self.outside.layout,
         );
         let has_image = self.outside.mounts.has_image();
-        let (entry, name) = match has_image {
-            true => self.search(program, &user, dir)?,
-            false => {
-                host::metadata(&program.executable).map_err(|it| it.to_string())?;
-                let opened = self.open_real(&user, dir, &layout.executable);
-                let file = opened
-                    .map_err(|it| std::io::Error::from(it).to_string())?
-                    .0
-                    .file;
-                (
-                    Entry::new(file, &layout.executable, &layout.command),
-                    layout.command.clone(),
-                )
-            }
+        let (entry, name) = if has_image {
+            self.search(program, &user, dir)?
+        } else {
+            host::metadata(&program.executable).map_err(|it| it.to_string())?;
+            let opened = self.open_real(&user, dir, &layout.executable);
+            let file = opened
+                .map_err(|it| std::io::Error::from(it).to_string())?
+                .0
+                .file;
+            (
+                Entry::new(file, &layout.executable, &layout.command),
+                layout.command.clone(),
+            )
         };
         let found = entry.follow(name, |name| {
             let given = layout.interpreter(name);
@@ -114,15 +113,16 @@ impl FileSystem {
             .iter()
             .rfind(|it| it.0 == "PATH")
             .map_or("", |it| &it.1);
-        let (candidates, mut problem) = match name.contains('/') {
-            true => (
+        let (candidates, mut problem) = if name.contains('/') {
+            (
                 vec![name.to_string()],
                 "the image has no such file".to_string(),
-            ),
-            false => (
+            )
+        } else {
+            (
                 list.split(':').map(|it| format!("{it}/{name}")).collect(),
                 format!("the image has no such program in its PATH, {list}"),
-            ),
+            )
         };
         for given in candidates {
             let opened = self.open_real(user, dir, &given);

@@ -77,9 +77,10 @@ impl HostFiles {
 }
 
 fn visible(real: PathBuf, metadata: Metadata) -> Result<HostEntry, Errno> {
-    match is_of_kernel(&real) || is_reports(&real) || !(metadata.is_file() || metadata.is_dir()) {
-        true => Err(Errno::ENOENT),
-        false => Ok(HostEntry::Real(real, metadata)),
+    if is_of_kernel(&real) || is_reports(&real) || !(metadata.is_file() || metadata.is_dir()) {
+        Err(Errno::ENOENT)
+    } else {
+        Ok(HostEntry::Real(real, metadata))
     }
 }
 
@@ -104,10 +105,13 @@ fn link(
         return Ok(HostEntry::Link(target));
     };
     let real_of = |path: &str| host::canonicalize(&layout.host_path(path)?).ok();
-    let is_kept = real_of(&inside).is_some_and(|found| match target.starts_with('/') {
-        // A link within an installation moves with it.
-        true => found != real || !layout.is_moved_with(path, target.as_ref()),
-        false => found == real,
+    let is_kept = real_of(&inside).is_some_and(|found| {
+        if target.starts_with('/') {
+            // A link within an installation moves with it.
+            found != real || !layout.is_moved_with(path, target.as_ref())
+        } else {
+            found == real
+        }
     });
     if is_kept {
         return Ok(HostEntry::Link(target));

@@ -327,9 +327,10 @@ impl MountTable {
         });
         let (rest, _, at) =
             places.min_by_key(|(rest, is_read_only, _)| (rest.len(), *is_read_only))?;
-        Some(match rest.is_empty() && !at.is_empty() {
-            true => at.to_string(),
-            false => format!("{at}/{rest}"),
+        Some(if rest.is_empty() && !at.is_empty() {
+            at.to_string()
+        } else {
+            format!("{at}/{rest}")
         })
     }
 

@@ -60,9 +60,10 @@ impl Kernel {
         } else if state.goroutine != exit.goroutine {
             return Ok(None);
         }
-        let call = match lingers {
-            true => Some(DelayedExit::linger()),
-            false => state.advance(blocked, has_hold, &tracee.memory),
+        let call = if lingers {
+            Some(DelayedExit::linger())
+        } else {
+            state.advance(blocked, has_hold, &tracee.memory)
         };
         let Some((function, argument)) = call else {
             return Ok(None);

@@ -265,9 +265,10 @@ impl Kernel {
         for thread in threads_of(&mut self.threads, pid) {
             has_changed |= std::mem::replace(&mut thread.is_stopped, is_stopped) != is_stopped;
         }
-        match has_changed {
-            true => self.report_change(pid, change),
-            false => Ok(()),
+        if has_changed {
+            self.report_change(pid, change)
+        } else {
+            Ok(())
         }
     }
 

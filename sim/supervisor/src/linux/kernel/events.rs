@@ -132,9 +132,10 @@ impl Kernel {
             } else {
                 it.end
             };
-            match it.ignores_deadlines {
-                true => end,
-                false => end.min(it.start.saturating_add(tolerance)),
+            if it.ignores_deadlines {
+                end
+            } else {
+                end.min(it.start.saturating_add(tolerance))
             }
         };
         let replies = &mut self.preemption.late_replies;

@@ -66,13 +66,14 @@ impl Init {
 
     /// Returns the process that starts commands and sends the signals of faults.
     pub(crate) fn operator(&self) -> Sender {
-        match self.is_in_container() {
-            true => Sender {
+        if self.is_in_container() {
+            Sender {
                 pid: OUTSIDE,
                 user: 0,
                 group: 0,
-            },
-            false => Credentials::default().sender(INIT),
+            }
+        } else {
+            Credentials::default().sender(INIT)
         }
     }
 }

@@ -17,9 +17,10 @@ impl Kernel {
         let (of_command, is_observed) = (self.commands.traffic(), self.output.observer.is_some());
         let follows_main = self.commands.follows_main_traffic;
         let process = self.own_process();
-        match is_observed && (follows_main || !process.is_main) && process.command.is_none() {
-            true => Some(process.traffic.get_or_insert_default().clone()),
-            false => of_command,
+        if is_observed && (follows_main || !process.is_main) && process.command.is_none() {
+            Some(process.traffic.get_or_insert_default().clone())
+        } else {
+            of_command
         }
     }
 

@@ -58,9 +58,10 @@ impl Profiler {
     pub(super) fn ignore(&mut self, name: &str) -> Interest {
         let count = self.ignored.entry(name.to_string()).or_default();
         *count += 1;
-        match *count < IGNORED_MAX {
-            true => Interest::Rest,
-            false => Interest::Drop,
+        if *count < IGNORED_MAX {
+            Interest::Rest
+        } else {
+            Interest::Drop
         }
     }
 

@@ -93,9 +93,12 @@ impl Kernel {
     /// Handles the unfinished lines when the current process ends. Those of killed writers are dropped.
     pub(crate) fn end_messages(&mut self, exit: Exit, ends_program: bool) {
         let (pid, live) = (self.pid, &self.processes);
-        self.sdk_lines.retain(|_, line| match line.writer == pid {
-            true => matches!(exit, Exit::Code(_)),
-            false => !ends_program || !live.contains_key(&line.writer),
+        self.sdk_lines.retain(|_, line| {
+            if line.writer == pid {
+                matches!(exit, Exit::Code(_))
+            } else {
+                !ends_program || !live.contains_key(&line.writer)
+            }
         });
         while ends_program && let Some(&id) = self.sdk_lines.keys().next() {
             self.finish_message(id);

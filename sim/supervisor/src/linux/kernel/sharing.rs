@@ -69,9 +69,10 @@ impl<P: Copy + Ord> SharedData<P> {
             .iter()
             .filter(|it| it.actor != actor && (it.writes || new.writes))
         {
-            let sharing = match old.spawns == spawns(old.actor) {
-                true => Sharing::Contended,
-                false => Sharing::Shared,
+            let sharing = if old.spawns == spawns(old.actor) {
+                Sharing::Contended
+            } else {
+                Sharing::Shared
             };
             for (own, rival) in [(place, old.place), (old.place, place)] {
                 let (known, rivals) = self.places.entry(own).or_default();

@@ -36,9 +36,10 @@ impl Kernel {
             .zip(code.function_at(address))
             .expect(KNOWN);
         let access = thread.traced.access(&site, function);
-        let actor = match function.is_go {
-            true => thread.traced.goroutine(),
-            false => thread.id.into(),
+        let actor = if function.is_go {
+            thread.traced.goroutine()
+        } else {
+            thread.id.into()
         };
         thread.traced.continue_at(address)?;
         thread.traced.has_arrived = true;

@@ -234,9 +234,10 @@ impl Kernel {
 
     /// Makes the current call wait once, for the time that a change to the disk takes.
     pub(crate) fn wait_for_disk(&mut self) -> Reply<()> {
-        match self.call().has_waited {
-            true => Ok(()),
-            false => Err(Wait::delay(self.clock.after(self.timing.write_latency())).into()),
+        if self.call().has_waited {
+            Ok(())
+        } else {
+            Err(Wait::delay(self.clock.after(self.timing.write_latency())).into())
         }
     }
 

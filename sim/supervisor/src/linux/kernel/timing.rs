@@ -134,9 +134,10 @@ impl Timing {
 
     /// Returns the number of times that a thread may read the clock before its next system call.
     pub(crate) fn reading_batch(&self) -> u64 {
-        match self.polls_while_stopping() {
-            true => STOPPING_READING_BATCH,
-            false => READING_BATCH,
+        if self.polls_while_stopping() {
+            STOPPING_READING_BATCH
+        } else {
+            READING_BATCH
         }
     }
 
@@ -145,9 +146,10 @@ impl Timing {
     /// .NET calls `getcpu` and then doubles an empty loop until the loop takes a microsecond.
     /// Computing takes no virtual time, so the reading itself must take that long.
     pub(crate) fn reading_cost(&self, last_call: Option<u64>) -> u64 {
-        match last_call == Some(libc::SYS_getcpu as u64) {
-            true => 2 * MICROSECOND,
-            false => 50,
+        if last_call == Some(libc::SYS_getcpu as u64) {
+            2 * MICROSECOND
+        } else {
+            50
         }
     }
 
@@ -225,11 +227,11 @@ impl Timing {
     /// Returns how long a thread pauses after it has yielded `count` times in a row. A test may
     /// yield after each piece of its work, so its pauses grow slowly.
     pub(crate) fn yield_pause(&mut self, count: u32) -> u64 {
-        match self.is_punctual {
-            true => self
-                .rng
-                .in_range(1..=u64::from(4 + count / 16).min(400) * MICROSECOND),
-            false => self.backoff(count),
+        if self.is_punctual {
+            self.rng
+                .in_range(1..=u64::from(4 + count / 16).min(400) * MICROSECOND)
+        } else {
+            self.backoff(count)
         }
     }
 

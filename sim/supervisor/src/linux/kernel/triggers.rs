@@ -48,9 +48,10 @@ impl Kernel {
             self.call().announced = Some(call);
         }
         self.call().awaits_fault = self.process.is_held();
-        match self.call().awaits_fault {
-            true => Err(Wait::io(None, OnSignal::Defer).into()),
-            false => Ok(()),
+        if self.call().awaits_fault {
+            Err(Wait::io(None, OnSignal::Defer).into())
+        } else {
+            Ok(())
         }
     }
 

@@ -49,9 +49,10 @@ impl Limit {
 impl fmt::Display for Limit {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let (name, option, value) = (self.name, self.option, self.value().unwrap_or(u64::MAX));
-        match self.resource == CPU_TIME.resource {
-            true => write!(f, "{name} ({value} s, `ulimit -{option}`)"),
-            false => write!(f, "{name} ({} KiB, `ulimit -{option}`)", value >> 10),
+        if self.resource == CPU_TIME.resource {
+            write!(f, "{name} ({value} s, `ulimit -{option}`)")
+        } else {
+            write!(f, "{name} ({} KiB, `ulimit -{option}`)", value >> 10)
         }
     }
 }
@@ -68,9 +69,10 @@ pub(crate) fn problem() -> Option<String> {
 
 /// Fails if a real file, such as the copy of a mapped one, could not grow.
 pub(crate) fn check_file_size() -> Result<(), End> {
-    match has_exceeded_file_size() {
-        true => Err(FILE_SIZE.reached()),
-        false => Ok(()),
+    if has_exceeded_file_size() {
+        Err(FILE_SIZE.reached())
+    } else {
+        Ok(())
     }
 }
 

@@ -48,9 +48,10 @@ impl Mapping {
         for same in page.chunk_by(|a, b| offset_of(a) == offset_of(b)) {
             let (address, original) = (self.address_of(&same[0]), first_byte_of(&same[0]));
             let is_wanted = same.iter().any(|it| self.table.is_unreached(it));
-            let (from, to) = match is_wanted {
-                true => (original, INT3),
-                false => (INT3, original),
+            let (from, to) = if is_wanted {
+                (original, INT3)
+            } else {
+                (INT3, original)
             };
             let byte = &mut code[(address - start) as usize];
             if *byte == from && !is_stall_site(address) {

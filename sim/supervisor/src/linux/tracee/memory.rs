@@ -240,9 +240,10 @@ impl Memory {
 
     /// Writes a value, unless the pointer is null.
     pub(crate) fn set_optional<T>(&self, to: Ptr<T>, value: impl Encoded<T>) -> Result<(), Errno> {
-        match to.is_null() {
-            true => Ok(()),
-            false => self.set(to, value),
+        if to.is_null() {
+            Ok(())
+        } else {
+            self.set(to, value)
         }
     }
 

@@ -32,9 +32,10 @@ fn pages(start: u64, len: u64) -> Range<u64> {
 
 /// Returns the address that a program suggests to `mmap`, unless the mapping cannot be there.
 fn usable_hint([hint, len, _, flags, ..]: [u64; 6]) -> Option<u64> {
-    let end = match has(flags, libc::MAP_32BIT) {
-        true => LOW.end,
-        false => USABLE.end - STACK_LIMIT - STACK_GAP,
+    let end = if has(flags, libc::MAP_32BIT) {
+        LOW.end
+    } else {
+        USABLE.end - STACK_LIMIT - STACK_GAP
     };
     let start = (hint - hint % PAGE).max(USABLE.start);
     (hint >= PAGE && pages(start, len).end <= end).then_some(start)
@@ -96,9 +97,10 @@ impl Tracee {
         args: [u64; 6],
     ) -> Result<i64, End> {
         // Linux does not align a mapping whose hint it has rejected.
-        let backing = match has(args[3], libc::MAP_SHARED) || args[0] >= PAGE {
-            true => Backing::Shared,
-            false => Backing::Anonymous,
+        let backing = if has(args[3], libc::MAP_SHARED) || args[0] >= PAGE {
+            Backing::Shared
+        } else {
+            Backing::Anonymous
         };
         self.map(thread, args, backing)
     }
@@ -120,9 +122,12 @@ impl Tracee {
         {
             return Ok(result);
         }
-        let find = |space: &AddressSpace| match has(flags, libc::MAP_32BIT) {
-            true => space.find_low(whole_pages(len)),
-            false => space.find(whole_pages(len), backing),
+        let find = |space: &AddressSpace| {
+            if has(flags, libc::MAP_32BIT) {
+                space.find_low(whole_pages(len))
+            } else {
+                space.find(whole_pages(len), backing)
+            }
         };
         self.place(find, map_at)
     }
@@ -243,11 +248,11 @@ impl Tracee {
             }
         }
         let (len, flags) = (whole_pages(len), flags | libc::MREMAP_FIXED as u64);
-        let source = match len >= HUGE_PAGE {
-            true => self
-                .first_region(start, PAGE)?
-                .filter(|it| it.start <= start),
-            false => None,
+        let source = if len >= HUGE_PAGE {
+            self.first_region(start, PAGE)?
+                .filter(|it| it.start <= start)
+        } else {
+            None
         };
         let backing = source.map_or(Backing::Shared, |region| backing_at(&region, start));
         let move_to = |target| match self.first_region(target, len)? {

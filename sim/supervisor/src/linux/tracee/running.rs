@@ -363,9 +363,10 @@ impl Tracee {
             }
             // The kernel removes the handler of a fault that cannot be handled.
             let [caught] = thread.signal_sets(["SigCgt"])?;
-            return match caught >> (signal - 1) & 1 == 1 {
-                true => Ok(signal),
-                false => Err(End::Exited(Exit::Signal(signal))),
+            return if caught >> (signal - 1) & 1 == 1 {
+                Ok(signal)
+            } else {
+                Err(End::Exited(Exit::Signal(signal)))
             };
         }
         let Some(index) = thread

@@ -68,9 +68,10 @@ pub(crate) struct TracedThread {
 
 /// Returns the error for an event that the supervisor has not caused.
 pub(super) fn unexpected(event: Event) -> End {
-    match matches!(event, Event::Exiting | Event::Gone(_)) {
-        true => End::killed(),
-        false => End::Internal(format!("a traced thread stopped with the event {event:?}")),
+    if matches!(event, Event::Exiting | Event::Gone(_)) {
+        End::killed()
+    } else {
+        End::Internal(format!("a traced thread stopped with the event {event:?}"))
     }
 }
 
@@ -145,9 +146,10 @@ impl TracedThread {
     }
 
     pub(super) fn load_missing_registers(&mut self) -> Result<(), End> {
-        match self.has_all_registers {
-            true => Ok(()),
-            false => self.load_registers(),
+        if self.has_all_registers {
+            Ok(())
+        } else {
+            self.load_registers()
         }
     }
 
@@ -245,9 +247,10 @@ impl TracedThread {
         ptrace::setregs(self.tid, regs).map_err(End::failed("set registers"))?;
         loop {
             // A call that the filter traps needs no second stop at its entry.
-            let how = match !is_inside && filter::traps(number, args) {
-                true => Resume::Continue,
-                false => Resume::ToSyscall,
+            let how = if !is_inside && filter::traps(number, args) {
+                Resume::Continue
+            } else {
+                Resume::ToSyscall
             };
             self.resume(how, 0)?;
             match next_event(self.tid)? {

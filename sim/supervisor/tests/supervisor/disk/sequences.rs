@@ -131,9 +131,12 @@ impl Tree {
         if self.dirs.contains(to) || to.starts_with(&prefix) {
             return None;
         }
-        let moved = |path: &String| match path == dir || path.starts_with(&prefix) {
-            true => path.replacen(dir, to, 1),
-            false => path.clone(),
+        let moved = |path: &String| {
+            if path == dir || path.starts_with(&prefix) {
+                path.replacen(dir, to, 1)
+            } else {
+                path.clone()
+            }
         };
         self.dirs = self.dirs.iter().map(moved).collect();
         self.files = self

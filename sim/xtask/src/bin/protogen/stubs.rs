@@ -46,16 +46,18 @@ fn client(service: &Service) -> String {
             output_type,
             ..
         } = method;
-        let (request, into) = match method.client_streaming {
-            true => (
+        let (request, into) = if method.client_streaming {
+            (
                 format!("IntoStreamingRequest<Message = super::{input_type}>"),
                 "into_streaming_request",
-            ),
-            false => (format!("IntoRequest<super::{input_type}>"), "into_request"),
+            )
+        } else {
+            (format!("IntoRequest<super::{input_type}>"), "into_request")
         };
-        let response = match method.server_streaming {
-            true => format!("CallFuture<'_, tonic::Streaming<super::{output_type}>>"),
-            false => format!("UnaryFuture<'_, super::{output_type}>"),
+        let response = if method.server_streaming {
+            format!("CallFuture<'_, tonic::Streaming<super::{output_type}>>")
+        } else {
+            format!("UnaryFuture<'_, super::{output_type}>")
         };
         let (docs, kind, path) = (docs(&method.comments), kind(method), path(service, method));
         format!(

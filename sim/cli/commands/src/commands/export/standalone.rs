@@ -30,9 +30,10 @@ pub(super) fn run(
             .as_arguments()
             .iter()
             .all(|it| it.0 == "--node-binary");
-    let systems = match is_builtin {
-        true => builtin.clone(),
-        false => options.apply(builtin, true)?,
+    let systems = if is_builtin {
+        builtin.clone()
+    } else {
+        options.apply(builtin, true)?
     };
     let (replay, mut overrides) = (replay::open(run, &systems)?, options.overrides()?);
     let refuse = |problem: String| Error::Usage(format!("cannot export this run: {problem}"));

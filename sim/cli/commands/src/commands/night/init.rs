@@ -94,9 +94,10 @@ impl Args {
                     _ => result.push(part),
                 }
             }
-            match result.as_os_str().is_empty() {
-                true => ".".into(),
-                false => result,
+            if result.as_os_str().is_empty() {
+                ".".into()
+            } else {
+                result
             }
         };
         options.change_paths(&rebase);

@@ -164,14 +164,16 @@ impl Inquiry<'_, '_> {
         thaw: SimTime,
         has_fault: bool,
     ) -> Result<Observed, Halt> {
-        let (variation, faults_end) = match has_fault {
-            true => (Variation::HiddenFault, moment.until),
-            false => (Variation::FreezeAlone, moment.spared),
+        let (variation, faults_end) = if has_fault {
+            (Variation::HiddenFault, moment.until)
+        } else {
+            (Variation::FreezeAlone, moment.spared)
         };
         // An unseen restart begins its own freeze, which this one only extends.
-        let at = match has_fault && moment.next == Next::UnseenRestart {
-            true => moment.at + Duration::from_millis(1),
-            false => moment.at,
+        let at = if has_fault && moment.next == Next::UnseenRestart {
+            moment.at + Duration::from_millis(1)
+        } else {
+            moment.at
         };
         let trial = Trial {
             faults_end: Some(faults_end),
@@ -210,9 +212,10 @@ impl Inquiry<'_, '_> {
         loses_reply: bool,
         extra: Duration,
     ) -> Result<Observed, Halt> {
-        let variation = match loses_reply {
-            true => Variation::LostReply,
-            false => Variation::LostRequest,
+        let variation = if loses_reply {
+            Variation::LostReply
+        } else {
+            Variation::LostRequest
         };
         let trial = |extra| Trial {
             faults_end: Some(moment.spared),

@@ -115,8 +115,8 @@ fn report_end(
             prefix,
             rest,
         } = take_run_work();
-        let message = match is_readable {
-            true => Message::Finished {
+        let message = if is_readable {
+            Message::Finished {
                 digest: run.digest,
                 sim: run.sim,
                 cpu: run.cpu + squall_machine::platform::own_cpu_time(),
@@ -125,8 +125,9 @@ fn report_end(
                 memory,
                 work: [setup, prefix, rest],
                 inputs: inputs::take_new(),
-            },
-            false => Message::Unreadable,
+            }
+        } else {
+            Message::Unreadable
         };
         send(&socket, &message, &[]);
         exit(0)

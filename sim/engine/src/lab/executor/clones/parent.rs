@@ -148,9 +148,10 @@ fn receive_bytes(pid: u32, reader: &mut impl Read, len: usize) -> Result<Vec<u8>
     let mut bytes = Vec::with_capacity(len);
     let mut reader = reader.take(len as u64);
     let failure = await_clone(pid, || reader.read_to_end(&mut bytes));
-    match bytes.len() == len {
-        true => Ok(bytes),
-        false => Err(failure),
+    if bytes.len() == len {
+        Ok(bytes)
+    } else {
+        Err(failure)
     }
 }
 

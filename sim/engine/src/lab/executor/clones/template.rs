@@ -167,9 +167,10 @@ impl Server {
         if let Some(plan) = self.goal.clone().filter(|goal| progress(goal).is_lt()) {
             return Ok(Continuation::Advance(plan));
         }
-        let mut fork = match self.can_advance {
-            true => self.pack.checkpoint()?,
-            false => self.pack.snapshot()?,
+        let mut fork = if self.can_advance {
+            self.pack.checkpoint()?
+        } else {
+            self.pack.snapshot()?
         };
         let mut status = Status::Idle;
         loop {

@@ -51,9 +51,10 @@ impl Runner<'_> {
     /// Returns whether `--max-fail` allows another failed rerun. Where it counts runs, reruns have a
     /// count of their own, because the frequent bug would leave them none.
     fn may_fail(&self, log: &RecordLog) -> bool {
-        let failures = match self.settings.causes.cheap_repeats {
-            true => self.failures(log),
-            false => log.sweep.count_failures(true),
+        let failures = if self.settings.causes.cheap_repeats {
+            self.failures(log)
+        } else {
+            log.sweep.count_failures(true)
         };
         failures < self.settings.max_fail
     }
@@ -180,9 +181,10 @@ impl Runner<'_> {
         match arrived {
             Arrived::Started(mut started) => {
                 // With one job, a rerun beyond a limit would not have started.
-                let is_admitted = match self.is_ordered() {
-                    true => self.has_room(state),
-                    false => self.may_fail(&state.execution.log),
+                let is_admitted = if self.is_ordered() {
+                    self.has_room(state)
+                } else {
+                    self.may_fail(&state.execution.log)
                 };
                 let log = &mut state.execution.log;
                 let record = &mut started.first.record;

@@ -87,9 +87,10 @@ impl Runner<'_> {
             return self.run_regression(run, &plan, &settings, request, recheck);
         }
         let started = self.launcher.start(&request, recheck)?;
-        match self.is_ordered() && self.launcher.depends_on_order(&started) {
-            true => Ok(Arrived::Started(started.into())),
-            false => self.finish(run, started),
+        if self.is_ordered() && self.launcher.depends_on_order(&started) {
+            Ok(Arrived::Started(started.into()))
+        } else {
+            self.finish(run, started)
         }
     }
 

@@ -78,9 +78,10 @@ impl TestFiles {
         let recorded = modified(&base.join(BuildInputs::FILE));
         let times = program.build_times.iter().copied().map(Some);
         let times = Vec::from_iter(times.chain([modified(&binary)]));
-        let (binary_key, binary_state) = match program.sources.is_empty() {
-            true => Default::default(),
-            false => (key_of(&binary)?, BuildInputs::state_of(&binary)),
+        let (binary_key, binary_state) = if program.sources.is_empty() {
+            Default::default()
+        } else {
+            (key_of(&binary)?, BuildInputs::state_of(&binary))
         };
         // The record does not describe another binary, even if the sources are the recorded ones.
         let is_rebuilt =

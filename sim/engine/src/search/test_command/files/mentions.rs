@@ -54,9 +54,12 @@ pub(super) fn in_program(names: &[&String], path: &Path) -> BTreeSet<String> {
         .then(|| fs::read(path).ok())
         .flatten()
         .unwrap_or_default();
-    let has = |name: &&String| match bytes.starts_with(b"#!") {
-        true => is_in_code(name, &bytes),
-        false => name.contains('_') && memmem::find(&bytes, name.as_bytes()).is_some(),
+    let has = |name: &&String| {
+        if bytes.starts_with(b"#!") {
+            is_in_code(name, &bytes)
+        } else {
+            name.contains('_') && memmem::find(&bytes, name.as_bytes()).is_some()
+        }
     };
     names.iter().copied().filter(has).cloned().collect_set()
 }

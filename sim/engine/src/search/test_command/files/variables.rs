@@ -173,13 +173,12 @@ impl Shell {
         all.extend(command.env.clone());
         let mut variables = Variables::default();
         for (name, value) in all {
-            match may_be_secret(&name, &value) {
-                true => variables.inherited.push(name),
-                false => {
-                    _ = variables
-                        .stored
-                        .insert(name, in_copy(&value, project_root(&program.dir)))
-                }
+            if may_be_secret(&name, &value) {
+                variables.inherited.push(name)
+            } else {
+                _ = variables
+                    .stored
+                    .insert(name, in_copy(&value, project_root(&program.dir)))
             }
         }
         if has_implicit {

@@ -93,9 +93,12 @@ impl Test {
 
     /// Returns the arguments with which `ctest` runs only this test and its fixtures.
     fn through(&self, ctest: &Program) -> Vec<String> {
-        let escape = |c: char| match "^$.[]()|*+?\\".contains(c) {
-            true => format!("\\{c}"),
-            false => c.to_string(),
+        let escape = |c: char| {
+            if "^$.[]()|*+?\\".contains(c) {
+                format!("\\{c}")
+            } else {
+                c.to_string()
+            }
         };
         let pattern = format!("^{}$", String::from_iter(self.name.chars().map(escape)));
         let own = ["--output-on-failure", "--no-tests=error", "-R", &pattern].map(String::from);

@@ -151,9 +151,10 @@ fn unsupported_features(document: &Document) -> Vec<(&'static str, &'static str)
             let missing = optional.filter(|op| !named.is_empty() && !named.contains(&op.name));
             all.extend(missing.map(|op| (op.name, reason)));
         } else {
-            let reason = match document.has_protocol() {
-                true => "it is not listed in `client.workloads`",
-                false => NO_PROTOCOL,
+            let reason = if document.has_protocol() {
+                "it is not listed in `client.workloads`"
+            } else {
+                NO_PROTOCOL
             };
             all.extend(workload.features().map(|name| (name, reason)));
         }

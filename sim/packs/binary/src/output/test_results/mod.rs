@@ -248,9 +248,10 @@ impl Report {
     /// Describes a failure that the exit code does not show.
     pub(crate) fn describe_failure(&self) -> &'static str {
         let is_cut_short = self.tap.stream.is_cut_short() || self.has_unfinished_runner();
-        match is_cut_short && !self.results.iter().any(|it| it.has_failed) {
-            true => "did not finish its tests",
-            false => "reported a failed test",
+        if is_cut_short && !self.results.iter().any(|it| it.has_failed) {
+            "did not finish its tests"
+        } else {
+            "reported a failed test"
         }
     }
 
@@ -320,9 +321,10 @@ impl Report {
 }
 
 fn without_colour(line: &str) -> Cow<'_, str> {
-    match line.contains('\x1b') {
-        true => COLOUR.replace_all(line, ""),
-        false => line.into(),
+    if line.contains('\x1b') {
+        COLOUR.replace_all(line, "")
+    } else {
+        line.into()
     }
 }
 

@@ -119,9 +119,10 @@ impl Reader {
                 self.number = self.number.min(next);
             }
             let id = format!("test {}", numbers.join("."));
-            match self.is_tap {
-                true => results.add(&id, status),
-                false => self.early.push((id, status)),
+            if self.is_tap {
+                results.add(&id, status)
+            } else {
+                self.early.push((id, status))
             }
         }
         results.has_failed_totals = results.has_failed;

@@ -15,12 +15,13 @@ const WITH_VALUE: [&str; 7] = [
 
 pub(super) fn arguments(given: &[String], name: &str) -> Vec<String> {
     let is_list = name == LIST_TESTS;
-    let (added, replaced): (&[&str], &[&str]) = match is_list {
-        true => (&["--list", "--format=terse"], &["--format"]),
-        false => (
+    let (added, replaced): (&[&str], &[&str]) = if is_list {
+        (&["--list", "--format=terse"], &["--format"])
+    } else {
+        (
             &["--test-threads=1", "--exact", name],
             &["--test-threads", "--exact", "--skip"],
-        ),
+        )
     };
     let (mut all, mut given) = (
         Vec::from_iter(added.iter().map(ToString::to_string)),

@@ -304,13 +304,12 @@ fn check_key_metadata(view: &View<'_>, ops: &[CompletedOp]) -> Option<Verdict> {
             return Some(invalid("version", *at, vec![*by], text));
         }
         if let Some((_, earlier, previous, by_before)) = before.filter(|(k, ..)| *k == key) {
-            let fits = match state.made.created == previous.made.created {
-                true => {
-                    state.made.version > previous.made.version
-                        && state.made.version - previous.made.version <= revision - earlier
-                }
+            let fits = if state.made.created == previous.made.created {
+                state.made.version > previous.made.version
+                    && state.made.version - previous.made.version <= revision - earlier
+            } else {
                 // The key was recreated, so there must be a revision in between for its deletion.
-                false => state.made.created > earlier + 1,
+                state.made.created > earlier + 1
             };
             if !fits {
                 let text = format!(

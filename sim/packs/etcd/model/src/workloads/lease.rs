@@ -184,15 +184,16 @@ impl squall_scenario::workloads::Source for Source {
             }
         };
         let Some(lease) = self.current else {
-            return Some(match self.former.is_empty() || rng.ratio(1, 2) {
-                true => (
+            return Some(if self.former.is_empty() || rng.ratio(1, 2) {
+                (
                     pace,
                     Op::Lease(LeaseOp::Grant {
                         ttl: rng.in_range(1..=self.workload.ttl.0),
                         keep: false,
                     }),
-                ),
-                false => (pace, revisit(&self.former, &mut rng)),
+                )
+            } else {
+                (pace, revisit(&self.former, &mut rng))
             });
         };
         let op = match rng.below(12) {

@@ -304,12 +304,13 @@ impl squall_scenario::workloads::Source for Source {
         let random_queue = self.queue_name(rng.in_range(1..=self.workload.names.0));
         let op = match self.phase.clone() {
             Phase::NoLease if kind == WaitQueueKind::Election && rng.ratio(1, 4) => {
-                match rng.ratio(1, 2) {
-                    true => Op::Line(WaitQueueOp::Leader { name: random_queue }),
-                    false => Op::Line(WaitQueueOp::Observe {
+                if rng.ratio(1, 2) {
+                    Op::Line(WaitQueueOp::Leader { name: random_queue })
+                } else {
+                    Op::Line(WaitQueueOp::Observe {
                         name: random_queue,
                         lasts_ms: rng.in_range(200..=2000),
-                    }),
+                    })
                 }
             }
             Phase::NoLease => Op::Lease(LeaseOp::Grant {
@@ -385,15 +386,16 @@ impl squall_scenario::workloads::Source for Source {
             },
             // Sometimes revoke the lease after releasing the ticket.
             (Op::Line(WaitQueueOp::Release { place: ticket, .. }), ..) => {
-                match self.ordinal.is_multiple_of(3) {
-                    true => Phase::Revoking {
+                if self.ordinal.is_multiple_of(3) {
+                    Phase::Revoking {
                         lease: ticket.lease,
-                    },
-                    false => Phase::Waiting {
+                    }
+                } else {
+                    Phase::Waiting {
                         lease: ticket.lease,
                         name: None,
                         tries: 0,
-                    },
+                    }
                 }
             }
             (_, _, phase) => phase,

@@ -221,9 +221,10 @@ fn describe_file(file: &Path, Metadata { mode, size, .. }: Metadata) -> String {
         (mode & 0o100 != 0, "executable "),
     ];
     let qualities = String::from_iter(qualities.iter().filter(|it| it.0).map(|it| it.1));
-    match is_withheld(file) {
-        true => format!("{qualities}file"),
-        false => format!("{qualities}file of {size} bytes"),
+    if is_withheld(file) {
+        format!("{qualities}file")
+    } else {
+        format!("{qualities}file of {size} bytes")
     }
 }
 

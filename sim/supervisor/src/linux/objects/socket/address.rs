@@ -36,11 +36,14 @@ fn field<const N: usize>(bytes: &[u8], offset: usize) -> Result<[u8; N], Errno> 
 
 impl Address {
     pub(crate) fn decode(bytes: &[u8]) -> Result<Address, Errno> {
-        let ip = |ip: IpAddr, len: usize| match bytes.len() < len {
-            true => Err(Errno::EINVAL),
-            false => Ok(Address::Ip(
-                (ip, u16::from_be_bytes(field(bytes, 2)?)).into(),
-            )),
+        let ip = |ip: IpAddr, len: usize| {
+            if bytes.len() < len {
+                Err(Errno::EINVAL)
+            } else {
+                Ok(Address::Ip(
+                    (ip, u16::from_be_bytes(field(bytes, 2)?)).into(),
+                ))
+            }
         };
         match i32::from(u16::from_le_bytes(field(bytes, 0)?)) {
             libc::AF_UNSPEC => Ok(Address::Unspecified),

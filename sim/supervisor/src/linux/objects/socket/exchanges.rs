@@ -124,9 +124,10 @@ impl Exchanges {
         let has_just_connected = self.requests == 0
             && self.latest().is_some_and(|it| it.reply == Reply::None)
             && !self.has_waited();
-        match has_just_connected {
-            true => self.update(|it| it.is_pending = true),
-            false => self.begin(),
+        if has_just_connected {
+            self.update(|it| it.is_pending = true)
+        } else {
+            self.begin()
         }
         self.requests += 1;
     }

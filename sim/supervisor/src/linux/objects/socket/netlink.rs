@@ -79,9 +79,10 @@ fn ip_of(interface: &Interface, family: i32) -> (Vec<u8>, u8) {
 
 fn address(interface: &Interface, family: i32) -> Vec<u8> {
     let (ip, prefix) = ip_of(interface, family);
-    let scope = match interface.is_loopback() {
-        true => libc::RT_SCOPE_HOST,
-        false => libc::RT_SCOPE_UNIVERSE,
+    let scope = if interface.is_loopback() {
+        libc::RT_SCOPE_HOST
+    } else {
+        libc::RT_SCOPE_UNIVERSE
     };
     let label = format!("{}\0", interface.name);
     let broadcast = interface
@@ -241,9 +242,10 @@ impl Transport for NetlinkSocket {
     }
 
     fn receive(&mut self, _: usize, peek: bool) -> Result<Incoming, Errno> {
-        let next = match peek {
-            true => self.inbox.front().cloned(),
-            false => self.inbox.pop_front(),
+        let next = if peek {
+            self.inbox.front().cloned()
+        } else {
+            self.inbox.pop_front()
         };
         Ok(Incoming {
             bytes: next.ok_or(Errno::EAGAIN)?,

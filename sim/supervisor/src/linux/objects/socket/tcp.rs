@@ -267,9 +267,10 @@ impl Transport for TcpSocket {
         }
         let reservation = self.ports.reserve(binding, &self.options)?;
         let defers_port = (self.options).is_on(libc::IPPROTO_IP, libc::IP_BIND_ADDRESS_NO_PORT);
-        match defers_port && binding.addr.port() == 0 {
-            true => self.source = Some(binding.addr),
-            false => self.bound = Some(reservation),
+        if defers_port && binding.addr.port() == 0 {
+            self.source = Some(binding.addr)
+        } else {
+            self.bound = Some(reservation)
         }
         Ok(())
     }

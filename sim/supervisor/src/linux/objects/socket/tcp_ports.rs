@@ -152,9 +152,10 @@ impl TcpPorts {
         let queue = match same {
             Some((_, queue)) => queue.clone(),
             None => {
-                let listener = match listening.is_empty() {
-                    true => self.net.listen_on(own.binding),
-                    false => self.net.listen_overlapping(own.binding),
+                let listener = if listening.is_empty() {
+                    self.net.listen_on(own.binding)
+                } else {
+                    self.net.listen_overlapping(own.binding)
                 };
                 Arc::new(AcceptQueue {
                     listener: listener.map_err(errno_of)?,

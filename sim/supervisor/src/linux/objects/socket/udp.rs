@@ -95,9 +95,10 @@ impl UdpSocket {
             _ => self.family,
         };
         let remote = self.options.remote(family, address)?;
-        match is_broadcast(remote.ip()) && !self.options.is_on(SOL_SOCKET, libc::SO_BROADCAST) {
-            true => Err(Errno::EACCES),
-            false => Ok(remote),
+        if is_broadcast(remote.ip()) && !self.options.is_on(SOL_SOCKET, libc::SO_BROADCAST) {
+            Err(Errno::EACCES)
+        } else {
+            Ok(remote)
         }
     }
 
@@ -254,9 +255,10 @@ impl Transport for UdpSocket {
         }
         let socket = self.bound.as_ref().expect("the socket has just been bound");
         if !is_name_server(to) {
-            let hops = match to.ip().is_multicast() {
-                true => self.ip_option(to, libc::IP_MULTICAST_TTL, libc::IPV6_MULTICAST_HOPS),
-                false => self.ip_option(to, libc::IP_TTL, libc::IPV6_UNICAST_HOPS),
+            let hops = if to.ip().is_multicast() {
+                self.ip_option(to, libc::IP_MULTICAST_TTL, libc::IPV6_MULTICAST_HOPS)
+            } else {
+                self.ip_option(to, libc::IP_TTL, libc::IPV6_UNICAST_HOPS)
             };
             let class = self.ip_option(to, libc::IP_TOS, libc::IPV6_TCLASS);
             let (hops, class) = (message.hops.or(hops), message.class.or(class));

@@ -64,18 +64,19 @@ impl Dependencies {
     /// Classifies the function `name` of the file named `file`.
     pub(super) fn origin(&self, name: &str, is_go: bool, file: &str) -> Origin {
         let name = path_of(name);
-        let (package, is_common) = match is_go {
-            true => (
+        let (package, is_common) = if is_go {
+            (
                 name.rsplit('/')
                     .next()
                     .and_then(|it| it.split(['.', '_']).next()),
                 lists(GO_LIBRARIES, name, &['.', '/', ':']),
-            ),
-            false => (
+            )
+        } else {
+            (
                 name.split(':').next(),
                 (lists(NATIVE_LIBRARIES, name, &[':']) || name.starts_with("__rust"))
                     && !INVOKERS.split(' ').any(|it| name.contains(it)),
-            ),
+            )
         };
         let mut roots = name.match_indices(['.', '/', ':']).map(|it| &name[..it.0]);
         // A test binary is named after its package, which may itself be a common library.

@@ -76,9 +76,10 @@ impl<'a> SourceMap<'a> {
             || guarded(|| self.dwarf_lines(address)),
         );
         // Go's own table is far cheaper to read, but needs its further data for inlined calls.
-        let found = match self.module.go.as_ref().is_some_and(|it| it.data.is_some()) {
-            true => go().or_else(dwarf),
-            false => dwarf().or_else(go),
+        let found = if self.module.go.as_ref().is_some_and(|it| it.data.is_some()) {
+            go().or_else(dwarf)
+        } else {
+            dwarf().or_else(go)
         };
         let mut lines = found.unwrap_or_else(|| vec![SourceLine::default()]);
         if let Some(last) = lines.last_mut().filter(|it| it.function.is_none()) {

@@ -60,9 +60,10 @@ impl SourceFilter<'_> {
 pub(super) fn normalize(path: &str) -> String {
     let mut parts: Vec<&str> = Vec::new();
     for part in path.split('/').filter(|it| !["", "."].contains(it)) {
-        match part == ".." && parts.last().is_some_and(|it| *it != "..") {
-            true => _ = parts.pop(),
-            false => parts.push(part),
+        if part == ".." && parts.last().is_some_and(|it| *it != "..") {
+            _ = parts.pop()
+        } else {
+            parts.push(part)
         }
     }
     let root = if path.starts_with('/') { "/" } else { "" };

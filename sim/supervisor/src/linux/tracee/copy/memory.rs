@@ -135,9 +135,10 @@ fn used_pages(pid: Pid, region: &Region, scratch: u64) -> io::Result<Vec<u64>> {
     }
     // `mincore` does not distinguish a swapped page from an unused one.
     let is_swapped = |area: &Area| area.region.inode == region.inode && area.has_swapped_pages;
-    Ok(match areas(pid)?.iter().any(is_swapped) {
-        true => (region.start..region.end).step_by(PAGE as usize).collect(),
-        false => used,
+    Ok(if areas(pid)?.iter().any(is_swapped) {
+        (region.start..region.end).step_by(PAGE as usize).collect()
+    } else {
+        used
     })
 }
 

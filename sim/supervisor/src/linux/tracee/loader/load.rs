@@ -70,9 +70,10 @@ impl Loader<'_> {
         self.map_stack(&stack, executable.has_executable_stack())?;
         let code = relocate(executable.span(), bias);
         // A static position-independent executable is among the mappings, where a heap cannot grow.
-        let heap = match executable.is_relocatable() && interpreter.is_none() {
-            true => EXECUTABLE_ADDRESS + PAGE,
-            false => code.end,
+        let heap = if executable.is_relocatable() && interpreter.is_none() {
+            EXECUTABLE_ADDRESS + PAGE
+        } else {
+            code.end
         };
         self.register_layout(code, heap, &stack)?;
         let main = self.main;

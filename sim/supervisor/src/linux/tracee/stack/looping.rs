@@ -100,9 +100,10 @@ impl Tracee {
         if !has_time() {
             return Ok(None);
         }
-        let how = match self.has_outer_filter {
-            true => Resume::ToSkippedSyscall,
-            false => Resume::Continue,
+        let how = if self.has_outer_filter {
+            Resume::ToSkippedSyscall
+        } else {
+            Resume::Continue
         };
         thread.resume(how, 0)?;
         while has_time() {

@@ -136,11 +136,12 @@ impl Connection {
     }
 
     async fn fill(&mut self) -> io::Result<()> {
-        match self.try_fill().await? {
-            true => Ok(()),
-            false => Err(io::Error::other(
+        if self.try_fill().await? {
+            Ok(())
+        } else {
+            Err(io::Error::other(
                 "the connection was closed before the response was complete",
-            )),
+            ))
         }
     }
 

@@ -164,9 +164,10 @@ impl ClientProcess {
     pub(super) fn log_excerpt(&self) -> String {
         let log = Vec::from_iter(lock(&self.output).log.iter().cloned());
         let notes = notes(&self.program, &self.unavailable, &log);
-        let heading = match log.is_empty() {
-            true => "It printed nothing to standard error.",
-            false => "Its standard error ended with:",
+        let heading = if log.is_empty() {
+            "It printed nothing to standard error."
+        } else {
+            "Its standard error ended with:"
         };
         let lines = log.into_iter().chain(notes.into_iter().map(note_line));
         lines.fold(heading.to_string(), |text, line| text + "\n    " + &line)

@@ -124,9 +124,10 @@ pub(super) fn minimize(
                 .chain(&kept[(at + chunk).min(kept.len())..])
                 .copied()
                 .collect();
-            match checker.is_not_linearizable(&rest) {
-                true => kept = rest,
-                false => at += chunk,
+            if checker.is_not_linearizable(&rest) {
+                kept = rest
+            } else {
+                at += chunk
             }
         }
         match chunk {

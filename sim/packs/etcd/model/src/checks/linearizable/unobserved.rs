@@ -90,9 +90,10 @@ mod tests {
                     RegisterResponse::Swapped(rng.ratio(1, 4)),
                 ),
             };
-            let returned = match rng.ratio(1, 2) {
-                true => NEVER,
-                false => 10 * (id + rng.pick(&[0, 0, 1, 2])) + id + 1,
+            let returned = if rng.ratio(1, 2) {
+                NEVER
+            } else {
+                10 * (id + rng.pick(&[0, 0, 1, 2])) + id + 1
             };
             call(id, operation, (10 * id, returned))
         };

@@ -153,9 +153,10 @@ pub(super) fn check(view: &View<'_>) -> Option<Witness> {
             sent,
             is_on_open_stream,
         } = requests.observe(entry)?;
-        let (timeouts, duty) = match is_on_open_stream {
-            true => (STREAM_TIMEOUTS, "ended the stream"),
-            false => (0, "rejected it"),
+        let (timeouts, duty) = if is_on_open_stream {
+            (STREAM_TIMEOUTS, "ended the stream")
+        } else {
+            (0, "rejected it")
         };
         let period = periods.get(&member)?.iter().find(|reports| {
             reports.get(timeouts).is_some_and(|from| *from < sent)

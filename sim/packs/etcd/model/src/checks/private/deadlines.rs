@@ -133,9 +133,10 @@ fn must_clean_up(facts: &Facts, started: &CompletedOp, member: Option<u64>, seen
                 is_reliable_leader(member) && facts.led_throughout(member, started.invoked, applied)
             });
     }
-    match facts.healed.is_some_and(|healed| healed <= started.invoked) {
-        true => facts.stops.iter().all(|(at, _)| *at < started.invoked),
-        false => member.is_some_and(is_reliable_leader),
+    if facts.healed.is_some_and(|healed| healed <= started.invoked) {
+        facts.stops.iter().all(|(at, _)| *at < started.invoked)
+    } else {
+        member.is_some_and(is_reliable_leader)
     }
 }
 

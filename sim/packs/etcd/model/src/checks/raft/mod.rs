@@ -364,12 +364,13 @@ impl Raft {
             .get(&leader)
             .filter(|other| other.leader_term == Some(term))?;
         let entry_term = node.log.at(from)?.1;
-        (other.log.at(from)?.1 == entry_term).then(|| match leader == id {
-            true => format!(
-                "{id}, the leader of term {term}, truncated its own log from index \
+        (other.log.at(from)?.1 == entry_term).then(|| {
+            if leader == id {
+                format!(
+                    "{id}, the leader of term {term}, truncated its own log from index \
                 {from}"
-            ),
-            false => {
+                )
+            } else {
                 format!(
                     "{id} truncated its log from index {from}, although there was no \
                      conflict: its entry there (term {entry_term}) matched the entry on {leader}, \

@@ -383,9 +383,10 @@ impl NodeState {
                 ),
             ));
         }
-        match granted {
-            true => vote.leader = candidate,
-            false => vote.voted_for = candidate,
+        if granted {
+            vote.leader = candidate
+        } else {
+            vote.voted_for = candidate
         }
         self.vote = Some(vote);
         self.has_reported_vote = true;

@@ -179,9 +179,10 @@ struct Watches<'h> {
 impl<'h> Watches<'h> {
     /// Fails with `violation`, unless the sink accepts it.
     fn report(&self, violation: Violation) -> Result<(), Violation> {
-        match self.sink.push_witness(&violation) {
-            true => Ok(()),
-            false => Err(violation),
+        if self.sink.push_witness(&violation) {
+            Ok(())
+        } else {
+            Err(violation)
         }
     }
 

@@ -206,9 +206,10 @@ impl<'h> Streams<'h> {
             };
             stream.on_response(&response, self.is_sharded, watches)?;
             let is_built_in = watches.compacted.is_some();
-            return match is_built_in && !self.has_clock_faults && !watches.have_moved {
-                true => stream.check_notifications(&response),
-                false => Ok(()),
+            return if is_built_in && !self.has_clock_faults && !watches.have_moved {
+                stream.check_notifications(&response)
+            } else {
+                Ok(())
             };
         };
         match &**message {
@@ -367,9 +368,10 @@ impl<'h> Stream<'h> {
                 || is_duplicate
                 || (is_sharded && may_span_shards)
                 || (*moved && watches.have_moved);
-            return match is_justified && id == -1 && !why.is_empty() {
-                true => Ok(()),
-                false => response.fail("wrong-create", &format!("in response to `{create}`")),
+            return if is_justified && id == -1 && !why.is_empty() {
+                Ok(())
+            } else {
+                response.fail("wrong-create", &format!("in response to `{create}`"))
             };
         }
         for earlier in self.pending.drain(..position) {
@@ -467,9 +469,10 @@ impl<'h> Stream<'h> {
         // After a move, a progress request gets a response for each watch, even a requested one.
         let is_relayed = watches.have_moved && matches!(event, StreamEvent::Progress { .. });
         let Some(watch) = self.running.get_mut(&id) else {
-            return match is_relayed {
-                true => Ok(()),
-                false => response.fail("response-after-cancel", "but no running watch has that id"),
+            return if is_relayed {
+                Ok(())
+            } else {
+                response.fail("response-after-cancel", "but no running watch has that id")
             };
         };
         watch.quiet_round_trips = 0;
@@ -526,9 +529,10 @@ fn check_complete(
     key: WatchKey,
     watches: &Watches<'_>,
 ) -> Result<(), Violation> {
-    match watches.by_op[&key].is_in_fragment {
-        true => response.fail("atomic", "instead of the rest of a fragmented response"),
-        false => Ok(()),
+    if watches.by_op[&key].is_in_fragment {
+        response.fail("atomic", "instead of the rest of a fragmented response")
+    } else {
+        Ok(())
     }
 }
 

@@ -188,9 +188,10 @@ impl<'r> Keys<'r> {
     ) -> KeyState {
         match change {
             Change::Put { lease } => KeyState {
-                revision: match self.revisions.contains(&(key, revision)) {
-                    true => revision,
-                    false => UNMENTIONED,
+                revision: if self.revisions.contains(&(key, revision)) {
+                    revision
+                } else {
+                    UNMENTIONED
                 },
                 version: state.version.min(self.versions[key]) + 1,
                 lease,

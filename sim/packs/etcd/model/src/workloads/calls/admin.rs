@@ -164,9 +164,10 @@ impl Source {
             },
             Action::Remove => R::Remove { member: learner? },
             Action::UseMissingMember => {
-                let member = match self.removed.is_empty() || rng.ratio(1, 3) {
-                    true => MemberId(rng.bits() | 1 << 63),
-                    false => *rng.pick(&self.removed),
+                let member = if self.removed.is_empty() || rng.ratio(1, 3) {
+                    MemberId(rng.bits() | 1 << 63)
+                } else {
+                    *rng.pick(&self.removed)
                 };
                 match rng.below(4) {
                     0 => R::Update { member, urls },

@@ -137,13 +137,15 @@ impl Source {
 
     fn lease(&self, rng: &mut SeededStream) -> LeaseId {
         let live: Vec<LeaseId> = self.known.live.iter().copied().collect();
-        let candidates = match self.variations.occurs(rng, Variation::EndedLease) {
-            true => &self.known.leases,
-            false => &live,
+        let candidates = if self.variations.occurs(rng, Variation::EndedLease) {
+            &self.known.leases
+        } else {
+            &live
         };
-        match candidates.is_empty() {
-            true => self.round.lease(0),
-            false => *rng.pick(candidates),
+        if candidates.is_empty() {
+            self.round.lease(0)
+        } else {
+            *rng.pick(candidates)
         }
     }
 

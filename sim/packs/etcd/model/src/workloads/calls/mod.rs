@@ -115,9 +115,10 @@ where
     fn next(&mut self) -> Option<(OpTiming, Op)> {
         self.ordinal += 1;
         let mut rng = stream(self.seed, &format!("{} mix {}", self.client, self.ordinal));
-        let (timing, op) = match rng.ratio(self.call_share, 8) {
-            true => self.calls.next()?,
-            false => self.common.next()?,
+        let (timing, op) = if rng.ratio(self.call_share, 8) {
+            self.calls.next()?
+        } else {
+            self.common.next()?
         };
         Some(match self.abandon_after(&op, &mut rng) {
             Some(after_us) => (timing, Call::Abandon { after_us, op }.into()),

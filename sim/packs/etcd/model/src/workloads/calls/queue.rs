@@ -351,9 +351,10 @@ impl squall_scenario::workloads::Source for Source {
                             lease: id.map_or(*lease, LeaseId),
                         });
                         known.stale.retain(|it| *it != entry);
-                        match known.revoked.contains(&entry.lease) {
-                            true => known.stale.push(entry),
-                            false => known.held.push(entry),
+                        if known.revoked.contains(&entry.lease) {
+                            known.stale.push(entry)
+                        } else {
+                            known.held.push(entry)
                         }
                     }
                     _ => {}

@@ -95,8 +95,9 @@ impl Round {
 
 /// Returns the number of nodes to skip for a request: usually none.
 pub(super) fn draw_hop(rng: &mut SeededStream) -> u32 {
-    match rng.ratio(1, 5) {
-        true => rng.in_range(1..=4) as u32,
-        false => 0,
+    if rng.ratio(1, 5) {
+        rng.in_range(1..=4) as u32
+    } else {
+        0
     }
 }

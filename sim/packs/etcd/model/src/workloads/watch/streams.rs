@@ -354,9 +354,10 @@ impl Source {
             );
         }
         if script.watches.is_empty() {
-            let first = match self.uses_all() {
-                true => self.random_watch(&script, rng),
-                false => self.plain_watch(),
+            let first = if self.uses_all() {
+                self.random_watch(&script, rng)
+            } else {
+                self.plain_watch()
             };
             script.create(0, first, self.prefix());
         }
@@ -383,9 +384,10 @@ impl Source {
             .collect();
         times.dyn_sort();
         for (at_ms, is_regular) in times {
-            match is_regular {
-                true => script.push(at_ms, WatchRequest::Progress),
-                false => self.add_random_step(&mut script, at_ms, rng),
+            if is_regular {
+                script.push(at_ms, WatchRequest::Progress)
+            } else {
+                self.add_random_step(&mut script, at_ms, rng)
             }
         }
         script

@@ -211,13 +211,15 @@ impl<'o> Conditions<'o> {
     /// starting from `store`.
     pub(super) fn reach(&self, store: &SearchState) -> Reach {
         let now = store.state.revision;
-        let since = |fact: &Fact<'_>| match fact.fits(store.state.get(fact.key)) {
-            true => now,
-            false => fact
-                .established_at
-                .get(fact.established_at.partition_point(|at| *at <= now))
-                .copied()
-                .unwrap_or(NEVER),
+        let since = |fact: &Fact<'_>| {
+            if fact.fits(store.state.get(fact.key)) {
+                now
+            } else {
+                fact.established_at
+                    .get(fact.established_at.partition_point(|at| *at <= now))
+                    .copied()
+                    .unwrap_or(NEVER)
+            }
         };
         let mut since: Vec<u64> = self.facts.iter().map(since).collect();
         let mut reach = vec![(NEVER, NEVER); self.writers.len()];

@@ -348,15 +348,16 @@ impl<'o> Engine<'o> {
         let output = op
             .output()
             .expect("an acknowledged write must have a response");
-        match agrees(&expected, output) && store.state.revision == revision {
-            true => Ok(()),
-            false => Err(DeadEnd::Wrong {
+        if agrees(&expected, output) && store.state.revision == revision {
+            Ok(())
+        } else {
+            Err(DeadEnd::Wrong {
                 kind: "wrong-answer",
                 culprit: claim,
                 revision,
                 expected,
                 until: revision - 1,
-            }),
+            })
         }
     }
 
