@@ -28,9 +28,15 @@ pub(crate) fn require_leader_guard<E: Env>(
     replica: &Replica<E>,
 ) -> impl Fn(&http::HeaderMap) -> Result<(), Status> + use<E> {
     let replica = replica.clone();
-    move |headers| match has_header(headers) && replica.reported_leader().is_none() {
-        true if !E::bug(Bug::RequireLeaderIgnored) => Err(no_leader()),
-        _ => Ok(()),
+    move |headers| {
+        if has_header(headers)
+            && replica.reported_leader().is_none()
+            && !E::bug(Bug::RequireLeaderIgnored)
+        {
+            Err(no_leader())
+        } else {
+            Ok(())
+        }
     }
 }
 

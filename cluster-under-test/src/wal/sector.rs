@@ -95,11 +95,14 @@ pub(super) fn strip_guards(sequence: u64, file: &[u8]) -> (Vec<u8>, Vec<Guard>) 
             .unwrap_or(found.len());
         let is_prefix = found[..written] == expected[..written]
             && found[written..].iter().all(|byte| *byte == 0);
-        guards.push(match is_prefix {
-            true if written == GUARD => Guard::Complete,
-            true if written == 0 && is_zero(payload) => Guard::Empty,
-            true => Guard::Partial,
-            false => Guard::Foreign,
+        guards.push(if !is_prefix {
+            Guard::Foreign
+        } else if written == GUARD {
+            Guard::Complete
+        } else if written == 0 && is_zero(payload) {
+            Guard::Empty
+        } else {
+            Guard::Partial
         });
         stream.extend_from_slice(payload);
     }

@@ -195,15 +195,15 @@ impl<'a> Host<'a> {
             if states.iter().all(|state| *state == states[0]) {
                 states.truncate(1);
             }
-            let state = match states.is_empty() {
-                _ if found
-                    .iter()
-                    .any(|observation| self.is_unsettled(&key, observation)) =>
-                {
-                    UNSETTLED.to_string()
-                }
-                true => ABSENT.to_string(),
-                false => states.join(" | "),
+            let state = if found
+                .iter()
+                .any(|observation| self.is_unsettled(&key, observation))
+            {
+                UNSETTLED.to_string()
+            } else if states.is_empty() {
+                ABSENT.to_string()
+            } else {
+                states.join(" | ")
             };
             let (_, path) = Aspect::of(&key);
             let names = found

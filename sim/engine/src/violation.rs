@@ -198,10 +198,12 @@ impl Target {
             witnesses(checked).find(|(name, _)| *name == self.violation.checker)?;
         let matches =
             |witness: &Witness| self.is(&finding_of(checker, witness, &checked.run.history));
-        match matches(first) {
-            true => Some(first.clone()),
-            false if self.is_plain() => None,
-            false => find_violation(checked, checker, matches),
+        if matches(first) {
+            Some(first.clone())
+        } else if self.is_plain() {
+            None
+        } else {
+            find_violation(checked, checker, matches)
         }
     }
 

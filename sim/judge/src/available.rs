@@ -137,21 +137,21 @@ fn check_ops(
             | (EntryKind::FinalReads, AvailableUntil::FinalReads)
                 if outage.exceeded.is_none() =>
             {
-                return match served {
-                    true => Verdict::Valid,
-                    false if outage.waited > max_gap => {
-                        let text = format!(
-                            "no operation succeeded before {}{}",
-                            entry.t,
-                            no_leader_hint(view)
-                        );
-                        Verdict::invalid("never-available", entry.t, text)
-                    }
-                    false => Verdict::Unknown(
+                return if served {
+                    Verdict::Valid
+                } else if outage.waited > max_gap {
+                    let text = format!(
+                        "no operation succeeded before {}{}",
+                        entry.t,
+                        no_leader_hint(view)
+                    );
+                    Verdict::invalid("never-available", entry.t, text)
+                } else {
+                    Verdict::Unknown(
                         "availability could not be checked: no operation succeeded, but the \
                          clients' waiting time stayed within `available.max_gap`"
                             .to_string(),
-                    ),
+                    )
                 };
             }
             _ => {}

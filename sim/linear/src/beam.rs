@@ -429,12 +429,10 @@ impl<'c, M: Model> Search<'c, M> {
                     queues.resize_with(used_count as usize + 1, VecDeque::new);
                     after.resize_with(used_count as usize + 1, Vec::new);
                 }
-                match is_done {
-                    true if after[used_count as usize].len() < capacity(used_count as usize) => {
-                        after[used_count as usize].push(config)
-                    }
-                    true => {}
-                    false => queues[used_count as usize].push_back(config),
+                if !is_done {
+                    queues[used_count as usize].push_back(config)
+                } else if after[used_count as usize].len() < capacity(used_count as usize) {
+                    after[used_count as usize].push(config)
                 }
             }
             while level < queues.len()

@@ -237,15 +237,15 @@ impl<'t> Graph<'t> {
                 } else {
                     mark.anonymous + steps
                 };
-                match mark.is_background || event.at > ended {
-                    false => Some(start(false)),
-                    true if is_related || (own.is_empty() && anonymous <= ANONYMOUS_MAX) => {
-                        Some(Mark {
-                            is_background: true,
-                            anonymous,
-                        })
-                    }
-                    true => None,
+                if !(mark.is_background || event.at > ended) {
+                    Some(start(false))
+                } else if is_related || (own.is_empty() && anonymous <= ANONYMOUS_MAX) {
+                    Some(Mark {
+                        is_background: true,
+                        anonymous,
+                    })
+                } else {
+                    None
                 }
             };
             let is_request = exchange.requests.contains(&index);

@@ -62,19 +62,19 @@ impl JsonWriter {
     fn object(&mut self, message: &DynamicMessage) -> String {
         let mut parts = vec![];
         for field in message.descriptor().fields() {
-            let value = match message.has_field(&field) {
-                true => self.field(&field, &message.get_field(&field)),
-                false if self.chance(90) => continue,
+            let value = if message.has_field(&field) {
+                self.field(&field, &message.get_field(&field))
+            } else if self.chance(90) {
+                continue;
+            } else if field.containing_oneof().is_some()
+                || matches!(field.kind(), Kind::Message(_))
+                || self.chance(50)
+            {
                 // Writing a default value would make an unset message or oneof field present, so
                 // use null.
-                false
-                    if field.containing_oneof().is_some()
-                        || matches!(field.kind(), Kind::Message(_))
-                        || self.chance(50) =>
-                {
-                    "null".into()
-                }
-                false => self.field(&field, &message.get_field(&field)),
+                "null".into()
+            } else {
+                self.field(&field, &message.get_field(&field))
             };
             let name = if self.chance(50) {
                 field.name()

@@ -151,12 +151,12 @@ impl Generator {
     }
 
     fn lease(&mut self, percent: u32) -> i64 {
-        match self.chance(percent) {
-            true if self.chance(90) && !self.leases.is_empty() => {
-                self.leases[self.rng.random_range(0..self.leases.len())]
-            }
-            true => 999,
-            false => 0,
+        if !self.chance(percent) {
+            0
+        } else if self.chance(90) && !self.leases.is_empty() {
+            self.leases[self.rng.random_range(0..self.leases.len())]
+        } else {
+            999
         }
     }
 

@@ -163,13 +163,16 @@ fn compare_with_references(
     if let Some(reason) = compare::why_blind(resend, &references) {
         return Ok(account::untested(resend, &reason));
     }
-    let agreement = match matching.is_some() {
-        true if resend.with.is_some() && has_own_error(shown, &references) => {
+    let agreement = if matching.is_some() {
+        if resend.with.is_some() && has_own_error(shown, &references) {
             Agreement::SameButError
+        } else {
+            Agreement::Same
         }
-        true => Agreement::Same,
-        false if resend.with.is_some() => Agreement::Race,
-        false => Agreement::HalfDone,
+    } else if resend.with.is_some() {
+        Agreement::Race
+    } else {
+        Agreement::HalfDone
     };
     Ok(account::comparison(agreement, resend, shown, &references))
 }

@@ -178,11 +178,16 @@ pub fn explain(
         return Err(Error::DoesNotFail { name, operation });
     };
     let is_unpacked = name != path.display().to_string();
-    let origin = match path.ends_with("plan.min.yaml") {
-        true if is_unpacked => PlanOrigin::ShrunkInArchive,
-        true => PlanOrigin::Shrunk,
-        false if input.path.is_dir() => PlanOrigin::Original,
-        false => PlanOrigin::File,
+    let origin = if path.ends_with("plan.min.yaml") {
+        if is_unpacked {
+            PlanOrigin::ShrunkInArchive
+        } else {
+            PlanOrigin::Shrunk
+        }
+    } else if input.path.is_dir() {
+        PlanOrigin::Original
+    } else {
+        PlanOrigin::File
     };
     let on_progress =
         |AttemptProgress { runs, cpu_s }| on_event(ExplainEvent::Progress { runs, cpu_s });

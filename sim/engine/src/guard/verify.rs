@@ -286,11 +286,13 @@ pub fn verify(
     let known = options.known.load(vec![])?;
 
     let needed = earlier.attempts_needed().unwrap_or(0).max(before.attempts);
-    let least = match options.is_budget_flexible {
+    let least = if !options.is_budget_flexible {
+        DEFAULT_TIMINGS
+    } else if earlier.is_certain() && plan.resend().is_some() {
         // The variations of a pair or a cut are further timings of its requests.
-        true if earlier.is_certain() && plan.resend().is_some() => 0,
-        true => TIMINGS_IF_FAILING as u64,
-        false => DEFAULT_TIMINGS,
+        0
+    } else {
+        TIMINGS_IF_FAILING as u64
     };
     let count = options.timings.unwrap_or(needed.max(least));
     let enough = earlier.attempts_needed().unwrap_or(1).min(count);
@@ -301,10 +303,12 @@ pub fn verify(
     };
     let experiment = Experiment::from(plan.clone());
     // Without a search, only further timings can replace those that lack the situation.
-    let most = match options.timings.is_none() && !may_vary(&plan, target.as_ref()) {
-        _ if options.rejection.is_some() => 0,
-        true => count.max(DEFAULT_TIMINGS),
-        false => count,
+    let most = if options.rejection.is_some() {
+        0
+    } else if options.timings.is_none() && !may_vary(&plan, target.as_ref()) {
+        count.max(DEFAULT_TIMINGS)
+    } else {
+        count
     };
     let experiments = (0..most).map(|number| experiment.under(Timings::Whole, number));
     let finds_later = !known.is_empty() || target.iter().any(Target::is_narrow);

@@ -54,11 +54,13 @@ pub(crate) fn decide<M: Model>(
         if search.will_succeed && !order {
             return Some(Decision::Linearizable(vec![]));
         }
-        let halt = match returns {
+        let halt = if *returns {
+            search.process_return(&mut transitions, *call, watchdog)
+        } else if calls[*call as usize].returned == NEVER {
             // An indeterminate read constrains nothing.
-            false if calls[*call as usize].returned == NEVER => Ok(()),
-            false => search.invoke(&mut transitions, *call),
-            true => search.process_return(&mut transitions, *call, watchdog),
+            Ok(())
+        } else {
+            search.invoke(&mut transitions, *call)
         };
         let id = |call: u32| calls[call as usize].id;
         match halt.and_then(|()| search.tick(watchdog)) {

@@ -216,12 +216,12 @@ pub fn describe_dead_ends<M: Model>(
                 others.push(text);
             }
         }
-        let others = match others.is_empty() {
-            false => others.join("; "),
-            true if stuck.open.iter().any(is_taken) => {
-                "all other pending calls have taken effect".to_string()
-            }
-            true => "no other call is pending".to_string(),
+        let others = if !others.is_empty() {
+            others.join("; ")
+        } else if stuck.open.iter().any(is_taken) {
+            "all other pending calls have taken effect".to_string()
+        } else {
+            "no other call is pending".to_string()
         };
         let more = if more > 0 {
             format!("; up to {more} more pending calls are not shown")

@@ -53,14 +53,13 @@ impl<M: Model> Engine<M> {
             state,
             ..config.clone()
         };
-        match is_indeterminate {
-            true if self.strategy == Strategy::Relaxed => {}
-            true => after.used = self.used.add(after.used, class as usize),
-            false => {
-                let slot = self.slot_of[call as usize];
-                after.done.insert(slot);
-                after.free.remove(slot);
-            }
+        if !is_indeterminate {
+            let slot = self.slot_of[call as usize];
+            after.done.insert(slot);
+            after.free.remove(slot);
+        } else if self.strategy == Strategy::Relaxed {
+        } else {
+            after.used = self.used.add(after.used, class as usize)
         }
         after.trace = self.record(config.trace, call);
         if overwrites {

@@ -243,13 +243,13 @@ fn search<M: Model>(
     engine.lookahead = lookahead.then(|| Lookahead::new(context, &events));
     for (at, &(_, returns, call)) in events.iter().enumerate() {
         engine.all_constraints_invoked = at >= all_constraints_invoked;
-        let halt = match returns {
-            true if engine.will_succeed => {
-                engine.process_return_unchecked(context, call);
-                Ok(())
-            }
-            false => engine.invoke(context, call, watchdog),
-            true => engine.process_return(context, call, watchdog),
+        let halt = if !returns {
+            engine.invoke(context, call, watchdog)
+        } else if engine.will_succeed {
+            engine.process_return_unchecked(context, call);
+            Ok(())
+        } else {
+            engine.process_return(context, call, watchdog)
         };
         match halt {
             Ok(()) if returns => {

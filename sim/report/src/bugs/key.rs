@@ -46,14 +46,16 @@ impl BugKey {
         let name = self.manifestation.split('/').take(2).last();
         // Lost files identified a bug in release 75e0ba9b too, so it keeps its id.
         let signature = self.signature.clone().map(|it| {
-            match it.place.iter().all(|it| matches!(it, Place::Lost(_))) {
-                true => Signature {
+            if it.place.iter().all(|it| matches!(it, Place::Lost(_))) {
+                Signature {
                     place: Default::default(),
                     ..it.with_losses()
-                },
+                }
+            } else if it.place.contains(&Place::General) {
                 // So does the one that takes the place of `unknown` unless it needs more.
-                false if it.place.contains(&Place::General) => Signature::at([Place::Unknown]),
-                false => it,
+                Signature::at([Place::Unknown])
+            } else {
+                it
             }
         });
         let all = serde_json::json!([self.manifestation, signature]);

@@ -18,11 +18,13 @@ impl BusyCheck {
     pub(crate) fn start(context: &RunContext, due: SimTime) -> BusyCheck {
         let (plan, left) = (&context.plan, due.since(context.now()));
         let mut livelock = context.work.livelock();
-        let least = match !may_end_early(plan) {
-            true => left,
-            false if livelock.was_shown() => left.min(BUSY_WAIT_AGAIN),
+        let least = if !may_end_early(plan) {
+            left
+        } else if livelock.was_shown() {
+            left.min(BUSY_WAIT_AGAIN)
+        } else {
             // The default of `within` is three failovers.
-            false => left.min(BUSY_WAIT_MIN.max(plan.liveness.within / 3)),
+            left.min(BUSY_WAIT_MIN.max(plan.liveness.within / 3))
         };
         let now = context.machine.elapsed();
         livelock.begin_wait(now + least, now + left);

@@ -374,12 +374,12 @@ impl Commands<'_> {
         };
         self.wait(|| !nodes.iter().any(is_pending) || nodes.iter().any(is_hopeless))
             .await;
-        let problem = match nodes.iter().any(is_hopeless) {
-            true => "the setup cannot finish".to_string(),
-            false if nodes.iter().any(is_pending) => {
-                format!("the setup waited {}", format_duration(self.wait_limit()))
-            }
-            false => return Ok(()),
+        let problem = if nodes.iter().any(is_hopeless) {
+            "the setup cannot finish".to_string()
+        } else if nodes.iter().any(is_pending) {
+            format!("the setup waited {}", format_duration(self.wait_limit()))
+        } else {
+            return Ok(());
         };
         // The awaited nodes may in turn wait for any other.
         let mut broken = self.membership.founders();

@@ -185,10 +185,12 @@ async fn trial(
         }
         if is_last {
             context.note_stuck();
-            let step = match is_busy {
-                true if was_busy && context.work.is_still_busy() => LossStep::StillBusy,
-                true => LossStep::Busy,
-                false => LossStep::Stalled,
+            let step = if !is_busy {
+                LossStep::Stalled
+            } else if was_busy && context.work.is_still_busy() {
+                LossStep::StillBusy
+            } else {
+                LossStep::Busy
             };
             record(step(wait.as_nanos() as u64));
             break false;

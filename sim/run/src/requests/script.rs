@@ -403,13 +403,11 @@ impl Script<'_> {
         if let Some(node) = order.killed {
             self.restart(node).await;
         }
-        match is_cut {
-            true => self.settle(order.loses_response || !order.sends[0]).await,
-            false if self.control.is_shifted => {
-                self.pause(Pause::Settling, pair[first].wait).await;
-                self.delay(SHIFT.saturating_sub(pair[first].wait)).await;
-            }
-            false => {}
+        if is_cut {
+            self.settle(order.loses_response || !order.sends[0]).await
+        } else if self.control.is_shifted {
+            self.pause(Pause::Settling, pair[first].wait).await;
+            self.delay(SHIFT.saturating_sub(pair[first].wait)).await;
         }
         if order.sends[1 - first] {
             let attempts = if is_cut { ATTEMPTS } else { 1 };

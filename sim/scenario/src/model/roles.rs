@@ -83,13 +83,15 @@ pub(super) fn check(d: &mut Decoder, scenario: &Scenario, binary: &BinarySystem,
     if let Some(size) = sizes.find(|size| !binary.accepts_size(**size)) {
         let name = &binary.name;
         let needed = binary.smallest_size();
-        let (bound, help) = match binary.has_fixed_size() {
-            true if binary.roles.is_empty() => ("", "remove it: a test runs on one node"),
-            true => (
+        let (bound, help) = if !binary.has_fixed_size() {
+            ("at least ", "raise `cluster.nodes`")
+        } else if binary.roles.is_empty() {
+            ("", "remove it: a test runs on one node")
+        } else {
+            (
                 "",
                 "remove `cluster.nodes`, or omit the `count` of one role",
-            ),
-            false => ("at least ", "raise `cluster.nodes`"),
+            )
         };
         let message = format!(
             "`cluster.nodes` must be {bound}{needed} for the roles of the system file `{name}`, \

@@ -200,10 +200,12 @@ fn generated(both: [&Recorded; 2], step: &Step) -> Vec<Leaf> {
 fn endpoint_of([own, twin]: [&Recorded; 2]) -> String {
     let own_segments = segments(&own.line);
     let twin_segments = segments(&twin.line);
-    let part = |(index, segment): (usize, &&'_ str)| match twin_segments.get(index) == Some(segment)
-    {
-        true if segment.parse::<u64>().is_err() => segment.to_string(),
-        _ => "*".to_string(),
+    let part = |(index, segment): (usize, &&'_ str)| {
+        if twin_segments.get(index) == Some(segment) && segment.parse::<u64>().is_err() {
+            segment.to_string()
+        } else {
+            "*".to_string()
+        }
     };
     Vec::from_iter(own_segments.iter().enumerate().map(part)).join("/")
 }

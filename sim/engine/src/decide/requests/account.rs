@@ -60,10 +60,12 @@ fn name_of_twin(resend: &Resend) -> Option<&'static str> {
     if own.send != other.send || own.body != other.body {
         return None;
     }
-    Some(match own.has_user_of(other) {
-        false => "the same request from another user",
-        true if own.headers == other.headers => "its copy",
-        true => "the same request with other headers",
+    Some(if !own.has_user_of(other) {
+        "the same request from another user"
+    } else if own.headers == other.headers {
+        "its copy"
+    } else {
+        "the same request with other headers"
     })
 }
 

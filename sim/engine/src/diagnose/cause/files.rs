@@ -147,10 +147,10 @@ fn smallest_cure(
 ) -> Result<Vec<FileSite>, Halt> {
     let mut curable = Vec::new();
     for plan in plans {
-        match bench.fails(surviving(plan, sites))? {
-            true if curable.is_empty() => return Ok(vec![]),
-            true => {}
-            false => curable.push(plan),
+        if !bench.fails(surviving(plan, sites))? {
+            curable.push(plan)
+        } else if curable.is_empty() {
+            return Ok(vec![]);
         }
     }
     smallest(&[], sites, &mut |sites| {

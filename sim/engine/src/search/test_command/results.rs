@@ -349,12 +349,12 @@ impl<'a> Build<'a> {
             .filter(|_| self.sweep.known_runs() > 0);
         text.extend(notice.map(|notice| notice + "\n"));
         text += &TestRow::table(&self.rows[usize::from(is_whole)..]);
-        let mut summary = match is_whole {
-            true if word == "FAIL" && self.rows[0].result == TestVerdict::Unfinished => {
-                "a regression failed".to_string()
-            }
-            true => escape_line(&self.rows[0].summary),
-            false => totals.describe(),
+        let mut summary = if !is_whole {
+            totals.describe()
+        } else if word == "FAIL" && self.rows[0].result == TestVerdict::Unfinished {
+            "a regression failed".to_string()
+        } else {
+            escape_line(&self.rows[0].summary)
         };
         summary.extend(
             terms

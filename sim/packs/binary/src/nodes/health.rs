@@ -82,10 +82,12 @@ impl HealthCheck {
     /// The first start follows Docker's schedule, because an earlier check might pass on an entry
     /// point's temporary server. Later, that schedule would make a recovery look slow.
     pub(crate) fn pause(&self, elapsed: Duration, is_first_start: bool) -> Duration {
-        match is_first_start {
-            true if elapsed < self.start_period => self.start_interval,
-            true => self.interval,
-            false => elapsed.clamp(RECHECK_MIN, RECHECK_MAX),
+        if !is_first_start {
+            elapsed.clamp(RECHECK_MIN, RECHECK_MAX)
+        } else if elapsed < self.start_period {
+            self.start_interval
+        } else {
+            self.interval
         }
     }
 

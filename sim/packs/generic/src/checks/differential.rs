@@ -81,13 +81,15 @@ fn compare(name: &str, perform: Perform, is_linearizable: fn(&RawHistory) -> boo
 
 #[test]
 fn queues_agree_with_the_search() {
-    let perform: Perform = |state, id, rng| match rng.ratio(1, 2) {
-        true => {
+    let perform: Perform = |state, id, rng| {
+        if rng.ratio(1, 2) {
             state.push(Value::Int(id));
             ("enqueue", Value::Int(id), None)
+        } else if state.is_empty() {
+            ("dequeue", Value::Nil, Some(Value::Nil))
+        } else {
+            ("dequeue", Value::Nil, Some(state.remove(0)))
         }
-        false if state.is_empty() => ("dequeue", Value::Nil, Some(Value::Nil)),
-        false => ("dequeue", Value::Nil, Some(state.remove(0))),
     };
     compare("queue", perform, |it| {
         queue_order::contradiction(&it.calls, true).is_none()

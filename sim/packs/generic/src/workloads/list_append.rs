@@ -166,10 +166,12 @@ impl Generator for PlannedListAppend {
 fn to_model(call: Call<'_>, raw: &mut RawCall) {
     let steps = |has_results: bool| {
         let steps = call.accesses().map(|step| {
-            let (verb, value) = match step.op.observes() {
-                true if has_results => ("r", list(step.observed)),
-                true => ("r", Raw::Nil),
-                false => ("append", Raw::text(step.value)),
+            let (verb, value) = if !step.op.observes() {
+                ("append", Raw::text(step.value))
+            } else if has_results {
+                ("r", list(step.observed))
+            } else {
+                ("r", Raw::Nil)
             };
             Raw::list([Raw::text(verb), Raw::text(step.key), value])
         });

@@ -537,10 +537,12 @@ impl Executor {
                 record.output = failure.output;
             }
         }
-        match is_unserved {
-            true => Ending::Unserved,
-            false if may_be_outage || command.phase.is_load() => Ending::Doubtful,
-            false => Ending::Failed,
+        if is_unserved {
+            Ending::Unserved
+        } else if may_be_outage || command.phase.is_load() {
+            Ending::Doubtful
+        } else {
+            Ending::Failed
         }
     }
 

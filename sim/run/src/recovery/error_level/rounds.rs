@@ -85,14 +85,19 @@ fn next_step(
     now: SimTime,
     [due, deadline]: [SimTime; 2],
 ) -> Step {
-    match is_usual {
-        true if was_late && now < deadline => Step::PassLate,
-        true => Step::Pass,
-        false if round + 1 >= ERROR_ROUNDS_MIN && now >= deadline => Step::Measure,
-        false => Step::Repeat {
+    if is_usual {
+        if was_late && now < deadline {
+            Step::PassLate
+        } else {
+            Step::Pass
+        }
+    } else if round + 1 >= ERROR_ROUNDS_MIN && now >= deadline {
+        Step::Measure
+    } else {
+        Step::Repeat {
             pause: Duration::from_millis(250 << round.min(6)).min(deadline.since(now)),
             is_late: round > 0 && now > due,
-        },
+        }
     }
 }
 

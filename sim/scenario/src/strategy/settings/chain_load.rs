@@ -225,11 +225,13 @@ impl Load {
         let value_size = value_size.max(pace.value_size);
         let sends = allows(plan, Spike::NAME) && plan.command_clients().is_empty();
         // Between bursts, the clients together make this many operations in the time of a failover.
-        let operations = match has_readers {
-            true => 40,
+        let operations = if has_readers {
+            40
+        } else if chain.has_rounds() && sends {
             // Rounds send most of their operations themselves.
-            false if chain.has_rounds() && sends => *rng.pick(&[1, 1, 2, 6]),
-            false => *rng.pick(&[12, 12, 24, 48]),
+            *rng.pick(&[1, 1, 2, 6])
+        } else {
+            *rng.pick(&[12, 12, 24, 48])
         };
         // One command makes many requests, and is expensive to start.
         let may_overlap = plan
@@ -356,15 +358,24 @@ impl Load {
             let is_special = self.has_plain_writes && has_reads && writes_of(&op);
             (is_drawn || is_special) && Some(op) != first_write
         };
-        let weight = |op: usize| match has_reads {
-            _ if old[op] == 0 || is_omitted(op) => 0,
-            // A third operation, such as `cas`, has a result that reveals more than a plain write's.
-            true if may_write(workload, op) && self.keys <= 2 && op == 2 => writes * (1 + reads),
-            true if may_write(workload, op) => writes,
-            true => reads,
-            // In a queue, the other operation consumes what the first one produces.
-            false if op == 0 => writes.min(2) + 1,
-            false => reads + 1 + reads / 3 * 2,
+        let weight = |op: usize| {
+            if old[op] == 0 || is_omitted(op) {
+                0
+            } else if !has_reads {
+                // In a queue, the other operation consumes what the first one produces.
+                if op == 0 {
+                    writes.min(2) + 1
+                } else {
+                    reads + 1 + reads / 3 * 2
+                }
+            } else if !may_write(workload, op) {
+                reads
+            } else if self.keys <= 2 && op == 2 {
+                // A third operation, such as `cas`, has a result that reveals more than a plain write's.
+                writes * (1 + reads)
+            } else {
+                writes
+            }
         };
         let scaled = |op| {
             if is_rare(op) {

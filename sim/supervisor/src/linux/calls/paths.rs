@@ -143,10 +143,12 @@ pub(super) fn locate_with_flags(
         read_path(k, address)?,
         Last::kept_if(flags & libc::AT_SYMLINK_NOFOLLOW != 0),
     );
-    Ok(match path.is_empty() && flags & libc::AT_EMPTY_PATH != 0 {
-        true if fd == libc::AT_FDCWD => resolve(k, fd, ".", last)?,
-        true => Location::Descriptor(fd),
-        false => resolve(k, fd, &path, last)?,
+    Ok(if !(path.is_empty() && flags & libc::AT_EMPTY_PATH != 0) {
+        resolve(k, fd, &path, last)?
+    } else if fd == libc::AT_FDCWD {
+        resolve(k, fd, ".", last)?
+    } else {
+        Location::Descriptor(fd)
     })
 }
 

@@ -63,13 +63,15 @@ impl HostFiles {
         let on_host = on_host.ok_or(Errno::ENOENT)?;
         let metadata = host::symlink_metadata(&on_host).map_err(errno_of)?;
         let (dir, name) = path.rsplit_once('/').unwrap_or_default();
-        let entry = match layout.mounts.contains_key(path) {
-            true => followed(&on_host)?,
-            false if metadata.is_symlink() => link(layout, path, &on_host, is_generated)?,
-            false => match self.find(layout, dir, is_generated)? {
+        let entry = if layout.mounts.contains_key(path) {
+            followed(&on_host)?
+        } else if metadata.is_symlink() {
+            link(layout, path, &on_host, is_generated)?
+        } else {
+            match self.find(layout, dir, is_generated)? {
                 HostEntry::Real(dir, _) => visible(dir.join(name), metadata)?,
                 HostEntry::Link(_) => followed(&on_host)?,
-            },
+            }
         };
         self.0.borrow_mut().insert(path.to_string(), entry.clone());
         Ok(entry)

@@ -40,10 +40,12 @@ impl Segment {
 
     /// Returns whether `caller` has the permissions that any digit of the mode `wanted` names.
     pub(crate) fn allows(&self, caller: &Credentials, wanted: u32) -> bool {
-        let granted = match caller.user.effective == self.creator.user {
-            true => self.mode >> 6,
-            false if caller.is_in_group(self.creator.group) => self.mode >> 3,
-            false => self.mode,
+        let granted = if caller.user.effective == self.creator.user {
+            self.mode >> 6
+        } else if caller.is_in_group(self.creator.group) {
+            self.mode >> 3
+        } else {
+            self.mode
         };
         (wanted >> 6 | wanted >> 3 | wanted) & !granted & 0o7 == 0
     }

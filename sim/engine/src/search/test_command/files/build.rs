@@ -68,10 +68,14 @@ impl TestFiles {
             Some(_) => base.join(&self.label),
             None => program.dir.join(&program.binary),
         };
-        let key_of = |path: &Path| match path.starts_with(project_root(&program.dir)) {
-            true => between(&base, path),
-            false if path.starts_with(&base) => between(&base, path),
-            false => text_of(path),
+        let key_of = |path: &Path| {
+            if path.starts_with(project_root(&program.dir)) {
+                between(&base, path)
+            } else if path.starts_with(&base) {
+                between(&base, path)
+            } else {
+                text_of(path)
+            }
         };
         let earlier = BuildInputs::read(&base).ok().flatten();
         let earlier = earlier.map(|earlier| earlier.files);

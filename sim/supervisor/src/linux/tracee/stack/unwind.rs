@@ -122,12 +122,12 @@ impl<'a> Unwinder<'a> {
             self.tracee.memory.path_of(region),
         );
         let is_executable = fs::read_link(&own).is_ok_and(|it| it == path);
-        let (file, seen) = match is_executable {
-            true => (File::open(own), self.executable.into()),
-            false if path.is_absolute() && path.is_file() => {
-                (File::open(&path), path.to_string_lossy())
-            }
-            false => return None,
+        let (file, seen) = if is_executable {
+            (File::open(own), self.executable.into())
+        } else if path.is_absolute() && path.is_file() {
+            (File::open(&path), path.to_string_lossy())
+        } else {
+            return None;
         };
         let name = seen.rsplit('/').next()?.to_string();
         let module = Module::open(&file.ok()?, path)?;

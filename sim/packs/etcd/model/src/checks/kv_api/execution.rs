@@ -171,17 +171,22 @@ impl<'e> Execution<'e> {
             (KvRequest::Delete(delete), KvResult::Delete { deleted, prev_kvs }) => {
                 self.inspect(&delete.keys, None, |contents| {
                     range::check_count("deleted", *deleted, contents)?;
-                    match delete.prev_kv {
-                        true if prev_kvs.len() as i64 != *deleted => Err(format!(
-                            "`prev_kvs` has {} keys, but `deleted` is {deleted}",
-                            prev_kvs.len()
-                        )
-                        .into()),
-                        true => range::check_all_keys("prev_kvs", prev_kvs, contents),
-                        false if prev_kvs.is_empty() => Ok(()),
-                        false => Err("`prev_kvs` is set, but was not requested"
+                    if delete.prev_kv {
+                        if prev_kvs.len() as i64 != *deleted {
+                            Err(format!(
+                                "`prev_kvs` has {} keys, but `deleted` is {deleted}",
+                                prev_kvs.len()
+                            )
+                            .into())
+                        } else {
+                            range::check_all_keys("prev_kvs", prev_kvs, contents)
+                        }
+                    } else if prev_kvs.is_empty() {
+                        Ok(())
+                    } else {
+                        Err("`prev_kvs` is set, but was not requested"
                             .to_string()
-                            .into()),
+                            .into())
                     }
                 })?;
                 self.changed |= *deleted > 0;

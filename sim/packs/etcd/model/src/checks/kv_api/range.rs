@@ -50,10 +50,12 @@ pub(super) fn check_count(field: &str, count: i64, contents: &Contents<'_>) -> R
         .iter()
         .filter(|(_, state)| **state != State::Absent)
         .count() as i64;
-    match (least..=most).contains(&count) {
-        true => Ok(()),
-        false if least == most => Err(format!("`{field}` is {count}, expected {least}")),
-        false => Err(format!("`{field}` is {count}, expected {least} to {most}")),
+    if (least..=most).contains(&count) {
+        Ok(())
+    } else if least == most {
+        Err(format!("`{field}` is {count}, expected {least}"))
+    } else {
+        Err(format!("`{field}` is {count}, expected {least} to {most}"))
     }
 }
 

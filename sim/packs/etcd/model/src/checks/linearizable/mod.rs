@@ -100,21 +100,21 @@ fn check(view: &View<'_>) -> Verdict {
             Op::Delete { .. } | Op::Range { .. } | Op::Txn { .. }
         )
     };
-    match ops.iter().any(spans_keys) {
-        false => check_keys(&ops),
-        true if ops
-            .iter()
-            .all(|op| op.output().is_none() || op.position.is_some()) =>
-        {
-            match revision::check_history(&ops, &out_of_model, &mut unlimited) {
-                Ok(_) => Verdict::Valid,
-                Err(CheckFailure::Unknown(why)) => Verdict::Unknown(why),
-                Err(CheckFailure::Invalid(conflict)) => {
-                    Verdict::Invalid(minimized_witness(*conflict, &ops, &out_of_model))
-                }
+    if !ops.iter().any(spans_keys) {
+        check_keys(&ops)
+    } else if ops
+        .iter()
+        .all(|op| op.output().is_none() || op.position.is_some())
+    {
+        match revision::check_history(&ops, &out_of_model, &mut unlimited) {
+            Ok(_) => Verdict::Valid,
+            Err(CheckFailure::Unknown(why)) => Verdict::Unknown(why),
+            Err(CheckFailure::Invalid(conflict)) => {
+                Verdict::Invalid(minimized_witness(*conflict, &ops, &out_of_model))
             }
         }
-        true => check_store(&ops),
+    } else {
+        check_store(&ops)
     }
 }
 

@@ -103,12 +103,10 @@ fn check_lists(ops: &[CompletedOp]) -> Verdict {
         let record = records.entry(member).or_default();
         for (op, members) in &lists {
             let this = (op.ended_at, op.id);
-            match members.contains(&member) {
-                true => record.added = Some(record.added.map_or(this, |first| first.min(this))),
-                false if record.added.is_some_and(|(end, _)| end < op.invoked_at) => {
-                    record.removed = Some(record.removed.map_or(this, |first| first.min(this)));
-                }
-                false => {}
+            if members.contains(&member) {
+                record.added = Some(record.added.map_or(this, |first| first.min(this)))
+            } else if record.added.is_some_and(|(end, _)| end < op.invoked_at) {
+                record.removed = Some(record.removed.map_or(this, |first| first.min(this)));
             }
         }
     }
