@@ -52,13 +52,17 @@ fn is_unusual_space(c: char) -> bool {
 /// Returns an error for the first unusual space that is not clearly text. It is text in a comment,
 /// in a quoted or block scalar, and between the words of a plain scalar, but never in indentation.
 ///
-/// `scalars` must be in source order.
+/// `scalars` must be in source order. If the parser stopped at a `syntax_error`, such a space is its
+/// likely cause, and later lines are not searched.
 pub(super) fn find_misplaced(
     source: &str,
     scalars: impl Iterator<Item = ScalarExtent>,
+    syntax_error: Option<Marker>,
 ) -> Option<Diagnostic> {
     let mut scalars = scalars.peekable();
-    for (line, text) in (1..).zip(source.lines()) {
+    let syntax_error = syntax_error.map(Position::from);
+    let line_count = syntax_error.map_or(usize::MAX, |error| error.line);
+    for (line, text) in (1..).zip(source.lines()).take(line_count) {
         if text.is_ascii() {
             continue;
         }
@@ -68,7 +72,9 @@ pub(super) fn find_misplaced(
             let at = Position { line, column };
             while scalars.next_if(|scalar| scalar.end <= at).is_some() {}
             let scalar = scalars.peek().filter(|scalar| scalar.start <= at);
-            if c == '#' && scalar.is_none() {
+            // The scalars just before an error are missing, but no error is inside a comment.
+            let precedes_error = syntax_error.is_some_and(|error| error.line == line && at < error);
+            if c == '#' && scalar.is_none() && !precedes_error {
                 break;
             }
             if is_unusual_space(c) {

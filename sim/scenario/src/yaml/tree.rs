@@ -181,11 +181,7 @@ fn events(source: &str) -> Result<Vec<Token>, Diagnostic> {
         Event::Scalar(_, style, ..) => Some(ScalarExtent::new(token.span, *style)),
         _ => None,
     });
-    // A misplaced space is the likely cause of a syntax error that follows it.
-    let last_line = error
-        .as_ref()
-        .map_or(usize::MAX, |error| error.marker().line());
-    let space = find_misplaced(source, scalars).filter(|space| space.place.line <= last_line);
+    let space = find_misplaced(source, scalars, error.as_ref().map(|error| *error.marker()));
     match space.or_else(|| error.map(|error| explain(&error, source))) {
         Some(diagnostic) => Err(diagnostic),
         None => Ok(tokens),
