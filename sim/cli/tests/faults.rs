@@ -770,7 +770,7 @@ fn the_lease_holder_and_the_subject_of_a_lock_are_clients() {
 #[test]
 #[ignore = "slow; CI runs it"]
 fn failpoints_are_reachable() {
-    let all = squall_run::Pack::failpoints(&squall_etcd::Etcd);
+    let all = squall_run::Pack::catalog(&squall_etcd::Etcd).failpoints;
     assert_failpoints_are_hit([false, true].map(|only_moves| {
         all.iter()
             .find(|point| point.only_moves == only_moves)
@@ -781,7 +781,7 @@ fn failpoints_are_reachable() {
 #[test]
 #[ignore = "slow; the slow stage `exhaustive` runs it"]
 fn full_every_failpoint_is_reachable() {
-    assert_failpoints_are_hit(squall_run::Pack::failpoints(&squall_etcd::Etcd));
+    assert_failpoints_are_hit(squall_run::Pack::catalog(&squall_etcd::Etcd).failpoints);
 }
 
 fn assert_failpoints_are_hit<'a>(points: impl IntoIterator<Item = &'a squall_run::Failpoint>) {

@@ -67,9 +67,15 @@ fn both_forms_of_the_reference_cover_the_whole_language() {
         .chain(kinds)
         .map(|name| format!("# `{name}`\n"))
         .collect();
-    expected.extend(etcd.bugs().iter().map(|bug| format!("| `{}` |", bug.name)));
     expected.extend(
-        etcd.failpoints()
+        etcd.catalog()
+            .bugs
+            .iter()
+            .map(|bug| format!("| `{}` |", bug.name)),
+    );
+    expected.extend(
+        etcd.catalog()
+            .failpoints
             .iter()
             .map(|point| format!("| `{}` |", point.name)),
     );

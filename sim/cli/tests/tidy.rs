@@ -840,9 +840,10 @@ fn every_planted_bug_has_a_canary_that_names_its_checker() {
     // The `openraft-` bugs restore the library's defaults so that their cost can be measured (see
     // docs/notes). Most of them violate no property.
     let bugs: Vec<_> = etcd
-        .bugs()
+        .catalog()
+        .bugs
         .into_iter()
-        .filter(|bug| !etcd.bug_settings().contains(&bug.name))
+        .filter(|bug| !etcd.catalog().bug_settings.contains(&bug.name))
         .collect();
     assert!(
         bugs.len() > 50,

@@ -1,79 +1,13 @@
 //! Effects: the primitive changes, such as cutting a link or killing a node, that a run applies to
 //! the simulation.
 
-use crate::{ArmedFailpoint, ClockChange, Damage, DiskChange, Http2Change, LinkChange, Signal};
+use crate::{
+    Admin, ArmedFailpoint, ClockChange, Damage, DiskChange, Http2Change, LinkChange, Order, Signal,
+};
 use squall_history::{ClientId, Link, NodeId, Party, PowerLoss};
-use std::fmt;
-
-/// An administrative request to a node.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Admin {
-    /// Transfers the leadership, if the receiving node is the leader.
-    TransferLeader {
-        /// The new leader.
-        to: NodeId,
-    },
-    /// Discards old revisions of the store.
-    Compact {
-        /// The number of recent revisions to keep.
-        keep: u64,
-    },
-    /// Writes a snapshot now.
-    Snapshot,
-    /// Releases the store's unused space.
-    Defragment,
-    /// Adds a member to the cluster. It becomes a voter once it has caught up with the log.
-    AddMember {
-        /// The node to add.
-        node: NodeId,
-    },
-    /// Adds a member that replicates the log but is never promoted to a voter.
-    AddLearner {
-        /// The node to add.
-        node: NodeId,
-    },
-    /// Removes a member.
-    RemoveMember {
-        /// The node to remove.
-        node: NodeId,
-    },
-    /// Moves a shard to another replica group.
-    MoveShard {
-        /// A key of the shard to move, or `None` for a random shard that holds keys.
-        key: Option<String>,
-        /// The destination group, or `None` for a random other group.
-        to: Option<u64>,
-        /// The seed for choosing the shard and the destination if `key` or `to` is `None`.
-        seed: u64,
-    },
-}
-
-impl fmt::Display for Admin {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self {
-            Admin::TransferLeader { to } => write!(f, "transfer the leadership to {to}"),
-            Admin::Compact { keep } => write!(f, "compact, keep {keep} revisions"),
-            Admin::Snapshot => f.write_str("take a snapshot"),
-            Admin::Defragment => f.write_str("defragment"),
-            Admin::AddMember { node } => write!(f, "add member {node}"),
-            Admin::AddLearner { node } => write!(f, "add {node} as a learner"),
-            Admin::RemoveMember { node } => write!(f, "remove member {node}"),
-            Admin::MoveShard { key, to, .. } => {
-                let which = key
-                    .as_ref()
-                    .map_or("a shard".to_string(), |key| format!("the shard of {key}"));
-                write!(
-                    f,
-                    "move {which} to {}",
-                    to.map_or("another group".to_string(), |to| format!("group {to}"))
-                )
-            }
-        }
-    }
-}
 
 /// A primitive change that a run applies to the simulation at one instant.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq)]
 pub enum Effect {
     /// Cuts these links. A link that is cut several times works again only after every cut has been
     /// healed.
@@ -237,4 +171,143 @@ pub enum Effect {
         /// The node that may return.
         node: NodeId,
     },
+    /// Hands an order to the part of the run that carries it out, and that records its results.
+    Order(Box<Order>),
+}
+
+/// The way in which an effect changes the number of degradations that are active.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Degradation {
+    /// A link, a host or a disk works badly from now on, although the processes keep running.
+    Starts,
+    /// One such degradation is over.
+    Ends,
+}
+
+impl From<Order> for Effect {
+    fn from(order: Order) -> Effect {
+        Effect::Order(Box::new(order))
+    }
+}
+
+impl Effect {
+    /// Returns the node or client that the effect applies to, or `None` if the effect changes
+    /// links, changes the load, adds a node or is an order.
+    pub fn party(&self) -> Option<Party> {
+        match self {
+            Effect::Cut(_)
+            | Effect::Heal(_)
+            | Effect::DegradeLink { .. }
+            | Effect::RestoreLink { .. }
+            | Effect::ResetConnections(_)
+            | Effect::Load { .. }
+            | Effect::RestoreLoad { .. }
+            | Effect::Grow
+            | Effect::GrowByLearner
+            | Effect::Order(_) => None,
+            Effect::Pause { party }
+            | Effect::Resume { party }
+            | Effect::Clock { party, .. }
+            | Effect::Http2 { party, .. } => Some(*party),
+            Effect::EndClient { client, .. } | Effect::StartClient { client } => {
+                Some(Party::Client(*client))
+            }
+            Effect::Refuse { node }
+            | Effect::Accept { node }
+            | Effect::Kill { node, .. }
+            | Effect::Stop { node, .. }
+            | Effect::Boot { node }
+            | Effect::Admin { node, .. }
+            | Effect::Arm { node, .. }
+            | Effect::Disarm { node, .. }
+            | Effect::DegradeDisk { node, .. }
+            | Effect::RestoreDisk { node, .. }
+            | Effect::Damage { node, .. }
+            | Effect::Wipe { node }
+            | Effect::AllowReturn { node }
+            | Effect::Shrink { node } => Some(Party::Node(*node)),
+        }
+    }
+
+    /// Returns the effect that undoes this one when its fault ends early, unless it needs none, the
+    /// fault has its own, or that is the boot of a node.
+    pub fn undo(self) -> Option<Effect> {
+        Some(match self {
+            Effect::Cut(links) => Effect::Heal(links),
+            Effect::DegradeLink { links, change } => Effect::RestoreLink { links, change },
+            Effect::Refuse { node } => Effect::Accept { node },
+            Effect::Pause { party } => Effect::Resume { party },
+            Effect::DegradeDisk { node, change } => Effect::RestoreDisk { node, change },
+            Effect::EndClient { client, .. } => Effect::StartClient { client },
+            Effect::Load { times } => Effect::RestoreLoad { times },
+            Effect::Clock { party, .. } => Effect::Clock {
+                party,
+                change: ClockChange::Reset,
+            },
+            Effect::Heal(_)
+            | Effect::RestoreLink { .. }
+            | Effect::ResetConnections(_)
+            | Effect::Accept { .. }
+            | Effect::Kill { .. }
+            | Effect::Stop { .. }
+            | Effect::Boot { .. }
+            | Effect::StartClient { .. }
+            | Effect::Resume { .. }
+            | Effect::Admin { .. }
+            | Effect::Http2 { .. }
+            | Effect::Arm { .. }
+            | Effect::Disarm { .. }
+            | Effect::RestoreLoad { .. }
+            | Effect::RestoreDisk { .. }
+            | Effect::Damage { .. }
+            | Effect::Wipe { .. }
+            | Effect::Grow
+            | Effect::Shrink { .. }
+            | Effect::GrowByLearner
+            | Effect::AllowReturn { .. }
+            | Effect::Order(_) => return None,
+        })
+    }
+
+    /// Returns whether a degradation starts or ends. While one is active, no quorum counts as healthy.
+    pub fn degradation(&self) -> Option<Degradation> {
+        match self {
+            Effect::DegradeLink { .. }
+            | Effect::Refuse { .. }
+            | Effect::DegradeDisk { .. }
+            | Effect::Arm { .. } => Some(Degradation::Starts),
+            Effect::RestoreLink { .. }
+            | Effect::Accept { .. }
+            | Effect::RestoreDisk { .. }
+            | Effect::Disarm { .. } => Some(Degradation::Ends),
+            Effect::Http2 { change, .. } => match change {
+                Http2Change::Limit { .. } | Http2Change::StopReading => Some(Degradation::Starts),
+                Http2Change::Unlimit { .. } | Http2Change::ReadOn => Some(Degradation::Ends),
+                Http2Change::Drain { .. } | Http2Change::Cancel => None,
+            },
+            // These are over at once, or show in the links, the clocks, the running processes and
+            // the membership.
+            Effect::Cut(_)
+            | Effect::Heal(_)
+            | Effect::Clock { .. }
+            | Effect::Pause { .. }
+            | Effect::Resume { .. }
+            | Effect::ResetConnections(_)
+            | Effect::Kill { .. }
+            | Effect::Stop { .. }
+            | Effect::Boot { .. }
+            | Effect::EndClient { .. }
+            | Effect::StartClient { .. }
+            | Effect::Admin { .. }
+            | Effect::Load { .. }
+            | Effect::RestoreLoad { .. }
+            | Effect::Damage { .. }
+            | Effect::Wipe { .. }
+            | Effect::Grow
+            | Effect::GrowByLearner
+            | Effect::AllowReturn { .. }
+            | Effect::Shrink { .. }
+            | Effect::Order(_) => None,
+        }
+    }
 }

@@ -23,43 +23,6 @@ impl fmt::Display for Exemption {
 }
 
 impl Effect {
-    /// Returns the node or client that the effect applies to, or `None` if the effect changes
-    /// links, changes the load or adds a node.
-    pub fn party(&self) -> Option<Party> {
-        match self {
-            Effect::Cut(_)
-            | Effect::Heal(_)
-            | Effect::DegradeLink { .. }
-            | Effect::RestoreLink { .. }
-            | Effect::ResetConnections(_)
-            | Effect::Load { .. }
-            | Effect::RestoreLoad { .. }
-            | Effect::Grow
-            | Effect::GrowByLearner => None,
-            Effect::Pause { party }
-            | Effect::Resume { party }
-            | Effect::Clock { party, .. }
-            | Effect::Http2 { party, .. } => Some(*party),
-            Effect::EndClient { client, .. } | Effect::StartClient { client } => {
-                Some(Party::Client(*client))
-            }
-            Effect::Refuse { node }
-            | Effect::Accept { node }
-            | Effect::Kill { node, .. }
-            | Effect::Stop { node, .. }
-            | Effect::Boot { node }
-            | Effect::Admin { node, .. }
-            | Effect::Arm { node, .. }
-            | Effect::Disarm { node, .. }
-            | Effect::DegradeDisk { node, .. }
-            | Effect::RestoreDisk { node, .. }
-            | Effect::Damage { node, .. }
-            | Effect::Wipe { node }
-            | Effect::AllowReturn { node }
-            | Effect::Shrink { node } => Some(Party::Node(*node)),
-        }
-    }
-
     /// Returns this effect, narrowed so that it leaves the host or link `spared` alone. Returns
     /// `None` if the effect applies only to `spared`.
     pub fn sparing(mut self, spared: Exemption) -> Option<Effect> {

@@ -8,6 +8,7 @@
 //! The `Display` output of [`Admin`], [`Signal`], [`FailpointAction`] and the `*Change` types is
 //! recorded in histories, so rewording it changes digests.
 
+mod admin;
 pub mod budget;
 mod clock;
 mod disk;
@@ -15,16 +16,21 @@ mod effect;
 mod exemption;
 mod http2;
 mod link;
+mod message_rule;
+mod order;
 mod preemption;
 mod process;
 mod time;
 
+pub use admin::{Admin, AdminError};
 pub use clock::ClockChange;
 pub use disk::{Damage, DiskAccess, DiskChange, Errno};
-pub use effect::{Admin, Effect};
+pub use effect::{Degradation, Effect};
 pub use exemption::Exemption;
 pub use http2::Http2Change;
 pub use link::{LinkChange, Probability};
+pub use message_rule::{MessageAction, MessageRule};
+pub use order::Order;
 pub use preemption::{Preemption, StallPoint};
 pub use process::{ArmedFailpoint, FailpointAction, Signal};
 pub use squall_history::{Link, Party, PowerLoss};

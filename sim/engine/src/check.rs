@@ -57,7 +57,7 @@ pub fn check(
     if is_native_file {
         source::reject_foreign_options(path, options)?;
     }
-    let mut system_models = systems.all().iter().filter_map(|pack| pack.model());
+    let mut system_models = systems.all().iter().filter_map(|pack| pack.catalog().model);
     let check_stream = system_models
         .find(|model| Some(model.name) == options.model.as_deref())
         .and_then(|model| model.at_once)

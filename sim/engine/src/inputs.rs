@@ -147,7 +147,7 @@ struct Guard {
 
 impl<'a> Host<'a> {
     pub(crate) fn of(pack: &'a dyn Pack) -> Host<'a> {
-        let views = match pack.host_inputs() {
+        let views = match pack.programs().host_inputs() {
             Some(inputs) => inputs.views(),
             None => return Host::of_hashes(pack),
         };
@@ -158,6 +158,7 @@ impl<'a> Host<'a> {
     pub(crate) fn of_hashes(pack: &'a dyn Pack) -> Host<'a> {
         let view: Box<dyn HostView> = Box::new(FileHashes(pack));
         let is_replaced = pack
+            .programs()
             .host_inputs()
             .is_some_and(|inputs| inputs.views().is_none());
         Host {
@@ -260,7 +261,7 @@ fn user_name(file: &Path, path: &str) -> Option<String> {
     Some(name.to_string_lossy().into_owned())
 }
 
-/// The view of a pack that offers only [`Pack::file_hashes`].
+/// The view of a pack that offers only [`Programs::file_hashes`](squall_run::Programs::file_hashes).
 struct FileHashes<'a>(&'a dyn Pack);
 
 impl HostView for FileHashes<'_> {
@@ -270,7 +271,7 @@ impl HostView for FileHashes<'_> {
             (Aspect::Entry, path) => path,
             (Aspect::Time | Aspect::Cache | Aspect::Definition, _) => return None,
         };
-        let hashes = Vec::from_iter(BTreeSet::from_iter(self.0.file_hashes(path)));
+        let hashes = Vec::from_iter(BTreeSet::from_iter(self.0.programs().file_hashes(path)));
         (!hashes.is_empty()).then(|| Observation {
             state: hashes.join(" "),
             file: None,

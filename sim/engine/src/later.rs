@@ -162,7 +162,7 @@ fn parts(history: &[Entry]) -> Option<Parts> {
                 .or_default()
                 .push(index),
             // A run can have thousands, and no checker of a service's state reads them.
-            other if matches!(Notice::of(other), Some(Notice::Stall { .. })) => {}
+            other if matches!(other.notice(), Some(Notice::Stall { .. })) => {}
             _ => parts.shared.push(index),
         }
     }

@@ -177,7 +177,10 @@ pub(crate) fn system_mismatch(path: &Path, systems: &Systems) -> Option<Error> {
 
 /// Returns the system that `source` names, if that system needs a system file.
 fn without_nodes(source: &str, systems: &Systems) -> Option<&'static str> {
-    let packs = systems.all().iter().filter(|pack| pack.needs_system_file());
+    let packs = systems
+        .all()
+        .iter()
+        .filter(|pack| pack.catalog().needs_system_file);
     // The substring check avoids parsing most files twice.
     packs.map(|pack| pack.name()).find(|name| {
         source.contains(name)

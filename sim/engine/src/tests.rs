@@ -29,10 +29,10 @@ impl Pack for NeverRun {
         "a system whose runs are made up"
     }
 
-    fn binary_system(&self) -> Option<Arc<BinarySystem>> {
+    fn profile(&self) -> squall_scenario::Profile {
         let mut system = BinarySystem::new("shop", self.name());
         system.client_commands = vec![CommandOp::new("test", Schedule::Serial)];
-        self.has_command.then(|| Arc::new(system))
+        squall_scenario::Profile::new(self.gives(), self.has_command.then(|| Arc::new(system)))
     }
 
     fn workloads(&self) -> &'static [WorkloadKind] {

@@ -33,14 +33,10 @@ async fn serve(node: Node) -> io::Result<()> {
 
 async fn call(node: SocketAddr, request: Request) -> Result<Response, CallError> {
     let (mut stream, mut text) = (TcpStream::connect(node).await?, String::new());
-    let size = if request.names().1 == "enqueue" {
-        BODY
-    } else {
-        0
-    };
+    let size = if request.op == "enqueue" { BODY } else { 0 };
     let head = format!(
         "POST /{} HTTP/1.0\r\nContent-Length: {size}\r\n\r\n",
-        request.names().1
+        request.op
     );
     stream
         .write_all(&[head.as_bytes(), &vec![0; size]].concat())

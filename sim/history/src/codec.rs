@@ -1,8 +1,8 @@
 //! Reads and writes histories as JSON Lines: a header line, then one line per entry.
 
 use crate::{
-    Entry, EntryKind, History, OpId, OpRequest, Payload, SimTime, Untyped, notice::Notice,
-    stored::text_effects,
+    Entry, EntryKind, History, OpId, OpRequest, Payload, Untyped,
+    stored::{format_6, text_effects},
 };
 use serde::{Deserialize, Serialize};
 use squall_collections::Lookup;
@@ -15,26 +15,14 @@ use std::{
 ///
 /// All earlier versions can be read. Versions 1 and 2 had fewer operations, and version 3 did not
 /// record log syncs or membership entries. Up to version 5, failures had no codes and effects were
-/// plain text. Version 6 stored incidents, assertions and stalls as the state of a node.
-pub const FORMAT: u32 = 7;
+/// plain text. Version 6 stored incidents, assertions and stalls as the state of a node, and
+/// version 7 a request that timed out as a rejected one.
+pub const FORMAT: u32 = 8;
 
 #[derive(Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 struct Header {
     squall_history: u32,
-}
-
-/// The line of a [`Notice`].
-#[derive(Serialize, Deserialize)]
-struct NoticeLine {
-    t: SimTime,
-    what: Tagged,
-}
-
-#[derive(Serialize, Deserialize)]
-#[serde(rename_all = "kebab-case")]
-enum Tagged {
-    Notice(Notice),
 }
 
 /// A decoder for the requests, responses and stream events in one service's histories.
@@ -116,32 +104,14 @@ pub enum ReadError {
 
 /// Serializes an entry as one line of JSON, without a trailing newline.
 pub fn to_line(entry: &Entry) -> String {
-    // A service's own state may merely resemble a notice.
-    let line = match Notice::of(&entry.what).filter(|it| it.clone().into_entry() == entry.what) {
-        Some(notice) => serde_json::to_string(&NoticeLine {
-            t: entry.t,
-            what: Tagged::Notice(notice),
-        }),
-        None => serde_json::to_string(entry),
-    };
-    line.expect("entries serialize to JSON")
+    serde_json::to_string(entry).expect("entries serialize to JSON")
 }
 
 fn parse_line(line: &str, codec: Codec) -> serde_json::Result<Entry> {
     if let Some(entry) = crate::command::parse_entry(line) {
         return Ok(entry);
     }
-    (codec.parse_entry)(line).or_else(|error| match serde_json::from_str(line) {
-        Ok(NoticeLine {
-            t,
-            what: Tagged::Notice(notice),
-        }) => Ok(Entry {
-            t,
-            what: notice.into_entry(),
-        }),
-        Err(notice_error) if line.contains("{\"notice\":") => Err(notice_error),
-        Err(_) => Err(error),
-    })
+    (codec.parse_entry)(line)
 }
 
 /// Writes a history as JSON Lines.
@@ -198,7 +168,8 @@ fn read_lines(input: &mut dyn BufRead, codec: Codec) -> Result<History, ReadErro
             version = Some(header.squall_history);
             continue;
         };
-        let entry = parse_line(&line, codec).map_err(at)?;
+        let mut entry = parse_line(&line, codec).map_err(at)?;
+        format_6::upgrade(&mut entry, version);
         let repeated = match &entry.what {
             EntryKind::Invoke { op, .. } => {
                 completed.insert(*op, false).map(|_| (*op, "was invoked"))
@@ -234,7 +205,8 @@ fn read_lines(input: &mut dyn BufRead, codec: Codec) -> Result<History, ReadErro
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::{ClientId, EntryKind, NodeId, Observation, OpId, SimTime, Untyped};
+    use crate::SimTime;
+    use crate::{ClientId, EntryKind, NodeId, Observation, OpId, Untyped};
     use serde_json::json;
 
     fn sample() -> History {

@@ -4,7 +4,8 @@ use crate::{
     CommandOp, Entry, EntryKind, OpId,
     execution::{ExecutionRecord, ExecutionStatus},
     incident::conclusion_of,
-    notice::{Notice, incidents},
+    notice::Notice,
+    notices::incidents,
 };
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
@@ -28,8 +29,8 @@ pub fn executions<'h>(
 ) -> impl Iterator<Item = ExecutionRecord> {
     entries
         .into_iter()
-        .filter_map(|entry| match Notice::of(&entry.what)? {
-            Notice::Execution(record) => Some(*record),
+        .filter_map(|entry| match entry.what.notice()? {
+            Notice::Execution(record) => Some(ExecutionRecord::clone(record)),
             _ => None,
         })
 }

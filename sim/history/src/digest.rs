@@ -1,7 +1,7 @@
 //! Computes the digest of a history by hashing a binary encoding that is faster to produce than
 //! JSON.
 
-use crate::{Entry, notice::Notice};
+use crate::{Entry, stored::format_6};
 use serde::ser::{self, Serialize, Serializer as _};
 use std::fmt;
 
@@ -20,7 +20,7 @@ pub fn digest_of(history: &[Entry]) -> String {
         buffer: Vec::with_capacity(1 << 17),
     };
     out.number(VERSION);
-    for entry in history.iter().filter_map(Notice::in_format_6) {
+    for entry in history.iter().filter_map(format_6::for_digest) {
         entry
             .serialize(&mut out)
             .expect("a history entry must be serializable");

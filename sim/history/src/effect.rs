@@ -105,8 +105,10 @@ pub enum EffectResult {
     Spared,
     /// A request for the change was sent. This result does not say whether the request succeeded.
     Asked,
-    /// The request to make the change was rejected, or timed out.
+    /// The request to make the change was rejected.
     Refused,
+    /// The request was accepted, but the change did not happen in time.
+    TimedOut,
 }
 
 /// The way in which a power loss treats writes that have not been synced.
@@ -272,8 +274,11 @@ impl Effect {
     /// Returns whether this effect is known to have changed nothing so far: it had no target, was
     /// skipped or rejected, or its failpoint has not been hit.
     pub fn had_no_effect(&self) -> bool {
-        use EffectResult::{Armed, NoTarget, NotHit, Refused, Spared};
-        matches!(self.result, Armed | NotHit | NoTarget | Spared | Refused)
+        use EffectResult::{Armed, NoTarget, NotHit, Refused, Spared, TimedOut};
+        matches!(
+            self.result,
+            Armed | NotHit | NoTarget | Spared | Refused | TimedOut
+        )
     }
 
     /// Returns whether this effect started or applied a change.
@@ -364,9 +369,7 @@ impl fmt::Display for Effect {
                 f.write_str(ask)?;
                 match (self.result, response) {
                     (EffectResult::Applied, _) => f.write_str(": done")?,
-                    (EffectResult::Refused, Some(response)) if response == ADMIN_TIMED_OUT => {
-                        f.write_str(": timed out")?
-                    }
+                    (EffectResult::TimedOut, _) => f.write_str(": timed out")?,
                     (EffectResult::Refused, Some(response)) => write!(f, ": rejected: {response}")?,
                     (_, Some(response)) => write!(f, " ({response})")?,
                     _ => {}
@@ -489,7 +492,3 @@ impl From<StoredEffect> for Effect {
         }
     }
 }
-
-/// The error code with which an admin handler reports that its request was accepted, but that the change
-/// did not happen in time. It is stored in histories, because the released `EffectResult` cannot grow.
-pub const ADMIN_TIMED_OUT: &str = "timed-out";

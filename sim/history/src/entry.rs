@@ -1,8 +1,8 @@
 //! The entries of a history.
 
 use crate::{
-    ClientId, Effect, Event, NodeId, Observation, Op, OpId, OpRequest, Output, Payload, SimTime,
-    StreamEvent,
+    ClientId, Effect, Event, NodeId, Notice, Observation, Op, OpId, OpRequest, Output, Party,
+    Payload, SimTime, StreamEvent,
 };
 use serde::{Deserialize, Serialize};
 
@@ -140,6 +140,8 @@ pub enum EntryKind<O = Op, A = Output, H = StreamEvent> {
     End,
     /// An item of the scenario's `never` section. These entries are recorded at time 0.
     Never(EventLimit),
+    /// A fact about a program or about the whole run.
+    Notice(Box<Notice>),
 }
 
 /// A timestamped entry of a history.
@@ -151,7 +153,28 @@ pub struct Entry<O = Op, A = Output, H = StreamEvent> {
     pub what: EntryKind<O, A, H>,
 }
 
+impl From<Notice> for EntryKind {
+    fn from(mut notice: Notice) -> EntryKind {
+        if let Notice::Incident { host, incident } = &mut notice {
+            incident.client = match host {
+                Party::Client(client) => Some(*client),
+                Party::Node(_) => None,
+            };
+        }
+        EntryKind::Notice(Box::new(notice))
+    }
+}
+
 impl<O, A, H> EntryKind<O, A, H> {
+    /// Returns the notice, if this entry is one.
+    #[inline]
+    pub fn notice(&self) -> Option<&Notice> {
+        match self {
+            EntryKind::Notice(notice) => Some(notice),
+            _ => None,
+        }
+    }
+
     /// Converts the entry's request, response or stream event with the given functions. Returns
     /// `None` if the conversion fails.
     fn map<P, B, I>(
@@ -201,6 +224,7 @@ impl<O, A, H> EntryKind<O, A, H> {
             EntryKind::FinalReads => EntryKind::FinalReads,
             EntryKind::End => EntryKind::End,
             EntryKind::Never(limit) => EntryKind::Never(limit),
+            EntryKind::Notice(notice) => EntryKind::Notice(notice),
         })
     }
 }

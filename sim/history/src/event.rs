@@ -12,8 +12,21 @@ pub enum EventSubject {
     Client,
 }
 
+/// What decides whether a run records an event.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum EventOrigin {
+    /// Every run derives it, and swarms may wait for it. No service can declare its name.
+    Core,
+    /// A run derives it only if its plan names it, so that it costs other runs nothing.
+    Watched,
+    /// The part of a run that causes it records it.
+    Feature,
+    /// A service declares and detects it.
+    Service,
+}
+
 macro_rules! events {
-    ($($variant:ident = $name:literal, $subject:expr, $about:literal;)*) => {
+    ($($variant:ident = $name:literal, $origin:ident, $subject:expr, $about:literal;)*) => {
         /// A named occurrence in a run, which scenarios can refer to in `when:` and `sometimes:`.
         #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
         pub enum Event {
@@ -27,7 +40,7 @@ macro_rules! events {
             pub const ALL: &'static [Event] = &[$(Event::$variant,)*];
 
             /// Returns the name used in scenarios and histories.
-            pub fn name(self) -> &'static str {
+            pub const fn name(self) -> &'static str {
                 match self { $(Event::$variant => $name,)* Event::Own(own) => own.0.name }
             }
 
@@ -35,6 +48,11 @@ macro_rules! events {
             /// single host. A fault that the event triggers can target the host concerned.
             pub fn subject(self) -> Option<EventSubject> {
                 match self { $(Event::$variant => $subject,)* Event::Own(own) => own.0.subject }
+            }
+
+            /// Returns what decides whether a run records the event.
+            pub const fn origin(self) -> EventOrigin {
+                match self { $(Event::$variant => EventOrigin::$origin,)* Event::Own(_) => EventOrigin::Service }
             }
 
             /// Returns a one-line description.
@@ -45,65 +63,66 @@ macro_rules! events {
     };
 }
 
-// Each row is: variant = name, subject, description.
+// Each row is: variant = name, origin, subject, description.
 events! {
-    LeaderChanged = "leader-changed", Some(EventSubject::Node),
+    LeaderChanged = "leader-changed", Core, Some(EventSubject::Node),
         "a node became the leader, not counting the run's first election";
-    ElectionStarted = "election-started", Some(EventSubject::Node),
+    ElectionStarted = "election-started", Core, Some(EventSubject::Node),
         "a node became a candidate, after the run had its first leader";
-    NodeRestarted = "node-restarted", Some(EventSubject::Node),
+    NodeRestarted = "node-restarted", Core, Some(EventSubject::Node),
         "a node's process restarted";
-    SnapshotBuilt = "snapshot-built", Some(EventSubject::Node),
+    SnapshotBuilt = "snapshot-built", Core, Some(EventSubject::Node),
         "a node wrote a snapshot";
-    SnapshotInstalled = "snapshot-installed", Some(EventSubject::Node),
+    SnapshotInstalled = "snapshot-installed", Core, Some(EventSubject::Node),
         "a snapshot from a peer replaced a node's state";
-    LogTruncated = "log-truncated", Some(EventSubject::Node),
+    LogTruncated = "log-truncated", Core, Some(EventSubject::Node),
         "a node removed a log suffix that conflicted with the leader's log";
-    MembershipProposed = "membership-proposed", Some(EventSubject::Node),
+    MembershipProposed = "membership-proposed", Core, Some(EventSubject::Node),
         "a leader appended a membership entry that no other node has yet";
-    MembershipTruncated = "membership-truncated", Some(EventSubject::Node),
+    MembershipTruncated = "membership-truncated", Core, Some(EventSubject::Node),
         "a log truncation removed a membership entry";
-    LogPurged = "log-purged", Some(EventSubject::Node),
+    LogPurged = "log-purged", Core, Some(EventSubject::Node),
         "a node removed a log prefix that is covered by a snapshot";
-    MemberAdded = "member-added", Some(EventSubject::Node),
+    MemberAdded = "member-added", Core, Some(EventSubject::Node),
         "a node joined the cluster as a learner, usually to become a voter later";
-    MemberRemoved = "member-removed", Some(EventSubject::Node),
+    MemberRemoved = "member-removed", Core, Some(EventSubject::Node),
         "a node was removed from the cluster";
-    WriteDuringPartition = "write-during-partition", None,
+    WriteDuringPartition = "write-during-partition", Core, None,
         "a write was acknowledged during a partition";
-    WriteAcknowledged = "write-acknowledged", Some(EventSubject::Client),
+    WriteAcknowledged = "write-acknowledged", Core, Some(EventSubject::Client),
         "a write was acknowledged (recorded only for the first write, unless `never` lists it)";
-    SpaceExceeded = "space-exceeded", Some(EventSubject::Client),
+    SpaceExceeded = "space-exceeded", Core, Some(EventSubject::Client),
         "a write was rejected because a disk is full";
-    FailpointHit = "failpoint-hit", Some(EventSubject::Node),
+    FailpointHit = "failpoint-hit", Core, Some(EventSubject::Node),
         "a node reached an armed failpoint";
-    DiskDamaged = "disk-damaged", Some(EventSubject::Node),
+    DiskDamaged = "disk-damaged", Core, Some(EventSubject::Node),
         "durable data on a node's disk was corrupted or lost";
-    NodeRefused = "node-refused", Some(EventSubject::Node),
+    NodeRefused = "node-refused", Core, Some(EventSubject::Node),
         "a node exited with a fatal error";
-    ShardMoving = "shard-moving", None,
+    ShardMoving = "shard-moving", Core, None,
         "a shard left its replica group to move to another";
-    ShardMoved = "shard-moved", None,
+    ShardMoved = "shard-moved", Core, None,
         "a shard arrived at its new replica group";
-    OutcomeUnknown = "outcome-unknown", Some(EventSubject::Client),
+    OutcomeUnknown = "outcome-unknown", Core, Some(EventSubject::Client),
         "an operation ended with an unknown outcome";
+    MemberPromoted = "member-promoted", Feature, Some(EventSubject::Node),
+        "a learner became a voter";
+    LeaderElected = "leader-elected", Watched, Some(EventSubject::Node),
+        "a node won an election, which may be the first, or the same node's again";
+    LeaderDeposed = "leader-deposed", Watched, Some(EventSubject::Node),
+        "a leader learned that its term has ended";
+    VoteGranted = "vote-granted", Watched, Some(EventSubject::Node),
+        "a node stored a vote for another node";
+    EntryAppended = "entry-appended", Watched, Some(EventSubject::Node),
+        "a node added entries to its log, before their sync";
+    EntryCommitted = "entry-committed", Watched, Some(EventSubject::Node),
+        "a node advanced its commit index";
+    StepsCompleted = "steps-completed", Feature, None,
+        "the last step fired, and no step has timed out";
+    // This is absent if the target `leader` was only a guess. No checker may rely on it.
+    LeaderInferred = "leader-inferred", Feature, Some(EventSubject::Node),
+        "a node's traffic suggests that it is the leader";
 }
-
-/// Recorded when traffic shows that a node clearly leads, in a run that infers its leader. It is
-/// absent if the target `leader` was only a guess. No checker may rely on it.
-pub const LEADER_INFERRED: Event = Event::custom(&EventKind {
-    name: "leader-inferred",
-    subject: Some(EventSubject::Node),
-    about: "a node's traffic suggests that it is the leader",
-});
-
-/// Recorded when a member that was reported as a learner is first reported as a voter. It applies to
-/// every service, but the released [`Event`] cannot get another variant.
-pub const MEMBER_PROMOTED: Event = Event::custom(&EventKind {
-    name: "member-promoted",
-    subject: Some(EventSubject::Node),
-    about: "a learner became a voter",
-});
 
 /// The declaration of a service-specific event.
 #[derive(Debug)]
@@ -142,15 +161,47 @@ impl Ord for CustomEvent {
 }
 
 impl Event {
-    /// Creates a service-specific event from its declaration.
+    /// Creates a service-specific event from its declaration. A service may also detect a general
+    /// event that is not [core](EventOrigin::Core), by declaring its name.
     pub const fn custom(kind: &'static EventKind) -> Event {
+        let mut rest = Event::ALL;
+        while let [general, later @ ..] = rest {
+            if !general.is_core() && is_same(general.name().as_bytes(), kind.name.as_bytes()) {
+                return *general;
+            }
+            rest = later;
+        }
         Event::Own(CustomEvent(kind))
+    }
+
+    /// Returns whether every run derives the event.
+    pub const fn is_core(self) -> bool {
+        matches!(self.origin(), EventOrigin::Core)
+    }
+
+    /// Returns whether a run derives the event only if its plan names it.
+    pub fn is_watched(self) -> bool {
+        self.origin() == EventOrigin::Watched
     }
 
     /// Looks up a service-independent event by name.
     pub fn from_name(name: &str) -> Option<Event> {
         Event::ALL.iter().copied().find(|e| e.name() == name)
     }
+}
+
+/// Compares bytes at compile time, where `==` is not available.
+const fn is_same(one: &[u8], other: &[u8]) -> bool {
+    match (one, other) {
+        ([first, one @ ..], [second, other @ ..]) => *first == *second && is_same(one, other),
+        _ => one.is_empty() && other.is_empty(),
+    }
+}
+
+/// Returns the service-independent events that a scenario can name.
+pub fn general_events() -> impl Iterator<Item = Event> {
+    let all = Event::ALL.iter().copied();
+    all.filter(|event| *event != Event::LeaderInferred)
 }
 
 impl Serialize for Event {

@@ -49,7 +49,9 @@ mod incident;
 mod log_summary;
 mod loss;
 mod lost_operation;
+mod node_event;
 mod notice;
+mod notices;
 mod observe;
 mod outcome;
 mod ownership;
@@ -65,7 +67,6 @@ mod stored;
 mod targets;
 mod time;
 mod view;
-mod watched;
 
 pub use access::Access;
 pub use calls::messages::{ANY_METHOD, MessageFilter, matches_method, short_method};
@@ -74,12 +75,10 @@ pub use command::{CommandExit, CommandOp, Schedule};
 pub use command_results::{CommandResults, command_results, executions};
 pub use dependency::{Dependency, DependencyKind};
 pub use digest::digest_of;
-pub use effect::{
-    ADMIN_TIMED_OUT, Change as EffectChange, Effect, EffectResult, FaultRef, Link, Party, PowerLoss,
-};
+pub use effect::{Change as EffectChange, Effect, EffectResult, FaultRef, Link, Party, PowerLoss};
 pub use entry::{AvailableUntil, Entry, EntryKind, EventLimit, History};
 pub use error_level::{ErrorCount, ErrorLevel, ErrorSample};
-pub use event::{CustomEvent, Event, EventKind, EventSubject, LEADER_INFERRED, MEMBER_PROMOTED};
+pub use event::{CustomEvent, Event, EventKind, EventOrigin, EventSubject, general_events};
 pub use execution::{
     Conclusion, ExecutionRecord, ExecutionStatus, ExperimentResult, FailedTest, OutageSign, Period,
     Reply, Ruling, SlowResponses, Variation,
@@ -94,9 +93,9 @@ pub use incident::{
 pub use log_summary::{ErrorLine, InvariantState, LogSummary, line_template};
 pub use loss::{Loss, LossRun, LossStep, list_nodes};
 pub use lost_operation::{FileChange, LossCause, LostOperation};
-pub use notice::{
-    ExitDetails, Notice, assertion_summary, exit_details, incidents, log_summary, resent, stalls,
-};
+pub use node_event::NodeEvent;
+pub use notice::{ExitDetails, Notice};
+pub use notices::{assertion_summary, exit_details, incidents, log_summary, resent, stalls};
 pub use observe::{
     BootData, DiskHealth, EffectiveMembership, FileLoss, LogEntryMeta, Observation, Role,
 };
@@ -115,7 +114,3 @@ pub use stats::{Latency, OpCounts, Recovery, RunStats};
 pub use targets::target_nodes;
 pub use time::{SimTime, format_duration};
 pub use view::{CompletedOp, OpEnd, View, attach, attachment, exit_details_in, inherit};
-pub use watched::{
-    ENTRY_APPENDED, ENTRY_COMMITTED, LEADER_DEPOSED, LEADER_ELECTED, NodeEvent, STEPS_COMPLETED,
-    VOTE_GRANTED, WATCHED_EVENTS, general_events,
-};

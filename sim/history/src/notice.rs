@@ -1,28 +1,21 @@
 //! The typed facts about programs that a history holds besides operations and observations.
 
-#[cfg(test)]
-mod tests;
-
 use crate::error_level::ErrorLevel;
 use crate::log_summary::LogSummary;
 use crate::loss::{Loss, LossStep};
 use crate::places::PlaceProfile;
 use crate::resend::{Comparison, ResendRecord};
-use crate::{Entry, Incident, NodeId, OpId, Party, SimTime, Stall, assertions::AssertionSummary};
-use crate::{execution::ExecutionRecord, identity::Identity, incident::conclusion_of};
+use crate::{
+    Incident, NodeId, OpId, Party, SimTime, Stall, assertions::AssertionSummary,
+    execution::ExecutionRecord, identity::Identity,
+};
 use serde::{Deserialize, Serialize};
 use std::fmt;
 
-/// The number of entries at the end of a history among which a [`Notice::Resent`] is.
-const RESENT_DISTANCE_MAX: usize = 32;
-
 /// A fact about a program. Unlike an [`Observation`](crate::Observation), it can concern a client or
-/// the whole run, and it can gain variants and fields.
-///
-/// [`Notice::of`] reads one from an entry, and [`Notice::into_entry`] makes the entry.
+/// the whole run.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
-#[non_exhaustive]
 pub enum Notice {
     /// A program failed.
     Incident {
@@ -169,75 +162,4 @@ impl fmt::Display for Notice {
             Notice::Assertions(_) | Notice::Logs(_) => f.write_str("is at the end of the run"),
         }
     }
-}
-
-/// Returns the incidents among `entries`, each with its time and host.
-pub fn incidents<'h>(
-    entries: impl IntoIterator<Item = &'h Entry>,
-) -> impl Iterator<Item = (SimTime, Party, Incident)> {
-    entries
-        .into_iter()
-        .filter_map(|entry| match Notice::of(&entry.what)? {
-            Notice::Incident { host, incident } => {
-                let at = conclusion_of(&incident).map_or(entry.t, |it| it.at);
-                Some((at, host, incident))
-            }
-            _ => None,
-        })
-}
-
-/// Returns the stalls among `entries`, each with its time and node.
-pub fn stalls<'h>(
-    entries: impl IntoIterator<Item = &'h Entry>,
-) -> impl Iterator<Item = (SimTime, NodeId, Stall)> {
-    entries
-        .into_iter()
-        .filter_map(|entry| match Notice::of(&entry.what)? {
-            Notice::Stall { node, stall } => Some((entry.t, node, stall)),
-            _ => None,
-        })
-}
-
-/// Returns the results of a plan's `resend` section, and the conclusion about them if there is one.
-pub fn resent(history: &[Entry]) -> Option<(Box<ResendRecord>, Option<Box<Comparison>>)> {
-    // Only the entries that end the run, and conclusions, follow them.
-    let (last, mut comparison) = (history.iter().rev().take(RESENT_DISTANCE_MAX), None);
-    for notice in last.filter_map(|entry| Notice::of(&entry.what)) {
-        match notice {
-            Notice::Compared(it) => comparison = Some(it),
-            Notice::Resent(record) => return Some((record, comparison)),
-            _ => {}
-        }
-    }
-    None
-}
-
-/// Returns the state of a run's assertions, unless it has none or was stopped early.
-pub fn assertion_summary(history: &[Entry]) -> Option<AssertionSummary> {
-    // Only the entry that ends the run follows it.
-    match Notice::of(&history.iter().nth_back(1)?.what)? {
-        Notice::Assertions(summary) => Some(summary),
-        _ => None,
-    }
-}
-
-/// Returns the summary of the nodes' output, unless it is empty or the run was stopped early.
-pub fn log_summary(history: &[Entry]) -> Option<LogSummary> {
-    // Only conclusions and the entries that end the run follow it, and they all have its time.
-    let end = history.last()?.t;
-    let mut last = history.iter().rev().take_while(|entry| entry.t == end);
-    last.find_map(|entry| match Notice::of(&entry.what)? {
-        Notice::Logs(summary) => Some(*summary),
-        _ => None,
-    })
-}
-
-/// Returns the details of the exit of `node` at the time `at`, if its program supplied any.
-pub fn exit_details(history: &[Entry], node: NodeId, at: SimTime) -> Option<ExitDetails> {
-    let start = history.partition_point(|entry| entry.t < at);
-    let mut simultaneous = history[start..].iter().take_while(|entry| entry.t == at);
-    simultaneous.find_map(|entry| match Notice::of(&entry.what)? {
-        Notice::Exit { node: of, details } if of == node => Some(details),
-        _ => None,
-    })
 }

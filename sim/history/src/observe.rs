@@ -243,8 +243,7 @@ pub enum Observation {
         place: String,
     },
     /// The node reported its state for display. The harness requests this report at the end of a
-    /// run, or when a run is inspected. [`Incident::of`](crate::Incident::of) checks whether
-    /// it holds an incident instead.
+    /// run, or when a run is inspected.
     State {
         /// The state, in a form that the service chooses.
         state: serde_json::Value,

@@ -1,5 +1,5 @@
 //! Converts what earlier formats of the history stored.
 
-mod envelope;
+pub(crate) mod format_6;
 mod prose;
 pub(crate) mod text_effects;

@@ -3,7 +3,7 @@
 
 use crate::{
     ClientId, Entry, EntryKind, NodeId, Observation, Op, OpId, Output, SimTime, StreamEvent,
-    notice::{ExitDetails, exit_details},
+    notice::ExitDetails, notices::exit_details,
 };
 use squall_collections::Lookup;
 use std::{
@@ -270,6 +270,7 @@ impl<'h, O: Clone, A: Clone + PartialEq, H> View<'h, O, A, H> {
                 | EntryKind::Effect(_)
                 | EntryKind::Event { .. }
                 | EntryKind::Node { .. }
+                | EntryKind::Notice(_)
                 | EntryKind::Healed { .. }
                 | EntryKind::Calm { .. }
                 | EntryKind::FinalReads

@@ -9,12 +9,12 @@ const LISTED_MAX: usize = 4;
 /// Returns the restarts that tested the guarantee, each with its node, its time and the dropped requests.
 fn restarts<'v>(view: &'v View<'_>) -> impl Iterator<Item = (NodeId, SimTime, Vec<OpId>)> + 'v {
     view.entries()
-        .filter_map(|(_, entry)| match Notice::of(&entry.what)? {
+        .filter_map(|(_, entry)| match entry.what.notice()? {
             Notice::GracefulRestart {
                 node,
                 signalled,
                 dropped,
-            } => Some((node, signalled, dropped)),
+            } => Some((*node, *signalled, dropped.clone())),
             _ => None,
         })
 }

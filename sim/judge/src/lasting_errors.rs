@@ -18,9 +18,9 @@ const KEYS_SHOWN: usize = 3;
 pub(crate) fn check_errors(view: &View<'_>, healed: SimTime) -> Verdict {
     let (mut after, mut control) = (None, None);
     for (_, entry) in view.entries() {
-        match Notice::of(&entry.what) {
-            Some(Notice::Errors(level)) if level.is_control => control = Some(level),
-            Some(Notice::Errors(level)) => after = Some((entry.t, level)),
+        match entry.what.notice() {
+            Some(Notice::Errors(level)) if level.is_control => control = Some(level.clone()),
+            Some(Notice::Errors(level)) => after = Some((entry.t, level.clone())),
             _ => {}
         }
     }
@@ -172,7 +172,7 @@ mod tests {
         };
         Entry {
             t: SimTime(0) + Duration::from_secs(200),
-            what: Notice::Errors(level).into_entry(),
+            what: Notice::Errors(level).into(),
         }
     }
 

@@ -15,7 +15,7 @@ mod test_results;
 
 use crate::{Checker, Verdict, Witness, finding::Finding, sink::Sink, symptom::symptom_of};
 use rule::{Evidence, Rule};
-use squall_history::{Entry, Identity, IncidentKind, View};
+use squall_history::{Entry, EntryKind, Identity, IncidentKind, View};
 
 pub use rule::NO_PANIC;
 
@@ -34,7 +34,11 @@ pub(crate) const CHECKER: Checker = Checker {
     prefix: true,
     about: "tests pass, assertions hold, no program crashes, and no node with a healthy disk \
             exits with an error",
-    applies: &|view| view.observations().next().is_some(),
+    applies: &|view| {
+        let mut entries = view.entries();
+        entries
+            .any(|(_, entry)| matches!(entry.what, EntryKind::Node { .. } | EntryKind::Notice(_)))
+    },
     check: &|view| check(RULES, view),
 };
 

@@ -111,7 +111,8 @@ fn answered_part(history: &[Entry]) -> Option<Vec<Entry>> {
 
 /// Returns whether `checker` has something to check in the nodes' own observations.
 fn applies_to_nodes(checker: &Checker, history: &[Entry]) -> bool {
-    let is_kept = |entry: &&Entry| matches!(entry.what, EntryKind::Node { .. });
+    let is_kept =
+        |entry: &&Entry| matches!(entry.what, EntryKind::Node { .. } | EntryKind::Notice(_));
     (checker.applies)(&View::new(&Vec::from_iter(
         history.iter().filter(is_kept).cloned(),
     )))

@@ -22,8 +22,8 @@ pub fn acknowledged_writes(history: &[Entry]) -> u64 {
 /// Returns the level of errors that a run has recorded, and the index of its entry.
 pub fn error_level(history: &[Entry]) -> Option<(usize, ErrorLevel)> {
     let mut entries = history.iter().enumerate();
-    entries.find_map(|(index, entry)| match Notice::of(&entry.what)? {
-        Notice::Errors(level) => Some((index, level)),
+    entries.find_map(|(index, entry)| match entry.what.notice()? {
+        Notice::Errors(level) => Some((index, level.clone())),
         _ => None,
     })
 }

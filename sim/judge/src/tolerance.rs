@@ -18,14 +18,14 @@ pub const CURABLE: [&str; 4] = [
 pub(crate) fn check_tolerance(view: &View<'_>) -> Verdict {
     let mut undecided = Vec::new();
     for (_, entry) in view.entries() {
-        let (loss, step) = match Notice::of(&entry.what) {
-            Some(Notice::Loss { loss, step }) => (loss, step),
-            Some(Notice::Cured { at, kind, summary }) => return cured(at, &kind, &summary),
+        let (loss, step) = match entry.what.notice() {
+            Some(Notice::Loss { loss, step }) => (loss, *step),
+            Some(Notice::Cured { at, kind, summary }) => return cured(*at, kind, summary),
             _ => continue,
         };
         // The engine concludes every stall. By itself one shows nothing, because many clusters
         // need all their nodes.
-        if let Some(summary) = describe_lost_tolerance(&loss, step) {
+        if let Some(summary) = describe_lost_tolerance(loss, step) {
             return Witness::new(LOST_TOLERANCE, entry.t, vec![], summary).into();
         } else if step == LossStep::Undecided {
             undecided.push(loss);
@@ -92,7 +92,7 @@ mod tests {
             };
             Entry {
                 t: SimTime(1),
-                what: Notice::Loss { loss, step: *step }.into_entry(),
+                what: Notice::Loss { loss, step: *step }.into(),
             }
         };
         for (steps, expected) in [

@@ -7,8 +7,8 @@ use crate::{
 use squall_effect::Preemption;
 use squall_env::LocalInstant;
 use squall_history::{
-    ClientId, Incident, NodeId, PlaceProfile, SeededStream, SimTime, Stall, assertions::SdkReport,
-    stream,
+    ClientId, Incident, NodeId, Notice, Party, PlaceProfile, SeededStream, SimTime, Stall,
+    assertions::SdkReport, stream,
 };
 use std::{
     net::IpAddr,
@@ -113,14 +113,18 @@ impl Process {
     }
 
     /// Records an incident of this node or client, unless the process is dead.
-    pub fn report_incident(&self, mut incident: Incident) {
+    pub fn report_incident(&self, incident: Incident) {
         let machine = self.machine();
-        let node = HostId(self.host).node(machine.config.nodes);
-        incident.client = node.err().map(ClientId);
-        let host = machine.node(node.unwrap_or(NodeId(1)));
+        let host = match HostId(self.host).node(machine.config.nodes) {
+            Ok(node) => Party::Node(node),
+            Err(client) => Party::Client(ClientId(client)),
+        };
         if self.is_alive() {
-            let (now, mut state) = machine.lock();
-            state.observe(now, host.0, incident.into());
+            let (now, state) = machine.lock();
+            let notice = Notice::Incident { host, incident };
+            state
+                .watcher
+                .notice(state.net.since_epoch(now), notice, state.net.any_cut());
         }
     }
 

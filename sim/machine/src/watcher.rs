@@ -1,7 +1,7 @@
 //! The [`Watcher`] trait, which receives observations about a machine's hosts.
 
 use crate::{ids::HostId, tap::Tap};
-use squall_history::{Observation, SimTime, assertions::SdkReport};
+use squall_history::{Notice, Observation, SimTime, assertions::SdkReport};
 use std::sync::{Arc, Mutex};
 
 /// A receiver of observations about hosts, such as boots, panics and lost data.
@@ -11,6 +11,9 @@ pub trait Watcher: Send + Sync {
     /// Receives an observation about `host`. `any_cut` is true if any network link is cut at time
     /// `at`.
     fn saw(&self, at: SimTime, host: HostId, observation: Observation, any_cut: bool);
+
+    /// Like [`saw`](Self::saw), for a fact about a program.
+    fn notice(&self, _at: SimTime, _notice: Notice, _any_cut: bool) {}
 
     /// Reports that the process on `host` exited with a fatal error after an injected fault had
     /// made one of its operations fail.

@@ -73,8 +73,8 @@ pub(crate) fn tests_of(has_faults: bool, history: &[Entry]) -> BTreeMap<String, 
 fn losses(history: &[Entry]) -> impl Iterator<Item = (Loss, LossStep)> {
     let is_unhealed = |entry: &&Entry| !matches!(entry.what, EntryKind::Healed { .. });
     let healed = history.iter().rev().take_while(is_unhealed);
-    healed.filter_map(|entry| match Notice::of(&entry.what)? {
-        Notice::Loss { loss, step } => Some((loss, step)),
+    healed.filter_map(|entry| match entry.what.notice()? {
+        Notice::Loss { loss, step } => Some((loss.clone(), *step)),
         _ => None,
     })
 }

@@ -344,7 +344,7 @@ mod tests {
                 let mut incident = error_incident(kind, identity, vec![wording.to_string()]);
                 incident.message = wording.to_string();
                 let host = Party::Node(node);
-                Notice::Incident { host, incident }.into_entry()
+                Notice::Incident { host, incident }.into()
             };
             let details = ExitDetails::new(crash.clone(), vec![wording.to_string()]);
             let (message, name) = (wording.to_string(), || "sums".to_string());
@@ -354,7 +354,7 @@ mod tests {
                 incident(IncidentKind::FailedCheck, Subject::Check(name()).into()),
                 incident(IncidentKind::FailedCommand, Subject::Command(name()).into()),
                 incident(IncidentKind::ClientCrash, crash.clone()),
-                Notice::Exit { node, details }.into_entry(),
+                Notice::Exit { node, details }.into(),
                 EntryKind::Node { node, saw },
             ];
             let history = entries.map(|what| Entry {

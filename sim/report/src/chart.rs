@@ -197,12 +197,11 @@ fn event_log(report: &RunReport, history: &[Entry], names: &NodeNames) -> Vec<(u
         EntryKind::Node {
             node,
             saw: observation,
-        } if !is_routine(observation) || is_near(entry.t) => {
-            Some(match host_of(*node, observation)? {
-                Party::Node(node) => (node.0, describe(observation)),
-                Party::Client(client) => (0, format!("{client} {}", describe(observation))),
-            })
-        }
+        } if !is_routine(observation) || is_near(entry.t) => Some((node.0, describe(observation))),
+        EntryKind::Notice(notice) => Some(match host_of(notice)? {
+            Party::Node(node) => (node.0, notice.to_string()),
+            Party::Client(client) => (0, format!("{client} {notice}")),
+        }),
         EntryKind::Effect(effect) => Some((
             0,
             format!(

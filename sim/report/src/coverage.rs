@@ -138,6 +138,7 @@ impl Coverage {
                         },
                         EffectResult::Refused,
                     ) => format!("its request ended with: {text}"),
+                    (_, EffectResult::TimedOut) => "its request timed out".to_string(),
                     _ => return None,
                 };
                 (effect.fault == *fault).then(|| Coverage {

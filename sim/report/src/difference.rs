@@ -3,11 +3,11 @@
 use crate::{
     impact,
     narrative::seconds,
-    node_log::{describe, host_of},
+    node_log::describe,
     plain::{flat, one_line},
 };
 use squall_collections::{DynSort, Lookup};
-use squall_history::{ClientId, Entry, EntryKind, NodeId, Op, OpId, Party, SimTime, to_line};
+use squall_history::{ClientId, Entry, EntryKind, NodeId, Op, OpId, SimTime, to_line};
 use std::{collections::BTreeMap, time::Duration};
 
 /// The number of entries that are shown before the difference.
@@ -45,9 +45,10 @@ impl<'h> Side<'h> {
             K::Ok { op, .. } | K::Heard { op, .. } | K::Fail { op, .. } | K::Info { op, .. } => {
                 (self.ops.get(op)).map_or_else(|| op.to_string(), |it| it.0.to_string())
             }
-            K::Node { node, saw } => host_of(*node, saw)
-                .unwrap_or(Party::Node(*node))
-                .to_string(),
+            K::Node { node, .. } => node.to_string(),
+            K::Notice(notice) => notice
+                .host()
+                .map_or("run".to_string(), |host| host.to_string()),
             K::Event {
                 node: Some(node), ..
             } => node.to_string(),
@@ -86,6 +87,7 @@ impl<'h> Side<'h> {
             K::Fail { op, why, .. } => outcome(op, format!("failed: {why}")),
             K::Info { op, why } => outcome(op, format!("unknown: {why}")),
             K::Node { saw, .. } => describe(saw),
+            K::Notice(notice) => notice.to_string(),
             K::Event { event, .. } => format!("`{}` occurs", event.name()),
             K::Effect(effect) => impact::describe(effect),
             K::Available { max_gap, .. } => {

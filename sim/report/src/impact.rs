@@ -3,8 +3,8 @@
 use crate::triggering_calls::TriggeringCalls;
 use squall_collections::Collect;
 use squall_history::{
-    Effect, EffectChange, EffectResult, Entry, EntryKind, FaultRef, LEADER_INFERRED, NodeId,
-    Observation, Party, Role, SimTime,
+    Effect, EffectChange, EffectResult, Entry, EntryKind, Event, FaultRef, NodeId, Observation,
+    Party, Role, SimTime,
 };
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -151,7 +151,7 @@ pub(crate) fn impacts(history: &[Entry]) -> Vec<Impact<'_>> {
                     });
                 }
             }
-            EntryKind::Event { event, node } if *event == LEADER_INFERRED => {
+            EntryKind::Event { event, node } if *event == Event::LeaderInferred => {
                 (leader, is_inferred) = (node.map(|id| (id, SimTime::MAX)), true);
             }
             EntryKind::Effect(effect) if effect.change == EffectChange::Healed => {

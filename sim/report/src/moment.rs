@@ -10,9 +10,7 @@ use crate::{
 };
 use serde_json::{Map, Value, json};
 use squall_collections::DynSort;
-use squall_history::{
-    Entry, EntryKind, NodeId, Notice, Observation, OpId, ProbedState, Role, SimTime,
-};
+use squall_history::{Entry, EntryKind, NodeId, Observation, OpId, ProbedState, Role, SimTime};
 use squall_wire::TraceEvent;
 use std::{collections::BTreeMap, fmt::Write as _};
 
@@ -136,10 +134,8 @@ impl Moment<'_> {
             match &entry.what {
                 EntryKind::Node {
                     node,
-                    saw: saw @ Observation::State { state },
-                } if Notice::of_observation(*node, saw).is_none() => {
-                    _ = states.insert(*node, json!({ "said": state }))
-                }
+                    saw: Observation::State { state },
+                } => _ = states.insert(*node, json!({ "said": state })),
                 EntryKind::Node {
                     node,
                     saw: Observation::Stopped,

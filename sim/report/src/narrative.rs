@@ -11,8 +11,8 @@ use crate::{
 use serde::{Deserialize, Serialize};
 use squall_collections::{DynSort, Lookup};
 use squall_history::{
-    CompletedOp, Entry, EntryKind, Event, NodeId, Notice, Observation, OpEnd, OpId, Party, Role,
-    SimTime, View, target_nodes,
+    CompletedOp, Entry, EntryKind, NodeId, Notice, Observation, OpEnd, OpId, Party, Role, SimTime,
+    View, target_nodes,
 };
 use squall_judge::Witness;
 use std::{
@@ -100,6 +100,7 @@ struct Candidate<'h> {
 
 enum Subject<'h> {
     Node(NodeId, &'h Observation),
+    Notice(Party, &'h Notice),
     /// An operation, and its error if it had one before the violation.
     Operation(&'h CompletedOp, Option<&'h str>),
     Event(NodeId, &'h str),
@@ -118,18 +119,11 @@ impl<'h> Subject<'h> {
     }
 }
 
-fn is_failure(observation: &Observation) -> bool {
-    matches!(
-        Notice::of_observation(NodeId::NONE, observation),
-        Some(Notice::Incident { .. } | Notice::Exit { .. } | Notice::Loss { .. })
-    )
-}
-
-/// Returns whether an observation holds the evidence from a command, whose operation has a line,
-/// or a summary of the whole run.
-fn is_evidence(observation: &Observation) -> bool {
-    let notice = Notice::of_observation(NodeId::NONE, observation);
-    matches!(notice, Some(Notice::Execution(_) | Notice::Logs(_)))
+fn notice_reason(notice: &Notice, is_involved: bool) -> Option<Reason> {
+    match notice {
+        Notice::Incident { .. } | Notice::Exit { .. } | Notice::Loss { .. } => Some(Reason::Damage),
+        _ => is_involved.then_some(Reason::Routine),
+    }
 }
 
 fn node_reason(observation: &Observation, is_involved: bool) -> Option<Reason> {
@@ -137,7 +131,6 @@ fn node_reason(observation: &Observation, is_involved: bool) -> Option<Reason> {
     match observation {
         O::Group { saw: inner, .. } => node_reason(inner, is_involved),
         O::Refused { .. } | O::Panicked { .. } => Some(Reason::Damage),
-        O::State { .. } if is_failure(observation) => Some(Reason::Damage),
         O::Reached { place } if place == JOURNAL_ABORTED => Some(Reason::Fault),
         // Most lost files are harmless, so only a tested cause adds one.
         O::Lost { .. } => None,
@@ -214,12 +207,8 @@ pub(crate) fn narrative(
     let line = |candidate: Candidate<'_>| {
         let short = |text: String| one_line(&text, 2 * TEXT_MAX);
         let (actor, text) = match candidate.subject {
-            Subject::Node(node, observation) => (
-                host_of(node, observation)
-                    .unwrap_or(Party::Node(node))
-                    .to_string(),
-                short(describe(observation)),
-            ),
+            Subject::Node(node, observation) => (node.to_string(), short(describe(observation))),
+            Subject::Notice(host, notice) => (host.to_string(), short(notice.to_string())),
             Subject::Operation(op, error) => (
                 op.client.to_string(),
                 operation(op, &cited, nodes.get(&op.id), error, op.ended_at < end),
@@ -257,20 +246,32 @@ fn node_candidates<'h>(
     witness: &Witness,
     involved: &BTreeSet<NodeId>,
 ) -> Vec<Candidate<'h>> {
-    let candidate = |(index, entry): (usize, &'h Entry)| match &entry.what {
-        EntryKind::Node { node, saw }
-            if !is_initial(saw) && !is_evidence(saw) && host_of(*node, saw).is_some() =>
-        {
-            let is_involved = involved.is_empty() || involved.contains(node);
+    let is_involved = |node: NodeId| involved.is_empty() || involved.contains(&node);
+    let reason_for = |entry: &Entry, is_involved: bool, usual: Option<Reason>| {
+        if !witness.ops.is_empty() {
             // If operations show the violation, a node's routine work does not explain it.
-            let reason = if !witness.ops.is_empty() {
-                node_reason(saw, is_involved).filter(|reason| *reason != Reason::Routine)?
-            } else if entry.t == witness.at && is_involved {
-                Reason::Culprit
-            } else {
-                node_reason(saw, is_involved)?
-            };
+            usual.filter(|reason| *reason != Reason::Routine)
+        } else if entry.t == witness.at && is_involved {
+            Some(Reason::Culprit)
+        } else {
+            usual
+        }
+    };
+    let candidate = |(index, entry): (usize, &'h Entry)| match &entry.what {
+        EntryKind::Node { node, saw } if !is_initial(saw) => {
+            let is_involved = is_involved(*node);
+            let reason = reason_for(entry, is_involved, node_reason(saw, is_involved))?;
             Some(Subject::Node(*node, saw).at(index, reason))
+        }
+        // The operation of an execution has its own line.
+        EntryKind::Notice(notice) if !matches!(**notice, Notice::Execution(_)) => {
+            let host = host_of(notice)?;
+            let is_involved = match host {
+                Party::Node(node) => is_involved(node),
+                Party::Client(_) => true,
+            };
+            let reason = reason_for(entry, is_involved, notice_reason(notice, is_involved))?;
+            Some(Subject::Notice(host, notice).at(index, reason))
         }
         EntryKind::Healed { .. } => Some(Subject::Heal.at(index, Reason::Heal)),
         _ => None,
@@ -287,10 +288,8 @@ fn reaction_candidates<'h>(before: &'h [Entry], impacts: &[Impact<'_>]) -> Vec<C
             node,
             saw: Observation::Reached { place },
         } = &pair[0].what
-            && let EntryKind::Event {
-                event: Event::Own(_),
-                ..
-            } = pair[1].what
+            && let EntryKind::Event { event, .. } = pair[1].what
+            && !event.is_core()
             && place != "node-ready"
         {
             let faults = impacts.iter().filter(|it| it.index < index).count();

@@ -34,12 +34,11 @@ pub(crate) fn node_log(history: &[Entry], output: &[TraceEvent], node: NodeId) -
     host_log(history, output, Party::Node(node))
 }
 
-/// Returns the host in whose log an observation of `node` belongs, or `None` if it is not worth a line.
-pub(crate) fn host_of(node: NodeId, observation: &Observation) -> Option<Party> {
-    match Notice::of_observation(node, observation) {
-        Some(Notice::Exit { details, .. }) if details.notes.is_empty() => None,
-        Some(notice) => notice.host(),
-        None => Some(Party::Node(node)),
+/// Returns the host in whose log a notice belongs, or `None` if it is not worth a line.
+pub(crate) fn host_of(notice: &Notice) -> Option<Party> {
+    match notice {
+        Notice::Exit { details, .. } if details.notes.is_empty() => None,
+        notice => notice.host(),
     }
 }
 
@@ -56,7 +55,8 @@ pub(crate) fn host_log(history: &[Entry], output: &[TraceEvent], host: Party) ->
             EntryKind::Node {
                 node: of,
                 saw: observation,
-            } if host_of(*of, observation) == Some(host) => describe(observation),
+            } if Party::Node(*of) == host => describe(observation),
+            EntryKind::Notice(notice) if host_of(notice) == Some(host) => notice.to_string(),
             EntryKind::Effect(effect) if effect.concerns(host) => {
                 format!("[{}] {effect}", effect.fault.id)
             }
@@ -232,8 +232,7 @@ pub(crate) fn describe(observation: &Observation) -> String {
             Some((fault, call)) => format!("triggers {fault} {call}"),
             None => format!("reaches {place}"),
         },
-        Observation::State { state } => Notice::of_observation(NodeId::NONE, observation)
-            .map_or_else(|| format!("reports the state {state}"), |it| it.to_string()),
+        Observation::State { state } => format!("reports the state {state}"),
         Observation::Group { group, saw: inner } => {
             format!("{}, in group {group}", describe(inner))
         }

@@ -106,7 +106,7 @@ pub fn run_with_traffic(
         } else {
             Trace::new(from, to, nodes, pack.secrets())
         };
-        (Arc::new(trace), pack.schema())
+        (Arc::new(trace), pack.catalog().load_schema())
     });
     let mut tap = trace
         .as_ref()
@@ -209,7 +209,7 @@ pub fn run_to_with_stacks(
     stacks: Option<Arc<StackLog>>,
 ) -> Result<(Run, Option<RunSnapshot>), RunError> {
     let trace = Arc::new(Trace::new(SimTime(0), at, node_hosts(plan), pack.secrets()));
-    let schema = pack.schema();
+    let schema = pack.catalog().load_schema();
     let observer = Observer {
         tap: Some(trace.clone()),
         until: Some(at),

@@ -31,7 +31,7 @@ impl Hosting {
             declares_witnesses: is_supervised,
             may_busy_wait: is_supervised,
             reads_sockets: is_supervised,
-            needs_probes: is_supervised || pack.tracks_io(),
+            needs_probes: is_supervised || pack.catalog().tracks_io,
         }
     }
 }

@@ -86,6 +86,7 @@
 //! # Ok::<(), squall_run::RunError>(())
 //! ```
 
+mod catalog;
 mod clients;
 mod context;
 mod entry_points;
@@ -98,6 +99,7 @@ mod membership;
 mod node_life;
 mod overrides;
 mod pack;
+mod pack_stages;
 mod phases;
 mod pins;
 pub mod protocol;
@@ -111,6 +113,7 @@ mod system;
 mod thresholds;
 mod trial;
 
+pub use catalog::{Catalog, PackModel, StreamingCheck};
 pub use clients::{
     client_program::{ClientProgram, StartedProgram},
     command_failure::CommandFailure,
@@ -131,9 +134,10 @@ pub use finished::{BranchEnd, Run};
 pub use lifecycle::Lifecycle;
 pub use overrides::Overrides;
 pub use pack::{
-    BoxFuture, Client, ClientContext, CloneFn, Connect, NewClient, NodeContext, Pack, PackModel,
-    RealContext, Reporter, StreamSink, StreamingCheck, service,
+    BoxFuture, Client, ClientContext, Connect, NewClient, NodeContext, Pack, RealContext, Reporter,
+    StreamSink, service,
 };
+pub use pack_stages::{CloneFn, Cloning, Programs};
 pub use phases::{
     branch::Branch,
     pauses::{PauseFn, Resumption},
@@ -162,6 +166,7 @@ pub use record::{
     time_limits::record_time_limits,
 };
 pub use service_events::{FinalReads, Repetition, ServiceEvents, with_reported_events};
+pub use squall_effect::AdminError;
 pub use squall_judge::{Checker, TEST_EMPTY, TEST_PASSED};
 pub use system::{AsSystem, Nodes, Suite, System, Transport};
 

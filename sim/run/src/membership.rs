@@ -10,7 +10,7 @@ use crate::{
     thresholds::FINAL_QUERY_OVERTIME,
 };
 use squall_collections::Collect;
-use squall_effect::{Admin, Party, budget::Voters};
+use squall_effect::{Admin, AdminError, Party, budget::Voters};
 use squall_history::{
     Effect, EffectChange as Change, EffectResult, EntryKind, FaultRef, NodeId, Observation,
     ProbedState, SimTime,
@@ -19,7 +19,6 @@ use squall_machine::{AbortKind, Process, SimDisk, SimNet};
 use squall_scenario::{Plan, PlannedFault, PlannedStart};
 use std::{
     collections::{BTreeMap, BTreeSet},
-    fmt,
     net::SocketAddr,
     sync::{
         Arc, Mutex, MutexGuard,
@@ -45,30 +44,9 @@ pub(crate) fn node_hosts(plan: &Plan) -> u32 {
         }
     };
     let requested = plan.planned_faults().iter().fold(0u32, |sum, f| {
-        sum.saturating_add(f.fault.newcomers().saturating_mul(times(f)))
+        sum.saturating_add(f.fault.facts().newcomers.saturating_mul(times(f)))
     });
     plan.nodes() + requested.min(RESERVE_NODES_MAX)
-}
-
-/// A request to a node. The released [`Admin`] cannot get more variants.
-pub(crate) enum Request {
-    Admin(Admin),
-    Promote(NodeId),
-}
-
-impl From<Admin> for Request {
-    fn from(request: Admin) -> Request {
-        Request::Admin(request)
-    }
-}
-
-impl fmt::Display for Request {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self {
-            Request::Admin(request) => request.fmt(f),
-            Request::Promote(node) => write!(f, "promote {node} to a voter"),
-        }
-    }
 }
 
 pub(crate) struct Membership {
@@ -301,7 +279,7 @@ impl Membership {
             Change::Join,
             EffectResult::Applied,
         );
-        self.request_change(fault, node, request.into());
+        self.request_change(fault, node, request);
     }
 
     /// Requests the promotion of each of `nodes` that is a learner in the last reported membership.
@@ -317,7 +295,7 @@ impl Membership {
                 .record_effect(fault, vec![], change, EffectResult::NoTarget);
         }
         for node in learners {
-            self.request_change(fault, node, Request::Promote(node));
+            self.request_change(fault, node, Admin::Promote { node });
         }
     }
 
@@ -325,12 +303,12 @@ impl Membership {
     pub(crate) fn shrink(&self, fault: &FaultRef, node: NodeId) {
         self.leaving().insert(node);
         self.state(node).is_leaving = true;
-        self.request_change(fault, node, Admin::RemoveMember { node }.into());
+        self.request_change(fault, node, Admin::RemoveMember { node });
     }
 
     /// Sends a membership change for the node `about` to the leader. If there is no leader to send
     /// it to, any other running member receives the request and forwards it.
-    fn request_change(&self, fault: &FaultRef, about: NodeId, request: Request) {
+    fn request_change(&self, fault: &FaultRef, about: NodeId, request: Admin) {
         let machine = &self.context.machine;
         let up = |id: &NodeId| *id != about && machine.is_running(machine.node(*id));
         match self
@@ -353,18 +331,13 @@ impl Membership {
     }
 
     /// Sends a request to a node's admin handler, and records the result when it arrives.
-    pub(crate) fn administer(&self, fault: &FaultRef, node: NodeId, request: impl Into<Request>) {
-        let request = request.into();
+    pub(crate) fn administer(&self, fault: &FaultRef, node: NodeId, request: Admin) {
         let process = self
             .context
             .machine
             .process(self.context.machine.node(node));
-        let pending = match &request {
-            Request::Admin(admin) => {
-                (self.hooks(node).administrator.as_ref()).map(|it| it(admin.clone()))
-            }
-            Request::Promote(learner) => self.hooks(node).promoter.as_ref().map(|it| it(*learner)),
-        };
+        let pending =
+            (self.hooks(node).administrator.as_ref()).map(|handle| handle(request.clone()));
         let on = vec![Party::Node(node)];
         let change = move |message: Option<&str>| Change::Admin {
             ask: request.to_string(),
@@ -390,7 +363,8 @@ impl Membership {
                 drop(process.spawn(async move {
                     let (message, result) = match pending.await {
                         Ok(()) => (None, EffectResult::Applied),
-                        Err(reason) => (Some(reason), EffectResult::Refused),
+                        Err(AdminError::Rejected(reason)) => (Some(reason), EffectResult::Refused),
+                        Err(AdminError::TimedOut) => (None, EffectResult::TimedOut),
                     };
                     context.record(EntryKind::Effect(Box::new(Effect {
                         fault,

@@ -2,35 +2,29 @@
 //! uses.
 
 use crate::{
-    clients::{
-        client_program::ClientProgram,
-        command_failure::CommandFailure,
-        command_host::{CommandHost, CommandHostContext},
-    },
+    catalog::Catalog,
+    clients::{client_program::ClientProgram, command_failure::CommandFailure},
     context::RunContext,
-    host_inputs::HostInputs,
     lifecycle::Lifecycle,
+    pack_stages::{Cloning, Programs, Unsupported},
     record::history_sink::HistorySink,
     service_events::{FinalReads, NoOp, ServiceEvents},
 };
-use squall_effect::Signal;
+use squall_effect::{AdminError, Signal};
 use squall_history::{
-    ClientId, Codec, EntryKind, NodeId, Observation, Op, OpId, Outcome, Ownership, StreamEvent,
-    View,
+    ClientId, Codec, EntryKind, ExitDetails, NodeId, Notice, Observation, Op, OpId, Outcome,
+    StreamEvent, View,
 };
 use squall_judge::Checker;
-use squall_linear::{CheckResult, Options, Progress, RawHistory, StreamingVerdict};
+use squall_linear::RawHistory;
 use squall_machine::{SignalListener, SimDisk, SimNet};
 use squall_scenario::{
-    Admin, BinarySystem, Capabilities, Cluster, CommandSpec, EventInfo, Failpoint, HolderTarget,
-    NamedItem, Params, Profile, Service, workloads::WorkloadKind,
+    Admin, BinarySystem, Capabilities, Cluster, CommandSpec, EventInfo, Params, Profile, Service,
+    workloads::WorkloadKind,
 };
-use squall_wire::Schema;
 use std::{
     collections::BTreeMap,
-    fs::File,
     future::{Future, poll_fn},
-    io,
     net::SocketAddr,
     pin::Pin,
     sync::{Arc, Mutex, MutexGuard},
@@ -40,10 +34,6 @@ use std::{
 
 /// A boxed future that runs on a node or a client.
 pub type BoxFuture<'a, T> = Pin<Box<dyn Future<Output = T> + Send + 'a>>;
-
-/// Forks the OS process with the programs of its nodes, and returns true in the clone. The original
-/// passes the clone's process id to the callback, and returns once the clone has ended.
-pub type CloneFn = Box<dyn FnMut(&dyn Fn(u32)) -> std::io::Result<bool>>;
 
 /// Everything that is specific to one system under test: its nodes, clients, workloads and
 /// checkers.
@@ -94,22 +84,25 @@ pub trait Pack: Send + Sync {
         Capabilities::EVERYTHING
     }
 
-    /// Returns the name and the limits of the system file that the pack was built from, or `None`
-    /// if its nodes are compiled into the program, which is the default.
-    fn binary_system(&self) -> Option<Arc<BinarySystem>> {
-        None
-    }
-
     /// Returns the facts that faults and deadlines are fitted to, such as the failover time. The
-    /// default follows [`gives`](Pack::gives) and [`binary_system`](Pack::binary_system).
+    /// default follows [`gives`](Pack::gives).
     fn profile(&self) -> Profile {
-        Profile::new(self.gives(), self.binary_system())
+        Profile::new(self.gives(), None)
     }
 
-    /// Returns true if the system has no nodes of its own, so that its scenarios run only with a
-    /// system file.
-    fn needs_system_file(&self) -> bool {
-        false
+    /// Returns what else describes the system, such as its planted bugs. The default has nothing.
+    fn catalog(&self) -> &Catalog {
+        Catalog::empty()
+    }
+
+    /// Returns what a pack of unmodified programs offers to commands and to the record of inputs.
+    fn programs(&self) -> &dyn Programs {
+        &Unsupported
+    }
+
+    /// Returns the means of cloning a run. By default, every run starts from the beginning.
+    fn cloning(&self) -> &dyn Cloning {
+        &Unsupported
     }
 
     /// Returns the kinds of workload that scenarios can use with this system.
@@ -129,48 +122,17 @@ pub trait Pack: Send + Sync {
         &[]
     }
 
-    /// Returns the name and description of a fault target with which scenarios can select the
-    /// client that holds an exclusive resource, such as a lock. Returns `None` if the system has no
-    /// such resource. [`ServiceEvents::holder`] identifies that client during a run.
-    fn holder(&self) -> Option<&'static HolderTarget> {
-        None
-    }
-
     /// Creates a tracker that reads history entries as they are recorded. It detects the events
-    /// listed in [`Pack::events`], and which client holds the resource of [`Pack::holder`]. This
+    /// listed in [`Pack::events`], and which client holds the resource of [`Catalog::holder`]. This
     /// method is called once per run.
     fn service_events(&self) -> Box<dyn ServiceEvents> {
         Box::new(NoOp)
-    }
-
-    /// Returns the planted bugs that scenarios can enable. The system checks for them with
-    /// [`Env::bug`](squall_env::Env::bug).
-    fn bugs(&self) -> Vec<NamedItem> {
-        vec![]
-    }
-
-    /// Returns the names of the entries in [`bugs`](Pack::bugs) that select an alternative setting
-    /// instead of a defect. No checker is expected to detect them, so `squall score` leaves them out.
-    fn bug_settings(&self) -> Vec<&'static str> {
-        vec![]
-    }
-
-    /// Returns the failpoints that faults can arm. The system marks them with
-    /// [`Env::failpoint`](squall_env::Env::failpoint).
-    fn failpoints(&self) -> &'static [Failpoint] {
-        &[]
     }
 
     /// Creates the tracker that chooses the final reads, which verify the system's data after the
     /// load has stopped. It is called once per run. The default performs no reads.
     fn leftovers(&self) -> Box<dyn FinalReads> {
         Box::new(NoOp)
-    }
-
-    /// Returns the schema of the system's gRPC messages. Without one, traces show field numbers
-    /// instead of names.
-    fn schema(&self) -> Option<Schema> {
-        None
     }
 
     /// Returns a function that converts a history to the generic form that the service-independent
@@ -180,22 +142,10 @@ pub trait Pack: Send + Sync {
         |_| None
     }
 
-    /// Returns a function that extracts from a history the periods in which a resource had an
-    /// owner, for the timelines in reports.
-    fn owners(&self) -> fn(&View<'_>) -> Vec<Ownership> {
-        |_| vec![]
-    }
-
     /// Returns a plain sentence for reports that states which rule a violation breaks. `checker` is
     /// the checker's name, and `kind` is the kind of its witness. If this returns `None`, reports
     /// use the checker's description.
     fn rule(&self, _checker: &str, _kind: &str) -> Option<&'static str> {
-        None
-    }
-
-    /// Returns the system's own linearizability model, which covers all of its operations, for
-    /// `squall check --model`.
-    fn model(&self) -> Option<&'static PackModel> {
         None
     }
 
@@ -212,35 +162,6 @@ pub trait Pack: Send + Sync {
     /// A sweep then executes several runs per process, which saves about 10 % of their time. If the
     /// claim is wrong, `--recheck` reports runs that differ.
     fn may_share_process(&self) -> bool {
-        false
-    }
-
-    /// Writes what the nodes hold in mapped files to their disks, at the end of a setup phase.
-    /// Returns false if the nodes could not be cloned at this moment, so that the phase continues.
-    fn flush_setup(&self) -> bool {
-        true
-    }
-
-    /// Freezes the nodes after [`flush_setup`](Self::flush_setup), so that they can be cloned. An
-    /// error explains why that is impossible.
-    fn snapshot(&self) -> std::io::Result<CloneFn> {
-        Err(std::io::ErrorKind::Unsupported.into())
-    }
-
-    /// Like [`snapshot`](Self::snapshot), but during a run. The nodes continue when the function is
-    /// dropped.
-    fn checkpoint(&self) -> std::io::Result<CloneFn> {
-        Err(std::io::ErrorKind::Unsupported.into())
-    }
-
-    /// Prepares a frozen simulation for `preempt` faults, so that its clones need not.
-    fn prepare_stalls(&self) {}
-
-    /// Returns whether runs should track network messages and disk reads. The default is false.
-    /// Tracking is required for [`StreamSink::sends`] and for the events
-    /// [`NO_PEER_MESSAGES`](crate::NO_PEER_MESSAGES) and
-    /// [`RESTART_WITHOUT_DISK_READ`](crate::RESTART_WITHOUT_DISK_READ).
-    fn tracks_io(&self) -> bool {
         false
     }
 
@@ -261,24 +182,6 @@ pub trait Pack: Send + Sync {
         BTreeMap::new()
     }
 
-    /// Returns the hash of each file of the host that an unmodified binary sees at `path`.
-    fn file_hashes(&self, _path: &str) -> Vec<String> {
-        vec![]
-    }
-
-    /// Returns the host's files that runs can read, if runs depend on nothing else but
-    /// these, the plan, the [`environment`](Pack::environment) and this build.
-    fn host_inputs(&self) -> Option<&dyn HostInputs> {
-        None
-    }
-
-    /// Returns the values that no stored file may contain.
-    fn secrets(&self) -> squall_input::secrets::Secrets {
-        self.host_inputs()
-            .map(|it| it.secrets())
-            .unwrap_or_default()
-    }
-
     /// Returns the main future of a node's process. It is called inside the new process at every
     /// boot.
     ///
@@ -292,16 +195,6 @@ pub trait Pack: Send + Sync {
     /// The same client may be created several times in one run: after it is killed, when its
     /// options change because all faults have ended, and for the final reads.
     fn client(&self, client: ClientContext) -> Box<dyn Client>;
-
-    /// Like [`client`](Pack::client), for a pack whose clients depend on the plan's parameters.
-    fn client_with_params(&self, client: ClientContext, _params: &Params) -> Box<dyn Client> {
-        self.client(client)
-    }
-
-    /// Prepares to run the `commands` of a system file, inside the process of their host.
-    fn command_host(&self, _context: CommandHostContext) -> Option<Box<dyn CommandHost>> {
-        None
-    }
 
     /// Creates a client of a real cluster, for `squall record`. Returns `None` if the system does
     /// not support recording, which is the default.
@@ -319,42 +212,32 @@ pub trait Pack: Send + Sync {
     }
 }
 
-/// A pack's own linearizability model, for `squall check --model`.
-#[derive(Debug)]
-pub struct PackModel {
-    /// The name to pass to `--model`.
-    pub name: &'static str,
-    /// A one-sentence description of the model.
-    pub about: &'static str,
-    /// Checks a history against the model.
-    pub judge: fn(&View<'_>, &mut Options<'_>) -> CheckResult,
-    /// An optional faster check for long histories, which reads the file directly instead of
-    /// loading every entry.
-    pub at_once: Option<StreamingCheck>,
-}
+impl dyn Pack + '_ {
+    /// Returns the name and the limits of the system file that the pack was built from, or `None`
+    /// if its nodes are compiled into the program.
+    pub fn binary_system(&self) -> Option<Arc<BinarySystem>> {
+        self.profile().binary
+    }
 
-/// A function that reads a history file and checks it.
-///
-/// The function calls its second argument once the file has been read. It periodically passes its
-/// progress to its third argument, and stops if that callback returns false. It returns `Ok(None)`
-/// if the general checker must check the history instead.
-pub type StreamingCheck = fn(
-    File,
-    &mut dyn FnMut(),
-    &mut dyn FnMut(Progress) -> bool,
-) -> io::Result<Option<StreamingVerdict>>;
+    /// Returns the values that no stored file may contain.
+    pub fn secrets(&self) -> squall_input::secrets::Secrets {
+        let inputs = self.programs().host_inputs();
+        inputs.map(|inputs| inputs.secrets()).unwrap_or_default()
+    }
+}
 
 /// Returns the description of a pack that the scenario parser needs: its workloads, events, bugs,
 /// failpoints and checkers.
 pub fn service(pack: &dyn Pack) -> Service {
+    let catalog = pack.catalog();
     Service {
         name: pack.name(),
         gives: pack.gives(),
         workloads: pack.workloads(),
         events: pack.events(),
-        holder: pack.holder(),
-        bugs: pack.bugs(),
-        failpoints: pack.failpoints(),
+        holder: catalog.holder,
+        bugs: catalog.bugs.clone(),
+        failpoints: catalog.failpoints,
         checkers: squall_judge::all_checkers(pack.checkers())
             .map(|checker| checker.name)
             .collect(),
@@ -391,10 +274,8 @@ pub(crate) type Query = Box<dyn Fn() -> BoxFuture<'static, Option<Vec<Observatio
 pub(crate) type Inspector = Box<dyn Fn() -> serde_json::Value + Send>;
 
 /// A function that handles admin requests on a node.
-pub(crate) type Administrator = Box<dyn Fn(Admin) -> BoxFuture<'static, Result<(), String>> + Send>;
-
-/// A function that promotes the given learner.
-pub(crate) type Promoter = Box<dyn Fn(NodeId) -> BoxFuture<'static, Result<(), String>> + Send>;
+pub(crate) type Administrator =
+    Box<dyn Fn(Admin) -> BoxFuture<'static, Result<(), AdminError>> + Send>;
 
 /// A function that runs the commands of a system file on a node.
 pub(crate) type CommandHandler =
@@ -432,7 +313,6 @@ pub(crate) struct NodeHooks {
     pub(crate) query: Option<Query>,
     pub(crate) inspector: Option<Inspector>,
     pub(crate) administrator: Option<Administrator>,
-    pub(crate) promoter: Option<Promoter>,
     pub(crate) commands: Option<CommandHandler>,
 }
 
@@ -512,21 +392,13 @@ impl NodeContext {
     /// Registers the handler for admin requests, such as leadership transfers, compactions and
     /// snapshots.
     ///
-    /// The handler's future runs as a task of the node. An `Err` is recorded as a rejected request,
+    /// The handler's future runs as a task of the node. An `Err` is recorded,
     /// and is not a violation.
     pub fn on_admin(
         &self,
-        administrator: impl Fn(Admin) -> BoxFuture<'static, Result<(), String>> + Send + 'static,
+        administrator: impl Fn(Admin) -> BoxFuture<'static, Result<(), AdminError>> + Send + 'static,
     ) {
         self.hooks().administrator = Some(Box::new(administrator));
-    }
-
-    /// Like [`on_admin`](Self::on_admin), for the request to promote the given learner.
-    pub fn on_promotion(
-        &self,
-        promoter: impl Fn(NodeId) -> BoxFuture<'static, Result<(), String>> + Send + 'static,
-    ) {
-        self.hooks().promoter = Some(Box::new(promoter));
     }
 }
 
@@ -541,12 +413,23 @@ pub struct Reporter {
 impl Reporter {
     /// Records an observation at the current time. It is ignored if the process has been killed.
     pub fn report(&self, observation: Observation) {
+        let node = self.node;
+        self.record(EntryKind::Node {
+            node,
+            saw: observation,
+        });
+    }
+
+    /// Like [`report`](Self::report), for the details of the exit that follows.
+    pub fn report_exit(&self, details: ExitDetails) {
+        let node = self.node;
+        self.record(Notice::Exit { node, details }.into());
+    }
+
+    fn record(&self, what: EntryKind) {
         let machine = &self.context.machine;
         if machine.incarnation(machine.node(self.node)) == Some(self.incarnation) {
-            self.context.record(EntryKind::Node {
-                node: self.node,
-                saw: observation,
-            });
+            self.context.record(what);
         }
     }
 }
@@ -565,6 +448,8 @@ pub struct ClientContext {
     pub retries: Option<u32>,
     /// The client's number, counted from 1. Use it to start clients at different nodes.
     pub ordinal: u32,
+    /// The plan's values for the system's parameters.
+    pub params: Params,
     /// The handle with which the client records stream events, such as watch notifications, and
     /// which node it sends requests to.
     pub sink: StreamSink,
@@ -660,7 +545,7 @@ impl StreamSink {
     }
 
     /// Returns how many times the client has written to a connection. Returns `None` against a real
-    /// cluster, or if [`Pack::tracks_io`] is false.
+    /// cluster, or if [`Catalog::tracks_io`] is false.
     pub fn sends(&self) -> Option<u64> {
         (self.sends)()
     }

@@ -6,7 +6,7 @@ use crate::{
     target::Target,
 };
 use squall_history::{
-    Event, LEADER_ELECTED, NodeEvent,
+    Event, NodeEvent,
     calls::{CallFilter, Callers},
 };
 
@@ -44,5 +44,5 @@ fn refers_to_leader(event: Event) -> bool {
     let is_role = |callers| matches!(callers, Some(Callers::Leader | Callers::Followers));
     is_role(callers)
         || is_role(filter.and_then(CallFilter::receiving_role))
-        || [Event::LeaderChanged, LEADER_ELECTED].contains(&NodeEvent::base(event))
+        || [Event::LeaderChanged, Event::LeaderElected].contains(&NodeEvent::base(event))
 }

@@ -41,9 +41,8 @@ pub use effect::{
 pub use faults::{
     FAULT_KINDS,
     build::{instant_restart, with_total_loss},
-    fault::{Sends, Unseen},
+    facts::Unseen,
     message::{on_messages, selects_messages},
-    message_rule::{MessageAction, MessageRule},
 };
 pub use model::{
     ATTEMPTS_MAX, Aim, Available, CANDIDATES_PER_RUN, Calibration, Capacity, ClientOptions,

@@ -359,7 +359,7 @@ fn enforce_damage_budget(plan: &mut Scenario, nodes: u32, faults: &mut Vec<Plann
     let mut damaged = Voters::new();
     let mut dropped = Vec::new();
     faults.retain(|fault| {
-        if !fault.fault.destroys() {
+        if !fault.fault.info().destroys {
             return true;
         }
         let mut with_these = damaged.clone();
@@ -646,7 +646,7 @@ faults:
             let rest: Vec<&PlannedFault> = planned
                 .faults
                 .iter()
-                .filter(|f| f.fault.family() != crate::faults::Family::Http2)
+                .filter(|f| f.fault.info().family != crate::faults::Family::Http2)
                 .collect();
             let alone = plan(&reduced, seed).faults;
             assert_eq!(

@@ -4,14 +4,14 @@
 
 use crate::{
     Decoder, Profile, Service,
-    faults::{self, Family, FaultKind, Requirement, fault::Sends},
+    faults::{self, Family, FaultKind, Requirement, facts::Sends},
     model::{STEP_DUE, Scenario, Vary, When},
     target::{PlannedTarget, Target},
     vocabulary::reason_for,
     yaml::{Diagnostic, SourceLocation},
 };
 use squall_history::{
-    Event, LEADER_ELECTED, MEMBER_PROMOTED, NodeEvent, Op, STEPS_COMPLETED, WATCHED_EVENTS,
+    Event, NodeEvent, Op,
     calls::{CallFilter, CallPoint, Callers, FileCall},
 };
 use std::sync::Arc;
@@ -85,6 +85,12 @@ impl Reachability {
         use Family::{Admin, Disk, Failpoint, Membership, Network, Shards};
         let binary = self.profile.binary.as_ref();
         let is_reported = binary.is_some_and(|binary| binary.reported_events.contains(&event));
+        let mut declared = self.service.events.iter();
+        if !event.is_core()
+            && let Some(own) = declared.find(|own| own.event == event)
+        {
+            return (own.never)(&self.ops);
+        }
         let (is_possible, reason) = match event {
             Event::LeaderChanged => (self.has_leader, "this system does not report leaders"),
             Event::ElectionStarted => (
@@ -140,20 +146,18 @@ impl Reachability {
                 self.bugs || self.ends_a_process(),
                 "no fault can cause a fatal error",
             ),
-            Event::Own(_) => {
-                let own = self.service.events.iter().find(|own| own.event == event);
-                return match own {
-                    Some(own) => (own.never)(&self.ops),
-                    None if event == MEMBER_PROMOTED => self.why_impossible(Event::MemberAdded),
-                    None if event == LEADER_ELECTED => self.why_impossible(Event::LeaderChanged),
-                    None if WATCHED_EVENTS.contains(&event) => {
-                        let is_reported = binary.is_none() && self.profile.capabilities.log;
-                        (!is_reported)
-                            .then_some("this system does not report its votes and entries")
-                    }
-                    None if event == STEP_DUE || event == STEPS_COMPLETED => None,
-                    None => Some("this system has no such event"),
-                };
+            Event::MemberPromoted => return self.why_impossible(Event::MemberAdded),
+            Event::LeaderElected => return self.why_impossible(Event::LeaderChanged),
+            Event::LeaderDeposed
+            | Event::VoteGranted
+            | Event::EntryAppended
+            | Event::EntryCommitted => (
+                binary.is_none() && self.profile.capabilities.log,
+                "this system does not report its votes and entries",
+            ),
+            Event::StepsCompleted => (true, ""),
+            Event::LeaderInferred | Event::Own(_) => {
+                (event == STEP_DUE, "this system has no such event")
             }
             Event::ShardMoving | Event::ShardMoved => (
                 self.profile.capabilities.shards && self.sharded && self.has_fault(&[Shards]),
@@ -166,7 +170,7 @@ impl Reachability {
 
     /// Like [`Self::why_impossible`], but `event` may also represent calls.
     fn why_never_triggered(&self, scenario: &Scenario, event: Event) -> Option<&'static str> {
-        if event == STEPS_COMPLETED && scenario.steps().is_empty() {
+        if event == Event::StepsCompleted && scenario.steps().is_empty() {
             return Some("the scenario has no `steps`");
         }
         let Some(filter) = CallFilter::of(event) else {
@@ -269,8 +273,9 @@ impl Scenario {
     pub(crate) fn possible_events(&self) -> Vec<Event> {
         let possible = Reachability::of(self);
         let custom = self.service.events.iter().map(|info| info.event);
-        let promotion = (!self.declares(MEMBER_PROMOTED)).then_some(MEMBER_PROMOTED);
-        let all = Event::ALL.iter().copied().chain(custom).chain(promotion);
+        let promotion = (!self.declares(Event::MemberPromoted)).then_some(Event::MemberPromoted);
+        let core = Event::ALL.iter().copied().filter(|event| event.is_core());
+        let all = core.chain(custom).chain(promotion);
         all.filter(|event| possible.why_impossible(*event).is_none())
             .collect()
     }
@@ -327,7 +332,7 @@ impl Scenario {
             || self
                 .faults
                 .iter()
-                .any(|scheduled| scheduled.fault.adds_learner())
+                .any(|scheduled| scheduled.fault.facts().adds_learner)
     }
 
     fn may_have_peers(&self) -> bool {
@@ -530,7 +535,7 @@ pub(crate) fn check_reachability(
         };
         if let Some((event, reason)) = waited_for
             .into_iter()
-            .chain(fault.fault.until().filter(|_| !is_plan))
+            .chain(fault.fault.facts().until.filter(|_| !is_plan))
             .find_map(|event| Some((event, possible.why_never_triggered(scenario, event)?)))
         {
             let what = format!(
@@ -548,15 +553,15 @@ pub(crate) fn check_reachability(
             let what = "this fault's target can never match";
             report(place, what, reason, MISSING);
         }
-        let sent = fault.fault.sends().filter(|_| !is_plan);
+        let sent = fault.fault.facts().sends.filter(|_| !is_plan);
         if let Some(reason) = sent.and_then(|send| why_unsent(send, scenario)) {
             report(place, "`send` cannot work here", &reason, MISSING);
         }
-        if fault.fault.upgrades() && binary.is_some_and(|binary| !binary.can_upgrade) {
+        if fault.fault.facts().upgrades && binary.is_some_and(|binary| !binary.can_upgrade) {
             let reason = "the system file has no `upgrade` section";
             report(place, "`upgrade` has no effect here", reason, MISSING);
         }
-        if fault.fault.process().is_some() && is_in_process {
+        if fault.fault.facts().process.is_some() && is_in_process {
             report(
                 place,
                 "`process` is not supported here",
@@ -682,6 +687,7 @@ mod tests {
         let all = Event::ALL
             .iter()
             .copied()
+            .filter(|event| event.is_core())
             .chain(possible.service.events.iter().map(|own| own.event));
         all.filter(|event| possible.why_impossible(*event).is_some())
             .map(|event| event.name())

@@ -451,7 +451,8 @@ impl KeyRule for EventName {
                 "this is not a valid name for an event: {NAME_HELP}"
             ));
         }
-        let is_builtin = Event::from_name(key).is_some_and(|e| !REPORTABLE_EVENTS.contains(&e));
+        let is_builtin = Event::from_name(key)
+            .is_some_and(|event| event.is_core() && !REPORTABLE_EVENTS.contains(&event));
         (is_builtin || super::events::ALL.iter().any(|event| event.name() == key))
             .then(|| format!("Squall detects `{key}` itself: choose another name"))
     }

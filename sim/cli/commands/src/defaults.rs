@@ -213,7 +213,7 @@ impl Defaults {
 /// Returns whether `subject` names one of the `builtin` systems that needs no system file.
 pub(crate) fn names_built_in(subject: &Subject, builtin: &Systems) -> bool {
     let pack = subject.system.as_ref().and_then(|it| builtin.get(it).ok());
-    subject.system_file.is_none() && pack.is_some_and(|pack| !pack.needs_system_file())
+    subject.system_file.is_none() && pack.is_some_and(|pack| !pack.catalog().needs_system_file)
 }
 
 /// Returns whether `inputs` have scenarios or plans, all of which satisfy `test`.

@@ -170,7 +170,10 @@ fn find_defaults(
     project.iter().for_each(|it| project::set_root(&it.root));
     let defaults = Defaults::of(given, project.as_ref());
     // A harness has its own system, which no project replaces.
-    let is_squall = builtin.all().iter().any(|pack| pack.needs_system_file());
+    let is_squall = builtin
+        .all()
+        .iter()
+        .any(|pack| pack.catalog().needs_system_file);
     let project = project.filter(|_| is_squall);
     if let (Some(project), Ok(defaults)) = (&project, &defaults)
         && let Some(dir) = &project.file.harness

@@ -193,7 +193,12 @@ impl SystemOptions {
         inputs: &[PathBuf],
         builtin: &Systems,
     ) -> Result<(), Error> {
-        if self.is_given() || !builtin.all().iter().any(|pack| pack.needs_system_file()) {
+        if self.is_given()
+            || !builtin
+                .all()
+                .iter()
+                .any(|pack| pack.catalog().needs_system_file)
+        {
             return Ok(());
         }
         let default_of = |path: &PathBuf| {

@@ -68,9 +68,7 @@ pub(super) fn assert_history_is_read_whole(dir: &TempDir, run: &str, system: &st
     let source = read(dir, &format!("{run}/history.jsonl"));
     let pack = PACKS.iter().find(|pack| pack.name() == system).unwrap();
     let history = squall_history::read_jsonl(source.as_bytes(), pack.dialect()).unwrap();
-    let typed = history
-        .iter()
-        .filter_map(|entry| squall_history::Notice::of(&entry.what));
+    let typed = history.iter().filter_map(|entry| entry.what.notice());
     assert_eq!(typed.count(), notices, "{run}");
     let mut written = Vec::new();
     squall_history::write_jsonl(history.iter(), &mut written).unwrap();

@@ -87,7 +87,7 @@ pub(super) fn native(
     let mut input = native_input(session);
     let view = View::new(&history);
     input.is_truncated = !view.is_complete();
-    let mut outcome = match (session.options.model.as_deref(), pack.model()) {
+    let mut outcome = match (session.options.model.as_deref(), pack.catalog().model) {
         (None, _) => all_checkers(session, &history, &view, pack),
         (Some(name), Some(model)) if model.name == name => {
             system_model(session, &view, pack, model, input)

@@ -95,7 +95,7 @@ impl CheckOptions {
     /// Checks that the model exists and supports every option that is set.
     pub(super) fn validate(&self, systems: &Systems) -> Result<(), CheckError> {
         if let Some(model) = self.model.as_deref() {
-            let system_models = systems.all().iter().filter_map(|pack| pack.model());
+            let system_models = systems.all().iter().filter_map(|pack| pack.catalog().model);
             let mut known: Vec<&str> = MODELS.iter().map(|model| model.name).collect();
             known.extend(system_models.map(|model| model.name));
             if !known.contains(&model) {

@@ -47,7 +47,7 @@ pub(crate) fn decide(plan: &Plan, run: &mut Run, systems: &Systems) -> Result<()
     run.cpu += rerun.cpu;
     if let Some(control) = rerun.level {
         let t = run.history[index].t;
-        let what = Notice::Errors(control).into_entry();
+        let what = Notice::Errors(control).into();
         run.history.insert(index + 1, Entry { t, what });
     }
     Ok(())

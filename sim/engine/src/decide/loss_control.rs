@@ -68,7 +68,7 @@ impl Job for LossJob {
 pub(super) fn steps(history: &[Entry]) -> impl Iterator<Item = LossTrial> {
     history
         .iter()
-        .filter_map(|entry| match Notice::of(&entry.what)? {
+        .filter_map(|entry| match entry.what.notice()?.clone() {
             Notice::Loss { loss, step } => Some(LossTrial { loss, step }),
             _ => None,
         })

@@ -4,7 +4,7 @@ use crate::{
     Error, Systems,
     lab::{executor::Job, work},
 };
-use squall_history::{Entry, Notice, assertion_summary};
+use squall_history::{Entry, Notice, assertion_summary, EntryKind};
 use squall_run::Run;
 use squall_scenario::Plan;
 use std::sync::OnceLock;
@@ -47,7 +47,7 @@ pub(crate) fn append(run: &mut Run, notices: Vec<Notice>) {
     let tail = 1 + usize::from(assertion_summary(&run.history).is_some());
     let index = run.history.len().saturating_sub(tail);
     if let Some(t) = run.history.get(index).map(|entry| entry.t) {
-        let entries = notices.into_iter().map(Notice::into_entry);
+        let entries = notices.into_iter().map(EntryKind::from);
         run.history
             .splice(index..index, entries.map(|what| Entry { t, what }));
     }

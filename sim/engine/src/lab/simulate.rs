@@ -133,7 +133,7 @@ mod tests {
         let incident = |kind| {
             let incident = Incident::new(kind, "why".to_string(), vec![]);
             let host = Party::Node(NodeId(1));
-            Notice::Incident { host, incident }.into_entry()
+            Notice::Incident { host, incident }.into()
         };
         for (what, overflowed, is_finished) in [
             (EntryKind::End, false, true),

@@ -338,7 +338,7 @@ fn check(
         results.facts.events.insert(ASSERTION_EVALUATED, evaluated);
     }
     let mut report = RunReport::of(&context, results, &run.digest);
-    report.owners = pack.owners();
+    report.owners = pack.catalog().owners;
     report.calls = pack.calls();
     let checking = check_cpu.elapsed() + monitor_cpu;
     report.checking_s = checking.as_secs_f64();

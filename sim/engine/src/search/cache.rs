@@ -54,13 +54,13 @@ fn hash(text: impl AsRef<[u8]>) -> String {
 impl<'p> Cache<'p> {
     /// Returns `None` if the cache is turned off, or if the inputs of the system's runs are unknown.
     pub(crate) fn of_probes(pack: &'p Arc<dyn Pack>) -> Option<Cache<'p>> {
-        Cache::open(PROBES, pack, &pack.host_inputs()?.locations())
+        Cache::open(PROBES, pack, &pack.programs().host_inputs()?.locations())
     }
 
     /// Like [`Cache::of_probes`]. The key also has this executable, which may hold nodes, clients and
     /// checkers, and the variables that configure it.
     pub(crate) fn of_regressions(pack: &'p Arc<dyn Pack>) -> Option<Cache<'p>> {
-        let locations = match pack.host_inputs() {
+        let locations = match pack.programs().host_inputs() {
             Some(host) => host.locations(),
             // The built-in services read no file. One in a custom harness can, unobserved.
             None if Stamp::of_binary().is_some() && !pack.runs_binaries() => String::new(),

@@ -55,7 +55,14 @@ fn find(evidence: &Evidence<'_>, found: &mut Vec<Found>) {
     // The exit with which a sanitizer ends a program is not a second violation.
     let mut sanitizer_exits: BTreeMap<Party, SimTime> = BTreeMap::new();
     for (index, entry) in view.entries() {
-        let (at, EntryKind::Node { node, saw }) = (entry.t, &entry.what) else {
+        let at = entry.t;
+        if let Some(failure) = incidents.next_if(|failure| failure.index == index) {
+            if failure.incident.kind == IncidentKind::Sanitizer {
+                sanitizer_exits.insert(failure.host, at + Incident::EXIT_WINDOW);
+            }
+            found.extend(crash(view, &mut restarts, failure).map(|finding| (index, finding)));
+        }
+        let EntryKind::Node { node, saw } = &entry.what else {
             continue;
         };
         disks.observe(*node, saw);
@@ -73,15 +80,7 @@ fn find(evidence: &Evidence<'_>, found: &mut Vec<Found>) {
                     why,
                 ))
             }
-            _ => {
-                let Some(failure) = incidents.next_if(|it| it.index == index) else {
-                    continue;
-                };
-                if failure.incident.kind == IncidentKind::Sanitizer {
-                    sanitizer_exits.insert(failure.host, at + Incident::EXIT_WINDOW);
-                }
-                crash(view, &mut restarts, failure)
-            }
+            _ => None,
         };
         found.extend(finding.map(|finding| (index, finding)));
     }
@@ -213,17 +212,22 @@ mod tests {
     use super::*;
     use squall_history::{BootData, DiskHealth, Entry};
 
-    fn verdict(all: &[(u32, Observation)]) -> &'static str {
-        let history: Vec<Entry> = all
-            .iter()
-            .map(|(node, observation)| Entry {
-                t: SimTime(1),
-                what: EntryKind::Node {
-                    node: NodeId(*node),
-                    saw: observation.clone(),
-                },
-            })
-            .collect();
+    fn saw(node: u32, saw: Observation) -> EntryKind {
+        let node = NodeId(node);
+        EntryKind::Node { node, saw }
+    }
+
+    fn incident(kind: IncidentKind) -> EntryKind {
+        let host = Party::Node(NodeId(1));
+        let incident = Incident::new(kind, "m".into(), vec![]);
+        squall_history::Notice::Incident { host, incident }.into()
+    }
+
+    fn verdict(all: &[EntryKind]) -> &'static str {
+        let history = Vec::from_iter(all.iter().map(|what| Entry {
+            t: SimTime(1),
+            what: what.clone(),
+        }));
         (crate::no_panic::CHECKER.check)(&View::new(&history)).as_str()
     }
 
@@ -239,24 +243,26 @@ mod tests {
             ),
             (Observation::Refused { why: "w".into() }, "invalid"),
         ] {
-            assert_eq!(verdict(&[(1, observation)]), expect);
+            assert_eq!(verdict(&[saw(1, observation)]), expect);
         }
     }
 
     #[test]
     fn a_dead_thread_is_a_violation_unless_its_node_exits_for_a_good_reason() {
-        let death = Incident::new(IncidentKind::ThreadCrash, "m".into(), vec![]);
         let disk = DiskHealth::Failing;
-        let start = [(1, Observation::Disk { disk }), (1, death.into())];
+        let start = [
+            saw(1, Observation::Disk { disk }),
+            incident(IncidentKind::ThreadCrash),
+        ];
         assert_eq!(verdict(&start), "invalid");
-        let exit = (1, Observation::Refused { why: "w".into() });
+        let exit = saw(1, Observation::Refused { why: "w".into() });
         assert_eq!(verdict(&[&start[..], &[exit]].concat()), "valid");
     }
 
     #[test]
     fn a_restart_loop_needs_consecutive_exits_that_no_other_node_explains() {
         let boot = |node| {
-            (
+            saw(
                 node,
                 Observation::Booted {
                     incarnation: 2,
@@ -264,8 +270,7 @@ mod tests {
                 },
             )
         };
-        let exit = Incident::new(IncidentKind::RestartLoop, "m".into(), vec![]);
-        let exits = |count| vec![[boot(1), (1, exit.clone().into())]; count].concat();
+        let exits = |count| vec![[boot(1), incident(IncidentKind::RestartLoop)]; count].concat();
         assert_eq!(verdict(&exits(5)), "invalid");
         assert_eq!(
             verdict(&[exits(4), vec![boot(1)], exits(4)].concat()),
@@ -284,42 +289,50 @@ mod tests {
         };
         for (all, expect) in [
             (
-                vec![(1, disk(DiskHealth::Damaged)), (1, boot()), (1, refused())],
-                "valid",
-            ),
-            (
-                vec![(2, disk(DiskHealth::Damaged)), (1, refused())],
-                "invalid",
-            ),
-            (
-                vec![(1, disk(DiskHealth::Failing)), (1, refused())],
-                "valid",
-            ),
-            (
                 vec![
-                    (1, disk(DiskHealth::Failing)),
-                    (1, disk(DiskHealth::Sound)),
-                    (1, refused()),
+                    saw(1, disk(DiskHealth::Damaged)),
+                    saw(1, boot()),
+                    saw(1, refused()),
                 ],
                 "valid",
             ),
             (
-                vec![(1, disk(DiskHealth::Failing)), (1, boot()), (1, refused())],
+                vec![saw(2, disk(DiskHealth::Damaged)), saw(1, refused())],
+                "invalid",
+            ),
+            (
+                vec![saw(1, disk(DiskHealth::Failing)), saw(1, refused())],
                 "valid",
             ),
             (
                 vec![
-                    (1, disk(DiskHealth::Failing)),
-                    (1, disk(DiskHealth::Sound)),
-                    (1, boot()),
-                    (1, refused()),
+                    saw(1, disk(DiskHealth::Failing)),
+                    saw(1, disk(DiskHealth::Sound)),
+                    saw(1, refused()),
+                ],
+                "valid",
+            ),
+            (
+                vec![
+                    saw(1, disk(DiskHealth::Failing)),
+                    saw(1, boot()),
+                    saw(1, refused()),
+                ],
+                "valid",
+            ),
+            (
+                vec![
+                    saw(1, disk(DiskHealth::Failing)),
+                    saw(1, disk(DiskHealth::Sound)),
+                    saw(1, boot()),
+                    saw(1, refused()),
                 ],
                 "invalid",
             ),
             (
                 vec![
-                    (1, disk(DiskHealth::Damaged)),
-                    (
+                    saw(1, disk(DiskHealth::Damaged)),
+                    saw(
                         1,
                         Observation::Panicked {
                             message: "m".into(),

@@ -83,7 +83,7 @@ impl<'v> Evidence<'v> {
         let (mut incidents, mut has_assertions, mut has_invariants) = (Vec::new(), false, false);
         let (mut undecided, mut uncompared, mut comparison) = (BTreeMap::new(), None, None);
         for (index, entry) in view.entries() {
-            match Notice::of(&entry.what) {
+            match entry.what.notice().cloned() {
                 Some(Notice::Incident { host, incident }) => {
                     // A conclusion is recorded long after the failure that it is about.
                     let failure = conclusion_of(&incident).and_then(|it| undecided.remove(&it.op));

@@ -22,7 +22,7 @@ fn observed(saw: Observation) -> EntryKind {
 fn incident(kind: IncidentKind) -> EntryKind {
     let incident = named_incident(kind, Subject::Command("x".into()), "m".into(), vec![]);
     let host = Party::Client(ClientId(2));
-    Notice::Incident { host, incident }.into_entry()
+    Notice::Incident { host, incident }.into()
 }
 
 /// Describes the checker's verdict and the rows.
@@ -49,7 +49,7 @@ fn each_rule_that_applies_has_a_row_of_its_own() {
         event: crate::TEST_PASSED,
         node: None,
     };
-    let summary = Notice::Assertions(Default::default()).into_entry();
+    let summary = Notice::Assertions(Default::default()).into();
     for (entries, expected) in [
         (vec![], "all valid, crashes valid"),
         (

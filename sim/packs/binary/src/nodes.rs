@@ -36,7 +36,7 @@ use crate::{
 };
 use squall_history::{Dependency, DependencyKind, Event, NodeId};
 use squall_run::{
-    BoxFuture, Capabilities, CommandHost, CommandHostContext, NodeContext, Nodes, Profile,
+    BoxFuture, Capabilities, Cloning, CommandHost, CommandHostContext, NodeContext, Nodes, Profile,
     protocol::Protocol,
 };
 use squall_scenario::{BinarySystem, NODES_MAX, NodeRole, faults::Requirement};
@@ -104,9 +104,7 @@ impl BinaryNodes {
             .is_some()
             .then(|| setup_wait(&file.document, &kinds, found));
         limits.param_overrides = file.param_overrides;
-        let builtin = events
-            .iter()
-            .filter(|event| !matches!(event, Event::Own(_)));
+        let builtin = events.iter().filter(|event| event.is_core());
         limits.reported_events = builtin.copied().collect();
         if events.contains(&events::NODE_EXITED) {
             limits.reported_events.push(Event::NodeRestarted);
@@ -243,6 +241,16 @@ impl Nodes for BinaryNodes {
         }
     }
 
+    fn cloning(&self) -> &dyn Cloning {
+        self
+    }
+
+    fn may_share_process(&self) -> bool {
+        true
+    }
+}
+
+impl Cloning for BinaryNodes {
     fn flush_setup(&self) -> bool {
         squall_supervisor::flush_mappings();
         squall_supervisor::can_snapshot()
@@ -258,10 +266,6 @@ impl Nodes for BinaryNodes {
 
     fn prepare_stalls(&self) {
         squall_supervisor::prepare_stalls();
-    }
-
-    fn may_share_process(&self) -> bool {
-        true
     }
 }
 

@@ -35,7 +35,7 @@ fn pack(system: &str) -> BinaryPack {
 fn parse(system: &str, scenario: &str) -> Result<Scenario, String> {
     let pack = pack(system);
     let services = vec![Arc::new(service(&pack))];
-    let limits = pack.binary_system().unwrap();
+    let limits = pack.profile().binary.unwrap();
     squall_scenario::parse_for_binaries("x.yaml", scenario, &Vocabulary { services }, &limits)
         .map_err(|diagnostics| diagnostics.to_string())
 }

@@ -35,10 +35,10 @@ use squall_etcd_model::{
         call::{AdminRequest, Call},
     },
 };
-use squall_history::{ADMIN_TIMED_OUT, LogEntryMeta, NodeId, Observation, Role};
+use squall_history::{LogEntryMeta, NodeId, Observation, Role};
 use squall_run::{
-    Admin, AsSystem, BoxFuture, Failpoint, Lifecycle, NamedItem, NodeContext, Nodes, Profile,
-    Reporter, SimEnv, System,
+    Admin, AdminError, AsSystem, BoxFuture, Failpoint, Lifecycle, NamedItem, NodeContext, Nodes,
+    Profile, Reporter, SimEnv, System,
 };
 use std::{
     sync::{Arc, OnceLock},
@@ -213,13 +213,16 @@ impl Nodes for ClusterNodes {
             node.on_admin(move |action| {
                 let (admin, hosts) = (admin.clone(), hosts.clone());
                 Box::pin(async move {
-                    match action {
+                    let result = match action {
                         Admin::TransferLeader { to } => {
-                            if admin.transfer_leader(u64::from(to.0)).await? {
-                                Ok(())
-                            } else {
-                                Err(ADMIN_TIMED_OUT.to_string())
+                            if !admin.transfer_leader(u64::from(to.0)).await? {
+                                return Err(AdminError::TimedOut);
                             }
+                            Ok(())
+                        }
+                        Admin::Promote { node } => {
+                            let promote = || admin.promote_learner(node.0.into());
+                            change_membership(promote, "already a voter", retry_for).await
                         }
                         Admin::Compact { keep } => admin.compact(keep).await.map(drop),
                         Admin::Snapshot | Admin::Defragment => admin.snapshot().await,
@@ -240,15 +243,8 @@ impl Nodes for ClusterNodes {
                                 .move_shard(key.as_deref().map(str::as_bytes), to, seed)
                                 .await
                         }
-                    }
-                })
-            });
-            let admin = running.admin();
-            node.on_promotion(move |learner| {
-                let admin = admin.clone();
-                Box::pin(async move {
-                    let promote = || admin.promote_learner(learner.0.into());
-                    change_membership(promote, "already a voter", retry_for).await
+                    };
+                    Ok(result?)
                 })
             });
             let mut service = std::pin::pin!(service);

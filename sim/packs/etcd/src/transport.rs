@@ -11,7 +11,6 @@ use squall_env::{
     timeout,
 };
 use squall_run::{BoxFuture, Client, ClientContext, RealContext, Schema, Transport};
-use squall_scenario::Params;
 use std::{net::SocketAddr, time::Duration};
 use tonic::codegen::http::{HeaderName, HeaderValue};
 
@@ -46,10 +45,7 @@ impl Transport for EtcdTransport {
     }
 
     fn client(&self, client: ClientContext) -> Box<dyn Client> {
-        simulated_client(&client, Vec::new())
-    }
-
-    fn client_with_params(&self, client: ClientContext, params: &Params) -> Box<dyn Client> {
+        let params = &client.params;
         let mut stub = EtcdClient::new(client.op_timeout, client.sink.clone());
         stub.short_deadlines = is_on(params, SHORT_DEADLINES).then_some(client.ordinal);
         let mut options = channel_options(client.op_timeout, PING_AFTER);

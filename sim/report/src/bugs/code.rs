@@ -9,7 +9,7 @@ use crate::{
     stacks::{is_idle, is_in_runtime, own_frames},
 };
 use squall_history::{
-    Entry, EntryKind, FileCallRecord, Observation,
+    Entry, EntryKind, FileCallRecord, Observation, Party,
     stacks::{DumpReason, Stack, StackDump},
 };
 use std::time::Duration;
@@ -34,20 +34,25 @@ impl CodePlace {
     /// Describes the last entry of `history`, a step of a node with which a rule was broken.
     pub fn of_step(history: &[Entry]) -> Option<CodePlace> {
         let entry = history.last()?;
-        let EntryKind::Node { node, saw } = &entry.what else {
-            return None;
+        let (node, step) = match &entry.what {
+            EntryKind::Node { node, saw } => (*node, node_log::describe(saw)),
+            EntryKind::Notice(notice) => match notice.host()? {
+                Party::Node(node) => (node, notice.to_string()),
+                Party::Client(_) => return None,
+            },
+            _ => return None,
         };
         let mut recent = history
             .iter()
             .rev()
             .take_while(|it| entry.t <= it.t + RECOVERY);
         let restart = recent.find(|it| {
-            matches!(it.what, EntryKind::Node { node: own, saw: Observation::Booted { incarnation: 2.., .. } } if own == *node)
+            matches!(it.what, EntryKind::Node { node: own, saw: Observation::Booted { incarnation: 2.., .. } } if own == node)
         });
         let restart = restart.map_or(String::new(), |it| {
             format!(", after its restart at {},", seconds(it.t))
         });
-        let (at, step) = (seconds(entry.t), node_log::describe(saw));
+        let at = seconds(entry.t);
         Some(CodePlace::new(
             format!("{node} broke the rule at {at}{restart} with this step: {step}"),
             None,

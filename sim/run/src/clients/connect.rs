@@ -45,6 +45,7 @@ pub(crate) fn connector(
             }
             let retries = options.retries.map(Number::to_u32);
             let client = ClientContext {
+                params: params.clone(),
                 members,
                 net: SimNet::current(),
                 op_timeout: options.timeout,
@@ -52,7 +53,7 @@ pub(crate) fn connector(
                 ordinal,
                 sink,
             };
-            let mut client = pack.client_with_params(client, &params);
+            let mut client = pack.client(client);
             standby.equip(client.program());
             client
         },

@@ -12,7 +12,6 @@ use squall_history::{
     FaultRef, NodeId,
 };
 use squall_machine::SimEnv;
-use squall_scenario::Sends;
 use std::{
     collections::BTreeSet,
     sync::{Arc, OnceLock},
@@ -70,16 +69,14 @@ impl Clients {
     }
 
     /// Makes running clients send operations through the nodes among `targets`, and records that.
-    pub(crate) fn send(&self, fault: &FaultRef, sends: Sends, targets: &[Party]) {
-        let (machine, is_write) = (&self.context.machine, sends.is_write);
+    pub(crate) fn send(&self, fault: &FaultRef, is_write: bool, count: u32, targets: &[Party]) {
+        let machine = &self.context.machine;
         let mut clients = self.context.plan.senders(is_write);
         clients.retain(|it| machine.is_running(machine.client_host(*it)));
-        let orders = (0..sends.count)
-            .flat_map(|_| targets)
-            .filter_map(|it| match *it {
-                Party::Node(node) => Some(Order { is_write, node }),
-                Party::Client(_) => None,
-            });
+        let orders = (0..count).flat_map(|_| targets).filter_map(|it| match *it {
+            Party::Node(node) => Some(Order { is_write, node }),
+            Party::Client(_) => None,
+        });
         let clients = clients.into_iter().map(ClientId).collect();
         let nodes = (self.driver.get()).map_or(vec![], |it| it.order(clients, orders.collect()));
         let names = BTreeSet::from_iter(&nodes)

@@ -28,6 +28,7 @@
 //! ```
 
 mod endings;
+mod orders;
 mod steps;
 
 use crate::{
@@ -41,7 +42,6 @@ use crate::{
         lasting_faults::LastingFaults,
         message_faults::{MESSAGE_MATCHED, MessageFaults},
         overlap::{Firing, Overlaps, stopped_party},
-        preemptions::PreemptedNode,
         process_faults::ProcessFaults,
         progress_gate::{Admission, ProgressGate, SUSPENSION_STEP},
         unseen::{RESPONSES_ARRIVED, UnseenRestart, UnseenRestarts},
@@ -49,10 +49,9 @@ use crate::{
     phases::test_program::TEST_ENDED,
     record::recorder::AwaitedEvent,
     recovery::disk_error_restarts::{awaits_remount, restart, restart_read_only_nodes},
-    requests::Pause,
 };
 use endings::{Ending, Running};
-use squall_effect::{DiskChange, Effect, Exemption, FailpointAction, Party, Preemption};
+use squall_effect::{DiskChange, Effect, Exemption, FailpointAction, Party};
 use squall_history::{
     ClientId, EffectChange as Change, EffectResult, EntryKind, Event, FaultRef, NodeId, SimTime,
     calls::CallFilter,
@@ -192,7 +191,7 @@ impl<'r> Faults<'r> {
                 return false;
             }
             let due = self.agenda.due_fault(context.now());
-            let may_wait = next >= end || due.is_some_and(|it| it.fault.unseen().is_none());
+            let may_wait = next >= end || due.is_some_and(|it| it.fault.facts().unseen.is_none());
             if may_wait && self.awaits_service() {
                 self.suspend(SUSPENSION_STEP);
                 continue;
@@ -454,26 +453,6 @@ impl<'r> Faults<'r> {
         }
     }
 
-    /// Starts a `preempt` fault, which ends after `duration` or at the heal.
-    fn preempt(
-        &mut self,
-        fault: &FaultRef,
-        targets: Vec<Party>,
-        policy: &Preemption,
-        duration: Duration,
-    ) {
-        let context = &self.interpreter.context;
-        let duration = context.trial().control.fit(Pause::Hold, duration);
-        let until = (context.now() + duration).min(context.faults_end());
-        self.interpreter.quorum.disturb(None, context.now()..until);
-        for target in targets {
-            if let Some(preempted) = PreemptedNode::start(context, fault, target, policy, until) {
-                self.agenda
-                    .schedule(until, Action::EndPreemption(preempted));
-            }
-        }
-    }
-
     fn end_message_faults(&mut self, is_over: impl Fn(usize, Option<Event>) -> bool) {
         for number in self.messages.end(is_over) {
             self.agenda
@@ -490,6 +469,9 @@ impl<'r> Faults<'r> {
     /// skipped if it would end a fault that is not active, or restart a process that another fault
     /// keeps down.
     fn perform(&mut self, firing: Firing, fault: &FaultRef, effect: Effect) {
+        if let Effect::Order(order) = effect {
+            return self.give_order(fault, *order);
+        }
         let context = &self.interpreter.context;
         let Some(effect) = context
             .spared
@@ -666,8 +648,8 @@ impl<'r> Faults<'r> {
         let context = &self.interpreter.context;
         // An unseen restart has its first effect later.
         if context.trial().skips_faults_at(context.now())
-            && fault.fault.family() != Family::Load
-            && fault.fault.unseen().is_none()
+            && fault.fault.info().family != Family::Load
+            && fault.fault.facts().unseen.is_none()
         {
             return;
         }
@@ -681,50 +663,19 @@ impl<'r> Faults<'r> {
         if let Some(name) = &fault.bind {
             self.bind(name, fault.fault.resolve_target(&view));
         }
-        if let Some(timeout) = fault.fault.client_timeout() {
+        let facts = fault.fault.facts();
+        if let Some(timeout) = facts.client_timeout {
             let end = context.now() + fault.fault.max_duration();
             self.interpreter.load_factor.limit_timeout(timeout, end);
         }
-        if let Some((failed_writes, times)) = fault.fault.leavable_spike() {
+        if let Some(spike) = facts.leavable_spike {
             let end = context.now() + fault.fault.max_duration();
-            (self.interpreter.load_factor).allow_leaving(failed_writes, times, end);
-        }
-        if fault.fault.family() == Family::Load
-            && let Some(sends) = fault.fault.written().sends()
-        {
-            let targets = fault.fault.resolve_target(&view);
-            return self.interpreter.clients.send(&named, sends, &targets);
-        }
-        if let Some(name) = fault.fault.action() {
-            return self
-                .interpreter
-                .run_action(&named, name, fault.fault.resolve_target(&view));
-        }
-        if let Some(nodes) = fault.fault.promotes(&view) {
-            return self.interpreter.membership.promote(&named, &nodes);
-        }
-        if let Some(policy) = fault.fault.preemption()
-            && let targets = fault.fault.resolve_target(&view)
-            && !targets.is_empty()
-        {
-            return self.preempt(&named, targets, &policy, fault.fault.max_duration());
-        }
-        if let Some(rule) = fault
-            .fault
-            .message_rule(&view)
-            .filter(|it| !it.links.is_empty())
-        {
-            let end = context.now() + fault.fault.max_duration();
-            let number = self
-                .messages
-                .start(named, rule, fault.fault.written().until());
-            self.note_running(fault, || Ending::Messages(number));
-            return self.agenda.schedule(end, Action::EndMessageFault(number));
+            (self.interpreter.load_factor).allow_leaving(spike.failed_writes, spike.times, end);
         }
         if effects.is_empty() {
             context.record_effect(&named, vec![], Change::Nothing, EffectResult::NoTarget);
         }
-        if let (Some(settings), Some(unseen)) = (fault.fault.unseen(), &mut self.unseen)
+        if let (Some(settings), Some(unseen)) = (facts.unseen, &mut self.unseen)
             && !effects.is_empty()
         {
             return unseen.push(UnseenRestart {
@@ -734,23 +685,13 @@ impl<'r> Faults<'r> {
                 effects: effects.into_iter().map(|it| it.1).collect(),
             });
         }
-        self.prepare_disks(fault, &view);
-        let (now, firing) = (context.now(), self.next_firing());
-        if squall_scenario::faults::find(&named.kind).is_some_and(|kind| kind.is_rolling) {
-            self.rolling
-                .insert(firing, fault.fault.written().upgrades());
+        let now = context.now();
+        let firing = self.next_firing();
+        let is_order = |(_, effect): &(Duration, Effect)| matches!(effect, Effect::Order(_));
+        // The recipient of an order keeps track of it.
+        if effects.is_empty() || !effects.iter().all(is_order) {
+            self.begin(firing, fault, &named, &view, &mut effects);
         }
-        if let Some(scope) = fault.fault.written().process() {
-            let hosts = fault.fault.resolve_target(&view);
-            self.processes
-                .choose(context, (firing, &named), &scope, hosts);
-            self.interpreter
-                .quorum
-                .disturb(Some(firing), now..now + fault.fault.max_duration());
-        } else {
-            GracePeriods::shorten(self.interpreter, &mut effects);
-        }
-        self.note_running(fault, || Ending::of(firing, fault, &effects));
         let (at_once, later): (Vec<_>, Vec<_>) =
             effects.into_iter().partition(|(after, _)| after.is_zero());
         for (after, effect) in later {
@@ -760,6 +701,38 @@ impl<'r> Faults<'r> {
         at_once
             .into_iter()
             .for_each(|(_, effect)| self.perform(firing, &named, effect));
+    }
+
+    /// Prepares for the effects of a firing, and starts to track it.
+    fn begin(
+        &mut self,
+        firing: Firing,
+        fault: &PlannedFault,
+        named: &FaultRef,
+        view: &ClusterView,
+        effects: &mut Vec<(Duration, Effect)>,
+    ) {
+        let context = &self.interpreter.context;
+        let facts = fault.fault.written().facts();
+        let duration = fault.fault.max_duration();
+        self.prepare_disks(fault, view);
+        if fault.fault.info().is_rolling {
+            self.rolling.insert(firing, facts.upgrades);
+        }
+        if let Some(scope) = &facts.process {
+            let hosts = fault.fault.resolve_target(view);
+            self.processes
+                .choose(context, (firing, named), scope, hosts);
+            let now = context.now();
+            self.interpreter
+                .quorum
+                .disturb(Some(firing), now..now + duration);
+        } else {
+            GracePeriods::shorten(self.interpreter, effects);
+        }
+        self.note_running(named, facts.until, duration, || {
+            Ending::of(firing, fault, effects)
+        });
     }
 
     /// Gives `hosts` the name of an `as`. Without any, the name keeps its previous meaning.
@@ -773,7 +746,7 @@ impl<'r> Faults<'r> {
     /// Influences what survives if `fault` is a power loss.
     fn prepare_disks(&self, fault: &PlannedFault, view: &ClusterView) {
         let context = &self.interpreter.context;
-        if fault.fault.keeps_names() {
+        if fault.fault.facts().keeps_names {
             let targets = fault.fault.resolve_target(view).into_iter();
             for party in targets.filter(|it| context.spared.get() != Some(&Exemption::Party(*it))) {
                 context.machine.commit_names(context.host(party));

@@ -9,9 +9,7 @@ mod tests;
 use crate::record::events::DerivedEvent;
 use model::Model;
 use squall_effect::Party;
-use squall_history::{
-    ClientId, EntryKind, Event, LEADER_INFERRED, NodeId, Observation, OpId, SimTime,
-};
+use squall_history::{ClientId, EntryKind, Event, NodeId, Observation, OpId, SimTime};
 use squall_scenario::{Plan, Topology};
 use std::collections::BTreeMap;
 
@@ -154,7 +152,7 @@ impl InferredLeader {
             subject,
             recorded,
         };
-        let mut events = vec![event(LEADER_INFERRED, true)];
+        let mut events = vec![event(Event::LeaderInferred, true)];
         if self.latest.replace(leader).is_some_and(|id| id != leader) {
             events.push(event(Event::LeaderChanged, self.records_changes));
         }

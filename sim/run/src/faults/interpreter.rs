@@ -6,12 +6,10 @@ use crate::{
     context::RunContext,
     faults::{damage::Damage, load_factor::LoadFactor},
     membership::Membership,
-    phases::commands,
     recovery::quorum::QuorumMonitor,
 };
 use squall_effect::{
-    Admin, ClockChange, DiskChange, Effect, Exemption, FailpointAction, Http2Change, Party,
-    PowerLoss, Signal,
+    Admin, ClockChange, DiskChange, Effect, FailpointAction, Http2Change, Party, PowerLoss, Signal,
 };
 use squall_history::{
     EffectChange as Change, EffectResult, EntryKind, FaultRef, NodeId, Observation,
@@ -46,24 +44,10 @@ impl Interpreter {
         result
     }
 
-    /// Starts the system file's action `name` on the nodes among `targets`.
-    pub(crate) fn run_action(&self, fault: &FaultRef, name: &str, targets: Vec<Party>) {
-        let context = &self.context;
-        if targets.is_empty() {
-            context.record_effect(fault, vec![], Change::Nothing, EffectResult::NoTarget);
-        }
-        for party in targets {
-            if let Party::Node(node) = party
-                && context.spared.get().copied() != Some(Exemption::Party(party))
-            {
-                commands::start_action(context, &self.membership, fault, name, node);
-            }
-        }
-    }
-
     fn apply(&self, fault: &FaultRef, effect: Effect) -> Option<EffectResult> {
         use Effect as E;
         let outcome = match effect {
+            E::Order(order) => unreachable!("the scheduler gives orders, but passed on {order:?}"),
             // These effects record their own results.
             E::Admin { node, ask } => {
                 self.membership.administer(fault, node, ask);

@@ -1,6 +1,6 @@
 //! Tracks the effects that would end all active faults, for a command that stops them.
 
-use squall_effect::{ClockChange, Effect};
+use squall_effect::Effect;
 use squall_history::{EffectResult, FaultRef};
 
 #[derive(Default)]
@@ -13,7 +13,7 @@ impl LastingFaults {
             self.0.remove(index);
         } else if matches!(result, EffectResult::Started | EffectResult::Applied) {
             self.0
-                .extend(end_of(effect.clone()).map(|end| (fault.clone(), end)));
+                .extend(effect.clone().undo().map(|end| (fault.clone(), end)));
         }
     }
 
@@ -21,22 +21,4 @@ impl LastingFaults {
     pub(crate) fn take(&mut self) -> Vec<(FaultRef, Effect)> {
         std::mem::take(&mut self.0)
     }
-}
-
-/// Returns the effect that undoes `effect`, unless that is the boot of a node.
-pub(super) fn end_of(effect: Effect) -> Option<Effect> {
-    Some(match effect {
-        Effect::Cut(links) => Effect::Heal(links),
-        Effect::DegradeLink { links, change } => Effect::RestoreLink { links, change },
-        Effect::Refuse { node } => Effect::Accept { node },
-        Effect::Pause { party } => Effect::Resume { party },
-        Effect::DegradeDisk { node, change } => Effect::RestoreDisk { node, change },
-        Effect::EndClient { client, .. } => Effect::StartClient { client },
-        Effect::Load { times } => Effect::RestoreLoad { times },
-        Effect::Clock { party, .. } => Effect::Clock {
-            party,
-            change: ClockChange::Reset,
-        },
-        _ => return None,
-    })
 }

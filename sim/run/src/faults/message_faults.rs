@@ -3,13 +3,13 @@
 use crate::{
     context::RunContext, faults::seen_messages::SeenMessages, recovery::quorum::QuorumMonitor,
 };
-use squall_effect::{Effect, Link, Party};
+use squall_effect::{Effect, Link, MessageAction, MessageRule, Party};
 use squall_history::{
     EffectChange as Change, EffectResult, Event, EventKind, FaultRef, SimTime,
     calls::{CallFilter, CallPoint},
 };
 use squall_machine::{HostId, SentMessage};
-use squall_scenario::{MessageAction, MessageRule, Plan, selects_messages};
+use squall_scenario::{Plan, selects_messages};
 use squall_wire::{Fate, Treatment};
 use std::{
     collections::BTreeMap,

@@ -59,7 +59,7 @@ impl PreemptedNode {
             if let Some(context) = weak.upgrade() {
                 let (text, profile) = (format!("profile {node}"), Box::new(profile));
                 profiled.record(&context, text, EffectResult::Started);
-                context.record(Notice::Profile { node, profile }.into_entry());
+                context.record(Notice::Profile { node, profile }.into());
             }
         };
         (context.machine).preempt_and_profile(host, policy.clone(), until, on_stall, on_profile);
@@ -72,7 +72,7 @@ impl PreemptedNode {
             let text = format!("stall threads of {} {}", self.name, self.policy);
             self.record(context, text, EffectResult::Started);
         }
-        context.record(Notice::Stall { node, stall }.into_entry());
+        context.record(Notice::Stall { node, stall }.into());
     }
 
     /// Records the end of the fault.

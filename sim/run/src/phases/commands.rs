@@ -168,7 +168,7 @@ impl Commands<'_> {
     fn record(self, node: NodeId, incident: Incident) {
         let host = Party::Node(node);
         self.context
-            .record(Notice::Incident { host, incident }.into_entry());
+            .record(Notice::Incident { host, incident }.into());
     }
 
     fn record_unfinished(self, node: NodeId, message: String) {

@@ -78,7 +78,7 @@ pub(crate) async fn set_up(
 async fn settle(context: &RunContext, pack: &dyn Pack, mut unsynced: Vec<NodeId>) {
     let machine = &context.machine;
     for _ in 0..ATTEMPTS_MAX {
-        let may_end = pack.flush_setup();
+        let may_end = pack.cloning().flush_setup();
         unsynced.retain(|id| !machine.sync_disk(machine.node(*id)));
         if may_end && unsynced.is_empty() {
             break;

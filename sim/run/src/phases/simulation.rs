@@ -109,7 +109,7 @@ pub(crate) struct Observer {
 
 /// Returns the configuration of the simulated machine on which `plan` runs.
 fn config(plan: &Plan, pack: &dyn Pack) -> Result<MachineConfig, RunError> {
-    let known: Vec<&'static str> = pack.bugs().iter().map(|bug| bug.name).collect();
+    let known: Vec<&'static str> = pack.catalog().bugs.iter().map(|bug| bug.name).collect();
     if let Some(name) = plan
         .bugs
         .iter()
@@ -147,7 +147,7 @@ fn config(plan: &Plan, pack: &dyn Pack) -> Result<MachineConfig, RunError> {
         http2: plan
             .planned_faults()
             .iter()
-            .any(|fault| fault.fault.family() == Family::Http2),
+            .any(|fault| fault.fault.info().family == Family::Http2),
         drawn_anew: None,
     })
 }
@@ -241,7 +241,12 @@ fn attempt(
         } else {
             tap
         };
-        Recorder::new(first.nodes, pack.service_events(), tap, pack.tracks_io())
+        Recorder::new(
+            first.nodes,
+            pack.service_events(),
+            tap,
+            pack.catalog().tracks_io,
+        )
     });
     let own_recorder = fork.is_none().then(|| recorder.clone());
     let ran = Machine::run_watched(first, recorder.clone(), move |machine| async move {

@@ -86,7 +86,7 @@ impl Assertions {
         let summary =
             Some(std::mem::take(&mut self.summary)).filter(|it| *it != AssertionSummary::default());
         let all = excess.into_iter().chain(summary.map(Notice::Assertions));
-        all.map(Notice::into_entry).collect()
+        all.map(EntryKind::from).collect()
     }
 }
 

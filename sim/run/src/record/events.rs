@@ -4,8 +4,7 @@ use crate::service_events::ServiceEvents;
 use squall_collections::{Collect, Lookup, LookupSet};
 use squall_effect::{Party, budget::Configurations};
 use squall_history::{
-    ClientId, DiskHealth, EntryKind, Event, EventSubject, Failure, MEMBER_PROMOTED, NodeId,
-    Observation, OpId, Role,
+    ClientId, DiskHealth, EntryKind, Event, EventSubject, Failure, NodeId, Observation, OpId, Role,
 };
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -169,7 +168,7 @@ impl EventDeriver {
         // One report may show a promotion along with another change.
         for node in self.promoted(what) {
             let subject = Some(Party::Node(node));
-            all.push(DerivedEvent::recorded(MEMBER_PROMOTED, subject));
+            all.push(DerivedEvent::recorded(Event::MemberPromoted, subject));
         }
         let service = self.service.of(what, client).map(|event| (event, None));
         let general = self.general_event(what, link_is_cut);
@@ -245,6 +244,7 @@ impl EventDeriver {
             EntryKind::Asks { .. }
             | EntryKind::Available { .. }
             | EntryKind::Never(_)
+            | EntryKind::Notice(_)
             | EntryKind::Effect(_)
             | EntryKind::Event { .. }
             | EntryKind::Healed { .. }

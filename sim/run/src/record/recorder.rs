@@ -146,7 +146,7 @@ pub(crate) struct Recorder {
     nodes: u32,
     tap: Option<Arc<dyn Tap>>,
     /// The tracker of messages and disk reads, present if
-    /// [`Pack::tracks_io`](crate::Pack::tracks_io) is true. The simulated machine then reports its
+    /// [`Catalog::tracks_io`](crate::Catalog::tracks_io) is true. The simulated machine then reports its
     /// I/O events to this tracker.
     pub(crate) io: Option<Arc<IoTracker>>,
     state: Mutex<RecorderState>,
@@ -165,6 +165,10 @@ impl Watcher for Recorder {
                 }
             }
         }
+    }
+
+    fn notice(&self, at: SimTime, notice: Notice, any_cut: bool) {
+        self.record((at, any_cut), notice.into());
     }
 
     fn gave_up(&self, host: HostId) {
@@ -433,7 +437,7 @@ impl Recorder {
             && let Some(incident) = state.invariants.add(source, values)
         {
             let host = Party::Node(source.node);
-            let what = Notice::Incident { host, incident }.into_entry();
+            let what = Notice::Incident { host, incident }.into();
             // Each invariant is reported once, so its violation must not be left out.
             let was_muted = std::mem::take(&mut state.is_muted);
             state.record(source.at, what, any_cut);
@@ -472,10 +476,7 @@ impl Recorder {
         let at = self.inspect(|history| history.last().map_or(SimTime(0), |it| it.t));
         let incident = Incident::new(IncidentKind::Aborted, reason, vec![]);
         let host = Party::Node(NodeId(1));
-        self.finish(
-            (at, false),
-            Notice::Incident { host, incident }.into_entry(),
-        );
+        self.finish((at, false), Notice::Incident { host, incident }.into());
         at
     }
 
@@ -631,7 +632,7 @@ impl RecorderState {
             errors: self.error_lines.take(),
         };
         if summary != LogSummary::default() && !self.stopped && self.history.len() < HISTORY_MAX {
-            let what = Notice::Logs(Box::new(summary)).into_entry();
+            let what = Notice::Logs(Box::new(summary)).into();
             self.history.push(Entry { t, what });
         }
     }

@@ -3,8 +3,7 @@
 use crate::record::events::DerivedEvent;
 use squall_effect::Party;
 use squall_history::{
-    ENTRY_APPENDED, ENTRY_COMMITTED, EntryKind, Event, LEADER_DEPOSED, LEADER_ELECTED,
-    LEADER_INFERRED, NodeEvent, NodeId, Observation, Role, VOTE_GRANTED, WATCHED_EVENTS,
+    EntryKind, Event, NodeEvent, NodeId, Observation, Role,
     calls::{CallFilter, Callers},
 };
 use squall_scenario::Plan;
@@ -50,7 +49,7 @@ impl Watched {
     pub(crate) fn of(plan: &Plan) -> Option<Watched> {
         let named = BTreeSet::from_iter(plan.named_events());
         let plain = named.iter().map(|it| NodeEvent::base(*it));
-        let plain = plain.filter(|it| WATCHED_EVENTS.contains(it) && !plan.declares(*it));
+        let plain = plain.filter(|it| it.is_watched() && !plan.declares(*it));
         let plain = BTreeSet::from_iter(plain);
         let of_nodes = named
             .iter()
@@ -105,8 +104,8 @@ impl Watched {
         events: &mut Vec<DerivedEvent>,
     ) {
         self.is_over |= matches!(what, Some(EntryKind::FinalReads));
-        let inferred = events.iter().find(|it| it.event == LEADER_INFERRED);
-        let mut found = inferred.map(|it| (LEADER_ELECTED, it.subject));
+        let inferred = events.iter().find(|it| it.event == Event::LeaderInferred);
+        let mut found = inferred.map(|it| (Event::LeaderElected, it.subject));
         if let Some(EntryKind::Node { node, saw }) = what {
             let own = self.observe(*node, saw);
             found = own.map(|it| (it, Some(Party::Node(*node)))).or(found);
@@ -142,10 +141,10 @@ impl Watched {
                 role: Role::Leader, ..
             } => {
                 self.leaders.insert(node);
-                return Some(LEADER_ELECTED);
+                return Some(Event::LeaderElected);
             }
             Observation::Role { .. } => {
-                return self.leaders.remove(&node).then_some(LEADER_DEPOSED);
+                return self.leaders.remove(&node).then_some(Event::LeaderDeposed);
             }
             // `granted` means that a quorum has done so. The node may only have received a message from the winner.
             Observation::Vote {
@@ -156,10 +155,10 @@ impl Watched {
                 let is_new =
                     self.votes.insert(node, (*term, *voted_for)) != Some((*term, *voted_for));
                 let is_for_other = voted_for.is_some_and(|it| it != node);
-                return (is_new && is_for_other && !granted).then_some(VOTE_GRANTED);
+                return (is_new && is_for_other && !granted).then_some(Event::VoteGranted);
             }
-            Observation::Append { .. } => return Some(ENTRY_APPENDED),
-            Observation::Commit { .. } => return Some(ENTRY_COMMITTED),
+            Observation::Append { .. } => return Some(Event::EntryAppended),
+            Observation::Commit { .. } => return Some(Event::EntryCommitted),
             Observation::Membership {
                 index, learners, ..
             } => note(index, learners.contains(&node.0.into())),

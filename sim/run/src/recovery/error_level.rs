@@ -83,7 +83,7 @@ pub(crate) async fn test_error_level(
     }
     test_requests(interpreter, pack, driver, times).await;
     // A history holds one measurement.
-    let is_level = |it: &EntryKind| matches!(Notice::of(it), Some(Notice::Errors(_)));
+    let is_level = |it: &EntryKind| matches!(it.notice(), Some(Notice::Errors(_)));
     if let Some(commands) = commands
         && !context.recorder.has_recorded(is_level)
     {
@@ -127,6 +127,7 @@ async fn test_requests(
     let task = Box::pin(async move {
         let sink = StreamSink::new(drop);
         let client = ClientContext {
+            params: context.plan.params().clone(),
             members: nodes.iter().map(|id| (*id, contacts[id])).collect(),
             net: SimNet::current(),
             op_timeout: timeouts::healed_clients(&context.plan).timeout,
@@ -134,7 +135,7 @@ async fn test_requests(
             ordinal: driver.first_client().0,
             sink: sink.clone(),
         };
-        let mut client = pack.client_with_params(client, context.plan.params());
+        let mut client = pack.client(client);
         context.standby.equip(client.program());
         let mut test = Test {
             sampler: Sampler::new(client, sink, driver.clone(), nodes, requests),

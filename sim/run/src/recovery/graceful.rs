@@ -90,7 +90,7 @@ pub(crate) fn record_restarts(context: &RunContext, membership: &Membership) {
         aftermath: plan.liveness.within,
     };
     for notice in context.recorder.inspect(|history| terms.assess(history)) {
-        context.record(notice.into_entry());
+        context.record(notice.into());
     }
 }
 

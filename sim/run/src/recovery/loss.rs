@@ -145,7 +145,7 @@ async fn trial(
     let record = |step| {
         let loss = loss.clone();
         context.recorder.set_muted(false);
-        context.record(Notice::Loss { loss, step }.into_entry());
+        context.record(Notice::Loss { loss, step }.into());
         context.recorder.set_muted(true);
     };
     let usual = plan.liveness.within + timeouts::slack(plan);

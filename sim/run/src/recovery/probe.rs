@@ -282,6 +282,7 @@ impl Probe<'_> {
         machine.end_process(host, false);
         machine.boot(host, move |_| async move {
             let client = ClientContext {
+                params: params.clone(),
                 members,
                 net: SimNet::current(),
                 op_timeout,
@@ -289,7 +290,7 @@ impl Probe<'_> {
                 ordinal: 1,
                 sink: StreamSink::new(drop),
             };
-            let client = pack.client_with_params(client, &params);
+            let client = pack.client(client);
             _ = sender.send(reaction(client, node, requests).await);
             Ok(())
         });

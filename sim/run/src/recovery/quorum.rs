@@ -17,7 +17,7 @@ use crate::{
     recovery::load_meter::{LoadMeter, were_clients_congested},
 };
 use squall_effect::{
-    ClockChange, DiskChange, Effect, Http2Change, LinkChange, Party, budget::Voters,
+    ClockChange, Degradation, DiskChange, Effect, LinkChange, Party, budget::Voters,
 };
 use squall_history::{ClientId, EffectResult, EntryKind, Link, NodeId, SimTime};
 use squall_judge::{QUORUM_CONNECTED, QUORUM_DISTURBED, QUORUM_DUE};
@@ -170,48 +170,11 @@ impl QuorumMonitor {
                 node,
                 change: DiskChange::Slow(by),
             } => remove_one(&mut faults.slow, &(*node, by.max)),
-            Effect::DegradeLink { .. }
-            | Effect::Refuse { .. }
-            | Effect::DegradeDisk { .. }
-            | Effect::Arm { .. }
-            | Effect::Http2 {
-                change: Http2Change::Limit { .. } | Http2Change::StopReading,
-                ..
-            } => faults.degraded += 1,
-            Effect::RestoreLink { .. }
-            | Effect::Accept { .. }
-            | Effect::RestoreDisk { .. }
-            | Effect::Disarm { .. }
-            | Effect::Http2 {
-                change: Http2Change::Unlimit { .. } | Http2Change::ReadOn,
-                ..
-            } => faults.degraded -= 1,
-            // These are over at once, or their result is visible in the running processes and the
-            // membership.
-            Effect::Http2 {
-                change: Http2Change::Drain { .. } | Http2Change::Cancel,
-                ..
-            }
-            | Effect::Clock {
-                change: ClockChange::Wall(_) | ClockChange::Leap(_),
-                ..
-            }
-            | Effect::Pause { .. }
-            | Effect::ResetConnections(_)
-            | Effect::Kill { .. }
-            | Effect::Stop { .. }
-            | Effect::Boot { .. }
-            | Effect::EndClient { .. }
-            | Effect::StartClient { .. }
-            | Effect::Admin { .. }
-            | Effect::Load { .. }
-            | Effect::RestoreLoad { .. }
-            | Effect::Damage { .. }
-            | Effect::Wipe { .. }
-            | Effect::Grow
-            | Effect::GrowByLearner
-            | Effect::AllowReturn { .. }
-            | Effect::Shrink { .. } => {}
+            _ => match effect.degradation() {
+                Some(Degradation::Starts) => faults.degraded += 1,
+                Some(Degradation::Ends) => faults.degraded -= 1,
+                None => {}
+            },
         }
     }
 

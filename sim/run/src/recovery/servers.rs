@@ -1,7 +1,7 @@
 //! Summarises which nodes have served which operations.
 
 use crate::thresholds::{COMPARED_OPS_MAX, REPEATS_PER_SWITCH, SERVER_SWITCHES_MIN};
-use squall_history::{Entry, EntryKind, NodeId, Notice, Observation, Op, SimTime, target_nodes};
+use squall_history::{Entry, EntryKind, NodeId, Observation, Op, SimTime, target_nodes};
 use std::collections::{BTreeMap, BTreeSet};
 
 #[derive(Default)]
@@ -23,7 +23,7 @@ impl Servers {
                 EntryKind::Node { node, saw } => match saw {
                     Observation::Booted { .. } => _ = servers.since_heal.remove(node),
                     Observation::Apply { .. } | Observation::State { .. } => {
-                        servers.report_state |= Notice::of(&entry.what).is_none();
+                        servers.report_state = true;
                     }
                     _ => {}
                 },

@@ -102,7 +102,7 @@ pub(crate) async fn perform(
             ..ResendRecord::default()
         },
     };
-    context.record(Notice::Resent(record.into()).into_entry());
+    context.record(Notice::Resent(record.into()).into());
 }
 
 /// Runs the tests. With a `survey`, records them, and runs them again if they can meet their own data.

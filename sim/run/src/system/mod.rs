@@ -5,19 +5,17 @@ mod parts;
 pub use parts::{Nodes, Suite, Transport};
 
 use crate::{
+    catalog::Catalog,
     clients::command_host::{CommandHost, CommandHostContext},
     host_inputs::HostInputs,
-    pack::{BoxFuture, Client, ClientContext, CloneFn, NodeContext, Pack, PackModel, RealContext},
+    pack::{BoxFuture, Client, ClientContext, NodeContext, Pack, RealContext},
+    pack_stages::{Cloning, Programs},
     service_events::{FinalReads, ServiceEvents, with_reported_events},
 };
-use squall_history::{Codec, Dependency, Event, Ownership, View};
+use squall_history::{Codec, Dependency, View};
 use squall_judge::Checker;
 use squall_linear::RawHistory;
-use squall_scenario::{
-    BinarySystem, Capabilities, EventInfo, Failpoint, HolderTarget, NamedItem, Params, Profile,
-    workloads::WorkloadKind,
-};
-use squall_wire::Schema;
+use squall_scenario::{Capabilities, EventInfo, Profile, workloads::WorkloadKind};
 use std::{
     collections::BTreeMap,
     net::SocketAddr,
@@ -32,6 +30,7 @@ pub struct System {
     suite: Arc<dyn Suite>,
     transport: Arc<dyn Transport>,
     profile: Profile,
+    catalog: Catalog,
     checkers: &'static [Checker],
     events: &'static [EventInfo],
     /// Hashing programs is slow, so this is computed on first use.
@@ -51,7 +50,7 @@ impl System {
     ) -> System {
         let mut events = suite.events().to_vec();
         for event in nodes.reported_events() {
-            if matches!(event, Event::Own(_)) {
+            if !event.is_core() {
                 let never = |_: &_| None;
                 events.push(EventInfo { event, never });
             }
@@ -59,7 +58,20 @@ impl System {
         let profile = nodes.profile();
         let checkers = suite.checkers().iter().map(|it| Checker { ..*it });
         let checkers = checkers.filter(|checker| profile.binary.is_none() || checker.client_side);
+        let schema_source = transport.clone();
+        let catalog = Catalog {
+            needs_system_file: nodes.needs_system_file(),
+            holder: suite.holder(),
+            bugs: nodes.bugs(),
+            bug_settings: nodes.bug_settings(),
+            failpoints: nodes.failpoints(),
+            tracks_io: transport.runs_user_code(),
+            model: suite.model(),
+            owners: suite.owners(),
+            schema: Box::new(move || schema_source.schema()),
+        };
         System {
+            catalog,
             name,
             about: about.to_string().leak(),
             checkers: Vec::from_iter(checkers).leak(),
@@ -78,7 +90,7 @@ impl System {
         &mut self.profile
     }
 
-    /// Sets the result of [`Pack::host_inputs`].
+    /// Sets the result of [`Programs::host_inputs`].
     #[must_use]
     pub fn with_host_inputs(mut self, inputs: impl HostInputs + 'static) -> System {
         self.host_inputs = Some(Box::new(inputs));
@@ -90,6 +102,24 @@ impl System {
     pub fn with_checkers(mut self, checkers: Vec<Checker>) -> System {
         self.checkers = checkers.leak();
         self
+    }
+}
+
+impl Programs for System {
+    fn file_hashes(&self, path: &str) -> Vec<String> {
+        [
+            self.nodes.file_hashes(path),
+            self.transport.file_hashes(path),
+        ]
+        .concat()
+    }
+
+    fn host_inputs(&self) -> Option<&dyn HostInputs> {
+        self.host_inputs.as_deref()
+    }
+
+    fn command_host(&self, context: CommandHostContext) -> Option<Box<dyn CommandHost>> {
+        self.nodes.command_host(context)
     }
 }
 
@@ -117,23 +147,13 @@ macro_rules! delegate {
 #[diagnostic::do_not_recommend]
 impl<T: AsSystem> Pack for T {
     delegate! {
-        fn needs_system_file() -> bool = nodes.needs_system_file;
-        fn bugs() -> Vec<NamedItem> = nodes.bugs;
-        fn bug_settings() -> Vec<&'static str> = nodes.bug_settings;
-        fn failpoints() -> &'static [Failpoint] = nodes.failpoints;
-        fn command_host(context: CommandHostContext) -> Option<Box<dyn CommandHost>> = nodes.command_host;
         fn prepare() = nodes.prepare;
         fn boot(node: NodeContext) -> BoxFuture<'static, Result<(), String>> = nodes.boot;
         fn workloads() -> &'static [WorkloadKind] = suite.workloads;
         fn dialect() -> Codec = suite.codec;
-        fn holder() -> Option<&'static HolderTarget> = suite.holder;
         fn leftovers() -> Box<dyn FinalReads> = suite.final_reads;
         fn calls() -> fn(&View<'_>) -> Option<RawHistory> = suite.calls;
-        fn owners() -> fn(&View<'_>) -> Vec<Ownership> = suite.owners;
         fn rule(checker: &str, kind: &str) -> Option<&'static str> = suite.rule;
-        fn model() -> Option<&'static PackModel> = suite.model;
-        fn schema() -> Option<Schema> = transport.schema;
-        fn tracks_io() -> bool = transport.runs_user_code;
         fn connect(client: RealContext) -> Option<Box<dyn Client>> = transport.connect;
     }
 
@@ -149,12 +169,20 @@ impl<T: AsSystem> Pack for T {
         self.as_system().profile.capabilities
     }
 
-    fn binary_system(&self) -> Option<Arc<BinarySystem>> {
-        self.as_system().profile.binary.clone()
-    }
-
     fn profile(&self) -> Profile {
         self.as_system().profile.clone()
+    }
+
+    fn catalog(&self) -> &Catalog {
+        &self.as_system().catalog
+    }
+
+    fn programs(&self) -> &dyn Programs {
+        self.as_system()
+    }
+
+    fn cloning(&self) -> &dyn Cloning {
+        self.as_system().nodes.cloning()
     }
 
     fn checkers(&self) -> &'static [Checker] {
@@ -170,28 +198,12 @@ impl<T: AsSystem> Pack for T {
         with_reported_events(nodes.reported_events(), suite.service_events())
     }
 
-    fn flush_setup(&self) -> bool {
-        self.as_system().nodes.flush_setup()
-    }
-
-    fn snapshot(&self) -> std::io::Result<CloneFn> {
-        self.as_system().nodes.snapshot()
-    }
-
-    fn checkpoint(&self) -> std::io::Result<CloneFn> {
-        self.as_system().nodes.checkpoint()
-    }
-
-    fn prepare_stalls(&self) {
-        self.as_system().nodes.prepare_stalls();
-    }
-
     fn may_share_process(&self) -> bool {
         self.as_system().nodes.may_share_process() && !self.as_system().transport.runs_user_code()
     }
 
     fn runs_binaries(&self) -> bool {
-        self.binary_system().is_some()
+        self.as_system().profile.binary.is_some()
     }
 
     fn environment(&self) -> BTreeMap<String, String> {
@@ -204,29 +216,9 @@ impl<T: AsSystem> Pack for T {
         system.environment.get_or_init(compute).clone()
     }
 
-    fn host_inputs(&self) -> Option<&dyn HostInputs> {
-        self.as_system().host_inputs.as_deref()
-    }
-
-    fn file_hashes(&self, path: &str) -> Vec<String> {
-        let system = self.as_system();
-        [
-            system.nodes.file_hashes(path),
-            system.transport.file_hashes(path),
-        ]
-        .concat()
-    }
-
     fn client(&self, mut client: ClientContext) -> Box<dyn Client> {
         self.as_system().nodes.use_client_ports(&mut client.members);
         self.as_system().transport.client(client)
-    }
-
-    fn client_with_params(&self, mut client: ClientContext, params: &Params) -> Box<dyn Client> {
-        self.as_system().nodes.use_client_ports(&mut client.members);
-        self.as_system()
-            .transport
-            .client_with_params(client, params)
     }
 
     fn is_new<'a>(&'a self, endpoints: &'a [SocketAddr]) -> BoxFuture<'a, Result<(), String>> {

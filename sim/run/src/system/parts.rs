@@ -1,16 +1,18 @@
-//! The three parts of a [`System`](crate::System). Methods that have the name of a
-//! [`Pack`](crate::Pack) method also have its contract.
+//! The three parts of a [`System`](crate::System). A method has the contract of the
+//! [`Pack`](crate::Pack) method or the [`Catalog`](crate::Catalog) field with its name.
 
 use crate::{
+    catalog::PackModel,
     clients::command_host::{CommandHost, CommandHostContext},
-    pack::{BoxFuture, Client, ClientContext, CloneFn, NodeContext, PackModel, RealContext},
+    pack::{BoxFuture, Client, ClientContext, NodeContext, RealContext},
+    pack_stages::{Cloning, Unsupported},
     service_events::{FinalReads, NoOp, ServiceEvents},
 };
 use squall_history::{Codec, Dependency, Event, NodeId, Ownership, View};
 use squall_judge::Checker;
 use squall_linear::RawHistory;
 use squall_scenario::{
-    EventInfo, Failpoint, HolderTarget, NamedItem, Params, Profile, workloads::WorkloadKind,
+    EventInfo, Failpoint, HolderTarget, NamedItem, Profile, workloads::WorkloadKind,
 };
 use squall_wire::Schema;
 use std::{collections::BTreeMap, net::SocketAddr};
@@ -66,24 +68,10 @@ pub trait Nodes: Send + Sync {
     /// Changes each address to the port on which its node serves clients, if that differs.
     fn use_client_ports(&self, _members: &mut BTreeMap<NodeId, SocketAddr>) {}
 
-    /// Writes mapped files to the disks, and returns whether the setup phase can end now.
-    fn flush_setup(&self) -> bool {
-        true
+    /// Returns the means of cloning the nodes.
+    fn cloning(&self) -> &dyn Cloning {
+        &Unsupported
     }
-
-    /// Freezes the nodes, so that they can be cloned.
-    fn snapshot(&self) -> std::io::Result<CloneFn> {
-        Err(std::io::ErrorKind::Unsupported.into())
-    }
-
-    /// Like [`snapshot`](Self::snapshot), but during a run. The nodes continue when the function is
-    /// dropped.
-    fn checkpoint(&self) -> std::io::Result<CloneFn> {
-        Err(std::io::ErrorKind::Unsupported.into())
-    }
-
-    /// Prepares a frozen simulation for `preempt` faults, so that its clones need not.
-    fn prepare_stalls(&self) {}
 
     /// Initializes immutable data that all runs share.
     fn prepare(&self) {}
@@ -150,11 +138,6 @@ pub trait Transport: Send + Sync {
     /// Creates a client, inside that client's simulated process.
     fn client(&self, client: ClientContext) -> Box<dyn Client>;
 
-    /// Like [`client`](Self::client), for clients that depend on the plan's parameters.
-    fn client_with_params(&self, client: ClientContext, _params: &Params) -> Box<dyn Client> {
-        self.client(client)
-    }
-
     /// Creates a client of a real cluster, if the transport supports `squall record`.
     fn connect(&self, _client: RealContext) -> Option<Box<dyn Client>> {
         None
@@ -181,7 +164,7 @@ pub trait Transport: Send + Sync {
     }
 
     /// Returns true if the clients run arbitrary code in the simulator's process. Each run then gets
-    /// a new process, and [tracks its I/O](crate::Pack::tracks_io).
+    /// a new process, and [tracks its I/O](crate::Catalog::tracks_io).
     fn runs_user_code(&self) -> bool {
         false
     }

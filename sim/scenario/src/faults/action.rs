@@ -1,6 +1,9 @@
 //! The `action` fault, which runs a command of the system file.
 
-use super::{Aim, AimContext, Family, Kind, PlannedEffects, Requirement, Strike};
+use super::{
+    Aim, AimContext, Draw, Family, FaultFacts, Kind, KindInfo, PlannedEffects, Reduce, Requirement,
+    Strike,
+};
 use crate::{
     CommandSpec, Decoder, Placement, Profile, Service,
     effect::{ClusterView, Effect, Party},
@@ -8,6 +11,7 @@ use crate::{
     target::{NodeTarget, RoleTarget, Target},
     yaml::{Diagnostic, Node, suggest},
 };
+use squall_effect::Order;
 use squall_history::SeededStream;
 use std::time::Duration;
 
@@ -65,23 +69,20 @@ impl Action {
 
 impl Kind for Action {
     const NAME: &'static str = "action";
-    const FAMILY: Family = Family::Admin;
-    const EXAMPLE: &'static str = "action: { name: switchover }";
-    const AIM: Aim = Aim::PLAIN.weights([8, 8, 8]);
-    const REQUIRES: &'static [Requirement] = &[Requirement::Actions];
+    const INFO: KindInfo = KindInfo {
+        requires: &[Requirement::Actions],
+        ..KindInfo::new(
+            Family::Admin,
+            Aim::PLAIN.weights([8, 8, 8]),
+            "action: { name: switchover }",
+        )
+    };
 
-    fn draw(_rng: &mut SeededStream, _service: &Service) -> Self {
-        unreachable!("an action is drawn from its system file")
-    }
-
-    fn draw_for(rng: &mut SeededStream, _service: &Service, profile: &Profile) -> Self {
-        Action::declared(&rng.pick(&actions(profile)).name, profile)
-    }
-
-    fn aim(rng: &mut SeededStream, context: &AimContext<'_>, _target: &Target) -> Option<Strike> {
-        let fault = Self::draw_for(rng, context.service, context.profile);
-        // The system file decides where an action may run.
-        Some(Strike::new(Box::new(fault), None))
+    fn facts(&self) -> FaultFacts {
+        FaultFacts {
+            is_incomplete: self.target.is_none(),
+            ..FaultFacts::default()
+        }
     }
 
     fn completed(mut self, profile: &Profile) -> Self {
@@ -104,19 +105,32 @@ impl Kind for Action {
         self.target = self.target.or(declared().map(NodeTarget));
         self
     }
+}
 
-    fn is_complete(&self) -> bool {
-        self.target.is_some()
+impl Draw for Action {
+    fn draw(rng: &mut SeededStream, _service: &Service, profile: &Profile) -> Self {
+        Action::declared(&rng.pick(&actions(profile)).name, profile)
+    }
+
+    fn aim(rng: &mut SeededStream, context: &AimContext<'_>, _target: &Target) -> Option<Strike> {
+        let fault = Self::draw(rng, context.service, context.profile);
+        // The system file decides where an action may run.
+        Some(Strike::new(Box::new(fault), None))
     }
 }
 
-impl PlannedEffects for PlannedCommand {
-    /// The command makes its changes itself.
-    fn effects(&self, _view: &ClusterView) -> Vec<(Duration, Effect)> {
-        vec![]
-    }
+impl Reduce for Action {}
 
-    fn action(&self) -> Option<&str> {
-        Some(&self.name.0)
+impl PlannedEffects for PlannedCommand {
+    fn effects(&self, view: &ClusterView) -> Vec<(Duration, Effect)> {
+        let order = Order::Action {
+            name: self.name.0.clone(),
+            on: self
+                .target
+                .iter()
+                .flat_map(|target| target.resolve(view))
+                .collect(),
+        };
+        vec![(Duration::ZERO, order.into())]
     }
 }

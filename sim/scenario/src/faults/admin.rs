@@ -1,8 +1,11 @@
 //! Administrative requests as faults: `transfer-leader`, `compact`, `snapshot` and `defragment`.
 
-use super::{Aim, AimContext, Family, Kind, PlannedEffects, Requirement, Strike, effects_for_each};
+use super::{
+    Aim, AimContext, Draw, Family, Kind, KindInfo, PlannedEffects, PlannedFacts, Reduce,
+    Requirement, Strike, effects_for_each,
+};
 use crate::{
-    Service,
+    Profile, Service,
     effect::{Admin, ClusterView, Effect},
     language::arguments,
     target::{NodeTarget, PlannedTarget, Target},
@@ -49,20 +52,25 @@ arguments! {
 
 impl Kind for TransferLeader {
     const NAME: &'static str = "transfer-leader";
-    const FAMILY: Family = Family::Admin;
-    const EXAMPLE: &'static str = "transfer-leader: { to: one-follower }";
-    const AIM: Aim =
-        Aim::causing(&[Event::ElectionStarted, Event::LeaderChanged]).weights([16, 20, 24]);
-    const REQUIRES: &'static [Requirement] = &[Requirement::KnownLeader];
+    const INFO: KindInfo = KindInfo {
+        requires: &[Requirement::KnownLeader],
+        ..KindInfo::new(
+            Family::Admin,
+            Aim::causing(&[Event::ElectionStarted, Event::LeaderChanged]).weights([16, 20, 24]),
+            "transfer-leader: { to: one-follower }",
+        )
+    };
+}
 
-    fn draw(_rng: &mut SeededStream, _service: &Service) -> Self {
+impl Draw for TransferLeader {
+    fn draw(_rng: &mut SeededStream, _service: &Service, _profile: &Profile) -> Self {
         TransferLeader {
             to: NodeTarget(Target::OneFollower),
         }
     }
 
     fn aim(rng: &mut SeededStream, context: &AimContext<'_>, target: &Target) -> Option<Strike> {
-        let fault = Self::draw(rng, context.service);
+        let fault = Self::draw(rng, context.service, context.profile);
         let aimed = context.retarget(fault.clone(), rng, target);
         // The leader cannot be its own successor, so only aim at an earlier fault's target.
         match target {
@@ -72,28 +80,44 @@ impl Kind for TransferLeader {
     }
 }
 
+impl Reduce for TransferLeader {}
+
 impl Kind for Compact {
     const NAME: &'static str = "compact";
-    const FAMILY: Family = Family::Admin;
-    const EXAMPLE: &'static str = "compact: { keep: 10 }";
-    const AIM: Aim = Aim::PLAIN.weights([4, 4, 3]);
-    const REQUIRES: &'static [Requirement] = &[Requirement::KnownLeader];
+    const INFO: KindInfo = KindInfo {
+        requires: &[Requirement::KnownLeader],
+        ..KindInfo::new(
+            Family::Admin,
+            Aim::PLAIN.weights([4, 4, 3]),
+            "compact: { keep: 10 }",
+        )
+    };
+}
 
-    fn draw(rng: &mut SeededStream, _service: &Service) -> Self {
+impl Draw for Compact {
+    fn draw(rng: &mut SeededStream, _service: &Service, _profile: &Profile) -> Self {
         Compact {
             keep: Number(*rng.pick(&[0, 10, 100, 500])),
         }
     }
 }
 
+impl Reduce for Compact {}
+
 impl Kind for Snapshot {
     const NAME: &'static str = "snapshot";
-    const FAMILY: Family = Family::Admin;
-    const EXAMPLE: &'static str = "snapshot: { target: all }";
-    const AIM: Aim = Aim::causing(&[Event::SnapshotBuilt, Event::LogPurged]).weights([4, 4, 3]);
-    const REQUIRES: &'static [Requirement] = &[Requirement::SnapshotRequest];
+    const INFO: KindInfo = KindInfo {
+        requires: &[Requirement::SnapshotRequest],
+        ..KindInfo::new(
+            Family::Admin,
+            Aim::causing(&[Event::SnapshotBuilt, Event::LogPurged]).weights([4, 4, 3]),
+            "snapshot: { target: all }",
+        )
+    };
+}
 
-    fn draw(rng: &mut SeededStream, _service: &Service) -> Self {
+impl Draw for Snapshot {
+    fn draw(rng: &mut SeededStream, _service: &Service, _profile: &Profile) -> Self {
         Snapshot {
             target: NodeTarget(
                 rng.pick(&[Target::One, Target::LEADER, Target::Majority, Target::All])
@@ -103,13 +127,19 @@ impl Kind for Snapshot {
     }
 }
 
+impl Reduce for Snapshot {}
+
 impl Kind for Defragment {
     const NAME: &'static str = "defragment";
-    const FAMILY: Family = Family::Admin;
-    const EXAMPLE: &'static str = "defragment: { target: one }";
-    const AIM: Aim = Aim::causing(&[Event::SnapshotBuilt, Event::LogPurged]);
+    const INFO: KindInfo = KindInfo::new(
+        Family::Admin,
+        Aim::causing(&[Event::SnapshotBuilt, Event::LogPurged]),
+        "defragment: { target: one }",
+    );
+}
 
-    fn draw(rng: &mut SeededStream, _service: &Service) -> Self {
+impl Draw for Defragment {
+    fn draw(rng: &mut SeededStream, _service: &Service, _profile: &Profile) -> Self {
         Defragment {
             target: NodeTarget(
                 rng.pick(&[Target::One, Target::LEADER, Target::All])
@@ -118,6 +148,8 @@ impl Kind for Defragment {
         }
     }
 }
+
+impl Reduce for Defragment {}
 
 fn admin_request(node: NodeId, request: Admin) -> Vec<(Duration, Effect)> {
     vec![(Duration::ZERO, Effect::Admin { node, ask: request })]
@@ -145,8 +177,11 @@ impl PlannedEffects for PlannedCompact {
         })
     }
 
-    fn target(&self) -> Option<PlannedTarget> {
-        Some(PlannedTarget::Leader)
+    fn facts(&self) -> PlannedFacts {
+        PlannedFacts {
+            implicit_target: Some(PlannedTarget::Leader),
+            ..PlannedFacts::default()
+        }
     }
 }
 

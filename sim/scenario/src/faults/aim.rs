@@ -145,7 +145,7 @@ impl AimContext<'_> {
             _ => {}
         });
         let was_for_clients = aimed.as_ref().is_some_and(Target::includes_clients);
-        (!fault.stays_down() && !was_for_clients && fault.is_sound())
+        (!fault.facts().stays_down && !was_for_clients && fault.is_sound())
             .then(|| Strike::new(fault.boxed(), aimed.and(Some(target))))
     }
 

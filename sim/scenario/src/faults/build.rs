@@ -221,7 +221,7 @@ pub(crate) fn shortens_timeouts(fault: &dyn Fault) -> bool {
         sharded: false,
     };
     let rng = crate::language::PlanRng::new(0, String::new(), size);
-    fault.kind() == Spike::NAME && fault.plan(&rng).client_timeout().is_some()
+    fault.kind() == Spike::NAME && fault.plan(&rng).facts().client_timeout.is_some()
 }
 
 /// Delays the targets' next step after `point`, if they reach it within `length`.

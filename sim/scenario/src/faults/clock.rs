@@ -12,9 +12,12 @@
 //! | `leap`   | follows the monotonic clock | jumps ahead, as after a suspend  |
 //! | `reset`  | set to the true time        | runs at the correct rate         |
 
-use super::{Aim, Family, Kind, PlannedEffects, common_target, effects_for_each};
+use super::{
+    Aim, Draw, Family, Kind, KindInfo, PlannedEffects, PlannedFacts, Reduce, common_target,
+    effects_for_each,
+};
 use crate::{
-    Service,
+    Profile, Service,
     effect::{ClockChange, ClusterView, Effect},
     language::arguments,
     target::{PlannedTarget, Target},
@@ -123,12 +126,18 @@ fn shift(rng: &mut SeededStream) -> Shift {
 
 impl Kind for Skew {
     const NAME: &'static str = "clock-skew";
-    const FAMILY: Family = Family::Clock;
-    const EXAMPLE: &'static str = "clock: { skew: { target: minority, by: -10s..10s, for: 5s } }";
-    const TAKES_CLIENTS: bool = true;
-    const AIM: Aim = Aim::PLAIN;
+    const INFO: KindInfo = KindInfo {
+        takes_clients: true,
+        ..KindInfo::new(
+            Family::Clock,
+            Aim::PLAIN,
+            "clock: { skew: { target: minority, by: -10s..10s, for: 5s } }",
+        )
+    };
+}
 
-    fn draw(rng: &mut SeededStream, _service: &Service) -> Self {
+impl Draw for Skew {
+    fn draw(rng: &mut SeededStream, _service: &Service, _profile: &Profile) -> Self {
         Skew {
             target: common_target(rng),
             by: shift(rng),
@@ -137,14 +146,22 @@ impl Kind for Skew {
     }
 }
 
+impl Reduce for Skew {}
+
 impl Kind for Jump {
     const NAME: &'static str = "clock-jump";
-    const FAMILY: Family = Family::Clock;
-    const EXAMPLE: &'static str = "clock: { jump: { target: leader, by: -6s } }";
-    const TAKES_CLIENTS: bool = true;
-    const AIM: Aim = Aim::PLAIN.weights([4, 4, 3]);
+    const INFO: KindInfo = KindInfo {
+        takes_clients: true,
+        ..KindInfo::new(
+            Family::Clock,
+            Aim::PLAIN.weights([4, 4, 3]),
+            "clock: { jump: { target: leader, by: -6s } }",
+        )
+    };
+}
 
-    fn draw(rng: &mut SeededStream, _service: &Service) -> Self {
+impl Draw for Jump {
+    fn draw(rng: &mut SeededStream, _service: &Service, _profile: &Profile) -> Self {
         Jump {
             target: common_target(rng),
             by: shift(rng),
@@ -152,15 +169,22 @@ impl Kind for Jump {
     }
 }
 
+impl Reduce for Jump {}
+
 impl Kind for Strobe {
     const NAME: &'static str = "clock-strobe";
-    const FAMILY: Family = Family::Clock;
-    const EXAMPLE: &'static str =
-        "clock: { strobe: { target: leader, by: 500ms, period: 20ms, for: 2s } }";
-    const TAKES_CLIENTS: bool = true;
-    const AIM: Aim = Aim::PLAIN;
+    const INFO: KindInfo = KindInfo {
+        takes_clients: true,
+        ..KindInfo::new(
+            Family::Clock,
+            Aim::PLAIN,
+            "clock: { strobe: { target: leader, by: 500ms, period: 20ms, for: 2s } }",
+        )
+    };
+}
 
-    fn draw(rng: &mut SeededStream, _service: &Service) -> Self {
+impl Draw for Strobe {
+    fn draw(rng: &mut SeededStream, _service: &Service, _profile: &Profile) -> Self {
         Strobe {
             target: common_target(rng),
             by: shift(rng),
@@ -170,14 +194,22 @@ impl Kind for Strobe {
     }
 }
 
+impl Reduce for Strobe {}
+
 impl Kind for Drift {
     const NAME: &'static str = "clock-drift";
-    const FAMILY: Family = Family::Clock;
-    const EXAMPLE: &'static str = "clock: { drift: { target: one, rate: -10%..10%, for: 5s } }";
-    const TAKES_CLIENTS: bool = true;
-    const AIM: Aim = Aim::PLAIN;
+    const INFO: KindInfo = KindInfo {
+        takes_clients: true,
+        ..KindInfo::new(
+            Family::Clock,
+            Aim::PLAIN,
+            "clock: { drift: { target: one, rate: -10%..10%, for: 5s } }",
+        )
+    };
+}
 
-    fn draw(rng: &mut SeededStream, _service: &Service) -> Self {
+impl Draw for Drift {
+    fn draw(rng: &mut SeededStream, _service: &Service, _profile: &Profile) -> Self {
         let rate = RateError(Range {
             min: -DRIFT_MAX_PPM,
             max: DRIFT_MAX_PPM,
@@ -190,14 +222,22 @@ impl Kind for Drift {
     }
 }
 
+impl Reduce for Drift {}
+
 impl Kind for Leap {
     const NAME: &'static str = "clock-leap";
-    const FAMILY: Family = Family::Clock;
-    const EXAMPLE: &'static str = "clock: { leap: { target: leader, by: 1s..4s } }";
-    const TAKES_CLIENTS: bool = true;
-    const AIM: Aim = Aim::PLAIN;
+    const INFO: KindInfo = KindInfo {
+        takes_clients: true,
+        ..KindInfo::new(
+            Family::Clock,
+            Aim::PLAIN,
+            "clock: { leap: { target: leader, by: 1s..4s } }",
+        )
+    };
+}
 
-    fn draw(rng: &mut SeededStream, _service: &Service) -> Self {
+impl Draw for Leap {
+    fn draw(rng: &mut SeededStream, _service: &Service, _profile: &Profile) -> Self {
         Leap {
             target: common_target(rng),
             by: Span::millis(0, *rng.pick(&[300, 2_000, 8_000])),
@@ -205,19 +245,29 @@ impl Kind for Leap {
     }
 }
 
+impl Reduce for Leap {}
+
 impl Kind for Reset {
     const NAME: &'static str = "clock-reset";
-    const FAMILY: Family = Family::Clock;
-    const EXAMPLE: &'static str = "clock: { reset: { target: all } }";
-    const TAKES_CLIENTS: bool = true;
-    const AIM: Aim = Aim::PLAIN;
+    const INFO: KindInfo = KindInfo {
+        takes_clients: true,
+        ..KindInfo::new(
+            Family::Clock,
+            Aim::PLAIN,
+            "clock: { reset: { target: all } }",
+        )
+    };
+}
 
-    fn draw(rng: &mut SeededStream, _service: &Service) -> Self {
+impl Draw for Reset {
+    fn draw(rng: &mut SeededStream, _service: &Service, _profile: &Profile) -> Self {
         Reset {
             target: common_target(rng),
         }
     }
 }
+
+impl Reduce for Reset {}
 
 /// Returns the effects that apply `changes` to the clocks of each target.
 fn change_effects(
@@ -271,8 +321,11 @@ impl PlannedEffects for PlannedStrobe {
         )
     }
 
-    fn custom_duration(&self) -> Option<Duration> {
-        Some(self.duration + 2 * self.period)
+    fn facts(&self) -> PlannedFacts {
+        PlannedFacts {
+            duration: Some(self.duration + 2 * self.period),
+            ..PlannedFacts::default()
+        }
     }
 }
 

@@ -1,11 +1,11 @@
 //! The `crash-loop` fault: processes crash repeatedly, soon after each start.
 
 use super::{
-    Aim, Family, Kind, PlannedEffects,
+    Aim, Draw, Family, FaultFacts, Kind, KindInfo, PlannedEffects, PlannedFacts, Reduce,
     kill::{Kill, kill_effect},
 };
 use crate::{
-    Service,
+    Profile, Service,
     effect::{ClusterView, Effect},
     language::arguments,
     target::{NodeTarget, Target},
@@ -40,12 +40,25 @@ const CRASHES_MAX: u32 = 1_000;
 
 impl Kind for CrashLoop {
     const NAME: &'static str = "crash-loop";
-    const FAMILY: Family = Family::Process;
-    const EXAMPLE: &'static str = "crash-loop: { target: one, up: 400ms, down: 100ms, for: 5s }";
-    const INCLUDES: &'static [&'static str] = &[Kill::NAME];
-    const AIM: Aim = Aim::CRASH;
+    const INFO: KindInfo = KindInfo {
+        includes: &[Kill::NAME],
+        ..KindInfo::new(
+            Family::Process,
+            Aim::CRASH,
+            "crash-loop: { target: one, up: 400ms, down: 100ms, for: 5s }",
+        )
+    };
 
-    fn draw(rng: &mut SeededStream, _service: &Service) -> Self {
+    fn facts(&self) -> FaultFacts {
+        FaultFacts {
+            need: Some(super::need::of_crash(self.power_loss)),
+            ..FaultFacts::default()
+        }
+    }
+}
+
+impl Draw for CrashLoop {
+    fn draw(rng: &mut SeededStream, _service: &Service, _profile: &Profile) -> Self {
         CrashLoop {
             target: NodeTarget(
                 rng.pick(&[Target::One, Target::LEADER, Target::Minority])
@@ -57,11 +70,9 @@ impl Kind for CrashLoop {
             duration: Span::millis(500, 5_000),
         }
     }
+}
 
-    fn need(&self) -> &'static str {
-        super::need::of_crash(self.power_loss)
-    }
-
+impl Reduce for CrashLoop {
     fn weaker(&self) -> Option<Box<dyn super::Fault>> {
         let weaker = CrashLoop {
             power_loss: false,
@@ -89,7 +100,10 @@ impl PlannedEffects for PlannedCrashLoop {
         effects
     }
 
-    fn custom_duration(&self) -> Option<Duration> {
-        Some(self.duration + self.down)
+    fn facts(&self) -> PlannedFacts {
+        PlannedFacts {
+            duration: Some(self.duration + self.down),
+            ..PlannedFacts::default()
+        }
     }
 }

@@ -5,11 +5,12 @@
 //! minority of the nodes unless the scenario has `allow_data_loss: true`.
 
 use super::{
-    Aim, Family, Kind, PlannedEffects, Requirement, effects_for_each,
+    Aim, Draw, Family, FaultFacts, Kind, KindInfo, PlannedEffects, PlannedFacts, Reduce,
+    Requirement, effects_for_each,
     kill::{Kill, kill_effect},
 };
 use crate::{
-    Service,
+    Profile, Service,
     effect::{ClusterView, Damage, Effect, PowerLoss},
     language::arguments,
     target::{NodeTarget, PlannedTarget, Target},
@@ -112,23 +113,34 @@ fn draw_damage_target(rng: &mut SeededStream) -> (NodeTarget, Option<PathPrefix>
 
 impl Kind for LoseUnsynced {
     const NAME: &'static str = "disk-lose-unsynced";
-    const FAMILY: Family = Family::Disk;
-    const EXAMPLE: &'static str = "disk: { lose-unsynced: { target: all, restart_after: 500ms } }";
-    const INCLUDES: &'static [&'static str] = &[Kill::NAME];
-    const AIM: Aim = Aim::CRASH;
+    const INFO: KindInfo = KindInfo {
+        includes: &[Kill::NAME],
+        ..KindInfo::new(
+            Family::Disk,
+            Aim::CRASH,
+            "disk: { lose-unsynced: { target: all, restart_after: 500ms } }",
+        )
+    };
 
-    fn draw(rng: &mut SeededStream, _service: &Service) -> Self {
+    fn facts(&self) -> FaultFacts {
+        FaultFacts {
+            need: Some(super::need::POWER_LOSS),
+            ..FaultFacts::default()
+        }
+    }
+}
+
+impl Draw for LoseUnsynced {
+    fn draw(rng: &mut SeededStream, _service: &Service, _profile: &Profile) -> Self {
         LoseUnsynced {
             target: NodeTarget(rng.pick(&POWER_LOSS_TARGETS).clone()),
             keep_names: false,
             restart_after: RESTART_AFTER,
         }
     }
+}
 
-    fn need(&self) -> &'static str {
-        super::need::POWER_LOSS
-    }
-
+impl Reduce for LoseUnsynced {
     fn weaker(&self) -> Option<Box<dyn super::Fault>> {
         Some(super::kill::plain(&self.target.0, self.restart_after))
     }
@@ -136,23 +148,33 @@ impl Kind for LoseUnsynced {
 
 impl Kind for TornWrite {
     const NAME: &'static str = "disk-torn-write";
-    const FAMILY: Family = Family::Disk;
-    const EXAMPLE: &'static str =
-        "disk: { torn-write: { target: minority, restart_after: 500ms } }";
-    const INCLUDES: &'static [&'static str] = &[Kill::NAME];
-    const AIM: Aim = Aim::CRASH.weights([6, 6, 16]);
+    const INFO: KindInfo = KindInfo {
+        includes: &[Kill::NAME],
+        ..KindInfo::new(
+            Family::Disk,
+            Aim::CRASH.weights([6, 6, 16]),
+            "disk: { torn-write: { target: minority, restart_after: 500ms } }",
+        )
+    };
 
-    fn draw(rng: &mut SeededStream, _service: &Service) -> Self {
+    fn facts(&self) -> FaultFacts {
+        FaultFacts {
+            need: Some(super::need::POWER_LOSS),
+            ..FaultFacts::default()
+        }
+    }
+}
+
+impl Draw for TornWrite {
+    fn draw(rng: &mut SeededStream, _service: &Service, _profile: &Profile) -> Self {
         TornWrite {
             target: NodeTarget(rng.pick(&POWER_LOSS_TARGETS).clone()),
             restart_after: RESTART_AFTER,
         }
     }
+}
 
-    fn need(&self) -> &'static str {
-        super::need::POWER_LOSS
-    }
-
+impl Reduce for TornWrite {
     fn weaker(&self) -> Option<Box<dyn super::Fault>> {
         Some(super::kill::plain(&self.target.0, self.restart_after))
     }
@@ -160,14 +182,19 @@ impl Kind for TornWrite {
 
 impl Kind for BitFlip {
     const NAME: &'static str = "disk-bitflip";
-    const FAMILY: Family = Family::Disk;
-    const EXAMPLE: &'static str =
-        "disk: { bitflip: { target: one, files: wal, bits: 2, restart_after: 500ms } }";
-    const DESTROYS: bool = true;
-    const INCLUDES: &'static [&'static str] = &[Kill::NAME];
-    const AIM: Aim = Aim::DATA_LOSS;
+    const INFO: KindInfo = KindInfo {
+        destroys: true,
+        includes: &[Kill::NAME],
+        ..KindInfo::new(
+            Family::Disk,
+            Aim::DATA_LOSS,
+            "disk: { bitflip: { target: one, files: wal, bits: 2, restart_after: 500ms } }",
+        )
+    };
+}
 
-    fn draw(rng: &mut SeededStream, _service: &Service) -> Self {
+impl Draw for BitFlip {
+    fn draw(rng: &mut SeededStream, _service: &Service, _profile: &Profile) -> Self {
         let (target, files) = draw_damage_target(rng);
         BitFlip {
             target,
@@ -176,7 +203,9 @@ impl Kind for BitFlip {
             restart_after: RESTART_AFTER,
         }
     }
+}
 
+impl Reduce for BitFlip {
     /// The damage may matter only because of the power loss that precedes it.
     fn weaker(&self) -> Option<Box<dyn super::Fault>> {
         Some(super::kill::with_power_loss(
@@ -188,14 +217,19 @@ impl Kind for BitFlip {
 
 impl Kind for Truncate {
     const NAME: &'static str = "disk-truncate";
-    const FAMILY: Family = Family::Disk;
-    const EXAMPLE: &'static str =
-        "disk: { truncate: { target: one, files: wal, bytes: 4KiB, restart_after: 500ms } }";
-    const DESTROYS: bool = true;
-    const INCLUDES: &'static [&'static str] = &[Kill::NAME];
-    const AIM: Aim = Aim::DATA_LOSS;
+    const INFO: KindInfo = KindInfo {
+        destroys: true,
+        includes: &[Kill::NAME],
+        ..KindInfo::new(
+            Family::Disk,
+            Aim::DATA_LOSS,
+            "disk: { truncate: { target: one, files: wal, bytes: 4KiB, restart_after: 500ms } }",
+        )
+    };
+}
 
-    fn draw(rng: &mut SeededStream, _service: &Service) -> Self {
+impl Draw for Truncate {
+    fn draw(rng: &mut SeededStream, _service: &Service, _profile: &Profile) -> Self {
         let (target, files) = draw_damage_target(rng);
         Truncate {
             target,
@@ -204,7 +238,9 @@ impl Kind for Truncate {
             restart_after: RESTART_AFTER,
         }
     }
+}
 
+impl Reduce for Truncate {
     /// The damage may matter only because of the power loss that precedes it.
     fn weaker(&self) -> Option<Box<dyn super::Fault>> {
         Some(super::kill::with_power_loss(
@@ -216,24 +252,32 @@ impl Kind for Truncate {
 
 impl Kind for Wipe {
     const NAME: &'static str = "wipe";
-    const FAMILY: Family = Family::Process;
-    const EXAMPLE: &'static str = "wipe: { target: one, restart_after: 1s }";
-    const DESTROYS: bool = true;
-    const INCLUDES: &'static [&'static str] = &[Kill::NAME];
-    const AIM: Aim = Aim::DATA_LOSS.on_subset();
-    const REQUIRES: &'static [Requirement] = &[
-        Requirement::MemberChanges,
-        Requirement::Joining,
-        Requirement::EmptyRestart,
-    ];
+    const INFO: KindInfo = KindInfo {
+        destroys: true,
+        includes: &[Kill::NAME],
+        requires: &[
+            Requirement::MemberChanges,
+            Requirement::Joining,
+            Requirement::EmptyRestart,
+        ],
+        ..KindInfo::new(
+            Family::Process,
+            Aim::DATA_LOSS.on_subset(),
+            "wipe: { target: one, restart_after: 1s }",
+        )
+    };
+}
 
-    fn draw(rng: &mut SeededStream, _service: &Service) -> Self {
+impl Draw for Wipe {
+    fn draw(rng: &mut SeededStream, _service: &Service, _profile: &Profile) -> Self {
         Wipe {
             target: NodeTarget(rng.pick(&[Target::One, Target::LEADER]).clone()),
             restart_after: RESTART_AFTER,
         }
     }
+}
 
+impl Reduce for Wipe {
     fn weaker(&self) -> Option<Box<dyn super::Fault>> {
         Some(super::kill::with_power_loss(
             &self.target.0,
@@ -271,10 +315,6 @@ fn damage(node: NodeId, restart_after: Option<Duration>, damage: Damage) -> Vec<
 }
 
 impl PlannedEffects for PlannedLoseUnsynced {
-    fn keeps_names(&self) -> bool {
-        self.keep_names
-    }
-
     fn effects(&self, view: &ClusterView) -> Vec<(Duration, Effect)> {
         let lost = |node| {
             vec![Effect::Kill {
@@ -283,6 +323,13 @@ impl PlannedEffects for PlannedLoseUnsynced {
             }]
         };
         apply_then_restart(&self.target, view, self.restart_after, lost)
+    }
+
+    fn facts(&self) -> PlannedFacts {
+        PlannedFacts {
+            keeps_names: self.keep_names,
+            ..PlannedFacts::default()
+        }
     }
 }
 

@@ -4,12 +4,12 @@
 //! bandwidth applies.
 
 use super::{
-    Aim, Family, Kind, PlannedEffects, Requirement,
+    Aim, Draw, Family, Kind, KindInfo, PlannedEffects, Reduce, Requirement,
     links::{self, Direction, LinkSelector, Links},
     temporary,
 };
 use crate::{
-    Service,
+    Profile, Service,
     effect::{ClusterView, Effect, LinkChange},
     language::{Check, arguments},
     target::{PlannedTarget, Target},
@@ -136,13 +136,18 @@ const SWARM_DURATION: Span = Span::millis(300, 5_000);
 
 impl Kind for Delay {
     const NAME: &'static str = "delay";
-    const FAMILY: Family = Family::Network;
-    const EXAMPLE: &'static str =
-        "delay: { target: leader, by: 20ms..200ms, direction: from, for: 5s }";
-    const TAKES_CLIENTS: bool = true;
-    const AIM: Aim = Aim::PLAIN.weights([3, 2, 1]);
+    const INFO: KindInfo = KindInfo {
+        takes_clients: true,
+        ..KindInfo::new(
+            Family::Network,
+            Aim::PLAIN.weights([3, 2, 1]),
+            "delay: { target: leader, by: 20ms..200ms, direction: from, for: 5s }",
+        )
+    };
+}
 
-    fn draw(rng: &mut SeededStream, _service: &Service) -> Self {
+impl Draw for Delay {
+    fn draw(rng: &mut SeededStream, _service: &Service, _profile: &Profile) -> Self {
         let (target, reach) = links::draw(rng);
         let by = *rng.pick(&[
             Span::millis(5, 50),
@@ -158,14 +163,22 @@ impl Kind for Delay {
     }
 }
 
+impl Reduce for Delay {}
+
 impl Kind for Loss {
     const NAME: &'static str = "loss";
-    const FAMILY: Family = Family::Network;
-    const EXAMPLE: &'static str = "loss: { target: all, rate: 10%, links: all, for: 2s..5s }";
-    const TAKES_CLIENTS: bool = true;
-    const AIM: Aim = Aim::PLAIN;
+    const INFO: KindInfo = KindInfo {
+        takes_clients: true,
+        ..KindInfo::new(
+            Family::Network,
+            Aim::PLAIN,
+            "loss: { target: all, rate: 10%, links: all, for: 2s..5s }",
+        )
+    };
+}
 
-    fn draw(rng: &mut SeededStream, _service: &Service) -> Self {
+impl Draw for Loss {
+    fn draw(rng: &mut SeededStream, _service: &Service, _profile: &Profile) -> Self {
         let (target, reach) = links::draw(rng);
         Loss {
             target,
@@ -176,15 +189,22 @@ impl Kind for Loss {
     }
 }
 
+impl Reduce for Loss {}
+
 impl Kind for Bandwidth {
     const NAME: &'static str = "bandwidth";
-    const FAMILY: Family = Family::Network;
-    const EXAMPLE: &'static str =
-        "bandwidth: { target: leader, limit: 64KiB/s, direction: from, for: 3s }";
-    const TAKES_CLIENTS: bool = true;
-    const AIM: Aim = Aim::PLAIN.weights([3, 2, 1]);
+    const INFO: KindInfo = KindInfo {
+        takes_clients: true,
+        ..KindInfo::new(
+            Family::Network,
+            Aim::PLAIN.weights([3, 2, 1]),
+            "bandwidth: { target: leader, limit: 64KiB/s, direction: from, for: 3s }",
+        )
+    };
+}
 
-    fn draw(rng: &mut SeededStream, _service: &Service) -> Self {
+impl Draw for Bandwidth {
+    fn draw(rng: &mut SeededStream, _service: &Service, _profile: &Profile) -> Self {
         let (target, reach) = links::draw(rng);
         Bandwidth {
             target,
@@ -195,14 +215,22 @@ impl Kind for Bandwidth {
     }
 }
 
+impl Reduce for Bandwidth {}
+
 impl Kind for Reorder {
     const NAME: &'static str = "reorder";
-    const FAMILY: Family = Family::Network;
-    const EXAMPLE: &'static str = "reorder: { target: leader, by: 0s..300ms, links: all, for: 5s }";
-    const TAKES_CLIENTS: bool = true;
-    const AIM: Aim = Aim::PLAIN;
+    const INFO: KindInfo = KindInfo {
+        takes_clients: true,
+        ..KindInfo::new(
+            Family::Network,
+            Aim::PLAIN,
+            "reorder: { target: leader, by: 0s..300ms, links: all, for: 5s }",
+        )
+    };
+}
 
-    fn draw(rng: &mut SeededStream, _service: &Service) -> Self {
+impl Draw for Reorder {
+    fn draw(rng: &mut SeededStream, _service: &Service, _profile: &Profile) -> Self {
         let (target, reach) = links::draw(rng);
         let by = *rng.pick(&[
             Span::millis(0, 30),
@@ -218,14 +246,22 @@ impl Kind for Reorder {
     }
 }
 
+impl Reduce for Reorder {}
+
 impl Kind for Corrupt {
     const NAME: &'static str = "corrupt";
-    const FAMILY: Family = Family::Network;
-    const EXAMPLE: &'static str = "corrupt: { target: leader, rate: 1%, links: all, for: 5s }";
-    const TAKES_CLIENTS: bool = true;
-    const AIM: Aim = Aim::PLAIN;
+    const INFO: KindInfo = KindInfo {
+        takes_clients: true,
+        ..KindInfo::new(
+            Family::Network,
+            Aim::PLAIN,
+            "corrupt: { target: leader, rate: 1%, links: all, for: 5s }",
+        )
+    };
+}
 
-    fn draw(rng: &mut SeededStream, _service: &Service) -> Self {
+impl Draw for Corrupt {
+    fn draw(rng: &mut SeededStream, _service: &Service, _profile: &Profile) -> Self {
         let (target, reach) = links::draw(rng);
         Corrupt {
             target,
@@ -236,15 +272,23 @@ impl Kind for Corrupt {
     }
 }
 
+impl Reduce for Corrupt {}
+
 impl Kind for Duplicate {
     const NAME: &'static str = "duplicate";
-    const FAMILY: Family = Family::Network;
-    const EXAMPLE: &'static str = "duplicate: { target: all, rate: 20%, for: 5s }";
-    const TAKES_CLIENTS: bool = true;
-    const REQUIRES: &'static [Requirement] = &[Requirement::Peers];
-    const AIM: Aim = Aim::PLAIN.weights([3, 2, 1]);
+    const INFO: KindInfo = KindInfo {
+        takes_clients: true,
+        requires: &[Requirement::Peers],
+        ..KindInfo::new(
+            Family::Network,
+            Aim::PLAIN.weights([3, 2, 1]),
+            "duplicate: { target: all, rate: 20%, for: 5s }",
+        )
+    };
+}
 
-    fn draw(rng: &mut SeededStream, _service: &Service) -> Self {
+impl Draw for Duplicate {
+    fn draw(rng: &mut SeededStream, _service: &Service, _profile: &Profile) -> Self {
         let (target, reach) = links::draw_peer_links(rng);
         Duplicate {
             target,
@@ -254,6 +298,8 @@ impl Kind for Duplicate {
         }
     }
 }
+
+impl Reduce for Duplicate {}
 
 /// Returns the effects that apply `change` to the selected links, and undo it after `duration`.
 fn degrade(

@@ -1,12 +1,13 @@
 //! The `disk` faults that degrade a disk temporarily.
 
 use super::{
-    Aim, Family, Kind, PlannedEffects, common_target, effects_for_each,
+    Aim, Draw, Family, FaultFacts, Kind, KindInfo, PlannedEffects, Reduce, common_target,
+    effects_for_each,
     kill::{Kill, kill_effect},
     temporary,
 };
 use crate::{
-    Service,
+    Profile, Service,
     effect::{ClusterView, DiskAccess, DiskChange, Effect, Errno},
     language::{Check, arguments, word_value},
     target::{NodeTarget, PlannedTarget, Target},
@@ -112,12 +113,22 @@ fn target(rng: &mut SeededStream, targets: &[Target]) -> NodeTarget {
 
 impl Kind for Slow {
     const NAME: &'static str = "disk-slow";
-    const FAMILY: Family = Family::Disk;
-    const EXAMPLE: &'static str =
-        "disk: { slow: { target: leader, latency: 20ms..80ms, for: 5s } }";
-    const AIM: Aim = Aim::PLAIN.weights([4, 4, 3]);
+    const INFO: KindInfo = KindInfo::new(
+        Family::Disk,
+        Aim::PLAIN.weights([4, 4, 3]),
+        "disk: { slow: { target: leader, latency: 20ms..80ms, for: 5s } }",
+    );
 
-    fn draw(rng: &mut SeededStream, _service: &Service) -> Self {
+    fn facts(&self) -> FaultFacts {
+        FaultFacts {
+            need: Some(super::need::LOAD),
+            ..FaultFacts::default()
+        }
+    }
+}
+
+impl Draw for Slow {
+    fn draw(rng: &mut SeededStream, _service: &Service, _profile: &Profile) -> Self {
         let latency = *rng.pick(&[
             Span::millis(5, 30),
             Span::millis(20, 200),
@@ -129,19 +140,28 @@ impl Kind for Slow {
             duration: SWARM_DURATION,
         }
     }
-
-    fn need(&self) -> &'static str {
-        super::need::LOAD
-    }
 }
+
+impl Reduce for Slow {}
 
 impl Kind for Full {
     const NAME: &'static str = "disk-full";
-    const FAMILY: Family = Family::Disk;
-    const EXAMPLE: &'static str = "disk: { full: { target: leader, free_space: 8KiB, for: 5s } }";
-    const AIM: Aim = Aim::deposing(&[Event::SpaceExceeded]).weights([8, 6, 3]);
+    const INFO: KindInfo = KindInfo::new(
+        Family::Disk,
+        Aim::deposing(&[Event::SpaceExceeded]).weights([8, 6, 3]),
+        "disk: { full: { target: leader, free_space: 8KiB, for: 5s } }",
+    );
 
-    fn draw(rng: &mut SeededStream, _service: &Service) -> Self {
+    fn facts(&self) -> FaultFacts {
+        FaultFacts {
+            need: Some(super::need::FAILED_WRITE),
+            ..FaultFacts::default()
+        }
+    }
+}
+
+impl Draw for Full {
+    fn draw(rng: &mut SeededStream, _service: &Service, _profile: &Profile) -> Self {
         let leaves = Bytes(*rng.pick(&[0, 0, 4 << 10, 100 << 10]));
         // Clients only see a full disk if no quorum has space.
         let targets = [
@@ -157,11 +177,9 @@ impl Kind for Full {
             duration: SWARM_DURATION,
         }
     }
+}
 
-    fn need(&self) -> &'static str {
-        super::need::FAILED_WRITE
-    }
-
+impl Reduce for Full {
     /// A full disk may matter only because the node falls behind.
     fn weaker(&self) -> Option<Box<dyn super::Fault>> {
         Some(Box::new(super::pause::Pause {
@@ -174,13 +192,28 @@ impl Kind for Full {
 
 impl Kind for IoError {
     const NAME: &'static str = "disk-io-error";
-    const FAMILY: Family = Family::Disk;
-    const EXAMPLE: &'static str = "disk: { io-error: { target: leader, operations: [sync], \
-         rate: 20%, for: 1s, restart_after: 500ms } }";
-    const AIM: Aim =
-        Aim::deposing(&[Event::NodeRestarted, Event::NodeRestarted]).weights([16, 24, 8]);
+    const INFO: KindInfo = KindInfo::new(
+        Family::Disk,
+        Aim::deposing(&[Event::NodeRestarted, Event::NodeRestarted]).weights([16, 24, 8]),
+        "disk: { io-error: { target: leader, operations: [sync], \
+         rate: 20%, for: 1s, restart_after: 500ms } }",
+    );
 
-    fn draw(rng: &mut SeededStream, _service: &Service) -> Self {
+    fn facts(&self) -> FaultFacts {
+        FaultFacts {
+            need: Some(match self.fails.0[..] {
+                [DiskAccess::Sync] => super::need::FAILED_SYNC,
+                [DiskAccess::Write] => super::need::FAILED_WRITE,
+                [DiskAccess::Read] => super::need::FAILED_READ,
+                _ => super::need::DISK_ERROR,
+            }),
+            ..FaultFacts::default()
+        }
+    }
+}
+
+impl Draw for IoError {
+    fn draw(rng: &mut SeededStream, _service: &Service, _profile: &Profile) -> Self {
         use DiskAccess::{Sync, Write};
         let fails = Set(rng
             .pick(&[vec![Sync], vec![Sync], vec![Write], vec![Write, Sync]])
@@ -199,16 +232,9 @@ impl Kind for IoError {
             restart_after: RESTART_AFTER,
         }
     }
+}
 
-    fn need(&self) -> &'static str {
-        match self.fails.0[..] {
-            [DiskAccess::Sync] => super::need::FAILED_SYNC,
-            [DiskAccess::Write] => super::need::FAILED_WRITE,
-            [DiskAccess::Read] => super::need::FAILED_READ,
-            _ => super::need::DISK_ERROR,
-        }
-    }
-
+impl Reduce for IoError {
     /// An error may matter only because the service exits on it.
     fn weaker(&self) -> Option<Box<dyn super::Fault>> {
         Some(super::kill::plain(
@@ -220,14 +246,19 @@ impl Kind for IoError {
 
 impl Kind for Misdirect {
     const NAME: &'static str = "disk-misdirect";
-    const FAMILY: Family = Family::Disk;
-    const EXAMPLE: &'static str =
-        "disk: { misdirect: { target: one, rate: 10%, for: 2s, restart_after: 500ms } }";
-    const DESTROYS: bool = true;
-    const INCLUDES: &'static [&'static str] = &[Kill::NAME];
-    const AIM: Aim = Aim::DATA_LOSS;
+    const INFO: KindInfo = KindInfo {
+        destroys: true,
+        includes: &[Kill::NAME],
+        ..KindInfo::new(
+            Family::Disk,
+            Aim::DATA_LOSS,
+            "disk: { misdirect: { target: one, rate: 10%, for: 2s, restart_after: 500ms } }",
+        )
+    };
+}
 
-    fn draw(rng: &mut SeededStream, _service: &Service) -> Self {
+impl Draw for Misdirect {
+    fn draw(rng: &mut SeededStream, _service: &Service, _profile: &Profile) -> Self {
         let rate = Probability::percent(*rng.pick(&[2, 10, 50]));
         Misdirect {
             target: target(rng, &[Target::One, Target::LEADER]),
@@ -236,7 +267,9 @@ impl Kind for Misdirect {
             restart_after: RESTART_AFTER,
         }
     }
+}
 
+impl Reduce for Misdirect {
     fn weaker(&self) -> Option<Box<dyn super::Fault>> {
         Some(super::kill::with_power_loss(
             &self.target.0,

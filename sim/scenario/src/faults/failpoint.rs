@@ -1,11 +1,11 @@
 //! The `failpoint` fault: injects a failure when a node reaches a named location in its code.
 
 use super::{
-    Aim, AimContext, Family, Kind, PlannedEffects, Strike, common_target, effects_for_each, kill,
-    pause, temporary,
+    Aim, AimContext, Draw, Family, FaultFacts, Kind, KindInfo, PlannedEffects, PlannedFacts,
+    Reduce, Strike, common_target, effects_for_each, kill, pause, temporary,
 };
 use crate::{
-    Decoder, Failpoint, Service, Vocabulary,
+    Decoder, Failpoint, Profile, Service, Vocabulary,
     effect::{ArmedFailpoint, ClusterView, Effect, Errno, FailpointAction},
     language::{Check, Value, arguments, as_written, schema, words},
     target::{NodeTarget, Target},
@@ -138,20 +138,38 @@ fn check(args: &FailpointFault, check: &mut Check<'_>) {
 
 impl Kind for FailpointFault {
     const NAME: &'static str = "failpoint";
-    const FAMILY: Family = Family::Failpoint;
-    const EXAMPLE: &'static str = "failpoint: { point: after-log-sync, target: leader, \
-         action: kill, for: 3s, restart_after: 500ms }";
-    const INCLUDES: &'static [&'static str] = &[kill::Kill::NAME, pause::Pause::NAME];
-    const AIM: Aim = Aim::causing(&[
-        Event::FailpointHit,
-        Event::FailpointHit,
-        Event::FailpointHit,
-        Event::NodeRestarted,
-        Event::LeaderChanged,
-    ])
-    .weights([20, 30, 10]);
+    const INFO: KindInfo = KindInfo {
+        includes: &[kill::Kill::NAME, pause::Pause::NAME],
+        ..KindInfo::new(
+            Family::Failpoint,
+            Aim::causing(&[
+                Event::FailpointHit,
+                Event::FailpointHit,
+                Event::FailpointHit,
+                Event::NodeRestarted,
+                Event::LeaderChanged,
+            ])
+            .weights([20, 30, 10]),
+            "failpoint: { point: after-log-sync, target: leader, \
+         action: kill, for: 3s, restart_after: 500ms }",
+        )
+    };
 
-    fn draw(rng: &mut SeededStream, service: &Service) -> Self {
+    fn facts(&self) -> FaultFacts {
+        FaultFacts {
+            need: Some(match self.action {
+                Action::Kill => super::need::KILL,
+                Action::PowerLoss => super::need::POWER_LOSS,
+                Action::Pause | Action::Delay => super::need::OUTAGE,
+                Action::Error => super::need::DISK_ERROR,
+            }),
+            ..FaultFacts::default()
+        }
+    }
+}
+
+impl Draw for FailpointFault {
+    fn draw(rng: &mut SeededStream, service: &Service, _profile: &Profile) -> Self {
         let points: Vec<Failpoint> = service
             .failpoints
             .iter()
@@ -208,15 +226,14 @@ impl Kind for FailpointFault {
         }
     }
 
-    fn need(&self) -> &'static str {
-        match self.action {
-            Action::Kill => super::need::KILL,
-            Action::PowerLoss => super::need::POWER_LOSS,
-            Action::Pause | Action::Delay => super::need::OUTAGE,
-            Action::Error => super::need::DISK_ERROR,
-        }
+    fn aim(rng: &mut SeededStream, context: &AimContext<'_>, target: &Target) -> Option<Strike> {
+        let min = context.failover * 2;
+        let max = context.failover * 4;
+        draw_armed(rng, context, target, Span { min, max })
     }
+}
 
+impl Reduce for FailpointFault {
     fn weaker(&self) -> Option<Box<dyn super::Fault>> {
         let mut weaker = FailpointFault {
             action: Action::Kill,
@@ -236,12 +253,6 @@ impl Kind for FailpointFault {
             Action::Pause | Action::Delay => return None,
         }
         Some(Box::new(weaker))
-    }
-
-    fn aim(rng: &mut SeededStream, context: &AimContext<'_>, target: &Target) -> Option<Strike> {
-        let min = context.failover * 2;
-        let max = context.failover * 4;
-        draw_armed(rng, context, target, Span { min, max })
     }
 }
 
@@ -327,7 +338,10 @@ impl PlannedEffects for PlannedFailpointFault {
         })
     }
 
-    fn custom_duration(&self) -> Option<Duration> {
-        Some(self.duration)
+    fn facts(&self) -> PlannedFacts {
+        PlannedFacts {
+            duration: Some(self.duration),
+            ..PlannedFacts::default()
+        }
     }
 }

@@ -1,12 +1,12 @@
 //! The `flap` fault: links go down and up repeatedly, as with a bad cable or a restarting switch.
 
 use super::{
-    Aim, Family, Kind, PlannedEffects,
+    Aim, Draw, Family, Kind, KindInfo, PlannedEffects, Reduce,
     links::{self, LinkSelector},
     partition::Partition,
 };
 use crate::{
-    Service,
+    Profile, Service,
     effect::{ClusterView, Effect},
     language::{Check, arguments},
     target::Target,
@@ -46,13 +46,19 @@ fn check(args: &Flap, check: &mut Check<'_>) {
 
 impl Kind for Flap {
     const NAME: &'static str = "flap";
-    const FAMILY: Family = Family::Network;
-    const EXAMPLE: &'static str = "flap: { target: leader, down: 300ms, up: 200ms, for: 3s..6s }";
-    const TAKES_CLIENTS: bool = true;
-    const INCLUDES: &'static [&'static str] = &[Partition::NAME];
-    const AIM: Aim = Aim::ISOLATION;
+    const INFO: KindInfo = KindInfo {
+        takes_clients: true,
+        includes: &[Partition::NAME],
+        ..KindInfo::new(
+            Family::Network,
+            Aim::ISOLATION,
+            "flap: { target: leader, down: 300ms, up: 200ms, for: 3s..6s }",
+        )
+    };
+}
 
-    fn draw(rng: &mut SeededStream, _service: &Service) -> Self {
+impl Draw for Flap {
+    fn draw(rng: &mut SeededStream, _service: &Service, _profile: &Profile) -> Self {
         let mut time = || Duration::from_millis(*rng.pick(&[20, 100, 300, 1_000]));
         let down = time();
         let up = time();
@@ -66,6 +72,8 @@ impl Kind for Flap {
         }
     }
 }
+
+impl Reduce for Flap {}
 
 impl PlannedEffects for PlannedFlap {
     fn effects(&self, view: &ClusterView) -> Vec<(Duration, Effect)> {

@@ -1,9 +1,12 @@
 //! Faults that disrupt HTTP/2 connections and calls while the network stays healthy:
 //! `drain-connections`, `limit-streams`, `cancel` and `slow-reader`.
 
-use super::{Aim, Family, Kind, PlannedEffects, common_target, effects_for_each, temporary};
+use super::{
+    Aim, Draw, Family, Kind, KindInfo, PlannedEffects, Reduce, common_target, effects_for_each,
+    temporary,
+};
 use crate::{
-    Service,
+    Profile, Service,
     effect::{ClusterView, Effect, Party},
     language::arguments,
     target::{NodeTarget, Target},
@@ -85,11 +88,15 @@ fn temporary_change(
 
 impl Kind for DrainConnections {
     const NAME: &'static str = "drain-connections";
-    const FAMILY: Family = Family::Http2;
-    const EXAMPLE: &'static str = "drain-connections: { target: leader, age: 500ms }";
-    const AIM: Aim = Aim::PLAIN;
+    const INFO: KindInfo = KindInfo::new(
+        Family::Http2,
+        Aim::PLAIN,
+        "drain-connections: { target: leader, age: 500ms }",
+    );
+}
 
-    fn draw(rng: &mut SeededStream, _service: &Service) -> Self {
+impl Draw for DrainConnections {
+    fn draw(rng: &mut SeededStream, _service: &Service, _profile: &Profile) -> Self {
         let age = *rng.pick(&[Span::millis(0, 0), Span::millis(100, 3_000)]);
         DrainConnections {
             target: NodeTarget(common_target(rng)),
@@ -97,6 +104,8 @@ impl Kind for DrainConnections {
         }
     }
 }
+
+impl Reduce for DrainConnections {}
 
 impl PlannedEffects for PlannedDrainConnections {
     fn effects(&self, view: &ClusterView) -> Vec<(Duration, Effect)> {
@@ -108,11 +117,15 @@ impl PlannedEffects for PlannedDrainConnections {
 
 impl Kind for LimitStreams {
     const NAME: &'static str = "limit-streams";
-    const FAMILY: Family = Family::Http2;
-    const EXAMPLE: &'static str = "limit-streams: { target: leader, streams: 2, for: 2s }";
-    const AIM: Aim = Aim::PLAIN;
+    const INFO: KindInfo = KindInfo::new(
+        Family::Http2,
+        Aim::PLAIN,
+        "limit-streams: { target: leader, streams: 2, for: 2s }",
+    );
+}
 
-    fn draw(rng: &mut SeededStream, _service: &Service) -> Self {
+impl Draw for LimitStreams {
+    fn draw(rng: &mut SeededStream, _service: &Service, _profile: &Profile) -> Self {
         let streams = Number(*rng.pick(&[1, 2, 3, 10]));
         LimitStreams {
             target: NodeTarget(common_target(rng)),
@@ -121,6 +134,8 @@ impl Kind for LimitStreams {
         }
     }
 }
+
+impl Reduce for LimitStreams {}
 
 impl PlannedEffects for PlannedLimitStreams {
     fn effects(&self, view: &ClusterView) -> Vec<(Duration, Effect)> {
@@ -137,17 +152,25 @@ impl PlannedEffects for PlannedLimitStreams {
 
 impl Kind for Cancel {
     const NAME: &'static str = "cancel";
-    const FAMILY: Family = Family::Http2;
-    const EXAMPLE: &'static str = "cancel: { target: clients }";
-    const TAKES_CLIENTS: bool = true;
-    const AIM: Aim = Aim::PLAIN.weights([3, 2, 1]);
+    const INFO: KindInfo = KindInfo {
+        takes_clients: true,
+        ..KindInfo::new(
+            Family::Http2,
+            Aim::PLAIN.weights([3, 2, 1]),
+            "cancel: { target: clients }",
+        )
+    };
+}
 
-    fn draw(rng: &mut SeededStream, _service: &Service) -> Self {
+impl Draw for Cancel {
+    fn draw(rng: &mut SeededStream, _service: &Service, _profile: &Profile) -> Self {
         Cancel {
             target: callers(rng),
         }
     }
 }
+
+impl Reduce for Cancel {}
 
 impl PlannedEffects for PlannedCancel {
     fn effects(&self, view: &ClusterView) -> Vec<(Duration, Effect)> {
@@ -159,18 +182,26 @@ impl PlannedEffects for PlannedCancel {
 
 impl Kind for SlowReader {
     const NAME: &'static str = "slow-reader";
-    const FAMILY: Family = Family::Http2;
-    const EXAMPLE: &'static str = "slow-reader: { target: { clients: 1 }, for: 2s }";
-    const TAKES_CLIENTS: bool = true;
-    const AIM: Aim = Aim::PLAIN;
+    const INFO: KindInfo = KindInfo {
+        takes_clients: true,
+        ..KindInfo::new(
+            Family::Http2,
+            Aim::PLAIN,
+            "slow-reader: { target: { clients: 1 }, for: 2s }",
+        )
+    };
+}
 
-    fn draw(rng: &mut SeededStream, _service: &Service) -> Self {
+impl Draw for SlowReader {
+    fn draw(rng: &mut SeededStream, _service: &Service, _profile: &Profile) -> Self {
         SlowReader {
             target: callers(rng),
             duration: Span::millis(300, 4_000),
         }
     }
 }
+
+impl Reduce for SlowReader {}
 
 impl PlannedEffects for PlannedSlowReader {
     fn effects(&self, view: &ClusterView) -> Vec<(Duration, Effect)> {

@@ -1,8 +1,10 @@
 //! The `kill` fault: SIGKILL or a power loss.
 
-use super::{Aim, Family, Kind, PlannedEffects, effects_for_each};
+use super::{
+    Aim, Draw, Family, FaultFacts, Kind, KindInfo, PlannedEffects, Reduce, effects_for_each,
+};
 use crate::{
-    Service,
+    Profile, Service,
     effect::{ClusterView, Effect, Party, PowerLoss},
     language::{Check, arguments},
     target::{ProcessScope, ProcessSignal, ProcessTarget, Target},
@@ -73,12 +75,27 @@ pub(super) fn with_power_loss(
 
 impl Kind for Kill {
     const NAME: &'static str = "kill";
-    const FAMILY: Family = Family::Process;
-    const EXAMPLE: &'static str = "kill: { target: minority, power_loss: true, restart_after: 1s }";
-    const TAKES_CLIENTS: bool = true;
-    const AIM: Aim = Aim::CRASH.weights([30, 30, 110]);
+    const INFO: KindInfo = KindInfo {
+        takes_clients: true,
+        ..KindInfo::new(
+            Family::Process,
+            Aim::CRASH.weights([30, 30, 110]),
+            "kill: { target: minority, power_loss: true, restart_after: 1s }",
+        )
+    };
 
-    fn draw(rng: &mut SeededStream, _service: &Service) -> Self {
+    fn facts(&self) -> FaultFacts {
+        FaultFacts {
+            process: ProcessScope::new(self.process.as_ref(), self.signal),
+            stays_down: self.restart_after.is_none() && self.process.is_none(),
+            need: Some(super::need::of_crash(self.power_loss)),
+            ..FaultFacts::default()
+        }
+    }
+}
+
+impl Draw for Kill {
+    fn draw(rng: &mut SeededStream, _service: &Service, _profile: &Profile) -> Self {
         let one_client = Target::SomeClients(1);
         let targets = [
             Target::One,
@@ -111,10 +128,6 @@ impl Kind for Kill {
         }
     }
 
-    fn process(&self) -> Option<ProcessScope> {
-        ProcessScope::new(self.process.as_ref(), self.signal)
-    }
-
     fn limit_to(&mut self, process: ProcessTarget) {
         if !self.target.includes_clients() {
             self.process = Some(process);
@@ -122,15 +135,9 @@ impl Kind for Kill {
             self.restart_after = None;
         }
     }
+}
 
-    fn stays_down(&self) -> bool {
-        self.restart_after.is_none() && self.process.is_none()
-    }
-
-    fn need(&self) -> &'static str {
-        super::need::of_crash(self.power_loss)
-    }
-
+impl Reduce for Kill {
     fn weaker(&self) -> Option<Box<dyn super::Fault>> {
         if self.power_loss {
             return Some(Box::new(Kill {

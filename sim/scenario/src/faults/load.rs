@@ -1,8 +1,10 @@
 //! The `load` faults, which raise the clients' request rate or pause their requests.
 
-use super::{Aim, Family, Fault, Kind, PlannedEffects};
+use super::{
+    Aim, Draw, Family, Fault, Kind, KindInfo, LeavableSpike, PlannedEffects, PlannedFacts, Reduce,
+};
 use crate::{
-    Service,
+    Profile, Service,
     effect::{ClusterView, Effect},
     language::arguments,
     values::{Number, Span},
@@ -41,11 +43,15 @@ arguments! {
 
 impl Kind for Spike {
     const NAME: &'static str = "load-spike";
-    const FAMILY: Family = Family::Load;
-    const EXAMPLE: &'static str = "load: { spike: { times: 10, for: 2s } }";
-    const AIM: Aim = Aim::PLAIN.costly();
+    const INFO: KindInfo = KindInfo::new(
+        Family::Load,
+        Aim::PLAIN.costly(),
+        "load: { spike: { times: 10, for: 2s } }",
+    );
+}
 
-    fn draw(rng: &mut SeededStream, _service: &Service) -> Self {
+impl Draw for Spike {
+    fn draw(rng: &mut SeededStream, _service: &Service, _profile: &Profile) -> Self {
         Spike {
             times: Number(*rng.pick(&[2, 10, 50])),
             timeout: None,
@@ -55,18 +61,22 @@ impl Kind for Spike {
     }
 }
 
+impl Reduce for Spike {}
+
 impl Kind for Idle {
     const NAME: &'static str = "load-idle";
-    const FAMILY: Family = Family::Load;
-    const EXAMPLE: &'static str = "load: { idle: { for: 3s } }";
-    const AIM: Aim = Aim::PLAIN;
+    const INFO: KindInfo = KindInfo::new(Family::Load, Aim::PLAIN, "load: { idle: { for: 3s } }");
+}
 
-    fn draw(_rng: &mut SeededStream, _service: &Service) -> Self {
+impl Draw for Idle {
+    fn draw(_rng: &mut SeededStream, _service: &Service, _profile: &Profile) -> Self {
         Idle {
             duration: Span::millis(500, 4_000),
         }
     }
 }
+
+impl Reduce for Idle {}
 
 /// Returns a fault that multiplies the clients' request rate by `times` for `duration`. If `times`
 /// is 0, the fault stops clients from starting operations.
@@ -100,12 +110,15 @@ impl PlannedEffects for PlannedSpike {
         change_effects(self.times.to_u32(), self.duration)
     }
 
-    fn client_timeout(&self) -> Option<Duration> {
-        self.timeout
-    }
-
-    fn leavable_spike(&self) -> Option<(u32, u32)> {
-        Some((self.max_failed_writes?.to_u32(), self.times.to_u32()))
+    fn facts(&self) -> PlannedFacts {
+        PlannedFacts {
+            client_timeout: self.timeout,
+            leavable_spike: self.max_failed_writes.map(|limit| LeavableSpike {
+                failed_writes: limit.to_u32(),
+                times: self.times.to_u32(),
+            }),
+            ..PlannedFacts::default()
+        }
     }
 }
 

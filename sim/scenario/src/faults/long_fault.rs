@@ -59,8 +59,8 @@ pub(crate) fn draw_for_quorum<'f>(
 
 /// Returns whether a member may still be down, damaged or removed after `fault`.
 fn costs_a_member(fault: &dyn PlannedAction) -> bool {
-    fault.written().stays_down()
-        || fault.destroys()
+    fault.written().facts().stays_down
+        || fault.info().destroys
         || [Shrink::NAME, Replace::NAME].contains(&fault.kind())
 }
 

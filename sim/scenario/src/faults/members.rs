@@ -1,16 +1,18 @@
 //! Membership changes in a running cluster: `grow`, `promote`, `shrink` and `replace`.
 
 use super::{
-    Aim, AimContext, Family, Fault, Kind, PlannedEffects, Requirement, Strike, effects_for_each,
+    Aim, AimContext, Draw, Family, Fault, FaultFacts, Kind, KindInfo, PlannedEffects, PlannedFacts,
+    Reduce, Requirement, Strike, effects_for_each,
     kill::{Kill, kill_effect},
 };
 use crate::{
-    Service,
+    Profile, Service,
     effect::{ClusterView, Effect},
     language::arguments,
     target::{NodeTarget, PlannedTarget, Target},
     values::{Number, Span},
 };
+use squall_effect::Order;
 use squall_history::{Event, NodeId, SeededStream};
 use std::time::Duration;
 
@@ -60,31 +62,40 @@ arguments! {
 
 impl Kind for Grow {
     const NAME: &'static str = "grow";
-    const FAMILY: Family = Family::Membership;
-    const EXAMPLE: &'static str = "grow: { nodes: 2 }";
-    const AIM: Aim = Aim::causing(&[
-        Event::MembershipProposed,
-        Event::MembershipProposed,
-        Event::MemberAdded,
-        Event::SnapshotInstalled,
-    ])
-    .weights([8, 3, 2])
-    .costly();
-    const REQUIRES: &'static [Requirement] = &[Requirement::MemberChanges, Requirement::Joining];
+    const INFO: KindInfo = KindInfo {
+        requires: &[Requirement::MemberChanges, Requirement::Joining],
+        ..KindInfo::new(
+            Family::Membership,
+            Aim::causing(&[
+                Event::MembershipProposed,
+                Event::MembershipProposed,
+                Event::MemberAdded,
+                Event::SnapshotInstalled,
+            ])
+            .weights([8, 3, 2])
+            .costly(),
+            "grow: { nodes: 2 }",
+        )
+    };
 
-    fn draw(_rng: &mut SeededStream, _service: &Service) -> Self {
+    fn facts(&self) -> FaultFacts {
+        FaultFacts {
+            adds_learner: self.learner,
+            ..FaultFacts::default()
+        }
+    }
+}
+
+impl Draw for Grow {
+    fn draw(_rng: &mut SeededStream, _service: &Service, _profile: &Profile) -> Self {
         Grow {
             nodes: Number(1),
             learner: false,
         }
     }
 
-    fn adds_learner(&self) -> bool {
-        self.learner
-    }
-
     fn aim(rng: &mut SeededStream, context: &AimContext<'_>, target: &Target) -> Option<Strike> {
-        let mut fault = Self::draw(rng, context.service);
+        let mut fault = Self::draw(rng, context.service, context.profile);
         if context.has_learners && rng.ratio(1, 3) {
             fault.learner = true;
             return Some(Strike::new(Box::new(fault), None));
@@ -93,49 +104,69 @@ impl Kind for Grow {
     }
 }
 
+impl Reduce for Grow {}
+
 impl Kind for Promote {
     const NAME: &'static str = "promote";
-    const FAMILY: Family = Family::Membership;
-    const EXAMPLE: &'static str = "promote: {}";
-    const AIM: Aim = Aim::causing(&[Event::MembershipProposed]).weights([8, 3, 2]);
-    const REQUIRES: &'static [Requirement] = Grow::REQUIRES;
+    const INFO: KindInfo = KindInfo {
+        is_opt_in: true,
+        requires: Grow::INFO.requires,
+        ..KindInfo::new(
+            Family::Membership,
+            Aim::causing(&[Event::MembershipProposed]).weights([8, 3, 2]),
+            "promote: {}",
+        )
+    };
+}
 
-    fn draw(_rng: &mut SeededStream, _service: &Service) -> Self {
+impl Draw for Promote {
+    fn draw(_rng: &mut SeededStream, _service: &Service, _profile: &Profile) -> Self {
         Promote { target: None }
     }
 
     fn aim(rng: &mut SeededStream, context: &AimContext<'_>, _target: &Target) -> Option<Strike> {
         // The target of a sequence is hardly ever a learner.
         Some(Strike::new(
-            Box::new(Self::draw(rng, context.service)),
+            Box::new(Self::draw(rng, context.service, context.profile)),
             None,
         ))
     }
 }
 
+impl Reduce for Promote {}
+
 impl Kind for Shrink {
     const NAME: &'static str = "shrink";
-    const FAMILY: Family = Family::Membership;
-    const EXAMPLE: &'static str = "shrink: { target: one }";
-    const AIM: Aim = Aim::causing(&[
-        Event::MembershipProposed,
-        Event::MembershipProposed,
-        Event::MemberRemoved,
-    ])
-    .weights([8, 3, 2])
-    .on_subset();
-    const REQUIRES: &'static [Requirement] = &[Requirement::MemberChanges];
+    const INFO: KindInfo = KindInfo {
+        requires: &[Requirement::MemberChanges],
+        ..KindInfo::new(
+            Family::Membership,
+            Aim::causing(&[
+                Event::MembershipProposed,
+                Event::MembershipProposed,
+                Event::MemberRemoved,
+            ])
+            .weights([8, 3, 2])
+            .on_subset(),
+            "shrink: { target: one }",
+        )
+    };
 
-    fn draw(rng: &mut SeededStream, _service: &Service) -> Self {
+    fn facts(&self) -> FaultFacts {
+        FaultFacts {
+            // Returns 2, because one node must remain.
+            least_nodes: 2,
+            ..FaultFacts::default()
+        }
+    }
+}
+
+impl Draw for Shrink {
+    fn draw(rng: &mut SeededStream, _service: &Service, _profile: &Profile) -> Self {
         Shrink {
             target: NodeTarget(rng.pick(&[Target::One, Target::LEADER]).clone()),
             return_after: None,
         }
-    }
-
-    /// Returns 2, because one node must remain.
-    fn least_nodes(&self) -> u32 {
-        2
     }
 
     fn aim(rng: &mut SeededStream, context: &AimContext<'_>, target: &Target) -> Option<Strike> {
@@ -143,19 +174,39 @@ impl Kind for Shrink {
             let fault = draw_returning_member(rng, target.clone());
             return Some(Strike::new(fault, Some(target)));
         }
-        context.retarget(Self::draw(rng, context.service), rng, target)
+        context.retarget(
+            Self::draw(rng, context.service, context.profile),
+            rng,
+            target,
+        )
     }
 }
 
+impl Reduce for Shrink {}
+
 impl Kind for Replace {
     const NAME: &'static str = "replace";
-    const FAMILY: Family = Family::Membership;
-    const EXAMPLE: &'static str = "replace: { target: one-follower }";
-    const INCLUDES: &'static [&'static str] = &[Kill::NAME];
-    const AIM: Aim = Grow::AIM.weights([3, 2, 1]).on_subset();
-    const REQUIRES: &'static [Requirement] = &[Requirement::MemberChanges, Requirement::Joining];
+    const INFO: KindInfo = KindInfo {
+        includes: &[Kill::NAME],
+        requires: &[Requirement::MemberChanges, Requirement::Joining],
+        ..KindInfo::new(
+            Family::Membership,
+            Grow::INFO.aim.weights([3, 2, 1]).on_subset(),
+            "replace: { target: one-follower }",
+        )
+    };
 
-    fn draw(rng: &mut SeededStream, _service: &Service) -> Self {
+    fn facts(&self) -> FaultFacts {
+        FaultFacts {
+            // Returns 2, because one node must remain.
+            least_nodes: 2,
+            ..FaultFacts::default()
+        }
+    }
+}
+
+impl Draw for Replace {
+    fn draw(rng: &mut SeededStream, _service: &Service, _profile: &Profile) -> Self {
         Replace {
             target: NodeTarget(
                 rng.pick(&[Target::One, Target::OneFollower, Target::LEADER])
@@ -164,12 +215,9 @@ impl Kind for Replace {
             return_after: None,
         }
     }
-
-    /// Returns 2, because one node must remain.
-    fn least_nodes(&self) -> u32 {
-        2
-    }
 }
+
+impl Reduce for Replace {}
 
 /// Draws a fault that removes `target`, either while it runs or while it is down, and later starts
 /// it again with its old data.
@@ -209,24 +257,20 @@ impl PlannedEffects for PlannedGrow {
             .collect()
     }
 
-    fn custom_duration(&self) -> Option<Duration> {
-        Some(JOIN_INTERVAL * self.nodes.to_u32())
-    }
-
-    fn newcomers(&self) -> u32 {
-        self.nodes.to_u32()
+    fn facts(&self) -> PlannedFacts {
+        PlannedFacts {
+            duration: Some(JOIN_INTERVAL * self.nodes.to_u32()),
+            newcomers: self.nodes.to_u32(),
+            ..PlannedFacts::default()
+        }
     }
 }
 
 impl PlannedEffects for PlannedPromote {
-    /// The released [`Effect`] cannot express a promotion.
-    fn effects(&self, _view: &ClusterView) -> Vec<(Duration, Effect)> {
-        vec![]
-    }
-
-    fn promotes(&self, view: &ClusterView) -> Option<Vec<NodeId>> {
+    fn effects(&self, view: &ClusterView) -> Vec<(Duration, Effect)> {
         let named = self.target.as_ref().map(|target| target.nodes(view));
-        Some(named.unwrap_or_else(|| view.nodes.clone()))
+        let order = Order::Promote(named.unwrap_or_else(|| view.nodes.clone()));
+        vec![(Duration::ZERO, order.into())]
     }
 }
 
@@ -262,15 +306,18 @@ impl PlannedEffects for PlannedReplace {
         effects_for_each(self.target.nodes(view), each)
     }
 
-    fn newcomers(&self) -> u32 {
-        match &self.target {
-            PlannedTarget::Named(parties) => parties.len() as u32,
-            PlannedTarget::Followers => 8,
-            PlannedTarget::Leader
-            | PlannedTarget::Follower(_)
-            | PlannedTarget::Subject
-            | PlannedTarget::Holder(_)
-            | PlannedTarget::Bound(_) => 1,
+    fn facts(&self) -> PlannedFacts {
+        PlannedFacts {
+            newcomers: match &self.target {
+                PlannedTarget::Named(parties) => parties.len() as u32,
+                PlannedTarget::Followers => 8,
+                PlannedTarget::Leader
+                | PlannedTarget::Follower(_)
+                | PlannedTarget::Subject
+                | PlannedTarget::Holder(_)
+                | PlannedTarget::Bound(_) => 1,
+            },
+            ..PlannedFacts::default()
         }
     }
 }

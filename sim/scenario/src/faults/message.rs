@@ -2,8 +2,8 @@
 //! `message-duplicate`.
 
 use super::{
-    Aim, AimContext, Family, Kind, PlannedEffects, Requirement, Strike,
-    message_rule::{MessageAction, MessageRule},
+    Aim, AimContext, Draw, Family, FaultFacts, Kind, KindInfo, PlannedEffects, PlannedFacts,
+    Reduce, Requirement, Strike,
 };
 use crate::{
     Profile, Service,
@@ -13,7 +13,8 @@ use crate::{
     target::{PlannedTarget, Target},
     values::{Number, Span, methods::Messages},
 };
-use squall_history::{ANY_METHOD, Event, MessageFilter, SeededStream};
+use squall_effect::{MessageAction, MessageRule, Order};
+use squall_history::{ANY_METHOD, MessageFilter, SeededStream};
 use std::time::Duration;
 
 arguments! {
@@ -265,30 +266,59 @@ impl PlannedSelector {
     }
 }
 
+impl PlannedSelector {
+    /// Returns the longest time for which a fault with this action lasts.
+    fn longest(&self, action: MessageAction) -> Duration {
+        match action {
+            MessageAction::Delay(by) => self.duration + by,
+            MessageAction::Drop | MessageAction::Hold | MessageAction::Duplicate => self.duration,
+        }
+    }
+
+    fn effects(&self, action: MessageAction, view: &ClusterView) -> Vec<(Duration, Effect)> {
+        let rule = self.rule(action, view);
+        if rule.links.is_empty() {
+            return vec![];
+        }
+        let order = Order::Messages {
+            rule,
+            until: self.until.map(|until| until.0),
+            duration: self.longest(action),
+        };
+        vec![(Duration::ZERO, order.into())]
+    }
+}
+
 /// Implements a kind from its name, its example, a function that completes a drawn selector, one
-/// that returns its action, and any further methods.
+/// that returns its action, and whether it loses messages.
 macro_rules! message_kind {
-    ($kind:ident, $planned:ident, $name:literal, $example:literal, $new:expr, $action:expr $(, $method:item)*) => {
+    ($kind:ident, $planned:ident, $name:literal, $example:literal, $new:expr, $action:expr, loses: $loses:literal) => {
         impl Kind for $kind {
             const NAME: &'static str = $name;
-            const FAMILY: Family = Family::Network;
-            const EXAMPLE: &'static str = $example;
-            const TAKES_CLIENTS: bool = true;
-            const AIM: Aim = Aim::ISOLATION.weights([20, 20, 10]);
-            const REQUIRES: &'static [Requirement] = &[Requirement::Messages];
+            const INFO: KindInfo = KindInfo {
+                takes_clients: true,
+                requires: &[Requirement::Messages],
+                ..KindInfo::new(
+                    Family::Network,
+                    Aim::ISOLATION.weights([20, 20, 10]),
+                    $example,
+                )
+            };
 
-            fn draw(rng: &mut SeededStream, service: &Service) -> Self {
-                Self::draw_for(rng, service, &Profile::default())
+            fn facts(&self) -> FaultFacts {
+                FaultFacts {
+                    need: $loses.then_some(super::need::RESET),
+                    until: self.selector.until.map(|until| until.0),
+                    ..FaultFacts::default()
+                }
             }
+        }
 
-            fn draw_for(rng: &mut SeededStream, _service: &Service, profile: &Profile) -> Self {
+        impl Draw for $kind {
+            fn draw(rng: &mut SeededStream, _service: &Service, profile: &Profile) -> Self {
                 let target = super::common_target(rng);
-                $new(Selector::draw(
-                    rng,
-                    profile,
-                    &target,
-                    Span::millis(300, 4_000),
-                ))
+                let duration = Span::millis(300, 4_000);
+                $new(Selector::draw(rng, profile, &target, duration))
             }
 
             fn aim(
@@ -300,7 +330,9 @@ macro_rules! message_kind {
                 let selector = Selector::draw(rng, context.profile, target, duration);
                 Some(Strike::new(Box::new($new(selector)), Some(target)))
             }
+        }
 
+        impl Reduce for $kind {
             fn simplified(&self) -> Vec<Self> {
                 let with = |selector| {
                     let mut fault = self.clone();
@@ -310,27 +342,21 @@ macro_rules! message_kind {
                 self.selector.narrower().into_iter().map(with).collect()
             }
 
-            fn until(&self) -> Option<Event> {
-                self.selector.until.map(|until| until.0)
+            fn weaker(&self) -> Option<Box<dyn super::Fault>> {
+                let selector = $loses.then(|| self.selector.clone())?;
+                Some(Box::new(HoldMessages { selector }))
             }
-
-            $($method)*
         }
 
         impl PlannedEffects for $planned {
-            /// The fault takes effect when a message matches.
-            fn effects(&self, _view: &ClusterView) -> Vec<(Duration, Effect)> {
-                vec![]
+            fn effects(&self, view: &ClusterView) -> Vec<(Duration, Effect)> {
+                self.selector.effects($action(self), view)
             }
 
-            fn message_rule(&self, view: &ClusterView) -> Option<MessageRule> {
-                Some(self.selector.rule($action(self), view))
-            }
-
-            fn custom_duration(&self) -> Option<Duration> {
-                match $action(self) {
-                    MessageAction::Delay(by) => Some(self.selector.duration + by),
-                    MessageAction::Drop | MessageAction::Hold | MessageAction::Duplicate => None,
+            fn facts(&self) -> PlannedFacts {
+                PlannedFacts {
+                    duration: Some(self.selector.longest($action(self))),
+                    ..PlannedFacts::default()
                 }
             }
 
@@ -348,13 +374,7 @@ message_kind!(
     "message: { drop: { request: any, from: leader, to: one-follower, for: 2s } }",
     |selector| DropMessages { selector },
     |_| MessageAction::Drop,
-    fn need(&self) -> &'static str {
-        super::need::RESET
-    },
-    fn weaker(&self) -> Option<Box<dyn super::Fault>> {
-        let selector = self.selector.clone();
-        Some(Box::new(HoldMessages { selector }))
-    }
+    loses: true
 );
 
 message_kind!(
@@ -369,7 +389,8 @@ message_kind!(
         },
         selector,
     },
-    |delay: &PlannedDelay| MessageAction::Delay(delay.by)
+    |delay: &PlannedDelay| MessageAction::Delay(delay.by),
+    loses: false
 );
 
 message_kind!(
@@ -378,7 +399,8 @@ message_kind!(
     "message-hold",
     "message: { hold: { from: leader, to: followers, until: leader-changed, for: 3s } }",
     |selector| HoldMessages { selector },
-    |_| MessageAction::Hold
+    |_| MessageAction::Hold,
+    loses: false
 );
 
 message_kind!(
@@ -390,11 +412,5 @@ message_kind!(
         selector: selector.first_request()
     },
     |_| MessageAction::Duplicate,
-    fn need(&self) -> &'static str {
-        super::need::RESET
-    },
-    fn weaker(&self) -> Option<Box<dyn super::Fault>> {
-        let selector = self.selector.clone();
-        Some(Box::new(HoldMessages { selector }))
-    }
+    loses: true
 );

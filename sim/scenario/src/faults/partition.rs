@@ -6,11 +6,12 @@ mod shape;
 pub(crate) use shape::{SHAPE_KEYS, Shape, Word};
 
 use super::{
-    Aim, AimContext, Family, Fault, Kind, PlannedEffects, Strike,
+    Aim, AimContext, Draw, Family, Fault, FaultFacts, Kind, KindInfo, PlannedEffects, Reduce,
+    Strike,
     links::{Direction, Links},
 };
 use crate::{
-    Service,
+    Profile, Service,
     effect::{ClusterView, Effect, Link, Party},
     language::{Check, arguments},
     target::{PlannedTarget, Target},
@@ -76,12 +77,32 @@ fn with_other_node(target: Target, duration: Span) -> Box<dyn Fault> {
 
 impl Kind for Partition {
     const NAME: &'static str = "partition";
-    const FAMILY: Family = Family::Network;
-    const EXAMPLE: &'static str = "partition: { isolate: leader, direction: from, for: 2s..4s }";
-    const TAKES_CLIENTS: bool = true;
-    const AIM: Aim = Aim::ISOLATION.weights([60, 36, 30]).on_subset();
+    const INFO: KindInfo = KindInfo {
+        takes_clients: true,
+        ..KindInfo::new(
+            Family::Network,
+            Aim::ISOLATION.weights([60, 36, 30]).on_subset(),
+            "partition: { isolate: leader, direction: from, for: 2s..4s }",
+        )
+    };
 
-    fn draw(rng: &mut SeededStream, _service: &Service) -> Self {
+    fn facts(&self) -> FaultFacts {
+        FaultFacts {
+            least_nodes: match &self.shape {
+                Shape::Predefined(Word::Halves | Word::RandomHalves | Word::MinorityThird) => 2,
+                Shape::Predefined(Word::Bridge | Word::Majority) => 3,
+                // In a ring of three, all nodes are neighbours, so nothing would be cut.
+                Shape::Predefined(Word::MajoritiesRing) => 4,
+                Shape::Roles(groups) => groups.least_nodes(),
+                Shape::Isolate(_) | Shape::Groups(_) | Shape::Cut(_) => 1,
+            },
+            ..FaultFacts::default()
+        }
+    }
+}
+
+impl Draw for Partition {
+    fn draw(rng: &mut SeededStream, _service: &Service, _profile: &Profile) -> Self {
         let isolated = [
             Target::LEADER,
             Target::LEADER,
@@ -129,17 +150,21 @@ impl Kind for Partition {
         }
     }
 
-    fn least_nodes(&self) -> u32 {
-        match &self.shape {
-            Shape::Predefined(Word::Halves | Word::RandomHalves | Word::MinorityThird) => 2,
-            Shape::Predefined(Word::Bridge | Word::Majority) => 3,
-            // In a ring of three, all nodes are neighbours, so nothing would be cut.
-            Shape::Predefined(Word::MajoritiesRing) => 4,
-            Shape::Roles(groups) => groups.least_nodes(),
-            Shape::Isolate(_) | Shape::Groups(_) | Shape::Cut(_) => 1,
+    fn aim(rng: &mut SeededStream, context: &AimContext<'_>, target: &Target) -> Option<Strike> {
+        if context.nodes > 3 && *target != Target::Minority && rng.ratio(1, 3) {
+            let fault = with_other_node(target.clone(), context.outage(rng, true));
+            return Some(Strike::new(fault, Some(target)));
         }
+        let strike = context.retarget(
+            Self::draw(rng, context.service, context.profile),
+            rng,
+            target,
+        );
+        strike.filter(|strike| strike.target.is_some())
     }
+}
 
+impl Reduce for Partition {
     /// Returns simpler partitions for the shrinker to try. Each isolates one node, selected by its
     /// role rather than by its name.
     fn alternatives(&self) -> Vec<Self> {
@@ -162,15 +187,6 @@ impl Kind for Partition {
             duration: self.duration,
         };
         roles.into_iter().zip(directions).map(isolate).collect()
-    }
-
-    fn aim(rng: &mut SeededStream, context: &AimContext<'_>, target: &Target) -> Option<Strike> {
-        if context.nodes > 3 && *target != Target::Minority && rng.ratio(1, 3) {
-            let fault = with_other_node(target.clone(), context.outage(rng, true));
-            return Some(Strike::new(fault, Some(target)));
-        }
-        let strike = context.retarget(Self::draw(rng, context.service), rng, target);
-        strike.filter(|strike| strike.target.is_some())
     }
 }
 

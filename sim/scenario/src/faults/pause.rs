@@ -1,9 +1,11 @@
 //! The `pause` fault: SIGSTOP followed by SIGCONT. It models a long garbage collection or a live
 //! migration.
 
-use super::{Aim, Family, Kind, PlannedEffects, effects_for_each};
+use super::{
+    Aim, Draw, Family, FaultFacts, Kind, KindInfo, PlannedEffects, Reduce, effects_for_each,
+};
 use crate::{
-    Service,
+    Profile, Service,
     effect::{ClusterView, Effect},
     language::arguments,
     target::{ProcessScope, ProcessSignal, ProcessTarget, Target},
@@ -28,21 +30,31 @@ arguments! {
 
 impl Kind for Pause {
     const NAME: &'static str = "pause";
-    const FAMILY: Family = Family::Process;
-    const EXAMPLE: &'static str = "pause: { target: leader, for: 1s..3s }";
-    const TAKES_CLIENTS: bool = true;
-    const ENDS_PROCESSES: bool = false;
-    const AIM: Aim = Aim::ISOLATION.weights([12, 12, 8]);
+    const INFO: KindInfo = KindInfo {
+        takes_clients: true,
+        ends_processes: false,
+        ..KindInfo::new(
+            Family::Process,
+            Aim::ISOLATION.weights([12, 12, 8]),
+            "pause: { target: leader, for: 1s..3s }",
+        )
+    };
 
-    fn process(&self) -> Option<ProcessScope> {
-        ProcessScope::new(self.process.as_ref(), ProcessSignal::Kill)
+    fn facts(&self) -> FaultFacts {
+        FaultFacts {
+            process: ProcessScope::new(self.process.as_ref(), ProcessSignal::Kill),
+            need: Some(super::need::OUTAGE),
+            ..FaultFacts::default()
+        }
     }
+}
 
+impl Draw for Pause {
     fn limit_to(&mut self, process: ProcessTarget) {
         self.process = Some(process).filter(|_| !self.target.includes_clients());
     }
 
-    fn draw(rng: &mut SeededStream, _service: &Service) -> Self {
+    fn draw(rng: &mut SeededStream, _service: &Service, _profile: &Profile) -> Self {
         let targets = [
             Target::One,
             Target::LEADER,
@@ -58,11 +70,9 @@ impl Kind for Pause {
             duration: Span::millis(50, 4_000),
         }
     }
-
-    fn need(&self) -> &'static str {
-        super::need::OUTAGE
-    }
 }
+
+impl Reduce for Pause {}
 
 impl PlannedEffects for PlannedPause {
     fn effects(&self, view: &ClusterView) -> Vec<(Duration, Effect)> {

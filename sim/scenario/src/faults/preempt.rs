@@ -1,17 +1,20 @@
 //! The `preempt` fault, which stalls single threads of a binary between their instructions.
 
-use super::{Aim, Family, Kind, PlannedEffects, Requirement};
+use super::{
+    Aim, Draw, Family, Fault, FaultFacts, Kind, KindInfo, PlannedAction, PlannedEffects, Reduce,
+    Requirement,
+};
 use crate::{
-    Decoder, Service,
+    Decoder, Profile, Service,
     effect::{ClusterView, Effect},
-    language::{Value, arguments, as_text, word_value},
+    language::{Arguments, Value, arguments, as_text, word_value},
     target::{NodeTarget, Target},
     values::{List, Number, SampledSpan, Set, Span},
     yaml::{Diagnostic, Node},
 };
 use serde_json::json;
 use squall_effect::{
-    Preemption,
+    Order, Preemption,
     StallPoint::{self, Atomics, Calls, Coverage, Locks, Stores},
 };
 use squall_history::{Hold, SeededStream};
@@ -193,13 +196,26 @@ fn simpler_schedules(all: &[HeldPlace]) -> Vec<Vec<HeldPlace>> {
 
 impl Kind for Preempt {
     const NAME: &'static str = "preempt";
-    const FAMILY: Family = Family::Process;
-    const EXAMPLE: &'static str = "preempt: { target: all, at: [locks, atomics], for: 2s }";
-    const ENDS_PROCESSES: bool = false;
-    const AIM: Aim = Aim::PLAIN;
-    const REQUIRES: &'static [Requirement] = &[Requirement::MachineCode];
+    const INFO: KindInfo = KindInfo {
+        ends_processes: false,
+        requires: &[Requirement::MachineCode],
+        ..KindInfo::new(
+            Family::Process,
+            Aim::PLAIN,
+            "preempt: { target: all, at: [locks, atomics], for: 2s }",
+        )
+    };
 
-    fn draw(rng: &mut SeededStream, _service: &Service) -> Self {
+    fn facts(&self) -> FaultFacts {
+        FaultFacts {
+            need: Some(super::need::STALL),
+            ..FaultFacts::default()
+        }
+    }
+}
+
+impl Draw for Preempt {
+    fn draw(rng: &mut SeededStream, _service: &Service, _profile: &Profile) -> Self {
         let kinds: [&[StallPoint]; 4] = [
             &[Locks],
             &[Locks, Atomics, Coverage],
@@ -215,7 +231,9 @@ impl Kind for Preempt {
             duration: Span::millis(1_000, 4_000),
         }
     }
+}
 
+impl Reduce for Preempt {
     /// The defaults are not simpler, because they allow stalls at more places.
     fn simplified(&self) -> Vec<Self> {
         if let Some(all) = &self.hold {
@@ -232,12 +250,10 @@ impl Kind for Preempt {
             .filter(|simpler| !simpler.at.0.is_empty())
             .collect()
     }
+}
 
-    fn need(&self) -> &'static str {
-        super::need::STALL
-    }
-
-    fn with_moved_places(&self, distance: i64) -> Option<Box<dyn super::Fault>> {
+impl Preempt {
+    fn with_moved_places(&self, distance: i64) -> Option<Box<dyn Fault>> {
         let mut all = self.hold.clone()?.0;
         for hold in &mut all {
             hold.at = hold.at.moved(distance).unwrap_or(hold.at.clone());
@@ -245,13 +261,13 @@ impl Kind for Preempt {
         Some(Box::new(self.with_holds(all)))
     }
 
-    fn with_wait(&self, wait: Duration) -> Option<Box<dyn super::Fault>> {
+    fn with_wait(&self, wait: Duration) -> Option<Box<dyn Fault>> {
         let [mut only] = <[_; 1]>::try_from(self.hold.clone()?.0).ok()?;
         only.wait = Some(wait);
         Some(Box::new(self.with_holds(vec![only])))
     }
 
-    fn in_function(&self, name: &str) -> Option<Box<dyn super::Fault>> {
+    fn in_function(&self, name: &str) -> Option<Box<dyn Fault>> {
         if self.hold.is_some() {
             return None;
         }
@@ -271,15 +287,55 @@ impl Kind for Preempt {
 }
 
 impl PlannedEffects for PlannedPreempt {
-    /// The supervisor chooses the stalls while the program runs.
-    fn effects(&self, _view: &ClusterView) -> Vec<(Duration, Effect)> {
-        vec![]
+    fn effects(&self, view: &ClusterView) -> Vec<(Duration, Effect)> {
+        let on = self.target.resolve(view);
+        if on.is_empty() {
+            return vec![];
+        }
+        let order = Order::Preempt {
+            on,
+            policy: self.policy(),
+            duration: self.duration,
+        };
+        vec![(Duration::ZERO, order.into())]
     }
+}
 
-    fn preemption(&self) -> Option<Preemption> {
+impl PlannedPreempt {
+    fn policy(&self) -> Preemption {
         let mut policy = Preemption::new(self.at.0.clone(), self.stall.0);
         policy.functions = self.functions.clone().map(|pattern| pattern.0);
         policy.set_holds((self.hold.as_ref()).map(|all| all.0.iter().map(Hold::from).collect()));
-        Some(policy)
+        policy
+    }
+}
+
+/// The changes to a `preempt` fault with which experiments find a race. Each returns `None` for any
+/// other kind.
+impl dyn Fault {
+    fn as_preempt(&self) -> Option<&Preempt> {
+        (self as &dyn std::any::Any).downcast_ref()
+    }
+
+    /// Returns the fault limited to the function with this name, unless it lists its holds.
+    pub fn in_function(&self, name: &str) -> Option<Box<dyn Fault>> {
+        self.as_preempt()?.in_function(name)
+    }
+
+    /// Returns the fault with each place that it lists moved by `distance` places or lines.
+    pub fn with_moved_places(&self, distance: i64) -> Option<Box<dyn Fault>> {
+        self.as_preempt()?.with_moved_places(distance)
+    }
+
+    /// Returns the fault with another `wait`, if it lists exactly one hold.
+    pub fn with_wait(&self, wait: Duration) -> Option<Box<dyn Fault>> {
+        self.as_preempt()?.with_wait(wait)
+    }
+}
+
+impl dyn PlannedAction {
+    /// Returns the policy by which the fault stalls threads, if it is a `preempt` fault.
+    pub fn preemption(&self) -> Option<Preemption> {
+        Some(self.written().as_preempt()?.fixed()?.policy())
     }
 }

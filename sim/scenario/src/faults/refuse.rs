@@ -1,8 +1,8 @@
 //! The `refuse` fault: a host refuses new connections.
 
-use super::{Aim, Family, Kind, PlannedEffects, effects_for_each};
+use super::{Aim, Draw, Family, Kind, KindInfo, PlannedEffects, Reduce, effects_for_each};
 use crate::{
-    Service,
+    Profile, Service,
     effect::{ClusterView, Effect},
     language::arguments,
     target::{NodeTarget, Target},
@@ -24,11 +24,15 @@ arguments! {
 
 impl Kind for Refuse {
     const NAME: &'static str = "refuse";
-    const FAMILY: Family = Family::Network;
-    const EXAMPLE: &'static str = "refuse: { target: leader, for: 2s }";
-    const AIM: Aim = Aim::PLAIN;
+    const INFO: KindInfo = KindInfo::new(
+        Family::Network,
+        Aim::PLAIN,
+        "refuse: { target: leader, for: 2s }",
+    );
+}
 
-    fn draw(rng: &mut SeededStream, _service: &Service) -> Self {
+impl Draw for Refuse {
+    fn draw(rng: &mut SeededStream, _service: &Service, _profile: &Profile) -> Self {
         let target = rng
             .pick(&[Target::One, Target::LEADER, Target::Minority, Target::All])
             .clone();
@@ -38,6 +42,8 @@ impl Kind for Refuse {
         }
     }
 }
+
+impl Reduce for Refuse {}
 
 impl PlannedEffects for PlannedRefuse {
     fn effects(&self, view: &ClusterView) -> Vec<(Duration, Effect)> {

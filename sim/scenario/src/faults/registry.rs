@@ -28,6 +28,7 @@ pub struct FaultKind {
     pub(crate) ends_processes: bool,
     /// Whether the fault restarts nodes one after another.
     pub is_rolling: bool,
+    is_opt_in: bool,
     pub(crate) aim: Aim,
     pub(crate) includes: &'static [&'static str],
     requires: &'static [Requirement],
@@ -43,13 +44,14 @@ impl FaultKind {
     pub(super) const fn of<K: Kind>() -> FaultKind {
         FaultKind {
             name: K::NAME,
-            family: K::FAMILY,
-            example: K::EXAMPLE,
-            ends_processes: K::ENDS_PROCESSES,
-            is_rolling: K::IS_ROLLING,
-            aim: K::AIM,
-            includes: K::INCLUDES,
-            requires: K::REQUIRES,
+            family: K::INFO.family,
+            example: K::INFO.example,
+            ends_processes: K::INFO.ends_processes,
+            is_rolling: K::INFO.is_rolling,
+            is_opt_in: K::INFO.is_opt_in,
+            aim: K::INFO.aim,
+            includes: K::INFO.includes,
+            requires: K::INFO.requires,
             about: K::ABOUT,
             arguments: arguments_of::<K>,
             schema: K::schema,
@@ -58,7 +60,7 @@ impl FaultKind {
                     K::read(decoder, node)?.completed(&decoder.scope.profile),
                 ))
             },
-            draw: |rng, service, profile| Box::new(K::draw_for(rng, service, profile)),
+            draw: |rng, service, profile| Box::new(K::draw(rng, service, profile)),
             draw_aimed: K::aim,
         }
     }
@@ -72,7 +74,7 @@ impl FaultKind {
     pub(crate) fn is_opt_in(&self) -> bool {
         self.requires(Requirement::MachineCode)
             || self.requires(Requirement::Messages)
-            || [super::PROMOTE, super::send::SendOps::NAME].contains(&self.name)
+            || self.is_opt_in
     }
 
     /// Returns whether faults of this kind can end a process.

@@ -2,11 +2,11 @@
 //! state does.
 
 use super::{
-    Aim, Family, Kind, PlannedEffects,
+    Aim, Draw, Family, FaultFacts, Kind, KindInfo, PlannedEffects, Reduce,
     links::{self, Direction, LinkSelector, Links},
 };
 use crate::{
-    Service,
+    Profile, Service,
     effect::{ClusterView, Effect},
     language::arguments,
     target::Target,
@@ -27,20 +27,31 @@ arguments! {
 
 impl Kind for ResetConnections {
     const NAME: &'static str = "reset-connections";
-    const FAMILY: Family = Family::Network;
-    const EXAMPLE: &'static str = "reset-connections: { target: leader, links: all }";
-    const TAKES_CLIENTS: bool = true;
-    const AIM: Aim = Aim::PLAIN.weights([4, 4, 3]);
+    const INFO: KindInfo = KindInfo {
+        takes_clients: true,
+        ..KindInfo::new(
+            Family::Network,
+            Aim::PLAIN.weights([4, 4, 3]),
+            "reset-connections: { target: leader, links: all }",
+        )
+    };
 
-    fn draw(rng: &mut SeededStream, _service: &Service) -> Self {
+    fn facts(&self) -> FaultFacts {
+        FaultFacts {
+            need: Some(super::need::RESET),
+            ..FaultFacts::default()
+        }
+    }
+}
+
+impl Draw for ResetConnections {
+    fn draw(rng: &mut SeededStream, _service: &Service, _profile: &Profile) -> Self {
         let (target, LinkSelector { links, .. }) = links::draw(rng);
         ResetConnections { target, links }
     }
-
-    fn need(&self) -> &'static str {
-        super::need::RESET
-    }
 }
+
+impl Reduce for ResetConnections {}
 
 impl PlannedEffects for PlannedResetConnections {
     fn effects(&self, view: &ClusterView) -> Vec<(Duration, Effect)> {

@@ -1,8 +1,11 @@
 //! The `restart` fault: kills nodes and starts them again immediately.
 
-use super::{Aim, Family, Kind, PlannedEffects, effects_for_each, fault::Unseen, kill::Kill};
+use super::{
+    Aim, Draw, Family, FaultFacts, Kind, KindInfo, PlannedEffects, PlannedFacts, Reduce,
+    effects_for_each, facts::Unseen, kill::Kill,
+};
 use crate::{
-    Decoder, Service, Vocabulary,
+    Decoder, Profile, Service, Vocabulary,
     effect::{ClusterView, Effect, PowerLoss},
     language::{Check, Part, PlanRng, Value, Visit, arguments, schema},
     target::{NodeTarget, Target},
@@ -123,25 +126,32 @@ impl Restart {
 
 impl Kind for Restart {
     const NAME: &'static str = "restart";
-    const FAMILY: Family = Family::Process;
-    const EXAMPLE: &'static str = "restart: { target: one }";
-    const INCLUDES: &'static [&'static str] = &[Kill::NAME];
-    const AIM: Aim = Aim::CRASH;
+    const INFO: KindInfo = KindInfo {
+        includes: &[Kill::NAME],
+        ..KindInfo::new(Family::Process, Aim::CRASH, "restart: { target: one }")
+    };
 
-    fn draw(rng: &mut SeededStream, _service: &Service) -> Self {
+    fn facts(&self) -> FaultFacts {
+        FaultFacts {
+            need: Some(super::need::of_crash(self.power_loss)),
+            ..FaultFacts::default()
+        }
+    }
+}
+
+impl Draw for Restart {
+    fn draw(rng: &mut SeededStream, _service: &Service, _profile: &Profile) -> Self {
         let targets = [Target::One, Target::LEADER, Target::Minority, Target::All];
         Restart::of(rng.pick(&targets).clone())
     }
+}
 
+impl Reduce for Restart {
     /// An unseen restart stays unseen, because a test that sees it fails for another reason.
     fn simplified(&self) -> Vec<Self> {
         let mut all = crate::language::Arguments::leaner(self);
         all.retain(|candidate| candidate.unseen == self.unseen);
         all
-    }
-
-    fn need(&self) -> &'static str {
-        super::need::of_crash(self.power_loss)
     }
 
     fn weaker(&self) -> Option<Box<dyn super::Fault>> {
@@ -164,10 +174,13 @@ impl PlannedEffects for PlannedRestart {
         })
     }
 
-    fn unseen(&self) -> Option<Unseen> {
-        self.unseen.then_some(Unseen {
-            after_responses: self.after_responses,
-            warm_up: self.warm_up,
-        })
+    fn facts(&self) -> PlannedFacts {
+        PlannedFacts {
+            unseen: self.unseen.then_some(Unseen {
+                after_responses: self.after_responses,
+                warm_up: self.warm_up,
+            }),
+            ..PlannedFacts::default()
+        }
     }
 }

@@ -1,11 +1,11 @@
 //! The `rolling-restart` fault: restarts the nodes one at a time, as in an upgrade.
 
 use super::{
-    Aim, Family, Kind, PlannedEffects,
+    Aim, Draw, Family, FaultFacts, Kind, KindInfo, PlannedEffects, PlannedFacts, Reduce,
     kill::{Kill, kill_effect},
 };
 use crate::{
-    Decoder, Service, Vocabulary,
+    Decoder, Profile, Service, Vocabulary,
     effect::{ClusterView, Effect, Signal},
     language::{Part, PlanRng, Value, Visit, arguments, schema},
     values::Span,
@@ -128,13 +128,31 @@ impl Value for Order {
 
 impl Kind for RollingRestart {
     const NAME: &'static str = "rolling-restart";
-    const FAMILY: Family = Family::Process;
-    const EXAMPLE: &'static str = "rolling-restart: { order: leader-last, down: 300ms, gap: 1s }";
-    const INCLUDES: &'static [&'static str] = &[Kill::NAME];
-    const AIM: Aim = Aim::CRASH;
-    const IS_ROLLING: bool = true;
+    const INFO: KindInfo = KindInfo {
+        includes: &[Kill::NAME],
+        is_rolling: true,
+        ..KindInfo::new(
+            Family::Process,
+            Aim::CRASH,
+            "rolling-restart: { order: leader-last, down: 300ms, gap: 1s }",
+        )
+    };
 
-    fn draw(rng: &mut SeededStream, _service: &Service) -> Self {
+    fn facts(&self) -> FaultFacts {
+        FaultFacts {
+            upgrades: self.upgrade,
+            need: Some(match self.grace {
+                _ if self.upgrade => "upgrade",
+                Some(_) => super::need::STOP,
+                None => super::need::of_crash(self.power_loss),
+            }),
+            ..FaultFacts::default()
+        }
+    }
+}
+
+impl Draw for RollingRestart {
+    fn draw(rng: &mut SeededStream, _service: &Service, _profile: &Profile) -> Self {
         let order = rng
             .pick(&[Order::Ascending, Order::Random, Order::LeaderLast])
             .clone();
@@ -148,19 +166,9 @@ impl Kind for RollingRestart {
             upgrade: false,
         }
     }
+}
 
-    fn upgrades(&self) -> bool {
-        self.upgrade
-    }
-
-    fn need(&self) -> &'static str {
-        match self.grace {
-            _ if self.upgrade => "upgrade",
-            Some(_) => super::need::STOP,
-            None => super::need::of_crash(self.power_loss),
-        }
-    }
-
+impl Reduce for RollingRestart {
     fn weaker(&self) -> Option<Box<dyn super::Fault>> {
         let weaker = RollingRestart {
             power_loss: false,
@@ -203,11 +211,16 @@ impl PlannedEffects for PlannedRollingRestart {
         effects
     }
 
-    fn custom_duration(&self) -> Option<Duration> {
-        let count = match &self.order {
-            PlannedOrder::Ascending(nodes) | PlannedOrder::LeaderLast(nodes) => *nodes,
-            PlannedOrder::These(ids) => ids.len() as u32,
-        };
-        Some((self.grace.unwrap_or_default() + self.down + self.gap) * count)
+    fn facts(&self) -> PlannedFacts {
+        PlannedFacts {
+            duration: {
+                let count = match &self.order {
+                    PlannedOrder::Ascending(nodes) | PlannedOrder::LeaderLast(nodes) => *nodes,
+                    PlannedOrder::These(ids) => ids.len() as u32,
+                };
+                Some((self.grace.unwrap_or_default() + self.down + self.gap) * count)
+            },
+            ..PlannedFacts::default()
+        }
     }
 }

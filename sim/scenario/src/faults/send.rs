@@ -1,13 +1,14 @@
 //! The `send` fault, which makes clients write or read through chosen nodes.
 
-use super::{Aim, Family, Kind, PlannedEffects, fault::Sends};
+use super::{Aim, Draw, Family, FaultFacts, Kind, KindInfo, PlannedEffects, Reduce, facts::Sends};
 use crate::{
-    Service,
+    Profile, Service,
     effect::{ClusterView, Effect},
     language::{arguments, words},
     target::{NodeTarget, Target},
     values::Number,
 };
+use squall_effect::Order;
 use squall_history::SeededStream;
 use std::time::Duration;
 
@@ -36,30 +37,46 @@ arguments! {
 
 impl Kind for SendOps {
     const NAME: &'static str = "send";
-    const FAMILY: Family = Family::Load;
-    const EXAMPLE: &'static str = "send: { op: write, through: leader }";
-    const AIM: Aim = Aim::PLAIN;
+    const INFO: KindInfo = KindInfo {
+        is_opt_in: true,
+        ..KindInfo::new(
+            Family::Load,
+            Aim::PLAIN,
+            "send: { op: write, through: leader }",
+        )
+    };
 
-    fn draw(rng: &mut SeededStream, _service: &Service) -> Self {
+    fn facts(&self) -> FaultFacts {
+        FaultFacts {
+            sends: Some(Sends {
+                is_write: self.op == Operation::Write,
+                count: self.count.to_u32(),
+                is_for_all: self.through.0 == Target::All,
+            }),
+            ..FaultFacts::default()
+        }
+    }
+}
+
+impl Draw for SendOps {
+    fn draw(rng: &mut SeededStream, _service: &Service, _profile: &Profile) -> Self {
         SendOps {
             op: *rng.pick(&[Operation::Write, Operation::Read]),
             through: NodeTarget(Target::All),
             count: Number(1),
         }
     }
-
-    fn sends(&self) -> Option<Sends> {
-        Some(Sends {
-            is_write: self.op == Operation::Write,
-            count: self.count.to_u32(),
-            is_for_all: self.through.0 == Target::All,
-        })
-    }
 }
 
+impl Reduce for SendOps {}
+
 impl PlannedEffects for PlannedSend {
-    /// The released [`Effect`] cannot express an operation.
-    fn effects(&self, _view: &ClusterView) -> Vec<(Duration, Effect)> {
-        vec![]
+    fn effects(&self, view: &ClusterView) -> Vec<(Duration, Effect)> {
+        let order = Order::Send {
+            is_write: self.op == Operation::Write,
+            count: self.count.to_u32(),
+            through: self.through.resolve(view),
+        };
+        vec![(Duration::ZERO, order.into())]
     }
 }

@@ -1,8 +1,10 @@
 //! The `move-shard` fault: moves part of the data to another replica group.
 
-use super::{Aim, Family, Kind, PlannedEffects, effects_for_each};
+use super::{
+    Aim, Draw, Family, Kind, KindInfo, PlannedEffects, PlannedFacts, Reduce, effects_for_each,
+};
 use crate::{
-    Service,
+    Profile, Service,
     effect::{Admin, ClusterView, Effect},
     language::arguments,
     target::PlannedTarget,
@@ -28,11 +30,15 @@ arguments! {
 
 impl Kind for MoveShard {
     const NAME: &'static str = "move-shard";
-    const FAMILY: Family = Family::Shards;
-    const EXAMPLE: &'static str = "move-shard: { key: kv/1, to: 2 }";
-    const AIM: Aim = Aim::causing(&[Event::ShardMoving, Event::ShardMoved]).weights([30, 12, 4]);
+    const INFO: KindInfo = KindInfo::new(
+        Family::Shards,
+        Aim::causing(&[Event::ShardMoving, Event::ShardMoved]).weights([30, 12, 4]),
+        "move-shard: { key: kv/1, to: 2 }",
+    );
+}
 
-    fn draw(_rng: &mut SeededStream, _service: &Service) -> Self {
+impl Draw for MoveShard {
+    fn draw(_rng: &mut SeededStream, _service: &Service, _profile: &Profile) -> Self {
         MoveShard {
             key: None,
             to: None,
@@ -40,6 +46,8 @@ impl Kind for MoveShard {
         }
     }
 }
+
+impl Reduce for MoveShard {}
 
 impl PlannedEffects for PlannedMoveShard {
     fn effects(&self, view: &ClusterView) -> Vec<(Duration, Effect)> {
@@ -59,7 +67,10 @@ impl PlannedEffects for PlannedMoveShard {
         })
     }
 
-    fn target(&self) -> Option<PlannedTarget> {
-        Some(PlannedTarget::Leader)
+    fn facts(&self) -> PlannedFacts {
+        PlannedFacts {
+            implicit_target: Some(PlannedTarget::Leader),
+            ..PlannedFacts::default()
+        }
     }
 }

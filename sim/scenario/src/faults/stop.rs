@@ -1,11 +1,12 @@
 //! The `stop` fault: a graceful shutdown, as in an upgrade or when an orchestrator moves a process.
 
 use super::{
-    Aim, Family, Kind, PlannedEffects, common_target, effects_for_each,
+    Aim, Draw, Family, FaultFacts, Kind, KindInfo, PlannedEffects, PlannedFacts, Reduce,
+    common_target, effects_for_each,
     kill::{Kill, kill_effect},
 };
 use crate::{
-    Service,
+    Profile, Service,
     effect::{ClusterView, Effect, Signal},
     language::{arguments, word_value},
     target::{NodeTarget, ProcessScope, ProcessSignal, ProcessTarget},
@@ -36,12 +37,26 @@ arguments! {
 
 impl Kind for Stop {
     const NAME: &'static str = "stop";
-    const FAMILY: Family = Family::Process;
-    const EXAMPLE: &'static str = "stop: { target: leader, grace: 2s, restart_after: 500ms }";
-    const INCLUDES: &'static [&'static str] = &[Kill::NAME];
-    const AIM: Aim = Aim::CRASH.weights([3, 2, 1]);
+    const INFO: KindInfo = KindInfo {
+        includes: &[Kill::NAME],
+        ..KindInfo::new(
+            Family::Process,
+            Aim::CRASH.weights([3, 2, 1]),
+            "stop: { target: leader, grace: 2s, restart_after: 500ms }",
+        )
+    };
 
-    fn draw(rng: &mut SeededStream, _service: &Service) -> Self {
+    fn facts(&self) -> FaultFacts {
+        FaultFacts {
+            process: ProcessScope::new(self.process.as_ref(), ProcessSignal::Kill),
+            stays_down: self.restart_after.is_none() && self.process.is_none(),
+            ..FaultFacts::default()
+        }
+    }
+}
+
+impl Draw for Stop {
+    fn draw(rng: &mut SeededStream, _service: &Service, _profile: &Profile) -> Self {
         let target = common_target(rng);
         // With the short grace period, some nodes are killed during their shutdown.
         let grace = *rng.pick(&[Span::millis(0, 100), Span::millis(100, 2_000)]);
@@ -54,19 +69,13 @@ impl Kind for Stop {
         }
     }
 
-    fn process(&self) -> Option<ProcessScope> {
-        ProcessScope::new(self.process.as_ref(), ProcessSignal::Kill)
-    }
-
     fn limit_to(&mut self, process: ProcessTarget) {
         self.process = Some(process);
         self.restart_after = None;
     }
+}
 
-    fn stays_down(&self) -> bool {
-        self.restart_after.is_none() && self.process.is_none()
-    }
-
+impl Reduce for Stop {
     fn weaker(&self) -> Option<Box<dyn super::Fault>> {
         let after = |span: Span| Span {
             min: span.min + self.grace.min,
@@ -102,7 +111,10 @@ impl PlannedEffects for PlannedStop {
         })
     }
 
-    fn custom_duration(&self) -> Option<Duration> {
-        Some(self.grace + self.restart_after.unwrap_or_default())
+    fn facts(&self) -> PlannedFacts {
+        PlannedFacts {
+            duration: Some(self.grace + self.restart_after.unwrap_or_default()),
+            ..PlannedFacts::default()
+        }
     }
 }

@@ -200,6 +200,6 @@ impl Scenario {
 
     /// Returns whether a fault upgrades nodes to the second binary of a system file.
     pub fn upgrades(&self) -> bool {
-        self.faults.iter().any(|entry| entry.fault.upgrades())
+        self.faults.iter().any(|entry| entry.fault.facts().upgrades)
     }
 }

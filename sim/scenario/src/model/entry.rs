@@ -61,13 +61,14 @@ pub(super) fn open_ended(entry: &Node) -> Node {
 
 /// Returns the reason why nothing can end `fault` early, and the fix.
 pub(super) fn why_endless(fault: &dyn Fault) -> Option<Obstacle<'static>> {
-    let mut lasts = fault.stays_down();
+    let mut lasts = fault.facts().stays_down;
     fault.boxed().parts(&mut |key, part| {
         let is_time = matches!(part, Part::Span(_) | Part::Time(_));
         lasts |= is_time && ["for", "restart_after", "down_for", "return_after"].contains(&key);
     });
     let planned = fault.planned();
-    if fault.kind() == "preempt" || planned.is_some_and(|planned| planned.unseen().is_some()) {
+    if fault.kind() == "preempt" || planned.is_some_and(|planned| planned.facts().unseen.is_some())
+    {
         return Some(Obstacle {
             reason: "cannot end early",
             help: "let it end by itself",

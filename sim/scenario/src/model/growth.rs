@@ -68,7 +68,7 @@ impl Growth {
             }
             // The seed chooses which nodes are replaced, but not how many.
             let action = scheduled.fault.plan(&rng);
-            let count = action.newcomers();
+            let count = action.facts().newcomers;
             let duration = action.max_duration();
             // A fault with a target replaces those nodes, all at once.
             let enlarges = action.target().is_none();

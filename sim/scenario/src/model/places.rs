@@ -65,8 +65,8 @@ impl Places {
     /// Adds the profile in `history`, if it has one.
     pub fn add(&mut self, history: &[Entry]) {
         for entry in history {
-            if let Some(Notice::Profile { profile, .. }) = Notice::of(&entry.what) {
-                self.add_profile(*profile);
+            if let Some(Notice::Profile { profile, .. }) = entry.what.notice() {
+                self.add_profile(*profile.clone());
             }
         }
     }

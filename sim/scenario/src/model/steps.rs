@@ -41,7 +41,7 @@ impl Scenario {
     pub fn ending_events(&self) -> impl Iterator<Item = Event> {
         self.faults.iter().flat_map(|scheduled| {
             let beside = scheduled.id.as_ref().and_then(|id| self.ending_of(id));
-            beside.into_iter().chain(scheduled.fault.until())
+            beside.into_iter().chain(scheduled.fault.facts().until)
         })
     }
 

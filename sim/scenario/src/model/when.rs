@@ -14,7 +14,7 @@ use crate::{
 };
 use serde_json::{Value as Json, json};
 use serde_yaml::Value as Yaml;
-use squall_history::{Event, NodeEvent, WATCHED_EVENTS, calls::CallFilter, general_events};
+use squall_history::{Event, NodeEvent, calls::CallFilter, general_events};
 use squall_input::{
     excerpt,
     units::{duration, time_range},
@@ -64,8 +64,7 @@ impl When {
 
     /// Returns whether the fault waits for an event that is neither `possible` nor a call.
     pub(crate) fn waits_in_vain(self, possible: &[Event]) -> bool {
-        let is_possible =
-            |event: Event| possible.contains(&event) || WATCHED_EVENTS.contains(&event);
+        let is_possible = |event: Event| possible.contains(&event) || event.is_watched();
         matches!(self, When::On(trigger) if !is_possible(NodeEvent::base(trigger.event)))
             && self.call_filter().is_none()
             && !self.is_step()

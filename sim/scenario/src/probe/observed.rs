@@ -9,8 +9,7 @@ use super::{
 use crate::{Plan, Scenario, model::Places, requests::Recording, topology::Topology};
 use serde::{Deserialize, Serialize};
 use squall_history::{
-    CommandOp, Effect, EffectChange, Entry, EntryKind, LEADER_INFERRED, NodeId, OpId, Party,
-    SimTime,
+    CommandOp, Effect, EffectChange, Entry, EntryKind, Event, NodeId, OpId, Party, SimTime,
     calls::{CallRecord, FileCall},
 };
 use std::{collections::BTreeMap, time::Duration};
@@ -206,7 +205,7 @@ impl Observed {
                 EntryKind::Fail { op, .. } | EntryKind::Info { op, .. } => {
                     self.failed_writes.extend(self.pending.remove(op));
                 }
-                EntryKind::Event { event, node } if *event == LEADER_INFERRED => {
+                EntryKind::Event { event, node } if *event == Event::LeaderInferred => {
                     if self.effects.contains_key(LAST) {
                         self.successor = *node
                     } else {

@@ -233,7 +233,7 @@ fn recorded_firings(plan: &Plan, run: &FailingRun) -> Option<BTreeMap<usize, Vec
                 }
                 continue;
             }
-            EntryKind::Event { event, node } if *event == squall_history::LEADER_INFERRED => {
+            EntryKind::Event { event, node } if *event == Event::LeaderInferred => {
                 leader = *node;
                 continue;
             }
@@ -300,7 +300,13 @@ fn severity(effect: &Effect) -> f64 {
     use EffectChange::*;
     match effect.change {
         // A rejected request may have been applied before its leader failed.
-        _ if effect.result == EffectResult::Refused => 0.3,
+        _ if matches!(
+            effect.result,
+            EffectResult::Refused | EffectResult::TimedOut
+        ) =>
+        {
+            0.3
+        }
         _ if effect.had_no_effect() => 0.0,
         Failpoint { .. } | Damage { .. } | Wipe => 1.2,
         Kill | PowerLoss { .. } | Stop { .. } | Pause | Cut { .. } => 1.0,

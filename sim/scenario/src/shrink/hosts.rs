@@ -55,7 +55,7 @@ pub(super) fn with_chosen_nodes(plan: &Scenario, order: &[NodeId], count: u32) -
     rename_nodes(&mut candidate, reorder);
     let mut candidate = with_nodes(&candidate, count);
     let planned = candidate.faults.iter().filter_map(|f| f.fault.planned());
-    let last = count + planned.map(|fault| fault.newcomers()).sum::<u32>();
+    let last = count + planned.map(|fault| fault.facts().newcomers).sum::<u32>();
     if !plan.faults.iter().any(repeatedly_adds_nodes) {
         rename_nodes(&mut candidate, |id| NodeId(id.0.min(last)));
     }
@@ -64,7 +64,10 @@ pub(super) fn with_chosen_nodes(plan: &Scenario, order: &[NodeId], count: u32) -
 
 fn repeatedly_adds_nodes(fault: &ScheduledFault) -> bool {
     matches!(fault.when, When::On(trigger) if trigger.repeat > 1)
-        && fault.fault.planned().is_some_and(|f| f.newcomers() > 0)
+        && fault
+            .fault
+            .planned()
+            .is_some_and(|f| f.facts().newcomers > 0)
 }
 
 fn rename_nodes(plan: &mut Scenario, new_id: impl Fn(NodeId) -> NodeId) {

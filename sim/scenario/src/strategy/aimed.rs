@@ -32,7 +32,7 @@ use crate::{
     target::{PlannedTarget, Target},
     values::{Span, span},
 };
-use squall_history::{Event, EventSubject, MEMBER_PROMOTED, SeededStream, stream};
+use squall_history::{Event, EventSubject, SeededStream, stream};
 use std::time::Duration;
 use strike::{Position::*, Strikes};
 
@@ -70,8 +70,8 @@ fn draw(plan: &Scenario, seed: u64, nodes: u32, limit: usize) -> Vec<ScheduledFa
         events.retain(|event| *event != Event::LeaderChanged);
     }
     // This event must be named, so that the seeds of swarms that predate it keep their plans.
-    if aimed.events.0.is_empty() && !plan.declares(MEMBER_PROMOTED) {
-        events.retain(|event| *event != MEMBER_PROMOTED);
+    if aimed.events.0.is_empty() && !plan.declares(Event::MemberPromoted) {
+        events.retain(|event| *event != Event::MemberPromoted);
     }
     let planner = Planner {
         plan,
@@ -126,10 +126,7 @@ impl Planner<'_> {
             let strike = faults::draw_armed(rng, &self.strikes.context, &target, armed);
             all.extend(strike.map(|strike| ScheduledFault::new(None, When::At(at), strike.fault)));
         }
-        let custom = self
-            .events
-            .iter()
-            .filter(|event| matches!(event, Event::Own(_)));
+        let custom = self.events.iter().filter(|event| !event.is_core());
         let custom = custom.count() as u64;
         for event in &self.events {
             let odds = events::trap_odds(*event, custom);

@@ -162,14 +162,16 @@ pub(crate) fn run(args: &Args, systems: &Systems, options: &SystemOptions) -> Re
                 .map(|model| row(model.name, model.about))
                 .collect();
             print_by_system(systems, general, |pack| {
-                pack.model()
+                pack.catalog()
+                    .model
                     .map(|model| row(model.name, model.about))
                     .into_iter()
                     .collect()
             });
         }
         Topic::Bugs => print_by_system(systems, vec![], |pack| {
-            pack.bugs()
+            pack.catalog()
+                .bugs
                 .iter()
                 .map(|bug| row(bug.name, bug.about))
                 .collect()
@@ -180,7 +182,8 @@ pub(crate) fn run(args: &Args, systems: &Systems, options: &SystemOptions) -> Re
                 .map(|(word, about)| row(word, about))
                 .collect();
             print_by_system(systems, general, |pack| {
-                pack.holder()
+                pack.catalog()
+                    .holder
                     .map(|holder| row(holder.name, holder.about))
                     .into_iter()
                     .collect()
@@ -198,7 +201,8 @@ pub(crate) fn run(args: &Args, systems: &Systems, options: &SystemOptions) -> Re
         }
         Topic::Failpoints => {
             print_by_system(systems, vec![], |pack| {
-                pack.failpoints()
+                pack.catalog()
+                    .failpoints
                     .iter()
                     .map(|point| row(point.name, point.about))
                     .collect()

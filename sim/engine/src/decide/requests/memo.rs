@@ -26,7 +26,7 @@ struct ConcludedLoss {
 
 impl Concluded {
     pub(crate) fn of(digest: &str, history: &[Entry]) -> Option<Concluded> {
-        let conclusion = |entry: &Entry| match Notice::of(&entry.what)? {
+        let conclusion = |entry: &Entry| match entry.what.notice()?.clone() {
             Notice::Loss { loss, step } if step.is_conclusion() && step != LossStep::Undecided => {
                 Some(ConcludedLoss { loss, step })
             }

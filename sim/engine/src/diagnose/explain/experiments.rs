@@ -133,13 +133,13 @@ pub(super) fn test_targets(runner: &mut Runner<'_>, plan: &Plan, history: &[Entr
 
 /// Returns the hosts and links to which an effect was applied, sorted and without duplicates.
 fn affected_targets(history: &[Entry]) -> Vec<Exemption> {
-    use EffectResult::{NoTarget, Refused, Stopped};
+    use EffectResult::{NoTarget, Refused, Stopped, TimedOut};
     let mut targets = BTreeSet::new();
     for entry in history {
         let EntryKind::Effect(effect) = &entry.what else {
             continue;
         };
-        if let Stopped | NoTarget | Refused | EffectResult::Spared = effect.result {
+        if let Stopped | NoTarget | Refused | TimedOut | EffectResult::Spared = effect.result {
             continue;
         }
         if let EffectChange::Cut { links }

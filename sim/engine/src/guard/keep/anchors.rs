@@ -95,7 +95,7 @@ pub(super) fn proposals(
     if let Some(lost) = lost.first().filter(|_| is_crash) {
         anchors.extend(before.after_loss(lost));
     }
-    if let Some(node) = node.filter(|_| is_crash || fault.fault.family() == Family::Disk) {
+    if let Some(node) = node.filter(|_| is_crash || fault.fault.info().family == Family::Disk) {
         anchors.extend(before.calls(node));
     }
     anchors.extend(before.events());

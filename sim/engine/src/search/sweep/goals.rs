@@ -2,7 +2,7 @@
 
 use squall_collections::Collect;
 use squall_history::{
-    Entry, EntryKind, Event, FaultRef, LEADER_INFERRED,
+    Entry, EntryKind, Event, FaultRef,
     assertions::quote,
     calls::{CallFilter, FileCall, NodeCall, Side, matches_pattern, parse_trigger},
 };
@@ -57,7 +57,8 @@ pub(crate) fn note_coverage(
         );
     }
     let count = |event: Event| result.events.get(event.name()).copied().unwrap_or(0);
-    if plan.nodes() > 1 && (plan.profile().capabilities.leaders || count(LEADER_INFERRED) > 0) {
+    if plan.nodes() > 1 && (plan.profile().capabilities.leaders || count(Event::LeaderInferred) > 0)
+    {
         let changes = count(Event::LeaderChanged);
         result.note_goal(GoalKind::Situation, "a change of leader", changes);
     }

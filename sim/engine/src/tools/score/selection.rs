@@ -150,8 +150,8 @@ fn enables_bug(loaded: &LoadedScenario, systems: &Systems) -> Result<bool, Error
 
 /// Returns the names of the system's bugs, without those that only select a setting.
 fn planted_bugs(pack: &dyn Pack) -> Vec<String> {
-    let settings = pack.bug_settings();
-    let names = pack.bugs().into_iter().map(|bug| bug.name);
+    let settings = &pack.catalog().bug_settings;
+    let names = pack.catalog().bugs.iter().map(|bug| bug.name);
     names
         .filter(|name| !settings.contains(name))
         .map(str::to_string)
@@ -184,7 +184,7 @@ pub(super) fn bugs(
     if requested.is_empty() {
         return Ok(planted_bugs(&*pack));
     }
-    let known: Vec<&str> = pack.bugs().iter().map(|bug| bug.name).collect();
+    let known: Vec<&str> = pack.catalog().bugs.iter().map(|bug| bug.name).collect();
     let mut bugs = Vec::new();
     for name in requested {
         if !known.contains(&name.as_str()) {

@@ -601,7 +601,7 @@ async fn finish(
         let parts = [&identity.cause, &identity.function, &identity.first_error];
         if parts.iter().any(|it| it.is_some()) || !notes.is_empty() {
             let details = ExitDetails::new(identity.clone(), notes);
-            progress.reporter.report(details.into_observation());
+            progress.reporter.report_exit(details);
         }
         identity.to_string()
     };

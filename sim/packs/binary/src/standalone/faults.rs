@@ -156,11 +156,15 @@ fn disk_actions(node: NodeId, change: &DiskChange) -> Option<Vec<Action>> {
 
 /// Returns the calls that perform an effect, or `None` if a script cannot.
 pub(super) fn actions(plan: &Plan, effect: &Effect) -> Option<Vec<Action>> {
-    use EffectResult::{Armed, NoTarget, NotHit, Refused, Spared, Stopped};
+    use EffectResult::{Armed, NoTarget, NotHit, Refused, Spared, Stopped, TimedOut};
     // A host whose program is down can still lose power.
     let is_power_loss =
         matches!(effect.change, Change::PowerLoss { .. }) && effect.result == NoTarget;
-    if matches!(effect.result, Armed | NoTarget | NotHit | Refused | Spared) && !is_power_loss {
+    if matches!(
+        effect.result,
+        Armed | NoTarget | NotHit | Refused | TimedOut | Spared
+    ) && !is_power_loss
+    {
         return Some(vec![]);
     }
     let ends = effect.result == Stopped;

@@ -210,7 +210,7 @@ impl<'a> Operations<'a> {
     pub(super) fn are_readable(&self, ids: &[OpId]) -> bool {
         let chosen = self.all.iter().filter(|it| ids.contains(&it.id));
         let mut requests = chosen.filter_map(|it| it.ask.get::<Request>());
-        requests.all(|it| READABLE.contains(&it.names().0) && it.steps.is_empty())
+        requests.all(|it| READABLE.contains(&it.workload) && it.steps.is_empty())
     }
 
     /// Returns whether reads can show a missing write, and if so the seconds for which they may lag.

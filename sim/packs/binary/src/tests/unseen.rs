@@ -175,7 +175,7 @@ fn a_search_draws_unseen_restarts_only_for_a_durable_service() {
         let scenario = parse(&(system("counter", "memory") + keys), &text).unwrap();
         let is_unseen = |seed: &u64| {
             let plan = plan(&scenario, *seed);
-            (plan.planned_faults().iter()).any(|it| it.fault.unseen().is_some())
+            (plan.planned_faults().iter()).any(|it| it.fault.facts().unseen.is_some())
         };
         Vec::from_iter((0..9).filter(is_unseen))
     };

@@ -6,8 +6,8 @@ use super::{
 };
 use squall_client::describe_status;
 use squall_env::{Env, timeout};
-use squall_history::{ADMIN_TIMED_OUT, NodeId, Observation};
-use squall_run::{Admin, SimEnv, protocol::Readiness};
+use squall_history::{NodeId, Observation};
+use squall_run::{Admin, AdminError, SimEnv, protocol::Readiness};
 use std::time::Duration;
 use tonic::{Code, Status};
 
@@ -21,24 +21,24 @@ pub(super) async fn perform(
     monitor: Option<&MemberMonitor>,
     ready: Readiness,
     request: Admin,
-) -> Result<(), String> {
+) -> Result<(), AdminError> {
     until_ready(ready).await?;
     let result = match request {
         Admin::TransferLeader { to } => match api.member(to).await {
             Ok(Some(member)) => match api.move_leader(member.id).await {
                 Err(status) if status.code() == Code::DeadlineExceeded => {
-                    return Err(ADMIN_TIMED_OUT.to_string());
+                    return Err(AdminError::TimedOut);
                 }
                 result => result,
             },
-            Ok(None) => return Err(format!("{to} is not a member")),
+            Ok(None) => return Err(format!("{to} is not a member").into()),
             Err(status) => Err(status),
         },
         Admin::Compact { keep } => match api.status(api.node).await {
             Ok(status) => {
                 let current = status.header.map_or(0, |header| header.revision);
                 match current.saturating_sub_unsigned(keep) {
-                    ..=0 => return Err(format!("the store has only {current} revisions")),
+                    ..=0 => return Err(format!("the store has only {current} revisions").into()),
                     revision => api.compact(revision).await,
                 }
             }
@@ -48,24 +48,13 @@ pub(super) async fn perform(
         Admin::AddMember { node } | Admin::AddLearner { node } => {
             change_members(api, monitor, node, Wanted::Member).await
         }
+        Admin::Promote { node } => change_members(api, monitor, node, Wanted::Voter).await,
         Admin::RemoveMember { node } => change_members(api, monitor, node, Wanted::Absent).await,
         Admin::Snapshot | Admin::MoveShard { .. } => {
-            return Err("etcd's API has no such request".to_string());
+            return Err("etcd's API has no such request".to_string().into());
         }
     };
-    result.map_err(|status| describe_status(&status))
-}
-
-/// Promotes `learner` through this host's node, once that is ready.
-pub(super) async fn promote(
-    api: &Api,
-    monitor: Option<&MemberMonitor>,
-    ready: Readiness,
-    learner: NodeId,
-) -> Result<(), String> {
-    until_ready(ready).await?;
-    let result = change_members(api, monitor, learner, Wanted::Voter).await;
-    result.map_err(|status| describe_status(&status))
+    result.map_err(|status| describe_status(&status).into())
 }
 
 async fn until_ready(ready: Readiness) -> Result<(), String> {

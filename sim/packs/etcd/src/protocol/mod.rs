@@ -123,11 +123,6 @@ impl Protocol for EtcdProtocol {
                 Some(vec![admin::final_state(&api).await?])
             })
         });
-        let promoter = (api.clone(), monitor.clone(), ready.clone());
-        node.on_promotion(move |learner| {
-            let (api, monitor, ready) = promoter.clone();
-            Box::pin(async move { admin::promote(&api, monitor.as_ref(), ready, learner).await })
-        });
         node.on_admin(move |request| {
             let (api, monitor, ready) = (api.clone(), monitor.clone(), ready.clone());
             Box::pin(async move { admin::perform(&api, monitor.as_ref(), ready, request).await })

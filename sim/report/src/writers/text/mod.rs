@@ -24,7 +24,7 @@ use crate::{
     thresholds::SEEDS_FOR_SOMETIMES,
 };
 use squall_history::{
-    EffectChange, EffectResult, Entry, EntryKind, IncidentKind, LEADER_INFERRED, incidents,
+    EffectChange, EffectResult, Entry, EntryKind, Event, IncidentKind, incidents,
 };
 use squall_judge::{NEVER_READY, Verdict, VerdictKind, failing_writes, rows};
 use std::collections::BTreeSet;
@@ -64,6 +64,7 @@ fn reasons_for_no_effect(history: &[Entry], missed: &[&str]) -> String {
                 },
                 EffectResult::Refused,
             ) => Some(format!("            {}: {}\n", flat(id), flat(text))),
+            (_, EffectResult::TimedOut) => Some(format!("            {}: timed out\n", flat(id))),
             _ => None,
         },
         _ => None,
@@ -115,7 +116,7 @@ fn accepted_failures(history: &[Entry]) -> String {
 fn inferred_leaders(history: &[Entry]) -> String {
     const LISTED_MAX: usize = 5;
     let mut leaders = history.iter().filter_map(|entry| match entry.what {
-        EntryKind::Event { event, node } if event == LEADER_INFERRED => {
+        EntryKind::Event { event, node } if event == Event::LeaderInferred => {
             Some(format!("{} at {}", node?, entry.t))
         }
         _ => None,

@@ -138,7 +138,7 @@ impl Executor {
         });
         let (params, mut booted) = (plan.params().clone(), None);
         machine.boot(machine.client_host(id.0), |process| {
-            booted = Some(process).zip(pack.command_host(CommandHostContext {
+            booted = Some(process).zip(pack.programs().command_host(CommandHostContext {
                 params,
                 stop_faults,
             }));
@@ -260,7 +260,7 @@ impl Executor {
                 Ending::Passed
             }
         };
-        context.record(Notice::Execution(Box::new(record)).into_entry());
+        context.record(Notice::Execution(Box::new(record)).into());
         if self.ends_trial(&attempt) {
             context.stop_run();
         }
@@ -643,7 +643,7 @@ impl Executor {
     fn record(&self, client: ClientId, incident: Incident) {
         let host = Party::Client(client);
         self.context
-            .record(Notice::Incident { host, incident }.into_entry());
+            .record(Notice::Incident { host, incident }.into());
     }
 }
 

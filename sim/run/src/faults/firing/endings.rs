@@ -1,10 +1,7 @@
 //! Ends faults early, at the event in their `until` or at a step's `end`.
 
 use super::Faults;
-use crate::faults::{
-    lasting_faults::end_of,
-    overlap::{Firing, started_party, stopped_party},
-};
+use crate::faults::overlap::{Firing, started_party, stopped_party};
 use squall_effect::{ClockChange, Effect, Party};
 use squall_history::{Event, FaultRef, SimTime};
 use squall_scenario::PlannedFault;
@@ -32,7 +29,7 @@ impl Ending {
         fault: &PlannedFault,
         effects: &[(Duration, Effect)],
     ) -> Ending {
-        let stays_down = fault.fault.written().stays_down();
+        let stays_down = fault.fault.written().facts().stays_down;
         let stopped = effects.iter().filter_map(|it| stopped_party(&it.1));
         let mut down = Vec::from_iter(stopped.filter(|_| stays_down));
         down.dedup();
@@ -42,20 +39,22 @@ impl Ending {
 
 impl Faults<'_> {
     /// Remembers a fault that has just started, if anything may end it early.
-    pub(super) fn note_running(&mut self, planned: &PlannedFault, ending: impl FnOnce() -> Ending) {
-        let (context, id) = (&self.interpreter.context, &planned.id);
-        let own = || {
-            self.steps
-                .exist()
-                .then(|| planned.fault.written().until())?
-        };
-        let until = context.plan.ending_of(id).or_else(own);
-        if until.is_some() || self.steps.may_end(id) {
-            let (id, kind) = (id.clone(), planned.fault.kind().to_string());
+    /// `own_until` is the event among its arguments, and `duration` the longest that it can last.
+    pub(super) fn note_running(
+        &mut self,
+        fault: &FaultRef,
+        own_until: Option<Event>,
+        duration: Duration,
+        ending: impl FnOnce() -> Ending,
+    ) {
+        let context = &self.interpreter.context;
+        let own_until = own_until.filter(|_| self.steps.exist());
+        let until = context.plan.ending_of(&fault.id).or(own_until);
+        if until.is_some() || self.steps.may_end(&fault.id) {
             self.running.push(Running {
-                fault: FaultRef { id, kind },
+                fault: fault.clone(),
                 until,
-                planned_end: context.now() + planned.fault.max_duration(),
+                planned_end: context.now() + duration,
                 ending: ending(),
             });
         }
@@ -96,7 +95,7 @@ impl Faults<'_> {
                     let change = ClockChange::Wall(-by);
                     Some(Effect::Clock { party, change })
                 }
-                _ => end_of(effect.clone()),
+                _ => effect.clone().undo(),
             };
             let is_end = |it: &Effect| {
                 Some(it) == end.as_ref() || (victim.is_some() && started_party(it) == victim)

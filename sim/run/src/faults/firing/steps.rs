@@ -10,8 +10,8 @@ use super::Faults;
 use crate::{context::RunContext, faults::agenda::Action};
 use squall_effect::Party;
 use squall_history::{
-    EffectChange, EffectResult, EntryKind, Event, FaultRef, LEADER_ELECTED, NodeId,
-    STEPS_COMPLETED, SimTime, calls::trigger_observation,
+    EffectChange, EffectResult, EntryKind, Event, FaultRef, NodeId, SimTime,
+    calls::trigger_observation,
 };
 use squall_scenario::{
     PlannedFault, PlannedStart, Step, WAIT_KIND, faults::Family, format_duration,
@@ -125,7 +125,7 @@ impl Faults<'_> {
 
     /// Passes an event to the current step.
     pub(super) fn count_for_step(&mut self, event: Event, subject: Option<Party>) {
-        if let (true, Some(Party::Node(node))) = (event == LEADER_ELECTED, subject) {
+        if let (true, Some(Party::Node(node))) = (event == Event::LeaderElected, subject) {
             self.steps.new_leader = Some(node);
         }
         self.count_occurrence(event, subject);
@@ -159,7 +159,7 @@ impl Faults<'_> {
         if let Some(node) = self.steps.new_leader
             && context.recorder.leader() == Some(node)
         {
-            self.count_occurrence(LEADER_ELECTED, Some(Party::Node(node)));
+            self.count_occurrence(Event::LeaderElected, Some(Party::Node(node)));
         }
     }
 
@@ -171,7 +171,9 @@ impl Faults<'_> {
         let Some((_, count)) = step.wait.filter(|it| it.0 == event) else {
             return;
         };
-        self.steps.new_leader.take_if(|_| event == LEADER_ELECTED);
+        self.steps
+            .new_leader
+            .take_if(|_| event == Event::LeaderElected);
         self.steps.stage = Stage::Waiting(since, seen + 1);
         if seen + 1 < count {
             return;
@@ -212,7 +214,7 @@ impl Faults<'_> {
             return;
         };
         // The earlier winner may be the node that this fault removes.
-        (self.steps.new_leader).take_if(|_| fault.fault.family() != Family::Load);
+        (self.steps.new_leader).take_if(|_| fault.fault.info().family != Family::Load);
         let (subject, now) = (self.steps.subject, self.interpreter.context.now());
         if !self.gate.objects(fault, was_disturbed) {
             return self.fire(fault, subject);
@@ -225,9 +227,13 @@ impl Faults<'_> {
 
     fn finish_steps(&mut self) {
         let context = &self.interpreter.context;
-        if !self.steps.has_timed_out && context.plan.named_events().any(|it| it == STEPS_COMPLETED)
+        if !self.steps.has_timed_out
+            && context
+                .plan
+                .named_events()
+                .any(|it| it == Event::StepsCompleted)
         {
-            let event = STEPS_COMPLETED;
+            let event = Event::StepsCompleted;
             context.record(EntryKind::Event { event, node: None });
         }
         self.steps.stage = if context.plan.ends_with_steps() {

@@ -241,7 +241,7 @@ impl<'r> ProgressGate<'r> {
     /// Returns the time without progress in which `fault` may be meant to strike at a recovery.
     fn allowance(&self, fault: &PlannedFault) -> Duration {
         let (plan, membership) = (&self.interpreter.context.plan, &self.interpreter.membership);
-        if !self.evidence.may_be_recovering() || fault.fault.unseen().is_some() {
+        if !self.evidence.may_be_recovering() || fault.fault.facts().unseen.is_some() {
             return Duration::ZERO;
         }
         let failovers = match fault.start {

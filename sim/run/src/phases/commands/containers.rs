@@ -71,7 +71,7 @@ pub(super) async fn check_health(context: &RunContext, membership: &Membership) 
         );
         let incident = named_incident(IncidentKind::FailedCheck, subject, message, output);
         let host = Party::Node(node);
-        return context.record(Notice::Incident { host, incident }.into_entry());
+        return context.record(Notice::Incident { host, incident }.into());
     }
 }
 

@@ -7,7 +7,7 @@ use crate::{
     service_events::Repetition,
 };
 use squall_collections::DynSort;
-use squall_history::{Entry, EntryKind, Notice, Observation, stream};
+use squall_history::{Entry, EntryKind, Observation, stream};
 use squall_machine::SimEnv;
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -68,7 +68,7 @@ fn repeatable(history: &[Entry], driver: &Driver<SimEnv>) -> Vec<Ranked> {
             EntryKind::Node {
                 saw: Observation::State { .. },
                 ..
-            } => reports_state |= Notice::of(&entry.what).is_none(),
+            } => reports_state = true,
             _ => {}
         }
     }

@@ -54,7 +54,7 @@ pub(crate) async fn run(context: &RunContext, source: &mut impl Source, mut time
 
 /// Adds a measurement to the history.
 pub(crate) fn record(context: &RunContext, level: ErrorLevel) {
-    context.record(Notice::Errors(level).into_entry());
+    context.record(Notice::Errors(level).into());
 }
 
 /// Returns a pause that respects a rate limit, as the run's load of this many `operations` did.

@@ -146,6 +146,7 @@ impl<'r> Writer<'r> {
         machine.end_process(self.host, false);
         machine.boot(self.host, move |_| async move {
             let context = ClientContext {
+                params: params.clone(),
                 members,
                 net: SimNet::current(),
                 op_timeout,
@@ -153,7 +154,7 @@ impl<'r> Writer<'r> {
                 ordinal: 1,
                 sink: StreamSink::new(drop),
             };
-            let mut client = pack.client_with_params(context, &params);
+            let mut client = pack.client(context);
             while let Some((write, result)) = received.recv().await {
                 _ = result.send(matches!(client.call(&write).await, Outcome::Ok(_)));
             }

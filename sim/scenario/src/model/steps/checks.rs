@@ -6,7 +6,7 @@ use crate::{
     target::Target,
     yaml::{Diagnostic, SourceLocation, suggest},
 };
-use squall_history::{FaultRef, STEPS_COMPLETED};
+use squall_history::{Event, FaultRef};
 
 /// `places` has the place of each step, and `fault_places` that of each fault.
 pub(in crate::model) fn check(
@@ -54,7 +54,7 @@ pub(in crate::model) fn check(
     if let Some(place) = places.first()
         && scenario
             .awaited_events()
-            .any(|event| event == STEPS_COMPLETED)
+            .any(|event| event == Event::StepsCompleted)
     {
         let text = "only `sometimes` and `never` can name `steps-completed`".to_string();
         report(place, text, "to act after the steps, add another step");

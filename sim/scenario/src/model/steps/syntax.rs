@@ -287,7 +287,7 @@ impl WrittenSteps {
                     _ => {}
                 });
             }
-            let ends = |entry: &FaultEntry| entry.until.or(entry.fault.until()).is_some();
+            let ends = |entry: &FaultEntry| entry.until.or(entry.fault.facts().until).is_some();
             lasts += timeout * u32::from(written.value.fault.as_ref().is_some_and(ends));
             let wait = step.wait.map(|_| step.timeout.unwrap_or(timeout));
             (wait.unwrap_or_default() + step.after.max + lasts).as_millis()

@@ -1,17 +1,12 @@
 //! The events that start sequences and traps.
 
-use squall_history::{
-    Event::{self, *},
-    MEMBER_PROMOTED,
-};
+use squall_history::Event::{self, *};
 
 /// Returns whether the event occurs in the normal operation of a service. A service's own events,
 /// such as those of `sometimes!`, are assumed to.
 pub(super) fn needs_no_fault(event: Event) -> bool {
-    matches!(
-        event,
-        SnapshotBuilt | LogPurged | WriteAcknowledged | Own(_)
-    ) && event != MEMBER_PROMOTED
+    matches!(event, SnapshotBuilt | LogPurged | WriteAcknowledged)
+        || (!event.is_core() && event != MemberPromoted)
 }
 
 /// A probability: `chances` out of `total`.
@@ -31,7 +26,7 @@ pub(super) fn trap_odds(event: Event, custom: u64) -> Odds {
         }
         MembershipProposed | MemberAdded | MemberRemoved | ShardMoving => odds(1, 3),
         ElectionStarted | LeaderChanged | NodeRestarted | ShardMoved => odds(1, 6),
-        Own(_) => odds(1, custom + 2),
+        _ if !event.is_core() => odds(1, custom + 2),
         _ => odds(0, 1),
     }
 }

@@ -37,7 +37,7 @@ use crate::{
     values::span,
 };
 use squall_history::{
-    Event, LEADER_ELECTED,
+    Event,
     calls::{CallFilter, CallPoint, Callers, Side},
 };
 use std::{
@@ -221,7 +221,7 @@ impl Rounds<'_, '_> {
             return self.any_node();
         }
         let limit = self.pace.restart + self.pace.failover * 2;
-        self.wait_for(LEADER_ELECTED, 1, [usual, limit]);
+        self.wait_for(Event::LeaderElected, 1, [usual, limit]);
         Target::LEADER
     }
 

@@ -15,14 +15,15 @@ pub(super) fn disrupted_period(occurrence: &Occurrence, end: Duration) -> Option
     let PlannedStart::At(min) = occurrence.start else {
         return None;
     };
-    let max = if occurrence.fault.written().stays_down() {
+    let max = if occurrence.fault.written().facts().stays_down {
         end
     } else {
         end.min(min + occurrence.fault.max_duration())
     };
     occurrence
         .fault
-        .family()
+        .info()
+        .family
         .causes_outages()
         .then_some(span(min, max))
 }

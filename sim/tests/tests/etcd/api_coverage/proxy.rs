@@ -6,8 +6,8 @@ use squall_env::{Env, Listener, Net};
 use squall_etcd::Etcd;
 use squall_history::Codec;
 use squall_run::{
-    BoxFuture, Checker, Client, ClientContext, EventInfo, FinalReads, HolderTarget, NodeContext,
-    Pack, ServiceEvents, SimEnv, SimNet,
+    BoxFuture, Checker, Client, ClientContext, EventInfo, FinalReads, NodeContext, Pack,
+    ServiceEvents, SimEnv, SimNet,
 };
 use squall_scenario::workloads::WorkloadKind;
 use std::{
@@ -60,8 +60,8 @@ impl Pack for Proxied {
         Etcd.events()
     }
 
-    fn holder(&self) -> Option<&'static HolderTarget> {
-        Etcd.holder()
+    fn catalog(&self) -> &squall_run::Catalog {
+        Etcd.catalog()
     }
 
     fn service_events(&self) -> Box<dyn ServiceEvents> {

@@ -147,7 +147,7 @@ fn serve(
             Request::Stop => return None,
         };
         // A snapshot that cannot be taken, for example during a `vfork`, leaves the run as it was.
-        let Ok(fork) = snapshot.get_or_insert_with(|| pack.checkpoint()) else {
+        let Ok(fork) = snapshot.get_or_insert_with(|| pack.cloning().checkpoint()) else {
             continue;
         };
         let is_clone = fork(&|pid| _ = statuses.send(Status::Forked(pid)));

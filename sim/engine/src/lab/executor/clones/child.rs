@@ -101,7 +101,7 @@ fn report_end(
             is_same
         });
         if let Some(mut recording) =
-            recorder.and_then(|recorder| recorder.finish(pack.schema().as_ref()))
+            recorder.and_then(|recorder| recorder.finish(pack.catalog().load_schema().as_ref()))
         {
             let calls = std::mem::take(&mut recording.calls);
             send(

@@ -168,9 +168,9 @@ impl Server {
             return Ok(Continuation::Advance(plan));
         }
         let mut fork = if self.can_advance {
-            self.pack.checkpoint()?
+            self.pack.cloning().checkpoint()?
         } else {
-            self.pack.snapshot()?
+            self.pack.cloning().snapshot()?
         };
         let mut status = Status::Idle;
         loop {
@@ -190,7 +190,7 @@ impl Server {
             };
             let mut faults = request.branch.plan.planned_faults().iter();
             if faults.any(|fault| fault.fault.preemption().is_some()) {
-                self.pack.prepare_stalls();
+                self.pack.cloning().prepare_stalls();
             }
             let is_clone = fork(&|pid| _ = self.statuses.send(Status::Forked(pid)));
             if let Ok(true) = is_clone {

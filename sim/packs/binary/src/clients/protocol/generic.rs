@@ -176,10 +176,7 @@ impl Transport for GenericTransport {
     }
 
     fn client(&self, context: ClientContext) -> Box<dyn Client> {
-        self.client_with_params(context, &self.file.document.allowed_params().defaults())
-    }
-
-    fn client_with_params(&self, context: ClientContext, params: &Params) -> Box<dyn Client> {
+        let params = &context.params;
         if let Some(http) = &self.http {
             let topology = Topology::current(&self.file.document);
             let net = Network::Simulated(context.net.clone(), topology.aliases());

@@ -26,7 +26,7 @@ fn scenario(pack: &BinaryPack, keys: &str) -> Result<Scenario, String> {
     };
     let (source, limits) = (
         format!("format: 1\nname: x\n{keys}"),
-        pack.binary_system().unwrap(),
+        pack.profile().binary.unwrap(),
     );
     squall_scenario::parse_for_binaries("x.yaml", &source, &vocabulary, &limits)
         .map_err(|errors| errors.to_string())

@@ -305,6 +305,7 @@ impl Columns {
             EntryKind::Heard { .. }
             | EntryKind::Effect(_)
             | EntryKind::Event { .. }
+            | EntryKind::Notice(_)
             | EntryKind::Node { .. } => {}
             EntryKind::Asks { .. } | EntryKind::Available { .. } | EntryKind::Healed { .. } => {}
             EntryKind::Calm { .. } | EntryKind::FinalReads | EntryKind::Never(_) => {}

@@ -1,49 +1,10 @@
-//! Events that a run derives only if its plan names them, so that they cost other runs nothing.
+//! Events that are limited to certain nodes, such as `vote-granted on learners`.
 
-use crate::{Event, EventKind, EventSubject, calls::Callers, event::MEMBER_PROMOTED};
+use crate::{Event, EventKind, EventSubject, calls::Callers};
 use std::{
     collections::BTreeMap,
     sync::{Mutex, MutexGuard},
 };
-
-macro_rules! of_node {
-    ($($constant:ident = $name:literal, $about:literal;)*) => {
-        $(
-            #[doc = $about]
-            pub const $constant: Event = Event::custom(&EventKind {
-                name: $name,
-                subject: Some(EventSubject::Node),
-                about: $about,
-            });
-        )*
-
-        /// The events that are derived on demand. No swarm waits for them.
-        pub const WATCHED_EVENTS: &[Event] = &[$($constant),*];
-    };
-}
-
-of_node! {
-    LEADER_ELECTED = "leader-elected",
-        "a node won an election, which may be the first, or the same node's again";
-    LEADER_DEPOSED = "leader-deposed", "a leader learned that its term has ended";
-    VOTE_GRANTED = "vote-granted", "a node stored a vote for another node";
-    ENTRY_APPENDED = "entry-appended", "a node added entries to its log, before their sync";
-    ENTRY_COMMITTED = "entry-committed", "a node advanced its commit index";
-}
-
-/// The last step of a plan has fired, and none has timed out.
-pub const STEPS_COMPLETED: Event = Event::custom(&EventKind {
-    name: "steps-completed",
-    subject: None,
-    about: "the last step fired, and no step has timed out",
-});
-
-/// Returns the service-independent events that a scenario can name.
-pub fn general_events() -> impl Iterator<Item = Event> {
-    let watched = WATCHED_EVENTS.iter().copied();
-    let all = Event::ALL.iter().copied().chain([MEMBER_PROMOTED]);
-    all.chain(watched).chain([STEPS_COMPLETED])
-}
 
 /// The occurrences of an event that concern certain nodes. In a plan, this is itself an [`Event`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

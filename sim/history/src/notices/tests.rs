@@ -34,7 +34,7 @@ fn current() -> History {
     ];
     let entry = |(t, notice): (u64, Notice)| Entry {
         t: SimTime(t),
-        what: notice.into_entry(),
+        what: notice.into(),
     };
     (1..).zip(notices).map(entry).collect()
 }
@@ -46,7 +46,7 @@ fn read(text: &[u8]) -> History {
 #[test]
 fn notices_are_stored_under_their_own_host() {
     let mut history = current();
-    let summary = Notice::Assertions(Default::default()).into_entry();
+    let summary = Notice::Assertions(Default::default()).into();
     // This state of a service resembles a stall, but has more in it.
     let state =
         serde_json::json!({ "squall_stall": Stall::new(1, 1, "f".into(), "".into()), "x": 1 });

@@ -1,6 +1,6 @@
 //! The resolved form of a fault on messages, which a run applies.
 
-use crate::effect::Link;
+use crate::Link;
 use squall_history::MessageFilter;
 use std::{fmt, time::Duration};
 
@@ -18,7 +18,7 @@ pub enum MessageAction {
 }
 
 /// A fault on messages, with its targets resolved.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, PartialEq)]
 pub struct MessageRule {
     /// The action on the selected messages.
     pub action: MessageAction,
