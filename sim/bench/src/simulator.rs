@@ -79,7 +79,7 @@ pub fn measure(
         }
     }
     Ok(Outcome::Measured(Summary {
-        scenario: loaded.scenario.name,
+        scenario: loaded.scenario.name.clone(),
         runs,
         speed: Spread::of(speeds).unwrap_or_default(),
         throughput: Spread::of(throughputs).unwrap_or_default(),

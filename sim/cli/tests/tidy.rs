@@ -842,7 +842,7 @@ fn every_planted_bug_has_a_canary_that_names_its_checker() {
     let bugs: Vec<_> = etcd
         .catalog()
         .bugs
-        .into_iter()
+        .iter()
         .filter(|bug| !etcd.catalog().bug_settings.contains(&bug.name))
         .collect();
     assert!(
@@ -857,7 +857,7 @@ fn every_planted_bug_has_a_canary_that_names_its_checker() {
         let scenario =
             support::parse(&path.display().to_string(), &source).unwrap_or_else(|e| panic!("{e}"));
         assert_eq!(scenario.bugs, [bug.name]);
-        let squall_scenario::Expect::Violation { checker, .. } = scenario.expect else {
+        let squall_scenario::Expect::Violation { checker, .. } = &scenario.expect else {
             panic!("{} expects no violation", bug.name)
         };
         assert!(

@@ -148,7 +148,7 @@ pub fn load_plan(path: &Path, systems: &Systems) -> Result<Plan, Error> {
 
 /// Returns `plan` without its `regression` section, which would not apply to edited copies.
 pub(crate) fn without_regression(plan: Plan) -> Plan {
-    let mut scenario = plan.into_scenario();
+    let mut scenario = plan.into_written();
     scenario.regression = None;
     Plan::try_from(scenario).expect("a plan does not need a `regression` section")
 }

@@ -2,7 +2,7 @@
 
 use crate::{
     faults,
-    model::{Scenario, ScheduledFault},
+    model::{ScheduledFault, Spec},
     target::Target,
 };
 use squall_history::{
@@ -10,7 +10,7 @@ use squall_history::{
     calls::{CallFilter, Callers},
 };
 
-impl Scenario {
+impl Spec {
     /// Returns whether targets such as `leader`, and the event `leader-changed`, work in this
     /// scenario. Either the nodes report their leader, or it can be inferred.
     pub fn can_target_leader(&self) -> bool {

@@ -1,58 +1,66 @@
-//! Planning: resolves all random choices of a scenario. Each choice is drawn from a ChaCha random
-//! stream that is derived from the seed and a text label.
-//!
-//! A fault's label is its id. A fault without an id is labelled by its kind, schedule and
-//! canonically encoded arguments. A sequence number is added only to tell identical faults apart,
-//! so deleting one fault does not change the others. Each argument has its own stream. A scenario
-//! that is already a plan is left unchanged.
-
-mod draft;
-pub(crate) mod outline;
-
-pub(crate) use draft::{Draft, Occurrence};
+//! The [`Plan`] type, which is what a run executes.
 
 use crate::{
-    faults,
-    model::{PlannedFault, PlannedStart, Scenario, ScheduledFault, SwarmShape, prune_zones},
-    strategy::{REGISTRY, Strategy},
-    target::{PlannedTarget, Target},
+    model::{PlannedFault, Scenario, ScenarioFile, Spec, WrittenPlan},
     workloads::PlannedWorkload,
 };
-use squall_collections::{Collect, DynSort};
-use squall_effect::{
-    Party,
-    budget::{Budget, Voters},
-};
-use squall_history::{LossRun, SimTime};
-use std::{
-    collections::{BTreeMap, BTreeSet},
-    time::Duration,
-};
+use squall_history::{ErrorLevel, LossRun, SimTime};
+use std::{sync::Arc, time::Duration};
 
-/// A scenario with all random choices resolved, ready to run. A plan dereferences to [`Scenario`],
-/// and is printed in the scenario format.
+/// A scenario with all random choices resolved, ready to run. A plan dereferences to its
+/// [`WrittenPlan`], and is printed in the scenario format.
 #[derive(Clone, Debug)]
 pub struct Plan {
-    written: Scenario,
+    written: WrittenPlan,
     nodes: u32,
-    world_seed: u64,
     workloads: Vec<Box<dyn PlannedWorkload>>,
     faults: Vec<PlannedFault>,
-    /// Set only in the further runs that conclude a trial. It is never written.
+    rerun: Rerun,
+}
+
+/// The ways in which a rerun that decides a verdict differs from the original run. They are not
+/// printed with the plan.
+#[derive(Clone, Debug, Default)]
+struct Rerun {
+    /// The part that the run has in concluding a trial.
     loss_run: Option<LossRun>,
-    /// Set only in the reruns that omit the later faults. It is never written either.
+    /// The time after which faults are omitted.
     cut_off: Option<SimTime>,
+    /// The requests that kept failing with the faults, which this run measures without them.
+    errors_to_measure: Option<Arc<ErrorLevel>>,
 }
 
 impl std::ops::Deref for Plan {
-    type Target = Scenario;
+    type Target = WrittenPlan;
 
-    fn deref(&self) -> &Scenario {
+    fn deref(&self) -> &WrittenPlan {
         &self.written
     }
 }
 
 impl Plan {
+    /// Takes the number of nodes, the workloads and the faults of `written` in their planned form.
+    pub(crate) fn new(
+        written: WrittenPlan,
+        nodes: u32,
+        workloads: Vec<Box<dyn PlannedWorkload>>,
+        faults: Vec<PlannedFault>,
+    ) -> Plan {
+        Plan {
+            written,
+            nodes,
+            workloads,
+            faults,
+            rerun: Rerun::default(),
+        }
+    }
+
+    /// Records the seed that the plan was made from.
+    pub(crate) fn made_from(mut self, seed: u64) -> Plan {
+        self.written.seed = Some(seed.to_string());
+        self
+    }
+
     /// Returns the initial number of nodes.
     pub fn nodes(&self) -> u32 {
         self.nodes
@@ -60,7 +68,7 @@ impl Plan {
 
     /// Returns the timing seed, which drives latencies and scheduling.
     pub fn world_seed(&self) -> u64 {
-        self.world_seed
+        self.written.world_seed
     }
 
     /// Returns the plan's faults.
@@ -75,14 +83,9 @@ impl Plan {
 
     /// Returns a copy of the plan with another timing seed.
     pub fn with_world_seed(&self, world_seed: u64) -> Plan {
-        Plan {
-            written: Scenario {
-                world_seed: Some(world_seed),
-                ..self.written.clone()
-            },
-            world_seed,
-            ..self.clone()
-        }
+        let mut plan = self.clone();
+        plan.written.world_seed = world_seed;
+        plan
     }
 
     /// Returns the plan in which a late recovery is not waited for.
@@ -105,7 +108,7 @@ impl Plan {
     /// Changes one parameter and nothing else.
     ///
     /// # Errors
-    /// Fails as [`Scenario::set_param`] does.
+    /// Fails as [`Spec::set_param`] does.
     pub fn set_param(&mut self, name: &str, value: &str) -> Result<(), String> {
         self.written.set_param(name, value)
     }
@@ -124,10 +127,8 @@ impl Plan {
             .then(|| self.setup_seed.unwrap_or(0))?;
         let mut plan = self.with_world_seed(seed);
         let default = crate::Cluster::default();
+        plan.remove_faults();
         let written = &mut plan.written;
-        plan.faults = vec![];
-        written.faults = vec![];
-        written.steps = vec![];
         if self
             .resend()
             .is_none_or(|resend| resend.takeover().is_none())
@@ -147,11 +148,9 @@ impl Plan {
     pub fn for_loss_run(&self, run: LossRun, duration: Duration) -> Plan {
         let mut plan = self.clone();
         if let LossRun::Control(_) = run {
-            plan.faults = vec![];
-            plan.written.faults = vec![];
-            plan.written.steps = vec![];
+            plan.remove_faults();
         }
-        plan.loss_run = Some(run);
+        plan.rerun.loss_run = Some(run);
         plan.written.duration = duration;
         plan
     }
@@ -159,23 +158,50 @@ impl Plan {
     /// Returns the plan of a rerun whose faults end at this time of its history, at the latest.
     pub fn cut_off_at(&self, time: Option<SimTime>) -> Plan {
         let mut plan = self.clone();
-        plan.cut_off = time;
+        plan.rerun.cut_off = time;
         plan
     }
 
     /// Returns the argument of [`Plan::cut_off_at`].
     pub fn cut_off(&self) -> Option<SimTime> {
-        self.cut_off
+        self.rerun.cut_off
     }
 
     /// Returns the argument of [`Plan::for_loss_run`], if that created this plan.
     pub fn loss_run(&self) -> Option<&LossRun> {
-        self.loss_run.as_ref()
+        self.rerun.loss_run.as_ref()
     }
 
-    /// Converts the plan into a scenario, which can be edited.
-    pub fn into_scenario(self) -> Scenario {
+    /// Returns the plan of a rerun without faults, which measures the requests of `level` at its end.
+    pub fn for_error_control(&self, level: ErrorLevel) -> Plan {
+        let mut plan = self.clone();
+        plan.remove_faults();
+        plan.rerun = Rerun {
+            errors_to_measure: Some(Arc::new(level)),
+            ..Rerun::default()
+        };
+        plan
+    }
+
+    /// Returns the argument of [`Plan::for_error_control`], if that created this plan.
+    pub fn errors_to_measure(&self) -> Option<&ErrorLevel> {
+        self.rerun.errors_to_measure.as_deref()
+    }
+
+    fn remove_faults(&mut self) {
+        self.faults = vec![];
+        self.written.faults = vec![];
+        self.written.steps = vec![];
+    }
+
+    /// Converts the plan into the form in which it can be edited.
+    pub fn into_written(self) -> WrittenPlan {
         self.written
+    }
+
+    /// Converts the plan into a scenario, which yields it for every seed.
+    pub fn into_scenario(self) -> Scenario {
+        Scenario::from(ScenarioFile::from(self.written))
     }
 }
 
@@ -208,30 +234,45 @@ impl std::error::Error for NotAPlan {}
 impl TryFrom<Scenario> for Plan {
     type Error = NotAPlan;
 
-    fn try_from(written: Scenario) -> Result<Plan, NotAPlan> {
-        let mut unresolved = Vec::new();
-        let nodes = if let [one] = written.cluster.nodes.0[..] {
-            Some(one)
-        } else {
-            None
-        };
-        if nodes.is_none() {
-            unresolved.push("`cluster.nodes`".to_string());
-        }
-        if written.world_seed.is_none() {
-            unresolved.push("`world_seed`".to_string());
-        }
-        if written.swarm.is_some() {
-            unresolved.push("`swarm`".to_string());
-        }
-        if written.calibration.is_some() {
-            unresolved.push("`calibration`".to_string());
-        }
-        if written.crash_points.is_some() {
-            unresolved.push("`crash_points`".to_string());
-        }
-        if written.requests.is_some() {
-            unresolved.push("`requests`".to_string());
+    fn try_from(scenario: Scenario) -> Result<Plan, NotAPlan> {
+        let is_calibrated = scenario.awaits_calibration() || scenario.calibration().is_some();
+        let sections = [
+            scenario.world_seed.is_none().then_some("`world_seed`"),
+            scenario.swarm.is_some().then_some("`swarm`"),
+            is_calibrated.then_some("`calibration`"),
+            scenario.crash_points.is_some().then_some("`crash_points`"),
+            scenario.requests.is_some().then_some("`requests`"),
+        ];
+        let unresolved = sections.into_iter().flatten().map(str::to_string).collect();
+        let parts = PlannedParts::of(&scenario, unresolved)?;
+        let world_seed = scenario
+            .world_seed
+            .expect("a missing timing seed is unresolved");
+        Ok(parts.into_plan(WrittenPlan::of(scenario.file, world_seed)))
+    }
+}
+
+impl TryFrom<WrittenPlan> for Plan {
+    type Error = NotAPlan;
+
+    fn try_from(written: WrittenPlan) -> Result<Plan, NotAPlan> {
+        Ok(PlannedParts::of(&written, Vec::new())?.into_plan(written))
+    }
+}
+
+/// The parts of a [`Spec`] that have a planned form.
+struct PlannedParts {
+    nodes: u32,
+    workloads: Vec<Box<dyn PlannedWorkload>>,
+    faults: Vec<PlannedFault>,
+}
+
+impl PlannedParts {
+    /// Fails if `written` has a random choice, or if `unresolved` names one outside of it.
+    fn of(written: &Spec, mut unresolved: Vec<String>) -> Result<PlannedParts, NotAPlan> {
+        let sizes = &written.cluster.nodes.0;
+        if sizes.len() != 1 {
+            unresolved.insert(0, "`cluster.nodes`".to_string());
         }
         if !written.has_planned_steps() {
             unresolved.push("`steps`".to_string());
@@ -264,459 +305,17 @@ impl TryFrom<Scenario> for Plan {
                 )),
             }
         }
-        match (nodes, written.world_seed) {
-            (Some(nodes), Some(world_seed)) if unresolved.is_empty() => Ok(Plan {
-                written,
-                nodes,
-                world_seed,
-                workloads,
-                faults,
-                loss_run: None,
-                cut_off: None,
-            }),
-            _ => Err(NotAPlan(unresolved)),
+        if !unresolved.is_empty() {
+            return Err(NotAPlan(unresolved));
         }
-    }
-}
-
-/// Resolves a scenario's random choices with `seed`. A scenario that is already a plan yields that
-/// plan for every seed.
-pub fn plan(scenario: &Scenario, seed: u64) -> Plan {
-    plan_with(REGISTRY, scenario, seed)
-}
-
-pub(crate) fn plan_with(registry: &[&dyn Strategy], scenario: &Scenario, seed: u64) -> Plan {
-    let strategies = || {
-        registry
-            .iter()
-            .filter(|strategy| strategy.applies(scenario))
-    };
-    let share = |shared: &Scenario| plan_with(registry, shared, 0).into_scenario();
-    if let Some(run) = strategies().find_map(|strategy| strategy.branch(scenario, seed, &share)) {
-        let mut plan = plan_with(registry, &run, 0);
-        plan.written.seed = Some(seed.to_string());
-        return plan;
-    }
-    if let Ok(plan) = Plan::try_from(Scenario {
-        bites: None,
-        bitten: None,
-        ..scenario.clone()
-    }) {
-        return plan;
-    }
-    let mixed = strategies().fold(seed, |seed, strategy| strategy.mix_seed(scenario, seed));
-    let mut draft = Draft::new(scenario, seed, mixed);
-    strategies().for_each(|strategy| strategy.draw_settings(&mut draft));
-    let workloads = draft.resolve_written();
-    strategies().for_each(|strategy| strategy.draw_faults(&mut draft));
-    finish(draft, workloads)
-}
-
-/// Orders and names the faults, and removes those that must not or cannot fire.
-fn finish(draft: Draft<'_>, workloads: Vec<Box<dyn PlannedWorkload>>) -> Plan {
-    let mut plan = draft.plan;
-    let mut drawn = draft.faults;
-    let nodes = draft.nodes;
-    plan.swarm = None;
-    plan.swarm_shape = SwarmShape::default();
-    plan.calibration = None;
-    plan.places = None;
-    // Sort by start time, with event-triggered faults first.
-    drawn.dyn_sort_by_key(|fault| match fault.start {
-        PlannedStart::At(at) => at,
-        PlannedStart::On(_) => Duration::ZERO,
-    });
-    let endings = Vec::from_iter(drawn.iter().map(|occurrence| occurrence.until));
-    let mut faults = assign_ids(drawn);
-    let endings = faults.iter().zip(endings);
-    plan.endings =
-        (endings.filter_map(|(planned, until)| Some((planned.id.clone(), until?)))).collect();
-    enforce_damage_budget(&mut plan, nodes, &mut faults);
-    plan.faults = faults.iter().map(ScheduledFault::from).collect();
-    if draft.may_lack_causes {
-        remove_orphans(&mut plan, &mut faults);
-        plan.tidy_steps();
-    }
-    prune_zones(&mut plan);
-    Plan {
-        world_seed: plan.world_seed.expect("a draft has a timing seed"),
-        written: plan,
-        nodes,
-        workloads,
-        faults,
-        loss_run: None,
-        cut_off: None,
-    }
-}
-
-/// Removes the faults that would destroy durable data on more nodes than may fail. Targets
-/// that are only known at run time, such as `leader`, are checked against the same rule during the
-/// run.
-fn enforce_damage_budget(plan: &mut Scenario, nodes: u32, faults: &mut Vec<PlannedFault>) {
-    if plan.allow_data_loss {
-        return;
-    }
-    let mut damaged = Voters::new();
-    let mut dropped = Vec::new();
-    faults.retain(|fault| {
-        if !fault.fault.info().destroys {
-            return true;
-        }
-        let mut with_these = damaged.clone();
-        let is_within_budget = fault
-            .fault
-            .named()
-            .into_iter()
-            .filter_map(|party| match party {
-                Party::Node(id) => Some(id),
-                Party::Client(_) => None,
-            })
-            .all(|node| {
-                let (role, tolerance) = plan.tolerance_of(node, nodes);
-                let (voters, damaged) = match &role {
-                    Some(role) => (role.clone(), role & &with_these),
-                    None => ((1..=u64::from(nodes)).collect(), with_these.clone()),
-                };
-                let budget = Budget {
-                    configurations: [vec![voters]].into(),
-                    damaged: &damaged,
-                    leaving: &Voters::new(),
-                };
-                let may = budget.allows_damage(node.0.into(), tolerance);
-                with_these.insert(node.0.into());
-                may
-            });
-        if is_within_budget {
-            damaged = with_these
-        } else {
-            dropped.push(format!(
-                "{}: it would damage the data of too many nodes",
-                fault.id
-            ))
-        }
-        is_within_budget
-    });
-    plan.dropped.extend(dropped);
-}
-
-/// Removes the faults that wait for an event that this plan cannot cause, or that target a name
-/// that no fault binds. `faults` and `plan.faults` hold the same faults.
-fn remove_orphans(plan: &mut Scenario, faults: &mut Vec<PlannedFault>) {
-    loop {
-        let events = plan.possible_events();
-        let is_bound = |target: &Target| match target {
-            Target::Chosen(PlannedTarget::Bound(name)) => plan.binds(name),
-            _ => true,
-        };
-        let is_orphan = |fault: &ScheduledFault| {
-            fault.when.waits_in_vain(&events)
-                || !faults::targets(&*fault.fault).iter().all(is_bound)
-        };
-        let Some(orphan) = plan.faults.iter().position(is_orphan) else {
-            return;
-        };
-        plan.faults.remove(orphan);
-        faults.remove(orphan);
-    }
-}
-
-/// Makes the faults' ids unique. A fault without an id gets one made of its kind and a sequence
-/// number.
-fn assign_ids(drawn: Vec<Occurrence>) -> Vec<PlannedFault> {
-    let taken: BTreeSet<String> = drawn.iter().filter_map(|f| f.id.clone()).collect_set();
-    let mut counts = BTreeMap::<&str, u32>::new();
-    let mut used = BTreeSet::new();
-    let name = |occurrence: Occurrence| {
-        let bind = occurrence.bind;
-        let start = occurrence.start;
-        let fault = occurrence.fault;
-        let id = match occurrence.id {
-            // Ids can collide: the first occurrence of `a` is `a-1`, which another fault may have
-            // as its explicit id.
-            Some(mut id) => {
-                while !used.insert(id.clone()) {
-                    id.push_str("-again");
-                }
-                id
-            }
-            None => loop {
-                let count = counts.entry(fault.kind()).or_default();
-                *count += 1;
-                let id = format!("{}-{count}", fault.kind());
-                if !taken.contains(&id) {
-                    break id;
-                }
-            },
-        };
-        PlannedFault {
-            id,
-            bind,
-            start,
-            fault,
-        }
-    };
-    drawn.into_iter().map(name).collect()
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-    use crate::testing::parse;
-
-    const SCENARIO: &str = "
-format: 1
-name: mix
-cluster: { nodes: [3, 5] }
-workloads: [ notes: { clients: 2 } ]
-duration: 20s
-faults:
-  - every: 2s..4s
-    partition: { isolate: one, for: 1s..2s }
-  - id: crash
-    every: 3s..5s
-    kill: { target: minority, restart_after: 1s }
-  - between: 7s..9s
-    as: slept
-    pause: { target: leader, for: 1s }
-  - at: 8s
-    kill: { target: { as: slept } }
-";
-
-    fn read(text: &str) -> Result<Plan, NotAPlan> {
-        Plan::try_from(parse("plan", text).unwrap_or_else(|e| panic!("{}", e.all[0].message)))
+        Ok(PlannedParts {
+            nodes: sizes[0],
+            workloads,
+            faults,
+        })
     }
 
-    fn printed(scenario: &Scenario) -> String {
-        scenario.to_yaml_text()
-    }
-
-    #[test]
-    fn planning_is_idempotent() {
-        let scenario = parse("mix", SCENARIO).unwrap();
-        assert!(Plan::try_from(scenario.clone()).is_err());
-        for seed in 0..20 {
-            let planned = plan(&scenario, seed);
-            let text = printed(&planned);
-            let back = read(&text).unwrap_or_else(|e| panic!("{e}\n{text}"));
-            let faults = |plan: &Plan| format!("{:?}", plan.planned_faults());
-            assert_eq!(
-                (back.nodes(), back.world_seed(), faults(&back)),
-                (planned.nodes(), planned.world_seed(), faults(&planned))
-            );
-            assert_eq!(printed(&back), text);
-            assert_eq!(
-                printed(&plan(&back, 999)),
-                text,
-                "planning a plan is the identity"
-            );
-        }
-        assert_ne!(printed(&plan(&scenario, 1)), printed(&plan(&scenario, 2)));
-    }
-
-    #[test]
-    fn removing_a_fault_leaves_the_others_unchanged() {
-        let whole = plan(&parse("mix", SCENARIO).unwrap(), 5);
-        let mut reduced = parse("mix", SCENARIO).unwrap();
-        reduced.faults.remove(0);
-        let reduced = plan(&reduced, 5);
-        let others = |p: &Plan| -> Vec<String> {
-            let kept = p
-                .planned_faults()
-                .iter()
-                .filter(|f| f.fault.kind() != "partition");
-            kept.map(|f| format!("{} {:?} {:?}", f.id, f.start, f.fault))
-                .collect()
-        };
-        assert_eq!(others(&whole), others(&reduced));
-        assert_eq!(reduced.world_seed, whole.world_seed);
-    }
-
-    #[test]
-    fn scenario_with_a_random_choice_is_not_a_plan() {
-        let text = printed(&plan(&parse("mix", SCENARIO).unwrap(), 5));
-        assert!(read(&text).is_ok());
-        let seed = &text[text.find(", seed: ").unwrap()..];
-        let seed = &seed[..seed.find(" }").unwrap()];
-        let isolated = &text[text.find("isolate: n").unwrap()..][.."isolate: n1".len()];
-        for (from, to, expect) in [
-            (
-                isolated,
-                "isolate: one",
-                "not resolved yet: the arguments of the fault `partition-1`",
-            ),
-            (
-                ", for: ",
-                ", for: 0s..",
-                "not resolved yet: the arguments of the fault `partition-1`",
-            ),
-            (
-                seed,
-                "",
-                "not resolved yet: the arguments of the workload `notes`",
-            ),
-            ("world_seed: ", "#", "not resolved yet: `world_seed`"),
-            (
-                "id: partition-1\n    at: ",
-                "id: partition-1\n    between: 0s..",
-                "not resolved yet: the start of the fault `partition-1`",
-            ),
-            (
-                "id: partition-1\n    at",
-                "at",
-                "not resolved yet: the id of `faults[0]`",
-            ),
-        ] {
-            let edited = text.replacen(from, to, 1);
-            assert_ne!(edited, text, "{from} is missing from:\n{text}");
-            assert_eq!(read(&edited).unwrap_err().to_string(), expect);
-        }
-    }
-
-    #[test]
-    fn a_fault_never_overlaps_itself() {
-        let scenario = parse("x", &SCENARIO.replace("every: 2s..4s", "every: 100ms")).unwrap();
-        let planned = plan(&scenario, 3);
-        let faults = planned.planned_faults();
-        let partitions: Vec<_> = faults
-            .iter()
-            .filter(|f| f.fault.kind() == "partition")
-            .collect();
-        assert!(partitions.len() > 5);
-        let at = |f: &PlannedFault| {
-            if let PlannedStart::At(at) = f.start {
-                at
-            } else {
-                panic!("{f:?}")
-            }
-        };
-        assert!(
-            partitions
-                .windows(2)
-                .all(|w| at(w[0]) + w[0].fault.max_duration() < at(w[1]))
-        );
-    }
-
-    /// A plan can be much larger than its scenario, and must still fit the parser's limits.
-    #[test]
-    fn the_longest_plan_can_be_read_back() {
-        read_back_a_long_plan(50);
-    }
-
-    #[test]
-    #[ignore = "tries many cases; the slow stage `exhaustive` runs it"]
-    fn full_the_longest_plan_can_be_read_back() {
-        read_back_a_long_plan(999);
-    }
-
-    fn read_back_a_long_plan(seconds: usize) {
-        let head =
-            SCENARIO[..SCENARIO.find("duration:").unwrap()].replace("nodes: [3, 5]", "nodes: 9");
-        let text = head
-            + &format!("duration: {seconds}s")
-            + "\nfaults:\n  - every: 100ms\n    partition: { shape: majorities-ring, for: 99ms }\n";
-        let planned = plan(&parse("x", &text).unwrap_or_else(|e| panic!("{e}")), 1);
-        assert!(planned.faults.len() > 9 * seconds + 9);
-        let text = planned.to_yaml_text();
-        assert!(read(&text).is_ok());
-        let too_many = SCENARIO.replace("every: 2s..4s", "every: 1ms");
-        let error = parse("x", &too_many).unwrap_err().to_string();
-        assert!(
-            error.contains("can fire 20000 times, but a plan can have at most 10000"),
-            "{error}"
-        );
-    }
-
-    #[test]
-    fn a_swarm_uses_every_kind_over_many_seeds_and_few_in_each() {
-        let text = SCENARIO[..SCENARIO.find("faults:").unwrap()]
-            .replace("nodes:", "shards: 2, nodes:")
-            + "swarm: { pick: 1..3, also: [http2] }\n";
-        let scenario = parse("swarm", &text).unwrap();
-        let reduced = parse("less", &text.replace(", also: [http2]", "")).unwrap();
-        let mut all = BTreeSet::new();
-        for seed in 0..200 {
-            let planned = plan(&scenario, seed);
-            let text = printed(&planned);
-            let back = read(&text).unwrap_or_else(|e| panic!("{e}\n{text}"));
-            assert!(printed(&back) == text, "{text}");
-            let kinds: BTreeSet<&str> = planned.faults.iter().map(|f| f.fault.kind()).collect();
-            assert!(kinds.len() <= 3 + 2, "{kinds:?}");
-            all.extend(kinds);
-            // The extra family does not change the other faults.
-            let rest: Vec<&PlannedFault> = planned
-                .faults
-                .iter()
-                .filter(|f| f.fault.info().family != crate::faults::Family::Http2)
-                .collect();
-            let alone = plan(&reduced, seed).faults;
-            assert_eq!(
-                format!("{rest:?}"),
-                format!("{:?}", alone.iter().collect::<Vec<_>>())
-            );
-        }
-        assert!(all.insert("action"), "only a system file has actions");
-        for kind in [
-            "preempt",
-            "promote",
-            "send",
-            "message-drop",
-            "message-delay",
-            "message-hold",
-            "message-duplicate",
-        ] {
-            assert!(all.insert(kind), "a swarm must name {kind}");
-        }
-        assert_eq!(all.len(), crate::faults::REGISTRY.len(), "{all:?}");
-    }
-
-    #[test]
-    fn a_range_that_ends_with_the_faults_is_due_before_their_end() {
-        for (due, expect) in [
-            ("between: 9999999us..10s", "at: 9999.999ms"),
-            (
-                "when: { event: leader-changed, after: 9999999us..10s }",
-                "after: 9999.999ms",
-            ),
-        ] {
-            let head = &SCENARIO[..SCENARIO.find("faults:").unwrap()];
-            let text = format!("{head}faults:\n  - {due}\n    kill: {{ target: one }}\n")
-                .replace("duration: 20s", "duration: 10s");
-            for seed in 0..5 {
-                let printed = printed(&plan(
-                    &parse("x", &text).unwrap_or_else(|e| panic!("{e}")),
-                    seed,
-                ));
-                assert!(
-                    printed.contains(expect) && read(&printed).is_ok(),
-                    "{printed}"
-                );
-            }
-        }
-    }
-
-    #[test]
-    fn repeat_bounds_every_and_a_trigger_keeps_it() {
-        let text = SCENARIO
-            .replace("every: 2s..4s", "every: 1s\n    repeat: 2")
-            .replace(
-                "between: 7s..9s\n",
-                "when: { event: leader-changed, count: 2, after: 1s..2s }\n    repeat: 3\n",
-            );
-        let planned = plan(&parse("x", &text).unwrap_or_else(|e| panic!("{e}")), 1);
-        assert_eq!(
-            planned
-                .faults
-                .iter()
-                .filter(|f| f.fault.kind() == "partition")
-                .count(),
-            2
-        );
-        let printed = printed(&planned);
-        assert!(
-            printed.contains("when: { event: leader-changed, count: 2, after: 1"),
-            "{printed}"
-        );
-        assert!(printed.contains("repeat: 3"), "{printed}");
-        assert!(read(&printed).is_ok());
+    fn into_plan(self, written: WrittenPlan) -> Plan {
+        Plan::new(written, self.nodes, self.workloads, self.faults)
     }
 }

@@ -114,12 +114,11 @@ impl Measurements {
 impl Scenario {
     /// Returns the scenario's calibration and crash points, if either is known.
     pub fn measurements(&self) -> Option<Measurements> {
-        let known = self
-            .calibration
-            .as_ref()
-            .filter(|calibration| calibration.known().is_some());
+        let written = |values: &Calibration| {
+            flow(&CalibrationSetting::Known(Box::new(values.clone())).write())
+        };
         let all = Measurements {
-            calibration: known.map(|calibration| flow(&calibration.write())),
+            calibration: self.calibration().map(written),
             crash_points: self.crash_list.as_deref().cloned(),
             places: self.places.as_deref().cloned(),
             requests: self.cases.as_deref().cloned(),
@@ -147,13 +146,21 @@ impl Scenario {
     }
 }
 
-/// Takes the measurements that `scenario` still lacks, and stores them in it. Returns lines that
-/// describe them, and notes. A probe that fails leaves default values and a note. If it has broken the service,
-/// its plan becomes part of the measurements.
-pub fn measure(scenario: &mut Scenario, run: &mut Runner<'_>) -> (Vec<String>, Vec<String>) {
+/// The text with which [`measure`] reports its work.
+pub struct Description {
+    /// The lines that describe the new measurements.
+    pub lines: Vec<String>,
+    /// Notes on probes that failed, and on keys that have no effect.
+    pub notes: Vec<String>,
+}
+
+/// Takes the measurements that `scenario` still lacks, and stores them in it. A probe that fails
+/// leaves default values and a note. If it has broken the service, its plan becomes part of the
+/// measurements.
+pub fn measure(scenario: &mut Scenario, run: &mut Runner<'_>) -> Description {
     let mut lines = Vec::new();
     let mut notes = Vec::new();
-    if scenario.calibration == Some(CalibrationSetting::Auto) {
+    if scenario.awaits_calibration() {
         let measure = |run: &mut Runner<'_>| calibrate::calibrate(scenario, run);
         let (measured, failed) = failures::collect(scenario, "calibration", run, measure);
         let mut values = measured.value;
@@ -227,7 +234,7 @@ pub fn measure(scenario: &mut Scenario, run: &mut Runner<'_>) -> (Vec<String>, V
         let all = scenario.measurements().unwrap_or_default();
         notes.extend(all.failed_probes().map(|probe| probe.about.clone()));
     }
-    (lines, notes)
+    Description { lines, notes }
 }
 
 /// Returns a note if `chain` needs something that the probes did not find.
@@ -247,7 +254,7 @@ fn note_unfit(chain: Chain, values: &Calibration) -> Option<String> {
 
 fn has_no_effect(scenario: &Scenario, values: &Calibration) -> bool {
     let mut without = scenario.clone();
-    without.calibration = None;
+    without.remove_calibration();
     let is_same = |seed| plan(scenario, seed).to_value() == plan(&without, seed).to_value();
     scenario.profile.failover != Some(values.longest_outage()) && (0..4).all(is_same)
 }

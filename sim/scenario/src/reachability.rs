@@ -5,7 +5,7 @@
 use crate::{
     Decoder, Profile, Service,
     faults::{self, Family, FaultKind, Requirement, facts::Sends},
-    model::{STEP_DUE, Scenario, Vary, When},
+    model::{STEP_DUE, ScenarioFile, Spec, Vary, When, WrittenPlan},
     target::{PlannedTarget, Target},
     vocabulary::reason_for,
     yaml::{Diagnostic, SourceLocation},
@@ -37,22 +37,38 @@ struct Reachability {
     sharded: bool,
     /// Whether the leader is reported or can be inferred.
     has_leader: bool,
+    /// Whether there is a timing seed, which marks a plan.
+    is_plan: bool,
+    /// Whether the swarm has `aimed` sequences.
+    is_aimed: bool,
 }
 
 impl Reachability {
-    fn of(scenario: &Scenario) -> Reachability {
+    fn of(scenario: &ScenarioFile) -> Reachability {
+        let mut possible = Reachability::without_search(scenario, scenario.world_seed.is_some());
+        let crashes = scenario
+            .crash_points
+            .iter()
+            .filter_map(|_| faults::find("kill"));
+        possible.kinds.extend(crashes.chain(scenario.swarm_kinds()));
+        possible.bugs |= scenario.sensitivity.is_some();
+        possible.is_aimed = scenario.swarm_shape.aimed.is_some();
+        possible
+    }
+
+    fn of_plan(plan: &WrittenPlan) -> Reachability {
+        Reachability::without_search(plan, true)
+    }
+
+    fn without_search(scenario: &Spec, is_plan: bool) -> Reachability {
         let written = scenario.faults.iter().map(|entry| entry.fault.kind());
-        let kinds = written
-            .chain(scenario.crash_points.iter().map(|_| "kill"))
-            .filter_map(faults::find)
-            .chain(scenario.swarm_kinds())
-            .collect();
+        let kinds = written.filter_map(faults::find).collect();
         let ops = scenario
             .workloads
             .iter()
             .flat_map(|workload| workload.asks())
             .collect();
-        let bugs = !scenario.bugs.is_empty() || scenario.bites.is_some();
+        let bugs = !scenario.bugs.is_empty();
         Reachability {
             service: scenario.service.clone(),
             profile: scenario.profile.clone(),
@@ -62,7 +78,9 @@ impl Reachability {
             sharded: is_sharded(scenario),
             // A plan for one node may come from a scenario that also has larger clusters.
             has_leader: scenario.can_target_leader()
-                || (scenario.world_seed.is_some() && scenario.profile.binary.is_some()),
+                || (is_plan && scenario.profile.binary.is_some()),
+            is_plan,
+            is_aimed: false,
         }
     }
 
@@ -70,6 +88,29 @@ impl Reachability {
         self.kinds
             .iter()
             .any(|kind| families.contains(&kind.family))
+    }
+
+    fn changes_members(&self) -> bool {
+        self.profile.capabilities.admin && self.has_fault(&[Family::Membership])
+    }
+
+    fn may_add_learner(&self, scenario: &Spec) -> bool {
+        self.is_aimed
+            || scenario
+                .faults
+                .iter()
+                .any(|scheduled| scheduled.fault.facts().adds_learner)
+    }
+
+    /// Returns the events that can occur.
+    fn events(&self, scenario: &Spec) -> Vec<Event> {
+        let custom = self.service.events.iter().map(|info| info.event);
+        let promotion =
+            (!scenario.declares(Event::MemberPromoted)).then_some(Event::MemberPromoted);
+        let core = Event::ALL.iter().copied().filter(|event| event.is_core());
+        let all = core.chain(custom).chain(promotion);
+        all.filter(|event| self.why_impossible(*event).is_none())
+            .collect()
     }
 
     fn ends_a_process(&self) -> bool {
@@ -169,7 +210,7 @@ impl Reachability {
     }
 
     /// Like [`Self::why_impossible`], but `event` may also represent calls.
-    fn why_never_triggered(&self, scenario: &Scenario, event: Event) -> Option<&'static str> {
+    fn why_never_triggered(&self, scenario: &Spec, event: Event) -> Option<&'static str> {
         if event == Event::StepsCompleted && scenario.steps().is_empty() {
             return Some("the scenario has no `steps`");
         }
@@ -189,18 +230,18 @@ impl Reachability {
                 Some("an in-process system reports only its syncs and sends")
             }
             CallPoint::Print if filter.path.is_some() => Some("output has no `path`"),
-            CallPoint::Print if !scenario.runs_test() && scenario.world_seed.is_none() => {
+            CallPoint::Print if !scenario.runs_test() && !self.is_plan => {
                 Some("only a system file with `test` reports its output")
             }
             CallPoint::Reached if is_in_process => {
                 Some("only the programs of a system file report assertions")
             }
             // The plans of swarms must load, whatever they have drawn.
-            _ if scenario.world_seed.is_some() => None,
+            _ if self.is_plan => None,
             _ if needs_disk && !self.profile.capabilities.durable => {
                 Some("this system writes nothing to its disk")
             }
-            CallPoint::Send(_) if !scenario.may_have_peers() => {
+            CallPoint::Send(_) if scenario.cluster.nodes.0 == [1] && !self.changes_members() => {
                 Some("a single node has no links to other nodes")
             }
             _ => (self.why_nobody(scenario, filter.on))
@@ -209,7 +250,7 @@ impl Reachability {
     }
 
     /// Returns the reason why no node can be among `callers`.
-    fn why_nobody(&self, scenario: &Scenario, callers: Option<Callers>) -> Option<&'static str> {
+    fn why_nobody(&self, scenario: &Spec, callers: Option<Callers>) -> Option<&'static str> {
         match callers? {
             Callers::Leader | Callers::Followers => self.why_unmatched(&Target::LEADER),
             Callers::Learners => self.why_impossible(Event::MemberAdded),
@@ -235,11 +276,51 @@ impl Reachability {
 }
 
 /// Returns whether the cluster has more than one replica group.
-pub(crate) fn is_sharded(scenario: &Scenario) -> bool {
+pub(crate) fn is_sharded(scenario: &Spec) -> bool {
     scenario.cluster.shards.0 > 1
 }
 
-impl Scenario {
+impl Spec {
+    /// Returns whether `event` is one of the service's own.
+    pub fn declares(&self, event: Event) -> bool {
+        self.service.events.iter().any(|info| info.event == event)
+    }
+
+    /// Returns false if the profile excludes the fault kind with this name.
+    pub(crate) fn supports(&self, kind: &str) -> bool {
+        reason_for(&self.profile.unsupported_faults, kind).is_none()
+    }
+
+    /// Returns the reason why faults of this kind cannot affect the system, or `None` if they can.
+    pub(crate) fn why_no_effect(&self, kind: &FaultKind) -> Option<&'static str> {
+        let unsupported = reason_for(&self.profile.unsupported_faults, kind.name);
+        if kind.requires(Requirement::Actions) {
+            let mut actions = self
+                .profile
+                .binary
+                .iter()
+                .flat_map(|binary| binary.actions());
+            return unsupported.or(actions
+                .next()
+                .is_none()
+                .then_some("this system has no `actions`"));
+        }
+        if kind.requires(Requirement::MachineCode) && self.profile.binary.is_none() {
+            return Some("only the binaries of a system file have threads to stall");
+        }
+        unsupported.or_else(|| why_inapplicable(kind.family, self))
+    }
+}
+
+/// A fault kind that a swarm selects, but never draws.
+pub struct OmittedKind {
+    /// The name of the kind.
+    pub name: &'static str,
+    /// The reason why it cannot affect the system or the cluster.
+    pub reason: &'static str,
+}
+
+impl ScenarioFile {
     /// Returns all fault kinds that the scenario's `swarm` selects, whether or not they apply.
     pub(crate) fn swarm_kinds(&self) -> impl Iterator<Item = &'static FaultKind> {
         let swarm = self.swarm.iter();
@@ -257,37 +338,31 @@ impl Scenario {
     }
 
     /// Returns the fault kinds that the scenario's `swarm` selects but never draws, because they
-    /// cannot affect this system or cluster. Each comes with the reason.
-    pub fn omitted_swarm_kinds(&self) -> Vec<(&'static str, &'static str)> {
+    /// cannot affect this system or cluster.
+    pub fn omitted_swarm_kinds(&self) -> Vec<OmittedKind> {
         self.swarm_kinds()
             // Most systems have no actions, which deserves no note. Chains list them in any case.
             .filter(|kind| {
                 !kind.requires(Requirement::Actions)
                     || (self.swarm_names(kind) && self.swarm_shape.chains.is_none())
             })
-            .filter_map(|kind| Some((kind.name, self.why_not_drawn(kind)?)))
+            .filter_map(|kind| {
+                Some(OmittedKind {
+                    name: kind.name,
+                    reason: self.why_not_drawn(kind)?,
+                })
+            })
             .collect()
     }
 
     /// Returns the events that can occur in a run of this scenario.
     pub(crate) fn possible_events(&self) -> Vec<Event> {
-        let possible = Reachability::of(self);
-        let custom = self.service.events.iter().map(|info| info.event);
-        let promotion = (!self.declares(Event::MemberPromoted)).then_some(Event::MemberPromoted);
-        let core = Event::ALL.iter().copied().filter(|event| event.is_core());
-        let all = core.chain(custom).chain(promotion);
-        all.filter(|event| possible.why_impossible(*event).is_none())
-            .collect()
+        Reachability::of(self).events(self)
     }
 
     /// Returns the reason why `event`, which may represent calls, cannot occur in this scenario.
     pub(crate) fn why_never(&self, event: Event) -> Option<&'static str> {
         Reachability::of(self).why_never_triggered(self, event)
-    }
-
-    /// Returns whether `event` is one of the service's own.
-    pub fn declares(&self, event: Event) -> bool {
-        self.service.events.iter().any(|info| info.event == event)
     }
 
     /// Returns the reason why the scenario's swarm never draws faults of this kind, or `None` if it
@@ -322,48 +397,21 @@ impl Scenario {
         named.any(|name| name.0 == kind.name)
     }
 
-    /// Returns false if the profile excludes the fault kind with this name.
-    pub(crate) fn supports(&self, kind: &str) -> bool {
-        reason_for(&self.profile.unsupported_faults, kind).is_none()
-    }
-
-    fn may_add_learner(&self) -> bool {
-        self.swarm_shape.aimed.is_some()
-            || self
-                .faults
-                .iter()
-                .any(|scheduled| scheduled.fault.facts().adds_learner)
-    }
-
     fn may_have_peers(&self) -> bool {
         self.cluster.nodes.0 != [1]
-            || self.profile.capabilities.admin
-                && Reachability::of(self).has_fault(&[Family::Membership])
+            || self.profile.capabilities.admin && Reachability::of(self).changes_members()
     }
+}
 
-    /// Returns the reason why faults of this kind cannot affect the system, or `None` if they can.
-    pub(crate) fn why_no_effect(&self, kind: &FaultKind) -> Option<&'static str> {
-        let unsupported = reason_for(&self.profile.unsupported_faults, kind.name);
-        if kind.requires(Requirement::Actions) {
-            let mut actions = self
-                .profile
-                .binary
-                .iter()
-                .flat_map(|binary| binary.actions());
-            return unsupported.or(actions
-                .next()
-                .is_none()
-                .then_some("this system has no `actions`"));
-        }
-        if kind.requires(Requirement::MachineCode) && self.profile.binary.is_none() {
-            return Some("only the binaries of a system file have threads to stall");
-        }
-        unsupported.or_else(|| why_inapplicable(kind.family, self))
+impl WrittenPlan {
+    /// Returns the events that can occur in a run of this plan.
+    pub(crate) fn possible_events(&self) -> Vec<Event> {
+        Reachability::of_plan(self).events(self)
     }
 }
 
 /// Returns the reason why faults of this family cannot affect the system, or `None` if they can.
-fn why_inapplicable(family: Family, scenario: &Scenario) -> Option<&'static str> {
+fn why_inapplicable(family: Family, scenario: &Spec) -> Option<&'static str> {
     let service = &scenario.service;
     let gives = scenario.profile.capabilities;
     match family {
@@ -385,7 +433,7 @@ fn why_inapplicable(family: Family, scenario: &Scenario) -> Option<&'static str>
 }
 
 /// Returns the reason why a setting cannot vary in this scenario, or `None` if it can.
-fn why_constant(vary: Vary, scenario: &Scenario) -> Option<&'static str> {
+fn why_constant(vary: Vary, scenario: &Spec) -> Option<&'static str> {
     let any_has = |key: &str| {
         let mut found = false;
         for workload in &scenario.workloads {
@@ -433,7 +481,7 @@ fn why_constant(vary: Vary, scenario: &Scenario) -> Option<&'static str> {
 }
 
 /// Returns the reason why the clients of `scenario` cannot make these operations.
-fn why_unsent(sends: Sends, scenario: &Scenario) -> Option<String> {
+fn why_unsent(sends: Sends, scenario: &Spec) -> Option<String> {
     let nodes = scenario
         .cluster
         .nodes
@@ -461,18 +509,19 @@ fn why_too_long(event: Event) -> Option<&'static str> {
 }
 
 /// Returns true if [`check_reachability`] accepts every fault of the scenario.
-pub(crate) fn faults_are_reachable(scenario: &Scenario) -> bool {
-    let mut decoder = Decoder::default();
-    let places = vec![SourceLocation::START; scenario.faults.len()];
-    check_reachability(&mut decoder, scenario, None, &[], &places);
-    decoder.mistakes.is_empty()
+pub(crate) fn faults_are_reachable(plan: &WrittenPlan) -> bool {
+    let mut are_reachable = true;
+    let places = vec![SourceLocation::START; plan.faults.len()];
+    let mut report = |_: &SourceLocation, _: &str, _: &str, _: &str| are_reachable = false;
+    check_faults(plan, &Reachability::of_plan(plan), &places, &mut report);
+    are_reachable
 }
 
 /// Reports each event under `never` that cannot occur anyway. `places` locates the items.
-pub(crate) fn check_never(d: &mut Decoder, scenario: &Scenario, places: &[SourceLocation]) {
+pub(crate) fn check_never(d: &mut Decoder, scenario: &ScenarioFile, places: &[SourceLocation]) {
     // One plan need not be able to produce the events. With `sensitivity`, it is enough that the
     // changed scenario can, which is checked on its own.
-    if places.is_empty() || scenario.world_seed.is_some() || scenario.bites.is_some() {
+    if places.is_empty() || scenario.world_seed.is_some() || scenario.sensitivity.is_some() {
         return;
     }
     // No verdict may depend on an inferred leader.
@@ -499,14 +548,12 @@ pub(crate) fn check_never(d: &mut Decoder, scenario: &Scenario, places: &[Source
 /// each event in the `sometimes` list, and `places` locates each fault.
 pub(crate) fn check_reachability(
     d: &mut Decoder,
-    scenario: &Scenario,
+    scenario: &ScenarioFile,
     swarm: Option<SourceLocation>,
     sometimes: &[SourceLocation],
     places: &[SourceLocation],
 ) {
     let possible = Reachability::of(scenario);
-    let binary = scenario.profile.binary.as_ref();
-    let is_in_process = binary.is_none() && scenario.system_file().is_none();
     let mut report = |place: &SourceLocation, what: &str, reason: &str, help: &str| {
         let error = Diagnostic::new(*place, format!("{what}: {reason}"));
         d.mistakes.push(error.help(help));
@@ -527,6 +574,23 @@ pub(crate) fn check_reachability(
             report(node, &what, reason, MISSING);
         }
     }
+    check_faults(scenario, &possible, places, &mut report);
+    check_swarm(scenario, &possible, swarm, &mut report);
+}
+
+/// Reports an error, given its location, its statement, the reason and the help.
+type Report<'r> = dyn FnMut(&SourceLocation, &str, &str, &str) + 'r;
+
+/// Reports the faults that can never fire or have no effect. `places` has the location of each.
+fn check_faults(
+    scenario: &Spec,
+    possible: &Reachability,
+    places: &[SourceLocation],
+    report: &mut Report<'_>,
+) {
+    let binary = scenario.profile.binary.as_ref();
+    let is_in_process = binary.is_none() && scenario.system_file().is_none();
+    let is_plan = possible.is_plan;
     for (place, fault) in places.iter().zip(&scenario.faults) {
         let waited_for = if let When::On(trigger) = &fault.when {
             Some(trigger.event)
@@ -569,7 +633,8 @@ pub(crate) fn check_reachability(
                 NEEDS_SYSTEM_FILE,
             );
         }
-        if fault.fault.kind() == faults::PROMOTE && !is_plan && !scenario.may_add_learner() {
+        if fault.fault.kind() == faults::PROMOTE && !is_plan && !possible.may_add_learner(scenario)
+        {
             let help = "add an earlier fault with `grow: { learner: true }`";
             let reason = "no fault adds a member that stays a learner";
             report(place, "`promote` has no effect here", reason, help);
@@ -580,6 +645,16 @@ pub(crate) fn check_reachability(
             report(place, &what, reason, UNSUPPORTED);
         }
     }
+}
+
+/// Reports the parts of the swarm at the location `swarm` that have no effect.
+fn check_swarm(
+    scenario: &ScenarioFile,
+    possible: &Reachability,
+    swarm: Option<SourceLocation>,
+    report: &mut Report<'_>,
+) {
+    let is_in_process = scenario.profile.binary.is_none() && scenario.system_file().is_none();
     if let (Some(swarm), Some(place)) = (&scenario.swarm, swarm) {
         let reasons: Vec<Option<&str>> = swarm
             .candidates()
@@ -653,7 +728,7 @@ pub(crate) fn check_reachability(
 mod tests {
     use super::*;
     use crate::{
-        Capabilities,
+        Capabilities, Scenario,
         testing::{parse, service},
     };
 

@@ -16,7 +16,7 @@
 #[cfg(test)]
 mod tests;
 
-use crate::{NodeRole, Scenario};
+use crate::{NodeRole, Spec};
 use squall_collections::Collect;
 use squall_history::{NodeId, Party};
 use std::collections::{BTreeMap, BTreeSet};
@@ -49,7 +49,7 @@ pub struct Topology {
 
 impl Topology {
     /// Starts with the roles of a cluster of `size` nodes, and no traffic.
-    pub fn new(scenario: &Scenario, size: u32) -> Topology {
+    pub fn new(scenario: &Spec, size: u32) -> Topology {
         Topology::of(scenario.roles(size))
     }
 

@@ -204,7 +204,7 @@ impl SystemOptions {
         let default_of = |path: &PathBuf| {
             let loaded = scenario::load_unmeasured(path, &[], builtin).ok()?;
             let is_default = loaded.scenario.uses_default_system();
-            (is_default && !loaded.is_plan()).then_some(loaded.scenario.system)
+            (is_default && !loaded.is_plan()).then_some(loaded.scenario.system.clone())
         };
         let found = inputs
             .iter()
@@ -449,9 +449,17 @@ fn by_role(
 /// Prints the fault kinds that the scenario's swarm selects but its system file cannot apply.
 pub(crate) fn note_omitted_faults(scenario: &squall_scenario::Scenario) {
     if scenario.system_file().is_some() {
-        for group in scenario.omitted_swarm_kinds().chunk_by(|a, b| a.1 == b.1) {
-            let kinds: Vec<String> = group.iter().map(|(kind, _)| format!("`{kind}`")).collect();
-            let (name, kinds, reason) = (&scenario.name, kinds.join(", "), group[0].1);
+        for group in scenario
+            .omitted_swarm_kinds()
+            .chunk_by(|a, b| a.reason == b.reason)
+        {
+            let kinds: Vec<String> = group
+                .iter()
+                .map(|kind| format!("`{}`", kind.name))
+                .collect();
+            let name = &scenario.name;
+            let kinds = kinds.join(", ");
+            let reason = group[0].reason;
             eprintln!("note: the swarm of {name} leaves out {kinds}: {reason}");
         }
     }

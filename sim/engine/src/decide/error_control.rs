@@ -27,8 +27,7 @@ impl Job for ErrorControlJob {
     type Output = ErrorControlResult;
 
     fn execute(self, plan: &Plan, systems: &Systems) -> Result<Self::Output, Error> {
-        let control = plan.clone().into_scenario().into_control(self.0);
-        let plan = Plan::try_from(control).expect("a plan without its faults is a plan");
+        let plan = plan.for_error_control(self.0);
         let run = simulate::unchecked(&plan, &Change::default(), systems)?;
         Ok(ErrorControlResult {
             level: error_level(&run.history).map(|(_, level)| level),

@@ -84,7 +84,7 @@ impl Undisturbed<'_> {
             .files
             .scenario(SCHEDULES, scope.test(), launcher.executor.systems())?;
         let request = |number, cutoff, has_profile: bool| {
-            let mut plan = profile_plan(&loaded.scenario, number).into_scenario();
+            let mut plan = profile_plan(&loaded.scenario, number).into_written();
             plan.faults.retain(|_| has_profile);
             plan.name = self.files.name_of(UNDISTURBED, scope.test());
             let plan = Plan::try_from(plan).expect("a renamed plan is a plan");

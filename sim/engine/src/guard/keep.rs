@@ -31,7 +31,7 @@ use squall_input::atomic;
 use squall_judge::EARLY_FAULTS;
 use squall_report::{Cause, RunResult};
 use squall_scenario::{
-    ATTEMPTS_MAX, Expect, Plan, Regression, Scenario,
+    ATTEMPTS_MAX, Expect, Plan, Regression, Spec,
     shrink::{variations, with_faults},
 };
 use std::{
@@ -288,7 +288,7 @@ pub fn keep_measured(
         regression.calls = survey.map_or(vec![], |survey| survey.rare_calls());
     }
 
-    let mut scenario = regression::with_reduced(kept.plan.clone(), false).into_scenario();
+    let mut scenario = regression::with_reduced(kept.plan.clone(), false).into_written();
     scenario.expect = expectation(&scenario, &target);
     // The goals were written for all seeds of the scenario, and for all of its faults.
     let is_reached = |event: &Event| {
@@ -454,7 +454,7 @@ fn settings(
 }
 
 /// Returns what the regression expects: a planted bug must be found, and a real one must be gone.
-fn expectation(plan: &Scenario, target: &Target) -> Expect {
+fn expectation(plan: &Spec, target: &Target) -> Expect {
     if plan.bugs.is_empty() {
         Expect::Valid
     } else {

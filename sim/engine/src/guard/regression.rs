@@ -160,7 +160,7 @@ pub(crate) fn with_reduced(plan: Plan, is_reduced: bool) -> Plan {
         return plan;
     };
     resend.reduced = Some(is_reduced);
-    let scenario = plan.into_scenario().with_resend(resend);
+    let scenario = plan.into_written().with_resend(resend);
     Plan::try_from(scenario).expect("the requests of a plan have no random choices")
 }
 

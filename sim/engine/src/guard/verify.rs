@@ -558,7 +558,7 @@ fn weak_evidence(before: Tally, passed: u64) -> Option<String> {
 
 /// Adds what is known about the bug to a plan, so that it can be verified in turn.
 fn with_regression(plan: Plan, regression: Regression) -> Plan {
-    let mut scenario = plan.into_scenario();
+    let mut scenario = plan.into_written();
     if regression.rate.is_some() || regression.violation.is_some() {
         scenario.regression = Some(regression);
     }

@@ -4,7 +4,7 @@ use crate::{
     Error, Systems,
     lab::{executor::Job, work},
 };
-use squall_history::{Entry, Notice, assertion_summary, EntryKind};
+use squall_history::{Entry, EntryKind, Notice, assertion_summary};
 use squall_run::Run;
 use squall_scenario::Plan;
 use std::sync::OnceLock;

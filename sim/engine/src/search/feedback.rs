@@ -28,7 +28,7 @@ use repeats::Repeats;
 use squall_collections::DynSort;
 use squall_history::stream;
 use squall_report::{BugKey, GoalKind, RunResult, TestResult, UNGUIDED_EVERY};
-use squall_scenario::{CANDIDATES_PER_RUN, Outline, Outliner};
+use squall_scenario::{CANDIDATES_PER_RUN, ChainShare, Outline, Outliner};
 use std::{
     cmp::Reverse,
     collections::{BTreeMap, VecDeque},
@@ -224,16 +224,16 @@ impl Feedback {
         let mut chains = self.outliner.chains();
         rng.shuffle(&mut chains);
         // Among equals, as in the first round, the larger shares come first.
-        chains.dyn_sort_by_key(|(_, share)| Reverse(*share));
-        let progress = |(chain, share): &(&str, u32)| {
+        chains.dyn_sort_by_key(|chain| Reverse(chain.share));
+        let progress = |ChainShare { chain, share }: &ChainShare| {
             self.turns
                 .get(chain)
                 .map_or(0.0, |turns| turns / f64::from(*share))
         };
-        let (behind, _) = chains
+        let behind = chains
             .iter()
             .min_by(|a, b| progress(a).total_cmp(&progress(b)))?;
-        let chain = self.dominant_chain(&chains, plain).unwrap_or(*behind);
+        let chain = self.dominant_chain(&chains, plain).unwrap_or(behind.chain);
         let outlined = self.outliner.seeds_of(chain, seeds).take(COMPARED);
         let mut all = Vec::from_iter(outlined.map(|seed| (seed, self.outliner.outline(seed))));
         let weights = Vec::from_iter(all.iter().map(|(_, outline)| self.weight(outline)));
@@ -247,18 +247,18 @@ impl Feedback {
 
     /// Returns the chain of `seed`, if it is dominant among `chains`, which are sorted by share. Such
     /// a chain keeps its share from the start, instead of waiting for all others to have a turn.
-    fn dominant_chain(&self, chains: &[(&'static str, u32)], seed: u64) -> Option<&'static str> {
-        let (_, median) = chains.get(chains.len() / 2)?;
+    fn dominant_chain(&self, chains: &[ChainShare], seed: u64) -> Option<&'static str> {
+        let median = chains.get(chains.len() / 2)?.share;
         let dominant = chains
             .iter()
-            .filter(|(_, share)| *share > median * DOMINANCE);
+            .filter(|entry| entry.share > median * DOMINANCE);
         let has_seed = |chain: &&str| {
             self.outliner
                 .seeds_of(chain, seed..seed + 1)
                 .next()
                 .is_some()
         };
-        dominant.map(|(chain, _)| *chain).find(has_seed)
+        dominant.map(|entry| entry.chain).find(has_seed)
     }
 
     /// Estimates how much more a run can show for its cost than a typical one without new aims.

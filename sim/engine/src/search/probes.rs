@@ -72,7 +72,7 @@ fn measure_from(
     let was_stated = loaded.scenario.calibration().is_some();
     let name = loaded.scenario.name.clone();
     let is_search = loaded.scenario.swarm.is_some();
-    let (mut lines, notes) =
+    let squall_scenario::probe::Description { mut lines, notes } =
         squall_scenario::probe::measure(&mut loaded.scenario, &mut |plan, stop| {
             if error.is_some() {
                 return Err(String::new());

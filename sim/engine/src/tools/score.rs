@@ -281,7 +281,7 @@ fn request(
     let Some(mut probe) = step.probe.cloned() else {
         return Ok(Request::of(step.entry, step.seed, bugs, param));
     };
-    let mut scenario = systems.parse_plan(&probe.plan)?.into_scenario();
+    let mut scenario = systems.parse_plan(&probe.plan)?.into_written();
     scenario.bugs.extend_from_slice(bugs);
     if let Some(ParamChoice { name, actual, .. }) = param {
         scenario.set_param(&name, &actual).map_err(Error::Usage)?;

@@ -227,7 +227,10 @@ fn run_failed_probes(
         let request = Request {
             plan: source.clone(),
             source,
-            save_in: Some(dir.join(scenario.seed.unwrap_or_default()).into()),
+            save_in: Some(
+                dir.join(scenario.seed.as_deref().unwrap_or_default())
+                    .into(),
+            ),
             repeat: repeat.clone(),
         };
         let result = call.run(request).map_err(|error| TestFailure::Worker {
@@ -240,7 +243,7 @@ fn run_failed_probes(
             TestResult::Caught => return Ok(TestResult::Caught),
             TestResult::Failed => {
                 return Err(TestFailure::Probe {
-                    about: scenario.about,
+                    about: scenario.about.clone(),
                     text: result.text,
                     report: result.report,
                     repeat,

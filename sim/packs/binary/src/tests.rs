@@ -262,7 +262,7 @@ fn a_swarm_names_the_faults_that_it_leaves_out() {
     let omitted: Vec<&str> = scenario
         .omitted_swarm_kinds()
         .iter()
-        .map(|(kind, _)| *kind)
+        .map(|kind| kind.name)
         .collect();
     assert_eq!(omitted, ["snapshot", "failpoint", "move-shard"]);
 }

@@ -148,10 +148,10 @@ impl Nodes for ClusterNodes {
                 heartbeat: node.cluster.heartbeat,
                 election_timeout_min: node.cluster.election_timeout.0.min,
                 election_timeout_max: node.cluster.election_timeouts().max,
-                from_last_heartbeat: node.cluster.prompt_elections,
+                from_last_heartbeat: node.cluster.eager_elections,
                 // If elections are short, requests wait for a new leader, as they do in
                 // `squall-node`.
-                looks_for_leader: if node.cluster.prompt_elections {
+                looks_for_leader: if node.cluster.eager_elections {
                     Duration::from_secs(5)
                 } else {
                     node.cluster.election_timeout.0.min

@@ -4,6 +4,7 @@
 use crate::{context::RunContext, membership::Membership};
 use squall_effect::budget::{Budget, Tolerance, Voters};
 use squall_history::{DiskHealth, EntryKind, NodeId, Observation};
+use squall_scenario::RoleTolerance;
 use std::{
     collections::{BTreeMap, BTreeSet},
     sync::{Arc, Mutex, MutexGuard},
@@ -124,7 +125,7 @@ impl Damage {
     /// Members with damaged disks count against the limit, because they may fail to start.
     pub(crate) fn may_stay_dead(&self, node: NodeId, down: &[NodeId]) -> bool {
         let plan = &self.context.plan;
-        let (role, _) = plan.tolerance_of(node, plan.nodes());
+        let role = plan.tolerance_of(node, plan.nodes()).role;
         let is_peer = |id: &&NodeId| role.as_ref().is_none_or(|it| it.contains(&id.0.into()));
         down.iter().filter(is_peer).count()
             < self.with_budget(node, |it, limit| it.spare_voters(limit))
@@ -133,7 +134,7 @@ impl Damage {
     /// Calls `f` with the budget and the tolerance that apply to `node`. Each role has its own.
     fn with_budget<T>(&self, node: NodeId, f: impl FnOnce(&Budget<'_>, Tolerance) -> T) -> T {
         let plan = &self.context.plan;
-        let (role, tolerance) = plan.tolerance_of(node, plan.nodes());
+        let RoleTolerance { role, tolerance } = plan.tolerance_of(node, plan.nodes());
         let ids = |nodes: &mut dyn Iterator<Item = NodeId>| -> Voters {
             nodes.map(|id| u64::from(id.0)).collect()
         };

@@ -326,18 +326,18 @@ impl Director {
                 healer.note_if_late(healed, since);
             }
         }
-        if let Some(prompt) = context
+        if let Some(latency_bound) = context
             .plan
-            .prompt
+            .latency_bound
             .as_ref()
             .filter(|_| driver.has_recovered())
         {
             context.record(EntryKind::Calm {
-                within: prompt.within.as_nanos() as u64,
+                within: latency_bound.within.as_nanos() as u64,
             });
             match self.commands() {
-                Some(commands) => commands.resume_for(prompt.lasts).await,
-                None => context.sleep(prompt.lasts).await,
+                Some(commands) => commands.resume_for(latency_bound.lasts).await,
+                None => context.sleep(latency_bound.lasts).await,
             }
         }
         driver.stop();

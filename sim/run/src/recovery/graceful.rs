@@ -75,7 +75,7 @@ pub(crate) fn record_restarts(context: &RunContext, membership: &Membership) {
     let network = &plan.cluster.network;
     let between_zones = network.zones.as_ref().map(|it| it.between.0.max);
     let is_bounded = network.loss == Cluster::default().network.loss && plan.bandwidth().is_none();
-    let peers = |id| plan.tolerance_of(id, plan.nodes()).0;
+    let peers = |id| plan.tolerance_of(id, plan.nodes()).role;
     let terms = Terms {
         guaranteed,
         contacts: membership.contacts().into_keys().collect(),

@@ -21,7 +21,7 @@ use squall_effect::{
 };
 use squall_history::{ClientId, EffectResult, EntryKind, Link, NodeId, SimTime};
 use squall_judge::{QUORUM_CONNECTED, QUORUM_DISTURBED, QUORUM_DUE};
-use squall_scenario::Capacity;
+use squall_scenario::{Capacity, RoleTolerance};
 use std::{
     collections::BTreeSet,
     ops::Range,
@@ -339,7 +339,8 @@ impl QuorumMonitor {
             .map(|node| incarnation(Party::Node(*node)))
             .collect();
         let has_enough_peers = |node: &NodeId| {
-            let (role, tolerance) = context.plan.tolerance_of(*node, context.plan.nodes());
+            let RoleTolerance { role, tolerance } =
+                context.plan.tolerance_of(*node, context.plan.nodes());
             let set = role.as_ref().unwrap_or(voters);
             let members = quorum.iter().filter(|node| set.contains(&node.0.into()));
             set.len() - members.count() <= tolerance.of(set.len())

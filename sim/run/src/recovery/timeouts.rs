@@ -22,7 +22,7 @@ fn queueing(plan: &Plan) -> Duration {
 /// the default recovery timeout, the duration of the slowest operation, and `clients.timeout`. The
 /// last is capped at a third of `liveness.within` to leave time for retries.
 pub(crate) fn healed_clients(plan: &Plan) -> ClientOptions {
-    let options = ClientOptions::after_heal(&plan.cluster.network, plan.prompt.as_ref());
+    let options = ClientOptions::after_heal(&plan.cluster.network, plan.latency_bound.as_ref());
     let requested = plan.client_options.timeout.min(plan.liveness.within / 3);
     ClientOptions {
         timeout: options

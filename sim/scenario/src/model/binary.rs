@@ -1,6 +1,6 @@
 //! Fits a scenario to a system file, and reports the parts that its binaries cannot honour.
 
-use super::{cluster::Cluster, scenario::Scenario};
+use super::{cluster::Cluster, scenario_file::ScenarioFile, spec::Spec};
 use crate::{
     BinarySystem, Decoder,
     values::{SampledSpan, Span, format_duration},
@@ -119,7 +119,7 @@ impl BinarySystem {
             }
         }
         for key in ["eager_elections", "prompt_elections"] {
-            if is_given(key) && !cluster.prompt_elections {
+            if is_given(key) && !cluster.eager_elections {
                 report(
                     key,
                     format!(
@@ -144,7 +144,7 @@ impl BinarySystem {
 /// If the scenario has a system file, raises a default election timeout that is too short for it,
 /// and reports the settings and workloads that the binaries do not support. `tree` is the
 /// scenario's source.
-pub(super) fn fit(d: &mut Decoder, scenario: &mut Scenario, tree: &Node) {
+pub(super) fn fit(d: &mut Decoder, scenario: &mut ScenarioFile, tree: &Node) {
     let Some(binary) = scenario.profile.binary.clone() else {
         return;
     };
@@ -178,7 +178,7 @@ pub(super) fn fit(d: &mut Decoder, scenario: &mut Scenario, tree: &Node) {
     }
 }
 
-impl Scenario {
+impl Spec {
     /// Returns the `name` of the system file that the scenario was parsed for or, if it is a plan,
     /// was made for. Returns `None` if it runs on a system that is compiled into the program.
     pub fn system_file(&self) -> Option<&str> {

@@ -3,7 +3,7 @@
 //! A client waits for one request before it sends the next, so the load is measured as a *burst*:
 //! the bytes of one request from every client.
 
-use super::{clients::ClientOptions, scenario::Scenario};
+use super::{clients::ClientOptions, spec::Spec};
 use std::time::Duration;
 
 /// The bytes of headers, heartbeats and acknowledgements that share a link with a burst.
@@ -19,7 +19,7 @@ const CATCH_UP_FACTOR: u32 = 2;
 /// The speed of a cluster's slowest link and slowest disk.
 #[derive(Clone, Copy)]
 pub struct Capacity<'s> {
-    scenario: &'s Scenario,
+    scenario: &'s Spec,
     /// In bytes per second.
     bandwidth: Option<u64>,
     /// The time that faults add to each sync.
@@ -28,7 +28,7 @@ pub struct Capacity<'s> {
 
 impl<'s> Capacity<'s> {
     /// Returns the capacity without faults.
-    pub fn of(scenario: &'s Scenario) -> Capacity<'s> {
+    pub fn of(scenario: &'s Spec) -> Capacity<'s> {
         Capacity {
             scenario,
             bandwidth: scenario.bandwidth,

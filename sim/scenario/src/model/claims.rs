@@ -1,6 +1,6 @@
 //! The claims that a scenario requires its runs to test, and the gaps that it accepts.
 
-use super::{Expect, scenario::Scenario};
+use super::{Expect, scenario::Scenario, spec::Spec};
 use crate::{
     Decoder, format_duration,
     yaml::{Diagnostic, Node},
@@ -18,6 +18,23 @@ pub struct RequiredClaim {
     pub reason: String,
 }
 
+impl Spec {
+    /// Returns the names in `allow_untested`.
+    pub fn accepted_gaps(&self) -> Vec<String> {
+        self.allow_untested.clone()
+    }
+
+    /// Returns the claim of each of the system file's `invariants`, and whether it is required.
+    fn invariant_claims(&self) -> impl Iterator<Item = (String, bool)> {
+        let all = self
+            .profile()
+            .binary
+            .iter()
+            .flat_map(|binary| &binary.invariants);
+        all.map(|(name, is_required)| (format!("{INVARIANT}{name}"), *is_required))
+    }
+}
+
 impl Scenario {
     /// Returns what this scenario exists to test, and the properties that it requests.
     ///
@@ -31,11 +48,6 @@ impl Scenario {
         } else {
             self.requested_claims()
         }
-    }
-
-    /// Returns the names in `allow_untested`.
-    pub fn accepted_gaps(&self) -> Vec<String> {
-        self.allow_untested.clone()
     }
 
     fn requested_claims(&self) -> Vec<RequiredClaim> {
@@ -86,7 +98,7 @@ impl Scenario {
         }
         let properties = [
             ("available", self.available.is_some()),
-            ("prompt", self.prompt.is_some()),
+            ("prompt", self.latency_bound.is_some()),
             ("never", !self.never.is_empty()),
         ];
         let properties = properties
@@ -107,16 +119,6 @@ impl Scenario {
             all.push(RequiredClaim { name, reason });
         }
         all
-    }
-
-    /// Returns the claim of each of the system file's `invariants`, and whether it is required.
-    fn invariant_claims(&self) -> impl Iterator<Item = (String, bool)> {
-        let all = self
-            .profile()
-            .binary
-            .iter()
-            .flat_map(|binary| &binary.invariants);
-        all.map(|(name, is_required)| (format!("{INVARIANT}{name}"), *is_required))
     }
 }
 

@@ -73,9 +73,9 @@ impl ClientOptions {
     /// Returns the settings that clients use after all faults have ended. Clients may then use any
     /// node. The timeout allows for the latency of `network`. It also exceeds the latency bound
     /// `prompt`, if given, so that a violation of the bound can be observed.
-    pub fn after_heal(network: &Network, prompt: Option<&LatencyBound>) -> ClientOptions {
+    pub fn after_heal(network: &Network, latency_bound: Option<&LatencyBound>) -> ClientOptions {
         let default = ClientOptions::default();
-        let client_timeout = prompt.map_or(Duration::ZERO, LatencyBound::client_timeout);
+        let client_timeout = latency_bound.map_or(Duration::ZERO, LatencyBound::client_timeout);
         ClientOptions {
             timeout: default
                 .timeout

@@ -1,5 +1,5 @@
 //! The `cluster` mapping as it is written: [`Cluster`], and the keys that a
-//! [`Scenario`](super::Scenario) stores outside it because users can construct that struct.
+//! [`Spec`](super::Spec) stores outside it because users can construct that struct.
 
 use super::cluster::{Cluster, Network};
 use crate::{

@@ -1,6 +1,6 @@
 //! Chooses the commands of a system file that one run executes.
 
-use super::scenario::Scenario;
+use super::spec::Spec;
 use crate::{
     Decoder,
     faults::build::shortens_timeouts,
@@ -11,7 +11,7 @@ use crate::{
 use squall_history::{ClientId, CommandOp, Schedule, stream};
 use std::ops::Range;
 
-impl Scenario {
+impl Spec {
     fn client_commands(&self) -> &[CommandOp] {
         self.profile
             .binary
@@ -108,7 +108,7 @@ fn retain_one(
 }
 
 /// Reports the parts of a scenario that conflict with the system file's commands.
-pub(super) fn check(d: &mut Decoder, scenario: &Scenario, tree: &Node) {
+pub(super) fn check(d: &mut Decoder, scenario: &Spec, tree: &Node) {
     let count = scenario
         .workloads
         .iter()

@@ -3,7 +3,8 @@
 use super::{
     Obstacle,
     crash_points::{PointList, States},
-    scenario::Scenario,
+    scenario_file::ScenarioFile,
+    spec::Spec,
 };
 use crate::{
     Decoder,
@@ -55,21 +56,13 @@ const TEST_STATES: [Crash; 8] = {
     ]
 };
 
-impl Scenario {
+impl Spec {
     /// Returns whether the system supports this kind of fault, and the kinds that it includes.
     pub(crate) fn can_inject(&self, kind: &str) -> bool {
         faults::find(kind).is_some_and(|kind| {
             self.why_no_effect(kind).is_none()
                 && kind.includes.iter().all(|included| self.supports(included))
         })
-    }
-
-    /// Returns the states that `crash_points` lists by name, if it does.
-    pub(crate) fn named_crash_states(&self) -> Option<&[CrashState]> {
-        match self.crash_points.as_ref()?.states.as_ref()? {
-            States::First(_) => None,
-            States::Named(states) => Some(&states.0),
-        }
     }
 
     /// Returns the supported crashes with the `named` states, or else with all that have a number.
@@ -91,6 +84,16 @@ impl Scenario {
         }
         all.retain(|crash| self.can_inject(crash.state.kind()));
         all
+    }
+}
+
+impl ScenarioFile {
+    /// Returns the states that `crash_points` lists by name, if it does.
+    pub(crate) fn named_crash_states(&self) -> Option<&[CrashState]> {
+        match self.crash_points.as_ref()?.states.as_ref()? {
+            States::First(_) => None,
+            States::Named(states) => Some(&states.0),
+        }
     }
 
     /// Returns a list that has the states to try at each crash point, and no points yet.
@@ -119,7 +122,7 @@ impl Scenario {
 }
 
 /// Reports a `calibration`, `crash_points`, `requests` or `resend` section that cannot apply.
-pub(super) fn check(d: &mut Decoder, scenario: &Scenario, tree: &Node) {
+pub(super) fn check(d: &mut Decoder, scenario: &ScenarioFile, tree: &Node) {
     let is_plan = scenario.world_seed.is_some() && scenario.swarm.is_none();
     let in_plan = is_plan.then_some(Obstacle {
         reason: "a plan's faults and deadlines are fixed",

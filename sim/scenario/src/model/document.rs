@@ -18,26 +18,32 @@ use super::{
     recorded_role::RecordedRole,
     regression::{NeededCall, RegressionSection},
     scenario::Scenario,
+    scenario_file::ScenarioFile,
     selector::{Selected, Selector},
     setup::{ChosenParams, SetupTime},
+    spec::Spec,
     spellings::widen,
-    steps::{self, WrittenSteps},
+    steps::{self, WrittenFaults, WrittenSteps},
     swarm::{Aimed, ShortRuns, SwarmSection},
     test_name::TestName,
     warm_up_section::WarmUp,
     what_if::WhatIfSection,
     workload_list::Workloads,
+    written_plan::WrittenPlan,
 };
 use crate::{
-    Decoder, FORMAT, Profile, Vocabulary,
+    Decoder, Profile, Vocabulary,
     language::{Alias, Argument, Arguments, Check, Value, arguments, arguments_of, as_written},
     requests::{RequestsSection, Resend},
     values::{ByteRate, List, Number, UniqueList, format_duration},
-    yaml::{Diagnostic, Kind, Node, SourceLocation},
+    yaml::{Diagnostic, Kind, Node, SourceLocation, emit},
 };
 use serde_json::{Value as Json, json};
 use serde_yaml::Value as Yaml;
 use std::time::Duration;
+
+/// The version of the scenario and plan format that this build reads and writes.
+pub const FORMAT: u64 = 1;
 
 /// The version of the scenario file format.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -154,7 +160,7 @@ arguments! {
         /// the requirement that a connected quorum serves writes during faults
         quorum_writes: Option<QuorumWrites>,
         /// a limit on the latency of each operation after recovery
-        prompt as "latency_bound": Option<LatencyBound>,
+        latency_bound ["prompt"] as "latency_bound": Option<LatencyBound>,
         /// the checkers to run. If omitted, every applicable checker runs
         checkers: Option<UniqueList<CheckerName>>,
         /// events that must each occur in at least one run when the scenario is run with 20 or more
@@ -167,7 +173,7 @@ arguments! {
         expect: Expect,
         /// a change, such as enabling a planted bug, with which the scenario must fail. It shows
         /// that the scenario can detect a bug
-        bites as "sensitivity": Option<Sensitivity>,
+        sensitivity ["bites"] as "sensitivity": Option<Sensitivity>,
         /// for a plan, the number of timing seeds to run it with. `squall keep` writes this section
         regression: Option<RegressionSection>,
         /// the changes to power losses with which an experiment tests a cause
@@ -280,9 +286,9 @@ fn check_document(args: &Document, check: &mut Check<'_>) {
             Some("use `sticky: each`, or remove `sticky`".to_string());
     }
     if let Some(text) = args
-        .prompt
+        .latency_bound
         .as_ref()
-        .and_then(|prompt| prompt.conflict(&liveness))
+        .and_then(|latency_bound| latency_bound.conflict(&liveness))
     {
         check.error("prompt", text);
     }
@@ -410,15 +416,14 @@ impl Value for Lines {
     }
 }
 
-impl Scenario {
+impl Spec {
     /// Returns the `liveness` section to write.
-    fn liveness_section(&self) -> LivenessSection {
+    fn liveness_section(&self, is_plan: bool, derives_deadline: bool) -> LivenessSection {
         let Liveness { heal, within } = self.liveness;
-        let is_plan = self.world_seed.is_some();
         let may_omit = if is_plan {
             heal == Heal::All
         } else {
-            self.derives_deadline
+            derives_deadline
         };
         let default = default_deadline(&self.cluster, self.profile.failover, is_plan);
         let is_omitted = may_omit && within == default;
@@ -434,22 +439,23 @@ impl Scenario {
         section
     }
 
-    /// Converts the scenario into a YAML value.
-    pub(crate) fn to_value(&self) -> Yaml {
+    /// Returns the document of a file that has no sections besides these and `world_seed`.
+    fn to_document(&self, world_seed: Option<u64>, derives_deadline: bool) -> Document {
+        let is_plan = world_seed.is_some();
         let named = |id: &String| Name(id.clone());
-        let (faults, steps) = steps::to_written(self);
+        let WrittenFaults { faults, steps } = steps::to_written(self);
         let place = SourceLocation::START;
         let checkers: Vec<CheckerName> = self.checkers.iter().cloned().map(CheckerName).collect();
-        let document = Document {
+        Document {
             format: Format(FORMAT),
             name: Name(self.name.clone()),
             about: Prose(self.about.clone()),
             seed: PlanOnly(self.seed.as_ref().map(named)),
-            world_seed: PlanOnly(self.world_seed.map(Number)),
+            world_seed: PlanOnly(world_seed.map(Number)),
             setup_seed: PlanOnly(self.setup_seed.map(Number)),
             system: self.names_system.then(|| SystemName(self.system.clone())),
             system_file: PlanOnly(self.system_file.as_ref().map(named)),
-            node_roles: PlanOnly(self.roles_to_record()),
+            node_roles: PlanOnly(self.roles_to_record(is_plan)),
             failover: PlanOnly(self.profile.failover),
             params: ChosenParams(self.params.clone()),
             setup: self.setup_time(),
@@ -474,26 +480,20 @@ impl Scenario {
             steps,
             ends_with_steps: PlanOnly(self.ends_with_steps().then_some(true)),
             phases: None,
-            crash_points: self.crash_points.clone(),
-            requests: self.requests.clone(),
+            crash_points: None,
+            requests: None,
             resend: PlanOnly(self.resend().cloned()),
-            calibration: self.calibration.clone(),
-            swarm: self.swarm.clone().map(|faults| Located {
-                place,
-                value: SwarmSection {
-                    faults,
-                    shape: self.swarm_shape.clone(),
-                },
-            }),
+            calibration: None,
+            swarm: None,
             dropped: PlanOnly((!self.dropped.is_empty()).then(|| Lines(self.dropped.clone()))),
             allow_data_loss: self.allow_data_loss,
             allow_early_faults: self.allow_early_faults,
             allow_untested: UniqueList(self.allow_untested.iter().cloned().map(Prose).collect()),
             repeat_early_faults: PlanOnly(self.repeats_early_faults.then_some(true)),
-            liveness: self.liveness_section(),
+            liveness: self.liveness_section(is_plan, derives_deadline),
             available: self.available.clone(),
             quorum_writes: self.quorum_writes.clone(),
-            prompt: self.prompt.clone(),
+            latency_bound: self.latency_bound.clone(),
             checkers: (!checkers.is_empty()).then_some(UniqueList(checkers)),
             sometimes: List(
                 self.sometimes
@@ -512,17 +512,64 @@ impl Scenario {
                     .collect(),
             ),
             expect: self.expect.clone(),
-            bites: self.bites.clone(),
+            sensitivity: None,
             regression: self.regression.clone().map(Into::into),
             test: PlanOnly(self.test.clone()),
+            what_if: PlanOnly(None),
+        }
+    }
+}
+
+impl ScenarioFile {
+    fn to_document(&self) -> Document {
+        let swarm = self.swarm.clone().map(|faults| Located {
+            place: SourceLocation::START,
+            value: SwarmSection {
+                faults,
+                shape: self.swarm_shape.clone(),
+            },
+        });
+        Document {
+            swarm,
+            calibration: self.calibration.clone(),
+            crash_points: self.crash_points.clone(),
+            requests: self.requests.clone(),
+            sensitivity: self.sensitivity.clone(),
             what_if: PlanOnly(self.what_if.section()),
-        };
+            ..self
+                .spec
+                .to_document(self.world_seed, self.derives_deadline)
+        }
+    }
+
+    /// Formats the file as YAML that [`parse`](crate::parse()) accepts.
+    pub fn to_yaml_text(&self) -> String {
+        emit(&self.to_document().write())
+    }
+}
+
+impl Scenario {
+    /// Formats the scenario like its file, but states the calibration if it has been measured.
+    pub fn to_yaml_text(&self) -> String {
+        let mut document = self.file.to_document();
+        if let Some(values) = self.measured_calibration.as_deref() {
+            document.calibration = Some(CalibrationSetting::Known(Box::new(values.clone())));
+        }
+        emit(&document.write())
+    }
+}
+
+impl WrittenPlan {
+    /// Converts the plan into a YAML value.
+    pub(crate) fn to_value(&self) -> Yaml {
+        let mut document = self.spec.to_document(Some(self.world_seed), false);
+        document.what_if = PlanOnly(self.what_if.section());
         document.write()
     }
 
-    /// Formats the scenario as YAML that [`parse`](crate::parse) accepts.
+    /// Formats the plan as YAML that [`parse`](crate::parse()) accepts.
     pub fn to_yaml_text(&self) -> String {
-        crate::yaml::emit(&self.to_value())
+        emit(&self.to_value())
     }
 }
 

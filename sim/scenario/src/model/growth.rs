@@ -2,8 +2,8 @@
 //! add. Each added node gets the next unused node number.
 
 use super::{
-    limits::JOINING_NODES_MAX, scenario::Scenario, schedule::ScheduledFault, swarm::Vary,
-    when::When,
+    limits::JOINING_NODES_MAX, scenario_file::ScenarioFile, schedule::ScheduledFault, spec::Spec,
+    swarm::Vary, when::When,
 };
 use crate::{
     effect::{Party, RunSize},
@@ -87,7 +87,7 @@ impl Growth {
 
     /// Determines the nodes that a scenario's faults add, assuming its smallest initial cluster
     /// size.
-    pub(crate) fn of(scenario: &Scenario) -> Growth {
+    pub(crate) fn of(scenario: &Spec) -> Growth {
         Growth::new(
             scenario.cluster.smallest(),
             &scenario.faults,
@@ -192,26 +192,32 @@ fn certain_starts(when: When, duration: Duration, end: Duration) -> Vec<Duration
 }
 
 /// Returns the highest node number that any seed can produce in a run of the scenario.
-pub(crate) fn last_possible_node(scenario: &Scenario) -> u32 {
+pub(crate) fn last_possible_node(scenario: &ScenarioFile) -> u32 {
     let swarm = scenario.swarm.as_ref();
     let varied = if swarm.is_some_and(|swarm| swarm.vary.0.contains(&Vary::Size)) {
         7
     } else {
         1
     };
-    let largest = scenario
-        .cluster
-        .nodes
-        .0
-        .iter()
-        .copied()
-        .fold(varied, u32::max);
     let in_swarm = scenario.swarm_kinds().any(|kind| adds_nodes(kind.name));
+    let largest = largest_size(scenario).max(varied);
+    if in_swarm {
+        return largest + JOINING_NODES_MAX;
+    }
+    last_node_after_faults(scenario, largest)
+}
+
+fn largest_size(scenario: &Spec) -> u32 {
+    scenario.cluster.nodes.0.iter().copied().fold(1, u32::max)
+}
+
+/// Returns the highest node number that the scheduled faults can give a cluster of `largest` nodes.
+fn last_node_after_faults(scenario: &Spec, largest: u32) -> u32 {
     let repeats = scenario.faults.iter().any(|scheduled| {
         adds_nodes(scheduled.fault.kind())
             && matches!(scheduled.when, When::Every { repeat: None, .. })
     });
-    if in_swarm || repeats {
+    if repeats {
         return largest + JOINING_NODES_MAX;
     }
     largest
@@ -221,8 +227,8 @@ pub(crate) fn last_possible_node(scenario: &Scenario) -> u32 {
 }
 
 /// Removes from the plan's network zones any node that the plan does not have.
-pub(crate) fn prune_zones(plan: &mut Scenario) {
-    let last = last_possible_node(plan);
+pub(crate) fn prune_zones(plan: &mut Spec) {
+    let last = last_node_after_faults(plan, largest_size(plan));
     let Some(zones) = &mut plan.cluster.network.zones else {
         return;
     };

@@ -1,6 +1,6 @@
 //! Scenarios without workloads, whose programs generate their own load.
 
-use super::scenario::Scenario;
+use super::scenario_file::ScenarioFile;
 use crate::{
     BinarySystem, Decoder, Profile,
     yaml::{Diagnostic, Kind, Node},
@@ -41,7 +41,7 @@ pub(super) fn with_empty_list(tree: &Node, binary: &BinarySystem) -> Option<Node
 }
 
 /// Reports the keys that need clients, if the scenario has none, and the workloads of a test.
-pub(super) fn check(d: &mut Decoder, scenario: &Scenario, tree: &Node) {
+pub(super) fn check(d: &mut Decoder, scenario: &ScenarioFile, tree: &Node) {
     let place = |key| tree.get(key).unwrap_or(tree).place;
     if !scenario.workloads.is_empty() {
         let error = || {
@@ -63,7 +63,7 @@ pub(super) fn check(d: &mut Decoder, scenario: &Scenario, tree: &Node) {
     for (path, is_used) in [
         ("available", scenario.available.is_some()),
         ("quorum_writes", scenario.quorum_writes.is_some()),
-        ("latency_bound", scenario.prompt.is_some()),
+        ("latency_bound", scenario.latency_bound.is_some()),
         ("calibration", scenario.calibration.is_some() && !is_search),
         ("swarm.chains", shape.chains.is_some() && !is_search),
         ("swarm.aimed", shape.aimed.is_some()),

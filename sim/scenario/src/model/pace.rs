@@ -2,11 +2,13 @@
 //! times, so that a slow cluster is not reported as stuck.
 
 use super::{
-    calibration::{Calibration, CalibrationSetting},
+    calibration::Calibration,
     cluster::Cluster,
     limits::{DEFAULT_FAILOVER, DURATION_MAX},
     properties::Liveness,
     scenario::Scenario,
+    scenario_file::ScenarioFile,
+    spec::Spec,
 };
 use squall_effect::Span;
 use std::{sync::Arc, time::Duration};
@@ -63,11 +65,11 @@ impl Cluster {
     }
 }
 
-impl Scenario {
+impl Spec {
     /// Returns the longest time that the system normally needs to replace its leader.
     pub(crate) fn failover(&self) -> Duration {
         let timeout = self.cluster.election_timeout;
-        let election = timeout.0.max * if self.cluster.prompt_elections { 1 } else { 2 };
+        let election = timeout.0.max * if self.cluster.eager_elections { 1 } else { 2 };
         match self.profile.failover {
             Some(stated) if timeout == Cluster::default().election_timeout => stated,
             stated => election.max(stated.unwrap_or_default()),
@@ -97,7 +99,19 @@ impl Scenario {
         let [min, max] = [span.min, span.max].map(|time| self.stretch(time, self.duration));
         Span { min, max }
     }
+}
 
+impl ScenarioFile {
+    /// Adapts a default `liveness.within` to the cluster's settings, which were `before`.
+    pub(crate) fn adapt_deadline(&mut self, before: &Cluster) {
+        let deadline = |cluster: &Cluster| cluster.recovery_time_with(self.profile.failover);
+        if self.derives_deadline && self.liveness.within == deadline(before) {
+            self.liveness.within = self.liveness.within.max(deadline(&self.cluster));
+        }
+    }
+}
+
+impl Scenario {
     /// Adopts measured values, with the same result as if the file had stated them.
     pub(crate) fn set_calibration(&mut self, values: Calibration) {
         let failover = values.lengthen(self.profile.failover);
@@ -106,14 +120,6 @@ impl Scenario {
             let needed = self.cluster.recovery_time_with(failover);
             self.liveness.within = self.liveness.within.max(needed);
         }
-        self.calibration = Some(CalibrationSetting::Known(Box::new(values)));
-    }
-
-    /// Adapts a default `liveness.within` to the cluster's settings, which were `before`.
-    pub(crate) fn adapt_deadline(&mut self, before: &Cluster) {
-        let deadline = |cluster: &Cluster| cluster.recovery_time_with(self.profile.failover);
-        if self.derives_deadline && self.liveness.within == deadline(before) {
-            self.liveness.within = self.liveness.within.max(deadline(&self.cluster));
-        }
+        self.measured_calibration = Some(Arc::new(values));
     }
 }

@@ -10,11 +10,13 @@ use super::{
     limits::DURATION_MAX,
     names::Located,
     never_checks, phases,
-    renamed::with_current_system,
     scenario::Scenario,
+    scenario_file::ScenarioFile,
     schedule::ScheduledFault,
     setup::{self, SetupTime},
+    spec::Spec,
     steps,
+    stored::with_current_system,
     workload_list::Workloads,
 };
 use crate::{
@@ -25,32 +27,22 @@ use crate::{
     values::UniqueList,
     vocabulary::Scope,
     yaml::{
-        Diagnostic, Diagnostics, Kind, Node, SourceLocation, is_same_word, merged, name_keys,
-        parse_tree,
+        Diagnostic, Diagnostics, Kind, Node, SourceLocation, document_tree, is_same_word, merged,
+        name_keys,
     },
 };
 use std::{sync::Arc, time::Duration};
 
-/// Parses normalized YAML text, and drops the top-level keys that start with `x-`.
-pub(crate) fn document_tree(name: &str, source: &str) -> Result<Node, Diagnostics> {
-    let mut tree =
-        parse_tree(source).map_err(|error| Diagnostics::new(name, source, vec![error]))?;
-    // These keys exist to hold anchors, which are expanded by now.
-    if let Kind::Map(entries) = &mut tree.kind {
-        entries.retain(|(key, _)| !key.as_text().is_some_and(|key| key.starts_with("x-")));
-    }
-    Ok(tree)
-}
+/// A check of the `swarm` section at a location, which needs to know the strategies.
+pub(crate) type SwarmCheck = fn(&mut Decoder, &Scenario, SourceLocation);
 
-/// Like [`parse`](crate::parse), but calls `profile_of` for the profile of the scenario's system.
-///
-/// # Errors
-/// Returns all errors in the file, including the faults that the profile does not support.
-pub fn parse_with_profiles(
+/// Reads a scenario, and calls `profile_of` for the profile of its system.
+pub(crate) fn read_scenario(
     name: &str,
     source: &str,
     vocabulary: &Vocabulary,
     profile_of: &dyn Fn(&Service) -> Profile,
+    check_swarm: SwarmCheck,
 ) -> Result<Scenario, Diagnostics> {
     let decode = |tree: &Node| {
         let service = service_of(tree, vocabulary);
@@ -63,7 +55,7 @@ pub fn parse_with_profiles(
             },
             ..Decoder::default()
         };
-        read(&mut decoder, tree)
+        read(&mut decoder, tree, check_swarm)
             .filter(|_| decoder.mistakes.is_empty())
             .ok_or(decoder.mistakes)
     };
@@ -100,7 +92,7 @@ fn service_of(tree: &Node, vocabulary: &Vocabulary) -> Option<Arc<Service>> {
         .cloned()
 }
 
-fn read(d: &mut Decoder, tree: &Node) -> Option<Scenario> {
+fn read(d: &mut Decoder, tree: &Node, check_swarm: SwarmCheck) -> Option<Scenario> {
     let binary = d.scope.profile.binary.as_ref();
     let sized = binary.and_then(|binary| super::roles::with_default_size(tree, binary));
     let tree = sized.as_ref().unwrap_or(tree);
@@ -110,36 +102,34 @@ fn read(d: &mut Decoder, tree: &Node) -> Option<Scenario> {
         check_faults(d, tree);
         return None;
     };
-    let bites = document.bites.clone();
-    let mut scenario = assemble(d, document, tree);
+    let sensitivity = document.sensitivity.clone();
+    let mut scenario = assemble(d, document, tree, check_swarm);
     // The scenario must also be valid with `sensitivity.with` applied. Check that only if it is
     // valid without, so that no error is reported twice.
-    if let Some(bites) = bites.filter(|_| d.mistakes.is_empty()) {
+    if let Some(sensitivity) = sensitivity.filter(|_| d.mistakes.is_empty()) {
         let tree = merged(
             &without(
                 &with_standard_keys(tree),
                 &["sensitivity", "sometimes", "expect"],
             ),
-            &with_standard_keys(bites.with.tree()),
+            &with_standard_keys(sensitivity.with.tree()),
         );
         if let Some(changed) = Document::read(d, &tree) {
             let checkers = changed.checkers.clone().unwrap_or(UniqueList(vec![]));
-            if !checkers.0.is_empty() && !checkers.0.contains(&bites.violation) {
+            if !checkers.0.is_empty() && !checkers.0.contains(&sensitivity.violation) {
                 let text = format!(
                     "the checker `{}` is expected to fail, but is not listed in `checkers`",
-                    bites.violation.0
+                    sensitivity.violation.0
                 );
                 d.mistakes
-                    .push(Diagnostic::new(bites.with.tree().place, text));
+                    .push(Diagnostic::new(sensitivity.with.tree().place, text));
             }
-            scenario.bitten = Some(Box::new(assemble(
-                d,
-                Document {
-                    expect: bites.expect(),
-                    ..changed
-                },
-                &tree,
-            )));
+            let document = Document {
+                expect: sensitivity.expect(),
+                ..changed
+            };
+            let canary = assemble(d, document, &tree, check_swarm);
+            scenario.sensitivity_canary = Some(Box::new(canary.file));
         }
         name_keys(&mut d.mistakes, &tree);
         for error in &mut d.mistakes {
@@ -207,7 +197,7 @@ fn without(tree: &Node, keys: &[&str]) -> Node {
 }
 
 /// Builds the scenario from its decoded document, and reports conflicts between its parts.
-fn assemble(d: &mut Decoder, document: Document, tree: &Node) -> Scenario {
+fn assemble(d: &mut Decoder, document: Document, tree: &Node, check_swarm: SwarmCheck) -> Scenario {
     let service = d
         .scope
         .service
@@ -272,7 +262,7 @@ fn assemble(d: &mut Decoder, document: Document, tree: &Node) -> Scenario {
     let swarm_place = document.swarm.as_ref().map(|swarm| swarm.place);
     let binary = profile.binary.as_ref();
     let recorded_file = document.system_file.0.map(|name| name.0);
-    let mut scenario = Scenario {
+    let spec = Spec {
         name: document.name.0,
         about: document.about.0,
         system: document
@@ -298,20 +288,7 @@ fn assemble(d: &mut Decoder, document: Document, tree: &Node) -> Scenario {
         endings,
         steps,
         ends_with_steps: document.duration.is_none() || document.ends_with_steps.0 == Some(true),
-        calibration: document.calibration,
-        crash_points: document.crash_points,
-        crash_list: None,
-        requests: document.requests,
-        cases: None,
         resend: document.resend.0.map(Arc::new),
-        places: None,
-        swarm_shape: document
-            .swarm
-            .as_ref()
-            .map(|placed| placed.value.shape.clone())
-            .unwrap_or_default(),
-        swarm: document.swarm.map(|placed| placed.value.faults),
-        stated: super::chains::Stated::of(tree, &d.scope.profile),
         allow_data_loss: document.allow_data_loss,
         allow_early_faults: document.allow_early_faults
             || document.setup == SetupTime::DuringFaults,
@@ -324,16 +301,14 @@ fn assemble(d: &mut Decoder, document: Document, tree: &Node) -> Scenario {
         repeats_early_faults: document.repeat_early_faults.0 == Some(true),
         dropped: document.dropped.0.map_or(vec![], |lines| lines.0),
         liveness,
-        derives_deadline: document.liveness.within.is_none() && document.world_seed.0.is_none(),
         overtime: document.liveness.overtime.unwrap_or_else(|| {
             let is_plan = document.world_seed.0.is_some();
             document.liveness.default_overtime(is_plan)
         }),
-        errors_to_measure: None,
         stable_leader: document.liveness.stable_leader,
         available: document.available,
         quorum_writes: document.quorum_writes,
-        prompt: document.prompt,
+        latency_bound: document.latency_bound,
         checkers: document.checkers.map_or(vec![], |names| {
             names.0.into_iter().map(|name| name.0).collect()
         }),
@@ -345,16 +320,30 @@ fn assemble(d: &mut Decoder, document: Document, tree: &Node) -> Scenario {
             .collect(),
         never: document.never.into_values(),
         expect: document.expect,
-        bites: document.bites,
-        bitten: None,
         regression: document.regression.map(Into::into),
-        what_if: super::WhatIf::read(document.what_if.0),
         seed: document.seed.0.map(|seed| seed.0),
-        world_seed: document.world_seed.0.map(|seed| seed.0),
         setup_seed: document.setup_seed.0.map(|seed| seed.0),
         warm_up: document.warm_up.0,
         test: document.test.0,
     };
+    let mut scenario = Scenario::from(ScenarioFile {
+        spec,
+        world_seed: document.world_seed.0.map(|seed| seed.0),
+        what_if: super::WhatIf::read(document.what_if.0),
+        swarm_shape: document
+            .swarm
+            .as_ref()
+            .map(|placed| placed.value.shape.clone())
+            .unwrap_or_default(),
+        swarm: document.swarm.map(|placed| placed.value.faults),
+        stated: super::chains::Stated::of(tree, &d.scope.profile),
+        derives_deadline: document.liveness.within.is_none() && document.world_seed.0.is_none(),
+        calibration: document.calibration,
+        crash_points: document.crash_points,
+        requests: document.requests,
+        sensitivity: document.sensitivity,
+        sensitivity_canary: None,
+    });
     scenario.snapshot_often_for_chains();
     binary::fit(d, &mut scenario, tree);
     setup::check(d, &scenario, tree);
@@ -371,14 +360,14 @@ fn assemble(d: &mut Decoder, document: Document, tree: &Node) -> Scenario {
         steps::check(d, &scenario, &step_places, &fault_places);
         super::claims::check(d, &scenario, tree);
         if let Some(place) = swarm_place {
-            crate::strategy::check(d, &scenario, place);
+            check_swarm(d, &scenario, place);
         }
     }
     scenario
 }
 
 /// Reports each node that a network zone lists but that no run of the scenario can have.
-fn check_zones(d: &mut Decoder, scenario: &Scenario, tree: &Node) {
+fn check_zones(d: &mut Decoder, scenario: &ScenarioFile, tree: &Node) {
     fn item(list: &Node, index: usize) -> Option<&Node> {
         if let Kind::List(items) = &list.kind {
             items.get(index)

@@ -6,6 +6,8 @@ use super::{
     dependency::{Dependency, RoleName},
     recorded_role::RecordedRole,
     scenario::Scenario,
+    spec::Spec,
+    written_plan::WrittenPlan,
 };
 use crate::{
     BinarySystem, Decoder, NodeRole,
@@ -19,7 +21,7 @@ use squall_history::NodeId;
 /// Reports the nodes whose role is not the one that the plan records. Its faults would hit other programs.
 ///
 /// The nodes are not renumbered, because their numbers also select random streams and addresses.
-fn check_recorded(d: &mut Decoder, scenario: &Scenario, tree: &Node) {
+fn check_recorded(d: &mut Decoder, scenario: &Spec, tree: &Node) {
     let current = scenario.role_of_each_node(scenario.cluster.smallest());
     let changes = (1..)
         .zip(&scenario.recorded_roles)
@@ -71,7 +73,7 @@ pub(super) fn with_default_size(tree: &Node, binary: &BinarySystem) -> Option<No
 }
 
 /// Reports a cluster size, a `sticky` node or a value of `node_roles` that does not fit the roles.
-pub(super) fn check(d: &mut Decoder, scenario: &Scenario, binary: &BinarySystem, tree: &Node) {
+pub(super) fn check(d: &mut Decoder, scenario: &Spec, binary: &BinarySystem, tree: &Node) {
     let place = |section: &str, key: &str| {
         tree.get(section)
             .and_then(|mapping| mapping.get(key))
@@ -107,7 +109,15 @@ pub(super) fn check(d: &mut Decoder, scenario: &Scenario, binary: &BinarySystem,
     }
 }
 
-impl Scenario {
+/// The number of failures that the nodes of one role tolerate.
+pub struct RoleTolerance {
+    /// The nodes of the role, or `None` if the system has no roles.
+    pub role: Option<Voters>,
+    /// The number of them that may fail. Without roles, it applies to the whole cluster.
+    pub tolerance: Tolerance,
+}
+
+impl Spec {
     /// Returns each role of the system file with its nodes in a cluster of `size` nodes. The result
     /// is empty if the system has no roles.
     pub fn roles(&self, size: u32) -> Vec<(&NodeRole, Vec<NodeId>)> {
@@ -124,30 +134,12 @@ impl Scenario {
     }
 
     /// Returns the value of `node_roles`, which only the plans of systems with roles have.
-    pub(super) fn roles_to_record(&self) -> Option<List<RecordedRole>> {
-        let roles = match (
-            &self.profile.binary,
-            self.world_seed,
-            &self.cluster.nodes.0[..],
-        ) {
-            (Some(_), Some(_), [size]) => self.role_of_each_node(*size),
+    pub(super) fn roles_to_record(&self, is_plan: bool) -> Option<List<RecordedRole>> {
+        let roles = match (&self.profile.binary, &self.cluster.nodes.0[..]) {
+            (Some(_), [size]) if is_plan => self.role_of_each_node(*size),
             _ => self.recorded_roles.clone(),
         };
         (!roles.is_empty()).then_some(List(roles))
-    }
-
-    /// Returns a warning if this plan lacks `node_roles`, although its system has several roles.
-    pub fn unrecorded_roles_warning(&self) -> Option<String> {
-        let roles = self.roles_to_record()?.0;
-        let roles = Vec::from_iter(roles.iter().map(|role| &role.0));
-        (self.recorded_roles.is_empty() && roles.iter().any(|role| *role != roles[0])).then(|| {
-            format!(
-                "the plan `{}` does not record the roles of its nodes. If their order has changed, \
-                 its faults hit other programs, and a pass proves nothing. If it has not, add \
-                 `node_roles: {roles:?}`",
-                self.name
-            )
-        })
     }
 
     /// Returns the nodes that run a job in a cluster of `size` nodes.
@@ -177,19 +169,6 @@ impl Scenario {
             .collect()
     }
 
-    /// Returns the calls between services. There are some only in a calibrated stack.
-    pub(crate) fn dependencies(&self) -> &[Dependency] {
-        self.calibration()
-            .map_or(&[], |calibration| &calibration.dependencies)
-    }
-
-    /// Returns whether the system is a stack of services, none of which can have a leader.
-    pub(crate) fn is_stack_without_peers(&self) -> bool {
-        !self.profile.capabilities.leaders
-            && (self.calibration())
-                .is_some_and(|calibration| calibration.is_stack_without_replicas())
-    }
-
     /// Returns the nodes of a role in a cluster of `size` nodes.
     pub(crate) fn nodes_of(&self, name: &RoleName, size: u32) -> Vec<NodeId> {
         let role = self
@@ -209,8 +188,8 @@ impl Scenario {
     }
 
     /// Returns the nodes that share the role of `node` in a cluster of `size` nodes, and how many
-    /// of them may fail. Without roles, returns `None` and the tolerance of the whole cluster.
-    pub fn tolerance_of(&self, node: NodeId, size: u32) -> (Option<Voters>, Tolerance) {
+    /// of them may fail.
+    pub fn tolerance_of(&self, node: NodeId, size: u32) -> RoleTolerance {
         let mut roles = self.roles(size).into_iter().zip(self.replica_sets(size));
         let (role, peers) = roles.find(|((_, nodes), _)| nodes.contains(&node)).unzip();
         let count = peers.as_ref().map_or(size as usize, Voters::len);
@@ -219,7 +198,10 @@ impl Scenario {
             _ => Tolerance::AllButOne,
         };
         let own = role.and_then(|(role, _)| self.profile.role_tolerance.get(&role.name));
-        (peers, own.copied().unwrap_or(general))
+        RoleTolerance {
+            role: peers,
+            tolerance: own.copied().unwrap_or(general),
+        }
     }
 
     /// Returns the node that all clients are pinned to, if its role may not serve clients.
@@ -232,5 +214,36 @@ impl Scenario {
         sizes
             .any(|size| !binary.serves_clients(node, *size))
             .then_some(node)
+    }
+}
+
+impl Scenario {
+    /// Returns the calls between services. There are some only in a calibrated stack.
+    pub(crate) fn dependencies(&self) -> &[Dependency] {
+        self.calibration()
+            .map_or(&[], |calibration| &calibration.dependencies)
+    }
+
+    /// Returns whether the system is a stack of services, none of which can have a leader.
+    pub(crate) fn is_stack_without_peers(&self) -> bool {
+        !self.profile.capabilities.leaders
+            && (self.calibration())
+                .is_some_and(|calibration| calibration.is_stack_without_replicas())
+    }
+}
+
+impl WrittenPlan {
+    /// Returns a warning if this plan lacks `node_roles`, although its system has several roles.
+    pub fn unrecorded_roles_warning(&self) -> Option<String> {
+        let roles = self.roles_to_record(true)?.0;
+        let roles = Vec::from_iter(roles.iter().map(|role| &role.0));
+        (self.recorded_roles.is_empty() && roles.iter().any(|role| *role != roles[0])).then(|| {
+            format!(
+                "the plan `{}` does not record the roles of its nodes. If their order has changed, \
+                 its faults hit other programs, and a pass proves nothing. If it has not, add \
+                 `node_roles: {roles:?}`",
+                self.name
+            )
+        })
     }
 }

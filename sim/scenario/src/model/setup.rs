@@ -1,6 +1,6 @@
 //! The keys `params` and `setup`, with which a scenario configures its system file.
 
-use super::scenario::Scenario;
+use super::{scenario_file::ScenarioFile, spec::Spec};
 use crate::{
     CommandSpec, Decoder, Params, Precondition, Profile, Vocabulary,
     language::{Value, as_written, word_value, words},
@@ -96,7 +96,7 @@ impl Value for ChosenParams {
 }
 
 /// Reports the invalid `params` of a plan for a system that declares its own.
-fn check_planned_params(d: &mut Decoder, scenario: &Scenario, tree: &Node) {
+fn check_planned_params(d: &mut Decoder, scenario: &ScenarioFile, tree: &Node) {
     let allowed = &scenario.profile.params;
     if scenario.system_file.is_some() || allowed.defaults().is_empty() {
         return;
@@ -114,7 +114,7 @@ fn check_planned_params(d: &mut Decoder, scenario: &Scenario, tree: &Node) {
 }
 
 /// Reports a `setup` key without effect, and a cluster that lacks the node of a command.
-pub(super) fn check(d: &mut Decoder, scenario: &Scenario, tree: &Node) {
+pub(super) fn check(d: &mut Decoder, scenario: &ScenarioFile, tree: &Node) {
     check_planned_params(d, scenario, tree);
     super::commands::check(d, scenario, tree);
     if let Some(node) = tree.get("setup").filter(|node| !node.is_explicit_null())
@@ -139,7 +139,7 @@ pub(super) fn check(d: &mut Decoder, scenario: &Scenario, tree: &Node) {
     }
 }
 
-impl Scenario {
+impl Spec {
     pub(super) fn setup_time(&self) -> SetupTime {
         if self.sets_up_during_faults {
             SetupTime::DuringFaults

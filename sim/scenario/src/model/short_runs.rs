@@ -1,6 +1,6 @@
 //! Checks that everything that a scenario schedules also fits into its short runs.
 
-use super::{fault_checks::RunBounds, scenario::Scenario};
+use super::{fault_checks::RunBounds, scenario_file::ScenarioFile};
 use crate::{
     Decoder,
     values::format_duration,
@@ -11,7 +11,7 @@ use crate::{
 /// `swarm` section, and `places` locates each fault.
 pub(super) fn check(
     d: &mut Decoder,
-    scenario: &Scenario,
+    scenario: &ScenarioFile,
     swarm: Option<SourceLocation>,
     places: &[SourceLocation],
 ) {

@@ -10,18 +10,19 @@ mod syntax;
 mod tests;
 
 pub(super) use checks::check;
-pub(super) use syntax::{WrittenSteps, assemble, to_written};
+pub(super) use syntax::{WrittenFaults, WrittenSteps, assemble, to_written};
 
 use super::{
-    scenario::Scenario,
+    spec::Spec,
     step::{Item, Step, map, singles},
     when::When,
+    written_plan::WrittenPlan,
 };
 use crate::values::Span;
 use squall_history::Event;
 use std::{collections::BTreeSet, time::Duration};
 
-impl Scenario {
+impl Spec {
     /// Returns the steps in the order of the file. Those of a plan run in that order, once each.
     pub fn steps(&self) -> Vec<&Step> {
         singles(&self.steps)
@@ -150,13 +151,16 @@ impl Scenario {
             is_kept
         });
     }
+}
 
+impl WrittenPlan {
     /// Keeps only these steps of a plan, and their faults.
-    pub(crate) fn with_steps(mut self, steps: Vec<Item<Step>>) -> Scenario {
+    pub(crate) fn with_steps(mut self, steps: Vec<Item<Step>>) -> WrittenPlan {
         let kept = BTreeSet::from_iter(singles(&steps).into_iter().map(|step| &step.id));
         (self.faults).retain(|scheduled| {
             !scheduled.when.is_step() || scheduled.id.iter().any(|id| kept.contains(id))
         });
-        Scenario { steps, ..self }
+        self.steps = steps;
+        self
     }
 }

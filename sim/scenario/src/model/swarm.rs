@@ -28,7 +28,7 @@ arguments! {
         kinds: UniqueList<KindName>,
         /// fault families from which each seed picks up to two extra kinds. Adding these does not
         /// change the seed's other faults
-        also as "extra_families": UniqueList<Family>,
+        extra_families ["also"] as "extra_families": UniqueList<Family>,
         /// settings that each seed randomizes, overriding the scenario's values
         vary: UniqueList<Vary>,
     }
@@ -207,7 +207,7 @@ impl Swarm {
             |kind: &&faults::FaultKind| candidates.iter().all(|other| other.name != kind.name);
         faults::REGISTRY
             .iter()
-            .filter(|kind| self.also.0.contains(&kind.family))
+            .filter(|kind| self.extra_families.0.contains(&kind.family))
             .filter(is_new)
             .filter(|kind| !kind.is_opt_in())
             .collect()

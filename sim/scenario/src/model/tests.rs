@@ -297,9 +297,13 @@ fn sensitivity_overrides_a_key_in_either_spelling() {
             "bites: { with: { cluster: { prompt_elections: no }, latency_bound: { lasts: 4s } }",
         ] {
             let source = format!("{base}{change}, violation: {checker} }}\n");
-            let changed = parse("x", &source).unwrap().bitten.unwrap();
-            assert!(!changed.cluster.prompt_elections);
-            assert_eq!(changed.prompt.unwrap().lasts.as_secs(), 4);
+            let changed = parse("x", &source)
+                .unwrap()
+                .file
+                .sensitivity_canary
+                .unwrap();
+            assert!(!changed.cluster.eager_elections);
+            assert_eq!(changed.spec.latency_bound.unwrap().lasts.as_secs(), 4);
         }
     }
 }

@@ -64,7 +64,7 @@ fn check_elections(cluster: &Cluster, check: &mut Check<'_>) {
     let timeout = cluster.election_timeout.0.min;
     let sync = cluster.disk.sync.0.min;
     // With `eager_elections`, at least a third of the timeout is reserved for the old leader.
-    let (limit, share) = if cluster.prompt_elections {
+    let (limit, share) = if cluster.eager_elections {
         (timeout / 3 * 2, "two thirds of ")
     } else {
         (timeout, "")

@@ -1,6 +1,8 @@
 //! The warm-up: the work that clients do in the setup phase, which many runs share.
 
-use super::{calibration::CalibrationSetting, scenario::Scenario, warm_up_section::Load};
+use super::{
+    calibration::CalibrationSetting, scenario_file::ScenarioFile, spec::Spec, warm_up_section::Load,
+};
 use crate::{
     Decoder,
     effect::RunSize,
@@ -32,7 +34,7 @@ pub struct PlannedWarmUp {
     pub source: Option<Box<dyn OpSource>>,
 }
 
-impl Scenario {
+impl Spec {
     /// Returns the warm-up of a plan. It depends only on its section and on the setup's seed.
     pub fn planned_warm_up(&self) -> Option<PlannedWarmUp> {
         let warm_up = self.warm_up.as_ref()?;
@@ -94,7 +96,7 @@ pub fn after_warm_up(history: &[Entry]) -> &[Entry] {
 }
 
 /// Reports a `warm_up` that cannot take place. A plan may be read without its system file.
-pub(super) fn check(d: &mut Decoder, scenario: &Scenario, tree: &Node) {
+pub(super) fn check(d: &mut Decoder, scenario: &ScenarioFile, tree: &Node) {
     let Some((warm_up, node)) = scenario.warm_up.as_ref().zip(tree.get("warm_up")) else {
         return;
     };

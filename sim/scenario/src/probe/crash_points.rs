@@ -12,7 +12,7 @@ use crate::{
     Scenario, ScheduledFault, Target, When,
     faults::build::{self, CrashState},
     model::{Cue, DURATION_MAX, Occurrence, Point, PointList},
-    plan::plan,
+    planning::plan,
     strategy::crash_points::add_first_crash,
 };
 use squall_collections::DynSort;

@@ -46,15 +46,13 @@ impl Draft {
         let mut draft = scenario.clone();
         (draft.faults, draft.bugs, draft.never, draft.sometimes) = Default::default();
         draft.steps.clear();
-        (
-            draft.swarm,
-            draft.swarm_shape,
-            draft.calibration,
-            draft.crash_points,
-        ) = Default::default();
+        draft.swarm = None;
+        draft.swarm_shape = Default::default();
+        draft.remove_calibration();
+        draft.crash_points = None;
         draft.requests = None;
         draft.cases = None;
-        (draft.available, draft.quorum_writes, draft.prompt) = Default::default();
+        (draft.available, draft.quorum_writes, draft.latency_bound) = Default::default();
         draft.expect = Expect::Valid;
         draft.cluster.nodes = Nodes(vec![scenario.cluster.smallest()]);
         draft.duration = if draft

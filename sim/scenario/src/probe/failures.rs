@@ -23,7 +23,7 @@ impl FailedProbe {
         kind: &str,
         about: String,
     ) -> Option<FailedProbe> {
-        let mut scenario = plan.clone().into_scenario();
+        let mut scenario = plan.clone().into_written();
         let seed = format!("probe-{name}");
         // A probe has no planted bug, so it cannot catch a canary that enables one.
         if let Some(checker) = tested.expect.checker().filter(|_| tested.bugs.is_empty()) {
@@ -141,7 +141,7 @@ fn suspect_part(scenario: &Scenario, plan: &Plan, stop: &Stop, run: &Observed) -
     if stop.silence.is_none() && scenario.needs_whole_run() {
         return Some(plan.clone());
     }
-    let mut short = plan.clone().into_scenario();
+    let mut short = plan.clone().into_written();
     short.faults.retain(has_fired);
     let scripts = short
         .workloads

@@ -6,7 +6,7 @@ use super::{
     temporary::{is_disposable, pattern_of, scratch_files},
     winners,
 };
-use crate::{Plan, Scenario, model::Places, requests::Recording, topology::Topology};
+use crate::{Plan, Spec, model::Places, requests::Recording, topology::Topology};
 use serde::{Deserialize, Serialize};
 use squall_history::{
     CommandOp, Effect, EffectChange, Entry, EntryKind, Event, NodeId, OpId, Party, SimTime,
@@ -295,7 +295,7 @@ impl Observed {
     }
 
     /// Returns the node that the fault [`LAST`] took for the leader, unless that was a guess.
-    pub(super) fn leader(&self, scenario: &Scenario) -> Option<NodeId> {
+    pub(super) fn leader(&self, scenario: &Spec) -> Option<NodeId> {
         let (_, node) = self.effect(LAST)?;
         node.filter(|_| self.has_inferred_leader || !scenario.can_infer_leader())
     }

@@ -8,7 +8,7 @@ use crate::{
     Plan, Scenario,
     faults::build,
     model::{Places, ScheduledFault, When},
-    plan::plan,
+    planning::plan,
 };
 use std::time::Duration;
 

@@ -2,7 +2,7 @@
 
 use super::observed::{Runner, Stop};
 use crate::{
-    Scenario,
+    Scenario, Spec,
     faults::build::{Kind, Preempt},
     model::Prose,
     plan,
@@ -60,17 +60,19 @@ pub(super) fn list(
     }
 }
 
+impl Spec {
+    /// Returns whether the service must keep its data through a kill.
+    pub fn may_kill_in_request(&self) -> bool {
+        let has_own_server = self.resend().is_some_and(|resend| resend.has_own_server());
+        self.profile.guarantees.durable && self.can_inject("kill") && !has_own_server
+    }
+}
+
 impl Scenario {
     /// Returns whether faults could be blamed for a failure of the tests, or their recording was in vain.
     pub fn needs_dry_run(&self) -> bool {
         let has_faults =
             !self.faults.is_empty() || self.swarm.is_some() || self.crash_points.is_some();
         has_faults || self.cases.as_ref().is_some_and(|cases| cases.total == 0)
-    }
-
-    /// Returns whether the service must keep its data through a kill.
-    pub fn may_kill_in_request(&self) -> bool {
-        let has_own_server = self.resend().is_some_and(|resend| resend.has_own_server());
-        self.profile.guarantees.durable && self.can_inject("kill") && !has_own_server
     }
 }

@@ -9,7 +9,7 @@ use super::{
 use crate::{
     Scenario,
     model::{Cue, Occurrence, Point, PointList},
-    plan::plan,
+    planning::plan,
 };
 use squall_history::{
     NodeId,

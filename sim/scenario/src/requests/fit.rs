@@ -1,13 +1,13 @@
 //! Decides whether a scenario can have `requests` or `resend`.
 
 use crate::{
-    Scenario,
+    ScenarioFile,
     faults::build::{Kind, Preempt},
     model::Obstacle,
 };
 
 /// Returns the reason why `requests` or `resend` cannot apply to `scenario`, and the remedy.
-pub(crate) fn why_unfit(scenario: &Scenario) -> Option<Obstacle<'static>> {
+pub(crate) fn why_unfit(scenario: &ScenarioFile) -> Option<Obstacle<'static>> {
     let addresses = (scenario.resend.iter())
         .flat_map(|resend| resend.steps().map(|step| step.to).chain([resend.to]));
     let last_node = addresses.flatten().map(|address| address.0.0).max();
@@ -56,7 +56,7 @@ pub(crate) fn why_unfit(scenario: &Scenario) -> Option<Obstacle<'static>> {
     if !scenario.never.is_empty()
         || scenario.available.is_some()
         || scenario.quorum_writes.is_some()
-        || scenario.prompt.is_some()
+        || scenario.latency_bound.is_some()
     {
         return obstacle(
             "no workload runs, so nothing would check the scenario's limits",

@@ -9,14 +9,10 @@
 mod outline;
 mod rounds;
 
-use super::{Shrinker, oracle::FailingRun};
+use super::{oracle::FailingRun, shrinker::Shrinker};
 use crate::plan::Plan;
 use outline::{Choice, Need, Outline, Survey, Unmet};
-use squall_history::Entry;
 use std::collections::BTreeMap;
-
-/// The length of a history from which a run is expensive even without binaries.
-const LONG_HISTORY: usize = 100_000;
 
 /// The lowest probability of failing with which a candidate is worth a run.
 const CHANCE_MIN: f64 = 0.08;
@@ -27,12 +23,6 @@ const GAIN_MIN: f64 = 0.1;
 /// The number of candidates that are passed to the oracle together. It is a constant, so that the
 /// result does not depend on the number of parallel runs.
 const BATCH: usize = 4;
-
-/// Returns whether the run of `plan` that has this history is so expensive that the shrinker first
-/// lowers its cost. The measured CPU time would make the search nondeterministic.
-pub fn is_expensive(plan: &Plan, history: &[Entry]) -> bool {
-    plan.system_file().is_some() || history.len() >= LONG_HISTORY
-}
 
 /// The factor by which the candidates that passed have raised the odds of each need.
 #[derive(Clone, Default)]

@@ -9,7 +9,7 @@ use super::{
 use crate::{
     effect::Party,
     language::Part,
-    model::{Scenario, ScheduledFault, When},
+    model::{ScheduledFault, When, WrittenPlan},
     target::{PlannedTarget, Target},
     values::Number,
     workloads::with_number,
@@ -31,11 +31,11 @@ pub(super) struct Limits {
 /// Draws a candidate within `limits`, which may be invalid. Returns it with the number of clients
 /// that remain in each of `plan`'s workloads.
 pub(super) fn draw(
-    plan: &Scenario,
+    plan: &WrittenPlan,
     evidence: &Evidence,
     limits: Limits,
     rng: &mut SeededStream,
-) -> (Scenario, Vec<u32>) {
+) -> (WrittenPlan, Vec<u32>) {
     let suspects = choose_suspects(&evidence.suspects, limits.faults, rng);
     // Without the other faults, a trigger may never fire, and another node may be the leader.
     let odds = if limits.compress { 2 } else { 5 };
@@ -140,7 +140,7 @@ fn choose_suspects<'e>(
 pub(super) fn name_lost_targets(
     fault: &mut ScheduledFault,
     firing: &Firing,
-    plan: &Scenario,
+    plan: &WrittenPlan,
     is_bound: impl Fn(&str) -> bool,
 ) {
     let has_trigger = matches!(fault.when, When::On(_));
@@ -191,7 +191,7 @@ pub(super) fn target_roles(fault: &mut ScheduledFault, firing: &Firing, nodes: u
 /// Distributes `total` clients over the workloads. The workloads in the witness usually get the
 /// first clients. Of the others, those that write the most are preferred.
 fn choose_clients(
-    plan: &Scenario,
+    plan: &WrittenPlan,
     evidence: &Evidence,
     total: u32,
     rng: &mut SeededStream,
@@ -223,7 +223,7 @@ fn choose_clients(
 
 /// Sometimes makes up for a lighter load: fewer keys keep the conflicts between clients frequent,
 /// and a shorter snapshot interval keeps the snapshots.
-fn compensate(candidate: &mut Scenario, evidence: &Evidence, rng: &mut SeededStream) {
+fn compensate(candidate: &mut WrittenPlan, evidence: &Evidence, rng: &mut SeededStream) {
     if rng.ratio(1, 3) {
         for workload in &mut candidate.workloads {
             *workload = with_number(&**workload, "keys", |keys| keys.min(2));
@@ -291,7 +291,7 @@ impl Timeline {
     }
 
     /// Moves the plan's faults to their new times, and ends it `slack` after the last anchor.
-    fn apply(&self, mut plan: Scenario, slack: Duration, rng: &mut SeededStream) -> Scenario {
+    fn apply(&self, mut plan: WrittenPlan, slack: Duration, rng: &mut SeededStream) -> WrittenPlan {
         for fault in &mut plan.faults {
             match &mut fault.when {
                 When::At(at) => *at = self.map(*at),

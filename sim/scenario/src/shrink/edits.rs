@@ -6,8 +6,8 @@ use crate::{
     faults,
     language::{Part, is_consistent},
     model::{
-        ClientOptions, Cluster, Growth, Network, Nodes, RunBounds, Scenario, ScheduledFault,
-        Sticky, prune_zones,
+        ClientOptions, Cluster, Growth, Network, Nodes, RunBounds, ScheduledFault, Sticky,
+        WrittenPlan, prune_zones,
     },
     plan::Plan,
     reachability::faults_are_reachable,
@@ -40,7 +40,7 @@ pub(super) const CLUSTER_SIMPLIFICATIONS: [fn(&mut Cluster); 6] = [
 
 /// Returns the plan's script (its fixed list of client operations), or `None` unless a script is
 /// the plan's only workload.
-pub(super) fn script_of(plan: &Scenario) -> Option<Script> {
+pub(super) fn script_of(plan: &WrittenPlan) -> Option<Script> {
     let [workload] = &plan.workloads[..] else {
         return None;
     };
@@ -48,21 +48,20 @@ pub(super) fn script_of(plan: &Scenario) -> Option<Script> {
 }
 
 /// Returns the plan with its workloads replaced by a script of `ops` for `clients` clients.
-pub(super) fn with_script(plan: &Scenario, clients: u32, ops: Vec<ScriptOp>) -> Scenario {
+pub(super) fn with_script(plan: &WrittenPlan, clients: u32, ops: Vec<ScriptOp>) -> WrittenPlan {
     let lines = plan
         .service
         .script_syntax()
         .expect("the system under test must support `script` workloads");
     let workloads: Vec<Box<dyn Workload>> = vec![Box::new(Script::of(lines, clients, ops))];
-    Scenario {
-        workloads,
-        ..plan.clone()
-    }
+    let mut edited = plan.clone();
+    edited.workloads = workloads;
+    edited
 }
 
 /// Returns whether the plan's script leaves its clients a liveness probe that they cannot perform.
 /// Such a plan may still fail, but can never pass, so it could not verify a fix.
-pub(super) fn lacks_probe(plan: &Scenario) -> bool {
+pub(super) fn lacks_probe(plan: &WrittenPlan) -> bool {
     let has_default_probe = |script: Script| {
         let probe = script.ops.lines.probe;
         probe(&Vec::from_iter(
@@ -73,9 +72,14 @@ pub(super) fn lacks_probe(plan: &Scenario) -> bool {
         && script_of(plan).is_some_and(has_default_probe)
 }
 
+/// Converts an edited plan to one that can be run, if it is [valid](validated) and its clients can work.
+pub(super) fn to_candidate(edited: WrittenPlan) -> Option<Plan> {
+    Plan::try_from(validated(edited).filter(|scenario| !lacks_probe(scenario))?).ok()
+}
+
 /// Removes nodes that no longer exist from an edited plan's network zones. Returns the resulting
 /// plan, or `None` if the parser would reject it, since it could then be neither saved nor sent to a worker.
-pub(super) fn validated(mut candidate: Scenario) -> Option<Scenario> {
+pub(super) fn validated(mut candidate: WrittenPlan) -> Option<WrittenPlan> {
     prune_zones(&mut candidate);
     let last_ops = candidate.workloads.iter().filter_map(|w| w.last_at());
     let fits = last_ops.max().is_none_or(|at| at < candidate.duration)
@@ -98,7 +102,7 @@ pub(super) fn validated(mut candidate: Scenario) -> Option<Scenario> {
 
 /// Returns, for each of the plan's faults, whether it is consistent and everything that it refers
 /// to exists.
-fn valid_faults(plan: &Scenario) -> Vec<bool> {
+fn valid_faults(plan: &WrittenPlan) -> Vec<bool> {
     let growth = Growth::of(plan);
     let bounds = RunBounds {
         clients: Some(plan.clients()),
@@ -119,7 +123,7 @@ fn valid_faults(plan: &Scenario) -> Vec<bool> {
 
 /// Removes the faults that an edit has made invalid, such as those that target the `as` name of a
 /// removed fault, or a node that no longer joins.
-pub(super) fn without_orphans(mut plan: Scenario) -> Scenario {
+pub(super) fn without_orphans(mut plan: WrittenPlan) -> WrittenPlan {
     loop {
         let mut valid = valid_faults(&plan).into_iter();
         let before = plan.faults.len();
@@ -133,7 +137,7 @@ pub(super) fn without_orphans(mut plan: Scenario) -> Scenario {
 /// Returns the plan with only the faults whose index satisfies `keep`, or `None` if a remaining
 /// fault depends on a removed one.
 pub fn with_faults(plan: &Plan, keep: impl Fn(usize) -> bool) -> Option<Plan> {
-    let mut scenario = plan.clone().into_scenario();
+    let mut scenario = plan.clone().into_written();
     let mut indices = 0..;
     scenario
         .faults
@@ -147,7 +151,7 @@ pub fn with_faults(plan: &Plan, keep: impl Fn(usize) -> bool) -> Option<Plan> {
 /// A fault that targets a single removed node is redirected to the last remaining node. In other
 /// faults, removed nodes are deleted from the target, and the fault is dropped if its target
 /// becomes empty.
-pub(super) fn with_nodes(plan: &Scenario, count: u32) -> Scenario {
+pub(super) fn with_nodes(plan: &WrittenPlan, count: u32) -> WrittenPlan {
     let initial = plan.cluster.smallest().max(count);
     let keep = |id: &mut NodeId| {
         let is_kept = id.0 <= count || id.0 > initial;
@@ -206,7 +210,7 @@ pub(super) fn with_nodes(plan: &Scenario, count: u32) -> Scenario {
 }
 
 /// Returns copies of the plan, each with one argument of fault `i` reset to its default.
-pub(super) fn optional_arguments(plan: &Scenario, i: usize) -> Vec<Scenario> {
+pub(super) fn optional_arguments(plan: &WrittenPlan, i: usize) -> Vec<WrittenPlan> {
     let with = |fault| {
         let mut candidate = plan.clone();
         candidate.faults[i].fault = fault;
@@ -221,16 +225,17 @@ pub(super) fn optional_arguments(plan: &Scenario, i: usize) -> Vec<Scenario> {
 }
 
 /// Returns the plan with the default client options, or `None` if it already has them.
-pub(super) fn with_default_client_options(plan: &Scenario) -> Option<Scenario> {
+pub(super) fn with_default_client_options(plan: &WrittenPlan) -> Option<WrittenPlan> {
     let client_options = ClientOptions::default();
-    (plan.client_options != client_options).then(|| Scenario {
-        client_options,
-        ..plan.clone()
+    (plan.client_options != client_options).then(|| {
+        let mut edited = plan.clone();
+        edited.client_options = client_options;
+        edited
     })
 }
 
 /// Returns the plan with short values in its script, such as `v1` instead of `c3-117~0.1.2`.
-pub(super) fn shorter_values(plan: &Scenario) -> Option<Scenario> {
+pub(super) fn shorter_values(plan: &WrittenPlan) -> Option<WrittenPlan> {
     let mut script = script_of(plan)?;
     let mut names: BTreeMap<String, String> = BTreeMap::new();
     let mut rename = |value: &mut String| {
@@ -250,7 +255,7 @@ pub(super) fn shorter_values(plan: &Scenario) -> Option<Scenario> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::{plan::plan, testing::parse};
+    use crate::{planning::plan, testing::parse};
 
     #[test]
     fn joining_nodes_are_renumbered_when_initial_nodes_are_removed() {

@@ -4,7 +4,7 @@
 use super::oracle::FailingRun;
 use crate::{
     faults::message::selects_messages,
-    model::{Scenario, ScheduledFault, When, after_warm_up},
+    model::{ScheduledFault, When, WrittenPlan, after_warm_up},
     plan::Plan,
 };
 use squall_collections::{Collect, DynSort};
@@ -133,7 +133,7 @@ impl Evidence {
 
     /// Estimates the cost of a run, in arbitrary units. `clients` is the number of clients in each
     /// of the failing plan's workloads. Measured CPU time would make the search nondeterministic.
-    pub(super) fn cost(&self, candidate: &Scenario, clients: &[u32]) -> f64 {
+    pub(super) fn cost(&self, candidate: &WrittenPlan, clients: &[u32]) -> f64 {
         let hosts = f64::from(candidate.cluster.smallest() + 1);
         (candidate.duration.as_secs_f64() + OVERHEAD_S) * hosts * (IDLE_COST + self.load(clients))
     }
@@ -148,7 +148,7 @@ impl Evidence {
 }
 
 /// Returns the index of the workload that `client` belongs to.
-fn workload_of(plan: &Scenario, client: ClientId) -> Option<usize> {
+fn workload_of(plan: &WrittenPlan, client: ClientId) -> Option<usize> {
     let mut last = 0;
     plan.workloads.iter().position(|workload| {
         last += workload.clients();

@@ -4,7 +4,7 @@ use super::edits::with_nodes;
 use crate::{
     effect::Party,
     language::Part,
-    model::{Scenario, ScheduledFault, Sticky, When},
+    model::{ScheduledFault, Sticky, When, WrittenPlan},
     target::{PlannedTarget, Target},
     workloads::{Commands, with_number},
 };
@@ -12,7 +12,7 @@ use squall_collections::DynSort;
 use squall_history::{ClientId, NodeId};
 
 /// Returns the number of clients in each of the plan's workloads.
-pub(super) fn client_counts(plan: &Scenario) -> Vec<u32> {
+pub(super) fn client_counts(plan: &WrittenPlan) -> Vec<u32> {
     plan.workloads.iter().map(|w| w.clients()).collect()
 }
 
@@ -21,7 +21,7 @@ pub(super) fn client_counts(plan: &Scenario) -> Vec<u32> {
 ///
 /// A fault that targets a removed client is redirected to another client of the same workload, and
 /// is dropped if that leaves it without a target.
-pub(super) fn with_client_counts(plan: &Scenario, counts: &[u32]) -> Scenario {
+pub(super) fn with_client_counts(plan: &WrittenPlan, counts: &[u32]) -> WrittenPlan {
     let mut candidate = plan.clone();
     candidate.workloads.clear();
     let mut new_ids: Vec<Option<ClientId>> = Vec::new();
@@ -46,7 +46,7 @@ pub(super) fn with_client_counts(plan: &Scenario, counts: &[u32]) -> Scenario {
 /// Returns the plan with only the first `count` nodes of `order`, which lists all initial nodes.
 /// The nodes are renumbered in that order. A fault on a node that no longer joins the cluster is
 /// redirected to the last node.
-pub(super) fn with_chosen_nodes(plan: &Scenario, order: &[NodeId], count: u32) -> Scenario {
+pub(super) fn with_chosen_nodes(plan: &WrittenPlan, order: &[NodeId], count: u32) -> WrittenPlan {
     let mut candidate = plan.clone();
     let reorder = |id: NodeId| {
         let position = order.iter().position(|other| *other == id);
@@ -70,7 +70,7 @@ fn repeatedly_adds_nodes(fault: &ScheduledFault) -> bool {
             .is_some_and(|f| f.facts().newcomers > 0)
 }
 
-fn rename_nodes(plan: &mut Scenario, new_id: impl Fn(NodeId) -> NodeId) {
+fn rename_nodes(plan: &mut WrittenPlan, new_id: impl Fn(NodeId) -> NodeId) {
     if let Some(Sticky::To(node)) = &mut plan.client_options.sticky {
         *node = new_id(*node);
     }
@@ -82,7 +82,7 @@ fn rename_nodes(plan: &mut Scenario, new_id: impl Fn(NodeId) -> NodeId) {
 
 /// Replaces each host in the plan's zones and faults by `new_name` of that host. `None` removes the
 /// host, and a fault whose target becomes empty is dropped.
-fn rename(plan: &mut Scenario, new_name: impl Fn(Party) -> Option<Party>) {
+fn rename(plan: &mut WrittenPlan, new_name: impl Fn(Party) -> Option<Party>) {
     let new_node = |id: NodeId| match new_name(Party::Node(id)) {
         Some(Party::Node(id)) => Some(id),
         _ => None,

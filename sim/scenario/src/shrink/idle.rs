@@ -1,6 +1,6 @@
 //! Removes the faults that had no effect in the failing run.
 
-use super::{Shrinker, edits::without_orphans, oracle::FailingRun, to_candidate};
+use super::{edits::to_candidate, edits::without_orphans, oracle::FailingRun, shrinker::Shrinker};
 use crate::plan::Plan;
 use squall_collections::Collect;
 use squall_history::{Entry, EntryKind};
@@ -18,7 +18,7 @@ impl Shrinker<'_> {
     pub(super) fn drop_idle_faults(&mut self, run: &FailingRun) -> Option<FailingRun> {
         let idle = idle_faults(&self.best, &run.history);
         let without_last = |count: usize| {
-            let mut edited = self.best.clone().into_scenario();
+            let mut edited = self.best.clone().into_written();
             let mut indexes = 0..;
             let removed = &idle[idle.len() - count..];
             edited

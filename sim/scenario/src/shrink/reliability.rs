@@ -9,7 +9,7 @@ use super::{
 use crate::{
     faults::Fault,
     language::Part,
-    model::{Disk, Network, Scenario, Trigger, When},
+    model::{Disk, Network, Trigger, When, WrittenPlan},
     target::{PlannedTarget, Target},
     values::{Number, SampledSpan, Span},
 };
@@ -26,7 +26,7 @@ const OPS_MAX: usize = 8;
 
 /// Returns all variations of the plan that may fail more reliably. Each has one change, and the
 /// smallest changes come first.
-pub(super) fn variations(plan: &Scenario) -> Vec<Scenario> {
+pub(super) fn variations(plan: &WrittenPlan) -> Vec<WrittenPlan> {
     let mut all = Vec::new();
     if plan.faults.len() <= FAULTS_MAX {
         (0..plan.faults.len()).for_each(|i| all.extend(roles(plan, i)));
@@ -57,7 +57,7 @@ const ROLES: [Target; 5] = [
 const TARGETS: [&str; 3] = ["isolate", "target", "to"];
 
 /// Returns the plan with fault `i` replaced by `fault`, or `None` if the resulting plan is invalid.
-fn with_fault(plan: &Scenario, i: usize, fault: Box<dyn Fault>) -> Option<Scenario> {
+fn with_fault(plan: &WrittenPlan, i: usize, fault: Box<dyn Fault>) -> Option<WrittenPlan> {
     let mut candidate = plan.clone();
     candidate.faults[i].fault = fault;
     validated(candidate)
@@ -66,10 +66,10 @@ fn with_fault(plan: &Scenario, i: usize, fault: Box<dyn Fault>) -> Option<Scenar
 /// Returns the plan with `change` applied to the editable arguments of fault `i`. Returns `None` if
 /// the fault is unchanged or the resulting plan is invalid.
 fn with_parts(
-    plan: &Scenario,
+    plan: &WrittenPlan,
     i: usize,
     mut change: impl FnMut(&'static str, Part<'_>),
-) -> Option<Scenario> {
+) -> Option<WrittenPlan> {
     let mut fault = plan.faults[i].fault.clone();
     fault.parts(&mut change);
     (*fault != *plan.faults[i].fault)
@@ -78,7 +78,7 @@ fn with_parts(
 }
 
 /// Returns the plan with the targets of fault `i` replaced by `role`.
-fn with_target(plan: &Scenario, i: usize, role: &Target) -> Option<Scenario> {
+fn with_target(plan: &WrittenPlan, i: usize, role: &Target) -> Option<WrittenPlan> {
     with_parts(plan, i, |key, part| {
         if let Part::Target(target) = part
             && TARGETS.contains(&key)
@@ -88,7 +88,7 @@ fn with_target(plan: &Scenario, i: usize, role: &Target) -> Option<Scenario> {
     })
 }
 
-pub(super) fn roles(plan: &Scenario, i: usize) -> Vec<Scenario> {
+pub(super) fn roles(plan: &WrittenPlan, i: usize) -> Vec<WrittenPlan> {
     let alternatives = plan.faults[i]
         .fault
         .alternatives()
@@ -103,7 +103,7 @@ pub(super) fn roles(plan: &Scenario, i: usize) -> Vec<Scenario> {
 
 /// Returns variations of the plan with slower disks or links, or more frequent snapshots. These
 /// lengthen the time window in which a fault triggers the bug.
-fn wider_windows(plan: &Scenario) -> Vec<Scenario> {
+fn wider_windows(plan: &WrittenPlan) -> Vec<WrittenPlan> {
     let c = &plan.cluster;
     let disk = Disk {
         sync: SampledSpan(Span::millis(20, 60)),
@@ -140,17 +140,16 @@ fn wider_windows(plan: &Scenario) -> Vec<Scenario> {
         .into_iter()
         .filter(|v| v != c)
         .filter_map(|cluster| {
-            validated(Scenario {
-                cluster,
-                ..plan.clone()
-            })
+            let mut edited = plan.clone();
+            edited.cluster = cluster;
+            validated(edited)
         })
         .collect()
 }
 
 /// Returns variations that repeat the script's operations a little later, on the same client or on
 /// another.
-fn more_operations(plan: &Scenario) -> Vec<Scenario> {
+fn more_operations(plan: &WrittenPlan) -> Vec<WrittenPlan> {
     let Some(script) = script_of(plan) else {
         return vec![];
     };
@@ -186,7 +185,7 @@ fn more_operations(plan: &Scenario) -> Vec<Scenario> {
 
 /// Returns variations that lengthen or shorten one duration of fault `i`, and one that turns a kill
 /// into a power loss.
-fn durations(plan: &Scenario, i: usize) -> Vec<Scenario> {
+fn durations(plan: &WrittenPlan, i: usize) -> Vec<WrittenPlan> {
     let is_fixed = |span: &Span| span.is_fixed();
     let mut times = Vec::new();
     plan.faults[i]
@@ -233,7 +232,7 @@ fn durations(plan: &Scenario, i: usize) -> Vec<Scenario> {
     all
 }
 
-pub(super) fn shifted_starts(plan: &Scenario, i: usize) -> Vec<Scenario> {
+pub(super) fn shifted_starts(plan: &WrittenPlan, i: usize) -> Vec<WrittenPlan> {
     let crate::When::At(at) = plan.faults[i].when else {
         return vec![];
     };
@@ -251,7 +250,7 @@ pub(super) fn shifted_starts(plan: &Scenario, i: usize) -> Vec<Scenario> {
 }
 
 /// Returns variations that repeat fault `i` shortly after it ends.
-fn repetitions(plan: &Scenario, i: usize) -> Vec<Scenario> {
+fn repetitions(plan: &WrittenPlan, i: usize) -> Vec<WrittenPlan> {
     let crate::When::At(at) = plan.faults[i].when else {
         return vec![];
     };
@@ -278,7 +277,7 @@ fn repetitions(plan: &Scenario, i: usize) -> Vec<Scenario> {
 }
 
 /// Returns variations in which an event triggers fault `i` repeatedly.
-fn triggers(plan: &Scenario, i: usize) -> Vec<Scenario> {
+fn triggers(plan: &WrittenPlan, i: usize) -> Vec<WrittenPlan> {
     let mut all = Vec::new();
     for event in [
         Event::ElectionStarted,

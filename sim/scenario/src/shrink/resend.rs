@@ -1,6 +1,6 @@
 //! Removes the requests around a pair or a cut that its failure does not need.
 
-use super::Shrinker;
+use super::shrinker::Shrinker;
 
 impl Shrinker<'_> {
     /// Returns false if the plan has no `resend` section.

@@ -8,17 +8,17 @@
 //! candidate that fails.
 
 use super::{
-    Shrinker,
     draw::{Limits, draw},
+    edits::to_candidate,
     edits::{script_of, without_orphans},
     evidence::Evidence,
     hosts::client_counts,
     oracle::{FailingRun, PlanSize},
+    shrinker::Shrinker,
     times::{cut, round_up},
-    to_candidate,
 };
 use crate::{
-    model::Scenario,
+    model::WrittenPlan,
     plan::Plan,
     target::{PlannedTarget, Target},
 };
@@ -52,12 +52,12 @@ const BATCH: usize = 16;
 const TRIM_SLACK: Duration = Duration::from_millis(200);
 
 /// Returns whether a plan has generated operations, and more than a few faults or clients.
-pub(super) fn is_worth_sampling(plan: &Scenario) -> bool {
+pub(super) fn is_worth_sampling(plan: &WrittenPlan) -> bool {
     script_of(plan).is_none() && (plan.faults.len() > SMALL || plan.clients() as usize > SMALL)
 }
 
 /// Returns whether a plan is so large that delta debugging would use up the budget.
-pub(super) fn is_large(plan: &Scenario) -> bool {
+pub(super) fn is_large(plan: &WrittenPlan) -> bool {
     is_worth_sampling(plan)
         && (plan.faults.len() > LARGE_FAULTS || plan.workloads.len() > LARGE_WORKLOADS)
 }
@@ -180,7 +180,7 @@ impl Shrinker<'_> {
             let mut faults = suspects.iter().map(|index| &self.best.faults[*index]);
             faults.any(|other| crate::faults::targets(&*other.fault).contains(&bound))
         };
-        let mut trimmed = self.best.clone().into_scenario();
+        let mut trimmed = self.best.clone().into_written();
         let mut indexes = 0..;
         trimmed.faults.retain(|fault| {
             indexes.next().is_some_and(|i| suspects.contains(&i))

@@ -7,7 +7,7 @@ use super::{
 };
 use crate::{
     Cluster,
-    model::{Scenario, Sticky},
+    model::{Sticky, WrittenPlan},
     values::Number,
     workloads::{Script, ScriptOp},
 };
@@ -19,11 +19,11 @@ use std::{collections::BTreeMap, time::Duration};
 const SHORT_SCRIPT_MAX: usize = 3;
 
 /// Returns plans that run the same operations on fewer clients, in ascending order of client count.
-pub(super) fn merged(plan: &Scenario) -> Vec<Scenario> {
+pub(super) fn merged(plan: &WrittenPlan) -> Vec<WrittenPlan> {
     let Some(script) = script_of(plan) else {
         return vec![];
     };
-    let mut all: Vec<Scenario> = (1..script.count())
+    let mut all: Vec<WrittenPlan> = (1..script.count())
         .map(|count| renumbered(plan, &script.ops.all, count))
         .collect();
     // A client's number determines the node that it tries first. This candidate keeps each
@@ -40,7 +40,7 @@ pub(super) fn merged(plan: &Scenario) -> Vec<Scenario> {
 
 /// Returns the plan with `ops` spread over `clients` clients. The old clients are mapped to the new
 /// ones round-robin, in the order of their first operations.
-fn renumbered(plan: &Scenario, ops: &[ScriptOp], clients: u32) -> Scenario {
+fn renumbered(plan: &WrittenPlan, ops: &[ScriptOp], clients: u32) -> WrittenPlan {
     let mut ops = ops.to_vec();
     let mut names = BTreeMap::new();
     for line in &mut ops {
@@ -52,7 +52,7 @@ fn renumbered(plan: &Scenario, ops: &[ScriptOp], clients: u32) -> Scenario {
 
 /// Returns plans with only the first few operations and more frequent snapshots. This helps when
 /// most operations serve only to fill the log until a snapshot is taken.
-pub(super) fn sooner_snapshots(plan: &Scenario) -> Vec<Scenario> {
+pub(super) fn sooner_snapshots(plan: &WrittenPlan) -> Vec<WrittenPlan> {
     let Some(script) = script_of(plan) else {
         return vec![];
     };
@@ -62,10 +62,9 @@ pub(super) fn sooner_snapshots(plan: &Scenario) -> Vec<Scenario> {
             snapshot_every: Number(every),
             ..plan.cluster.clone()
         };
-        validated(Scenario {
-            cluster,
-            ..with_script(plan, script.count(), script.ops.all[..ops].to_vec())
-        })
+        let mut edited = with_script(plan, script.count(), script.ops.all[..ops].to_vec());
+        edited.cluster = cluster;
+        validated(edited)
     };
     let is_less = |(every, ops): &(u64, usize)| {
         is_filled && *every < plan.cluster.snapshot_every.0 && *ops < script.ops.all.len()
@@ -79,7 +78,7 @@ pub(super) fn sooner_snapshots(plan: &Scenario) -> Vec<Scenario> {
 
 /// Returns variations of a short script that use only `clients` clients. They delay the last
 /// operation, pin all clients to one node, or move a fault to another time or node.
-pub(super) fn variations_with_clients(plan: &Scenario, clients: u32) -> Vec<Scenario> {
+pub(super) fn variations_with_clients(plan: &WrittenPlan, clients: u32) -> Vec<WrittenPlan> {
     let is_short = |script: &Script| {
         script.count() > clients
             && script.ops.all.len() <= SHORT_SCRIPT_MAX

@@ -1,15 +1,15 @@
 //! Shrinking steps that make a plan easier to read without making it smaller.
 
 use super::{
-    Shrinker,
     edits::{
         CLUSTER_SIMPLIFICATIONS, optional_arguments, shorter_values, validated,
         with_default_client_options,
     },
+    shrinker::Shrinker,
     times::{round, round_fault, round_times},
 };
 use crate::{
-    model::{Scenario, Trigger, When},
+    model::{Trigger, When, WrittenPlan},
     values::Span,
 };
 use squall_history::calls::CallFilter;
@@ -19,7 +19,7 @@ impl Shrinker<'_> {
     /// Restores defaults, shortens values and rounds times.
     pub(super) fn simplify(&mut self) {
         if self.best.repeats_early_faults {
-            let mut candidate: Scenario = (*self.best).clone();
+            let mut candidate: WrittenPlan = (*self.best).clone();
             candidate.repeats_early_faults = false;
             self.offer(candidate);
         }
@@ -54,7 +54,7 @@ impl Shrinker<'_> {
                 Duration::from_millis(100),
                 Duration::from_millis(10),
             ] {
-                let mut candidate: Scenario = (*self.best).clone();
+                let mut candidate: WrittenPlan = (*self.best).clone();
                 round_fault(&mut *candidate.faults[i].fault, step);
                 if candidate.faults == self.best.faults {
                     break;
@@ -81,7 +81,7 @@ impl Shrinker<'_> {
         ];
         for i in 0..self.best.faults.len() {
             for edit in edits {
-                let mut candidate: Scenario = (*self.best).clone();
+                let mut candidate: WrittenPlan = (*self.best).clone();
                 if let When::On(trigger) = &mut candidate.faults[i].when {
                     edit(trigger);
                 }
@@ -93,7 +93,7 @@ impl Shrinker<'_> {
                 self.simplify_call_trigger(i);
             }
             // The candidate is invalid, and is not run, if another fault needs the name.
-            let mut candidate: Scenario = (*self.best).clone();
+            let mut candidate: WrittenPlan = (*self.best).clone();
             if candidate.faults[i].bind.take().is_some() {
                 self.offer(candidate);
             }
@@ -129,7 +129,7 @@ impl Shrinker<'_> {
     fn reset_params(&mut self) {
         let varied = self.best.varied_params();
         for name in Vec::from_iter(varied.iter().map(|[name, ..]| name.to_string())) {
-            let mut candidate: Scenario = (*self.best).clone();
+            let mut candidate: WrittenPlan = (*self.best).clone();
             candidate.reset_param(&name);
             // `--set` restores its value.
             if candidate.params != self.best.params {
@@ -143,13 +143,13 @@ impl Shrinker<'_> {
     fn reset_cluster_settings(&mut self) {
         for cpus in [None, Some(1), Some(2)] {
             if cpus < self.best.cpus {
-                let mut candidate: Scenario = (*self.best).clone();
+                let mut candidate: WrittenPlan = (*self.best).clone();
                 candidate.cpus = cpus;
                 self.offer(candidate);
             }
         }
         if self.best.bandwidth.is_some() {
-            let mut candidate: Scenario = (*self.best).clone();
+            let mut candidate: WrittenPlan = (*self.best).clone();
             candidate.bandwidth = None;
             self.offer(candidate);
         }
@@ -160,10 +160,8 @@ impl Shrinker<'_> {
                 binary.raise_election_timeout(&mut cluster);
             }
             if cluster != self.best.cluster {
-                let candidate = Scenario {
-                    cluster,
-                    ..self.best.clone().into_scenario()
-                };
+                let mut candidate = self.best.clone().into_written();
+                candidate.cluster = cluster;
                 self.offer(candidate);
             }
         }
@@ -171,7 +169,7 @@ impl Shrinker<'_> {
 }
 
 /// Edits the trigger of fault `i`, and those of the faults that fire at the same calls.
-fn with_shared_trigger(plan: &Scenario, i: usize, edit: fn(&mut Trigger)) -> Scenario {
+fn with_shared_trigger(plan: &WrittenPlan, i: usize, edit: fn(&mut Trigger)) -> WrittenPlan {
     let key = |trigger: Trigger| (trigger.event, trigger.count, trigger.within);
     let mut candidate = plan.clone();
     for fault in &mut candidate.faults {

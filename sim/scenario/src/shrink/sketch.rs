@@ -8,7 +8,7 @@ use super::{
     times::{cut, earlier, round_up},
 };
 use crate::{
-    model::{Scenario, ScheduledFault, When},
+    model::{ScheduledFault, When, WrittenPlan},
     values::{SampledSpan, Span},
     workloads::{Script, ScriptOp},
 };
@@ -47,13 +47,17 @@ const SLOW_OP_INTERVAL: Duration = Duration::from_millis(15);
 /// Returns small trial plans (sketches), each with a few of `plan`'s faults and operations from
 /// before the time `violated`. They are sorted by ascending size, up to `size_max`. The list is
 /// empty if `plan` has no script.
-pub(super) fn sketches(plan: &Scenario, violated: Duration, size_max: usize) -> Vec<Scenario> {
+pub(super) fn sketches(
+    plan: &WrittenPlan,
+    violated: Duration,
+    size_max: usize,
+) -> Vec<WrittenPlan> {
     let Some(script) = script_of(plan) else {
         return vec![];
     };
     let happened = |fault: &&ScheduledFault| !matches!(fault.when, When::At(at) if at >= violated);
     let faults: Vec<ScheduledFault> = plan.faults.iter().filter(happened).cloned().collect();
-    let mut all: Vec<(usize, Scenario)> = Vec::new();
+    let mut all: Vec<(usize, WrittenPlan)> = Vec::new();
     for (size, count) in FAULTS
         .into_iter()
         .enumerate()
@@ -187,11 +191,11 @@ fn simplest_writes(script: &Script, near: &[&ScriptOp], until: Duration) -> Vec<
 /// Returns the plan reduced to these faults and operations and the clients that they need. Their
 /// times are shifted so that they start soon after the first election.
 fn sketch(
-    plan: &Scenario,
+    plan: &WrittenPlan,
     faults: &[ScheduledFault],
     mut ops: Vec<ScriptOp>,
     violated: Duration,
-) -> Option<Scenario> {
+) -> Option<WrittenPlan> {
     let mut names: BTreeMap<u32, u32> = BTreeMap::new();
     for line in &mut ops {
         let next = names.len() as u32 + 1;
@@ -201,10 +205,8 @@ fn sketch(
         .into_iter()
         .chain(ops.iter().map(|line| line.at).min())
         .min();
-    let some = Scenario {
-        faults: faults.to_vec(),
-        ..with_script(plan, names.len().max(1) as u32, ops)
-    };
+    let mut some = with_script(plan, names.len().max(1) as u32, ops);
+    some.faults = faults.to_vec();
     let some = cut(&some, round_up(violated + Duration::from_millis(100)));
     validated(match first {
         Some(first) if first > ELECTION => earlier(&some, first - ELECTION),
@@ -215,7 +217,7 @@ fn sketch(
 
 /// Slows down the plan's disks and links, which lengthens the time window in which a fault triggers
 /// the bug.
-fn slower(mut plan: Scenario) -> Scenario {
+fn slower(mut plan: WrittenPlan) -> WrittenPlan {
     if plan.profile.capabilities.durable {
         plan.cluster.disk.sync = SampledSpan(Span::millis(20, 60));
     }
@@ -230,7 +232,7 @@ fn slower(mut plan: Scenario) -> Scenario {
 }
 
 /// Returns variations of a single-fault plan in which the fault targets a role, such as the leader.
-fn by_role(plan: &Scenario) -> Vec<Scenario> {
+fn by_role(plan: &WrittenPlan) -> Vec<WrittenPlan> {
     let [only] = &plan.faults[..] else {
         return vec![];
     };

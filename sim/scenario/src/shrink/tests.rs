@@ -1,12 +1,16 @@
 //! Tests of the shrinker, with oracles that inspect the plan instead of running it.
 
-use super::*;
-use crate::{
-    Capabilities, Service, Vocabulary, faults, plan,
-    testing::{Note, parse, service},
+use super::{
+    edits::{script_of, with_script},
+    *,
 };
-use squall_history::{NodeId, Op, OpId};
-use std::sync::Arc;
+use crate::{
+    Capabilities, Service, Vocabulary, WrittenPlan, faults, plan,
+    testing::{Note, parse, service},
+    workloads::ScriptOp,
+};
+use squall_history::{ClientId, EntryKind, NodeId, Op, OpId};
+use std::{sync::Arc, time::Duration};
 
 const SCENARIO: &str = "
 format: 1
@@ -367,7 +371,7 @@ fn merging_clients_can_keep_each_operation_on_its_node() {
         op: Op::new(Note::Get("k".into())),
     };
     let merged = scripts::merged(&with_script(&whole, 8, vec![line(6), line(4)]));
-    let clients = |plan: &Scenario| {
+    let clients = |plan: &WrittenPlan| {
         (
             plan.clients(),
             script_of(plan)

@@ -4,7 +4,7 @@ use super::edits::{script_of, validated, with_script, without_orphans};
 use crate::{
     faults::Fault,
     language::Part,
-    model::{Scenario, Trigger, When},
+    model::{Trigger, When, WrittenPlan},
     plan::Plan,
     workloads::ScriptOp,
 };
@@ -24,7 +24,7 @@ pub(super) fn round(d: Duration, step: Duration) -> Duration {
 }
 
 /// Applies `change` to the plan's operations, if it has a script.
-fn with_ops(plan: Scenario, change: impl FnOnce(&mut Vec<ScriptOp>)) -> Scenario {
+fn with_ops(plan: WrittenPlan, change: impl FnOnce(&mut Vec<ScriptOp>)) -> WrittenPlan {
     match script_of(&plan) {
         None => plan,
         Some(mut script) => {
@@ -38,12 +38,12 @@ fn with_ops(plan: Scenario, change: impl FnOnce(&mut Vec<ScriptOp>)) -> Scenario
 /// Returns the plan shortened to end at `end`, without the faults and operations that would start
 /// at or after `end`.
 /// Faults that depend on those are removed too.
-pub(super) fn cut(plan: &Scenario, end: Duration) -> Scenario {
+pub(super) fn cut(plan: &WrittenPlan, end: Duration) -> WrittenPlan {
     without_orphans(truncated(plan, end))
 }
 
 /// Like [`cut`], but keeps the faults that depend on a removed one.
-fn truncated(plan: &Scenario, end: Duration) -> Scenario {
+fn truncated(plan: &WrittenPlan, end: Duration) -> WrittenPlan {
     let mut plan = plan.clone();
     plan.duration = end;
     plan.faults
@@ -54,7 +54,7 @@ fn truncated(plan: &Scenario, end: Duration) -> Scenario {
 
 /// Moves the `within` period of each trigger to the times that `map` returns, and ends it with the
 /// plan at the latest. Removes the faults whose period becomes empty.
-pub(super) fn map_windows(plan: &mut Scenario, map: impl Fn(Duration) -> Duration) {
+pub(super) fn map_windows(plan: &mut WrittenPlan, map: impl Fn(Duration) -> Duration) {
     let end = plan.duration;
     plan.faults.retain_mut(|fault| {
         let When::On(Trigger {
@@ -76,7 +76,7 @@ pub fn cut_off(plan: &Plan, end: Duration) -> Option<Plan> {
 }
 
 /// Returns the plan with all faults and operations, and its end, moved earlier by `by`.
-pub(super) fn earlier(plan: &Scenario, by: Duration) -> Scenario {
+pub(super) fn earlier(plan: &WrittenPlan, by: Duration) -> WrittenPlan {
     let mut plan = plan.clone();
     plan.duration = round_up(plan.duration.saturating_sub(by));
     for fault in &mut plan.faults {
@@ -92,7 +92,7 @@ pub(super) fn earlier(plan: &Scenario, by: Duration) -> Scenario {
 }
 
 /// Returns the time of the first scheduled fault or scripted operation.
-pub(super) fn first_event(plan: &Scenario) -> Option<Duration> {
+pub(super) fn first_event(plan: &WrittenPlan) -> Option<Duration> {
     let faults = plan.faults.iter().filter_map(|f| {
         if let When::At(at) = f.when {
             Some(at)
@@ -112,7 +112,7 @@ pub(super) fn first_event(plan: &Scenario) -> Option<Duration> {
 
 /// Compresses the plan's timeline by halving the delay from the first fault or operation to each
 /// later one. Returns `None` if the plan does not get shorter.
-pub(super) fn halve_gaps(plan: &Scenario) -> Option<Scenario> {
+pub(super) fn halve_gaps(plan: &WrittenPlan) -> Option<WrittenPlan> {
     let first = first_event(plan)?;
     let half = |at: Duration| first + at.saturating_sub(first) / 2;
     let mut plan = plan.clone();
@@ -132,7 +132,7 @@ pub(super) fn halve_gaps(plan: &Scenario) -> Option<Scenario> {
 }
 
 /// Rounds the start of every fault and operation to a multiple of `step`.
-pub(super) fn round_times(plan: &Scenario, step: Duration) -> Scenario {
+pub(super) fn round_times(plan: &WrittenPlan, step: Duration) -> WrittenPlan {
     let mut plan = plan.clone();
     for fault in &mut plan.faults {
         if let When::At(at) = &mut fault.when {

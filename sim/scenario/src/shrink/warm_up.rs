@@ -1,13 +1,13 @@
 //! Removes the warm-up of a plan.
 
-use super::{Shrinker, oracle::FailingRun, to_candidate};
-use crate::{model::Scenario, values::Number};
+use super::{edits::to_candidate, oracle::FailingRun, shrinker::Shrinker};
+use crate::{model::WrittenPlan, values::Number};
 
 /// The number of timing seeds with which the plan is tried without the writes.
 const ATTEMPTS: usize = 3;
 
 /// Returns the plan without the writes of its warm-up, if it has any.
-fn without_writes(plan: &Scenario) -> Option<Scenario> {
+fn without_writes(plan: &WrittenPlan) -> Option<WrittenPlan> {
     let mut edited = plan.clone();
     let warm_up = edited
         .warm_up
@@ -31,7 +31,7 @@ impl Shrinker<'_> {
 
     /// Removes the warm-up, or else its writes.
     pub(super) fn drop_warm_up(&mut self) {
-        let mut cold: Scenario = (*self.best).clone();
+        let mut cold: WrittenPlan = (*self.best).clone();
         if cold.warm_up.take().is_some() {
             let candidates = [Some(cold), without_writes(&self.best)];
             self.offer_first(candidates.into_iter().flatten().collect());

@@ -28,7 +28,7 @@ use crate::{
     faults::{self, Strike},
     language::default_arguments,
     model::{Aimed, Scenario, ScheduledFault, Trigger, When},
-    plan::Draft,
+    strategy::Draft,
     target::{PlannedTarget, Target},
     values::{Span, span},
 };

@@ -51,7 +51,7 @@ use super::{Strategy, settings, warm_up};
 use crate::{
     Decoder,
     model::{Chain, Item, Scenario},
-    plan::Draft,
+    strategy::Draft,
     yaml::SourceLocation,
 };
 use squall_history::SeededStream;

@@ -13,7 +13,7 @@ use super::{
 use crate::{
     faults::{self, Fault, long_fault},
     model::{Condition, DURATION_MAX, Scenario},
-    plan::Draft,
+    strategy::Draft,
     values::Span,
 };
 use std::time::Duration;

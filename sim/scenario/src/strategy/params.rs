@@ -3,7 +3,7 @@
 use super::{Strategy, warm_up::is_fresh};
 use crate::{
     model::{Chain, Scenario},
-    plan::Draft,
+    strategy::Draft,
 };
 use squall_history::stream;
 

@@ -11,7 +11,7 @@ use crate::{
     faults::FaultKind,
     language::PlanRng,
     model::{KindCount, Scenario},
-    plan::{Draft, Occurrence},
+    strategy::{Draft, Occurrence},
     values::span,
 };
 use std::time::Duration;

@@ -4,7 +4,7 @@ use super::{Share, Strategy};
 use crate::{
     Target,
     faults::build::{self, Kind, Preempt},
-    model::{Scenario, ScheduledFault, When},
+    model::{Scenario, ScenarioFile, ScheduledFault, When, WrittenPlan},
     requests::{RequestsSection, Resend},
     values::Span,
 };
@@ -63,22 +63,6 @@ impl Strategy for Requests {
 }
 
 impl Scenario {
-    /// Returns a scenario with all pairs of the tests, if this plan is one of them and knows what is exempt.
-    pub fn with_all_pairs(&self) -> Option<Scenario> {
-        let resend = self.resend.as_ref()?;
-        let mut all = self.clone();
-        all.requests = Some(RequestsSection {
-            except: resend.except.clone()?,
-            within: resend.within,
-        });
-        all.resend = None;
-        all.regression = None;
-        all.faults = vec![];
-        all.seed = None;
-        all.world_seed = None;
-        Some(all)
-    }
-
     /// Returns the seeds whose pair has a write of `own` and another partner.
     pub fn seeds_of_other_pairs(&self, own: &Resend) -> Vec<u64> {
         let Some(cases) = &self.cases else {
@@ -122,6 +106,24 @@ impl Scenario {
         let first = (0..cases.total).find(|seed| cases.resend(*seed).is_some_and(is_stalled));
         let rounds = |seed| (0..STALLED_TIMINGS).map(move |round| seed + round * cases.total);
         first.into_iter().flat_map(rounds).collect()
+    }
+}
+
+impl WrittenPlan {
+    /// Returns a scenario with all pairs of the tests, if this plan is one of them and knows what is exempt.
+    pub fn with_all_pairs(&self) -> Option<ScenarioFile> {
+        let resend = self.resend.as_ref()?;
+        let mut all = ScenarioFile::from(self.clone());
+        all.requests = Some(RequestsSection {
+            except: resend.except.clone()?,
+            within: resend.within,
+        });
+        all.resend = None;
+        all.regression = None;
+        all.faults = vec![];
+        all.seed = None;
+        all.world_seed = None;
+        Some(all)
     }
 }
 

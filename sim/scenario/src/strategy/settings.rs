@@ -6,15 +6,16 @@
 
 mod chain_load;
 mod cluster;
+mod focus;
 mod load;
 
 use super::pace::Pace;
 use crate::{
-    Cluster,
     model::{Chain, Condition, Scenario, Vary},
-    plan::Draft,
     site_faults::Combination,
+    strategy::Draft,
 };
+use focus::{Chosen, Focus};
 use squall_history::{SeededStream, stream};
 
 type DrawVaried = fn(&mut Draft<'_>, &mut SeededStream);
@@ -69,35 +70,14 @@ const TABLE: &[Setting] = {
     ]
 };
 
-/// A run that concentrates on one chain, while its settings are drawn.
-struct Focus<'f> {
-    plan: &'f mut Scenario,
-    chain: Chain,
-    nodes: u32,
-    pace: Pace,
-    /// The cluster for which `pace` was first estimated.
-    measured: Cluster,
-    rng: &'f mut SeededStream,
-}
-
-/// Returns whether neither the file, `vary` nor a condition determines the setting at `path`.
-fn is_open(plan: &Scenario, path: &str) -> bool {
-    let is_chosen = |preset: &Preset| match preset {
+/// Returns the settings that `vary` or a condition determines.
+fn chosen_settings(plan: &Scenario) -> Chosen {
+    let is_chosen = |row: &&Setting| match &row.preset {
         Preset::Varied(word, _) => plan.swarm.iter().any(|swarm| swarm.vary.0.contains(word)),
         Preset::Under(word, ..) => plan.swarm_shape.conditions.0.contains(word),
         Preset::Chains(_) => false,
     };
-    !plan.stated.has(path)
-        && !TABLE
-            .iter()
-            .any(|row| row.path == path && is_chosen(&row.preset))
-}
-
-/// Like [`is_open`], for an argument of one kind of workload.
-fn is_open_in(plan: &Scenario, kind: &str, key: &str) -> bool {
-    [kind, "*"]
-        .iter()
-        .all(|kind| is_open(plan, &format!("workloads.{kind}.{key}")))
+    Chosen(TABLE.iter().filter(is_chosen).map(|row| row.path).collect())
 }
 
 /// Returns the functions that draw a word of `swarm.vary`.
@@ -160,6 +140,7 @@ pub(super) fn draw_open(
     }
     let mut focus = Focus {
         pace,
+        chosen: chosen_settings(&draft.plan),
         measured: draft.plan.cluster.clone(),
         nodes: draft.nodes,
         plan: &mut draft.plan,
@@ -168,7 +149,7 @@ pub(super) fn draw_open(
     };
     for Setting { path, preset } in TABLE {
         if let Preset::Chains(draw) = preset
-            && is_open(focus.plan, path)
+            && focus.chosen.is_open(focus.plan, path)
         {
             draw(&mut focus);
         }

@@ -3,7 +3,7 @@
 use super::Strategy;
 use crate::{
     model::{Item, Scenario, ScheduledFault, Step},
-    plan::Draft,
+    strategy::Draft,
     values::Span,
 };
 use squall_history::FaultRef;

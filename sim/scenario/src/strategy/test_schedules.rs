@@ -5,7 +5,7 @@ use super::{Strategy, picked};
 use crate::{
     faults::{Requirement, build},
     model::Scenario,
-    plan::Draft,
+    strategy::Draft,
     values::Span,
 };
 use std::time::Duration;

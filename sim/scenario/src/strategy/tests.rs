@@ -3,12 +3,8 @@
 
 use super::{REGISTRY, Strategy};
 use crate::{
-    Plan, Scenario, Target, Vary, When,
-    faults::build,
-    model::ScheduledFault,
-    plan,
-    plan::{Draft, plan_with},
-    testing::parse,
+    Plan, Scenario, Target, Vary, When, faults::build, model::ScheduledFault, plan,
+    planning::plan_with, strategy::Draft, testing::parse,
 };
 use std::{collections::BTreeSet, time::Duration};
 
@@ -46,7 +42,7 @@ fn a_registered_strategy_adds_its_faults_and_changes_nothing_else() {
         );
         let text = plan_with(&extended, &used, seed).to_yaml_text();
         let plan_again = Plan::try_from(parse("plan", &text).unwrap()).unwrap();
-        let mut rest = plan_again.into_scenario();
+        let mut rest = plan_again.into_written();
         let index = rest
             .faults
             .iter()

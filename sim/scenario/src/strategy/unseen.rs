@@ -12,7 +12,7 @@ use crate::{
         build::{self, Kind, LoseUnsynced, Responses, Restart},
     },
     model::{Chain, Chains, Scenario, ScheduledFault, Swarm, When},
-    plan::Draft,
+    strategy::Draft,
     target::Target,
     values::{Span, span},
 };

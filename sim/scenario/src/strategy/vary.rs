@@ -7,7 +7,7 @@ use crate::{
     faults,
     language::default_arguments,
     model::{Condition, KindCount, Nodes, Scenario, ShortRuns, Vary},
-    plan::Draft,
+    strategy::Draft,
 };
 use squall_collections::DynSort;
 
@@ -52,7 +52,7 @@ impl Strategy for VariedSettings {
 /// Makes the run short and small if `swarm.short_runs` selects this seed.
 fn shorten(draft: &mut Draft<'_>) {
     let mut rng = draft.stream("swarm short run");
-    let plan = &mut draft.plan;
+    let plan = &mut draft.plan.file;
     let default = default_arguments::<ShortRuns>().duration;
     let stretched = plan.stretch_span(default.0);
     let Some(short) = &plan.swarm_shape.short_runs else {
@@ -65,13 +65,13 @@ fn shorten(draft: &mut Draft<'_>) {
     if !rng.ratio(short.share.numerator.into(), short.share.denominator.into()) {
         return;
     }
-    plan.duration = if short.duration == default {
+    plan.spec.duration = if short.duration == default {
         stretched.draw(&mut rng)
     } else {
         short.duration.0.draw(&mut rng)
     };
     draft.is_short = true;
-    draft.nodes = plan.cluster.smallest();
+    draft.nodes = plan.spec.cluster.smallest();
     let fewest = u32::from(plan.swarm_shape.aimed.is_none());
     swarm.pick = KindCount(fewest, swarm.pick.1.min(2));
     if plan

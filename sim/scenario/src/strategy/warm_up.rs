@@ -13,7 +13,7 @@ use super::Strategy;
 use crate::{
     SiteCause,
     model::{Chain, Load, Scenario, WarmUp},
-    plan::Draft,
+    strategy::Draft,
     values::Number,
     workloads::{self, SharedArgument, Workload, value_size, weights, with_weights},
 };

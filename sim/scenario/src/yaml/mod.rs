@@ -6,6 +6,7 @@
 mod alias;
 mod decode;
 mod diagnostic;
+mod document;
 mod emit;
 mod hints;
 mod node;
@@ -17,6 +18,7 @@ pub use alias::Alias;
 pub use decode::{Decoder, Fields};
 pub(crate) use decode::{invalid, name_keys};
 pub use diagnostic::{Diagnostic, Diagnostics, SourceLocation};
+pub(crate) use document::document_tree;
 pub(crate) use emit::emit;
 pub use emit::flow;
 pub(crate) use hints::is_same_word;

@@ -1571,6 +1571,7 @@ fn corpus_covers_every_diagnostic_message() {
             if [
                 "compat.rs",
                 "plan.rs",
+                "planning.rs",
                 "conditions.rs",
                 "vary.rs",
                 "testing.rs",

@@ -2,7 +2,9 @@
 
 use squall_etcd::Etcd;
 use squall_run::Pack;
-use squall_scenario::{Capacity, Plan, Scenario, Vocabulary, faults, parse_with_profiles, plan};
+use squall_scenario::{
+    Capacity, Plan, Scenario, Spec, Vocabulary, faults, parse_with_profiles, plan,
+};
 use std::{
     collections::BTreeSet,
     fs,
@@ -59,7 +61,7 @@ fn pairs(faults: BTreeSet<&str>, requests: &BTreeSet<&str>) -> BTreeSet<[String;
 }
 
 /// Returns the kinds of the scenario's workloads and of their operations.
-fn requests(scenario: &Scenario) -> BTreeSet<&'static str> {
+fn requests(scenario: &Spec) -> BTreeSet<&'static str> {
     let workloads = || scenario.workloads.iter();
     let verbs = workloads().flat_map(|it| it.asks()).map(|op| op.verb());
     verbs.chain(workloads().map(|it| it.kind())).collect()
@@ -68,7 +70,9 @@ fn requests(scenario: &Scenario) -> BTreeSet<&'static str> {
 #[test]
 fn every_fault_kind_meets_every_request_kind() {
     let workloads = Etcd.workloads().iter().map(|kind| kind.name);
-    let mut all: BTreeSet<_> = workloads.chain(SWARMS.iter().flat_map(requests)).collect();
+    let mut all: BTreeSet<_> = workloads
+        .chain(SWARMS.iter().flat_map(|swarm| requests(swarm)))
+        .collect();
     all.remove("script");
     let mut kinds: BTreeSet<_> = faults::REGISTRY.iter().map(|kind| kind.name).collect();
     // Two of these apply only to binaries, a plain `grow` includes a promotion, and `send` is load.

@@ -74,7 +74,7 @@ impl<'r> ReferenceReruns<'r> {
         systems: &'r Systems,
     ) -> ReferenceReruns<'r> {
         let resend = plan.resend().expect("the plan has requests").undisturbed();
-        let mut calm = plan.clone().into_scenario().with_resend(resend);
+        let mut calm = plan.clone().into_written().with_resend(resend);
         (calm.faults, calm.about, calm.seed, calm.regression) = Default::default();
         ReferenceReruns {
             plan,

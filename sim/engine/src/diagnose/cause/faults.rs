@@ -404,7 +404,7 @@ impl Reduction {
     /// Returns `candidate` with fixed times for the faults that wait for a recovery. Returns `None` if
     /// it has none.
     fn without_waiting(&self, candidate: &Plan) -> Option<Plan> {
-        let mut scenario = candidate.clone().into_scenario();
+        let mut scenario = candidate.clone().into_written();
         let mut is_changed = false;
         for fault in &mut scenario.faults {
             let waits = fault

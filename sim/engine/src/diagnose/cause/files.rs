@@ -225,7 +225,7 @@ fn following(plan: &Plan, id: &str, lost: &LostOperation) -> Option<Plan> {
     filter.path = Some(site_pattern(lost.path.trim_end_matches('/')));
     filter.on = (plan.nodes() > 1).then_some(Callers::Node(lost.node));
     let micros = |time: Duration| Duration::from_micros(time.as_micros() as u64);
-    let mut scenario = plan.clone().into_scenario();
+    let mut scenario = plan.clone().into_written();
     // Another timing may reach the operation later.
     scenario.duration = micros(plan.duration * 3 / 2);
     let within = Span {

@@ -69,7 +69,7 @@ impl Outage<'_> {
         let Some(rest) = without(self.plan, |other| other.id == self.fault.id) else {
             return Ok(false);
         };
-        let mut scenario = rest.into_scenario();
+        let mut scenario = rest.into_written();
         scenario.faults.extend(
             groups
                 .iter()

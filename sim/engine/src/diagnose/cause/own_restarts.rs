@@ -55,7 +55,7 @@ pub(super) fn in_place_of(
     if restarts.is_empty() {
         return None;
     }
-    let mut scenario = without(plan, is_removed)?.into_scenario();
+    let mut scenario = without(plan, is_removed)?.into_written();
     let last = plan.duration.saturating_sub(LEAD);
     for OwnRestart { node, at } in restarts {
         let at = Duration::from_micros(at.0 / 1_000).min(last);

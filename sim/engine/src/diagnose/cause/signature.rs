@@ -62,7 +62,7 @@ pub(super) fn replaced(
     plan: &Plan,
     replace: impl Fn(&ScheduledFault) -> Option<Box<dyn Fault>>,
 ) -> Option<Plan> {
-    let mut scenario = plan.clone().into_scenario();
+    let mut scenario = plan.clone().into_written();
     let mut is_changed = false;
     for scheduled in &mut scenario.faults {
         if let Some(fault) = replace(scheduled) {

@@ -28,7 +28,7 @@ pub(super) fn latest_harmless(
         return Ok(None);
     };
     for count in (1..trigger.count).rev().take(STEPS_MAX as usize) {
-        let mut scenario = reduction.plan.clone().into_scenario();
+        let mut scenario = reduction.plan.clone().into_written();
         trigger.count = count;
         scenario.faults[0].when = When::On(trigger);
         let Ok(earlier) = Plan::try_from(scenario) else {

@@ -109,7 +109,7 @@ fn anchored(plan: &Plan, group: &Group, anchor: Anchor) -> Option<Plan> {
     let count = u32::try_from(anchor.count)
         .ok()
         .filter(|count| *count > 0)?;
-    let mut edited = plan.clone().into_scenario();
+    let mut edited = plan.clone().into_written();
     for TimedFault { index, at } in group {
         let after = anchor.delay + (*at - group[0].at);
         edited.faults[*index].when = When::On(Trigger {
@@ -125,7 +125,7 @@ fn anchored(plan: &Plan, group: &Group, anchor: Anchor) -> Option<Plan> {
 
 /// Returns `plan` with more time, since other timings reach its triggers later.
 pub(super) fn with_slack(plan: &Plan) -> Option<Plan> {
-    let mut edited = plan.clone().into_scenario();
+    let mut edited = plan.clone().into_written();
     let tenths = (plan.duration * 5 / 4).as_millis().div_ceil(100) as u64;
     edited.duration = Duration::from_millis(100 * tenths);
     validated(edited)

@@ -12,7 +12,7 @@ use squall_history::{
     stream,
 };
 use squall_scenario::{
-    Party, Plan, Scenario, ScheduledFault, Span, Trigger, When, faults,
+    Party, Plan, ScheduledFault, Span, Trigger, When, WrittenPlan, faults,
     language::Part,
     requests::Resend,
     shrink::with_faults,
@@ -108,7 +108,7 @@ pub(crate) fn keeps_triggers(index: u64) -> bool {
 /// Returns the variation `index` of `plan`.
 pub(crate) fn variation(plan: &Plan, index: u64) -> Variation {
     let rng = &mut stream(index, "a variation of a regression");
-    let mut scenario = plan.clone().into_scenario();
+    let mut scenario = plan.clone().into_written();
     let is_first = index < ROUND;
     if let Some(resend) = plan.resend().filter(|resend| resend.request.is_some()) {
         let varied = resend.variation(index, plan.may_kill_in_request());
@@ -203,7 +203,7 @@ pub(crate) fn variation(plan: &Plan, index: u64) -> Variation {
 
 /// Follows the places of a test's holds through a change to their functions. Returns false if the
 /// plan lists none.
-fn move_holds(plan: &mut Scenario, index: u64) -> bool {
+fn move_holds(plan: &mut WrittenPlan, index: u64) -> bool {
     let step = (index % ROUND) as i64;
     let distance = if step % 2 == 0 {
         step / 2 + 1
@@ -222,7 +222,7 @@ fn move_holds(plan: &mut Scenario, index: u64) -> bool {
 
 /// Returns `plan` with `factor` times the work, under the timing of the variation `index`.
 pub(crate) fn longer(plan: &Plan, factor: u64, index: u64) -> Variation {
-    let mut scenario = plan.clone().into_scenario();
+    let mut scenario = plan.clone().into_written();
     // A fix often merges calls, so that the plan's own is no longer reached.
     if let Some(resend) = plan.resend().filter(|resend| resend.request.is_some()) {
         return with_requests(plan, resend.earlier(factor - 1), index);
@@ -236,13 +236,13 @@ pub(crate) fn longer(plan: &Plan, factor: u64, index: u64) -> Variation {
 
 /// Returns `plan` with another interruption, under the timing of the variation `index`.
 pub(crate) fn with_requests(plan: &Plan, resend: Resend, index: u64) -> Variation {
-    let scenario = plan.clone().into_scenario();
+    let scenario = plan.clone().into_written();
     let about = resend.describe_interruption();
     finish(plan, scenario.with_resend(resend), about, index)
 }
 
 /// Gives `changed` its timing. If it is not a valid plan, `plan` takes its place.
-fn finish(plan: &Plan, changed: Scenario, about: String, index: u64) -> Variation {
+fn finish(plan: &Plan, changed: WrittenPlan, about: String, index: u64) -> Variation {
     let (plan, about) = match validated(changed) {
         Some(changed) => (changed, about),
         None => (plan.clone(), "another timing".to_string()),
@@ -253,7 +253,7 @@ fn finish(plan: &Plan, changed: Scenario, about: String, index: u64) -> Variatio
 }
 
 /// Returns an edited plan if it is still valid.
-pub(crate) fn validated(edited: Scenario) -> Option<Plan> {
+pub(crate) fn validated(edited: WrittenPlan) -> Option<Plan> {
     let plan = Plan::try_from(edited).ok()?;
     with_faults(&plan, |_| true).filter(|varied| varied.duration <= DURATION_MAX)
 }
@@ -277,7 +277,7 @@ fn start(fault: &ScheduledFault) -> Option<Duration> {
 }
 
 /// Returns the index of the fault that probably fires last.
-fn last_fault(plan: &Scenario) -> Option<usize> {
+fn last_fault(plan: &WrittenPlan) -> Option<usize> {
     let order = |index: &usize| start(&plan.faults[*index]).unwrap_or(plan.duration / 2);
     (0..plan.faults.len()).max_by_key(order)
 }
@@ -295,13 +295,13 @@ fn map_times(fault: &mut ScheduledFault, map: impl Fn(Duration) -> Duration) {
     }
 }
 
-fn postpone(plan: &mut Scenario, by: Duration, moves: impl Fn(&ScheduledFault) -> bool) {
+fn postpone(plan: &mut WrittenPlan, by: Duration, moves: impl Fn(&ScheduledFault) -> bool) {
     let faults = plan.faults.iter_mut().filter(|fault| moves(fault));
     faults.for_each(|fault| map_times(fault, |at| at + by));
     plan.duration += by;
 }
 
-fn delay(plan: &mut Scenario, by: Duration) {
+fn delay(plan: &mut WrittenPlan, by: Duration) {
     match last_fault(plan).map(|index| &mut plan.faults[index].when) {
         Some(When::At(at)) => *at += by,
         Some(When::On(trigger)) => trigger.after = Span::fixed(trigger.after.min + by),
@@ -311,7 +311,7 @@ fn delay(plan: &mut Scenario, by: Duration) {
 }
 
 /// Shortens the delay of the last trigger to `percent`. The fault still follows the trigger's call.
-fn hasten(plan: &mut Scenario, percent: u64) {
+fn hasten(plan: &mut WrittenPlan, percent: u64) {
     let Some(fault) = last_fault(plan).map(|index| &mut plan.faults[index]) else {
         return;
     };
@@ -329,7 +329,7 @@ fn hasten(plan: &mut Scenario, percent: u64) {
     }
 }
 
-fn prepend(plan: &mut Scenario, percent: u64) -> String {
+fn prepend(plan: &mut WrittenPlan, percent: u64) -> String {
     let extra = scaled(plan.duration, percent - 100);
     repeat_scripts(plan, extra);
     postpone(plan, extra, |_| true);
@@ -337,13 +337,13 @@ fn prepend(plan: &mut Scenario, percent: u64) -> String {
     format!("{} times the work", percent as f64 / 100.0)
 }
 
-fn stretch(plan: &mut Scenario, percent: u64) -> String {
+fn stretch(plan: &mut WrittenPlan, percent: u64) -> String {
     repeat_scripts(plan, scaled(plan.duration, percent - 100));
     scale_faults(plan, percent);
     format!("{} times the work", percent as f64 / 100.0)
 }
 
-fn pace(plan: &mut Scenario, percent: u64) -> String {
+fn pace(plan: &mut WrittenPlan, percent: u64) -> String {
     edit_scripts(plan, |_, ops| {
         ops.iter_mut().for_each(|op| op.at = scaled(op.at, percent))
     });
@@ -357,7 +357,7 @@ fn pace(plan: &mut Scenario, percent: u64) -> String {
 }
 
 /// Scales the starts and the lengths of the faults, and the plan's duration.
-fn scale_faults(plan: &mut Scenario, percent: u64) {
+fn scale_faults(plan: &mut WrittenPlan, percent: u64) {
     for fault in &mut plan.faults {
         map_times(fault, |at| scaled(at, percent));
         fault.fault.parts(&mut |key, part| {
@@ -375,7 +375,7 @@ fn scale_faults(plan: &mut Scenario, percent: u64) {
     plan.duration = scaled(plan.duration, percent);
 }
 
-fn edit_scripts(plan: &mut Scenario, edit: impl Fn(&Script, &mut Vec<ScriptOp>)) {
+fn edit_scripts(plan: &mut WrittenPlan, edit: impl Fn(&Script, &mut Vec<ScriptOp>)) {
     for workload in &mut plan.workloads {
         if let Some(script) = workload.as_any().downcast_ref::<Script>() {
             let mut edited = script.clone();
@@ -394,7 +394,7 @@ fn split_value(value: &str) -> (u64, &str) {
 
 /// Delays the scripts by `extra`, and fills that time with copies of them. Checkers need unique
 /// values, so each copy has its own.
-fn repeat_scripts(plan: &mut Scenario, extra: Duration) {
+fn repeat_scripts(plan: &mut WrittenPlan, extra: Duration) {
     let period = plan.duration;
     let mut highest = 0;
     let workloads = plan.workloads.iter();
@@ -431,7 +431,7 @@ fn repeat_scripts(plan: &mut Scenario, extra: Duration) {
 /// Makes a crash wait for `call` and a delay, and adds the work that a rare call needs. Returns `None` if the
 /// plan has no crash of a program.
 fn move_crash(
-    plan: &mut Scenario,
+    plan: &mut WrittenPlan,
     call: Option<FileCall>,
     after: Duration,
     is_first: bool,
@@ -484,7 +484,7 @@ fn move_crash(
 
 /// Makes the last power loss undo all that it can. A script may overwrite what was lost without
 /// reading it, so the node sometimes stays down until the final reads.
-fn expose_losses(plan: &mut Scenario, rng: &mut SeededStream) {
+fn expose_losses(plan: &mut WrittenPlan, rng: &mut SeededStream) {
     let Some(index) = last_fault(plan).filter(|index| is_crash(&plan.faults[*index])) else {
         return;
     };

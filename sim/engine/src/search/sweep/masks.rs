@@ -95,7 +95,7 @@ impl Rerun {
         let sites = signatures
             .flat_map(|signature| signature.lost_sites())
             .collect_set();
-        let mut scenario = surviving(&plan, &sites).into_scenario();
+        let mut scenario = surviving(&plan, &sites).into_written();
         scenario.seed = Some(seed.clone());
         let plan = Plan::try_from(scenario).expect("a plan with another name is a plan");
         self.assumption = assumption(&plan).unwrap_or_default();

@@ -211,10 +211,8 @@ fn write_with_sensitivity(
     dir: &Path,
     systems: &Systems,
 ) -> Result<Option<PathBuf>, Error> {
-    let Some(changed) = scenario::load_unmeasured(file, &[], systems)?
-        .scenario
-        .bitten
-    else {
+    let loaded = scenario::load_unmeasured(file, &[], systems)?;
+    let Some(changed) = &loaded.scenario.sensitivity_canary else {
         return Ok(None);
     };
     let text = changed.to_yaml_text();
@@ -246,7 +244,7 @@ pub(crate) fn load_entries<'a>(
             .find(|(_, other)| other.name == scenario.name && !may_share_name(other, &scenario))
         {
             return Err(Error::Sweep(SweepError::DuplicateName {
-                name: scenario.name,
+                name: scenario.name.clone(),
                 first: first.to_path_buf(),
                 second: path.to_path_buf(),
             }));

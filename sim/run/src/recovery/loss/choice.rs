@@ -4,6 +4,7 @@ use super::evidence::{exposures, last_writer};
 use crate::faults::interpreter::Interpreter;
 use squall_collections::DynSort;
 use squall_history::{Loss, LossRun, NodeId, stream};
+use squall_scenario::RoleTolerance;
 use std::cmp::Reverse;
 
 pub(super) struct Choice {
@@ -161,7 +162,7 @@ pub(super) fn choose(interpreter: &Interpreter, run_commands: bool) -> Choice {
         let (absent, mut followers): (Vec<_>, Vec<_>) = others.partition(is_absent);
         rng.shuffle(&mut followers);
         followers.sort_by_cached_key(|id| Reverse(exposure(id)));
-        let (role, tolerance) = plan.tolerance_of(all[0], plan.nodes());
+        let RoleTolerance { role, tolerance } = plan.tolerance_of(all[0], plan.nodes());
         let initial = role.map_or(plan.nodes() as usize, |it| it.len());
         let spare = tolerance.of(all.len()).min(most_lost(all.len(), initial));
         let tolerated = tolerance.of(all.len()).min(all.len() - 1);
@@ -191,7 +192,7 @@ pub(super) fn choose(interpreter: &Interpreter, run_commands: bool) -> Choice {
     };
     let Some(sets) = replica_sets(interpreter) else {
         let is_due = |id: &NodeId| {
-            let (_, tolerance) = plan.tolerance_of(*id, plan.nodes());
+            let tolerance = plan.tolerance_of(*id, plan.nodes()).tolerance;
             exposure(id) > 0 && tolerance.of(membership.started().len()) > 0
         };
         return Choice {

@@ -2,7 +2,7 @@
 
 use crate::{
     Decoder, faults,
-    model::{Obstacle, Scenario, When, entry::why_endless},
+    model::{Obstacle, ScenarioFile, When, entry::why_endless},
     target::Target,
     yaml::{Diagnostic, SourceLocation, suggest},
 };
@@ -11,7 +11,7 @@ use squall_history::{Event, FaultRef};
 /// `places` has the place of each step, and `fault_places` that of each fault.
 pub(in crate::model) fn check(
     d: &mut Decoder,
-    scenario: &Scenario,
+    scenario: &ScenarioFile,
     places: &[SourceLocation],
     fault_places: &[SourceLocation],
 ) {

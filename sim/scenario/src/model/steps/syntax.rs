@@ -8,9 +8,9 @@ use crate::{
         guesses::entry_of,
         limits::{DURATION_MAX, FAULTS_MAX},
         names::{Located, Name},
-        scenario::Scenario,
         schedule::{ID_MAX, ScheduledFault, read_kind},
         selector::Selected,
+        spec::Spec,
         step::{Item, STEP_DUE, Step, map, most, singles},
         when::{EventTrigger, Repeat, When},
     },
@@ -320,8 +320,15 @@ pub(in crate::model) fn assemble(
     (steps, places)
 }
 
+/// The two keys of a file that list faults.
+pub(in crate::model) struct WrittenFaults {
+    /// The faults that belong to no step.
+    pub(in crate::model) faults: Vec<FaultEntry>,
+    pub(in crate::model) steps: Option<WrittenSteps>,
+}
+
 /// Returns the `faults` and the `steps` of a scenario's file.
-pub(in crate::model) fn to_written(scenario: &Scenario) -> (Vec<FaultEntry>, Option<WrittenSteps>) {
+pub(in crate::model) fn to_written(scenario: &Spec) -> WrittenFaults {
     let entries = scenario.faults.iter().map(|scheduled| FaultEntry {
         scheduled: scheduled.clone(),
         until: scheduled.id.as_ref().and_then(|id| scenario.ending_of(id)),
@@ -340,5 +347,8 @@ pub(in crate::model) fn to_written(scenario: &Scenario) -> (Vec<FaultEntry>, Opt
         let value = WrittenStep { step, fault };
         Located { place, value }
     });
-    (others, (!items.is_empty()).then_some(WrittenSteps(items)))
+    WrittenFaults {
+        faults: others,
+        steps: (!items.is_empty()).then_some(WrittenSteps(items)),
+    }
 }

@@ -78,7 +78,7 @@ fn a_step_keeps_its_timing_when_its_fault_is_removed() {
     let calm = planned(&with_faults(&plan, |_| false).unwrap().to_yaml_text(), 0);
     assert!(calm.faults.is_empty());
     assert_eq!(calm.steps(), plan.steps());
-    assert!(plan.without_faults().steps().is_empty());
+    assert!(plan.into_scenario().without_faults().steps().is_empty());
 }
 
 #[test]

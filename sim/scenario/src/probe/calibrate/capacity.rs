@@ -144,9 +144,8 @@ impl Probes<'_, '_> {
 
     /// Returns whether the two values of an argument give different loads.
     fn can_vary(&self, arguments: [SharedArgument; 2]) -> bool {
-        let [one, other] =
-            arguments.map(|argument| self.with_open(&self.base, argument).0.workloads);
-        one != other
+        let [one, other] = arguments.map(|argument| self.with_open(&self.base, argument));
+        one.0.workloads != other.0.workloads
     }
 
     /// Returns a run in which one client of each workload writes, up to this total.

@@ -2,16 +2,16 @@
 //! must not have if it is to survive them.
 
 use crate::{
-    model::{Scenario, When, after_warm_up},
+    model::{When, WrittenPlan, after_warm_up},
     plan::Plan,
     shrink::{
         draw::{name_lost_targets, target_roles},
+        edits::to_candidate,
         edits::without_orphans,
         evidence::{Evidence, Firing, length_of},
         hosts::{client_counts, with_chosen_nodes, with_client_counts},
         oracle::{FailingRun, PlanSize},
         times::{cut, round, round_up},
-        to_candidate,
     },
     workloads::Commands,
 };
@@ -515,7 +515,7 @@ impl Survey {
     /// Builds a candidate from `plan`, unless it would be invalid or no smaller. Each `turn` guesses
     /// differently at the nodes that its faults must hit.
     pub(super) fn build(&self, plan: &Plan, outline: &Outline, turn: usize) -> Option<Plan> {
-        let mut candidate = plan.clone().into_scenario();
+        let mut candidate = plan.clone().into_written();
         if outline.keeps_timing {
             let late = &self.events[outline.kept.len()..];
             let mut indexes = 0..;
@@ -530,7 +530,7 @@ impl Survey {
         (PlanSize::of(&candidate) < self.size).then_some(candidate)
     }
 
-    fn rearranged(&self, plan: &Plan, outline: &Outline, turn: usize) -> Scenario {
+    fn rearranged(&self, plan: &Plan, outline: &Outline, turn: usize) -> WrittenPlan {
         let kept = || {
             outline
                 .kept
@@ -559,7 +559,7 @@ impl Survey {
             faults.push((event.index, fault));
         }
         faults.dyn_sort_by_key(|(index, _)| *index);
-        let mut candidate = plan.clone().into_scenario();
+        let mut candidate = plan.clone().into_written();
         candidate.faults = faults.into_iter().map(|(_, fault)| fault).collect();
         let candidate = with_client_counts(&candidate, &outline.clients);
 

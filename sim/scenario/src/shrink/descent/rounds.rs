@@ -6,13 +6,13 @@
 //! begins as few rounds earlier as possible.
 
 use crate::{
-    model::{Item, Scenario, Step, after_warm_up},
+    model::{Item, Step, WrittenPlan, after_warm_up},
     plan::Plan,
     shrink::{
-        Shrinker,
+        edits::to_candidate,
         edits::{with_nodes, without_orphans},
         oracle::FailingRun,
-        to_candidate,
+        shrinker::Shrinker,
     },
     values::Span,
 };
@@ -99,7 +99,7 @@ impl<'p> Rounds<'p> {
             bind: None,
         }));
         let steps = steps.into_iter().map(Item::Single).collect();
-        let mut shorter = without_orphans(Scenario::clone(self.plan).with_steps(steps));
+        let mut shorter = without_orphans(WrittenPlan::clone(self.plan).with_steps(steps));
         shorter.tidy_steps();
         to_candidate(shorter)
     }

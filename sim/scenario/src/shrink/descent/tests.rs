@@ -2,7 +2,7 @@
 
 use crate::{
     Plan, When, plan,
-    shrink::{FailingRun, Oracle, Shrinker, shrink_run},
+    shrink::{FailingRun, Oracle, shrink_run, shrinker::Shrinker},
     testing::parse,
 };
 use squall_history::{SimTime, stream};

@@ -3,7 +3,7 @@
 
 use crate::{
     Plan, When, faults,
-    model::Scenario,
+    model::WrittenPlan,
     plan,
     shrink::{
         FailingRun, Oracle,
@@ -70,7 +70,7 @@ fn node(id: u32) -> Party {
     Party::Node(NodeId(id))
 }
 
-fn has(plan: &Scenario, id: &str) -> bool {
+fn has(plan: &WrittenPlan, id: &str) -> bool {
     plan.faults.iter().any(|f| f.id.as_deref() == Some(id))
 }
 
@@ -275,7 +275,7 @@ fn chain_that_is_needed_keeps_its_triggers_without_their_options() {
 #[test]
 fn plan_of_medium_size_is_sampled_if_delta_debugging_stalls() {
     // The plan fails only as a whole, or with the partition at a fixed time.
-    let mut medium = large(CHAIN).into_scenario();
+    let mut medium = large(CHAIN).into_written();
     medium.workloads.truncate(1);
     let whole = Plan::try_from(medium).unwrap();
     let can_fail = |plan: &Plan| {

@@ -4,7 +4,7 @@ use super::{allowed::allows, timeline::Timeline};
 use crate::{
     Target,
     faults::build::{self, CrashState, INSTANT, Kill, Kind, Partition, Pause},
-    model::{AssertionSite, CalibrationSetting, Scenario},
+    model::{AssertionSite, Scenario},
 };
 use squall_history::{
     assertions::short_message,
@@ -40,7 +40,7 @@ pub(super) fn why_unfit(scenario: &Scenario, nodes: u32) -> Option<&'static str>
 
 /// Returns whether the chain may apply once the scenario is calibrated.
 pub(super) fn may_fit_later(scenario: &Scenario, nodes: u32) -> bool {
-    scenario.calibration == Some(CalibrationSetting::Auto)
+    scenario.awaits_calibration()
         && scenario.profile.binary.is_some()
         && !kinds(scenario, nodes).is_empty()
 }

@@ -208,7 +208,7 @@ pub(super) fn check(d: &mut Decoder, scenario: &Scenario, place: SourceLocation)
         }
     }
     let shapes_random_faults = swarm.pick != default_arguments::<Swarm>().pick
-        || !swarm.also.0.is_empty()
+        || !swarm.extra_families.0.is_empty()
         || shape.aimed.is_some()
         || shape.fault_free != SwarmShape::default().fault_free
         || !shape.processes.0.is_empty();

@@ -16,8 +16,8 @@ use crate::{
     SiteCause,
     faults::build::{Kind, Preempt},
     model::{Chain, Scenario},
-    plan::Draft,
     site_faults::{Combination, Site, SiteFault, sites_of},
+    strategy::Draft,
 };
 use squall_history::{calls::Callers, stream};
 

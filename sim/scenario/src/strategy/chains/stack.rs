@@ -33,8 +33,8 @@ use crate::{
     faults::build::{
         self, Delay, Direction, Kill, Kind, Links, Partition, Pause, ResetConnections, Stop,
     },
-    model::{CalibrationSetting, Chain, Chains, Dependency, RoleName, Scenario},
-    plan::Draft,
+    model::{Chain, Chains, Dependency, RoleName, Scenario, ScenarioFile},
+    strategy::Draft,
     strategy::{Strategy, pace::Pace, settings},
     workloads::{Commands, SharedArgument},
 };
@@ -185,8 +185,7 @@ pub(super) fn why_unfit(scenario: &Scenario, chain: Chain) -> Option<&'static st
 
 /// Returns whether the calibration may still find that the system is a stack.
 pub(super) fn may_fit_later(scenario: &Scenario) -> bool {
-    scenario.calibration == Some(CalibrationSetting::Auto)
-        && scenario.roles(scenario.cluster.smallest()).len() > 1
+    scenario.awaits_calibration() && scenario.roles(scenario.cluster.smallest()).len() > 1
 }
 
 /// The strategy that takes the cases of a stack in turn.
@@ -303,19 +302,20 @@ fn draw_load(draft: &mut Draft<'_>, chain: Chain, case: &StackCase) -> Pace {
     if !plan.faults.is_empty() || plan.swarm.iter().any(|swarm| !swarm.vary.0.is_empty()) {
         arguments.clear();
     }
+    let ScenarioFile { spec, stated, .. } = &mut plan.file;
     for argument in arguments {
         let key = argument.entry().0;
-        for workload in &mut plan.workloads {
+        for workload in &mut spec.workloads {
             let path = |key| ["workloads", workload.kind(), key].join(".");
             let own = path(key);
             let rate = path("rate");
             if Commands::of(&**workload).is_none()
-                && !plan.stated.has(&own)
-                && !plan.stated.has(&rate)
-                && let Some(changed) = argument.apply(&**workload, &plan.service, &plan.profile)
+                && !stated.has(&own)
+                && !stated.has(&rate)
+                && let Some(changed) = argument.apply(&**workload, &spec.service, &spec.profile)
             {
                 *workload = changed;
-                plan.stated.keep(&own);
+                stated.keep(&own);
             }
         }
     }

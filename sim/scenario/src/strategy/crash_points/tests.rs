@@ -110,7 +110,7 @@ fn states_from_the_command_line_become_the_scenarios_key() {
             (count, count)
         );
         assert_eq!(
-            flow(&scenario.crash_points.unwrap().states.write()),
+            flow(&scenario.file.crash_points.unwrap().states.write()),
             states.to_string()
         );
     }

@@ -3,7 +3,7 @@
 
 use crate::{
     model::PlannedStart,
-    plan::Occurrence,
+    strategy::Occurrence,
     values::{Probability, Span, span},
 };
 use squall_history::stream;

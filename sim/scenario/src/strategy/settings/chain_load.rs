@@ -1,7 +1,7 @@
 //! Draws the load of a run that concentrates on a chain: its workloads, and their clients, keys,
 //! operations, values and pace.
 
-use super::{Focus, is_open_in};
+use super::focus::{Chosen, Focus};
 use crate::{
     faults::build::{Kind, Spike},
     language::Part,
@@ -59,7 +59,7 @@ struct Load {
 
 /// With `workloads: all`, usually gives one workload all operations, so that they meet on the same keys.
 pub(super) fn subset(focus: &mut Focus<'_>) {
-    let plan = &mut *focus.plan;
+    let plan = &mut focus.plan.file.spec;
     if !plan.faults.is_empty() {
         return;
     }
@@ -131,11 +131,12 @@ pub(super) fn arguments(focus: &mut Focus<'_>) {
     let mut all = Vec::from_iter(
         plan.workloads
             .iter()
-            .map(|workload| load.apply(plan, workload.clone())),
+            .map(|workload| load.apply(plan, &focus.chosen, workload.clone())),
     );
     if load.has_readers {
         all.extend(Vec::from_iter(
-            all.iter().filter_map(|workload| readers(plan, &**workload)),
+            all.iter()
+                .filter_map(|workload| readers(plan, &focus.chosen, &**workload)),
         ));
     }
     pace.think = mean(load.think);
@@ -163,8 +164,8 @@ pub(super) fn arguments(focus: &mut Focus<'_>) {
 }
 
 /// Returns a copy of the workload that only reads, if it has reads and its clients may vary.
-fn readers(plan: &Scenario, workload: &dyn Workload) -> Option<Box<dyn Workload>> {
-    let is_open = |key| is_open_in(plan, workload.kind(), key);
+fn readers(plan: &Scenario, chosen: &Chosen, workload: &dyn Workload) -> Option<Box<dyn Workload>> {
+    let is_open = |key| chosen.is_open_in(plan, workload.kind(), key);
     let old = weights(workload);
     let weight = |op: usize| old[op] * u64::from(!may_write(workload, op));
     let has_reads = (0..old.len()).any(|op| weight(op) > 0);
@@ -314,10 +315,15 @@ impl Load {
     }
 
     /// Returns the workload with each open setting that its kind has.
-    fn apply(&self, plan: &Scenario, mut workload: Box<dyn Workload>) -> Box<dyn Workload> {
+    fn apply(
+        &self,
+        plan: &Scenario,
+        chosen: &Chosen,
+        mut workload: Box<dyn Workload>,
+    ) -> Box<dyn Workload> {
         use SharedArgument::*;
         let kind = workload.kind();
-        let is_open = |key| is_open_in(plan, kind, key);
+        let is_open = |key| chosen.is_open_in(plan, kind, key);
         if is_open("mix") {
             workload = self.reweighted(&*workload);
         }

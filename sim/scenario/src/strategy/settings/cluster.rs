@@ -1,9 +1,9 @@
 //! Draws the settings of the cluster and of its clients.
 
-use super::Focus;
+use super::focus::Focus;
 use crate::{
-    model::{Capacity, Chain, ClientOptions, Heal, Scenario, Sticky},
-    plan::Draft,
+    model::{Capacity, Chain, ClientOptions, Heal, Scenario, Spec, Sticky},
+    strategy::Draft,
     values::{Number, SampledSpan, Span},
     workloads::value_size,
 };
@@ -57,10 +57,10 @@ pub(super) fn shards(draft: &mut Draft<'_>, rng: &mut SeededStream) {
 
 pub(super) fn elections(draft: &mut Draft<'_>, rng: &mut SeededStream) {
     let cluster = &mut draft.plan.cluster;
-    cluster.prompt_elections = rng.ratio(2, 3);
+    cluster.eager_elections = rng.ratio(2, 3);
     // Such an election timeout should span at least five heartbeats.
     let shortest = cluster.heartbeat * 5;
-    if cluster.prompt_elections && cluster.election_timeout.0.min < shortest {
+    if cluster.eager_elections && cluster.election_timeout.0.min < shortest {
         cluster.election_timeout = between(shortest, shortest * 2);
     }
 }
@@ -123,8 +123,9 @@ pub(super) fn slow_links(plan: &mut Scenario, rng: &mut SeededStream) {
 }
 
 pub(super) fn sync_and_timers(draft: &mut Draft<'_>, rng: &mut SeededStream) {
-    let cluster = &mut draft.plan.cluster;
-    let profile = &draft.plan.profile;
+    let Spec {
+        cluster, profile, ..
+    } = &mut draft.plan.file.spec;
     // A short run needs fast elections, to fit several of them.
     let (heartbeat, low) = *rng.pick(if draft.is_short {
         &[(50, 150), (50, 150), (50, 150), (100, 300)]
@@ -158,9 +159,10 @@ pub(super) fn chain_sync(focus: &mut Focus<'_>) {
     let slow_ms = (focus.pace.failover.as_millis() as u64 / 16).clamp(4, 24);
     let fast = up_to(FAST);
     let slow = up_to(Duration::from_millis(slow_ms));
+    let is_durable = focus.plan.profile.capabilities.durable;
     let sync = &mut focus.plan.cluster.disk.sync;
     *sync = match focus.chain {
-        _ if !focus.plan.profile.capabilities.durable => *sync,
+        _ if !is_durable => *sync,
         Chain::Race | Chain::Soak | Chain::LaggingNode | Chain::LongTail => {
             *focus.rng.pick(&[fast, *sync])
         }
@@ -265,6 +267,6 @@ fn lengthen_elections(plan: &mut Scenario) {
         // The defaults of `squall-node`.
         plan.cluster.heartbeat = Duration::from_millis(100);
         plan.cluster.election_timeout = millis(1_000, 2_000);
-        plan.cluster.prompt_elections = true;
+        plan.cluster.eager_elections = true;
     }
 }

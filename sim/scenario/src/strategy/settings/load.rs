@@ -3,7 +3,7 @@
 
 use crate::{
     language::Part,
-    plan::Draft,
+    strategy::Draft,
     workloads::{Commands, may_write, weights, with_number, with_weights},
 };
 use squall_history::{Op, SeededStream};

@@ -201,6 +201,7 @@ fn all_selects_what_the_client_implements() {
             scenario(&pack, &format!("duration: 5s\nworkloads: {list}"))
                 .unwrap()
                 .workloads
+                .clone()
         };
         assert_eq!(workloads("all"), workloads(&format!("[{expected}]")));
     }

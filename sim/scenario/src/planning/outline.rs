@@ -1,10 +1,9 @@
 //! Describes what the run of a seed will attempt, at a fraction of the cost of planning it.
 
-use super::Draft;
 use crate::{
     faults::need::{KILL, LOAD, POWER_LOSS},
     model::{Aim, Chain, Scenario},
-    strategy::{REGISTRY, Rotation},
+    strategy::{Draft, REGISTRY, Rotation},
     workloads::{value_size, weights},
 };
 use squall_collections::Collect;
@@ -33,6 +32,14 @@ pub fn has_feedback(scenario: &Scenario) -> bool {
     scenario.swarm_shape.feedback
 }
 
+/// The part of the seeds that concentrates on one chain.
+pub struct ChainShare {
+    /// The name of the chain.
+    pub chain: &'static str,
+    /// Its share, in arbitrary units.
+    pub share: u32,
+}
+
 /// Outlines the seeds of a scenario with chains.
 pub struct Outliner {
     scenario: Scenario,
@@ -46,9 +53,12 @@ impl Outliner {
         Outliner { scenario, rotation }
     }
 
-    /// Returns each chain with its share of the seeds, in arbitrary units.
-    pub fn chains(&self) -> Vec<(&'static str, u32)> {
-        let named = |(chain, share): (Option<Chain>, u32)| (name(chain), share);
+    /// Returns each chain with its share of the seeds.
+    pub fn chains(&self) -> Vec<ChainShare> {
+        let named = |(chain, share): (Option<Chain>, u32)| ChainShare {
+            chain: name(chain),
+            share,
+        };
         self.rotation.shares().into_iter().map(named).collect()
     }
 

@@ -1,4 +1,4 @@
-//! Support for scenarios that use a system's former name, which now belongs to a different system.
+//! Converts stored scenarios that use a system's former name, which now belongs to another system.
 
 use crate::yaml::{Kind, Node};
 

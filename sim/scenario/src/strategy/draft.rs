@@ -20,9 +20,9 @@ const SEEDS_PER_SETUP: u64 = 64;
 
 /// One planned occurrence of a fault, which may not have an id yet.
 pub(crate) struct Occurrence {
-    pub(super) id: Option<String>,
-    pub(super) bind: Option<String>,
-    pub(super) until: Option<Event>,
+    pub(crate) id: Option<String>,
+    pub(crate) bind: Option<String>,
+    pub(crate) until: Option<Event>,
     pub(crate) start: PlannedStart,
     pub(crate) fault: Box<dyn PlannedAction>,
 }
@@ -48,6 +48,8 @@ pub(crate) struct Draft<'s> {
     pub(crate) turn: u64,
     /// The seed of all streams.
     pub(crate) seed: u64,
+    /// The timing seed of the plan.
+    pub(crate) world_seed: u64,
     pub(crate) nodes: u32,
     pub(crate) faults: Vec<Occurrence>,
     /// The faults that were drawn together with settings, until they can be scheduled.
@@ -71,10 +73,10 @@ pub(crate) struct Draft<'s> {
 }
 
 impl<'s> Draft<'s> {
-    pub(super) fn new(scenario: &'s Scenario, turn: u64, seed: u64) -> Draft<'s> {
+    pub(crate) fn new(scenario: &'s Scenario, turn: u64, seed: u64) -> Draft<'s> {
         let mut plan = scenario.clone();
-        plan.bites = None;
-        plan.bitten = None;
+        plan.sensitivity = None;
+        plan.sensitivity_canary = None;
         plan.seed = Some(turn.to_string());
         // All tests of a program share one setup phase.
         if plan.has_setup_phase() && !plan.runs_test() {
@@ -86,13 +88,15 @@ impl<'s> Draft<'s> {
             plan.setup_seed
                 .get_or_insert(turn / (SEEDS_PER_SETUP * spacing));
         }
-        plan.world_seed
+        let world_seed = *plan
+            .world_seed
             .get_or_insert(stream(seed, "world").bits() >> 1);
         Draft {
             scenario,
             plan,
             turn,
             seed,
+            world_seed,
             nodes: *stream(seed, "cluster nodes").pick(&scenario.cluster.nodes.0),
             faults: Vec::new(),
             pending: Vec::new(),
@@ -130,7 +134,7 @@ impl<'s> Draft<'s> {
     }
 
     /// Resolves the random choices in the workloads and in the scenario's own faults.
-    pub(super) fn resolve_written(&mut self) -> Vec<Box<dyn PlannedWorkload>> {
+    pub(crate) fn resolve_written(&mut self) -> Vec<Box<dyn PlannedWorkload>> {
         self.plan.cluster.nodes = Nodes(vec![self.nodes]);
         let scenario = self.scenario;
         let mut workloads = Vec::new();
