@@ -8,7 +8,7 @@ use crate::{
     run::{CheckedRun, first_violation, run_changed},
 };
 use serde::{Deserialize, Serialize};
-use squall_history::{History, OpId, SimTime};
+use squall_history::{History, OpId, Party, SimTime};
 use squall_input::atomic;
 use squall_judge::{Finding, SymptomKind, Verdict, Witness, finding_of};
 use squall_report::{
@@ -367,6 +367,9 @@ pub(crate) struct Failure {
     pub(crate) summary: String,
     /// The operations that the checker gave as evidence of the violation.
     pub(crate) ops: Vec<OpId>,
+    /// The hosts that the violation concerns.
+    #[serde(default)]
+    pub(crate) hosts: Vec<Party>,
     /// True if its symptom is a lost write.
     #[serde(default)]
     pub(crate) is_loss: bool,
@@ -375,8 +378,8 @@ pub(crate) struct Failure {
 }
 
 impl Failure {
-    /// Describes this failure for the shrinker. The hosts are those that the summary names. The witness
-    /// of an expensive run may not be minimized, so the proof of its symptom replaces it.
+    /// Describes this failure for the shrinker. The witness of an expensive run may not be
+    /// minimized, so the proof of its symptom replaces it.
     pub(crate) fn to_run(&self, history: History, is_expensive: bool) -> FailingRun {
         let mut run = FailingRun::new(history, self.at);
         run.ops = if is_expensive && !self.proof.is_empty() {
@@ -384,7 +387,7 @@ impl Failure {
         } else {
             self.ops.clone()
         };
-        run.hosts = squall_judge::named_hosts(&self.summary).collect();
+        run.hosts = self.hosts.iter().copied().collect();
         run
     }
 
@@ -406,6 +409,7 @@ impl Failure {
                     .map_or(&witness.summary, |found| &found.summary),
             ),
             ops: witness.ops.clone(),
+            hosts: witness.hosts.iter().copied().collect(),
             is_loss: symptom.as_ref().is_some_and(|found| {
                 matches!(
                     found.kind,

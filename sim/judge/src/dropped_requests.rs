@@ -53,7 +53,7 @@ pub(crate) fn check(view: &View<'_>) -> Verdict {
             details: Vec::from_iter(others.map(|(_, text)| format!("it also dropped {text}"))),
             ..Witness::new("dropped-request", at, ops, summary)
         };
-        Sink::of(view).offer(witness.into())
+        Sink::of(view).offer(witness.with_nodes([node]).into())
     };
     restarts(view).find_map(violation).unwrap_or(Verdict::Valid)
 }

@@ -57,7 +57,7 @@ pub(crate) fn check_errors(view: &View<'_>, healed: SimTime) -> Verdict {
     let summary = format!("{}, against {usual}", describe(group));
     let mut witness = Witness::new("lasting-errors", at, vec![], summary);
     witness.details = vec![format!("The errors were: {}", levels.errors(group))];
-    witness.into()
+    witness.with_nodes(levels.failing_nodes(group)).into()
 }
 
 /// The measurements of a run. A *group* lists indices of their samples.
@@ -116,6 +116,20 @@ impl Levels {
             && count.chance_given(usual) < FALSE_ALARM_CHANCE
     }
 
+    /// Returns the nodes at which the group fails, or none if it fails at all of them.
+    fn failing_nodes(&self, group: &[usize]) -> BTreeSet<NodeId> {
+        let nodes = self
+            .failing(group)
+            .flat_map(|sample| &sample.failed_at)
+            .copied()
+            .collect_set();
+        if nodes.len() < self.after.nodes as usize {
+            nodes
+        } else {
+            BTreeSet::new()
+        }
+    }
+
     /// Names the operations, the keys and the nodes that fail.
     fn subject(&self, group: &[usize]) -> String {
         let list = |names: BTreeSet<String>| Vec::from_iter(names).join(", ");
@@ -128,11 +142,8 @@ impl Levels {
             1..=KEYS_SHOWN => text += &format!(" of {}", list(keys)),
             count => text += &format!(" of {count} keys"),
         }
-        let nodes: BTreeSet<&NodeId> = self
-            .failing(group)
-            .flat_map(|it| &it.failed_at)
-            .collect_set();
-        if (1..self.after.nodes as usize).contains(&nodes.len()) {
+        let nodes = self.failing_nodes(group);
+        if !nodes.is_empty() {
             text += &format!(
                 " on {}",
                 list(nodes.iter().map(|it| it.to_string()).collect())
@@ -151,6 +162,7 @@ impl Levels {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::testing::with_listed_nodes;
     use squall_history::Entry;
 
     /// Returns a level with one sample for each pair of errors and requests.
@@ -188,7 +200,7 @@ mod tests {
         ] {
             let mut history = vec![level(false, &[after], start)];
             history.extend(control.map(|it| level(true, &[it], start)));
-            let verdict = check_errors(&View::new(&history), SimTime(0));
+            let verdict = with_listed_nodes(check_errors(&View::new(&history), SimTime(0)));
             assert_eq!(verdict.as_str(), expected, "{after:?} {control:?}");
         }
     }
@@ -199,7 +211,9 @@ mod tests {
             level(false, &[(16, 16), (16, 16), (16, 16)], (0, 9)),
             level(true, &[(32, 32), (0, 32), (32, 32)], (0, 9)),
         ];
-        let Verdict::Invalid(witness) = check_errors(&View::new(&history), SimTime(0)) else {
+        let Verdict::Invalid(witness) =
+            with_listed_nodes(check_errors(&View::new(&history), SimTime(0)))
+        else {
             panic!("k1 fails only after the faults");
         };
         assert!(witness.summary.contains(" on n2 still failed "));

@@ -5,7 +5,7 @@
 //! passed, the run records [`LEADERSHIP_DUE`]. Neither a fault nor a request explains the elections
 //! that follow.
 
-use crate::{Verdict, livelock::LIVELOCK, slack::time_until, thresholds::LATE_ELECTIONS};
+use crate::{Verdict, Witness, livelock::LIVELOCK, slack::time_until, thresholds::LATE_ELECTIONS};
 use squall_history::{Event, EventKind, NodeId, Observation, Role, SimTime, View};
 use std::collections::BTreeMap;
 
@@ -95,7 +95,11 @@ pub(crate) fn check_leadership(view: &View<'_>, healed: SimTime) -> Option<Verdi
         winners.join(", ")
     );
     let (at, _) = late[LATE_ELECTIONS - 1];
-    Some(Verdict::invalid("unstable-leader", at, text))
+    Some(
+        Witness::new("unstable-leader", at, vec![], text)
+            .with_nodes(late.iter().map(|(_, node)| *node))
+            .into(),
+    )
 }
 
 /// Returns `unknown` if the run has not waited for leadership to settle.
@@ -109,6 +113,7 @@ pub(crate) fn check_undecided_leadership(view: &View<'_>) -> Verdict {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::testing::with_listed_nodes;
     use squall_history::{Entry, EntryKind};
 
     /// Checks leader reports, given as (group, term). The first `early` precede the deadline.
@@ -124,7 +129,9 @@ mod tests {
         kinds.insert(early, EntryKind::Event { event, node });
         let timed = (1..).map(SimTime).zip(kinds);
         let history: Vec<Entry> = timed.map(|(t, what)| Entry { t, what }).collect();
-        check_leadership(&View::new(&history), SimTime(0)).is_some()
+        check_leadership(&View::new(&history), SimTime(0))
+            .map(with_listed_nodes)
+            .is_some()
     }
 
     #[test]

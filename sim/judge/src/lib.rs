@@ -11,12 +11,13 @@
 //!
 //! ```
 //! use squall_history::{Entry, EntryKind, NodeId, Observation, SimTime, View};
-//! use squall_judge::{Checker, Verdict, check_history};
+//! use squall_judge::{Checker, Verdict, Witness, check_history};
 //!
 //! fn check_no_stops(view: &View<'_>) -> Verdict {
 //!     for (at, node, observation) in view.observations() {
 //!         if *observation == Observation::Stopped {
-//!             return Verdict::invalid("stopped", at, format!("{node} stopped"));
+//!             let witness = Witness::new("stopped", at, vec![], format!("{node} stopped"));
+//!             return witness.with_nodes([node]).into();
 //!         }
 //!     }
 //!     Verdict::Valid
@@ -45,7 +46,6 @@ mod early_faults;
 mod empty_run;
 mod failing_writes;
 mod finding;
-mod hosts;
 mod lasting_errors;
 mod leaderless;
 mod leadership;
@@ -68,6 +68,8 @@ mod slack;
 mod stall;
 pub mod stored;
 mod symptom;
+#[cfg(test)]
+mod testing;
 mod thresholds;
 mod tolerance;
 mod unwritable;
@@ -78,7 +80,6 @@ pub use early_faults::{EARLY_FAULTS_ALLOWED, EarlyFaults, check_fault_times, fin
 pub use empty_run::{CONVERGENCE, EARLY_FAULTS, EMPTY_RUN, FAULTS_UNNOTICED, check_empty_run};
 pub use failing_writes::{failing_writes, frequent_errors};
 pub use finding::Finding;
-pub use hosts::named_hosts;
 pub use leadership::{Elections, LEADERSHIP_DUE, LEADERSHIP_UNDECIDED};
 pub use livelock::BUSY_WITHOUT_PROGRESS;
 pub use liveness::{

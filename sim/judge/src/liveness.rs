@@ -4,7 +4,6 @@
 
 pub(crate) mod unreadable;
 
-use crate::livelock::{BUSY_WITHOUT_PROGRESS, LIVELOCK};
 use crate::{
     Checker, Verdict, Witness,
     disk_errors::DiskErrors,
@@ -17,10 +16,14 @@ use crate::{
     thresholds::REJECTED_WITHIN,
     tolerance::check_tolerance,
 };
+use crate::{
+    livelock::{BUSY_WITHOUT_PROGRESS, LIVELOCK},
+    stored::hosts_in,
+};
 use squall_collections::{Collect, Lookup, LookupSet};
 use squall_history::{
     ClientId, CommandOp, CompletedOp, DiskHealth, EntryKind, Event, EventKind, NodeId, Observation,
-    OpEnd, OpId, SimTime, View, format_duration,
+    OpEnd, OpId, Party, SimTime, View, format_duration,
 };
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -179,7 +182,8 @@ fn check_recovery(view: &View<'_>) -> Verdict {
             "{client} was not served within {} of {since} at {last}{cause}",
             format_duration(within)
         );
-        match sink.offer(Verdict::invalid("not-served", deadline, text)) {
+        let witness = Witness::new("not-served", deadline, vec![], text);
+        match sink.offer(witness.with_hosts([Party::Client(*client)]).into()) {
             Some(verdict) => return verdict,
             // The other rules would only describe the same outage again.
             None if !clients.iter().any(served) => return Verdict::Valid,
@@ -220,7 +224,8 @@ fn unserved_command(view: &View<'_>, since: SimTime, within: Duration) -> Option
                 "a command was not served within {} of the end of the faults at {since}: {why}",
                 format_duration(within)
             );
-            Sink::of(view).offer(Witness::new("not-served", entry.t, vec![*op], text).into())
+            let witness = Witness::new("not-served", entry.t, vec![*op], text);
+            Sink::of(view).offer(witness.with_hosts(hosts_in(why)).into())
         }
         _ => None,
     })
@@ -292,15 +297,16 @@ fn check_replicas(
                      but another node reached {most}",
                     format_duration(within)
                 );
-                Verdict::invalid("lagging-replica", *at, text)
+                Witness::new("lagging-replica", *at, vec![], text)
             }
-            None => Verdict::invalid(
+            None => Witness::new(
                 "dead-replica",
                 deadline,
+                vec![],
                 format!("{node} was running when the faults ended, but not when the run ended"),
             ),
         };
-        if let Some(verdict) = Sink::of(view).offer(violation) {
+        if let Some(verdict) = Sink::of(view).offer(violation.with_nodes([node]).into()) {
             return verdict;
         }
     }
@@ -436,6 +442,7 @@ fn final_states(view: &View<'_>, group: u64) -> BTreeMap<NodeId, (SimTime, u64)>
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::testing::with_listed_nodes;
     use squall_history::{Entry, OpId, Untyped};
 
     fn verdict(completed_at: u64, invoked_at: u64, applied: [Option<u64>; 2]) -> &'static str {
@@ -480,7 +487,7 @@ mod tests {
                 ));
             }
         }
-        check(&View::new(&history)).as_str()
+        with_listed_nodes(check(&View::new(&history))).as_str()
     }
 
     #[test]
@@ -544,7 +551,11 @@ mod tests {
                     },
                 )
             }));
-            assert_eq!(check(&View::new(&history)).as_str(), expect, "{applied:?}");
+            assert_eq!(
+                with_listed_nodes(check(&View::new(&history))).as_str(),
+                expect,
+                "{applied:?}"
+            );
         }
     }
 
@@ -608,7 +619,11 @@ mod tests {
                 history.extend([line(invoked, request(2, 3)), line(completed, end)]);
                 history.sort_by_key(|e| e.t);
             }
-            assert_eq!(check(&View::new(&history)).as_str(), expect, "{second:?}");
+            assert_eq!(
+                with_listed_nodes(check(&View::new(&history))).as_str(),
+                expect,
+                "{second:?}"
+            );
         }
     }
 
@@ -674,7 +689,10 @@ mod tests {
                     ),
                 );
             }
-            assert_eq!(check(&View::new(&history)).as_str(), expect);
+            assert_eq!(
+                with_listed_nodes(check(&View::new(&history))).as_str(),
+                expect
+            );
         }
     }
 
@@ -716,7 +734,10 @@ mod tests {
                 },
             ),
         ];
-        assert_eq!(check(&View::new(&history)).as_str(), "unknown");
+        assert_eq!(
+            with_listed_nodes(check(&View::new(&history))).as_str(),
+            "unknown"
+        );
     }
 
     #[test]
@@ -835,7 +856,7 @@ mod tests {
             ));
             history.sort_by_key(|entry| entry.t);
             assert_eq!(
-                check(&View::new(&history)).as_str(),
+                with_listed_nodes(check(&View::new(&history))).as_str(),
                 expect,
                 "{early:?} {late:?}"
             );
@@ -866,7 +887,10 @@ mod tests {
                 position: None,
             };
             history.push(line(50, response));
-            assert_eq!(check(&View::new(&history)).as_str(), expected);
+            assert_eq!(
+                with_listed_nodes(check(&View::new(&history))).as_str(),
+                expected
+            );
         }
     }
 
@@ -884,6 +908,9 @@ mod tests {
         // If no node reports a final state, only the clients are checked.
         assert_eq!(verdict(50, 20, [None, None]), "valid");
         assert_eq!(verdict(111, 20, [None, None]), "invalid");
-        assert_eq!(check(&View::new(&[])).as_str(), "unknown");
+        assert_eq!(
+            with_listed_nodes(check(&View::new(&[]))).as_str(),
+            "unknown"
+        );
     }
 }

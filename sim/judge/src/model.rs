@@ -141,6 +141,7 @@ pub(crate) fn no_order<'o>(
         details,
         at,
         ops,
+        hosts: Default::default(),
         surviving: why.surviving,
     }))
 }

@@ -54,6 +54,7 @@ fn first_anomaly(view: &View<'_>, anomalies: Vec<Anomaly>) -> Verdict {
         details: steps,
         at: ends.max().unwrap_or(SimTime(0)),
         ops,
+        hosts: Default::default(),
         surviving: vec![],
     }))
 }

@@ -3,7 +3,7 @@
 //! if the system file guarantees that.
 
 use crate::{Checker, Verdict, Witness, dropped_requests, sink::Sink};
-use squall_history::{EntryKind, Event, EventLimit, NodeId, OpId, SimTime, View};
+use squall_history::{EntryKind, Event, EventLimit, NodeId, OpId, Party, SimTime, View};
 
 pub(crate) const CHECKER: Checker = Checker {
     name: "never",
@@ -99,6 +99,7 @@ fn violation(
             .collect(),
         at: last.0,
         ops: Vec::from_iter(op),
+        hosts: last.1.into_iter().map(Party::Node).collect(),
         surviving: vec![],
     }))
 }
@@ -106,6 +107,7 @@ fn violation(
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::testing::with_listed_nodes;
     use squall_history::{ClientId, Entry, Untyped};
 
     fn seconds(count: u64) -> SimTime {
@@ -135,7 +137,7 @@ mod tests {
         });
         assert!((CHECKER.applies)(&View::new(&history)));
         assert!(!(CHECKER.applies)(&View::new(&history[1..])));
-        check(&View::new(&history))
+        with_listed_nodes(check(&View::new(&history)))
     }
 
     #[test]
@@ -184,7 +186,7 @@ mod tests {
             t: SimTime(0),
             what,
         });
-        let Verdict::Invalid(witness) = check(&View::new(&history)) else {
+        let Verdict::Invalid(witness) = with_listed_nodes(check(&View::new(&history))) else {
             panic!("the outcome is unknown");
         };
         assert_eq!(witness.ops, [op]);

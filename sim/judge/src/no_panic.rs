@@ -67,8 +67,8 @@ pub fn program_findings(history: &[Entry]) -> Vec<Finding> {
 
 /// Returns the finding behind a violation that `checker` reported for `history`.
 ///
-/// If the history has no such failure, as when a caller of the released API passes only verdicts,
-/// the identity is recovered from the witness.
+/// If the history has no such failure, as when the caller has only verdicts, the identity is
+/// recovered from the witness.
 pub fn finding_of(checker: &'static str, witness: &Witness, history: &[Entry]) -> Finding {
     let plain = Finding::new(checker, witness.clone());
     if checker != NO_PANIC {

@@ -180,6 +180,7 @@ fn check(view: &View<'_>) -> Verdict {
                 details: vec![],
                 at: entry.t,
                 ops: vec![op],
+                hosts: Default::default(),
                 surviving: vec![],
             }));
         }

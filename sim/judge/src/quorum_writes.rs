@@ -13,8 +13,8 @@
 use crate::{Checker, Verdict, Witness};
 use squall_collections::Collect;
 use squall_history::{
-    ClientId, EntryKind, Event, EventKind, EventSubject, NodeId, Observation, OpId, SimTime, View,
-    format_duration,
+    ClientId, EntryKind, Event, EventKind, EventSubject, NodeId, Observation, OpId, Party, SimTime,
+    View, format_duration,
 };
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -139,6 +139,7 @@ impl Period {
             details,
             at: now,
             ops,
+            hosts: self.nodes.iter().copied().map(Party::Node).collect(),
             surviving: vec![],
         })))
     }
@@ -264,6 +265,7 @@ fn check(view: &View<'_>) -> Verdict {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::testing::with_listed_nodes;
     use squall_history::{BootData, Entry, Op, OpRequest, Untyped};
 
     #[derive(Clone, Debug, PartialEq, serde::Serialize)]
@@ -350,7 +352,7 @@ mod tests {
                 what,
             })
             .collect();
-        check(&View::new(&history)).as_str()
+        with_listed_nodes(check(&View::new(&history))).as_str()
     }
 
     #[test]

@@ -1,7 +1,8 @@
 //! Checks that every node that should be running at the end of a run is also ready.
 
-use crate::Verdict;
-use squall_history::{EntryKind, Event, EventKind, EventSubject, SimTime, View};
+use crate::{Verdict, Witness};
+use squall_history::{EntryKind, Event, EventKind, EventSubject, NodeId, SimTime, View};
+use std::fmt;
 
 /// The event recorded at the end of a run for an initial node that has never been ready.
 pub const NEVER_READY: Event = Event::custom(&EventKind {
@@ -34,20 +35,21 @@ pub const NEVER_RESPONDED: Event = Event::custom(&EventKind {
 /// Returns a violation for nodes that did not rejoin. Nodes that were never ready may only be
 /// misconfigured, so they make the verdict `unknown`.
 pub(crate) fn check_readiness(view: &View<'_>) -> Verdict {
-    if let Some((at, nodes)) = nodes_with(view, NOT_REJOINED) {
+    if let Some(nodes) = nodes_with(view, NOT_REJOINED) {
         let summary = format!(
             "{nodes} worked earlier, but did not become ready to serve after the faults ended. If recovery \
              is only slow, raise `liveness.overtime`"
         );
-        return Verdict::invalid("not-rejoined", at, summary);
+        let witness = Witness::new("not-rejoined", nodes.since, vec![], summary);
+        return witness.with_nodes(nodes.ids).into();
     }
-    if let Some((_, nodes)) = nodes_with(view, NOT_PROBED) {
+    if let Some(nodes) = nodes_with(view, NOT_PROBED) {
         return Verdict::Unknown(format!(
             "{nodes} served nothing, and the client that should test this returned no outcome. Make \
              the client end each operation within its timeout"
         ));
     }
-    nodes_with(view, NEVER_READY).map_or(Verdict::Valid, |(_, nodes)| {
+    nodes_with(view, NEVER_READY).map_or(Verdict::Valid, |nodes| {
         Verdict::Unknown(format!(
             "{nodes} never became ready to serve, so only part of the cluster was tested. Check the node \
              logs and, in a system file, `ready` and `ports`; a role that serves no requests needs \
@@ -57,16 +59,35 @@ pub(crate) fn check_readiness(view: &View<'_>) -> Verdict {
     })
 }
 
-/// Returns the time of the event `wanted` and a list of its nodes, if it occurred.
-fn nodes_with(view: &View<'_>, wanted: Event) -> Option<(SimTime, String)> {
+/// The nodes for which an event was recorded.
+struct AffectedNodes {
+    /// The time of the first such event.
+    since: SimTime,
+    /// This is never empty.
+    ids: Vec<NodeId>,
+}
+
+impl fmt::Display for AffectedNodes {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        for (index, node) in self.ids.iter().enumerate() {
+            let separator = match index {
+                0 => "",
+                _ if index + 1 == self.ids.len() => " and ",
+                _ => ", ",
+            };
+            write!(f, "{separator}{node}")?;
+        }
+        Ok(())
+    }
+}
+
+/// Returns the nodes of the event `wanted`, if it occurred.
+fn nodes_with(view: &View<'_>, wanted: Event) -> Option<AffectedNodes> {
     let found = view.entries().filter_map(|(_, entry)| match entry.what {
-        EntryKind::Event { event, node } if event == wanted => Some((entry.t, node?.to_string())),
+        EntryKind::Event { event, node } if event == wanted => Some((entry.t, node?)),
         _ => None,
     });
-    let (times, nodes): (Vec<SimTime>, Vec<String>) = found.unzip();
-    let list = match nodes.split_last()? {
-        (last, []) => last.clone(),
-        (last, others) => format!("{} and {last}", others.join(", ")),
-    };
-    Some((times[0], list))
+    let (times, ids): (Vec<SimTime>, Vec<NodeId>) = found.unzip();
+    let since = *times.first()?;
+    Some(AffectedNodes { since, ids })
 }

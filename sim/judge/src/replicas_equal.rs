@@ -4,7 +4,7 @@
 //! restarts. At the end it reports a hash of its whole store. The checker cannot detect an error at
 //! an index that only one node applied, or a hash collision.
 
-use crate::{Checker, Verdict, log_index_map::LogIndexMap};
+use crate::{Checker, Verdict, Witness, log_index_map::LogIndexMap};
 use squall_collections::Lookup;
 use squall_history::{NodeId, Observation, SimTime, View};
 
@@ -42,7 +42,9 @@ impl StateHashes {
                 "replicas diverged at index {index}: {by} had state {first:08x}, but {now} has \
                      {state:08x}"
             );
-            Verdict::invalid("divergence", at, text)
+            Witness::new("divergence", at, vec![], text)
+                .with_nodes([by, node])
+                .into()
         })
     }
 }
@@ -79,7 +81,9 @@ fn check_group(view: &View<'_>, group: u64) -> Verdict {
                                  applied index {applied}"
                         )
                     };
-                    Verdict::invalid("divergence-at-the-end", at, text)
+                    Witness::new("divergence-at-the-end", at, vec![], text)
+                        .with_nodes([by, node])
+                        .into()
                 })
             }
             _ => None,
@@ -94,6 +98,7 @@ fn check_group(view: &View<'_>, group: u64) -> Verdict {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::testing::with_listed_nodes;
     use squall_history::{Entry, EntryKind};
 
     fn verdict(observations: &[(u32, Observation)]) -> &'static str {
@@ -105,7 +110,7 @@ mod tests {
             },
         };
         let history: Vec<Entry> = observations.iter().map(entry).collect();
-        check(&View::new(&history)).as_str()
+        with_listed_nodes(check(&View::new(&history))).as_str()
     }
 
     #[test]

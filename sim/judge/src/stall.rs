@@ -1,10 +1,13 @@
 //! Adds to the verdict of `liveness` what a run has learned about a service that stopped making
 //! progress: that this happened between two faults, and whether a restart cures it.
 
-use crate::livelock::{BUSY_WITHOUT_PROGRESS, LIVELOCK};
 use crate::{Verdict, disk_errors::DiskErrors};
+use crate::{
+    Witness,
+    livelock::{BUSY_WITHOUT_PROGRESS, LIVELOCK},
+};
 use squall_history::{
-    Entry, EntryKind, Event, EventKind, NodeId, Observation, SimTime, View, format_duration,
+    Entry, EntryKind, Event, EventKind, NodeId, Observation, Party, SimTime, View, format_duration,
 };
 use std::{collections::BTreeSet, time::Duration};
 
@@ -75,26 +78,29 @@ fn describe_stall(view: &View<'_>) -> Option<String> {
     ))
 }
 
-/// Returns advice for a violation at the time `at`, if a disk error may have caused it.
-fn disk_error_advice(view: &View<'_>, at: SimTime) -> Option<String> {
+/// Adds advice to `witness` if a disk error may have caused the violation. It goes into the summary,
+/// because the summary of a sweep shows no details.
+fn add_disk_error_advice(view: &View<'_>, witness: &mut Witness) {
     let entries = || view.entries().map(|(_, entry)| entry);
     // Only the nodes of a system file report their readiness.
     let has_system_file = entries().any(|entry| {
         matches!(&entry.what, EntryKind::Node { saw: Observation::Reached { place }, .. }
             if place == "node-ready")
     });
-    let nodes = nodes_with_disk_errors(entries().take_while(|entry| entry.t <= at));
+    let nodes = nodes_with_disk_errors(entries().take_while(|entry| entry.t <= witness.at));
     if nodes.is_empty() || !has_system_file {
-        return None;
+        return;
     }
+    witness.hosts.extend(nodes.iter().copied().map(Party::Node));
     let nodes = Vec::from_iter(nodes.iter().map(NodeId::to_string)).join(", ");
-    Some(if time_of(view, RESTART_HELPED).is_some() {
+    let advice = if time_of(view, RESTART_HELPED).is_some() {
         format!("A restart of {nodes}, which had disk errors, cured this. {ADVICE}")
     } else if time_of(view, RESTART_DID_NOT_HELP).is_some() {
         format!("A restart of {nodes}, which had disk errors, did not cure this")
     } else {
         format!("Disk errors were injected on {nodes}, and no restart followed. {ADVICE}")
-    })
+    };
+    witness.summary = format!("{}. {advice}", witness.summary.trim_end_matches('.'));
 }
 
 /// Returns whether a write or a command succeeded in the time allowed after the heal.
@@ -118,10 +124,7 @@ pub(crate) fn complete(view: &View<'_>, mut verdict: Verdict) -> Verdict {
         (Verdict::Invalid(witness), stall) => {
             let stall = stall.map(|text| format!("The heal came early: {text}."));
             witness.details.extend(stall);
-            // The summary of a sweep shows no details.
-            if let Some(advice) = disk_error_advice(view, witness.at) {
-                witness.summary = format!("{}. {advice}", witness.summary.trim_end_matches('.'));
-            }
+            add_disk_error_advice(view, witness);
         }
         // Without `has_resumed`, a violation that a sweep has set aside would become unknown.
         (Verdict::Valid, Some(stall)) if has_resumed(view) => {
@@ -162,7 +165,11 @@ mod tests {
                 t: SimTime(t),
                 what,
             }));
-            disk_error_advice(&View::new(&history), SimTime(violated))
+            let mut witness = Witness::new("stuck", SimTime(violated), vec![], "Stuck.".into());
+            add_disk_error_advice(&View::new(&history), &mut witness);
+            let advice = witness.summary.strip_prefix("Stuck. ").map(str::to_string);
+            assert_eq!(witness.hosts.contains(&Party::Node(node)), advice.is_some());
+            advice
         };
         assert_eq!((advice(0, None), advice(3, None)), (None, None));
         let is_advised = |result| advice(2, result).unwrap().ends_with(ADVICE);

@@ -1,8 +1,10 @@
-//! Reads the former names of kinds of violation, which the files of earlier releases contain.
+//! Reads what files store only as text: the former names of kinds of violation, and the hosts in
+//! the messages of a history.
 //!
 //! The table is not in a pack, because commands such as `merge` read fingerprints without one.
 
 use serde::{Deserialize, Deserializer};
+use squall_history::{ClientId, NodeId, Party};
 use std::{borrow::Cow, collections::BTreeMap};
 
 /// A kind of violation that had another name in an earlier release.
@@ -126,4 +128,15 @@ where
     T: Fingerprints + Deserialize<'de>,
 {
     T::deserialize(input).map(Fingerprints::with_current_names)
+}
+
+/// Returns the hosts, such as `n2` and `c1`, that `message` names. Use it only for a message that a
+/// history stores without typed hosts, such as a program's error.
+pub fn hosts_in(message: &str) -> impl Iterator<Item = Party> {
+    let words = message.split(|c: char| !c.is_ascii_alphanumeric());
+    words.filter_map(|word| match word.split_at_checked(1)? {
+        ("n", id) => Some(Party::Node(NodeId(id.parse().ok()?))),
+        ("c", id) => Some(Party::Client(ClientId(id.parse().ok()?))),
+        _ => None,
+    })
 }

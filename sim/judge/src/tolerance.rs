@@ -1,7 +1,7 @@
 //! Checks that a cluster which survives the loss of nodes without faults also survives it after them.
 
-use crate::{Verdict, Witness};
-use squall_history::{Loss, LossStep, Notice, SimTime, View, format_duration, list_nodes};
+use crate::{Verdict, Witness, stored::hosts_in};
+use squall_history::{Loss, LossStep, NodeId, Notice, SimTime, View, format_duration, list_nodes};
 use std::time::Duration;
 
 /// The kind of this violation of `liveness`.
@@ -26,7 +26,11 @@ pub(crate) fn check_tolerance(view: &View<'_>) -> Verdict {
         // The engine concludes every stall. By itself one shows nothing, because many clusters
         // need all their nodes.
         if let Some(summary) = describe_lost_tolerance(loss, step) {
-            return Witness::new(LOST_TOLERANCE, entry.t, vec![], summary).into();
+            let witness = Witness::new(LOST_TOLERANCE, entry.t, vec![], summary);
+            return witness
+                .with_nodes(suspects(loss))
+                .with_nodes(loss.lost.iter().copied())
+                .into();
         } else if step == LossStep::Undecided {
             undecided.push(loss);
         }
@@ -42,11 +46,14 @@ pub(crate) fn check_tolerance(view: &View<'_>) -> Verdict {
 
 /// Returns the violation of a rerun whose faults end at the time `at`.
 fn cured(at: SimTime, kind: &str, summary: &str) -> Verdict {
+    let hosts = hosts_in(summary);
     let summary = format!(
         "{summary}. That was found with only the faults before {at}, because later ones can cure a node"
     );
     match CURABLE.iter().find(|it| **it == kind) {
-        Some(kind) => Verdict::invalid(kind, at, summary),
+        Some(kind) => Witness::new(kind, at, vec![], summary)
+            .with_hosts(hosts)
+            .into(),
         None => Verdict::Unknown(summary),
     }
 }
@@ -61,9 +68,14 @@ pub fn describe_lost_tolerance(loss: &Loss, step: LossStep) -> Option<String> {
     Some(summary(loss, Duration::from_nanos(wait)) + ending)
 }
 
+/// Returns the nodes of which one seems not to have rejoined.
+fn suspects(loss: &Loss) -> Vec<NodeId> {
+    let needed = loss.needed.iter().copied();
+    needed.filter(|node| Some(*node) != loss.leader).collect()
+}
+
 fn summary(loss: &Loss, wait: Duration) -> String {
-    let mut suspects = loss.needed.clone();
-    suspects.retain(|node| Some(*node) != loss.leader);
+    let suspects = suspects(loss);
     let cause = match suspects.len() {
         1 => list_nodes(&suspects),
         _ => format!("one of {}", list_nodes(&suspects)),
@@ -79,7 +91,8 @@ fn summary(loss: &Loss, wait: Duration) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use squall_history::{Entry, NodeId};
+    use crate::testing::with_listed_nodes;
+    use squall_history::Entry;
 
     #[test]
     fn only_the_conclusion_of_a_stalled_trial_counts() {
@@ -118,7 +131,7 @@ mod tests {
             ),
         ] {
             let history = Vec::from_iter(steps.iter().map(entry));
-            let verdict = check_tolerance(&View::new(&history));
+            let verdict = with_listed_nodes(check_tolerance(&View::new(&history)));
             assert_eq!(verdict.as_str(), expected, "{steps:?}");
         }
     }

@@ -1,7 +1,8 @@
 //! The verdict of a checker: `valid`, `invalid` or `unknown`.
 
-use squall_history::{OpId, SimTime};
+use squall_history::{NodeId, OpId, Party, SimTime};
 use squall_linear::PartialLinearization;
+use std::collections::BTreeSet;
 
 /// The evidence that a history violates a property.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -17,13 +18,16 @@ pub struct Witness {
     pub at: SimTime,
     /// The operations that demonstrate the violation, if any.
     pub ops: Vec<OpId>,
+    /// The hosts that the violation concerns: each node that `summary` names, and any client that is
+    /// involved without one of `ops`. Reports and the shrinker look at these hosts first.
+    pub hosts: BTreeSet<Party>,
     /// For a linearizability violation, the partial linearizations that are consistent with every
     /// response before the violating one.
     pub surviving: Vec<PartialLinearization>,
 }
 
 impl Witness {
-    /// Creates a witness without details.
+    /// Creates a witness without details or hosts.
     pub fn new(kind: &'static str, at: SimTime, ops: Vec<OpId>, summary: String) -> Witness {
         Witness {
             kind,
@@ -31,8 +35,22 @@ impl Witness {
             details: vec![],
             at,
             ops,
+            hosts: BTreeSet::new(),
             surviving: vec![],
         }
+    }
+
+    /// Adds to [`hosts`](Witness::hosts).
+    #[must_use]
+    pub fn with_hosts(mut self, hosts: impl IntoIterator<Item = Party>) -> Witness {
+        self.hosts.extend(hosts);
+        self
+    }
+
+    /// Adds nodes to [`hosts`](Witness::hosts).
+    #[must_use]
+    pub fn with_nodes(self, nodes: impl IntoIterator<Item = NodeId>) -> Witness {
+        self.with_hosts(nodes.into_iter().map(Party::Node))
     }
 }
 
@@ -54,7 +72,7 @@ pub enum Verdict {
 }
 
 impl Verdict {
-    /// Creates an `Invalid` verdict whose witness has no operations or details.
+    /// Creates an `Invalid` verdict whose witness has no operations, hosts or details.
     pub fn invalid(kind: &'static str, at: SimTime, summary: String) -> Verdict {
         Witness::new(kind, at, vec![], summary).into()
     }

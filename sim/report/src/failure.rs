@@ -508,6 +508,7 @@ mod tests {
             details: vec![],
             at,
             ops,
+            hosts: squall_judge::stored::hosts_in(summary).collect(),
             surviving: vec![],
         };
         let results = CheckResults {
@@ -542,6 +543,7 @@ mod tests {
                 details: vec![],
                 at: SimTime(0),
                 ops: vec![],
+                hosts: Default::default(),
                 surviving: vec![],
             };
             finding_of("log", &witness, &[])

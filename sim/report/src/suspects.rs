@@ -5,7 +5,7 @@ use crate::{impact::Impact, plain::one_line};
 use serde::{Deserialize, Serialize};
 use squall_collections::DynSort;
 use squall_history::{Entry, NodeId, OpEnd, Party, SimTime, View, target_nodes};
-use squall_judge::{Finding, Witness, named_hosts, program_findings};
+use squall_judge::Witness;
 use std::{
     cmp::Reverse,
     collections::{BTreeMap, BTreeSet},
@@ -26,23 +26,14 @@ pub(crate) struct Suspect {
     pub(crate) to_ns: Option<u64>,
 }
 
-/// Returns the nodes involved in a violation: those named in `witness.summary`, and the node that
+/// Returns the nodes involved in a violation: those in `witness.hosts`, and the node that
 /// served the last operation of the witness to complete.
 pub(crate) fn involved_nodes(history: &[Entry], witness: &Witness) -> BTreeSet<NodeId> {
-    let mut nodes = BTreeSet::new();
-    let mut failures = program_findings(history).into_iter();
-    // The summary of an assertion is the program's own text, in which `n2` need not be a node.
-    match failures.find(|it| it.witness == *witness && it.assertion().is_some()) {
-        Some(Finding {
-            host: Some(Party::Node(node)),
-            ..
-        }) => _ = nodes.insert(node),
-        Some(_) => {}
-        None => nodes.extend(named_hosts(&witness.summary).filter_map(|host| match host {
-            Party::Node(node) => Some(node),
-            Party::Client(_) => None,
-        })),
-    }
+    let listed = witness.hosts.iter().filter_map(|host| match host {
+        Party::Node(node) => Some(*node),
+        Party::Client(_) => None,
+    });
+    let mut nodes = BTreeSet::from_iter(listed);
     let view = View::new(history);
     let completed = view
         .ops()

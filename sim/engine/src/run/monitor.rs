@@ -117,6 +117,7 @@ mod tests {
                 details: vec![],
                 at: SimTime(1),
                 ops: vec![],
+                hosts: Default::default(),
                 surviving: vec![],
             }))
         },

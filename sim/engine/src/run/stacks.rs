@@ -2,12 +2,13 @@
 
 use squall_collections::DynSort;
 use squall_history::{
-    Entry, Incident, IncidentKind, SimTime,
+    Entry, EntryKind, Incident, IncidentKind, Party, SimTime,
     stacks::{DumpReason, StackDump},
 };
-use squall_judge::{Finding, NO_PANIC, Verdict, finding_of, named_hosts};
+use squall_judge::{Finding, NEVER_READY, NO_PANIC, NOT_PROBED, Verdict, finding_of};
 use squall_machine::StackLog;
 use squall_report::RunReport;
+use std::collections::BTreeSet;
 
 pub(super) fn explaining(report: &RunReport, history: &[Entry], log: &StackLog) -> Vec<StackDump> {
     let mut dumps = Vec::new();
@@ -16,15 +17,17 @@ pub(super) fn explaining(report: &RunReport, history: &[Entry], log: &StackLog) 
             (NO_PANIC, Verdict::Invalid(witness))
                 if witness.kind == IncidentKind::HungTest.name() =>
             {
-                dumps.extend(stuck(log, witness.at, &witness.summary))
+                dumps.extend(stuck(log, witness.at, &witness.hosts))
             }
             (NO_PANIC, Verdict::Invalid(witness)) => {
                 dumps.extend(crash(log, &finding_of(NO_PANIC, witness, history)))
             }
             ("liveness", Verdict::Invalid(witness)) => {
-                dumps.extend(stuck(log, witness.at, &witness.summary))
+                dumps.extend(stuck(log, witness.at, &witness.hosts))
             }
-            ("liveness", Verdict::Unknown(why)) => dumps.extend(stuck(log, SimTime::MAX, why)),
+            ("liveness", Verdict::Unknown(_)) => {
+                dumps.extend(stuck(log, SimTime::MAX, &unready_nodes(history)))
+            }
             (name, Verdict::Unknown(_)) if name == IncidentKind::Aborted.name() => {
                 dumps.extend(log.dumps(&|dump| dump.reason == DumpReason::Aborted))
             }
@@ -67,8 +70,17 @@ fn crash(log: &StackLog, finding: &Finding) -> Option<StackDump> {
     })
 }
 
-/// Returns the capture that is closest to `at`, starting with the first node that `summary` names.
-fn stuck(log: &StackLog, at: SimTime, summary: &str) -> Vec<StackDump> {
+/// Returns the nodes that were never seen to be ready to serve.
+fn unready_nodes(history: &[Entry]) -> BTreeSet<Party> {
+    let nodes = history.iter().filter_map(|entry| match entry.what {
+        EntryKind::Event { event, node } if event == NEVER_READY || event == NOT_PROBED => node,
+        _ => None,
+    });
+    nodes.map(Party::Node).collect()
+}
+
+/// Returns the capture that is closest to `at`, starting with the stacks of `hosts`.
+fn stuck(log: &StackLog, at: SimTime, hosts: &BTreeSet<Party>) -> Vec<StackDump> {
     let headers = log
         .headers()
         .into_iter()
@@ -78,9 +90,9 @@ fn stuck(log: &StackLog, at: SimTime, summary: &str) -> Vec<StackDump> {
         .min_by_key(|dumped_at| dumped_at.0.abs_diff(at.0));
     let mut dumps = log.dumps(&|dump| dump.reason == DumpReason::Stuck && Some(dump.at) == closest);
     dumps.dyn_sort_by_key(|dump| {
-        let is_named = named_hosts(summary).any(|host| host.to_string() == dump.host);
+        let is_involved = hosts.iter().any(|host| host.to_string() == dump.host);
         (
-            !is_named,
+            !is_involved,
             !dump.stacks.iter().any(|stack| stack.is_suspect),
             dump.host.clone(),
         )

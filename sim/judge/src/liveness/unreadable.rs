@@ -1,7 +1,7 @@
 //! The rule of `liveness` for a final read that never succeeds.
 
 use super::{FINAL_READ_FAILED, REJECTIONS};
-use crate::{Verdict, Witness};
+use crate::{Verdict, Witness, stored::hosts_in};
 use squall_history::{Access, CompletedOp, EntryKind, Event, EventKind, View};
 
 /// The event recorded after a failed final read if nothing has disturbed the service or its network.
@@ -38,7 +38,8 @@ pub(crate) fn check_final_reads(view: &View<'_>) -> Verdict {
                             "the final `{}` never succeeded, although the run had no fault ({id}: {why})",
                             read.ask
                         );
-                        return Witness::new("unreadable", entry.t, vec![id], text).into();
+                        let witness = Witness::new("unreadable", entry.t, vec![id], text);
+                        return witness.with_hosts(hosts_in(why)).into();
                     }
                 }
             }

@@ -104,7 +104,7 @@ fn exit(
     details.extend(identity.cause.clone());
     details.extend(notes.iter().map(|note| format!("[{note}]")));
     details.extend(lost_files(view, node, at));
-    finding(Party::Node(node), identity, witness)
+    finding(Party::Node(node), identity, witness, message)
 }
 
 /// Returns the finding for an incident, if that counts as a violation.

@@ -1,7 +1,7 @@
 //! The `requests` rule: pairs behave like some serial order, and a cut write is done or not done.
 
 use super::rule::{Evidence, Found, NO_PANIC, Rule};
-use crate::{Witness, finding::Finding};
+use crate::{Witness, finding::Finding, stored::hosts_in};
 use squall_history::{Agreement, Subject};
 
 /// The kinds of violation of this rule.
@@ -42,6 +42,7 @@ fn find(evidence: &Evidence<'_>, found: &mut Vec<Found>) {
     };
     let mut witness = Witness::new(kind, *at, vec![], comparison.summary.clone());
     witness.details.clone_from(&comparison.details);
+    witness.hosts.extend(hosts_in(&comparison.summary));
     let subject = Subject::Endpoint(comparison.endpoints.first().cloned().unwrap_or_default());
     found.push((
         *index,

@@ -1,6 +1,6 @@
 //! The interface of a rule about programs, and the evidence that rules read.
 
-use crate::{Witness, finding::Finding, symptom::Symptom};
+use crate::{Witness, finding::Finding, stored::hosts_in, symptom::Symptom};
 use squall_collections::DynSort;
 use squall_history::{
     ClientId, Comparison, ExecutionStatus, Identity, Incident, IncidentKind, Notice, Party,
@@ -52,14 +52,24 @@ impl Unexpected {
     pub(super) fn finding(&self) -> Finding {
         let mut witness = Witness::new(self.incident.kind.name(), self.at, vec![], self.summary());
         witness.details.clone_from(&self.incident.output);
-        finding(self.host, identity_of(&self.incident), witness)
+        finding(
+            self.host,
+            identity_of(&self.incident),
+            witness,
+            &self.incident.message,
+        )
     }
 }
 
-/// Creates a finding about the program of `host`.
-pub(super) fn finding(host: Party, identity: Identity, witness: Witness) -> Finding {
+/// Creates a finding about the program of `host`, whose failure the history records as `message`.
+pub(super) fn finding(host: Party, identity: Identity, witness: Witness, message: &str) -> Finding {
     let mut finding = Finding::new(NO_PANIC, witness).with_identity(identity);
     finding.host = Some(host);
+    finding.witness.hosts.insert(host);
+    // In the text of an assertion, `n2` need not be a node.
+    if finding.assertion().is_none() {
+        finding.witness.hosts.extend(hosts_in(message));
+    }
     if let Some(error) = &finding.first_error {
         finding.symptom = Some(Symptom::of_crash(host, finding.function.as_deref(), error));
     }

@@ -111,7 +111,7 @@ fn a_registered_rule_gets_a_verdict_and_a_row() {
                 {
                     let witness = Witness::new("leak", entry.t, vec![], format!("{node} leaked"));
                     let identity = Identity::error(place.clone(), None, None);
-                    found.push((index, finding(Party::Node(*node), identity, witness)));
+                    found.push((index, finding(Party::Node(*node), identity, witness, place)));
                 }
             }
         },

@@ -52,6 +52,7 @@ fn violation(why: &str) -> Verdict {
         details: vec!["and more".into()],
         at,
         ops: vec![OpId(3)],
+        hosts: squall_judge::stored::hosts_in(why).collect(),
         surviving: vec![],
     }))
 }
@@ -462,6 +463,7 @@ fn page_of_long_run_keeps_events_before_the_violation() {
         details: vec![],
         at: SimTime(3_000_000_000_000),
         ops: vec![],
+        hosts: Default::default(),
         surviving: vec![],
     };
     let lines = crate::chart::chart(&report(Verdict::Invalid(Box::new(late))), &history).told;
@@ -709,6 +711,7 @@ fn a_run_fits_into_a_terminal() {
         details: vec!["longer ".repeat(30)],
         at: SimTime(5_000_000),
         ops,
+        hosts: Default::default(),
         surviving: vec![],
     };
     for columns in [80, 120] {
@@ -766,6 +769,7 @@ fn page_draws_the_surviving_order() {
         details: vec![],
         at: SimTime(5),
         ops,
+        hosts: Default::default(),
         surviving,
     };
     let report = report(Verdict::Invalid(Box::new(witness)));

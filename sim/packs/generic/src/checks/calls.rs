@@ -53,6 +53,11 @@ impl<'v> Call<'v> {
         }
     }
 
+    /// Returns the node that served the operation, if the request was for a particular replica.
+    fn replica(&self) -> Option<NodeId> {
+        self.request.replica.and(self.served_by)
+    }
+
     /// Returns the steps of a transaction, or else the operation itself.
     pub(crate) fn accesses(self) -> impl Iterator<Item = Access<'v>> {
         let steps = self.request.accesses().enumerate();
@@ -69,7 +74,7 @@ impl<'v> Call<'v> {
 impl fmt::Display for Call<'_> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "{}'s {} ({}", self.op.client, self.op.id, self.request)?;
-        match self.request.replica.and(self.served_by) {
+        match self.replica() {
             Some(node) => write!(f, " on {node})"),
             None => write!(f, ")"),
         }
@@ -195,5 +200,8 @@ pub(crate) fn worst(verdicts: impl IntoIterator<Item = Verdict>) -> Verdict {
 pub(crate) fn violation(kind: &'static str, summary: String, calls: &[Call<'_>]) -> Verdict {
     let at = calls.iter().map(Call::ended).max().unwrap_or(SimTime(0));
     let ids = calls.iter().map(|call| call.op.id).collect();
-    Witness::new(kind, at, ids, summary).into()
+    let replicas = calls.iter().filter_map(Call::replica);
+    Witness::new(kind, at, ids, summary)
+        .with_nodes(replicas)
+        .into()
 }

@@ -409,6 +409,18 @@ fn assert_valid(workload: &str, fault: Fault) {
 #[track_caller]
 fn assert_violates(workload: &str, fault: Fault, checker: &str, kind: &str) {
     let verdicts = run(workload, fault).verdicts;
+    for (_, verdict) in &verdicts {
+        let Verdict::Invalid(witness) = verdict else {
+            continue;
+        };
+        let named = squall_judge::stored::hosts_in(&witness.summary);
+        for node in named.filter(|host| matches!(host, squall_history::Party::Node(_))) {
+            assert!(
+                witness.hosts.contains(&node),
+                "{node} is missing from {witness:#?}"
+            );
+        }
+    }
     let found = verdicts.iter().any(|(name, verdict)| {
         matches!(verdict, Verdict::Invalid(witness)
             if *name == checker && witness.kind.starts_with(kind) && !witness.ops.is_empty())

@@ -118,6 +118,7 @@ fn check_key(key: &str, writes: &[Write<'_>], read: Option<&str>, at: SimTime) -
         details,
         at,
         ops: vec![lost.id],
+        hosts: Default::default(),
         surviving: vec![],
     })
 }

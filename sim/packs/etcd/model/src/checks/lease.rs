@@ -677,6 +677,7 @@ fn check_overdue(lease: LeaseId, record: &LeaseHistory, limit: Duration) -> Opti
             details: vec![],
             at: alive.returned,
             ops: vec![grant.op, alive.op],
+            hosts: Default::default(),
             surviving: vec![],
         })
     })

@@ -19,6 +19,8 @@ mod script;
 mod sessions;
 pub(crate) mod shards;
 mod slack;
+#[cfg(test)]
+mod testing;
 mod watch;
 mod writes;
 

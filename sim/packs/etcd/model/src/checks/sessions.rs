@@ -76,6 +76,7 @@ impl Writes {
             details,
             at,
             ops: vec![written.op],
+            hosts: Default::default(),
             surviving: vec![],
         }))
     }

@@ -73,8 +73,9 @@ fn check_compactions(context: &Context<'_>) -> Checked {
 fn check_ids(context: &Context<'_>, headers: &[Received<'_>]) -> Checked {
     let mut nodes: Lookup<u64, (NodeId, OpId)> = Lookup::default();
     for (op, node, header) in headers {
-        let wrong =
-            |others: &[OpId], problem: String| Err(violation("wrong-header", op, others, &problem));
+        let wrong = |others: &[OpId], problem: String| -> Checked {
+            Err(violation("wrong-header", op, others, &problem))
+        };
         let (first, _, expected) = &headers[0];
         let Header {
             cluster_id,
@@ -102,17 +103,15 @@ fn check_ids(context: &Context<'_>, headers: &[Received<'_>]) -> Checked {
         let Some(node) = node else { continue };
         // The member ids of the built-in cluster are the numbers of its nodes.
         if context.is_built_in() && member_id != u64::from(node.0) {
-            return wrong(
-                &[],
-                format!("has member id {member_id:x}, but it was sent to {node}"),
-            );
+            let problem = format!("has member id {member_id:x}, but it was sent to {node}");
+            return wrong(&[], problem).map_err(|witness| witness.with_nodes([*node]).into());
         }
         let (other, by) = *nodes.entry(member_id).or_insert((*node, op.id));
         if other != *node {
-            return wrong(
-                &[by],
-                format!("got member id {member_id:x} from {node}, but {by} got it from {other}"),
-            );
+            let problem =
+                format!("got member id {member_id:x} from {node}, but {by} got it from {other}");
+            return wrong(&[by], problem)
+                .map_err(|witness| witness.with_nodes([*node, other]).into());
         }
     }
     Ok(())

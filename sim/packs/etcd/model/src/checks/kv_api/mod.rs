@@ -65,6 +65,7 @@ fn violation(kind: &'static str, op: &CompletedOp, others: &[OpId], problem: &st
             OpEnd::Open => op.invoked,
         },
         ops,
+        hosts: Default::default(),
         surviving: vec![],
     })
 }

@@ -3,6 +3,7 @@
 
 use super::check;
 use crate::checks::Verdict;
+use crate::checks::testing::with_listed_nodes;
 use crate::ops::{
     ClientId, Entry, EntryKind, LeaseId, LeaseOp, LeaseOutput, NodeId, Observation, Op, OpId,
     Output, SimTime, View,
@@ -95,7 +96,7 @@ impl History {
 
     #[track_caller]
     fn expect(self, expected: &str) {
-        match check(&View::new(&self.0)) {
+        match with_listed_nodes(check(&View::new(&self.0))) {
             Verdict::Invalid(witness) => assert_eq!(witness.kind, expected, "{}", witness.summary),
             other => assert_eq!(other.as_str(), expected),
         }

@@ -438,6 +438,7 @@ fn witness(key: &str, ops: &[CompletedOp], why: &Counterexample) -> Witness {
         details,
         at,
         ops: why.minimal.iter().map(|id| OpId(id.0)).collect(),
+        hosts: Default::default(),
         surviving: why.surviving.clone(),
     }
 }

@@ -70,6 +70,22 @@ struct Seen {
     revision: Option<(u64, OpId)>,
 }
 
+/// What is wrong with a response.
+struct Problem {
+    text: String,
+    /// The nodes that `text` names.
+    nodes: Vec<NodeId>,
+}
+
+impl From<String> for Problem {
+    fn from(text: String) -> Problem {
+        Problem {
+            text,
+            nodes: vec![],
+        }
+    }
+}
+
 impl Seen {
     /// Returns the problem with a header, if it has one.
     fn header(
@@ -78,7 +94,7 @@ impl Seen {
         pending: &Pending<'_>,
         call: &Call,
         header: Header,
-    ) -> Option<String> {
+    ) -> Option<Problem> {
         let Header {
             cluster,
             member,
@@ -87,12 +103,13 @@ impl Seen {
         } = header;
         let known = *self.cluster.get_or_insert(cluster);
         if cluster == 0 || cluster != known {
-            return Some(format!(
-                "cluster id {cluster:x}; expected the same nonzero id in all responses"
-            ));
+            return Some(
+                format!("cluster id {cluster:x}; expected the same nonzero id in all responses")
+                    .into(),
+            );
         }
         if member == 0 {
-            return Some("member id 0".to_string());
+            return Some("member id 0".to_string().into());
         }
         if let Some(node) = self
             .targets
@@ -101,9 +118,10 @@ impl Seen {
         {
             let owner = *self.nodes.entry(member).or_insert(*node);
             if owner != *node {
-                return Some(format!(
-                    "member id {member:x} from {node}, but {owner} has that id"
-                ));
+                return Some(Problem {
+                    text: format!("member id {member:x} from {node}, but {owner} has that id"),
+                    nodes: vec![*node, owner],
+                });
             }
         }
         // Nodes do not report every term in which they are candidates, but a header has the term
@@ -116,7 +134,7 @@ impl Seen {
         };
         let is_invented = facts.is_built_in && !facts.is_sharded && term > 1 && !is_reported();
         (is_invented || (term == 0 && freshness(call) == Freshness::Current))
-            .then(|| format!("term {term}, in which no node was the leader"))
+            .then(|| format!("term {term}, in which no node was the leader").into())
     }
 
     /// Returns the problem with a response, if it has one.
@@ -126,7 +144,7 @@ impl Seen {
         pending: &Pending<'_>,
         call: &Call,
         reply: &Reply,
-    ) -> Option<String> {
+    ) -> Option<Problem> {
         if let Body::Rejected { reason, code } = &reply.body {
             let is_queue_service = matches!(call, Call::Private(call) if matches!(
                 call.request,
@@ -138,19 +156,21 @@ impl Seen {
                 reason.code()?
             };
             return (code != expected)
-                .then(|| format!("the status code `{code}`; expected `{expected}`"));
+                .then(|| format!("the status code `{code}`; expected `{expected}`").into());
         }
         let Some(header) = reply.header else {
-            return (freshness(call) != Freshness::Optional).then(|| "no header".to_string());
+            return (freshness(call) != Freshness::Optional)
+                .then(|| "no header".to_string().into());
         };
         if let Some((floor, by)) = pending.floor
             && freshness(call) == Freshness::Current
             && header.revision < floor
         {
             let revision = header.revision;
-            return Some(format!(
-                "revision {revision}, but {by} had already received revision {floor}"
-            ));
+            return Some(
+                format!("revision {revision}, but {by} had already received revision {floor}")
+                    .into(),
+            );
         }
         self.header(facts, pending, call, header)
     }
@@ -219,13 +239,10 @@ pub(super) fn check(view: &View<'_>, facts: &Facts) -> Option<Witness> {
             }
             _ => continue,
         };
-        if let Some(problem) = problem {
-            return Some(Witness::new(
-                "wrong-header",
-                entry.t,
-                vec![*op],
-                format!("the response to {op} `{request}` has {problem}"),
-            ));
+        if let Some(Problem { text, nodes }) = problem {
+            let summary = format!("the response to {op} `{request}` has {text}");
+            let witness = Witness::new("wrong-header", entry.t, vec![*op], summary);
+            return Some(witness.with_nodes(nodes));
         }
     }
     None

@@ -167,11 +167,7 @@ pub(super) fn check(view: &View<'_>) -> Option<Witness> {
              no leader since {}, and should have {duty}",
             period[0]
         );
-        Some(Witness::new(
-            "served-without-leader",
-            entry.t,
-            vec![op],
-            summary,
-        ))
+        let witness = Witness::new("served-without-leader", entry.t, vec![op], summary);
+        Some(witness.with_nodes(u32::try_from(member).ok().map(NodeId)))
     })
 }

@@ -1,6 +1,7 @@
 //! Tests of the `metadata` checker, with histories that violate each rule.
 
 use super::check;
+use crate::checks::testing::with_listed_nodes;
 use crate::{
     checks::{
         Verdict,
@@ -14,7 +15,7 @@ use crate::{
 
 #[track_caller]
 fn expect(script: Script, kind: &str) {
-    match check(&View::new(&script.entries)) {
+    match with_listed_nodes(check(&View::new(&script.entries))) {
         Verdict::Invalid(witness) => assert_eq!(witness.kind, kind, "{witness:?}"),
         other => assert_eq!(other.as_str(), kind),
     }

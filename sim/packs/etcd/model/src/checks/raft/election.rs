@@ -1,7 +1,7 @@
 //! Checks that a new leader has won its election: a majority of each voter set has voted for it,
 //! and none of that majority had a more up-to-date log (section 5.4.1).
 
-use super::{Violation, node::NodeState};
+use super::{node::NodeState, violation::Violation};
 use squall_collections::{Collect, Lookup};
 use squall_history::NodeId;
 use std::collections::BTreeSet;
@@ -52,11 +52,16 @@ impl Elections {
         let all: BTreeSet<u64> = votes.iter().map(|(voter, _)| *voter).collect_set();
         let ahead = &all - &supporters;
         for set in &voters {
-            let names = |nodes: &BTreeSet<u64>| -> Vec<String> {
-                let voters = set.iter().filter(|voter| nodes.contains(voter));
-                voters.map(|voter| format!("n{voter}")).collect()
+            let voters_among = |nodes: &BTreeSet<u64>| -> Vec<u64> {
+                set.iter()
+                    .copied()
+                    .filter(|voter| nodes.contains(voter))
+                    .collect()
             };
-            let (supporters, ahead) = (names(&supporters), names(&ahead));
+            let names =
+                |voters: &[u64]| Vec::from_iter(voters.iter().map(|voter| format!("n{voter}")));
+            let supporters = voters_among(&supporters);
+            let ahead = voters_among(&ahead);
             if 2 * supporters.len() > set.len() {
                 continue;
             }
@@ -64,17 +69,17 @@ impl Elections {
                 let text = format!(
                     "{id} became leader of term {term} only with the vote of {}, whose log was \
                      more up to date",
-                    ahead.join(" and ")
+                    names(&ahead).join(" and ")
                 );
-                return Err(("elected-with-stale-log", text));
+                return Err(Violation::new("elected-with-stale-log", text).with_members(&ahead));
             }
             let text = format!(
                 "{id} became leader of term {term} with the votes of [{}], which is not a \
                  majority of the {} voters in its log",
-                supporters.join(", "),
+                names(&supporters).join(", "),
                 set.len()
             );
-            return Err(("elected-without-quorum", text));
+            return Err(Violation::new("elected-without-quorum", text).with_members(&supporters));
         }
         Ok(())
     }

@@ -4,7 +4,7 @@
 //! latest membership in it. A report that names such an entry can therefore be checked no matter
 //! how the node's log has changed since.
 
-use super::{Violation, node::describe_voters};
+use super::{node::describe_voters, violation::Violation};
 use squall_collections::{Collect, Lookup};
 use squall_history::{EffectiveMembership, NodeId};
 use std::{
@@ -33,6 +33,11 @@ impl fmt::Display for MembershipEntry {
 }
 
 impl MembershipEntry {
+    /// Returns the voters and the learners.
+    pub(super) fn members(&self) -> impl Iterator<Item = &u64> {
+        self.voters.iter().flatten().chain(&self.learners)
+    }
+
     /// Returns this entry as a state machine reports it: with one set of voters, and only with the
     /// members that are nodes of the run.
     fn as_applied(&self) -> MembershipEntry {
@@ -111,11 +116,18 @@ impl MembershipHistory {
         let text = format!(
             "{id} uses {}, but its log, which ends at index {} of term {}, has {expected} as the \
              latest",
-            found.map_or("no membership".to_string(), |entry| entry.to_string()),
+            found
+                .as_ref()
+                .map_or("no membership".to_string(), ToString::to_string),
             used.last_index,
             used.last_term
         );
-        Err(("wrong-membership", text))
+        Err(Violation::new("wrong-membership", text).with_members(
+            found
+                .iter()
+                .chain([expected])
+                .flat_map(MembershipEntry::members),
+        ))
     }
 
     /// Checks the membership in the state machine of node `id`, whose last applied entry has this
@@ -133,7 +145,8 @@ impl MembershipHistory {
                     "{id} has {found} after {source} up to index {index}, but the latest one in \
                      the log up to that index is {expected}"
                 );
-                Err(("wrong-applied-membership", text))
+                Err(Violation::new("wrong-applied-membership", text)
+                    .with_members(found.members().chain(expected.members())))
             }
             _ => Ok(()),
         }

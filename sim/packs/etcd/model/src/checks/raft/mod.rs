@@ -32,9 +32,10 @@
 mod election;
 mod membership;
 mod node;
+mod violation;
 
 use crate::checks::slack::Slack;
-use crate::checks::{Checker, Verdict};
+use crate::checks::{Checker, Verdict, Witness};
 use election::Elections;
 use membership::{MembershipEntry, MembershipHistory};
 use node::{Log, NodeState, Removed};
@@ -44,6 +45,7 @@ use squall_history::{
 };
 use squall_judge::LogIndexMap;
 use std::{collections::BTreeMap, time::Duration};
+use violation::Violation;
 
 pub(crate) const CHECKER: Checker = Checker {
     name: "raft",
@@ -71,12 +73,17 @@ fn check(view: &View<'_>) -> Verdict {
 
 fn check_group(view: &View<'_>, group: u64) -> Option<Verdict> {
     let mut raft = Raft::default();
-    let named = |summary| {
-        if group == 0 {
-            summary
+    let verdict = |at, node, violation: Violation| -> Verdict {
+        let summary = if group == 0 {
+            violation.text
         } else {
-            format!("group {group}: {summary}")
-        }
+            format!("group {group}: {}", violation.text)
+        };
+        let witness = Witness::new(violation.kind, at, vec![], summary);
+        witness
+            .with_nodes([node])
+            .with_nodes(violation.others)
+            .into()
     };
     // The harm that a lost vote does, such as a second leader, makes the better witness.
     let mut lost_vote = None;
@@ -89,20 +96,21 @@ fn check_group(view: &View<'_>, group: u64) -> Option<Verdict> {
                 .nodes
                 .get(&node)
                 .and_then(|state| state.lost_vote(node));
-            lost_vote = text.map(|text| Verdict::invalid("vote-lost", at, named(text)));
+            lost_vote = text.map(|text| verdict(at, node, Violation::new("vote-lost", text)));
         }
-        if let Err((kind, summary)) = raft.observe(node, observation) {
-            return Some(Verdict::invalid(kind, at, named(summary)));
+        if let Err(violation) = raft.observe(node, observation) {
+            return Some(verdict(at, node, violation));
         }
     }
     if lost_vote.is_some() {
         return lost_vote;
     }
-    let (since, text) = unresolved_truncation(view, &raft)?;
-    Some(Verdict::invalid(
-        "truncated-without-conflict",
-        since,
-        named(text),
+    let node = unresolved_truncation(view, &raft)?;
+    let state = &raft.nodes[&node];
+    Some(verdict(
+        state.needless_since?,
+        node,
+        state.needless_truncation.clone()?,
     ))
 }
 
@@ -113,7 +121,7 @@ const SNAPSHOT_DEADLINE: Duration = Duration::from_secs(5);
 
 /// Finds a running node that truncated entries matching its leader's log, and had not installed a
 /// snapshot by the end of the run.
-fn unresolved_truncation(view: &View<'_>, raft: &Raft) -> Option<(SimTime, String)> {
+fn unresolved_truncation(view: &View<'_>, raft: &Raft) -> Option<NodeId> {
     let healed = view
         .entries()
         .find(|(_, e)| matches!(e.what, EntryKind::Healed { .. }))
@@ -124,16 +132,18 @@ fn unresolved_truncation(view: &View<'_>, raft: &Raft) -> Option<(SimTime, Strin
         .filter(|_| view.is_complete())
         .map(|(_, e)| e.t)?;
     let limit = || Slack::of(view.entries()).recovery(SNAPSHOT_DEADLINE);
-    let pending = |state: &NodeState| {
-        let since = state
-            .needless_since
-            .filter(|since| state.is_up && (*since).max(healed) + limit() <= end)?;
-        Some((since, state.needless_truncation.clone()?))
+    let is_overdue = |state: &NodeState| {
+        state.is_up
+            && state.needless_truncation.is_some()
+            && state
+                .needless_since
+                .is_some_and(|since| since.max(healed) + limit() <= end)
     };
-    raft.nodes.values().find_map(pending)
+    raft.nodes
+        .iter()
+        .find(|(_, state)| is_overdue(state))
+        .map(|(node, _)| *node)
 }
-
-type Violation = (&'static str, String);
 
 /// A log entry, as reported by the first node that had it: the payload hash and, if known, the term
 /// of the previous entry.
@@ -280,6 +290,7 @@ impl Raft {
                         index,
                         term,
                         durable: node.durable >= Some(index),
+                        committed_by: by,
                         text,
                     });
                 }
@@ -303,13 +314,14 @@ impl Raft {
                 if matches!(observation, Observation::SnapshotInstalled { .. })
                     && let Some(missing) = node.missing.take()
                 {
-                    return Err((
+                    return Err(Violation::new(
                         "committed-lost",
                         format!(
                             "{}; {id} restarted without the entry and later installed a snapshot",
                             missing.text
                         ),
-                    ));
+                    )
+                    .with_node(missing.committed_by));
                 }
                 node.load_snapshot(id, *index)?;
                 node.just_loaded = Some((*index, *term));
@@ -356,7 +368,7 @@ impl Raft {
     /// Checks a truncation of node `id`'s log from index `from`. Returns a violation message if the
     /// node's leader has the same entry there, which means that there was no conflict. The
     /// violation is reported only if the node does not then install a snapshot.
-    fn needless_truncation(&self, id: NodeId, from: u64) -> Option<String> {
+    fn needless_truncation(&self, id: NodeId, from: u64) -> Option<Violation> {
         let node = &self.nodes[&id];
         let (term, leader) = node.known_leader()?;
         let other = self
@@ -365,7 +377,7 @@ impl Raft {
             .filter(|other| other.leader_term == Some(term))?;
         let entry_term = node.log.at(from)?.1;
         (other.log.at(from)?.1 == entry_term).then(|| {
-            if leader == id {
+            let text = if leader == id {
                 format!(
                     "{id}, the leader of term {term}, truncated its own log from index \
                 {from}"
@@ -376,17 +388,19 @@ impl Raft {
                      conflict: its entry there (term {entry_term}) matched the entry on {leader}, \
                      the leader of term {term}"
                 )
-            }
+            };
+            Violation::new("truncated-without-conflict", text).with_node(leader)
         })
     }
 
     fn on_elected(&mut self, id: NodeId, term: u64) -> Result<(), Violation> {
         let first = *self.leaders.entry(term).or_insert(id);
         if first != id {
-            return Err((
+            return Err(Violation::new(
                 "election-safety",
                 format!("{first} and {id} both became leader of term {term}"),
-            ));
+            )
+            .with_node(first));
         }
         let log: &Log = &self.nodes[&id].log;
         if let Some(&(index, (committed, by))) = self.committed.last()
@@ -396,13 +410,14 @@ impl Raft {
             let has = log
                 .term_at(index)
                 .map_or("no entry".to_string(), |t| format!("an entry of term {t}"));
-            return Err((
+            return Err(Violation::new(
                 "leader-completeness",
                 format!(
                     "{id} became leader of term {term} with {has} at index {index}, but {by} had \
                      committed an entry of term {committed} at that index"
                 ),
-            ));
+            )
+            .with_node(by));
         }
         Ok(())
     }
@@ -410,10 +425,12 @@ impl Raft {
     fn append(&mut self, id: NodeId, entries: &[LogEntryMeta]) -> Result<(), Violation> {
         let node = self.nodes.entry(id).or_default();
         if let Some(removed) = node.removed.take() {
-            return Err(("committed-truncated", removed.text));
+            return Err(
+                Violation::new("committed-truncated", removed.text).with_node(removed.committed_by)
+            );
         }
-        if let Some(text) = node.needless_truncation.take() {
-            return Err(("truncated-without-conflict", text));
+        if let Some(violation) = node.needless_truncation.take() {
+            return Err(violation);
         }
         if let Some(missing) = node.missing.take_if(|missing| {
             entries
@@ -425,13 +442,14 @@ impl Raft {
             if node.log.last().is_some_and(|last| last + 1 == entries[0].0)
                 && node.log.at(entries[0].0 - 1).is_some()
             {
-                return Err((
+                return Err(Violation::new(
                     "committed-lost",
                     format!(
                         "{}; {id} restarted without that entry, and the leader had to resend it",
                         missing.text
                     ),
-                ));
+                )
+                .with_node(missing.committed_by));
             }
         }
         let log = &mut node.log;
@@ -446,10 +464,10 @@ impl Raft {
                      one of term {}",
                     mark.0, mark.1
                 );
-                return Err(("committed-overwritten", text));
+                return Err(Violation::new("committed-overwritten", text));
             }
             if let Some(last) = log.last().filter(|last| mark.0 > last.saturating_add(1)) {
-                return Err((
+                return Err(Violation::new(
                     "log-gap",
                     format!(
                         "{id} appended index {} to its log, which ends at index {last}",
@@ -480,7 +498,7 @@ impl Raft {
             if known.hash != hash {
                 let holders = describe_holders(known.by, id);
                 let text = format!("{holders} different entries of term {term} at index {index}");
-                return Err(("log-matching", text));
+                return Err(Violation::new("log-matching", text).with_node(known.by));
             }
             match (known.prev_term, before) {
                 (Some(other), Some(ours)) if other != ours => {
@@ -503,7 +521,7 @@ impl Raft {
                          terms of the preceding entry differ: {other} ({first}) and {ours} \
                          ({second})"
                     );
-                    return Err(("log-matching", text));
+                    return Err(Violation::new("log-matching", text).with_node(by));
                 }
                 (None, Some(_)) => known.prev_term = before,
                 _ => {}
@@ -521,7 +539,7 @@ impl Raft {
                     "{id}, the leader of term {leads}, advanced the commit index to {index}, \
                      but the entry there is from term {term}, not from the leader's term"
                 );
-                return Err(("commit-of-another-term", text));
+                return Err(Violation::new("commit-of-another-term", text));
             }
             self.check_quorum(id, index, term)?;
         }
@@ -566,7 +584,7 @@ impl Raft {
             "{id}, the leader of term {term}, appended a membership at index {index} before \
              {previous} was committed"
         );
-        Err(("overlapping-membership-changes", text))
+        Err(Violation::new("overlapping-membership-changes", text).with_members(previous.members()))
     }
 
     /// Checks that a newly committed entry is durable on a majority of each voter set. Tries the
@@ -586,11 +604,8 @@ impl Raft {
             lacking = Some(set);
         }
         let Some(set) = lacking else { return Ok(()) };
-        let with: Vec<String> = self
-            .durable_on(set, index, term)
-            .iter()
-            .map(|member| format!("n{member}"))
-            .collect();
+        let holders = self.durable_on(set, index, term);
+        let with: Vec<String> = holders.iter().map(|member| format!("n{member}")).collect();
         let with = if with.is_empty() {
             "on no voter".to_string()
         } else {
@@ -601,7 +616,7 @@ impl Raft {
              is not a majority of the {} voters",
             set.len()
         );
-        Err(("no-quorum", text))
+        Err(Violation::new("no-quorum", text).with_members(&holders))
     }
 
     fn record_committed(&mut self, id: NodeId, index: u64, term: u64) -> Result<(), Violation> {
@@ -619,7 +634,7 @@ impl Raft {
                 "{by} committed an entry of term {first} at index {index}, but {second} \
                  committed one of term {term} there"
             );
-            return Err(("state-machine-safety", text));
+            return Err(Violation::new("state-machine-safety", text).with_node(by));
         }
         Ok(())
     }

@@ -1,6 +1,6 @@
 //! The Raft state of one node, rebuilt from its observations.
 
-use super::Violation;
+use super::violation::Violation;
 use squall_history::{LogEntryMeta, NodeId, SimTime};
 use squall_judge::LogIndexMap;
 use std::{collections::BTreeMap, ops::RangeInclusive};
@@ -73,6 +73,7 @@ pub(super) struct Removed {
     pub(super) term: u64,
     /// Whether the entry had been synced on that node.
     pub(super) durable: bool,
+    pub(super) committed_by: NodeId,
     /// The violation message to report unless a snapshot covers the entry.
     pub(super) text: String,
 }
@@ -120,9 +121,9 @@ pub(super) struct NodeState {
     pub(super) leader_term: Option<u64>,
     /// A committed entry that the node truncated. Cleared when a snapshot covers the entry.
     pub(super) removed: Option<Removed>,
-    /// The violation message to report if the node truncated entries that its leader also has.
+    /// The violation to report if the node truncated entries that its leader also has.
     /// Cleared when a snapshot justifies the truncation.
-    pub(super) needless_truncation: Option<String>,
+    pub(super) needless_truncation: Option<Violation>,
     pub(super) needless_since: Option<SimTime>,
     /// Whether the process is running and serving.
     pub(super) is_up: bool,
@@ -226,7 +227,7 @@ impl NodeState {
              index {index} instead of an entry of term {}",
             mark.1
         );
-        Err(("durable-lost", text))
+        Err(Violation::new("durable-lost", text))
     }
 
     /// Returns the voter sets of the node's latest membership, or `None` if it reported none.
@@ -253,7 +254,9 @@ impl NodeState {
                 describe_voters(old),
                 describe_voters(voters)
             );
-            return Err(("not-joint", text));
+            return Err(
+                Violation::new("not-joint", text).with_members(old.iter().chain(voters).flatten())
+            );
         }
         self.memberships.insert(index, voters.to_vec());
         Ok(())
@@ -330,7 +333,7 @@ impl NodeState {
             let applied = self.applied.map_or("no entries".to_string(), |i| {
                 format!("only up to index {i}")
             });
-            return Err((
+            return Err(Violation::new(
                 "snapshot-ahead",
                 format!("{id} built a snapshot up to index {index}, but had applied {applied}"),
             ));
@@ -358,7 +361,7 @@ impl NodeState {
         };
         let mut vote = match self.vote {
             Some(before) if term < before.term => {
-                return Err((
+                return Err(Violation::new(
                     "monotonic-term",
                     format!("{id}'s term decreased from {} to {term}", before.term),
                 ));
@@ -374,14 +377,18 @@ impl NodeState {
         if earlier.is_some() && earlier != candidate {
             let name = |n: Option<NodeId>| n.map_or("no node".to_string(), |n| n.to_string());
             let action = if granted { "followed" } else { "voted for" };
-            return Err((
+            let mut violation = Violation::new(
                 "double-vote",
                 format!(
                     "{id} {action} {} and then {}, both in term {term}",
                     name(earlier),
                     name(candidate)
                 ),
-            ));
+            );
+            violation
+                .others
+                .extend(earlier.into_iter().chain(candidate));
+            return Err(violation);
         }
         if granted {
             vote.leader = candidate
@@ -396,7 +403,7 @@ impl NodeState {
     pub(super) fn truncate(&mut self, id: NodeId, after: Option<u64>) -> Result<(), Violation> {
         let from = after.map_or(0, |i| i + 1);
         if let Some(committed) = self.committed.filter(|c| from <= *c) {
-            return Err((
+            return Err(Violation::new(
                 "committed-truncated",
                 format!(
                     "{id} truncated its log from index {from}, but had committed up to {committed}"
@@ -418,14 +425,14 @@ impl NodeState {
         if let Some(last) = self.log.last().max(self.snapshot)
             && index > last
         {
-            return Err((
+            return Err(Violation::new(
                 "committed-beyond-log",
                 format!("{id} committed index {index}, but its log ends at index {last}"),
             ));
         }
         let from = match self.committed {
             Some(before) if index < before => {
-                return Err((
+                return Err(Violation::new(
                     "monotonic-commit",
                     format!("{id}'s commit index decreased from {before} to {index}"),
                 ));
@@ -442,7 +449,7 @@ impl NodeState {
         if let Some(applied) = self.applied
             && first != applied + 1
         {
-            return Err((
+            return Err(Violation::new(
                 "monotonic-applied",
                 format!("{id} applied index {first} right after index {applied}"),
             ));
@@ -451,7 +458,7 @@ impl NodeState {
             let committed = self.committed.map_or("no entries".to_string(), |c| {
                 format!("only up to index {c}")
             });
-            return Err((
+            return Err(Violation::new(
                 "applied-uncommitted",
                 format!("{id} applied index {last}, but had committed {committed}"),
             ));
@@ -481,7 +488,7 @@ impl NodeState {
             let snapshot = self.snapshot.map_or("it has no snapshot".to_string(), |i| {
                 format!("its snapshot ends at index {i}")
             });
-            return Err((
+            return Err(Violation::new(
                 "purged-ahead",
                 format!("{id} purged its log up to index {upto}, but {snapshot}"),
             ));
@@ -492,7 +499,7 @@ impl NodeState {
     /// Records that a snapshot up to `index` replaced the state machine.
     pub(super) fn load_snapshot(&mut self, id: NodeId, index: u64) -> Result<(), Violation> {
         if let Some(applied) = self.applied.filter(|applied| *applied > index) {
-            return Err((
+            return Err(Violation::new(
                 "monotonic-applied",
                 format!(
                     "{id} had applied index {applied}, but then loaded a snapshot that ends at \

@@ -1,6 +1,7 @@
 //! Tests of the `raft` checker on scripted observations.
 
 use super::*;
+use crate::checks::testing::with_listed_nodes;
 use squall_history::{BootData, EffectiveMembership, Entry, SimTime};
 
 /// Checks a script with one observation per step.
@@ -154,7 +155,7 @@ fn verdict(script: &str) -> String {
             },
         });
     }
-    match check(&View::new(&history)) {
+    match with_listed_nodes(check(&View::new(&history))) {
         Verdict::Invalid(witness) => witness.kind.to_string(),
         other => other.as_str().to_string(),
     }

@@ -281,6 +281,7 @@ fn contradiction(
         details,
         at: end_time(&ops[culprit]),
         ops: ids,
+        hosts: Default::default(),
         surviving: vec![],
     };
     Contradiction {
