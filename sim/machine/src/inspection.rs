@@ -24,6 +24,10 @@ impl Machine {
             (Volume::Disk, _) => host.disk.image(view),
             (Volume::Memory, FileView::Current) => host.memory.image(view),
             (Volume::Memory, FileView::Durable) => Vec::new(),
+            (Volume::Shared, _) => state
+                .shared
+                .as_ref()
+                .map_or_else(Vec::new, |shared| shared.image(FileView::Current)),
         }
     }
 

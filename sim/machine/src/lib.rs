@@ -111,7 +111,7 @@ pub use contacts::{Contact, Declined, Responses};
 pub use disk::{
     Adoption, AnyOrigin, BlockingSync, DiskGuarantees, DiskProfile, FIRST_ADOPTED_ID,
     FileAttributes, FileContents, FileImage, FileStatus, FileView, LayerLookup, ROOT_LAYER, SECTOR,
-    SimDir, SimDisk, SimFile, Store, VOLUMES_DIR, Volume, adopted_id, is_in_root_layer,
+    SimDir, SimDisk, SimFile, VOLUMES_DIR, Volume, adopted_id, is_in_root_layer,
 };
 pub use env::SimEnv;
 pub use failpoint_state::FailpointHit;

@@ -57,7 +57,7 @@ impl SimFile {
     /// If the process is dead.
     pub fn evict(&self, bytes: Range<u64>) -> io::Result<()> {
         on_disk(&self.process, |_, state, host| {
-            let disk = state.store(host, self.volume);
+            let disk = state.volume(host, self.volume);
             let (file, end) = (disk.inode(self.inode), bytes.end as usize);
             let end = if end < file.len() {
                 end / BLOCK

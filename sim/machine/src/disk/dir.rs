@@ -4,7 +4,7 @@ use super::{
     DiskState, SyncTarget,
     handle::{BlockingSync, SimDisk, call_on, on_disk, reported_sync},
     tree::Node,
-    volume::{Store, Volume},
+    volume::Volume,
 };
 use crate::process::Process;
 use squall_env::LocalInstant;
@@ -17,18 +17,13 @@ use std::{io, sync::Arc};
 /// An open directory. It stays valid when the directory is renamed.
 pub struct SimDir {
     pub(super) process: Arc<Process>,
-    pub(super) volume: Store,
+    pub(super) volume: Volume,
     pub(super) id: u64,
 }
 
 impl SimDir {
     /// Returns the file system that holds the directory.
     pub fn volume(&self) -> Volume {
-        self.volume.volume()
-    }
-
-    /// Returns the store that holds the directory.
-    pub fn store(&self) -> Store {
         self.volume
     }
 
@@ -50,7 +45,7 @@ impl SimDir {
     /// # Errors
     /// If a fault makes the sync fail.
     pub async fn sync(&self) -> io::Result<()> {
-        if self.volume != Store::Disk {
+        if self.volume != Volume::Disk {
             return Ok(());
         }
         reported_sync(&self.process, Node::Dir(self.id), None, |disk| {
@@ -104,7 +99,7 @@ impl SimDisk {
     pub fn open_dir(&self, path: &str) -> io::Result<SimDir> {
         let id = on_disk(&self.process, |_, state, host| {
             state
-                .store(host, self.volume)
+                .volume(host, self.volume)
                 .names
                 .current
                 .dir(&self.path(path))
@@ -124,7 +119,7 @@ impl SimDisk {
     /// `NotADirectory` if its parent is not a directory.
     pub fn mkdir(&self, path: &str) -> io::Result<()> {
         on_disk(&self.process, |_, state, host| {
-            let disk = state.store(host, self.volume);
+            let disk = state.volume(host, self.volume);
             // Linux reports an existing name first, which `mkdir -p` relies on.
             if disk.names.current.get(&self.path(path)).is_err() {
                 disk.check_writable()?;
@@ -140,7 +135,7 @@ impl SimDisk {
     /// `NotFound`, `NotADirectory` or `DirectoryNotEmpty`.
     pub fn rmdir(&self, path: &str) -> io::Result<()> {
         on_disk(&self.process, |_, state, host| {
-            let disk = state.store(host, self.volume);
+            let disk = state.volume(host, self.volume);
             disk.check_writable()?;
             disk.names.remove(&self.path(path), true).map(drop)
         })

@@ -2,11 +2,8 @@
 //! effect.
 
 use super::{
-    DiskState, ROOT_LAYER, SyncTarget, VOLUMES_DIR, WHOLE_FILE,
-    inode::Metadata,
-    sync_errors::ErrorCursor,
-    tree::Node,
-    volume::{Store, Volume},
+    DiskState, ROOT_LAYER, SyncTarget, VOLUMES_DIR, WHOLE_FILE, inode::Metadata,
+    sync_errors::ErrorCursor, tree::Node, volume::Volume,
 };
 use crate::{host::Host, machine::State, process::Process, tap::DeviceEvent};
 use squall_effect::{DiskAccess, Errno};
@@ -32,7 +29,7 @@ use std::{
 #[derive(Clone)]
 pub struct SimDisk {
     pub(super) process: Arc<Process>,
-    pub(super) volume: Store,
+    pub(super) volume: Volume,
     /// The directory that paths are relative to, with a trailing slash. It is empty for the disk's
     /// root.
     root: Arc<str>,
@@ -41,7 +38,7 @@ pub struct SimDisk {
 /// An open file of a process.
 pub struct SimFile {
     pub(super) process: Arc<Process>,
-    pub(super) volume: Store,
+    pub(super) volume: Volume,
     pub(super) inode: u64,
     errors: ErrorCursor,
     pub(super) is_direct: AtomicBool,
@@ -55,7 +52,7 @@ impl SimDisk {
     pub fn current() -> SimDisk {
         SimDisk {
             process: Process::current(),
-            volume: Store::Disk,
+            volume: Volume::Disk,
             root: "".into(),
         }
     }
@@ -64,21 +61,13 @@ impl SimDisk {
     pub fn try_current() -> Option<SimDisk> {
         Process::try_current().map(|process| SimDisk {
             process,
-            volume: Store::Disk,
+            volume: Volume::Disk,
             root: "".into(),
         })
     }
 
     /// Returns the root of one of this host's file systems.
     pub fn volume(&self, volume: Volume) -> SimDisk {
-        self.store(match volume {
-            Volume::Disk => Store::Disk,
-            Volume::Memory => Store::Memory,
-        })
-    }
-
-    /// Like [`SimDisk::volume`], for any store.
-    pub fn store(&self, volume: Store) -> SimDisk {
         SimDisk {
             process: self.process.clone(),
             volume,
@@ -105,7 +94,7 @@ impl SimDisk {
         let path = &*self.path(path);
         on_disk(&self.process, |now, state, host| {
             let Some(inode) = state
-                .store(host, self.volume)
+                .volume(host, self.volume)
                 .names
                 .current
                 .get(path)?
@@ -115,7 +104,7 @@ impl SimDisk {
             };
             note_read(state, now, host, self.volume);
             Ok(Some(
-                state.store(host, self.volume).inode(inode).len() as u64
+                state.volume(host, self.volume).inode(inode).len() as u64
             ))
         })
     }
@@ -129,7 +118,7 @@ impl SimDisk {
         let dir = &*self.path(dir);
         on_disk(&self.process, |now, state, host| {
             note_read(state, now, host, self.volume);
-            let tree = &state.store(host, self.volume).names.current;
+            let tree = &state.volume(host, self.volume).names.current;
             Ok(tree
                 .children(tree.dir(dir)?)
                 .filter(|(name, _)| !dir.is_empty() || ![ROOT_LAYER, VOLUMES_DIR].contains(name))
@@ -142,7 +131,7 @@ impl SimDisk {
 impl SimFile {
     pub(super) fn open(
         process: &Arc<Process>,
-        volume: Store,
+        volume: Volume,
         disk: &mut DiskState,
         inode: u64,
     ) -> SimFile {
@@ -169,7 +158,7 @@ impl SimFile {
     ) -> io::Result<T> {
         on_disk(&self.process, |_, state, host| {
             check_write(&mut state.hosts[host], self.volume)?;
-            change(state.store(host, self.volume))
+            change(state.volume(host, self.volume))
         })
     }
 
@@ -178,14 +167,14 @@ impl SimFile {
         let is_direct = self.is_direct.load(Ordering::Relaxed);
         on_disk(&self.process, |now, state, host| {
             note_read(state, now, host, self.volume);
-            let disk = state.store(host, self.volume);
+            let disk = state.volume(host, self.volume);
             if may_evict {
                 disk.inode(self.inode).reclaim();
             }
             let admitted = disk.admit_read(self.inode, offset, len, is_direct);
             state.hosts[host].saw_injected_error |= admitted != Ok(len);
             let len = admitted.map_err(|errno| io::Error::from_raw_os_error(errno.number()))?;
-            let file = state.store(host, self.volume).inode(self.inode);
+            let file = state.volume(host, self.volume).inode(self.inode);
             Ok(if is_direct {
                 file.read_direct(offset, len)
             } else {
@@ -204,14 +193,15 @@ impl SimFile {
             return Ok(0);
         }
         on_disk(&self.process, |_, state, host| {
-            state.store(host, self.volume).check_writable()?;
-            let admitted =
-                state
-                    .store(host, self.volume)
-                    .admit_write(self.inode, offset as usize, data.len());
+            state.volume(host, self.volume).check_writable()?;
+            let admitted = state.volume(host, self.volume).admit_write(
+                self.inode,
+                offset as usize,
+                data.len(),
+            );
             state.hosts[host].saw_injected_error |= admitted != Ok(data.len());
             let len = admitted.map_err(|errno| io::Error::from_raw_os_error(errno.number()))?;
-            let (disk, offset) = (state.store(host, self.volume), offset as usize);
+            let (disk, offset) = (state.volume(host, self.volume), offset as usize);
             let len = disk.allocate_some(self.inode, offset..offset + len)?;
             disk.write(self.inode, offset, &data[..len]);
             Ok(len)
@@ -227,7 +217,7 @@ impl SimFile {
     }
 
     pub(super) async fn sync(&self, bytes: Range<u64>, metadata: Metadata) -> io::Result<()> {
-        if self.volume != Store::Disk {
+        if self.volume != Volume::Disk {
             return Ok(());
         }
         let bytes = bytes.start as usize..bytes.end.max(bytes.start) as usize;
@@ -298,12 +288,12 @@ pub struct BlockingSync {
 impl BlockingSync {
     pub(super) fn start(
         process: &Arc<Process>,
-        volume: Store,
+        volume: Volume,
         node: Node,
         errors: Option<ErrorCursor>,
         target: impl FnOnce(&mut DiskState) -> SyncTarget,
     ) -> io::Result<BlockingSync> {
-        if volume != Store::Disk {
+        if volume != Volume::Disk {
             return Err(io::ErrorKind::Unsupported.into());
         }
         let call = sync_call(process, node);
@@ -368,7 +358,7 @@ impl Drop for SimFile {
         let (_, mut state) = self.process.machine().lock();
         // A power loss may have removed the file while this handle was open.
         if let Some(inode) = state
-            .store(self.process.host, self.volume)
+            .volume(self.process.host, self.volume)
             .inodes
             .get_mut(&self.inode)
         {
@@ -423,15 +413,15 @@ impl Future for SyncFuture<'_> {
 }
 
 /// Reports a read of `volume`, if that is the disk.
-fn note_read(state: &State, now: SimTime, host: usize, volume: Store) {
-    if volume == Store::Disk {
+fn note_read(state: &State, now: SimTime, host: usize, volume: Volume) {
+    if volume == Volume::Disk {
         state.note_disk_read(now, host);
     }
 }
 
 /// Returns an error if a fault makes a write fail.
-fn check_write(host: &mut Host, volume: Store) -> io::Result<()> {
-    if volume != Store::Disk {
+fn check_write(host: &mut Host, volume: Volume) -> io::Result<()> {
+    if volume != Volume::Disk {
         return Ok(());
     }
     host.disk.check_writable()?;
@@ -450,11 +440,11 @@ fn report(host: &mut Host, errno: Option<Errno>) -> io::Result<()> {
 /// Describes a call on `node`, unless it has no name on the disk, or is disposable.
 pub(super) fn call_on(
     process: &Process,
-    volume: Store,
+    volume: Volume,
     node: Node,
     call: FileCall,
 ) -> Option<NodeCall> {
-    if volume != Store::Disk {
+    if volume != Volume::Disk {
         return None;
     }
     let (_, state) = process.machine().lock();
@@ -467,7 +457,7 @@ pub(super) fn call_on(
 fn sync_call(process: &Process, node: Node) -> Option<NodeCall> {
     process
         .handles_report_calls()
-        .then(|| call_on(process, Store::Disk, node, FileCall::Sync))?
+        .then(|| call_on(process, Volume::Disk, node, FileCall::Sync))?
 }
 
 /// Syncs `node`, and reports the call if it is observed.
@@ -520,7 +510,7 @@ impl Disk for SimDisk {
     async fn open(&self, path: &str, mode: OpenMode) -> io::Result<SimFile> {
         let path = &*self.path(path);
         on_disk(&self.process, |_, state, host| {
-            let disk = state.store(host, self.volume);
+            let disk = state.volume(host, self.volume);
             let inode = match (disk.names.current.get(path), mode) {
                 (Ok(_), OpenMode::New) => Err(io::Error::new(
                     io::ErrorKind::AlreadyExists,
@@ -543,7 +533,7 @@ impl Disk for SimDisk {
     async fn create_dir(&self, path: &str) -> io::Result<()> {
         on_disk(&self.process, |_, state, host| {
             state
-                .store(host, self.volume)
+                .volume(host, self.volume)
                 .names
                 .create_dir_durably(&self.path(path))
         })
@@ -551,7 +541,7 @@ impl Disk for SimDisk {
 
     async fn rename(&self, from: &str, to: &str) -> io::Result<()> {
         on_disk(&self.process, |_, state, host| {
-            let disk = state.store(host, self.volume);
+            let disk = state.volume(host, self.volume);
             disk.check_writable()?;
             let replaced = disk.names.rename(&self.path(from), &self.path(to))?;
             if let Ok(Node::File(inode)) = disk.names.current.get(&self.path(to)) {
@@ -577,7 +567,7 @@ impl Disk for SimDisk {
 
     async fn remove(&self, path: &str) -> io::Result<()> {
         on_disk(&self.process, |_, state, host| {
-            let disk = state.store(host, self.volume);
+            let disk = state.volume(host, self.volume);
             disk.check_writable()?;
             let removed = disk.names.remove(&self.path(path), false)?;
             disk.journal_attributes(removed);
@@ -598,12 +588,12 @@ impl Disk for SimDisk {
     async fn sync_dir(&self, dir: &str) -> io::Result<()> {
         let dir = on_disk(&self.process, |_, state, host| {
             state
-                .store(host, self.volume)
+                .volume(host, self.volume)
                 .names
                 .current
                 .dir(&self.path(dir))
         })?;
-        if self.volume != Store::Disk {
+        if self.volume != Volume::Disk {
             return Ok(());
         }
         reported_sync(&self.process, Node::Dir(dir), None, |disk| {
@@ -678,7 +668,7 @@ impl File for SimFile {
 
     async fn len(&self) -> io::Result<u64> {
         on_disk(&self.process, |_, state, host| {
-            Ok(state.store(host, self.volume).inode(self.inode).len() as u64)
+            Ok(state.volume(host, self.volume).inode(self.inode).len() as u64)
         })
     }
 }

@@ -47,7 +47,7 @@ pub use image::{FileContents, FileImage, FileView};
 pub(crate) use inode::LossChooser;
 pub use layers::{Adoption, FIRST_ADOPTED_ID, LayerLookup, adopted_id};
 pub use posix::FileStatus;
-pub use volume::{Store, Volume};
+pub use volume::Volume;
 pub(crate) use what_if::SaferDisks;
 
 use crate::queue::{Key, Queue, TimerEvent};

@@ -7,7 +7,7 @@ use super::{
     handle::{SimDisk, SimFile, on_disk, sync},
     inode::Metadata,
     tree::Node,
-    volume::{Store, Volume},
+    volume::Volume,
 };
 use squall_env::WallTime;
 use squall_history::FileChange;
@@ -22,7 +22,7 @@ const TIMESTAMP_TICK: u64 = 10_000_000;
 pub struct FileStatus {
     /// A number that identifies the file or directory on its disk. It is never 0.
     pub id: u64,
-    /// The file system that holds it. Except for the roots, ids are unique across both.
+    /// The file system that holds it. Except for the roots, ids are unique across all of them.
     pub volume: Volume,
     /// True for a directory.
     pub is_dir: bool,
@@ -38,16 +38,10 @@ pub struct FileStatus {
     pub accessed: Option<WallTime>,
     /// The number of bytes that take disk space, which excludes holes.
     pub allocated: u64,
-    store: Store,
     owner: [u32; 2],
 }
 
 impl FileStatus {
-    /// Returns the store that holds the file.
-    pub fn store(&self) -> Store {
-        self.store
-    }
-
     /// Returns the ids of the file's user and group.
     pub fn owner(&self) -> [u32; 2] {
         self.owner
@@ -77,7 +71,7 @@ impl DiskState {
         }
     }
 
-    pub(super) fn status(&self, volume: Store, node: Node) -> FileStatus {
+    pub(super) fn status(&self, volume: Volume, node: Node) -> FileStatus {
         let tree = &self.names.current;
         let (len, allocated, links) = match node {
             Node::File(_) if let Some(len) = self.missing_len(node) => {
@@ -97,8 +91,7 @@ impl DiskState {
         };
         FileStatus {
             id: id_of(node),
-            volume: volume.volume(),
-            store: volume,
+            volume,
             owner: *self.owners.get(&node).unwrap_or(&self.default_owner),
             is_dir: node.inode().is_none(),
             len: len as u64,
@@ -117,7 +110,7 @@ impl SimDisk {
         act: impl FnOnce(&mut DiskState) -> io::Result<T>,
     ) -> io::Result<T> {
         on_disk(&self.process, |_, state, host| {
-            act(state.store(host, self.volume))
+            act(state.volume(host, self.volume))
         })
     }
 
@@ -326,7 +319,7 @@ impl SimDir {
     /// `NotFound` if the directory has been removed.
     pub fn current_path(&self) -> io::Result<String> {
         on_disk(&self.process, |_, state, host| {
-            let tree = &state.store(host, self.volume).names.current;
+            let tree = &state.volume(host, self.volume).names.current;
             Ok(tree
                 .path_of(Node::Dir(self.id))
                 .ok_or(io::ErrorKind::NotFound)?)
@@ -340,7 +333,7 @@ impl SimDir {
     pub fn status(&self) -> io::Result<FileStatus> {
         on_disk(&self.process, |_, state, host| {
             Ok(state
-                .store(host, self.volume)
+                .volume(host, self.volume)
                 .status(self.volume, Node::Dir(self.id)))
         })
     }
@@ -354,7 +347,7 @@ impl SimFile {
     pub fn status(&self) -> io::Result<FileStatus> {
         on_disk(&self.process, |_, state, host| {
             Ok(state
-                .store(host, self.volume)
+                .volume(host, self.volume)
                 .status(self.volume, Node::File(self.inode)))
         })
     }
@@ -412,7 +405,7 @@ impl SimFile {
     /// If the process is dead.
     pub fn start_writeback(&self) -> io::Result<()> {
         on_disk(&self.process, |_, state, host| {
-            let disk = state.store(host, self.volume);
+            let disk = state.volume(host, self.volume);
             disk.inode(self.inode).start_writeback();
             Ok(())
         })
@@ -435,7 +428,7 @@ impl SimFile {
     /// If the process is dead.
     pub fn note_stores(&self, attributes: FileAttributes) -> io::Result<()> {
         on_disk(&self.process, |_, state, host| {
-            let (disk, node) = (state.store(host, self.volume), Node::File(self.inode));
+            let (disk, node) = (state.volume(host, self.volume), Node::File(self.inode));
             disk.attributes.insert(node, attributes);
             disk.change_times.insert(node, attributes.modified);
             Ok(())
@@ -448,7 +441,7 @@ impl SimFile {
     /// If the process is dead.
     pub fn reopen(&self) -> io::Result<SimFile> {
         on_disk(&self.process, |_, state, host| {
-            let disk = state.store(host, self.volume);
+            let disk = state.volume(host, self.volume);
             Ok(SimFile::open(&self.process, self.volume, disk, self.inode))
         })
     }
@@ -460,7 +453,7 @@ impl SimFile {
     /// If the process is dead.
     pub fn with_cache<T>(&self, read: impl FnOnce(&[u8], u64) -> T) -> io::Result<T> {
         on_disk(&self.process, |_, state, host| {
-            let inode = state.store(host, self.volume).inode(self.inode);
+            let inode = state.volume(host, self.volume).inode(self.inode);
             Ok(read(inode.data(), inode.len() as u64))
         })
     }
@@ -472,7 +465,7 @@ impl SimFile {
     /// If the process is dead.
     pub fn write_to_cache(&self, offset: u64, bytes: &[u8]) -> io::Result<()> {
         on_disk(&self.process, |_, state, host| {
-            let disk = state.store(host, self.volume);
+            let disk = state.volume(host, self.volume);
             disk.write_as(FileChange::Store, self.inode, offset as usize, bytes);
             Ok(())
         })

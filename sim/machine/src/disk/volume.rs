@@ -5,7 +5,7 @@ use crate::machine::State;
 use squall_history::stream;
 use std::time::Duration;
 
-/// A file system of a host.
+/// A file system that a host can use.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Volume {
     /// The disk, which faults apply to.
@@ -13,27 +13,8 @@ pub enum Volume {
     /// A file system like `tmpfs`. It survives the death of a process, and is empty after a power
     /// loss. Faults do not affect it, and its syncs do nothing. It has no blocking syncs.
     Memory,
-}
-
-/// A place that holds files.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Store {
-    /// The host's [`Volume::Disk`].
-    Disk,
-    /// The host's [`Volume::Memory`].
-    Memory,
     /// A file system that all hosts share. Its changes are durable at once, and no fault affects it.
     Shared,
-}
-
-impl Store {
-    /// Returns the most similar kind of the released API.
-    pub(super) fn volume(self) -> Volume {
-        match self {
-            Store::Disk => Volume::Disk,
-            Store::Memory | Store::Shared => Volume::Memory,
-        }
-    }
 }
 
 /// The number from which files and directories in memory are numbered, so that their ids differ from
@@ -72,8 +53,8 @@ impl DiskState {
 
     /// Frees the removed files of `volume`, if it is in memory. On a disk, they remain until their
     /// removal is durable.
-    pub(super) fn after_removal(&mut self, volume: Store) {
-        if volume != Store::Disk {
+    pub(super) fn after_removal(&mut self, volume: Volume) {
+        if volume != Volume::Disk {
             self.names.commit_journal(self.names.changes);
             self.drop_unreachable_inodes();
         }
@@ -82,11 +63,11 @@ impl DiskState {
 
 impl State {
     #[inline]
-    pub(super) fn store(&mut self, host: usize, store: Store) -> &mut DiskState {
-        match store {
-            Store::Disk => &mut self.hosts[host].disk,
-            Store::Memory => &mut self.hosts[host].memory,
-            Store::Shared => self.shared.get_or_insert_with(DiskState::shared),
+    pub(super) fn volume(&mut self, host: usize, volume: Volume) -> &mut DiskState {
+        match volume {
+            Volume::Disk => &mut self.hosts[host].disk,
+            Volume::Memory => &mut self.hosts[host].memory,
+            Volume::Shared => self.shared.get_or_insert_with(DiskState::shared),
         }
     }
 }

@@ -16,7 +16,7 @@ use futures_util::FutureExt;
 use nix::errno::Errno;
 use squall_env::{Disk, File, OpenMode};
 use squall_history::calls::{FileCall, NodeCall};
-use squall_machine::{SimDisk, Store};
+use squall_machine::{SimDisk, Volume};
 use std::{
     io,
     ops::Range,
@@ -39,7 +39,7 @@ pub(super) fn open_data(disk: &SimDisk, path: &str, mode: OpenMode) -> io::Resul
     let status = file.status()?;
     Ok(DataFile {
         inode: status.id,
-        volume: status.store(),
+        volume: status.volume,
         file: Arc::new(file),
     })
 }
@@ -193,7 +193,7 @@ pub(super) fn sync(k: &mut Kernel) -> Reply {
 
 pub(super) fn syncfs(k: &mut Kernel, fd: i32) -> Reply {
     match k.file(fd)?.status(0)?.volume {
-        Some(Store::Disk) => sync_disk(k),
+        Some(Volume::Disk) => sync_disk(k),
         _ => Ok(0),
     }
 }
@@ -202,7 +202,7 @@ fn sync_disk(k: &mut Kernel) -> Reply {
     if !k.call().has_waited {
         k.announce(|_| Some(NodeCall::file(FileCall::Sync, &["."])))?;
         k.mappings().write_back_all().map_err(End::of_mapping)?;
-        let disk = k.fs.volume(Store::Disk).clone();
+        let disk = k.fs.volume(Volume::Disk).clone();
         k.call().sync = Some(async move { disk.sync_all().await }.boxed());
     }
     await_sync(k)

@@ -16,7 +16,7 @@ use crate::linux::{
 };
 use libc::{stat, timespec};
 use nix::errno::Errno;
-use squall_machine::{FIRST_ADOPTED_ID, Store};
+use squall_machine::{FIRST_ADOPTED_ID, Volume};
 
 const BLOCK_SIZE: u64 = 4096;
 
@@ -43,8 +43,8 @@ fn write_status(k: &mut Kernel, out: Ptr<stat>, location: &Location) -> Reply {
     const FIRST_VOLUME: u64 = 4;
     let (status, path) = (current_status(k, location)?, named_path(k, location)?);
     let device = match status.volume {
-        Some(Store::Memory) => 3,
-        Some(Store::Disk | Store::Shared) => {
+        Some(Volume::Memory) => 3,
+        Some(Volume::Disk | Volume::Shared) => {
             k.fs.volume_number(&path).map_or(2, |it| FIRST_VOLUME + it)
         }
         // A file of the host must have one identity in all mounts.
@@ -99,7 +99,7 @@ fn write_file_system(k: &mut Kernel, out: Ptr<libc::statfs64>, location: &Locati
         None => (0, libc::ST_RDONLY),
     };
     let kind = match status.volume {
-        Some(Store::Memory) => libc::TMPFS_MAGIC,
+        Some(Volume::Memory) => libc::TMPFS_MAGIC,
         _ => libc::EXT4_SUPER_MAGIC,
     };
     let packed = pack!(libc::statfs64 {

@@ -19,7 +19,7 @@ use crate::linux::{
 };
 use nix::errno::Errno;
 use squall_env::{Disk, OpenMode};
-use squall_machine::Store;
+use squall_machine::Volume;
 
 /// The flag that Linux sets on every file that is opened by its name.
 const O_LARGEFILE: i32 = 0o100_000;
@@ -230,7 +230,7 @@ pub(super) fn memfd_create(k: &mut Kernel, name: Text, flags: u32) -> Reply {
         return Err(Errno::EINVAL.into());
     }
     // No path leads to the root of the file system in memory.
-    let (memory, path) = (k.fs.volume(Store::Memory).clone(), "unnamed");
+    let (memory, path) = (k.fs.volume(Volume::Memory).clone(), "unnamed");
     let file: DataFile = open_data(&memory, path, OpenMode::New)?;
     initialize(k, file.status()?, None, libc::S_IFREG | 0o777)?;
     at_once(memory.remove(path))?;

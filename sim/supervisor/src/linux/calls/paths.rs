@@ -12,7 +12,7 @@ use crate::linux::{
 };
 use crate::program::{DATA_DIR, ProcessEvent};
 use nix::errno::Errno;
-use squall_machine::{SimDisk, Store};
+use squall_machine::{SimDisk, Volume};
 
 pub(super) fn read_path(k: &Kernel, address: Text) -> Reply<String> {
     path_text(k.memory().read_string(address, libc::PATH_MAX as usize)?)
@@ -159,17 +159,17 @@ pub(super) fn writable(k: &Kernel, location: &Location) -> Result<(SimDisk, Stri
 }
 
 /// Makes the current call wait for the time that a change to `store` takes.
-pub(super) fn wait_for(k: &mut Kernel, store: Store) -> Reply<()> {
+pub(super) fn wait_for(k: &mut Kernel, store: Volume) -> Reply<()> {
     match store {
         // Other nodes must get the chance to act between two changes to a shared volume.
-        Store::Disk | Store::Shared => k.wait_for_disk(),
-        Store::Memory => Ok(()),
+        Volume::Disk | Volume::Shared => k.wait_for_disk(),
+        Volume::Memory => Ok(()),
     }
 }
 
 /// Like [`changeable`], but first waits for the time that a change there takes.
 pub(super) fn prepare_change(k: &mut Kernel, location: &Location) -> Reply<(SimDisk, String)> {
-    wait_for(k, k.fs.writable(&location.path())?.0.store())?;
+    wait_for(k, k.fs.writable(&location.path())?.0.volume())?;
     Ok(changeable(k, location)?)
 }
 

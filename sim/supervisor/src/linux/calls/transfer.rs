@@ -18,7 +18,7 @@ use crate::linux::{
 use libc::iovec;
 use nix::errno::Errno;
 use squall_history::calls::FileCall;
-use squall_machine::{SECTOR, Store};
+use squall_machine::{SECTOR, Volume};
 use std::sync::Arc;
 
 /// The most bytes that are copied at once to a stream, or from a device.
@@ -86,7 +86,7 @@ impl Request {
             return Err(unavailable(Errno::EOPNOTSUPP, Flags(options & !KNOWN)));
         }
         if options & libc::RWF_NOWAIT != 0 {
-            if k.file(self.fd)?.status(0)?.volume == Some(Store::Memory) {
+            if k.file(self.fd)?.status(0)?.volume == Some(Volume::Memory) {
                 return Err(Errno::EOPNOTSUPP.into());
             }
             self.flags |= libc::MSG_DONTWAIT;
@@ -128,7 +128,7 @@ impl Request {
     pub(super) fn is_direct(&self, k: &mut Kernel) -> Result<bool, Errno> {
         let open = k.file(self.fd)?;
         Ok(open.has_flag(libc::O_DIRECT)
-            && matches!(&open.object, Object::DataFile(file) if file.volume == Store::Disk))
+            && matches!(&open.object, Object::DataFile(file) if file.volume == Volume::Disk))
     }
 
     /// Fails for a write with `RWF_NOWAIT`, unless it is direct and does not extend the file.

@@ -12,7 +12,7 @@ use crate::{
     },
 };
 use nix::errno::Errno;
-use squall_machine::Store;
+use squall_machine::Volume;
 
 impl FileSystem {
     /// Installs `files`, or only those in memory if this root has been used before.
@@ -21,7 +21,7 @@ impl FileSystem {
         let is_new = !self.is_in_layer("/");
         let is_in_memory = |path: &str| {
             self.stored_path(path)
-                .is_some_and(|it| it.0 == Store::Memory.into())
+                .is_some_and(|it| it.0 == Volume::Memory.into())
         };
         let mut files = files.iter().filter(|it| is_new || is_in_memory(&it.0));
         let root = Credentials::of(&User {

@@ -12,7 +12,7 @@ use nix::{
     unistd::{Whence, lseek},
 };
 use squall_env::WallTime;
-use squall_machine::{FileAttributes, SECTOR, Store};
+use squall_machine::{FileAttributes, SECTOR, Volume};
 use std::{
     collections::{BTreeMap, btree_map::Entry},
     fs::File,
@@ -132,7 +132,7 @@ impl Mirror {
 
     /// Returns whether stores to the mirror must reach a disk.
     fn needs_scans(&self) -> bool {
-        self.is_writable && self.source.volume == Store::Disk
+        self.is_writable && self.source.volume == Volume::Disk
     }
 }
 

@@ -8,7 +8,7 @@ use crate::{
     program::{DATA_DIR, PROJECT_DIR, PYTHON_HOOK_DIR, Program, Project},
 };
 use squall_image::Image;
-use squall_machine::{ROOT_LAYER, Store};
+use squall_machine::{ROOT_LAYER, Volume};
 use std::{
     collections::{BTreeMap, BTreeSet},
     ops::Bound,
@@ -156,7 +156,7 @@ impl MountTable {
         table.required = table.mounts.keys().cloned().chain(workdir).collect();
         let messages = Mount {
             is_alias: true,
-            ..Mount::writable(None, Store::Memory, SDK_FILE)
+            ..Mount::writable(None, Volume::Memory, SDK_FILE)
         };
         table.add(SDK_FILE, messages);
         table
@@ -164,17 +164,17 @@ impl MountTable {
 
     /// Adds the mounts of the host's programs, and returns their root.
     fn start_with_host(&mut self) -> Mount {
-        self.add(DATA_DIR, Mount::writable(None, Store::Disk, ""));
+        self.add(DATA_DIR, Mount::writable(None, Volume::Disk, ""));
         for at in MEMORY_DIRS {
             let mount = Mount {
                 device: "memory".to_string(),
-                ..Mount::writable(temporary(at), Store::Memory, at)
+                ..Mount::writable(temporary(at), Volume::Memory, at)
             };
             self.add(at, mount);
         }
         Mount::writable(
             Some(Origin::Outside(String::new())),
-            Store::Disk,
+            Volume::Disk,
             ROOT_LAYER,
         )
     }
@@ -186,14 +186,14 @@ impl MountTable {
             .into_iter()
             .chain([("/dev/shm", temporary("/dev/shm"))])
         {
-            let mount = Mount::writable(source, Store::Memory, &of_boot(boot, at));
+            let mount = Mount::writable(source, Volume::Memory, &of_boot(boot, at));
             self.mounts.insert(at.to_string(), mount);
         }
         let hash = image.digest().trim_start_matches("sha256:");
         let source = Origin::Image(image.clone(), String::new());
         Mount::writable(
             Some(source),
-            Store::Disk,
+            Volume::Disk,
             &format!("{ROOT_LAYER}/{hash:.12}"),
         )
     }
@@ -218,7 +218,7 @@ impl MountTable {
     fn add_project(&mut self, project: &Project) {
         let copy = Mount {
             hidden: Some(TEMPORARY_LAYERS),
-            ..Mount::writable(Some(Origin::Outside(PROJECT_DIR.into())), Store::Disk, "")
+            ..Mount::writable(Some(Origin::Outside(PROJECT_DIR.into())), Volume::Disk, "")
         };
         for at in project.original_path().into_iter().chain([PROJECT_DIR]) {
             self.mounts.retain(|other, _| below(other, at).is_none());
@@ -235,7 +235,7 @@ impl MountTable {
                 device: copy.device.clone(),
                 ..Mount::writable(
                     temporary(at),
-                    Store::Disk,
+                    Volume::Disk,
                     &format!("{TEMPORARY_LAYERS}{at}"),
                 )
             };
@@ -248,11 +248,11 @@ impl MountTable {
     fn add_volume(&mut self, volume: &VolumeMount, boot: u32) {
         let (given, at) = (volume.at.trim_end_matches('/'), self.canonical(&volume.at));
         let (storage, dir): (Storage, _) = match &volume.kind {
-            VolumeKind::Disk => (Store::Disk.into(), disk_dir(given, self.has_image())),
-            VolumeKind::Memory => (Store::Memory.into(), of_boot(boot, given)),
-            VolumeKind::Shared(name) => (Store::Shared.into(), name.replace('/', "-")),
+            VolumeKind::Disk => (Volume::Disk.into(), disk_dir(given, self.has_image())),
+            VolumeKind::Memory => (Volume::Memory.into(), of_boot(boot, given)),
+            VolumeKind::Shared(name) => (Volume::Shared.into(), name.replace('/', "-")),
             VolumeKind::Hosted(it) => (
-                it.home.map_or(Store::Disk.into(), Storage::Remote),
+                it.home.map_or(Volume::Disk.into(), Storage::Remote),
                 it.dir.clone(),
             ),
         };
@@ -263,7 +263,7 @@ impl MountTable {
         };
         let source = match &self.image {
             _ if volume.from.is_some() => Some(Origin::Outside(seed_path(volume))),
-            _ if storage == Store::Memory.into() => temporary(&dir),
+            _ if storage == Volume::Memory.into() => temporary(&dir),
             Some(image) if image.find(&at).is_some() => {
                 Some(Origin::Image(image.clone(), at.clone()))
             }
@@ -312,7 +312,7 @@ impl MountTable {
     }
 
     /// Returns the path at which the program sees `path` of `store`.
-    pub(super) fn visible_path(&self, store: Store, path: &str) -> Option<String> {
+    pub(super) fn visible_path(&self, store: Volume, path: &str) -> Option<String> {
         let places = self.all().filter_map(|(at, mount)| {
             let layer = mount
                 .layer
@@ -350,10 +350,10 @@ impl MountTable {
             !mount.is_alias && (self.has_image() || mount.layer.is_some() || *at == "/proc")
         });
         let lines = (1..).zip(listed).map(|(id, (at, mount))| {
-            let kind = match (at, mount.layer.as_ref().map(|it| it.storage.store())) {
+            let kind = match (at, mount.layer.as_ref().map(|it| it.storage.volume())) {
                 ("/proc", _) => "proc",
                 ("/sys", _) => "sysfs",
-                ("/dev", _) | (_, Some(Store::Memory)) => "tmpfs",
+                ("/dev", _) | (_, Some(Volume::Memory)) => "tmpfs",
                 _ => "ext4",
             };
             let mode = mount.writable_layer().map_or("ro", |_| "rw");

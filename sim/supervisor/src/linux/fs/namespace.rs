@@ -18,7 +18,7 @@ use squall_collections::Collect;
 use squall_env::WallTime;
 use squall_history::NodeId;
 use squall_machine::{
-    Adoption, AnyOrigin, FileAttributes, LayerLookup, Process, SimDisk, Store, is_in_root_layer,
+    Adoption, AnyOrigin, FileAttributes, LayerLookup, Process, SimDisk, Volume, is_in_root_layer,
 };
 use std::{collections::BTreeMap, sync::Arc};
 
@@ -59,12 +59,12 @@ impl FileSystem {
             });
         let fs = FileSystem {
             remote: remote.collect(),
-            stores: [Store::Disk, Store::Memory, Store::Shared].map(|it| disk.store(it)),
+            stores: [Volume::Disk, Volume::Memory, Volume::Shared].map(|it| disk.volume(it)),
             outside,
             named_pipes: NamedPipes::default(),
             notifier: Notifier::default(),
         };
-        for store in [Store::Disk, Store::Memory] {
+        for store in [Volume::Disk, Volume::Memory] {
             fs.volume(store)
                 .set_default_owner(fs.outside.user)
                 .map_err(errno_of)?;
@@ -148,7 +148,7 @@ impl FileSystem {
     pub(crate) fn fault_target(&self, path: &str) -> Option<String> {
         let (store, path) = self.stored_path(path)?;
         let is_disposable = self.outside.mounts.has_image() && is_in_root_layer(&path);
-        (store == Store::Disk.into() && !is_disposable).then_some(path)
+        (store == Volume::Disk.into() && !is_disposable).then_some(path)
     }
 
     /// Returns whether `path` is a mount point or leads to one, so that it cannot be removed.
@@ -303,7 +303,7 @@ impl FileSystem {
                 let inner = dir.current_path().map_err(errno_of)?;
                 self.outside
                     .mounts
-                    .visible_path(dir.store(), &inner)
+                    .visible_path(dir.volume(), &inner)
                     .ok_or(Errno::ENOENT)
             }
         }

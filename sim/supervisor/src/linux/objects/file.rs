@@ -5,14 +5,14 @@ use nix::{
     errno::Errno,
     sys::memfd::{MFdFlags, memfd_create},
 };
-use squall_machine::{FileStatus, SimDir, SimFile, Store};
+use squall_machine::{FileStatus, SimDir, SimFile, Volume};
 use std::{fs::File, ops::Range, os::unix::fs::FileExt, sync::Arc};
 
 /// The metadata that `stat` reports.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Status {
     /// The store that has the file, or will have it once it changes.
-    pub(crate) volume: Option<Store>,
+    pub(crate) volume: Option<Volume>,
     pub(crate) inode: u64,
     /// The file type and permission bits.
     pub(crate) mode: u32,
@@ -96,7 +96,7 @@ impl From<FileStatus> for Status {
             (false, kind) => (kind, status.len),
         };
         Status {
-            volume: Some(status.store()),
+            volume: Some(status.volume),
             owner: status.owner(),
             inode: status.id,
             mode: kind | mode,
@@ -117,7 +117,7 @@ impl From<FileStatus> for Status {
 pub(crate) struct DataFile {
     pub(crate) file: Arc<SimFile>,
     pub(crate) inode: u64,
-    pub(crate) volume: Store,
+    pub(crate) volume: Volume,
 }
 
 impl DataFile {
@@ -144,7 +144,7 @@ impl Storage {
     pub(crate) fn status(self, status: impl Into<Status>) -> Status {
         let status = status.into();
         Status {
-            volume: Some(self.store()),
+            volume: Some(self.volume()),
             inode: self.inode(status.inode),
             ..status
         }
@@ -153,7 +153,7 @@ impl Storage {
     /// Converts a file that has been opened in this storage.
     pub(crate) fn file(self, file: DataFile) -> DataFile {
         DataFile {
-            volume: self.store(),
+            volume: self.volume(),
             inode: self.inode(file.inode),
             ..file
         }
