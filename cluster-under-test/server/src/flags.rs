@@ -5,8 +5,9 @@ use crate::{
     http::HttpServer,
     metrics::Metrics,
     net::{ServerEnv, ServerNet},
+    stored::without_scheme,
     tls::{Tls, TlsError, TlsFiles},
-    urls::{with_scheme, without_scheme},
+    urls::with_scheme,
 };
 use clap::{Parser, ValueEnum};
 use sha2::{Digest, Sha256};

@@ -17,6 +17,7 @@ mod logging;
 mod metrics;
 mod net;
 mod slots;
+mod stored;
 mod stream;
 mod tls;
 mod urls;

@@ -1,5 +1,4 @@
-//! Handles member URLs that are given as `host:port` without a scheme. This form is deprecated, but
-//! release 1657bdb accepted it.
+//! Completes member URLs that are only `host:port`, such as the addresses to listen on.
 
 /// Prefixes `scheme` (such as `http://`) to each URL of a comma-separated list that has none.
 pub(crate) fn with_scheme(urls: &str, scheme: &str) -> String {
@@ -11,12 +10,4 @@ pub(crate) fn with_scheme(urls: &str, scheme: &str) -> String {
         }
     };
     urls.split(',').map(complete).collect::<Vec<_>>().join(",")
-}
-
-/// Removes the scheme from each URL of a comma-separated list.
-pub(crate) fn without_scheme(urls: &str) -> String {
-    urls.split(',')
-        .map(|url| url.split_once("://").map_or(url, |(_, address)| address))
-        .collect::<Vec<_>>()
-        .join(",")
 }

@@ -231,7 +231,7 @@ pub enum Change {
 
 /// A change that a fault made, or tried to make. Reports show effects, but checkers never see them.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(from = "StoredEffect")]
+#[serde(from = "crate::stored::effect::StoredEffect")]
 pub struct Effect {
     /// The fault that caused the effect.
     pub fault: FaultRef,
@@ -436,59 +436,4 @@ impl fmt::Display for Effect {
     }
 }
 
-/// The serialized form of an effect, in the current or an older history format.
-#[derive(Deserialize)]
-#[serde(untagged)]
-enum StoredEffect {
-    Now {
-        fault: FaultRef,
-        on: Vec<Party>,
-        change: Change,
-        result: EffectResult,
-    },
-    /// An effect in history formats 1 to 3, which store only a text description.
-    Then {
-        fault: String,
-        phase: Phase,
-        text: String,
-    },
-}
 
-#[derive(Clone, Copy, Deserialize)]
-#[serde(rename_all = "kebab-case")]
-enum Phase {
-    Start,
-    Stop,
-    Once,
-}
-
-impl From<StoredEffect> for Effect {
-    fn from(stored: StoredEffect) -> Effect {
-        match stored {
-            StoredEffect::Now {
-                fault,
-                on,
-                change,
-                result,
-            } => Effect {
-                fault,
-                on,
-                change,
-                result,
-            },
-            StoredEffect::Then { fault, phase, text } => {
-                let result = match phase {
-                    Phase::Start => EffectResult::Started,
-                    Phase::Stop => EffectResult::Stopped,
-                    Phase::Once => EffectResult::Applied,
-                };
-                Effect {
-                    fault: FaultRef::from_planned_id(&fault),
-                    on: vec![],
-                    change: Change::Said { text },
-                    result,
-                }
-            }
-        }
-    }
-}

@@ -4,9 +4,12 @@
 //! The cause is the template of an error message: its words without the values that vary between
 //! seeds.
 
+mod stored;
+
 use sha2::{Digest, Sha256};
 use squall_history::{Identity, IncidentKind, Subject};
 use squall_judge::{Finding, Verdict, stored::current_fingerprint};
+use stored::with_original_wording;
 
 pub(crate) use squall_judge::NO_PANIC;
 
@@ -24,21 +27,6 @@ const STANDARD_PANICS: &[&str] = &[
     "index",
     "internal",
     "range",
-];
-
-/// The reworded phrases in fatal errors of the built-in cluster, as lines of `CURRENT => ORIGINAL`.
-/// A stored cause is a hash, which cannot be translated, so causes keep the original wording.
-const REWORDED: &str = include_str!("reworded.txt");
-
-/// The first words of those errors. Another service's use of a phrase must not change its cause.
-const REWORDED_STARTS: &[&str] = &[
-    "cannot access the data directory",
-    "member is a voter",
-    "raft ",
-    "the data directory",
-    "the log cannot be read",
-    "the log is corrupt",
-    "the snapshot cannot be read",
 ];
 
 /// The fingerprint reported for a canary scenario whose planted bug was not found.
@@ -211,23 +199,6 @@ fn constant_words(message: &str) -> String {
         .map(str::to_lowercase)
         .collect();
     words.join(" ")
-}
-
-/// Gives the `words` of a fatal error of the built-in cluster their original wording.
-fn with_original_wording(words: String) -> String {
-    if !REWORDED_STARTS.iter().any(|start| words.starts_with(start)) {
-        return words;
-    }
-    let phrases = REWORDED.lines().filter_map(|line| line.split_once(" => "));
-    phrases.fold(words, |words, (current, original)| {
-        let [current, original] = [current, original].map(constant_words);
-        // A stored history has the original, which may contain the current phrase.
-        if words.contains(&original) && original.contains(&current) {
-            words
-        } else {
-            words.replace(&current, &original)
-        }
-    })
 }
 
 fn cause(message: &str, location: Option<(&str, u32)>) -> String {

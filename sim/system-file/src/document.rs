@@ -19,6 +19,7 @@ use super::{
     protocols::{Extension, ProtocolName},
     sections::{CpuModelName, Disk, FaultName, Peers, Restart, Roles, Upgrade},
     setup::SetupItem,
+    stored::with_original_keys,
     test_program::{TestProgram, reject_server_keys},
     test_templates::Templates,
     values::{
@@ -26,7 +27,6 @@ use super::{
     },
     workloads::WorkloadOptions,
 };
-use serde_yaml::Value as Yaml;
 use sha2::{Digest, Sha256};
 use squall_collections::DynSort;
 use squall_generic::WorkloadSpec;
@@ -278,22 +278,6 @@ fn check_event_names(document: &Document, check: &mut Check<'_>) {
             }
         }
     }
-}
-
-/// Restores the former name of `leadership` in a document or a role, so that hashes stay the same.
-fn with_original_keys(section: Yaml) -> Yaml {
-    let Yaml::Mapping(entries) = section else {
-        return section;
-    };
-    let restore = |(key, value): (Yaml, Yaml)| match (key.as_str(), value) {
-        (Some("leadership"), value) => ("roles".into(), value),
-        (Some("nodes"), Yaml::Mapping(roles)) => {
-            let roles = roles.into_iter().map(|it| (it.0, with_original_keys(it.1)));
-            (key, Yaml::Mapping(roles.collect()))
-        }
-        (_, value) => (key, value),
-    };
-    Yaml::Mapping(entries.into_iter().map(restore).collect())
 }
 
 impl Document {

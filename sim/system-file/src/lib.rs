@@ -28,6 +28,7 @@ mod protocols;
 mod sections;
 mod setup;
 mod shared_volumes;
+mod stored;
 pub mod template;
 mod test_program;
 mod test_templates;

@@ -1,5 +1,5 @@
-//! Recovers the identity of a failure from text. Histories up to format 6 and the records of old
-//! sweeps hold nothing else.
+//! Recovers the identity of a failure from text. Histories up to format 6, the records of sweeps and
+//! a verdict without its history hold nothing else.
 
 use crate::{
     Incident, IncidentKind,
