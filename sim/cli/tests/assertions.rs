@@ -120,8 +120,11 @@ fn an_expected_or_known_failure_hides_no_other() {
         (2, INVALID, "FAIL  no-panic/assertion/rule-3-"),
         (3, 0, "1 known failure"),
     ] {
-        let cause =
-            squall_report::crash_cause(&format!("n9 violated an assertion: \"rule {number}\""));
+        let summary = format!("n9 violated an assertion: \"rule {number}\"");
+        let witness =
+            squall_judge::Witness::new("assertion", squall_history::SimTime(0), vec![], summary);
+        let finding = squall_judge::finding_of(squall_judge::NO_PANIC, &witness, &[]);
+        let cause = squall_report::cause_of(&finding).unwrap();
         list += &format!(
             "- {{ fingerprint: no-panic/assertion/{cause}, link: T, until: 2999-01-01 }}\n"
         );

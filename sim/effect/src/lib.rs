@@ -34,4 +34,4 @@ pub use order::Order;
 pub use preemption::{Preemption, StallPoint};
 pub use process::{ArmedFailpoint, FailpointAction, Signal};
 pub use squall_history::{Link, Party, PowerLoss};
-pub use time::{Span, format_duration, parse_duration};
+pub use time::{Span, format_duration};

@@ -1,13 +1,7 @@
-//! Parsing and formatting of durations, and ranges of durations.
+//! Formatting of durations, and ranges of durations.
 
 use squall_history::SeededStream;
 use std::time::Duration;
-
-/// Parses a duration such as `250ms`, `1.5 s` or `1m30s`, without floating-point error. Use
-/// [`squall_input::units::duration`] to get an error message for invalid text.
-pub fn parse_duration(text: &str) -> Option<Duration> {
-    squall_input::units::duration(text).ok()
-}
 
 /// Formats a duration in the largest unit that represents it exactly with up to three decimals.
 pub fn format_duration(d: Duration) -> String {
@@ -89,6 +83,7 @@ impl Span {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use squall_input::units;
 
     #[test]
     fn parses_durations_exactly_and_rejects_invalid_ones() {
@@ -103,7 +98,7 @@ mod tests {
             ("1h2m3.5s", 3_723_500_000_000),
         ] {
             assert_eq!(
-                parse_duration(text),
+                units::duration(text).ok(),
                 Some(Duration::from_nanos(nanos)),
                 "{text}"
             );
@@ -120,7 +115,7 @@ mod tests {
             "1.5m3s",
             "1m30",
         ] {
-            assert_eq!(parse_duration(text), None, "{text}");
+            assert_eq!(units::duration(text).ok(), None, "{text}");
         }
     }
 
@@ -140,7 +135,7 @@ mod tests {
         ] {
             let d = Duration::from_nanos(nanos);
             assert_eq!(
-                parse_duration(&format_duration(d)),
+                units::duration(&format_duration(d)).ok(),
                 Some(d),
                 "{}",
                 format_duration(d)

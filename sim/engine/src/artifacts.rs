@@ -27,7 +27,7 @@ pub use saved_run::{
     BuildMismatch, SavedDigest, SavedRun, environment_mismatch, plan_path, smallest_plan_path,
 };
 pub use writer::{
-    render, render_recorded, replay_hint, save, save_if_aborted, save_plan_if_aborted,
-    save_recorded, save_recorded_to, save_to, save_unfinished,
+    render, render_recorded, replay_hint, save, save_if_aborted, save_recorded, save_recorded_to,
+    save_unfinished,
 };
 pub(crate) use writer::{save_aborted, save_plan, trace_window};

@@ -15,7 +15,7 @@ pub use binary::{
     Service,
     backing::Backing,
     compose::{ComposeDraft, ComposeSystem, path_from},
-    create_for_binary, create_with_backing,
+    create_for_binary,
     database::Database,
     own_server::OwnServer,
 };

@@ -9,17 +9,12 @@ pub use rate::FailureRate;
 use crate::{
     RunStatus,
     bugs::BugKey,
-    cause::{NO_PANIC, covers, of_summary},
+    cause::{NO_PANIC, covers},
     result::{FindingClass, KNOWN_FAILURES, RunFinding, RunResult, UNEXAMINED},
 };
 use attribution::{Attributed, attribute};
 use squall_collections::{Collect, DynSort};
 use std::collections::BTreeMap;
-
-/// Returns the last part of the fingerprint of a crash with this summary.
-pub fn crash_cause(summary: &str) -> String {
-    of_summary(summary)
-}
 
 /// Returns whether `scenario` runs one test of the program that `squall test` runs as `whole`.
 fn has_test(whole: &str, scenario: &str) -> bool {

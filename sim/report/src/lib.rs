@@ -104,7 +104,7 @@ pub use difference::history_difference;
 pub use evidence::{FailingOperations, add_new_lines, story_text};
 pub use failure::FailureSummary;
 pub use focus::Focus;
-pub use known::{FailureRate, KnownFailure, KnownFailures, crash_cause};
+pub use known::{FailureRate, KnownFailure, KnownFailures};
 pub use lines::{Lines, SourceFile};
 pub use masked::masked_seed;
 pub use model::{PlanInfo, RunReport};

@@ -8,7 +8,7 @@ use crate::{
     phases::{
         branch::Branch,
         pauses::{PauseFn, PauseSchedule},
-        simulation::{Continuation, ForkFn, Observer, RunError, ServeFn, simulate},
+        simulation::{Observer, RunError, ServeFn, simulate},
     },
     record::{
         binary_recorder::{BinaryRecorder, BinaryTap},
@@ -223,22 +223,10 @@ pub fn run_to_with_stacks(
     ))
 }
 
-/// Runs the setup phase of `plan`, and then calls `fork` inside the simulation. That function may
+/// Runs the setup phase of `plan`, and then calls `serve` inside the simulation. That function may
 /// copy the OS process, and continue each copy with a plan that has the same
-/// [`setup_key`](crate::setup_key).
-///
-/// # Errors
-/// Fails in the same cases as [`run`].
-pub fn run_template(plan: &Plan, pack: Arc<dyn Pack>, fork: ForkFn) -> Result<(), RunError> {
-    let mut fork = Some(fork);
-    let serve: ServeFn = Box::new(move |_| match fork.take().and_then(|it| it()) {
-        Some((branch, end)) => Continuation::Copy(branch.into(), end),
-        None => Continuation::End,
-    });
-    run_recorded_template(plan, pack, None, serve)
-}
-
-/// Like [`run_template`]. If there is a `recorder`, each copy must first stop or resume it.
+/// [`setup_key`](crate::setup_key). If there is a `recorder`, each copy must first stop or
+/// resume it.
 ///
 /// # Errors
 /// Fails in the same cases as [`run`].

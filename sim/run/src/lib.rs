@@ -126,8 +126,8 @@ pub use clients::{
     target_tracker::TargetTracker,
 };
 pub use entry_points::{
-    RunOptions, RunSnapshot, run, run_by_phases, run_captured, run_recorded_template, run_template,
-    run_to, run_to_with_stacks, run_with, run_with_pauses, run_with_traffic,
+    RunOptions, RunSnapshot, run, run_by_phases, run_captured, run_recorded_template, run_to,
+    run_to_with_stacks, run_with, run_with_pauses, run_with_traffic,
 };
 pub use faults::load_factor::LoadFactor;
 pub use finished::{BranchEnd, Run};
@@ -142,7 +142,7 @@ pub use phases::{
     branch::Branch,
     pauses::{PauseFn, Resumption},
     setup::setup_key,
-    simulation::{Continuation, ForkFn, RunError, ServeFn},
+    simulation::{Continuation, RunError, ServeFn},
     work_limit::{
         has_reached_work_limit, has_spent_livelock_share, livelock_share, set_livelock_share,
         stop_runs_when,

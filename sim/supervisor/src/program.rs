@@ -317,7 +317,8 @@ pub type ProcessObserver = Box<dyn FnMut(u32, ProcessEvent<'_>) + Send>;
 #[derive(Default)]
 #[non_exhaustive]
 pub struct RunOptions {
-    /// The standard input, as for [`run_with_input`](crate::run_with_input).
+    /// The bytes for a pipe that is the standard input. It reaches its end when all senders are
+    /// dropped. With it, a line of standard output is split only after 16 MiB, instead of 64 KiB.
     pub input: Option<UnboundedReceiver<Vec<u8>>>,
     /// The counts of the calls that fail because Squall lacks them.
     pub unavailable: UnavailableCalls,

@@ -6,7 +6,6 @@ use crate::{
 };
 use squall_machine::{Process, inputs::HostView};
 use std::{convert::Infallible, io, process::ExitStatus};
-use tokio::sync::mpsc::UnboundedReceiver;
 
 impl Program {
     /// Returns `None`, because no program observes the host on this platform.
@@ -22,15 +21,6 @@ pub async fn run(
 ) -> Exit {
     Process::unsupported(PROBLEM);
     std::future::pending().await
-}
-
-/// Aborts the run as unsupported, because this platform cannot run programs.
-pub async fn run_with_input(
-    program: Program,
-    _input: UnboundedReceiver<Vec<u8>>,
-    on_output: impl FnMut(OutputStream, &str) + Send + 'static,
-) -> Exit {
-    run(program, on_output).await
 }
 
 /// Aborts the run as unsupported, because this platform cannot run programs.

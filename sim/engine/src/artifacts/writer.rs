@@ -108,21 +108,12 @@ pub fn save_recorded(
     save_recorded_to(plan, source, checked, recording, &dir)
 }
 
-/// Saves a run's plan, history and reports in `dir`, replacing that directory.
+/// Saves a run's plan, history and reports in `dir`, replacing that directory. This includes the
+/// output and the system calls in `recording`.
 ///
 /// For a run with a violation, this simulates the plan again in the calling process, to trace the
 /// messages around the violation. The reports show `checked.report.replay` as the command that
 /// repeats the run, if it is set, and otherwise [`SavedRun::replay_command`].
-pub fn save_to(
-    plan: &Plan,
-    source: Option<&str>,
-    checked: &CheckedRun,
-    dir: &Path,
-) -> Result<SavedRun, Error> {
-    save_recorded_to(plan, source, checked, &Recording::default(), dir)
-}
-
-/// Like [`save_to`], but also saves the output and the system calls in `recording`.
 pub fn save_recorded_to(
     plan: &Plan,
     source: Option<&str>,
@@ -242,13 +233,8 @@ pub(crate) fn save_plan(plan: &Plan, dir: &Path) -> Result<SavedRun, Error> {
     Ok(saved)
 }
 
-/// Returns `error`. If it is an [`Error::Aborted`], first saves the plan below `reports` and adds
-/// the replay command to the error.
-pub fn save_plan_if_aborted(error: Error, plan: &Plan, reports: &Path) -> Error {
-    save_if_aborted(error, plan, &Recording::default(), reports)
-}
-
-/// Like [`save_plan_if_aborted`], but also saves the output and the system calls in `recording`.
+/// Returns `error`. If it is an [`Error::Aborted`], first saves the plan and `recording` below
+/// `reports`, and adds the replay command to the error.
 pub fn save_if_aborted(
     mut error: Error,
     plan: &Plan,

@@ -16,7 +16,7 @@ mod values;
 pub(crate) use file::append_all;
 #[cfg(test)]
 pub(crate) use file::parse;
-pub use file::{append, read};
+pub use file::read;
 pub use values::parse_end_of_day;
 
 use crate::{Error, Systems, clock::unix_ms, project};

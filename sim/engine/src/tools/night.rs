@@ -30,8 +30,8 @@ mod warning;
 
 pub use drafts::{Drafts, MAX_DRAFTS, short_commit, write_drafts};
 pub use error::NightError;
-pub use history::{add_known_failure, add_sweeps, mark_known, write_page};
-pub use job::{GeneratedJob, generate_job, generate_job_with};
+pub use history::{add_sweeps, mark_known, write_page};
+pub use job::{GeneratedJob, generate_job};
 pub use marking::{MarkRequest, mark_failure};
 pub use options::{JobExtras, JobKind, JobOptions, JobValue, Scheduler};
 pub use squall_report::escape_line;

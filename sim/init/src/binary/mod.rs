@@ -75,20 +75,13 @@ impl Service {
 }
 
 /// Writes `squall.toml`, a system file, scenarios and any client for `service` into `dir`, which
-/// may have other files. Returns a summary for the user.
+/// may have other files. `backing` is the database or the prepared data that the service needs.
+/// Returns a summary for the user.
 ///
 /// # Errors
-/// Fails if the program does not exist, if a file would be overwritten, or on an I/O error. All
-/// checks run before the first write.
-pub fn create_for_binary(dir: &Path, service: &Service) -> Result<String, Error> {
-    create_with_backing(dir, service, &Backing::default())
-}
-
-/// Like [`create_for_binary`], for a service that needs a database or prepared data.
-///
-/// # Errors
-/// Also fails if the database is not installed.
-pub fn create_with_backing(
+/// Fails if the program or the database is not installed, if a file would be overwritten, or on an
+/// I/O error. All checks run before the first write.
+pub fn create_for_binary(
     dir: &Path,
     service: &Service,
     backing: &Backing,

@@ -17,7 +17,7 @@ fn service() -> (tempfile::TempDir, Service) {
 }
 
 fn system_file(dir: &Path, service: &Service) -> String {
-    create_for_binary(dir, service).unwrap();
+    create_for_binary(dir, service, &Backing::default()).unwrap();
     fs::read_to_string(dir.join("system.yaml")).unwrap()
 }
 
@@ -75,7 +75,7 @@ fn an_interpreter_is_found_in_path_and_its_script_names_the_system() {
     service.args = ["-e", "bin/My_Server", "localhost:80"]
         .map(String::from)
         .to_vec();
-    let summary = create_for_binary(dir.path(), &service).unwrap();
+    let summary = create_for_binary(dir.path(), &service, &Backing::default()).unwrap();
     assert!(
         summary.contains("cannot reach \"localhost:80\""),
         "{summary}"
@@ -89,7 +89,9 @@ fn nothing_is_written_after_an_error() {
     let (dir, mut service) = service();
     service.has_python_client = true;
     fs::write(dir.path().join("client.py"), "mine").unwrap();
-    let error = |service: &Service| create_for_binary(dir.path(), service).unwrap_err();
+    let error = |service: &Service| {
+        create_for_binary(dir.path(), service, &Backing::default()).unwrap_err()
+    };
     assert!(matches!(error(&service), Error::Exists(_)));
     service.binary = "app.conf".into();
     assert!(matches!(error(&service), Error::NotExecutable(_)));
@@ -150,7 +152,7 @@ fn a_role_takes_the_number_of_nodes_out_of_the_scenarios() {
     for needs_role in [true, false] {
         let (project, mut backing) = (dir.path().join(needs_role.to_string()), Backing::default());
         backing.needs_role = needs_role;
-        create_with_backing(&project, &service, &backing).unwrap();
+        create_for_binary(&project, &service, &backing).unwrap();
         let [system, scenario] = ["system.yaml", "scenarios/faults.yaml"]
             .map(|it| fs::read_to_string(project.join(it)).unwrap());
         assert_eq!(
@@ -170,12 +172,12 @@ fn a_preparation_without_a_database_runs_on_the_disk_of_the_service() {
         ..Backing::default()
     };
     let dir = &service.working_dir;
-    let error = create_with_backing(dir, &service, &backing("a | b")).unwrap_err();
+    let error = create_for_binary(dir, &service, &backing("a | b")).unwrap_err();
     assert!(
         error.to_string().starts_with("--prepare: it needs a shell"),
         "{error}"
     );
-    create_with_backing(dir, &service, &backing("A=1 bin/My_Server app.conf")).unwrap();
+    create_for_binary(dir, &service, &backing("A=1 bin/My_Server app.conf")).unwrap();
     let file = fs::read_to_string(dir.join("system.yaml")).unwrap();
     let prepare = r#"prepare: { run: ["./bin/My_Server", "{system_dir}/app.conf"] }"#;
     assert!(

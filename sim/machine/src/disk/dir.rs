@@ -7,7 +7,6 @@ use super::{
     volume::Volume,
 };
 use crate::process::Process;
-use squall_env::LocalInstant;
 use squall_history::{
     calls::{FileCall, NodeCall},
     stream,
@@ -139,15 +138,5 @@ impl SimDisk {
             disk.check_writable()?;
             disk.names.remove(&self.path(path), true).map(drop)
         })
-    }
-
-    /// Syncs the entries of the directory `dir` without awaiting, and returns the time at which the
-    /// sync will complete. This is the blocking form of [`squall_env::Disk::sync_dir`], and it
-    /// works like [`SimFile::sync_now`](super::SimFile::sync_now).
-    ///
-    /// # Errors
-    /// `NotFound` if the directory does not exist, or an I/O error if a fault makes the sync fail.
-    pub fn sync_dir_now(&self, dir: &str) -> io::Result<LocalInstant> {
-        self.open_dir(dir)?.start_sync()?.finish()
     }
 }

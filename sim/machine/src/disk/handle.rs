@@ -244,15 +244,6 @@ impl SimFile {
             |disk| disk.file_target(self.inode, WHOLE_FILE, Metadata::All),
         )
     }
-
-    /// Starts a sync and calls [`BlockingSync::finish`] at once. Returns the time at which the sync
-    /// will complete.
-    ///
-    /// # Errors
-    /// If a fault makes the sync fail.
-    pub fn sync_now(&self) -> io::Result<LocalInstant> {
-        self.start_sync()?.finish()
-    }
 }
 
 /// Starts a sync and reports it to the machine's observer (`Tap`), if one is attached. Returns the

@@ -64,9 +64,7 @@ impl DiskState {
             }
         };
         let mut paths = tree.paths();
-        paths.retain(|_, node| {
-            self.missing_len(*node).is_none() && !matches!(self.origins.get(node), Some(Some(_)))
-        });
+        paths.retain(|_, node| self.missing_len(*node).is_none());
         // Opening a directory is enough to adopt it.
         if !paths
             .iter()
@@ -90,7 +88,6 @@ impl DiskState {
             attributes: self.attributes.clone(),
             link_targets: self.link_targets.clone(),
             adopted: self.adopted.clone(),
-            origins: self.origins.clone(),
             ..DiskState::new(
                 self.profile.clone(),
                 [self.rng.clone(), self.fault_rng.clone()],

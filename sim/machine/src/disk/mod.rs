@@ -31,7 +31,6 @@ mod inode;
 mod layers;
 mod loss_report;
 mod names;
-mod placeholders;
 mod posix;
 mod power_loss;
 mod read_only;
@@ -243,8 +242,6 @@ pub(crate) struct DiskState {
     access_times: BTreeMap<Node, WallTime>,
     /// The targets of the files that are symbolic links.
     link_targets: BTreeMap<Node, String>,
-    /// The origin of each placeholder, or `None` once it has been filled.
-    origins: BTreeMap<Node, Option<String>>,
     adopted: BTreeMap<Node, Adopted>,
     /// The ids of the users and the groups of files.
     owners: BTreeMap<Node, [u32; 2]>,
@@ -302,7 +299,6 @@ impl DiskState {
             change_times: BTreeMap::new(),
             access_times: BTreeMap::new(),
             link_targets: BTreeMap::new(),
-            origins: BTreeMap::new(),
             adopted: BTreeMap::new(),
             owners: BTreeMap::new(),
             default_owner: [0; 2],
@@ -679,7 +675,6 @@ impl DiskState {
         self.access_times.clear();
         self.dirty.clear();
         self.link_targets.clear();
-        self.origins.clear();
         self.adopted.clear();
         self.owners.clear();
         self.read_only = None;

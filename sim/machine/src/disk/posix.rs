@@ -82,11 +82,7 @@ impl DiskState {
                 (file.len(), file.allocated(), tree.links(node))
             }
             // As on overlayfs, a copied directory does not count its subdirectories.
-            Node::Dir(_)
-                if self.adopted.contains_key(&node) || self.origins.contains_key(&node) =>
-            {
-                (0, 0, 1)
-            }
+            Node::Dir(_) if self.adopted.contains_key(&node) => (0, 0, 1),
             Node::Dir(dir) => (0, 0, 2 + tree.subdirs(dir)),
         };
         FileStatus {

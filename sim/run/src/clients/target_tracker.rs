@@ -25,14 +25,6 @@ impl TargetTracker {
         self.sink.sends()
     }
 
-    /// Sets the target to the node at `index`, counted from 0, and records it if it changed.
-    ///
-    /// # Panics
-    /// If `index` is out of range.
-    pub fn set_target(&mut self, index: usize) {
-        self.record(self.nodes[index]);
-    }
-
     pub(crate) fn record(&mut self, node: NodeId) {
         if self.current.replace(node) != Some(node) {
             self.sink.record_target(node);

@@ -77,9 +77,6 @@ impl std::fmt::Display for RunError {
 
 impl std::error::Error for RunError {}
 
-/// Copies the OS process. It returns the run to continue with in a copy, and `None` in the original.
-pub type ForkFn = Box<dyn FnOnce() -> Option<(Branch, BranchEnd)> + Send>;
-
 /// The way in which a template continues.
 pub enum Continuation {
     /// This is a copy of the OS process, which runs the branch.

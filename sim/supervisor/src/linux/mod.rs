@@ -48,7 +48,6 @@ use scheduler::Scheduler;
 use squall_machine::{Process, StackLog};
 use std::{future::poll_fn, sync::Arc, task::Poll};
 use sys::fork::{ROLE, Role};
-use tokio::sync::mpsc::UnboundedReceiver;
 
 /// Runs `program` as the current simulated process, and returns how it ended.
 ///
@@ -80,27 +79,6 @@ pub async fn run_counting(
 ) -> Exit {
     let options = RunOptions {
         unavailable,
-        ..RunOptions::default()
-    };
-    run_with(program, options, on_output).await
-}
-
-/// Like [`run`], but the program's standard input is a pipe that carries the bytes of `input`. It
-/// reaches its end when all senders are dropped. A line of standard output is split only after
-/// 16 MiB, instead of 64 KiB.
-///
-/// Dropping the future kills the program. A simulated process can run one program at a time, and
-/// each gets its own random numbers.
-///
-/// # Panics
-/// If called outside a simulated process.
-pub async fn run_with_input(
-    program: Program,
-    input: UnboundedReceiver<Vec<u8>>,
-    on_output: impl FnMut(OutputStream, &str) + Send + 'static,
-) -> Exit {
-    let options = RunOptions {
-        input: Some(input),
         ..RunOptions::default()
     };
     run_with(program, options, on_output).await

@@ -2,7 +2,7 @@
 
 use crate::simulation::{abort_of, run_twice};
 use squall_machine::{Machine, MachineConfig};
-use squall_supervisor::{Exit, Program, run_with_input};
+use squall_supervisor::{Exit, Program, RunOptions, run_with};
 use std::time::{Duration, SystemTime};
 use tokio::sync::{mpsc, oneshot};
 
@@ -19,10 +19,9 @@ async fn pipe_through(program: Program, input: Vec<u8>) -> Vec<String> {
     send.send(input).unwrap();
     drop(send);
     let on_output = move |_, line: &str| _ = print.send(line.to_string());
-    assert_eq!(
-        run_with_input(program, receiver, on_output).await,
-        Exit::Code(0)
-    );
+    let mut options = RunOptions::default();
+    options.input = Some(receiver);
+    assert_eq!(run_with(program, options, on_output).await, Exit::Code(0));
     std::iter::from_fn(|| lines.try_recv().ok()).collect()
 }
 

@@ -3,7 +3,7 @@
 mod compose;
 
 use squall_engine::{Error, Exit};
-use squall_init::{Backing, OwnServer, Service, Source, create_with_backing};
+use squall_init::{Backing, OwnServer, Service, Source, create_for_binary};
 use std::{
     path::{Path, PathBuf},
     time::{Duration, SystemTime},
@@ -82,7 +82,7 @@ pub(crate) fn run(args: &Args) -> Result<Exit, Error> {
         _ if !args.stack.compose.is_empty() => {
             Ok(compose::create(dir, args).map_err(Error::Usage)?)
         }
-        (Some(binary), ..) => create_with_backing(dir, &service(binary, args), &backing),
+        (Some(binary), ..) => create_for_binary(dir, &service(binary, args), &backing),
         (None, Some(test), _) => OwnServer {
             test,
             working_dir: Path::new("."),

@@ -158,13 +158,8 @@ pub fn read(path: &Path) -> Result<Vec<KnownFailure>, Error> {
     parse(&path.display().to_string(), &input::read(path)?)
 }
 
-/// Appends `entry` to the list at `path`, unless the list has it. The file is created if necessary,
-/// and its comments are preserved.
-pub fn append(path: &Path, entry: &KnownFailure) -> Result<(), Error> {
-    append_all(path, std::slice::from_ref(entry))
-}
-
-/// Like [`append`], for several entries, of which a failed write adds none.
+/// Appends those of the `new` entries that the list at `path` lacks. A failed write adds none. The
+/// file is created if necessary, and its comments are preserved.
 pub(crate) fn append_all(path: &Path, new: &[KnownFailure]) -> Result<(), Error> {
     let items = |all: &[KnownFailure], indent: &str| {
         String::from_iter(all.iter().map(|item| render(item, indent)))

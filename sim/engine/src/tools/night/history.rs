@@ -9,16 +9,14 @@ use crate::{
     Error,
     build_info::checked_out_commit,
     clock::unix_ms,
-    guard::known::{self, KnownSources},
+    guard::known::KnownSources,
     search::{
         merge::completeness::describe_missing,
         sweep::{manifest::MANIFEST_FILE, outcome::load_summaries, records::read_sweep},
     },
 };
 use squall_input::atomic;
-use squall_report::{
-    KnownFailure, KnownIssue, NightlyEntry, NightlyHistory, NightlyRun, escape_line,
-};
+use squall_report::{KnownIssue, NightlyEntry, NightlyHistory, NightlyRun, escape_line};
 use std::{
     collections::BTreeSet,
     fs,
@@ -130,36 +128,6 @@ pub fn mark_known(
         path,
         &line.expect("a nightly history entry must serialize to JSON"),
     )
-}
-
-/// Appends `entry` to the known failures in the file `list`.
-///
-/// If `with_consequences` is true and `nights.jsonl` shows that other findings follow this one,
-/// also appends and returns an entry for those. See [`NightlyHistory::consequences_of`].
-pub fn add_known_failure(
-    list: &Path,
-    entry: &KnownFailure,
-    with_consequences: bool,
-    on_warning: &dyn Fn(NightWarning),
-) -> Result<Option<KnownFailure>, Error> {
-    known::append(list, entry)?;
-    let path = &crate::project::path(known::DEFAULT_HISTORY);
-    let mut history = NightlyHistory::default();
-    // The failure may come from a job whose history is elsewhere.
-    if !path.exists() {
-        return Ok(None);
-    }
-    read_into(&mut history, path, on_warning)?;
-    for fingerprint in &entry.fingerprints {
-        if let Err(error) = check_finding(&history, path, fingerprint) {
-            on_warning(NightWarning::NotInHistory(error));
-        }
-    }
-    let consequences = history.consequences_of(entry).filter(|_| with_consequences);
-    consequences
-        .iter()
-        .try_for_each(|entry| known::append(list, entry))?;
-    Ok(consequences)
 }
 
 /// Fails unless `history`, from the file at `path`, has a finding whose fingerprint is `fingerprint`

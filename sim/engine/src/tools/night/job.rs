@@ -57,16 +57,6 @@ pub struct GeneratedJob {
 /// first. Fails with [`Error::JobNotWritten`] if they are invalid.
 pub fn generate_job(
     options: &JobOptions,
-    systems: &Systems,
-    on_warning: &dyn Fn(NightWarning),
-) -> Result<GeneratedJob, Error> {
-    generate_job_with(options, &JobExtras::default(), systems, on_warning)
-}
-
-/// Like [`generate_job`], for a job that also installs a service or has further lists of known
-/// failures.
-pub fn generate_job_with(
-    options: &JobOptions,
     extras: &JobExtras,
     systems: &Systems,
     on_warning: &dyn Fn(NightWarning),

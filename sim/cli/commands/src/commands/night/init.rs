@@ -184,7 +184,7 @@ pub(super) fn run(
         .known_failures
         .extend_from_slice(&args.known_failures);
     extras.known_failures.dedup();
-    let job = night::generate_job_with(&options, &extras, systems, warn)?;
+    let job = night::generate_job(&options, &extras, systems, warn)?;
     for path in &job.files {
         println!(
             "{}",
