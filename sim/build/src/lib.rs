@@ -4,20 +4,12 @@
 //! flag within seconds.
 
 mod origin;
+mod package;
 
 pub use origin::{Origin, is_release, portable_url, record};
+pub use package::manifest_dir;
 
-use std::{env, path::PathBuf};
-
-/// Returns the directory of the package whose build script is running.
-///
-/// # Panics
-/// Panics outside a build script.
-pub fn manifest_dir() -> PathBuf {
-    env::var_os("CARGO_MANIFEST_DIR")
-        .expect("cargo sets CARGO_MANIFEST_DIR")
-        .into()
-}
+use std::env;
 
 /// Returns whether `--cfg madsim` is set for this build.
 pub fn has_madsim() -> bool {

@@ -2,28 +2,10 @@
 //!
 //! A module and its submodules may use each other, as a registry and its entries do. A cycle is
 //! therefore allowed if it has both a step down into a submodule and a step up to an ancestor, and
-//! stays within that ancestor. Every module is within the crate root, so that must be listed here.
+//! stays within that ancestor. The crate root may not be part of a cycle.
 
 use crate::support::source::{ItemPath, SOURCES, Source};
 use std::collections::{BTreeMap, BTreeSet};
-
-/// The crates whose root and modules may use each other, each with the reason.
-const MAY_CYCLE_THROUGH_ROOT: &[(&str, &str)] = &[
-    ("sim/build", "`origin` uses the root's `manifest_dir`"),
-    ("sim/env", "the root defines the trait that its modules use"),
-    (
-        "sim/init",
-        "the root defines the `File` that its modules write",
-    ),
-    (
-        "sim/judge",
-        "the root is the registry of the built-in checkers",
-    ),
-    (
-        "sim/packs/generic",
-        "the root is the registry of the workloads",
-    ),
-];
 
 /// The modules of a crate, keyed by their path from its root.
 type Modules<'a> = BTreeMap<ItemPath, &'a Source>;
@@ -146,11 +128,7 @@ fn modules_have_no_import_cycles() {
     let mut report = String::new();
     for (dir, modules) in &crates {
         let mut edges = cyclic_edges(modules);
-        if !MAY_CYCLE_THROUGH_ROOT.iter().any(|(name, _)| name == dir) {
-            edges.extend(cyclic_uses_of_root(modules));
-        } else if cyclic_uses_of_root(modules).is_empty() {
-            report += &format!("{dir}: none; remove it from MAY_CYCLE_THROUGH_ROOT\n");
-        }
+        edges.extend(cyclic_uses_of_root(modules));
         for edge in edges {
             report += &format!("{dir}: {edge}\n");
         }

@@ -1,6 +1,6 @@
 //! Prepares edits to the files of an existing Cargo project. Comments and formatting are preserved.
 
-use crate::{Error, File, template::ALIAS};
+use crate::{Error, files::File, template::ALIAS};
 use std::{fs, io, path::Path};
 use toml_edit::{Array, DocumentMut, Item, Value};
 

@@ -1,7 +1,15 @@
 //! Renders the files in `template/`.
 
-use crate::{BUILD_COMMAND, File, HARNESS_CONFIG, Source, project_file::PROJECT_FILE};
+use crate::{Source, files::File, project_file::PROJECT_FILE};
 use std::path::Path;
+
+/// The path of the Cargo configuration file that sets the simulator's compiler flags, relative to
+/// the project's top directory.
+pub const HARNESS_CONFIG: &str = "harness/.cargo/config.toml";
+
+/// The command that builds the harness from the project's top directory.
+pub const BUILD_COMMAND: &str = "cargo build --release --locked --manifest-path \
+    harness/Cargo.toml --config harness/.cargo/config.toml";
 
 /// The kind of directory that `init` writes to.
 #[derive(Clone, Copy, PartialEq, Eq)]

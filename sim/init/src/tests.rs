@@ -2,6 +2,7 @@
 //! generated projects.
 
 use super::*;
+use std::{fs, path::Path};
 
 const COMMIT: &str = "0123456789abcdef0123456789abcdef01234567";
 

@@ -1,8 +1,9 @@
 //! The checker interface, and the checkers that apply to any service.
 //!
 //! A [`Checker`] tests one property of a history and returns a [`Verdict`]: `valid`, `invalid` with
-//! a [`Witness`], or `unknown` with a reason. It receives only a [`View`], so it cannot depend on
-//! the plan or on the effects of faults. A checker that cannot decide must return `unknown`.
+//! a [`Witness`], or `unknown` with a reason. It receives only a [`View`](squall_history::View), so
+//! it cannot depend on the plan or on the effects of faults. A checker that cannot decide must
+//! return `unknown`.
 //!
 //! [`check_history`] runs checkers on a history, and [`check_linearizable`] checks linearizability against a
 //! sequential model.
@@ -40,6 +41,7 @@
 
 mod anomaly_names;
 mod available;
+mod checker;
 mod disk_errors;
 mod dropped_requests;
 mod early_faults;
@@ -60,6 +62,7 @@ mod no_workload;
 mod prompt;
 mod quorum_writes;
 mod readiness;
+mod registry;
 mod replicas_equal;
 mod results;
 mod scans;
@@ -76,6 +79,7 @@ mod unwritable;
 mod verdict;
 
 pub use anomaly_names::common_name;
+pub use checker::{AppliesFn, CheckFn, Checker};
 pub use early_faults::{EARLY_FAULTS_ALLOWED, EarlyFaults, check_fault_times, find_early_faults};
 pub use empty_run::{CONVERGENCE, EARLY_FAULTS, EMPTY_RUN, FAULTS_UNNOTICED, check_empty_run};
 pub use failing_writes::{failing_writes, frequent_errors};
@@ -93,6 +97,9 @@ pub use no_panic::{NO_PANIC, finding_of, findings, program_findings, row_of, row
 pub use no_workload::{CHECK_PASSED, NO_WORKLOAD, TEST_EMPTY, TEST_PASSED};
 pub use quorum_writes::{QUICK_ERROR, QUORUM_CONNECTED, QUORUM_DISTURBED, QUORUM_DUE};
 pub use readiness::{NEVER_READY, NEVER_RESPONDED, NOT_PROBED, NOT_REJOINED};
+pub use registry::{
+    GENERIC_CHECKERS, PRECONDITION, all_checkers, check_all, check_each, violations_so_far,
+};
 pub use results::{CheckResults, check_history};
 pub use scans::{acknowledged_writes, error_level};
 pub use sink::Sink;
@@ -103,239 +110,3 @@ pub use stall::{
 pub use symptom::{Symptom, SymptomKind, symptom_of, symptom_of_model, symptom_of_operation};
 pub use tolerance::{CURABLE, LOST_TOLERANCE, describe_lost_tolerance};
 pub use verdict::{Verdict, VerdictKind, Witness, worst_verdict};
-
-use squall_history::View;
-
-/// A function that returns whether a checker has anything to check in a history.
-pub type AppliesFn = dyn Fn(&View<'_>) -> bool + Sync;
-
-/// A function that checks a history.
-pub type CheckFn = dyn Fn(&View<'_>) -> Verdict + Sync;
-
-/// A named check of one property of a history.
-pub struct Checker {
-    /// The name that scenarios use.
-    pub name: &'static str,
-    /// A one-line description of the property and of the checker's limits.
-    pub about: &'static str,
-    /// Whether the checker needs only the clients' operations, so that it also applies to
-    /// recordings of real clusters.
-    pub client_side: bool,
-    /// Whether the checker can run on an unfinished history, because a violation in a prefix is
-    /// also a violation of the whole history. A `valid` verdict for a prefix proves nothing.
-    pub prefix: bool,
-    /// Returns whether the history has anything for this checker to check.
-    pub applies: &'static AppliesFn,
-    /// Checks the history.
-    pub check: &'static CheckFn,
-}
-
-/// The service-independent checkers, in report order.
-pub static GENERIC_CHECKERS: &[Checker] = &[
-    replicas_equal::CHECKER,
-    liveness::CHECKER,
-    available::CHECKER,
-    quorum_writes::CHECKER,
-    prompt::CHECKER,
-    never::CHECKER,
-    no_panic::CHECKER,
-];
-
-/// The name of an optional service-specific checker that tests whether the clients work at all.
-///
-/// If its verdict is `unknown`, the history is no reliable evidence about the service. Violations
-/// that other checkers find, except `no-panic`, then become `unknown` too.
-pub const PRECONDITION: &str = "client-setup";
-
-/// Runs `checker`, and withdraws a violation if the [`PRECONDITION`] among `own` does not hold.
-fn run_checker(checker: &Checker, view: &View<'_>, own: &[Checker]) -> Verdict {
-    let verdict = (checker.check)(view);
-    if matches!(verdict, Verdict::Invalid(_))
-        && checker.name != no_panic::CHECKER.name
-        && let Some(precondition) = own.iter().find(|own| own.name == PRECONDITION)
-        && (precondition.applies)(view)
-        && matches!((precondition.check)(view), Verdict::Unknown(_))
-    {
-        return Verdict::Unknown(format!("the checker `{PRECONDITION}` must pass first"));
-    }
-    verdict
-}
-
-/// Returns the service-specific checkers `own`, followed by the service-independent ones. Reports
-/// list checkers in this order.
-pub fn all_checkers(own: &'static [Checker]) -> impl Iterator<Item = &'static Checker> {
-    own.iter().chain(GENERIC_CHECKERS)
-}
-
-/// Returns the violations that an unfinished history already proves.
-///
-/// This runs the applicable [`prefix`](Checker::prefix) checkers, restricted to those in `only` if
-/// it is not empty. Call it only before the reads at the end of the run begin, because those reads
-/// cannot be checked until all of them are complete.
-pub fn violations_so_far(
-    view: &View<'_>,
-    only: &[String],
-    own: &'static [Checker],
-) -> Vec<(&'static str, Box<Witness>)> {
-    let wanted = |checker: &&'static Checker| {
-        let named = only.is_empty() || only.iter().any(|name| name == checker.name);
-        checker.prefix && named && (checker.applies)(view)
-    };
-    let found = |checker: &'static Checker| {
-        if let Verdict::Invalid(witness) = run_checker(checker, view, own) {
-            Some((checker.name, witness))
-        } else {
-            None
-        }
-    };
-    all_checkers(own).filter(wanted).filter_map(found).collect()
-}
-
-/// Returns the verdict of every applicable checker, or of those named in `only` if it is not empty.
-///
-/// For a truncated history, a verdict is `unknown` unless a [`prefix`](Checker::prefix) checker
-/// finds a violation.
-pub fn check_all(
-    view: &View<'_>,
-    only: &[String],
-    own: &'static [Checker],
-) -> Vec<(&'static str, Verdict)> {
-    check_each(view, only, own)
-        .map(|(name, run_check)| (name, run_check()))
-        .collect()
-}
-
-/// Returns the name of each checker that [`check_all`] would run, together with a closure that runs
-/// that checker and returns its verdict.
-pub fn check_each<'a>(
-    view: &'a View<'_>,
-    only: &'a [String],
-    own: &'static [Checker],
-) -> impl Iterator<Item = (&'static str, impl FnOnce() -> Verdict + 'a)> + 'a {
-    let ended = view.is_complete();
-    let run_check = move |checker: &Checker| match run_checker(checker, view, own) {
-        // The checker was requested by name, but having nothing to check proves nothing.
-        Verdict::Valid if !(checker.applies)(view) => {
-            Verdict::Unknown("not applicable: there was nothing to check".to_string())
-        }
-        Verdict::Valid if !ended => Verdict::Unknown("the history is truncated".to_string()),
-        // The missing entries might have satisfied a checker that needs the whole history.
-        Verdict::Invalid(it)
-            if !ended && !checker.prefix && !liveness::is_final(checker.name, &it, view) =>
-        {
-            Verdict::Unknown("the history is truncated".to_string())
-        }
-        verdict => verdict,
-    };
-    let wanted = move |checker: &&'static Checker| match only {
-        [] => (checker.applies)(view),
-        only => {
-            (checker.name == PRECONDITION && (checker.applies)(view))
-                || only.iter().any(|name| name == checker.name)
-                || (checker.name == no_panic::CHECKER.name && no_panic::is_required(view))
-        }
-    };
-    all_checkers(own)
-        .filter(wanted)
-        .map(move |checker| (checker.name, move || run_check(checker)))
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-    use squall_history::{ClientId, Entry, EntryKind, NodeId, OpId, SimTime, Untyped};
-
-    #[test]
-    fn named_checker_with_nothing_to_check_is_unknown() {
-        let history = [Entry {
-            t: SimTime(1),
-            what: EntryKind::End,
-        }];
-        for name in ["replicas-equal", "available"] {
-            assert_eq!(
-                check_all(&View::new(&history), &[name.to_string()], &[])[0]
-                    .1
-                    .as_str(),
-                "unknown",
-                "{name}"
-            );
-        }
-        let result = check_history(&history, &[], &[]);
-        assert!(result.verdicts.iter().all(|(name, _)| *name != "available"));
-        assert!(result.not_applicable.contains(&"available"), "{result:?}");
-        let named = check_history(&history, &["available".to_string()], &[]);
-        assert_eq!(
-            (named.verdict(), named.not_applicable),
-            (VerdictKind::Unknown, vec![]),
-            "nothing was checked"
-        );
-        let stopped = Entry {
-            t: SimTime(1),
-            what: EntryKind::Node {
-                node: NodeId(1),
-                saw: squall_history::Observation::Stopped,
-            },
-        };
-        let history = [
-            stopped,
-            Entry {
-                t: SimTime(1),
-                what: EntryKind::End,
-            },
-        ];
-        let mixed = check_history(
-            &history,
-            &["available".to_string(), "no-panic".to_string()],
-            &[],
-        );
-        assert_eq!(
-            (mixed.verdict(), mixed.not_applicable),
-            (VerdictKind::Valid, vec!["available"]),
-            "the applicable checker decides the verdict"
-        );
-    }
-
-    #[test]
-    fn non_prefix_violation_is_unknown_in_truncated_history() {
-        let invoke = |client, op| EntryKind::Invoke {
-            client: ClientId(client),
-            op: OpId(op),
-            ask: Untyped("get".into()).into(),
-        };
-        let kinds = [
-            EntryKind::Healed {
-                within: 100,
-                nodes: vec![NodeId(1)],
-            },
-            invoke(1, 1),
-            invoke(2, 2),
-            EntryKind::Ok {
-                op: OpId(1),
-                output: Untyped("got".into()).into(),
-                position: None,
-            },
-        ];
-        let mut history: Vec<Entry> = kinds
-            .into_iter()
-            .map(|what| Entry {
-                t: SimTime(1),
-                what,
-            })
-            .collect();
-        let word = |history: &[Entry]| {
-            check_all(&View::new(history), &["liveness".to_string()], &[])[0]
-                .1
-                .as_str()
-        };
-        assert_eq!(
-            word(&history),
-            "unknown",
-            "the history ends before c2 is served"
-        );
-        history.push(Entry {
-            t: SimTime(200),
-            what: EntryKind::End,
-        });
-        assert_eq!(word(&history), "invalid");
-    }
-}

@@ -1,6 +1,10 @@
 //! `cargo xtask dist`: builds the release tarball and wheel.
 
-use crate::{Result, cargo, copy, licenses, output, remove_dir, root, target_dir, wheel, write};
+use crate::{
+    licenses,
+    shell::{Result, cargo, copy, output, remove_dir, root, target_dir, write},
+    wheel,
+};
 use squall_build::Origin;
 use std::process::Command;
 

@@ -1,6 +1,6 @@
 //! Collects the licence texts of the third-party crates that the binaries link.
 
-use crate::{Result, cargo, output};
+use crate::shell::{Result, cargo, output};
 use serde_json::Value;
 use std::{
     collections::{BTreeMap, BTreeSet},

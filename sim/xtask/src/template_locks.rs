@@ -1,6 +1,6 @@
 //! `cargo xtask template-locks`: regenerates the lock files that `squall init` writes.
 
-use crate::{Result, cargo, copy, output, remove_dir, root, target_dir};
+use crate::shell::{Result, cargo, copy, output, remove_dir, root, target_dir};
 
 /// Pairs of (workspace directory, lock file template name), one for each Cargo workspace in a
 /// project that `squall init` creates.

@@ -1,6 +1,6 @@
 //! Packs the `squall` binary as a Python wheel, which contains no Python code.
 
-use crate::{Result, output};
+use crate::shell::{Result, output};
 use base64::{Engine as _, engine::general_purpose::URL_SAFE_NO_PAD};
 use sha2::{Digest as _, Sha256};
 use std::{

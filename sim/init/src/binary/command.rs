@@ -1,7 +1,7 @@
 //! Translates a command line that works on the host into one that works in a simulated node.
 
 use super::line::Line;
-use crate::{Error, resolve};
+use crate::{Error, files::resolve};
 use std::{
     os::unix::fs::PermissionsExt,
     path::{Component, Path, PathBuf},

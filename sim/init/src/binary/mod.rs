@@ -14,8 +14,10 @@ mod scenarios;
 mod tests;
 
 use crate::{
-    Error, File, NEXT_STEPS, change_dir, project_file::PROJECT_FILE, reject_existing, resolve,
-    write_files,
+    Error,
+    files::{File, reject_existing, resolve, write_files},
+    next_steps::{NEXT_STEPS, change_dir},
+    project_file::PROJECT_FILE,
 };
 use backing::Backing;
 use command::Command;

@@ -8,7 +8,11 @@ use super::{
     line::Line,
     quote, scenarios,
 };
-use crate::{Error, File, change_dir, reject_existing, resolve, write_files};
+use crate::{
+    Error,
+    files::{File, reject_existing, resolve, write_files},
+    next_steps::change_dir,
+};
 use std::path::Path;
 
 const TEMPLATE: &str = include_str!("../../template/binary/own-server.yaml");

@@ -60,12 +60,6 @@ impl Definition {
     }
 }
 
-impl WorkloadSpec {
-    pub(crate) fn definition(&self) -> &'static Definition {
-        &crate::WORKLOADS[self.index()]
-    }
-}
-
 /// The writes to one key so far.
 #[derive(Default)]
 pub(crate) struct Writes {

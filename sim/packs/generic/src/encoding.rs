@@ -155,7 +155,7 @@ impl<'de> Visitor<'de> for RequestVisitor {
 
     fn visit_map<M: MapAccess<'de>>(self, mut map: M) -> Result<Request, M::Error> {
         let (mut workload, mut op) = (None::<String>, None::<String>);
-        let first = crate::WORKLOADS[0].spec;
+        let first = crate::workloads::WORKLOADS[0].spec;
         let mut request = Request::of(first, first.inspection, "");
         while let Some(field) = map.next_key::<String>()? {
             match field.as_str() {

@@ -29,29 +29,10 @@ mod request;
 mod response;
 mod script;
 mod spec;
-mod workloads {
-    pub(crate) mod bank;
-    pub(crate) mod counter;
-    pub(crate) mod list_append;
-    pub(crate) mod lock;
-    pub(crate) mod queue;
-    pub(crate) mod register;
-    pub(crate) mod set;
-}
+mod workloads;
 
 pub use pack::{Generic, GenericSuite};
 pub use request::{Request, Step};
 pub use response::{ClientEvent, Response};
 pub use script::is_placeholder;
 pub use spec::{Action, Guarantee, OpSpec, Returns, WorkloadSpec};
-
-/// All workloads, in the order of the manual and of the final reads.
-static WORKLOADS: &[definition::Definition] = &[
-    workloads::register::WORKLOAD,
-    workloads::set::WORKLOAD,
-    workloads::counter::WORKLOAD,
-    workloads::queue::WORKLOAD,
-    workloads::lock::WORKLOAD,
-    workloads::list_append::WORKLOAD,
-    workloads::bank::WORKLOAD,
-];

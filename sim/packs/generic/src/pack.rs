@@ -17,7 +17,9 @@ use std::sync::{Arc, LazyLock};
 
 static KINDS: LazyLock<Vec<WorkloadKind>> = LazyLock::new(|| {
     let script = WorkloadKind::script(&script::SYNTAX);
-    let generated = crate::WORKLOADS.iter().map(|workload| workload.kind);
+    let generated = crate::workloads::WORKLOADS
+        .iter()
+        .map(|workload| workload.kind);
     generated.chain([COMMANDS, script]).collect()
 });
 

@@ -63,7 +63,7 @@ fn renamed(op: &Op, rename: &mut Rename<'_>) -> Op {
 }
 
 fn placeholder() -> Request {
-    let first = crate::WORKLOADS[0].spec;
+    let first = crate::workloads::WORKLOADS[0].spec;
     Request::of(first, first.inspection, "placeholder")
 }
 

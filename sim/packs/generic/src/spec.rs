@@ -20,16 +20,6 @@ pub struct WorkloadSpec {
 }
 
 impl WorkloadSpec {
-    /// Returns every workload.
-    pub fn all() -> impl Iterator<Item = &'static WorkloadSpec> + Clone {
-        crate::WORKLOADS.iter().map(|workload| workload.spec)
-    }
-
-    /// Returns the workload with this name.
-    pub fn named(name: &str) -> Option<&'static WorkloadSpec> {
-        WorkloadSpec::all().find(|workload| workload.name == name)
-    }
-
     /// Returns the workload's operation with this name.
     pub fn operation(&self, name: &str) -> Option<&'static OpSpec> {
         self.operations.iter().copied().find(|op| op.name == name)

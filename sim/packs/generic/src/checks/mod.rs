@@ -34,7 +34,9 @@ pub(crate) static ALL: LazyLock<Vec<Checker>> = LazyLock::new(|| {
         convergence::CHECKER,
         linearizable::CHECKER,
     ];
-    let own = crate::WORKLOADS.iter().flat_map(|it| &it.checker);
+    let own = crate::workloads::WORKLOADS
+        .iter()
+        .flat_map(|it| &it.checker);
     all.extend(own.map(|(checker, _)| Checker { ..*checker }));
     all
 });
@@ -52,7 +54,9 @@ pub(crate) fn rule(checker: &str, kind: &str) -> Option<&'static str> {
              its response (linearizability)."
         }
         _ => {
-            let mut own = crate::WORKLOADS.iter().flat_map(|it| &it.checker);
+            let mut own = crate::workloads::WORKLOADS
+                .iter()
+                .flat_map(|it| &it.checker);
             let (_, rule_of) = own.find(|(own, _)| own.name == checker)?;
             rule_of(kind)?
         }
