@@ -194,7 +194,7 @@ fn reseeding_changes_only_later_entries() {
     let from = SimTime(3_000_000_000);
     let reseeded = |seed| {
         let overrides = Overrides {
-            drawn_anew: Some((from, seed)),
+            reseed: Some((from, seed)),
             ..Default::default()
         };
         history_with(&plan, overrides)

@@ -78,7 +78,7 @@ pub enum DiskChange {
     /// The disk is full or nearly full. Space that is freed can be reused.
     Full {
         /// The number of bytes that can still be allocated.
-        leaves: u64,
+        free_space: u64,
     },
     /// Disk operations fail at random. As on Linux, a failed sync marks the cached pages as clean
     /// although they were not written.
@@ -136,7 +136,7 @@ impl fmt::Display for DiskChange {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             DiskChange::Slow(by) => write!(f, "each sync takes {} longer", by.to_text()),
-            DiskChange::Full { leaves } => match leaves {
+            DiskChange::Full { free_space } => match free_space {
                 0 => f.write_str("the disk is full"),
                 n if n.is_multiple_of(1 << 20) => write!(f, "the disk has {} MiB free", n >> 20),
                 n if n.is_multiple_of(1 << 10) => write!(f, "the disk has {} KiB free", n >> 10),
@@ -195,13 +195,13 @@ mod tests {
 
     #[test]
     fn a_full_disk_is_described_by_its_free_space() {
-        for (leaves, text) in [
+        for (free_space, text) in [
             (0, "the disk is full"),
             (100, "the disk has 100 B free"),
             (8 << 10, "the disk has 8 KiB free"),
             (3 << 20, "the disk has 3 MiB free"),
         ] {
-            assert_eq!(DiskChange::Full { leaves }.to_string(), text);
+            assert_eq!(DiskChange::Full { free_space }.to_string(), text);
         }
     }
 }

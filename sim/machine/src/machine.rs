@@ -48,7 +48,7 @@ pub struct MachineConfig {
     pub http2: bool,
     /// An optional time at which all random streams are reseeded, and the seed to use. The run is
     /// unchanged until that time.
-    pub drawn_anew: Option<(SimTime, u64)>,
+    pub reseed: Option<(SimTime, u64)>,
 }
 
 impl MachineConfig {
@@ -76,7 +76,7 @@ impl MachineConfig {
             },
             bugs: BTreeSet::new(),
             http2: false,
-            drawn_anew: None,
+            reseed: None,
         }
     }
 }
@@ -197,7 +197,7 @@ impl Machine {
             watcher,
             tap,
             seed,
-            pending_reseed: config.drawn_anew,
+            pending_reseed: config.reseed,
         };
         Arc::new(Machine {
             time: TimeHandle::current(),

@@ -45,7 +45,7 @@ impl Machine {
         _ = pin!(self.sleep_until(at)).poll(&mut Context::from_waker(&waker));
     }
 
-    /// Reseeds all random streams at the time `at`, as `MachineConfig::drawn_anew` does.
+    /// Reseeds all random streams at the time `at`, as `MachineConfig::reseed` does.
     pub fn reseed_at(&self, at: SimTime, seed: u64) {
         let state = &mut self.lock().1;
         state.pending_reseed = Some((state.net.epoch + at.since(SimTime(0)), seed));

@@ -54,8 +54,7 @@ impl Machine {
         }
         state.pending_reseed = Some((now, config.world_seed));
         state.reseed_if_due(now);
-        state.pending_reseed =
-            (config.drawn_anew).map(|(at, seed)| (now + at.since(SimTime(0)), seed));
+        state.pending_reseed = (config.reseed).map(|(at, seed)| (now + at.since(SimTime(0)), seed));
     }
 
     /// Runs `work` before time 0, as in the setup phase, but with the client hosts. Call it directly

@@ -9,7 +9,7 @@ use squall_history::SimTime;
 pub struct Overrides {
     /// If set to `(time, seed)`, the simulated machine's random number generators are reseeded from
     /// `seed` at `time`, so that the timing of the run differs from then on.
-    pub drawn_anew: Option<(SimTime, u64)>,
+    pub reseed: Option<(SimTime, u64)>,
     /// The host or link to exempt from faults, if any.
     pub spared: Option<Exemption>,
     /// The time at which all clients are killed permanently. Their operations in flight end as

@@ -120,7 +120,7 @@ arguments! {
         /// responds to a status request
         ready: Option<Pattern>,
         /// the output lines that show whether a node is the leader
-        roles as "leadership": Option<Roles>,
+        leadership formerly "roles": Option<Roles>,
         /// the output lines that explain a fatal exit. If a pattern has groups, the message
         /// consists of those that matched
         fatal: List<Pattern>,
@@ -319,7 +319,7 @@ impl Document {
             ports: self.ports.clone(),
             peers: self.peers.clone(),
             ready: self.ready.clone(),
-            roles: self.roles.clone(),
+            leadership: self.leadership.clone(),
             fatal: self.fatal.0.clone(),
             restart: self.restart,
             events: self.events.0.clone(),
@@ -420,7 +420,7 @@ impl Document {
 
     /// Returns whether the system file says how to recognise a leader.
     pub fn reports_leader(&self) -> bool {
-        self.roles.is_some() || self.nodes.0.iter().any(|it| it.1.roles.is_some())
+        self.leadership.is_some() || self.nodes.0.iter().any(|it| it.1.leadership.is_some())
     }
 
     /// Returns the setup steps, actions and checks of a valid document.

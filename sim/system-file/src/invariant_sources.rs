@@ -98,7 +98,7 @@ fn port(invariant: &Invariant, kind: &NodeKind) -> Option<u16> {
 
 /// Returns the patterns that `from` can name.
 fn named_patterns(kind: &NodeKind) -> impl Iterator<Item = (&str, &Regex)> {
-    let roles = kind.roles.iter().flat_map(|roles| {
+    let roles = kind.leadership.iter().flat_map(|roles| {
         [
             ("leader", Some(&roles.leader)),
             ("candidate", roles.candidate.as_ref()),

@@ -73,7 +73,7 @@ arguments! {
         /// the output line that shows that a node is ready
         ready: Option<Pattern>,
         /// the output lines that show whether a node is the leader
-        roles as "leadership": Option<Roles>,
+        leadership formerly "roles": Option<Roles>,
         /// the output lines that explain a fatal exit
         fatal: Option<List<Pattern>>,
         /// the exits after which the program is started again
@@ -152,7 +152,7 @@ pub struct NodeKind {
     /// The line of output with which a node becomes ready.
     pub ready: Option<Pattern>,
     /// The lines of output that report a change of leadership.
-    pub roles: Option<Roles>,
+    pub leadership: Option<Roles>,
     /// The lines of output that are a violation.
     pub fatal: Vec<Pattern>,
     /// What follows if the program exits by itself.
@@ -212,7 +212,7 @@ impl NodeKind {
             ports: self.ports.merged(&role.ports),
             peers: role.peers.unwrap_or(self.peers),
             ready: role.ready.or(self.ready).filter(|_| !role.job),
-            roles: role.roles.or(self.roles),
+            leadership: role.leadership.or(self.leadership),
             fatal: role.fatal.map_or(self.fatal, |fatal| fatal.0),
             restart: role.restart.unwrap_or(if role.job {
                 Restart::Never

@@ -95,7 +95,7 @@ fn command_args<'d>(
     let own = document.commands().filter(|(spec, _)| match spec.on {
         Placement::Role(role) => role == node.kind,
         Placement::Node(id) => id == node.id || kind.role.is_none(),
-        Placement::Leader => kind.roles.is_some() || !document.reports_leader(),
+        Placement::Leader => kind.leadership.is_some() || !document.reports_leader(),
         _ => !kind.is_job,
     });
     own.map(|it| it.1)
@@ -224,7 +224,7 @@ fn check_files(kind: &NodeKind, values: &Values) -> Vec<Diagnostic> {
 
 /// Returns an error for each pattern of a leader change without a term, which checkers compare.
 fn require_terms(kind: &NodeKind, protocol: &str) -> impl Iterator<Item = Diagnostic> {
-    let patterns = kind.roles.iter().flat_map(|roles| {
+    let patterns = kind.leadership.iter().flat_map(|roles| {
         let optional = roles.candidate.iter().chain(&roles.follower);
         optional.chain([&roles.leader])
     });

@@ -47,7 +47,7 @@ impl Change {
 
     fn overrides(&self) -> Overrides {
         Overrides {
-            drawn_anew: self.reseed,
+            reseed: self.reseed,
             spared: self.spared,
             clients_leave: self.clients_leave,
         }

@@ -710,11 +710,11 @@ impl DiskState {
     /// Adds a fault. The effects of several faults are combined.
     pub(crate) fn add_fault(&mut self, now: SimTime, change: DiskChange) {
         self.write_back(now);
-        if let DiskChange::Full { leaves } = change {
+        if let DiskChange::Full { free_space } = change {
             self.free = if self.is_full() {
-                self.free.min(leaves)
+                self.free.min(free_space)
             } else {
-                leaves
+                free_space
             };
         }
         if !self.fails_reads() {

@@ -156,7 +156,11 @@ impl Nodes for BinaryNodes {
         // A swarm varies these settings together.
         let varied = ["heartbeat", "election_timeout", "snapshot_every"];
         let capabilities = Capabilities {
-            leaders: self.launcher.kinds.iter().any(|kind| kind.roles.is_some()),
+            leaders: self
+                .launcher
+                .kinds
+                .iter()
+                .any(|kind| kind.leadership.is_some()),
             tuning: varied.iter().all(|it| self.limits.settings.contains(it)),
             admin: self.launcher.protocol.is_some(),
             durable: true,
@@ -385,7 +389,11 @@ fn restrict_faults(document: &Document, has_admin: bool, limits: &mut BinarySyst
                       and `{cluster_state}`";
         unsupported.extend(Joining.faults(reason));
     }
-    if document.kinds().iter().all(|kind| kind.roles.is_none()) {
+    if document
+        .kinds()
+        .iter()
+        .all(|kind| kind.leadership.is_none())
+    {
         let reason = "the system file has no `leadership`, so the leader is unknown";
         unsupported.extend(KnownLeader.faults(reason));
     }

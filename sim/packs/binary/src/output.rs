@@ -258,7 +258,7 @@ impl OutputSummary {
 
 /// Returns the observations that a line of output reports.
 pub(crate) fn observations(kind: &NodeKind, line: &str) -> Vec<Observation> {
-    let roles = kind.roles.iter().flat_map(|roles| {
+    let roles = kind.leadership.iter().flat_map(|roles| {
         [
             (Role::Leader, Some(&roles.leader)),
             (Role::Candidate, roles.candidate.as_ref()),

@@ -193,10 +193,10 @@ impl<E: Env> Stub<E> for EtcdClient {
             }
             Op::Once {
                 op,
-                answers,
-                anew: new_session,
+                responses,
+                new_session,
             } => {
-                self.send_in_session(nodes, op, (*answers, *new_session), time_left)
+                self.send_in_session(nodes, op, (*responses, *new_session), time_left)
                     .await
             }
             Op::Watch {

@@ -49,7 +49,7 @@ arguments! {
         /// number of clients
         clients: Clients = Number(4),
         /// average number of operations out of ten that take a ticket; the others are reads
-        takes as "takes_per_ten": Number<1, 10> = Number(5),
+        takes_per_ten formerly "takes": Number<1, 10> = Number(5),
         /// rate at which clients invoke operations
         @flat pace: Pacing,
         /// seed that generates the operations; always set in a plan
@@ -72,7 +72,7 @@ impl Kind for Tickets {
 
 impl PlannedKind for PlannedTickets {
     fn source(&self, client: u32, _name: &str) -> Box<dyn OpSource> {
-        let (takes_per_ten, pace, clients) = (self.takes.0, self.pace, self.clients.0);
+        let (takes_per_ten, pace, clients) = (self.takes_per_ten.0, self.pace, self.clients.0);
         random_source(self.seed, client, TicketOp::Last, move |rng| {
             let op = if rng.in_range(1..=10) <= takes_per_ten {
                 TicketOp::Take

@@ -250,7 +250,7 @@ mod tests {
     #[test]
     fn spared_disk_fault_is_not_reverted() {
         let mut overlaps = Overlaps::default();
-        let change = DiskChange::Full { leaves: 0 };
+        let change = DiskChange::Full { free_space: 0 };
         let end = Effect::RestoreDisk {
             node: N1,
             change: change.clone(),

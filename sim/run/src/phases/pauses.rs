@@ -64,7 +64,7 @@ impl PauseSchedule {
 
 fn adopt(run: &RunContext, branch: Branch) {
     run.machine.freeze();
-    if let Some((at, seed)) = branch.overrides.drawn_anew {
+    if let Some((at, seed)) = branch.overrides.reseed {
         run.machine.reseed_at(at, seed);
     }
     if let Some(should_continue) = branch.should_continue {

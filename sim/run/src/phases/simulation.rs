@@ -144,8 +144,8 @@ fn config(plan: &Plan, pack: &dyn Pack) -> Result<MachineConfig, RunError> {
         http2: plan
             .planned_faults()
             .iter()
-            .any(|fault| fault.fault.info().family == Family::Http2),
-        drawn_anew: None,
+.any(|fault| fault.fault.info().family == Family::Http2),
+reseed: None,
     })
 }
 
@@ -324,7 +324,7 @@ fn attempt(
 
 fn branch_config(branch: &Branch, pack: &dyn Pack) -> Result<MachineConfig, RunError> {
     Ok(MachineConfig {
-        drawn_anew: branch.overrides.drawn_anew,
+        reseed: branch.overrides.reseed,
         ..config(&branch.plan, pack)?
     })
 }

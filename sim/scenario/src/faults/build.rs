@@ -348,7 +348,7 @@ pub(crate) fn slow_disk(target: &Target, latency: Span, length: Duration) -> Bui
 pub(crate) fn full_disk(target: &Target, length: Duration) -> Built {
     Box::new(Full {
         target: NodeTarget(target.clone()),
-        leaves: Bytes(0),
+        free_space: Bytes(0),
         duration: Span::fixed(length),
     })
 }
@@ -357,7 +357,7 @@ pub(crate) fn full_disk(target: &Target, length: Duration) -> Built {
 pub(crate) fn io_error(target: &Target, access: DiskAccess, length: Duration) -> IoError {
     IoError {
         target: NodeTarget(target.clone()),
-        fails: Set(vec![access]),
+        operations: Set(vec![access]),
         errno: Errno::Eio,
         rate: Probability::ALWAYS,
         once: false,

@@ -38,7 +38,7 @@ arguments! {
         /// the nodes whose disks are affected
         target: NodeTarget,
         /// the space that can still be allocated
-        leaves as "free_space": Bytes = Bytes(0),
+        free_space formerly "leaves": Bytes = Bytes(0),
         /// the duration of the fault
         duration ["for"]: Span,
     }
@@ -51,7 +51,7 @@ arguments! {
         /// the nodes whose disks are affected
         target: NodeTarget,
         /// the operations that fail
-        fails as "operations": Set<DiskAccess> = Set(vec![DiskAccess::Sync]),
+        operations formerly "fails": Set<DiskAccess> = Set(vec![DiskAccess::Sync]),
         /// the error that a failed operation returns
         errno: Errno = Errno::Eio,
         /// the probability that an operation fails
@@ -70,13 +70,13 @@ arguments! {
 }
 
 fn check_io_error(args: &IoError, check: &mut Check<'_>) {
-    if args.fails.0.is_empty() {
+    if args.operations.0.is_empty() {
         check
             .error("fails", "`operations` must list at least one operation")
             .help = Some("for example `operations: [sync]`".to_string());
     }
     let is_in_process = check.capabilities().is_some() && !check.is_plan();
-    if args.partial && (is_in_process || !args.fails.0.contains(&DiskAccess::Write)) {
+    if args.partial && (is_in_process || !args.operations.0.contains(&DiskAccess::Write)) {
         check
             .error(
                 "partial",
@@ -162,7 +162,7 @@ impl Kind for Full {
 
 impl Draw for Full {
     fn draw(rng: &mut SeededStream, _service: &Service, _profile: &Profile) -> Self {
-        let leaves = Bytes(*rng.pick(&[0, 0, 4 << 10, 100 << 10]));
+        let free_space = Bytes(*rng.pick(&[0, 0, 4 << 10, 100 << 10]));
         // Clients only see a full disk if no quorum has space.
         let targets = [
             Target::One,
@@ -173,7 +173,7 @@ impl Draw for Full {
         ];
         Full {
             target: target(rng, &targets),
-            leaves,
+            free_space,
             duration: SWARM_DURATION,
         }
     }
@@ -201,7 +201,7 @@ impl Kind for IoError {
 
     fn facts(&self) -> FaultFacts {
         FaultFacts {
-            need: Some(match self.fails.0[..] {
+            need: Some(match self.operations.0[..] {
                 [DiskAccess::Sync] => super::need::FAILED_SYNC,
                 [DiskAccess::Write] => super::need::FAILED_WRITE,
                 [DiskAccess::Read] => super::need::FAILED_READ,
@@ -215,7 +215,7 @@ impl Kind for IoError {
 impl Draw for IoError {
     fn draw(rng: &mut SeededStream, _service: &Service, _profile: &Profile) -> Self {
         use DiskAccess::{Sync, Write};
-        let fails = Set(rng
+        let operations = Set(rng
             .pick(&[vec![Sync], vec![Sync], vec![Write], vec![Write, Sync]])
             .clone());
         let errno = *rng.pick(&[Errno::Eio, Errno::Eio, Errno::Erofs]);
@@ -223,7 +223,7 @@ impl Draw for IoError {
         let target = target(rng, &[Target::One, Target::LEADER, Target::Minority]);
         IoError {
             target,
-            fails,
+            operations,
             errno,
             rate,
             once: false,
@@ -318,7 +318,7 @@ impl PlannedEffects for PlannedFull {
             &self.target,
             view,
             &DiskChange::Full {
-                leaves: self.leaves.0,
+                free_space: self.free_space.0,
             },
             self.duration,
             |_| vec![],
@@ -328,7 +328,7 @@ impl PlannedEffects for PlannedFull {
 
 impl PlannedEffects for PlannedIoError {
     fn effects(&self, view: &ClusterView) -> Vec<(Duration, Effect)> {
-        let on = self.fails.0.clone();
+        let on = self.operations.0.clone();
         let errno = self.errno;
         let rate = self.rate;
         let mut change = if self.once {

@@ -94,7 +94,7 @@ fn draw_with(
         }
         0..5 if capabilities.durable => Box::new(Full {
             target: NodeTarget(victim.clone()),
-            leaves: Bytes(0),
+            free_space: Bytes(0),
             duration,
         }),
         5 => Box::new(Kill {

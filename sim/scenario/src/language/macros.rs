@@ -155,7 +155,7 @@ macro_rules! argument {
     (@key $name:ident) => {
         stringify!($name)
     };
-    (@key $name:ident $key:literal $($original:literal)?) => {
+    (@key $name:ident $key:literal $($current:literal)?) => {
         $key
     };
     (@some $ty:ty,) => {
@@ -185,10 +185,10 @@ macro_rules! argument {
     (@aliases () () $key:expr, $ty:ty) => {
         None
     };
-    (@aliases () ($standard:literal) $key:expr, $ty:ty) => {
+    (@aliases () ($former:literal) $key:expr, $ty:ty) => {
         Some($crate::language::Alias {
-            original: $key,
-            standard: $standard,
+            original: $former,
+            standard: $key,
         })
     };
     (@aliases (flat) () $key:expr, $ty:ty) => {
@@ -220,8 +220,8 @@ macro_rules! argument {
 /// * `NAME: TYPE = DEFAULT` declares a key. Without a default, the key is required unless its type
 ///   has a value for an absent key, as `Option` does.
 /// * `NAME ["KEY"]` sets the key if it differs from the field's name.
-/// * `NAME as "STANDARD"` renames a key while still accepting the original spelling. See
-///   [`Alias`](crate::language::Alias).
+/// * `NAME formerly "OLD"` also accepts the key's former name, which remains the label of its random
+///   stream and its name in a `check`. See [`Alias`](crate::language::Alias).
 /// * `@flat NAME` inlines the keys of another struct of arguments.
 /// * `=> PLANNED` after the struct's name defines a second struct for the planned values. It is
 ///   required if planning changes the type of any field.
@@ -233,7 +233,7 @@ macro_rules! arguments {
         $vis:vis struct $written:ident => $planned:ident, $what:literal {
             $(
                 $(#[doc = $doc:literal])*
-                $(@$flat:ident)? $name:ident $([$key:literal])? $(as $standard:literal)?
+                $(@$flat:ident)? $name:ident $([$key:literal])? $(formerly $former:literal)?
                 : $ty:ty $(= $default:expr)?
             ),* $(,)?
         }
@@ -251,7 +251,7 @@ macro_rules! arguments {
 
         $crate::language::arguments! {
             @impl $written $planned [$($about)*] $what
-            { $([$($doc)*] ($($flat)?) $name ($($key)?) ($($standard)?) ($ty) ($($default)?)),* }
+            { $([$($doc)*] ($($flat)?) $name ($($key)?) ($($former)?) ($ty) ($($default)?)),* }
             ($($check)?)
         }
     };
@@ -260,7 +260,7 @@ macro_rules! arguments {
         $vis:vis struct $written:ident, $what:literal {
             $(
                 $(#[doc = $doc:literal])*
-                $(@$flat:ident)? $name:ident $([$key:literal])? $(as $standard:literal)?
+                $(@$flat:ident)? $name:ident $([$key:literal])? $(formerly $former:literal)?
                 : $ty:ty $(= $default:expr)?
             ),* $(,)?
         }
@@ -272,7 +272,7 @@ macro_rules! arguments {
 
         $crate::language::arguments! {
             @impl $written $written [$($about)*] $what
-            { $([$($doc)*] ($($flat)?) $name ($($key)?) ($($standard)?) ($ty) ($($default)?)),* }
+            { $([$($doc)*] ($($flat)?) $name ($($key)?) ($($former)?) ($ty) ($($default)?)),* }
             ($($check)?)
         }
     };
@@ -281,7 +281,7 @@ macro_rules! arguments {
         {
             $(
                 [$($doc:literal)*] ($($flat:ident)?) $name:ident ($($key:literal)?)
-                ($($standard:literal)?) ($ty:ty) ($($default:expr)?)
+                ($($former:literal)?) ($ty:ty) ($($default:expr)?)
             ),*
         }
         ($($check:expr)?)
@@ -302,7 +302,7 @@ macro_rules! arguments {
                 $(
                     let $name = $crate::language::argument!(
                         @take ($($flat)?) d, fields,
-                        $crate::language::argument!(@key $name $($key)?), $ty,
+                        $crate::language::argument!(@key $name $($former)? $($key)?), $ty,
                         $crate::language::argument!(@some $ty, $($default)?)
                     );
                 )*
@@ -319,7 +319,7 @@ macro_rules! arguments {
                 $(
                     $crate::language::argument!(
                         @put ($($flat)?) into,
-                        $crate::language::argument!(@key $name $($standard)? $($key)?),
+                        $crate::language::argument!(@key $name $($key)?),
                         &self.$name, $ty,
                         $crate::language::argument!(@some $ty, $($default)?)
                     );
@@ -331,7 +331,7 @@ macro_rules! arguments {
                 $(
                     $crate::language::argument!(
                         @describe ($($flat)?) into,
-                        $crate::language::argument!(@key $name $($key)?), &[$($doc),*], $ty,
+                        $crate::language::argument!(@key $name $($former)? $($key)?), &[$($doc),*], $ty,
                         $crate::language::argument!(@some $ty, $($default)?)
                     );
                 )*
@@ -340,7 +340,7 @@ macro_rules! arguments {
             fn aliases() -> Vec<$crate::language::Alias> {
                 ::std::iter::empty()
                     $(.chain($crate::language::argument!(
-                        @aliases ($($flat)?) ($($standard)?)
+                        @aliases ($($flat)?) ($($former)?)
                         $crate::language::argument!(@key $name $($key)?), $ty
                     )))*
                     .collect()
@@ -351,7 +351,7 @@ macro_rules! arguments {
                 $planned {
                     $($name: $crate::language::argument!(
                         @fix ($($flat)?) &self.$name, rng,
-                        $crate::language::argument!(@key $name $($key)?)
+                        $crate::language::argument!(@key $name $($former)? $($key)?)
                     )),*
                 }
             }
@@ -371,7 +371,7 @@ macro_rules! arguments {
             fn each(&mut self, visit: &mut $crate::language::Visit<'_>) {
                 $($crate::language::Value::parts(
                     &mut self.$name,
-                    $crate::language::argument!(@key $name $($key)?),
+                    $crate::language::argument!(@key $name $($former)? $($key)?),
                     visit,
                 );)*
             }

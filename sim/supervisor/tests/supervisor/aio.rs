@@ -93,7 +93,7 @@ fn disk_errors_are_the_results_of_events() {
         };
         assert_eq!(timed_writes(fault)[2], -i64::from(libc::EIO), "{access:?}");
     }
-    let full = DiskChange::Full { leaves: 0 };
+    let full = DiskChange::Full { free_space: 0 };
     assert_eq!(timed_writes(full)[2], -i64::from(libc::ENOSPC));
 }
 

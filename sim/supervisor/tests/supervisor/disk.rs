@@ -72,8 +72,12 @@ fn old_changes_are_written_back() {
 #[test]
 fn full_disk_shortens_writes_and_cannot_fill_holes() {
     let output = output_after("fill_disk", async |node| {
-        node.machine
-            .add_disk_fault(node.host, DiskChange::Full { leaves: 10 << 10 })
+        node.machine.add_disk_fault(
+            node.host,
+            DiskChange::Full {
+                free_space: 10 << 10,
+            },
+        )
     });
     assert_eq!(
         output.lines,
@@ -102,7 +106,7 @@ fn small_appends(fault: DiskChange) -> Vec<String> {
 
 #[test]
 fn full_disk_leaves_the_rest_of_the_last_block() {
-    let results = small_appends(DiskChange::Full { leaves: 0 });
+    let results = small_appends(DiskChange::Full { free_space: 0 });
     assert_eq!(results, ["100", "50", "No space left on device"]);
 }
 

@@ -162,7 +162,7 @@ fn disk_faults_reach_the_program() {
         (errors(DiskAccess::Read), 0, "read = Input/output error"),
         (errors(DiskAccess::Write), 1, "write = Input/output error"),
         (errors(DiskAccess::Sync), 2, "sync = Input/output error"),
-        (DiskChange::Full { leaves: 0 }, 1, "write = 4092"),
+        (DiskChange::Full { free_space: 0 }, 1, "write = 4092"),
         (DiskChange::Slow(Span::fixed(3 * SECOND)), 3, "seconds = 3"),
     ] {
         let mut expected = healthy;

@@ -8,7 +8,7 @@ use squall_machine::{Machine, MachineConfig};
 fn reseeding_changes_later_timing_and_entropy() {
     let [plain, first, again, second] = [None, Some(2), Some(2), Some(3)].map(|seed| {
         let (mut config, program) = (MachineConfig::minimal(1), program("clones", "entropy"));
-        config.drawn_anew = seed.map(|seed| (SimTime(500_000_000), seed));
+        config.reseed = seed.map(|seed| (SimTime(500_000_000), seed));
         let body = |machine| async move { Node::new(&machine, 1).start(program).finish().await };
         Machine::run(config, body).unwrap().lines
     });

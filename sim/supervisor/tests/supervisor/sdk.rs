@@ -168,7 +168,7 @@ fn simulation_can_react_before_the_next_call() {
 fn random_numbers_follow_the_seed_and_differ_between_processes() {
     let [first, again, reseeded] = [2, 2, 3].map(|seed| {
         let (mut config, program) = (MachineConfig::minimal(1), sdk("random"));
-        config.drawn_anew = Some((SimTime(500_000_000), seed));
+        config.reseed = Some((SimTime(500_000_000), seed));
         let body = |machine| async move { collect(start(&Node::new(&machine, 1), program)).await };
         Machine::run(config, body).unwrap()
     });

@@ -305,7 +305,7 @@ fn full_disk_rejects_only_writes_that_need_more_space() {
                 .append(vec![1; 300])
                 .await
                 .unwrap();
-            let full = DiskChange::Full { leaves: 100 };
+            let full = DiskChange::Full { free_space: 100 };
             m.add_disk_fault(n(&m, 1), full.clone());
             let file = disk.open("new", OpenMode::New).await.unwrap();
             let full_error = |e: std::io::Error| (e.kind(), e.raw_os_error());

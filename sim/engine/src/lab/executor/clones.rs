@@ -128,7 +128,7 @@ impl Clones {
         record: Record,
         pack: &Arc<dyn Pack>,
     ) -> Option<Cloned> {
-        if branch.overrides.drawn_anew.is_none() {
+        if branch.overrides.reseed.is_none() {
             self.prefix.clear();
         }
         let key = setup_key(&branch.plan).filter(|_| self.is_enabled())?;

@@ -391,7 +391,10 @@ fn an_acknowledgement_can_overtake_a_sync_in_a_blocking_job() {
 #[test]
 fn full_disk_shortens_a_write() {
     let results = on_machine(1, |machine| async move {
-        machine.add_disk_fault(node_host(&machine, 1), DiskChange::Full { leaves: 5000 });
+        machine.add_disk_fault(
+            node_host(&machine, 1),
+            DiskChange::Full { free_space: 5000 },
+        );
         result_of(&machine, 1, || async {
             let mut log = fs::File::create("log").unwrap();
             [(); 2].map(|()| log.write(&[1; 6000]).map_err(|error| error.kind()))

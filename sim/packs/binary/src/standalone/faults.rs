@@ -99,11 +99,11 @@ fn disk_actions(node: NodeId, change: &DiskChange) -> Option<Vec<Action>> {
         DiskChange::Errors { on, errno, rate } | DiskChange::SingleError { on, errno, rate } => {
             (on, errno, rate)
         }
-        DiskChange::Full { leaves } => {
+        DiskChange::Full { free_space } => {
             return Some(vec![action(
                 Kind::FullDisk,
                 false,
-                format!("fill_disk(\"{node}\", leaves={leaves})"),
+                format!("fill_disk(\"{node}\", leaves={free_space})"),
             )]);
         }
         DiskChange::Slow(by) => {

@@ -197,7 +197,7 @@ impl<'a> Programs<'a> {
             let as_text = |bytes: Vec<u8>| String::from_iter(bytes.into_iter().map(char::from));
             let files = kind.files.iter().map(|(name, it)| (name, as_text(it.expand(&values))));
             let needed = kind.events.iter().filter(|it| events.contains(&it.0));
-            let roles = kind.roles.as_ref();
+            let roles = kind.leadership.as_ref();
             let not_leader = roles.iter().flat_map(|it| it.candidate.iter().chain(&it.follower));
             let has_port = self.document().has_protocol() || kind.ports.gives("client");
             Ok(json!({

@@ -167,7 +167,7 @@ impl Steps {
                     (Observation::Reached { place }, _)
                         if place == NODE_READY.name()
                             && (index < setup || has_event_in_start(history, &events, index)) => {}
-                    (Observation::Role { .. }, _) if programs.kind(*node).roles.is_none() => {}
+                    (Observation::Role { .. }, _) if programs.kind(*node).leadership.is_none() => {}
                     _ => self.observe(*t, *node, saw),
                 },
                 _ => {}

@@ -297,7 +297,7 @@ pub(super) async fn attempt<E: Env>(
         } => {
             let compare = compare
                 .iter()
-                .map(|c| compare_value(&c.key, c.holds.as_deref()))
+                .map(|c| compare_value(&c.key, c.equals.as_deref()))
                 .collect();
             let branches = [then, otherwise].map(|steps| steps.iter().map(step_request).collect());
             let reply = sender.txn(compare, branches).await?;

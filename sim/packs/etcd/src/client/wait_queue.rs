@@ -217,7 +217,9 @@ impl EtcdClient {
                 WaitQueueKind::Election => sender.resign(leader_key(name, place)).await,
             },
             WaitQueueOp::Leader { name } => sender.leader(name).await,
-            WaitQueueOp::Observe { name, lasts_ms } => sender.observe(name, *lasts_ms, self).await,
+            WaitQueueOp::Observe { name, duration_ms } => {
+                sender.observe(name, *duration_ms, self).await
+            }
         }?;
         Ok(with_revision(Output::Line(output), header))
     }

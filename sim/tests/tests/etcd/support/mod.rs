@@ -219,7 +219,7 @@ pub fn on_shards<F: Future<Output = ()>>(
         },
         bugs: Default::default(),
         http2: false,
-        drawn_anew: None,
+        reseed: None,
     };
     let seen = Arc::new(ObservationLog::default());
     let result = Machine::run_watched(config, seen.clone(), move |machine| async move {

@@ -53,7 +53,7 @@ impl SharedPrefix {
     ) -> Result<Run, Error> {
         let mut trunk = Branch::new(branch.plan.clone());
         trunk.overrides = Overrides {
-            drawn_anew: None,
+            reseed: None,
             ..branch.overrides
         };
         // Clones must be checked at the same points as a whole run.

@@ -180,8 +180,8 @@ mod tests {
                 key: "k".into(),
                 value: value.into(),
             }),
-            answers: 1,
-            anew: false,
+            responses: 1,
+            new_session: false,
         }
     }
 

@@ -29,7 +29,7 @@ impl fmt::Display for Op {
             Op::Watch {
                 prefix,
                 from,
-                lasts_ms,
+                duration_ms,
                 single,
                 without,
                 ..
@@ -40,7 +40,7 @@ impl fmt::Display for Op {
                     without.map_or(String::new(), |kind| format!(", without {}", kind.as_str()));
                 write!(
                     f,
-                    "watch {prefix}{wildcard}{without} from {from} for {lasts_ms} ms"
+                    "watch {prefix}{wildcard}{without} from {from} for {duration_ms} ms"
                 )
             }
             Op::DeleteRange { from, to } => write!(f, "delete from {from} up to {to}"),
@@ -62,14 +62,18 @@ impl fmt::Display for Op {
             }
             Op::Compact { revision } => write!(f, "compact up to revision {revision}"),
             Op::Kv(request) => request.fmt(f),
-            Op::Once { op, answers, anew } => {
-                let session = if *anew {
+            Op::Once {
+                op,
+                responses,
+                new_session,
+            } => {
+                let session = if *new_session {
                     "a new session"
                 } else {
                     "the current session"
                 };
-                let repeats = if *answers > 1 {
-                    format!(", resent until it has {answers} responses")
+                let repeats = if *responses > 1 {
+                    format!(", resent until it has {responses} responses")
                 } else {
                     String::new()
                 };
@@ -87,7 +91,7 @@ impl fmt::Display for Op {
             } => {
                 let compare: Vec<String> = compare
                     .iter()
-                    .map(|c| format!("{} is {}", c.key, format_value(&c.holds)))
+                    .map(|c| format!("{} is {}", c.key, format_value(&c.equals)))
                     .collect();
                 let steps = |steps: &[TxnStep]| {
                     steps

@@ -86,7 +86,8 @@ pub enum Op {
         /// The first revision to deliver, or `None` to start after the current revision.
         from: Option<u64>,
         /// The time to keep the watch open, in milliseconds.
-        lasts_ms: u64,
+        #[serde(rename = "lasts_ms")]
+        duration_ms: u64,
         /// Whether the client periodically requests progress notifications.
         progress: bool,
         /// Whether to watch only the key that equals `prefix`.
@@ -102,11 +103,12 @@ pub enum Op {
         op: Box<Op>,
         /// The number of responses to collect. If it is greater than 1, the client resends the
         /// request even after it has succeeded.
-        answers: u32,
+        #[serde(rename = "answers")]
+        responses: u32,
         /// Whether the client abandons its current session and starts a new one before sending the
         /// request.
-        #[serde(default, skip_serializing_if = "std::ops::Not::not")]
-        anew: bool,
+        #[serde(rename = "anew", default, skip_serializing_if = "std::ops::Not::not")]
+        new_session: bool,
     },
     /// A lease request.
     Lease(LeaseOp),
@@ -180,7 +182,8 @@ pub struct Compare {
     /// The key.
     pub key: String,
     /// The expected value, or `None` if the key must be absent.
-    pub holds: Option<String>,
+    #[serde(rename = "holds")]
+    pub equals: Option<String>,
 }
 
 /// A step of a transaction.
@@ -415,8 +418,8 @@ impl Op {
     /// wait for a lock. Returns zero for operations that do not block.
     pub fn max_duration(&self) -> Duration {
         match self {
-            Op::Watch { lasts_ms, .. } | Op::Line(WaitQueueOp::Observe { lasts_ms, .. }) => {
-                Duration::from_millis(*lasts_ms)
+            Op::Watch { duration_ms, .. } | Op::Line(WaitQueueOp::Observe { duration_ms, .. }) => {
+                Duration::from_millis(*duration_ms)
             }
             Op::Line(WaitQueueOp::Acquire { wait_ms, .. }) => Duration::from_millis(*wait_ms),
             Op::Call(call) => call.max_duration(),

@@ -87,7 +87,8 @@ pub enum WaitQueueOp {
         /// The name of the election.
         name: String,
         /// The time to keep the stream open, in milliseconds.
-        lasts_ms: u64,
+        #[serde(rename = "lasts_ms")]
+        duration_ms: u64,
     },
 }
 
@@ -172,8 +173,8 @@ impl fmt::Display for WaitQueueOp {
                 place,
             } => write!(f, "resign from {name}, token {}", place.token),
             WaitQueueOp::Leader { name } => write!(f, "leader of {name}"),
-            WaitQueueOp::Observe { name, lasts_ms } => {
-                write!(f, "observe {name} for {lasts_ms} ms")
+            WaitQueueOp::Observe { name, duration_ms } => {
+                write!(f, "observe {name} for {duration_ms} ms")
             }
         }
     }

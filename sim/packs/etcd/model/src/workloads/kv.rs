@@ -380,7 +380,7 @@ impl Source {
         }
         let expect = |key: &String| Compare {
             key: key.clone(),
-            holds: self.seen.get(key).cloned().flatten(),
+            equals: self.seen.get(key).cloned().flatten(),
         };
         let read = |key: &String| TxnStep::Get { key: key.clone() };
         let compare = keys

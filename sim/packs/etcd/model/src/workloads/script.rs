@@ -72,9 +72,9 @@ arguments! {
         /// operation to apply exactly once
         op: SessionOp,
         /// number of responses to collect by resending the request
-        answers as "responses": Number<1, 9> = Number(1),
+        responses formerly "answers": Number<1, 9> = Number(1),
         /// whether to start a new session first
-        anew as "new_session": bool = false,
+        new_session formerly "anew": bool = false,
     }
 }
 
@@ -217,7 +217,7 @@ pub(crate) fn read(decoder: &mut Decoder, key: &str, node: &Node) -> Option<Op> 
             } = Value::read(decoder, node)?;
             let compare = compare.0.into_iter().map(|condition| Compare {
                 key: condition.key.0,
-                holds: condition.holds.map(|text| text.0),
+                equals: condition.equals.map(|text| text.0),
             });
             let acts = |steps: List<Step>| steps.0.into_iter().map(|step| step.0).collect();
             Op::Txn {
@@ -227,11 +227,15 @@ pub(crate) fn read(decoder: &mut Decoder, key: &str, node: &Node) -> Option<Op> 
             }
         }
         "once" => {
-            let SessionRequest { op, answers, anew } = Value::read(decoder, node)?;
+            let SessionRequest {
+                op,
+                responses,
+                new_session,
+            } = Value::read(decoder, node)?;
             Op::Once {
                 op: Box::new(op.0),
-                answers: answers.to_u32(),
-                anew,
+                responses: responses.to_u32(),
+                new_session,
             }
         }
         key => unreachable!("expected an operation name, found `{key}`"),
@@ -323,7 +327,7 @@ pub(crate) fn write(op: &Op) -> Option<(&'static str, Yaml)> {
                 .iter()
                 .map(|c| Comparison {
                     key: key(&c.key),
-                    holds: optional(&c.holds),
+                    equals: optional(&c.equals),
                 })
                 .collect();
             let steps = |acts: &[TxnStep]| List(acts.iter().cloned().map(Step).collect());
@@ -337,12 +341,16 @@ pub(crate) fn write(op: &Op) -> Option<(&'static str, Yaml)> {
                 .write(),
             )
         }
-        Op::Once { op, answers, anew } => (
+        Op::Once {
+            op,
+            responses,
+            new_session,
+        } => (
             "once",
             SessionRequest {
                 op: SessionOp((**op).clone()),
-                answers: Number((*answers).into()),
-                anew: *anew,
+                responses: Number((*responses).into()),
+                new_session: *new_session,
             }
             .write(),
         ),
@@ -376,7 +384,7 @@ fn rename_values(op: &Op, mut rename: &mut dyn FnMut(&mut String)) -> Op {
         } => {
             compare
                 .iter_mut()
-                .filter_map(|c| c.holds.as_mut())
+                .filter_map(|c| c.equals.as_mut())
                 .for_each(&mut rename);
             for step in then.iter_mut().chain(otherwise) {
                 if let TxnStep::Put { value, .. } = step {

@@ -62,11 +62,11 @@ impl PlannedKind for PlannedSession {
     }
 }
 
-fn once(op: Op, answers: u32, new_session: bool) -> Op {
+fn once(op: Op, responses: u32, new_session: bool) -> Op {
     Op::Once {
         op: Box::new(op),
-        answers,
-        anew: new_session,
+        responses,
+        new_session,
     }
 }
 
@@ -121,7 +121,10 @@ impl Source {
                 ];
                 let otherwise = vec![TxnStep::Get { key: key.clone() }];
                 Op::Txn {
-                    compare: vec![Compare { key, holds: expect }],
+                    compare: vec![Compare {
+                        key,
+                        equals: expect,
+                    }],
                     then,
                     otherwise,
                 }
@@ -146,8 +149,8 @@ impl squall_scenario::workloads::Source for Source {
                 },
             ));
         }
-        let (answers, new_session) = (if rng.ratio(1, 3) { 2 } else { 1 }, rng.ratio(1, 30));
-        Some((pace, once(self.write(&mut rng), answers, new_session)))
+        let (responses, new_session) = (if rng.ratio(1, 3) { 2 } else { 1 }, rng.ratio(1, 30));
+        Some((pace, once(self.write(&mut rng), responses, new_session)))
     }
 
     fn probe(&self) -> Op {
@@ -198,7 +201,15 @@ mod tests {
             .collect();
         let count = |predicate: fn(&Op) -> bool| ops.iter().filter(|op| predicate(op)).count();
         assert!(count(|op| matches!(op, Op::Once { .. })) > 200);
-        assert!(count(|op| matches!(op, Op::Once { answers: 2, .. })) > 50);
-        assert!(count(|op| matches!(op, Op::Once { anew: true, .. })) > 2);
+        assert!(count(|op| matches!(op, Op::Once { responses: 2, .. })) > 50);
+        assert!(
+            count(|op| matches!(
+                op,
+                Op::Once {
+                    new_session: true,
+                    ..
+                }
+            )) > 2
+        );
     }
 }

@@ -57,13 +57,13 @@ impl Kind for Shard {
         };
         let once = Op::Once {
             op: Box::new(put.clone()),
-            answers: 1,
-            anew: false,
+            responses: 1,
+            new_session: false,
         };
         let watch = Op::Watch {
             prefix: "{t1}kv/".to_string(),
             from: None,
-            lasts_ms: 1,
+            duration_ms: 1,
             progress: true,
             single: false,
             without: None,
@@ -141,12 +141,12 @@ impl PlannedKind for PlannedShard {
                 _ => {
                     // The generators of one client cannot each keep a stream open between operations.
                     let uses_all = self.requests == Requests::All;
-                    let lasts =
+                    let duration =
                         SampledSpan(Span::millis(500, if uses_all { 1_000 } else { 3_000 }));
                     let workload = PlannedWatch {
                         clients: self.clients,
                         prefix: Prefix(prefix),
-                        lasts,
+                        duration,
                         progress: true,
                         requests: self.requests,
                         seed,

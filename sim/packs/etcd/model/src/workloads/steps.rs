@@ -137,7 +137,7 @@ arguments! {
         /// key to compare
         key: Key,
         /// expected value; if omitted, the key must be absent
-        holds as "equals": Option<Text>,
+        equals formerly "holds": Option<Text>,
     }
 }
 

@@ -309,7 +309,7 @@ impl squall_scenario::workloads::Source for Source {
                 } else {
                     Op::Line(WaitQueueOp::Observe {
                         name: random_queue,
-                        lasts_ms: rng.in_range(200..=2000),
+                        duration_ms: rng.in_range(200..=2000),
                     })
                 }
             }

@@ -23,7 +23,7 @@ arguments! {
         /// key prefix to watch; if it is `kv/`, one in four watches follows a single key instead
         prefix: Prefix = Prefix(PREFIX.to_string()),
         /// duration of each watch; if it can exceed 4s, a watch resumes after its stream breaks
-        lasts as "duration": SampledSpan = SampledSpan(Span::millis(500, 3_000)),
+        duration formerly "lasts": SampledSpan = SampledSpan(Span::millis(500, 3_000)),
         /// whether clients request progress notifications
         progress: bool = true,
         /// `all` creates and cancels several watches on each stream, with every option. Some cover
@@ -59,7 +59,7 @@ impl Kind for Watch {
         asks([Op::Watch {
             prefix,
             from: None,
-            lasts_ms: 1,
+            duration_ms: 1,
             progress: self.progress,
             single: false,
             without: None,
@@ -69,7 +69,7 @@ impl Kind for Watch {
 
 impl PlannedKind for PlannedWatch {
     fn source(&self, client: u32, _name: &str) -> Box<dyn OpSource> {
-        if self.requests == Requests::All || self.lasts.0.max > MAX_DURATION {
+        if self.requests == Requests::All || self.duration.0.max > MAX_DURATION {
             return source(streams::Source::new(self.clone(), client));
         }
         source(Source::new(self.clone(), client))
@@ -109,7 +109,7 @@ impl squall_scenario::workloads::Source for Source {
                 .map(|next| next.saturating_sub(rng.in_range(1..=MAX_LOOKBACK)).max(1)),
             _ => self.next_revision,
         };
-        let lasts_ms = self.workload.lasts.0.draw(&mut rng).as_millis() as u64;
+        let duration_ms = self.workload.duration.0.draw(&mut rng).as_millis() as u64;
         let pause = Duration::from_millis(rng.in_range(0..=100));
         let PlannedWatch {
             prefix: Prefix(mut prefix),
@@ -130,7 +130,7 @@ impl squall_scenario::workloads::Source for Source {
             Op::Watch {
                 prefix,
                 from,
-                lasts_ms: lasts_ms.max(1),
+                duration_ms: duration_ms.max(1),
                 progress,
                 single,
                 without,
@@ -143,7 +143,7 @@ impl squall_scenario::workloads::Source for Source {
         Op::Watch {
             prefix,
             from: self.next_revision,
-            lasts_ms: 50,
+            duration_ms: 50,
             progress: self.workload.progress,
             single: false,
             without: None,

@@ -58,7 +58,7 @@ fn random_op(rng: &mut SeededStream, id: usize, values: &[String]) -> Op {
         _ => {
             let compare = vec![Compare {
                 key: key(rng),
-                holds: some_value(rng),
+                equals: some_value(rng),
             }];
             let then = vec![
                 TxnStep::Put {

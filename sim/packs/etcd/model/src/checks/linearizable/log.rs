@@ -275,7 +275,7 @@ impl Log {
                 };
                 let compare = compare
                     .iter()
-                    .map(|c| Ok((self.key(&c.key)?, self.value(c.holds.as_deref())?)))
+                    .map(|c| Ok((self.key(&c.key)?, self.value(c.equals.as_deref())?)))
                     .collect::<Result<_, _>>()?;
                 let then = self.steps(
                     then,

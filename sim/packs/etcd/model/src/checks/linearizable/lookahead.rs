@@ -113,7 +113,7 @@ impl<'o> Lookahead<'o> {
                 if *succeeded {
                     compare
                         .iter()
-                        .for_each(|c| self.record_value(&c.key, at, c.holds.as_deref()));
+                        .for_each(|c| self.record_value(&c.key, at, c.equals.as_deref()));
                 }
                 let mut touched = LookupSet::default();
                 for (step, result) in if *succeeded { then } else { otherwise }

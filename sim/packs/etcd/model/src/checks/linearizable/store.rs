@@ -139,7 +139,7 @@ impl State {
             } => {
                 let succeeded = compare
                     .iter()
-                    .all(|c| self.get(&c.key) == c.holds.as_deref());
+                    .all(|c| self.get(&c.key) == c.equals.as_deref());
                 let steps = if succeeded { then } else { otherwise };
                 Output::Txn {
                     succeeded,

@@ -372,7 +372,10 @@ mod tests {
                     }]
                 }
                 ["watch", op] => {
-                    let request = Op::Line(WaitQueueOp::Observe { name, lasts_ms: 1 });
+                    let request = Op::Line(WaitQueueOp::Observe {
+                        name,
+                        duration_ms: 1,
+                    });
                     vec![EntryKind::Invoke {
                         client: ClientId(2),
                         op: OpId(op.parse().unwrap()),

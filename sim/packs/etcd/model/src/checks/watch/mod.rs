@@ -749,7 +749,7 @@ mod tests {
                     let request = Op::Watch {
                         prefix: prefix.into(),
                         from,
-                        lasts_ms: 1,
+                        duration_ms: 1,
                         progress: true,
                         single,
                         without,

@@ -106,7 +106,7 @@ fn transaction<'o>(op: &'o Op, key: &str, output: Option<&'o Output>) -> Accesse
         return possible.map(Access::Write).collect();
     };
     let compared = compare.iter().filter(|it| it.key == key);
-    let compared = compared.map(|it| it.holds.as_deref());
+    let compared = compared.map(|it| it.equals.as_deref());
     let (mut all, taken, skipped): (Accesses<'o>, _, _) = match (succeeded, compare.len()) {
         (true, _) => (compared.map(Access::Read).collect(), then, otherwise),
         (false, 1) => (compared.map(Access::Differs).collect(), otherwise, then),

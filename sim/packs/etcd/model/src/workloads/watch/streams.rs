@@ -403,7 +403,7 @@ impl squall_scenario::workloads::Source for Source {
         let mut rng = op_stream(self.workload.seed, self.client, self.ordinal);
         let is_new = self.remaining_ms == 0;
         if is_new {
-            self.remaining_ms = (self.workload.lasts.0.draw(&mut rng).as_millis() as u64).max(1);
+            self.remaining_ms = (self.workload.duration.0.draw(&mut rng).as_millis() as u64).max(1);
         }
         let duration_ms = self.remaining_ms.min(PERIOD_MS);
         let (continues, keep_open) = (self.last.is_open, self.remaining_ms > duration_ms);
@@ -492,7 +492,7 @@ mod tests {
     #[test]
     fn long_watch_keeps_its_stream_and_resumes_after_a_break() {
         let watch = Watch {
-            lasts: SampledSpan(Span::millis(60_000, 60_000)),
+            duration: SampledSpan(Span::millis(60_000, 60_000)),
             ..default_arguments()
         };
         let size = RunSize {

@@ -78,7 +78,7 @@ pub(super) fn collect_values<'o>(output: &'o Output, into: &mut BTreeSet<&'o str
 fn compared_values(op: &Op) -> Vec<&str> {
     match op {
         Op::Cas { expect, .. } => expect.as_deref().into_iter().collect(),
-        Op::Txn { compare, .. } => compare.iter().filter_map(|c| c.holds.as_deref()).collect(),
+        Op::Txn { compare, .. } => compare.iter().filter_map(|c| c.equals.as_deref()).collect(),
         Op::Get { .. } | Op::Put { .. } | Op::Delete { .. } | Op::Range { .. } => vec![],
         Op::DeleteRange { .. } | Op::Reads { .. } | Op::Compact { .. } | Op::Kv(_) => vec![],
         Op::Once { .. }

@@ -99,7 +99,7 @@ pub(super) fn compares(op: &Op) -> Vec<(&str, Option<&str>)> {
         Op::Cas { key, expect, .. } => vec![(key, expect.as_deref())],
         Op::Txn { compare, .. } => compare
             .iter()
-            .map(|c| (c.key.as_str(), c.holds.as_deref()))
+            .map(|c| (c.key.as_str(), c.equals.as_deref()))
             .collect(),
         _ => vec![],
     }

@@ -348,7 +348,7 @@ fn stall(rng: &mut SeededStream) -> Vec<CompletedOp> {
                     Op::Txn {
                         compare: vec![Compare {
                             key: key(rng),
-                            holds: some,
+                            equals: some,
                         }],
                         then: vec![
                             TxnStep::Put {
@@ -624,7 +624,7 @@ fn stale_conditional_writes(
         let compare = |rng: &mut SeededStream| {
             let key = key(rng);
             Compare {
-                holds: known.get(&key).map(str::to_string),
+                equals: known.get(&key).map(str::to_string),
                 key,
             }
         };
@@ -635,10 +635,10 @@ fn stale_conditional_writes(
                 value: value(id, 0),
             },
             4 | 5 => {
-                let Compare { key, holds } = compare(rng);
+                let Compare { key, equals } = compare(rng);
                 Op::Cas {
                     key,
-                    expect: holds,
+                    expect: equals,
                     value: value(id, 0),
                 }
             }
