@@ -76,7 +76,7 @@ pub fn tried_combinations(
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::{BinarySystem, Vocabulary, parse_for_binaries, plan, testing::service};
+    use crate::{BinarySystem, Vocabulary, plan, testing::parse_for_binaries, testing::service};
     use std::sync::Arc;
 
     fn scenario(nodes: u32, chain: &str) -> Scenario {

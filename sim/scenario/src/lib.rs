@@ -72,7 +72,7 @@ pub use reachability::OmittedKind;
 pub use squall_effect::budget::Tolerance;
 pub use target::{PlannedTarget, ProcessScope, ProcessTarget, RoleTarget, TARGET_WORDS, Target};
 pub use topology::Topology;
-pub use values::{Number, Probability, SampledSpan, Span, format_duration, parse_duration};
+pub use values::{Number, Probability, SampledSpan, Span, format_duration};
 pub use vocabulary::{
     AllowedParams, BinarySystem, Capabilities, CommandPhase, CommandSpec, Decoder, EventInfo,
     Failpoint, Framing, GracefulRestarts, Guarantees, HolderTarget, NamedItem, NodeRole, Params,

@@ -2,9 +2,10 @@
 //! notes.
 
 use crate::{
-    Capabilities, Decoder, Diagnostics, EventInfo, Failpoint, HolderTarget, NamedItem, Scenario,
-    Service, Vocabulary,
+    BinarySystem, Capabilities, Decoder, Diagnostics, EventInfo, Failpoint, HolderTarget,
+    NamedItem, Profile, Scenario, Service, Vocabulary,
     language::arguments,
+    parse_with_profiles,
     values::{Number, Seed},
     workloads::{
         Clients, Keys, Kind, OpSource, OpTiming, Pacing, PlannedKind, ScriptSyntax, WorkloadKind,
@@ -218,4 +219,22 @@ pub fn parse(name: &str, source: &str) -> Result<Scenario, Diagnostics> {
             services: vec![Arc::new(service())],
         },
     )
+}
+
+/// Like [`parse`](crate::parse), for a scenario that runs on the binaries of a system file. `vocabulary` must
+/// hold the service that [`BinarySystem::service`] names.
+///
+/// # Errors
+/// Returns all errors in the file, including the faults, workloads and settings that the binaries
+/// do not support.
+pub fn parse_for_binaries(
+    name: &str,
+    source: &str,
+    vocabulary: &Vocabulary,
+    binary: &Arc<BinarySystem>,
+) -> Result<Scenario, Diagnostics> {
+    parse_with_profiles(name, source, vocabulary, &|service| {
+        let is_replaced = service.name == binary.service;
+        Profile::new(service.gives, is_replaced.then(|| binary.clone()))
+    })
 }

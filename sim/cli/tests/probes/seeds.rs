@@ -63,8 +63,13 @@ impl System {
             binary.unsupported_faults.push((name, "it is unsupported"));
         }
         let services = vec![Arc::new(service)];
-        squall_scenario::parse_for_binaries(name, text, &Vocabulary { services }, &Arc::new(binary))
-            .unwrap_or_else(|error| panic!("{error}"))
+        squall_scenario::testing::parse_for_binaries(
+            name,
+            text,
+            &Vocabulary { services },
+            &Arc::new(binary),
+        )
+        .unwrap_or_else(|error| panic!("{error}"))
     }
 
     /// Returns the result of every probe: steady writes, a rotation, and a recovery at 3 s.

@@ -36,8 +36,13 @@ fn parse(system: &str, scenario: &str) -> Result<Scenario, String> {
     let pack = pack(system);
     let services = vec![Arc::new(service(&pack))];
     let limits = pack.profile().binary.unwrap();
-    squall_scenario::parse_for_binaries("x.yaml", scenario, &Vocabulary { services }, &limits)
-        .map_err(|diagnostics| diagnostics.to_string())
+    squall_scenario::testing::parse_for_binaries(
+        "x.yaml",
+        scenario,
+        &Vocabulary { services },
+        &limits,
+    )
+    .map_err(|diagnostics| diagnostics.to_string())
 }
 
 fn scenario(extra: &str) -> String {

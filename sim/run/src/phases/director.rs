@@ -336,8 +336,8 @@ impl Director {
                 within: latency_bound.within.as_nanos() as u64,
             });
             match self.commands() {
-                Some(commands) => commands.resume_for(latency_bound.lasts).await,
-                None => context.sleep(latency_bound.lasts).await,
+                Some(commands) => commands.resume_for(latency_bound.duration).await,
+                None => context.sleep(latency_bound.duration).await,
             }
         }
         driver.stop();

@@ -32,7 +32,7 @@ arguments! {
         /// whether the election timeout counts from the last heartbeat, as in etcd. If false, it
         /// counts from the expiry of the leader's lease, whose length is the maximum of
         /// `election_timeout`
-        eager_elections ["prompt_elections"] as "eager_elections": bool = false,
+        eager_elections formerly "prompt_elections": bool = false,
         /// the number of log entries between snapshots
         snapshot_every: Number<1, 1_000_000> = Number(500),
         /// the number of replica groups that share the data. Shards can move if there is more than

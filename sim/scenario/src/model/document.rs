@@ -160,7 +160,7 @@ arguments! {
         /// the requirement that a connected quorum serves writes during faults
         quorum_writes: Option<QuorumWrites>,
         /// a limit on the latency of each operation after recovery
-        latency_bound ["prompt"] as "latency_bound": Option<LatencyBound>,
+        latency_bound formerly "prompt": Option<LatencyBound>,
         /// the checkers to run. If omitted, every applicable checker runs
         checkers: Option<UniqueList<CheckerName>>,
         /// events that must each occur in at least one run when the scenario is run with 20 or more
@@ -173,7 +173,7 @@ arguments! {
         expect: Expect,
         /// a change, such as enabling a planted bug, with which the scenario must fail. It shows
         /// that the scenario can detect a bug
-        sensitivity ["bites"] as "sensitivity": Option<Sensitivity>,
+        sensitivity formerly "bites": Option<Sensitivity>,
         /// for a plan, the number of timing seeds to run it with. `squall keep` writes this section
         regression: Option<RegressionSection>,
         /// the changes to power losses with which an experiment tests a cause

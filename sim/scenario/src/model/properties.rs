@@ -134,7 +134,7 @@ arguments! {
         within: Duration,
         /// the time for which clients keep sending requests after recovery, so that their latency
         /// can be checked
-        lasts as "duration": Duration = Duration::from_secs(5),
+        duration formerly "lasts": Duration = Duration::from_secs(5),
     }
     check check_prompt
 }
@@ -145,13 +145,13 @@ fn check_prompt(args: &LatencyBound, check: &mut Check<'_>) {
             .error("within", "`within` must be greater than 0")
             .help = Some("for example 2s".to_string());
     }
-    if args.lasts < args.within {
+    if args.duration < args.within {
         check
             .error("lasts", "`duration` must not be shorter than `within`")
             .help =
             Some("otherwise the load ends before any operation can exceed the bound".to_string());
     }
-    if args.lasts > LATENCY_CHECK_MAX {
+    if args.duration > LATENCY_CHECK_MAX {
         check.error("lasts", "`duration` must be at most 1m").help =
             Some("to test for longer, run more seeds".to_string());
     }

@@ -28,7 +28,7 @@ arguments! {
         kinds: UniqueList<KindName>,
         /// fault families from which each seed picks up to two extra kinds. Adding these does not
         /// change the seed's other faults
-        extra_families ["also"] as "extra_families": UniqueList<Family>,
+        extra_families formerly "also": UniqueList<Family>,
         /// settings that each seed randomizes, overriding the scenario's values
         vary: UniqueList<Vary>,
     }

@@ -303,7 +303,7 @@ fn sensitivity_overrides_a_key_in_either_spelling() {
                 .sensitivity_canary
                 .unwrap();
             assert!(!changed.cluster.eager_elections);
-            assert_eq!(changed.spec.latency_bound.unwrap().lasts.as_secs(), 4);
+            assert_eq!(changed.spec.latency_bound.unwrap().duration.as_secs(), 4);
         }
     }
 }

@@ -19,7 +19,7 @@ pub(crate) use list::{Set, UniqueList};
 pub use number::{Number, Seed};
 pub(crate) use number::{integer_range_schema, parse_integer_range};
 pub use ratio::PerSecond;
-pub use squall_effect::{Probability, Span, format_duration, parse_duration};
+pub use squall_effect::{Probability, Span, format_duration};
 pub use text::{AnyKey, Prefix};
 pub(crate) use text::{PathPrefix, is_valid_name};
 pub(crate) use time::span;

@@ -1321,7 +1321,8 @@ fn binary_corpus() -> String {
             "format: 1\nname: x\nduration: 5s\ncluster: {{ {cluster} }}\nworkloads: [hello: {{}}]\n\
              faults: [{{ at: 1s, rolling-restart: {{ upgrade: true }} }}]\n"
         );
-        let parsed = squall_scenario::parse_for_binaries("x.yaml", &source, &vocabulary(), &binary);
+        let parsed =
+            squall_scenario::testing::parse_for_binaries("x.yaml", &source, &vocabulary(), &binary);
         format!(
             "## a system file, with {cluster}\n{}\n",
             parsed.unwrap_err()
@@ -1337,7 +1338,8 @@ fn own_test_corpus() -> String {
     let binary = Arc::new(binary);
     let render = |keys: &str| {
         let source = format!("format: 1\nname: x\nduration: 5s\n{keys}\n");
-        let parsed = squall_scenario::parse_for_binaries("x.yaml", &source, &vocabulary(), &binary);
+        let parsed =
+            squall_scenario::testing::parse_for_binaries("x.yaml", &source, &vocabulary(), &binary);
         format!("## no protocol, with {keys}\n{}\n", parsed.unwrap_err())
     };
     [
@@ -1407,7 +1409,8 @@ fn role_corpus() -> String {
         binary.params = [sync].into_iter().collect();
         let source = format!("format: 1\nname: x\nduration: 5s\nworkloads: [kv: {{}}]\n{extra}\n");
         let binary = Arc::new(binary);
-        let parsed = squall_scenario::parse_for_binaries("x.yaml", &source, &vocabulary(), &binary);
+        let parsed =
+            squall_scenario::testing::parse_for_binaries("x.yaml", &source, &vocabulary(), &binary);
         format!("## roles, with {extra}\n{}\n", parsed.unwrap_err())
     };
     cases.map(render).concat()

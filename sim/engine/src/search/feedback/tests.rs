@@ -5,7 +5,7 @@ use squall_report::RunStatus;
 use squall_scenario::{
     BinarySystem, NodeRole, Vocabulary,
     faults::need::POWER_LOSS,
-    parse_for_binaries,
+    testing::parse_for_binaries,
     testing::{parse, service},
 };
 use std::collections::BTreeSet;

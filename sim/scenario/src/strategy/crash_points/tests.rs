@@ -4,8 +4,9 @@ use crate::{
     BinarySystem, CrashStates, Diagnostics, Scenario, Vocabulary,
     language::Value,
     model::Cue,
-    parse_for_binaries, plan,
+    plan,
     probe::{Observed, measure},
+    testing::parse_for_binaries,
     testing::service,
     yaml::flow,
 };

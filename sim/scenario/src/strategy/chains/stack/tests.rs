@@ -1,8 +1,8 @@
 //! Tests of the plans for a stack of services.
 
 use crate::{
-    BinarySystem, Diagnostics, NodeRole, Plan, Scenario, Vocabulary, parse_for_binaries, plan,
-    testing::service,
+    BinarySystem, Diagnostics, NodeRole, Plan, Scenario, Vocabulary, plan,
+    testing::parse_for_binaries, testing::service,
 };
 use std::{collections::BTreeSet, sync::Arc};
 

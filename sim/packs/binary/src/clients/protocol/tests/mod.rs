@@ -28,7 +28,7 @@ fn scenario(pack: &BinaryPack, keys: &str) -> Result<Scenario, String> {
         format!("format: 1\nname: x\n{keys}"),
         pack.profile().binary.unwrap(),
     );
-    squall_scenario::parse_for_binaries("x.yaml", &source, &vocabulary, &limits)
+    squall_scenario::testing::parse_for_binaries("x.yaml", &source, &vocabulary, &limits)
         .map_err(|errors| errors.to_string())
 }
 
