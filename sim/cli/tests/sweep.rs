@@ -1203,7 +1203,6 @@ fn canaries_run_before_a_budget_can_stop_the_sweep() {
     let swept = json(dir, &format!("{sweep} --until-quiet 1"), 1);
     assert!(
         swept["missed_canaries"][0] == "canary"
-            && swept["missed_canaries"][0] == "canary"
             && swept["cut_short"]
                 .as_str()
                 .unwrap()

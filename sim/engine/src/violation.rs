@@ -387,7 +387,7 @@ impl Failure {
         } else {
             self.ops.clone()
         };
-        run.hosts = self.hosts.iter().copied().collect();
+        run.hosts = self.hosts.clone();
         run
     }
 

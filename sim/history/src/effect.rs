@@ -435,5 +435,3 @@ impl fmt::Display for Effect {
         }
     }
 }
-
-

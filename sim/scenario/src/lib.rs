@@ -61,7 +61,7 @@ pub use model::{
     WARM_UP_CLIENT, WARMED_UP, WhatIf, When, WrittenPlan, Zones, after_warm_up,
     claims::RequiredClaim, held_places, states_argument::CrashStates,
 };
-pub use parse::{parse, parse_for_binaries, parse_with_profiles, parts, schema};
+pub use parse::{parse, parse_with_profiles, parts, schema};
 pub use plan::{NotAPlan, Plan};
 pub use planning::{
     outline::{ChainShare, Outline, Outliner, has_feedback},

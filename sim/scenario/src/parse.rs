@@ -1,8 +1,6 @@
 //! Parses scenario files, and describes their keys.
 
-use crate::{
-    BinarySystem, Diagnostics, Profile, Scenario, Service, Vocabulary, language, model, strategy,
-};
+use crate::{Diagnostics, Profile, Scenario, Service, Vocabulary, language, model, strategy};
 
 /// Parses a scenario or a plan for one of the systems in `vocabulary`. `name`, typically the file's
 /// path, is shown in diagnostics.
@@ -25,24 +23,6 @@ pub fn parse_with_profiles(
     profile_of: &dyn Fn(&Service) -> Profile,
 ) -> Result<Scenario, Diagnostics> {
     model::read_scenario(name, source, vocabulary, profile_of, strategy::check)
-}
-
-/// Like [`parse`], for a scenario that runs on the binaries of a system file. `vocabulary` must
-/// hold the service that [`BinarySystem::service`] names.
-///
-/// # Errors
-/// Returns all errors in the file, including the faults, workloads and settings that the binaries
-/// do not support.
-pub fn parse_for_binaries(
-    name: &str,
-    source: &str,
-    vocabulary: &Vocabulary,
-    binary: &std::sync::Arc<BinarySystem>,
-) -> Result<Scenario, Diagnostics> {
-    parse_with_profiles(name, source, vocabulary, &|service| {
-        let is_replaced = service.name == binary.service;
-        Profile::new(service.gives, is_replaced.then(|| binary.clone()))
-    })
 }
 
 /// Returns the JSON Schema (draft-07) of scenario files, for completion in editors. The names of

@@ -710,7 +710,7 @@ impl<'r> Faults<'r> {
         fault: &PlannedFault,
         named: &FaultRef,
         view: &ClusterView,
-        effects: &mut Vec<(Duration, Effect)>,
+        effects: &mut [(Duration, Effect)],
     ) {
         let context = &self.interpreter.context;
         let facts = fault.fault.written().facts();

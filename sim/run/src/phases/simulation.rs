@@ -144,8 +144,8 @@ fn config(plan: &Plan, pack: &dyn Pack) -> Result<MachineConfig, RunError> {
         http2: plan
             .planned_faults()
             .iter()
-.any(|fault| fault.fault.info().family == Family::Http2),
-reseed: None,
+            .any(|fault| fault.fault.info().family == Family::Http2),
+        reseed: None,
     })
 }
 

@@ -2,7 +2,7 @@
 //! [`Draw`] makes random ones, [`Reduce`] makes simpler ones, and `PlannedEffects` acts in a run.
 
 use super::{
-    aim::{AimContext, Strike},
+    aiming::{AimContext, Strike},
     facts::{FaultFacts, PlannedFacts},
     fault::{Fault, Plannable, PlannedAction, PlannedEffects, Reducible},
     info::KindInfo,

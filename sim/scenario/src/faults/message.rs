@@ -95,7 +95,7 @@ arguments! {
 /// Returns whether `fault` selects messages. Its first effect is then its first match, which can
 /// be much later than its start.
 pub fn selects_messages(fault: &dyn super::Fault) -> bool {
-    super::find(fault.kind()).is_some_and(|kind| kind.requires(Requirement::Messages))
+    fault.info().requires.contains(&Requirement::Messages)
 }
 
 /// Returns a fault that holds back the messages that `filter` selects between these hosts, or all of

@@ -3,6 +3,7 @@
 mod action;
 mod admin;
 mod aim;
+mod aiming;
 pub(crate) mod build;
 mod clock;
 mod crash_loop;
@@ -37,7 +38,7 @@ mod shards;
 mod stop;
 
 use aim::Aim;
-pub(crate) use aim::{AimContext, Strike, pick_weighted};
+pub(crate) use aiming::{AimContext, Strike, pick_weighted};
 pub use facts::{FaultFacts, LeavableSpike, PlannedFacts};
 pub(crate) use failpoint::{Point, draw_armed};
 pub use family::{Family, Requirement};

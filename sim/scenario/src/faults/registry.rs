@@ -1,7 +1,8 @@
 //! Registry entries, which describe, decode and randomly generate each kind of fault.
 
 use super::{
-    aim::{Aim, AimContext, Strike},
+    aim::Aim,
+    aiming::{AimContext, Strike},
     family::{Family, Requirement},
     fault::Fault,
     kind::Kind,

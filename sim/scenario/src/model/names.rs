@@ -85,7 +85,7 @@ impl<V: Value<Planned = V>> Value for Located<V> {
     fn read(decoder: &mut Decoder, node: &Node) -> Option<Self> {
         V::read(decoder, node).map(|value| Located {
             place: node.place,
-            value: value,
+            value,
         })
     }
 

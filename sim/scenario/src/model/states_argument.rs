@@ -35,8 +35,8 @@ impl FromStr for CrashStates {
         }
         let mut states = Vec::new();
         for name in text.split(',').map(str::trim) {
-            let Some((_, state)) = CrashState::WORDS.iter().find(|it| it.0 == name) else {
-                let names = Vec::from_iter(CrashState::WORDS.iter().map(|it| it.0));
+            let Some((_, state)) = CrashState::WORDS.iter().find(|(word, _)| *word == name) else {
+                let names = Vec::from_iter(CrashState::WORDS.iter().map(|(word, _)| *word));
                 let (found, help) = (name.escape_debug(), suggest(name, &names));
                 return Err(format!("`{found}` is not a crash state: {help}"));
             };

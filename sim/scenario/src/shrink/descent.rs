@@ -138,8 +138,8 @@ impl Shrinker<'_> {
                     let earlier = runs.entry(candidate.to_yaml_text()).or_default();
                     batch.push((candidate, *earlier % self.oracle.trials()));
                     before.push(beliefs.clone());
-                    *earlier = *earlier + 1;
-                    turn = turn + 1;
+                    *earlier += 1;
+                    turn += 1;
                 }
                 beliefs.note_pass(&outline);
             }

@@ -116,9 +116,10 @@ fn accepted_failures(history: &[Entry]) -> String {
 fn inferred_leaders(history: &[Entry]) -> String {
     const LISTED_MAX: usize = 5;
     let mut leaders = history.iter().filter_map(|entry| match entry.what {
-        EntryKind::Event { event, node } if event == Event::LeaderInferred => {
-            Some(format!("{} at {}", node?, entry.t))
-        }
+        EntryKind::Event {
+            event: Event::LeaderInferred,
+            node,
+        } => Some(format!("{} at {}", node?, entry.t)),
         _ => None,
     });
     let listed = Vec::from_iter(leaders.by_ref().take(LISTED_MAX)).join(", ");

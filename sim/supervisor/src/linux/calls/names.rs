@@ -337,7 +337,7 @@ pub(super) fn getdents(k: &mut Kernel, fd: i32, out: Ptr, space: u32, is_old: bo
     for entry in entries.iter().skip(open.offset as usize) {
         let (start, name_offset) = (bytes.len(), offset_of!(dirent64, d_name));
         let len = (name_offset + entry.name.len() + 1).next_multiple_of(8);
-        if !(start + len > space as usize) {
+        if start + len <= space as usize {
             open.offset += 1
         } else if start == 0 {
             return Err(Errno::EINVAL.into());

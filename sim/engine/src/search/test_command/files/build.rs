@@ -69,9 +69,7 @@ impl TestFiles {
             None => program.dir.join(&program.binary),
         };
         let key_of = |path: &Path| {
-            if path.starts_with(project_root(&program.dir)) {
-                between(&base, path)
-            } else if path.starts_with(&base) {
+            if path.starts_with(project_root(&program.dir)) || path.starts_with(&base) {
                 between(&base, path)
             } else {
                 text_of(path)
