@@ -13,7 +13,7 @@ sweep=("$squall" sweep --reports "$work/reports")
 check_swarms() {
   "${sweep[@]}" "$@" --recheck 20% --no-regressions
   "$squall" merge "$work/reports/latest" --json --reports "$work/merged" >"$work/report.json"
-  for gap in vacuous unjudged unanswered; do
+  for gap in missing_events idle_checkers operations_without_success; do
     grep -qF "\"$gap\":[]" "$work/report.json" || fail "the sweep has gaps in coverage, which are listed above (JSON key: $gap)"
   done
 }

@@ -227,14 +227,14 @@ pub struct RunResult {
     pub scenario: String,
     /// The seed that produced the plan.
     pub seed: String,
+    /// The final status.
+    pub verdict: RunStatus,
     /// The name of the system file, or else of the pack. Earlier releases did not store it.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub system: Option<String>,
     /// True if the system has no system file.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub builtin: bool,
-    /// The final status.
-    pub verdict: RunStatus,
     /// For a canary scenario, the checker that should find the planted bug and whether it did.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub canary: Option<CanaryResult>,

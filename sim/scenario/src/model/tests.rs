@@ -94,8 +94,8 @@ fn equivalent_spellings_give_the_same_plan() {
         (
             "name: base\n",
             &[
-                "name: base\nbugs:\nsometimes: ~\nclients:\nliveness: ~\nswarm: ~\nsystem: ~\n",
-                "name: base\r\nx-unused: &a [1]\r\n",
+                "name:\tbase\nbugs:\nsometimes: ~\nclients:\nliveness: ~\nswarm: ~\nsystem: ~\n",
+                "name:\u{a0}base\r\nx-unused: &a [1]\r",
             ],
         ),
         ("format: 1\n", &["\u{feff}---\nformat: '1'\n"]),

@@ -7,13 +7,14 @@
 use super::{
     Diagnostic, SourceLocation, hints,
     node::{Kind, NULLS, Node},
-    spaces::{ScalarExtent, find_misplaced},
+    spaces::{Position, with_spaces},
 };
-use saphyr_parser::{Event, Parser, ScalarStyle, ScanError, Span};
+use saphyr_parser::{Event, Marker, Parser, ScalarStyle, ScanError, Span};
 use squall_collections::Collect;
 use std::{
     borrow::Cow,
     collections::{BTreeMap, BTreeSet},
+    ops::Range,
 };
 
 /// The maximum nesting depth of lists and mappings.
@@ -73,7 +74,7 @@ fn reindented(source: &str) -> Option<String> {
     let mut lines = Vec::from_iter(source.split_inclusive('\n').map(String::from));
     for _ in 0..ATTEMPTS_MAX.min(SOURCE_MAX / source.len().max(1)) {
         let text = lines.concat();
-        let Some(error) = scan(&text).error else {
+        let Err(error) = scan(&text) else {
             return Some(text);
         };
         let index = error.marker().line().checked_sub(1)?;
@@ -173,45 +174,73 @@ fn documents(source: &str, resolver: Option<Resolver>) -> Result<Vec<Node>, Diag
 }
 
 /// Parses a file into YAML parser events.
+///
+/// A tab after a colon, a non-breaking space and similar characters count as spaces between tokens,
+/// but are preserved inside scalars. To tell the two cases apart, the file is parsed twice: first
+/// with all such characters replaced by spaces, and then with those inside scalars restored.
+/// Positions do not change.
 fn events(source: &str) -> Result<Vec<Token>, Diagnostic> {
-    let Scan { tokens, error } = scan(source);
-    let scalars = tokens.iter().filter_map(|token| match &token.event {
-        // An empty value has the position of the next token.
-        Event::Scalar(text, ScalarStyle::Plain, ..) if text.is_empty() => None,
-        Event::Scalar(_, style, ..) => Some(ScalarExtent::new(token.span, *style)),
-        _ => None,
-    });
-    let space = find_misplaced(source, scalars, error.as_ref().map(|error| *error.marker()));
-    match space.or_else(|| error.map(|error| explain(&error, source))) {
-        Some(diagnostic) => Err(diagnostic),
-        None => Ok(tokens),
+    let all_replaced = with_spaces(source, |_| true);
+    if all_replaced == source {
+        return scan(source).map_err(|error| explain(&error, source));
     }
+    let tokens = match scan(&all_replaced) {
+        Ok(tokens) => tokens,
+        // The replacement can itself be the cause, as in `about: Note:<no-break space>text`.
+        Err(error) => return scan(source).map_err(|_| explain(&error, source)),
+    };
+    let lines: Vec<&str> = all_replaced.split('\n').collect();
+    let scalars: Vec<Range<Position>> = tokens
+        .iter()
+        .filter_map(|token| extent(token, &lines))
+        .collect();
+    let is_between_tokens = |at: Position| {
+        scalars
+            .get(scalars.partition_point(|scalar| scalar.end <= at))
+            .is_none_or(|scalar| at < scalar.start)
+    };
+    Ok(scan(&with_spaces(source, is_between_tokens)).unwrap_or(tokens))
 }
 
-/// The events of a text up to its first syntax error.
-struct Scan {
-    tokens: Vec<Token>,
-    error: Option<ScanError>,
+/// Returns the start and end of a scalar.
+fn extent(Token { event, span }: &Token, lines: &[&str]) -> Option<Range<Position>> {
+    let Event::Scalar(text, style, ..) = event else {
+        return None;
+    };
+    let position = |marker: Marker| Position {
+        line: marker.line(),
+        column: marker.col(),
+    };
+    let start = position(span.start);
+    let Position { line, mut column } = position(span.end);
+    if *style == ScalarStyle::Plain && text.is_empty() {
+        return None;
+    }
+    // The span of a quoted scalar may include the spaces after it.
+    if matches!(style, ScalarStyle::SingleQuoted | ScalarStyle::DoubleQuoted)
+        && lines.get(line - 1).is_some_and(|text| text.len() < 4096)
+    {
+        column = lines[line - 1]
+            .chars()
+            .take(column)
+            .collect::<String>()
+            .trim_end()
+            .chars()
+            .count();
+    }
+    Some(start..Position { line, column })
 }
 
 /// Runs the YAML parser on the text. Stops early, without an error, if the text has more values
 /// than a scenario may have.
-fn scan(source: &str) -> Scan {
+fn scan(source: &str) -> Result<Vec<Token>, ScanError> {
     let mut tokens = Vec::new();
     let mut nodes = 0;
     for parsed in Parser::new_from_str(source) {
         if nodes > NODES_MAX {
             break;
         }
-        let (event, span) = match parsed {
-            Ok(parsed) => parsed,
-            Err(error) => {
-                return Scan {
-                    tokens,
-                    error: Some(error),
-                };
-            }
-        };
+        let (event, span) = parsed?;
         nodes += usize::from(matches!(
             event,
             Event::Scalar(..)
@@ -235,10 +264,7 @@ fn scan(source: &str) -> Scan {
         };
         tokens.push(Token { event, span });
     }
-    Scan {
-        tokens,
-        error: None,
-    }
+    Ok(tokens)
 }
 
 /// Converts a syntax error into a diagnostic with its likely cause.
@@ -249,12 +275,7 @@ fn explain(error: &ScanError, source: &str) -> Diagnostic {
         column: at.col() + 1,
         length: 1,
     };
-    let help = match error.info() {
-        "':' must be followed by a valid YAML whitespace" => {
-            "replace the tab after the colon with a space".to_string()
-        }
-        _ => hints::syntax(source, place),
-    };
+    let help = hints::syntax(source, place);
     Diagnostic::new(place, format!("invalid YAML: {}", error.info())).help(help)
 }
 
@@ -480,7 +501,7 @@ mod tests {
             Kind::Map(all) => format!(
                 "{{{}}}",
                 all.iter()
-                    .map(|(key, value)| format!("{}={}", flow(key), flow(value)))
+                    .map(|(k, v)| format!("{}={}", flow(k), flow(v)))
                     .collect::<Vec<_>>()
                     .join(",")
             ),
@@ -492,49 +513,32 @@ mod tests {
     }
 
     #[test]
-    fn unusual_spaces_are_kept_in_text() {
+    fn tabs_and_wide_spaces_separate_tokens_but_are_kept_in_text() {
         for (source, expected) in [
-            ("a: x\u{a0}y # z:\u{a0}\n", "{a=x\u{a0}y}"),
-            ("#\u{a0}z\né: '\u{a0}é:\u{a0}'\n", "{é=\u{a0}é:\u{a0}}"),
-            ("a: [\"\u{a0}\", 5\u{202f}%]", "{a=[\u{a0},5\u{202f}%]}"),
-            ("a: |-\n  x:\u{a0}\n  z\u{3000}", "{a=x:\u{a0}\nz\u{3000}}"),
+            (
+                "a:\tx\nb:\t{ c:\t\t3 }\nd:\t\"e:\tf\"\n",
+                "{a=x,b={c=3},d=e:\tf}",
+            ),
+            (
+                "a:\u{a0}x\u{a0}\nb:\n\u{a0}\u{a0}-\u{a0}c:\u{a0}1\n\
+                 \u{a0}\u{a0}\u{a0}\u{a0}d:\u{2003}2\n",
+                "{a=x,b=[{c=1,d=2}]}",
+            ),
+            (
+                "a:\u{a0}x\u{a0}y\u{a0}# z\nb: '\u{a0}é\u{a0}'\u{a0}\n",
+                "{a=x\u{a0}y,b=\u{a0}é\u{a0}}",
+            ),
+            ("a: Note:\u{a0}text\n", "{a=Note:\u{a0}text}"),
+            ("a: |-\n  x:\ty\u{a0}\n  z\n", "{a=x:\ty\u{a0}\nz}"),
         ] {
             assert_eq!(read(source), expected, "{source:?}");
         }
-    }
-
-    #[test]
-    fn a_no_break_space_between_tokens_is_named_at_its_position() {
-        // Each `_` stands for a no-break space.
-        for (source, line, column) in [
-            ("a:_x\n", 1, 3),
-            ("a:_x\nb: y\n", 1, 3),
-            ("a: x\nb:_y\nc: z\n", 2, 3),
-            ("é: x_\n", 1, 5),
-            ("a: _x\n", 1, 4),
-            ("a_: x\n", 1, 2),
-            ("a: x_# c\n", 1, 5),
-            ("a: 'x #'_\n", 1, 9),
-            ("a: &x_y\n", 1, 6),
-            ("a: [x,_y]\n", 1, 7),
-            ("a:\n  -_x\n", 2, 4),
-            ("a:\n__b: x\n", 2, 1),
-            ("a: |\n  x\n  _y\n", 3, 3),
-        ] {
-            let error = parse_tree(&source.replace('_', "\u{a0}")).expect_err(source);
-            assert!(
-                error.message.contains("no-break space (U+00A0)"),
-                "{source}: {error:?}"
-            );
-            assert_eq!(error.position(), (line, column), "{source}");
-        }
-    }
-
-    #[test]
-    fn a_rejected_tab_after_a_colon_is_named() {
-        let error = parse_tree("a: 1\nb:\tx\n").unwrap_err();
-        assert_eq!(error.place.line, 2);
-        assert!(error.help.unwrap().contains("tab"));
+        let many = |space: &str| {
+            (0..300)
+                .map(|i| format!("k{i}:{space}v\n"))
+                .collect::<String>()
+        };
+        assert_eq!(parse_tree(&many("\t")), parse_tree(&many(" ")));
     }
 
     #[test]
@@ -587,7 +591,8 @@ mod tests {
         for (source, line) in [(bomb, 6), (wide, 2)] {
             let error = parse_tree(&source).unwrap_err();
             assert!(
-                error.message.contains("aliases can expand to at most") && error.place.line == line,
+                error.message.contains("aliases can expand to at most")
+                    && error.position().0 == line,
                 "{error:?}"
             );
         }

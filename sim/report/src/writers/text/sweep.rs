@@ -279,7 +279,7 @@ pub(super) fn runs(sweep: &Sweep) -> String {
     let general = |event: &&str| {
         Event::ALL
             .iter()
-            .position(|known| known.name() == *event)
+            .position(|known| known.is_core() && known.name() == *event)
             .unwrap_or(usize::MAX)
     };
     let mut coverage: Vec<(&str, u64)> = happened.into_iter().filter(|(_, n)| *n > 0).collect();
