@@ -506,14 +506,17 @@ fn old_and_hidden_names_are_detected() {
     }
 }
 
-/// Generated code is not searched: the protobuf package `squall.internal` is a name on the wire.
+/// The protobuf package `squall.internal` is a name on the wire, and generated code refers to its
+/// module by that name.
 #[test]
 fn nothing_is_deprecated_and_no_module_is_named_compat_or_internal() {
     let mut found = Vec::new();
     for path in rust_files() {
         let source = fs::read_to_string(&path).unwrap();
-        let lines = source
-            .lines()
+        let following = source.lines().skip(1).chain([""]);
+        let lines = (source.lines().zip(following))
+            .filter(|(_, next)| !next.contains("generated/squall.internal.rs"))
+            .map(|(line, _)| line)
             .filter(|line| keeps_old_or_hidden_names(line));
         found.extend(lines.map(|line| format!("{}: {}", path.display(), line.trim())));
     }
@@ -557,7 +560,7 @@ const MAY_NAME_A_SERVICE: &[(&str, &str)] = &[
         "checks the records of etcd's robustness tests",
     ),
     (
-        "sim/system-file/src/internal/protocols.rs",
+        "sim/system-file/src/protocols.rs",
         "registers the protocol `etcd`",
     ),
     (
@@ -577,11 +580,14 @@ const MAY_NAME_A_SERVICE: &[(&str, &str)] = &[
         "stores a position as `revision`",
     ),
     (
-        "sim/effect/src/effect.rs",
+        "sim/effect/src/admin.rs",
         "describes admin requests as histories record them",
     ),
     ("sim/judge/src/stored.rs", "translates stored fingerprints"),
-    ("sim/report/src/cause.rs", "keeps stored causes valid"),
+    (
+        "sim/report/src/cause/stored.rs",
+        "keeps stored causes valid",
+    ),
     ("sim/report/src/record.rs", "ranks checkers by name"),
     ("sim/report/src/bugs/rules.rs", "ranks checkers by name"),
 ];
@@ -652,7 +658,7 @@ fn generic_crates_name_no_service() {
 const MAY_MATCH_MESSAGES: &[&str] = &[
     // These read the output of other programs: libtest, Jepsen, supervised binaries or a server.
     "sim/harness/src/test/worker.rs",
-    "sim/input/src/internal/secrets/search.rs",
+    "sim/input/src/secrets/search.rs",
     "sim/linear/src/formats/text_log.rs",
     "sim/packs/binary/src/clients/command_host.rs",
     "sim/packs/binary/src/output/dead_thread.rs",
@@ -672,7 +678,7 @@ const MAY_MATCH_MESSAGES: &[&str] = &[
     "sim/engine/src/guard/keep.rs",
     "sim/engine/src/reference.rs",
     "sim/engine/src/guard/regression/header.rs",
-    "sim/history/src/compat/prose.rs",
+    "sim/history/src/stored/prose.rs",
     "sim/init/src/existing.rs",
     "sim/supervisor/src/linux/fs/outside/inputs.rs",
     // This reads the stored state of an input, which is part of a versioned format.

@@ -40,6 +40,17 @@ pub(super) fn assert_record_is_read_whole(record: &Value) {
     if let Some(current) = record.get("standard_fingerprint") {
         expected.insert("fingerprint".to_string(), current.clone());
     }
+    // Releases repeated the coverage in `sometimes`, where the key of a goal contains its name.
+    let repeated = expected.remove("sometimes").unwrap_or_default();
+    for key in repeated
+        .as_object()
+        .into_iter()
+        .flat_map(|goals| goals.keys())
+    {
+        let mut goals = result.coverage.iter();
+        let is_kept = goals.any(|goal| !goal.name.is_empty() && key.contains(&goal.name));
+        assert!(is_kept, "the goal `{key}` is lost");
+    }
     let written = documents(&result.to_line()).remove(0);
     assert_contains(&written, &Value::Object(expected), "record");
 }

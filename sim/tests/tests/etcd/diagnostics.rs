@@ -1572,7 +1572,7 @@ fn corpus_covers_every_diagnostic_message() {
             // These files produce no diagnostics, except `typed.rs`. That one parses the operations
             // of custom services, and its own tests cover its messages.
             if [
-                "compat.rs",
+                "states_argument.rs",
                 "plan.rs",
                 "planning.rs",
                 "conditions.rs",
