@@ -86,5 +86,11 @@ fn a_cancelled_keep_saves_the_measurement_so_far() {
     .unwrap();
     assert_eq!(report.exit(), Exit::Interrupted);
     let saved = scenario::load_plan(&report.path, &systems).unwrap();
-    assert_eq!(saved.regression.as_ref().unwrap().rate, Some((2, 2)));
+    assert_eq!(
+        saved.regression.as_ref().unwrap().rate,
+        Some(squall_scenario::Reproduction {
+            failed: 2,
+            timings: 2
+        })
+    );
 }

@@ -16,29 +16,32 @@ use serde_json::{Value, json};
 use squall_history::SimTime;
 use squall_report::{Format, SelectedScenario, Sweep};
 use squall_run::Exemption;
-use squall_scenario::shrink::PlanSize;
+use squall_scenario::{Reproduction, shrink::PlanSize};
 
 /// The version of the JSON objects. New keys do not change it.
 const FORMAT: u64 = 1;
 
+/// The runs that a command has made.
+struct Effort {
+    runs: usize,
+    cpu_s: f64,
+    interrupted: bool,
+}
+
 /// Formats `fields`, an object, with the keys that all four commands have.
-fn object(
-    (command, system): (&str, &SystemName),
-    (runs, cpu_s, interrupted): (usize, f64, bool),
-    mut fields: Value,
-) -> String {
+fn object(command: &str, system: &SystemName, effort: Effort, mut fields: Value) -> String {
     fields["format"] = FORMAT.into();
     fields["command"] = command.into();
     fields["system"] = system.as_str().into();
-    fields["runs"] = runs.into();
-    fields["cpu_s"] = crate::lab::budget::round_cpu_s(cpu_s).into();
-    fields["interrupted"] = interrupted.into();
+    fields["runs"] = effort.runs.into();
+    fields["cpu_s"] = crate::lab::budget::round_cpu_s(effort.cpu_s).into();
+    fields["interrupted"] = effort.interrupted.into();
     fields.to_string()
 }
 
 /// Returns `null` if there was no run.
 fn rate(tally: Tally) -> Value {
-    let rate = |(failed, timings)| json!({ "failed": failed, "timings": timings });
+    let rate = |Reproduction { failed, timings }| json!({ "failed": failed, "timings": timings });
     tally.rate().map(rate).into()
 }
 
@@ -71,11 +74,11 @@ pub fn shrink_json(report: &ShrinkReport) -> String {
             "duration_s": size.duration.as_secs_f64(),
         })
     };
-    let cost = (
-        report.runs as usize,
-        report.cpu_s,
-        report.reproductions.is_none(),
-    );
+    let effort = Effort {
+        runs: report.runs as usize,
+        cpu_s: report.cpu_s,
+        interrupted: report.reproductions.is_none(),
+    };
     let fields = json!({
         "violation": report.violation.to_string(),
         "original": size(report.original_size),
@@ -84,7 +87,7 @@ pub fn shrink_json(report: &ShrinkReport) -> String {
         "rate": rate(report.tally()),
         "stopped_early": report.stopped_early,
     });
-    object(("shrink", &report.system), cost, fields)
+    object("shrink", &report.system, effort, fields)
 }
 
 /// Returns the output of `explain --json`. The result of an experiment that was not made is `null`.
@@ -108,7 +111,8 @@ pub fn explain_json(explanation: &Explanation) -> String {
             Exemption::Party(host) => json!({ "host": host.to_string() }),
         }))
     };
-    let (mut steps, mut search) = (Vec::new(), "");
+    let mut steps = Vec::new();
+    let mut search = "";
     for finding in &explanation.findings {
         match finding {
             Finding::Plan { .. } | Finding::Cause(_) => {}
@@ -168,8 +172,12 @@ pub fn explain_json(explanation: &Explanation) -> String {
         }
     }
     fields["steps"] = steps.into();
-    let cost = (explanation.runs, explanation.cpu_s, explanation.cancelled);
-    object(("explain", &explanation.system), cost, fields)
+    let effort = Effort {
+        runs: explanation.runs,
+        cpu_s: explanation.cpu_s,
+        interrupted: explanation.cancelled,
+    };
+    object("explain", &explanation.system, effort, fields)
 }
 
 fn role_name(role: FaultRole) -> &'static str {
@@ -203,8 +211,12 @@ pub fn keep_json(report: &KeepReport) -> String {
         "warning": report.warning(),
         "reused": report.reused,
     });
-    let cost = (report.runs, report.cpu_s, report.cancelled);
-    object(("keep", &report.system), cost, fields)
+    let effort = Effort {
+        runs: report.runs,
+        cpu_s: report.cpu_s,
+        interrupted: report.cancelled,
+    };
+    object("keep", &report.system, effort, fields)
 }
 
 /// Returns the output of `verify --json`.
@@ -230,12 +242,12 @@ pub fn verify_json(verification: &Verification) -> String {
         "variations": verification.variations,
         "saved": example.map(|saved| saved.dir().to_string_lossy()),
     });
-    let cost = (
-        verification.runs,
-        verification.cpu_s,
-        verification.cancelled,
-    );
-    object(("verify", &verification.system), cost, fields)
+    let effort = Effort {
+        runs: verification.runs,
+        cpu_s: verification.cpu_s,
+        interrupted: verification.cancelled,
+    };
+    object("verify", &verification.system, effort, fields)
 }
 
 /// Returns the file of `verify --junit`. Like a regression in a sweep, all timings are one test case.

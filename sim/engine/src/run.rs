@@ -33,6 +33,7 @@ pub(crate) use crate::decide::failed_tests::TrialJob;
 pub(crate) use detect::first_violation;
 pub use monitor::StopAt;
 pub use recording::Recording;
+pub(crate) use recording::TestedCause;
 pub(crate) use rerun::RerunJob;
 pub use rerun::{isolated_history, recheck};
 pub use seeds::{SeedFinding, SeedSearch, SeedsEvent, SeedsOptions, SeedsOutcome, run_seeds};

@@ -218,7 +218,7 @@ impl Target {
         let Violation { checker, kind } = &self.violation;
         // A known failure is recognized by its summary, which minimization can change.
         if !self.is_later && self.known_witnesses.is_empty() {
-            match first_violation(plan, change, (checker, kind), systems)? {
+            match first_violation(plan, change, checker, kind, systems)? {
                 Some((first, history)) if self.is(&first) => {
                     return Ok(Some((Failure::new(self.clone(), &first), history)));
                 }

@@ -16,7 +16,7 @@ use squall_history::{
     ProbedState, SimTime,
 };
 use squall_machine::{AbortKind, Process, SimDisk, SimNet};
-use squall_scenario::{Plan, PlannedFault, PlannedStart};
+use squall_scenario::{Plan, PlannedFault, PlannedStart, RoleNodes};
 use std::{
     collections::{BTreeMap, BTreeSet},
     net::SocketAddr,
@@ -203,7 +203,7 @@ impl Membership {
     /// Returns the nodes that clients may contact, with their addresses.
     pub(crate) fn contacts(&self) -> BTreeMap<NodeId, SocketAddr> {
         let (plan, mut contacts) = (&self.context.plan, self.hosts.clone());
-        for (role, nodes) in plan.roles(plan.nodes()) {
+        for RoleNodes { role, nodes } in plan.roles(plan.nodes()) {
             contacts.retain(|id, _| role.serves_clients || !nodes.contains(id));
         }
         contacts

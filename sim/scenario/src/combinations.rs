@@ -36,13 +36,22 @@ impl SiteFault {
     }
 }
 
+/// The part of a scenario's combinations that a run has tried.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct TriedCombinations {
+    /// The number of the scenario's combinations.
+    pub total: usize,
+    /// The names of those that the run has tried.
+    pub names: Vec<String>,
+}
+
 /// Returns the number of the scenario's combinations, and the names of those that a run of `plan` has
 /// tried. `effective` has the ids of the faults that took effect in it.
 pub fn tried_combinations(
     scenario: &Scenario,
     plan: &Plan,
     effective: &BTreeSet<&str>,
-) -> (usize, Vec<String>) {
+) -> TriedCombinations {
     let mut faults = Vec::from_iter(&plan.faults);
     faults.retain(|scheduled| {
         scheduled
@@ -70,7 +79,10 @@ pub fn tried_combinations(
         format!("{kind} at {}{role}", site.name())
     };
     let all = combinations(scenario);
-    (all.len(), all.iter().filter(is_tried).map(name).collect())
+    TriedCombinations {
+        total: all.len(),
+        names: all.iter().filter(is_tried).map(name).collect(),
+    }
 }
 
 #[cfg(test)]
@@ -102,8 +114,7 @@ mod tests {
                 .planned_faults()
                 .iter()
                 .map(|planned| planned.id.as_str());
-            let (_, names) = tried_combinations(scenario, &plan, &ids.collect());
-            names
+            tried_combinations(scenario, &plan, &ids.collect()).names
         };
         seeds.flat_map(of_seed).collect()
     }
@@ -136,6 +147,7 @@ mod tests {
     fn a_fault_without_effect_has_tried_nothing() {
         let scenario = scenario(1, "disk-error");
         let tried = tried_combinations(&scenario, &plan(&scenario, 0), &BTreeSet::new());
-        assert_eq!(tried, (6, vec![]));
+        assert_eq!(tried.total, 6);
+        assert!(tried.names.is_empty());
     }
 }

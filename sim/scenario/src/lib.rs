@@ -37,7 +37,7 @@ mod vocabulary;
 pub mod workloads;
 pub mod yaml;
 
-pub use combinations::tried_combinations;
+pub use combinations::{TriedCombinations, tried_combinations};
 pub use effect::{
     Admin, ArmedFailpoint, ClockChange, ClusterView, Damage, DiskAccess, DiskChange, Effect, Errno,
     FailpointAction, Link, LinkChange, Party, PowerLoss, RunSize,
@@ -56,10 +56,10 @@ pub use model::{
     ATTEMPTS_MAX, Aim, Available, CANDIDATES_PER_RUN, Calibration, Capacity, ClientOptions,
     Cluster, Disk, Expect, FAULTS_EXTENDED, FORMAT, Heal, KindCount, LIST_TESTS, LatencyBound,
     Liveness, NODES_MAX, Network, Never, Nodes, Places, PlannedFault, PlannedStart, PlannedTrigger,
-    PlannedWarmUp, QuorumWrites, Regression, RoleTolerance, Scenario, ScenarioFile, ScheduledFault,
-    Sensitivity, Site, SiteCause, Spec, Step, Sticky, Swarm, Trigger, Vary, WAIT_KIND,
-    WARM_UP_CLIENT, WARMED_UP, WhatIf, When, WrittenPlan, Zones, after_warm_up,
-    claims::RequiredClaim, held_places, states_argument::CrashStates,
+    PlannedWarmUp, QuorumWrites, RareCall, Regression, Reproduction, RoleTolerance, Scenario,
+    ScenarioFile, ScheduledFault, Sensitivity, Site, SiteCause, Spec, Step, StepWait, Sticky,
+    Swarm, Trigger, Vary, WAIT_KIND, WARM_UP_CLIENT, WARMED_UP, WhatIf, When, WrittenPlan, Zones,
+    after_warm_up, claims::RequiredClaim, held_places, states_argument::CrashStates,
 };
 pub use parse::{parse, parse_with_profiles, parts, schema};
 pub use plan::{NotAPlan, Plan};
@@ -70,13 +70,16 @@ pub use planning::{
 pub use probe::places::{profile_plan, set_places};
 pub use reachability::OmittedKind;
 pub use squall_effect::budget::Tolerance;
-pub use target::{PlannedTarget, ProcessScope, ProcessTarget, RoleTarget, TARGET_WORDS, Target};
+pub use target::{
+    LinuxSignal, PlannedTarget, ProcessScope, ProcessTarget, RoleTarget, TARGET_WORDS, Target,
+};
 pub use topology::Topology;
 pub use values::{Number, Probability, SampledSpan, Span, format_duration};
 pub use vocabulary::{
-    AllowedParams, BinarySystem, Capabilities, CommandPhase, CommandSpec, Decoder, EventInfo,
-    Failpoint, Framing, GracefulRestarts, Guarantees, HolderTarget, NamedItem, NodeRole, Params,
-    Placement, Precondition, Profile, Service, Vocabulary, profile::KnownMethods,
+    AllowedParams, BinarySystem, Capabilities, CommandPhase, CommandSpec, DeclaredInvariant,
+    Decoder, EventInfo, Failpoint, Framing, GracefulRestarts, Guarantees, HolderTarget, NamedItem,
+    NodeRole, Params, Placement, Precondition, Profile, RoleNodes, Service, Vocabulary,
+    profile::KnownMethods,
 };
 pub use yaml::{
     Diagnostic, Diagnostics, as_written,

@@ -162,7 +162,8 @@ pub fn measure(scenario: &mut Scenario, run: &mut Runner<'_>) -> Description {
     let mut notes = Vec::new();
     if scenario.awaits_calibration() {
         let measure = |run: &mut Runner<'_>| calibrate::calibrate(scenario, run);
-        let (measured, failed) = failures::collect(scenario, "calibration", run, measure);
+        let failures::Collected { measured, failed } =
+            failures::collect(scenario, "calibration", run, measure);
         let mut values = measured.value;
         notes.extend(measured.notes);
         // The probes of values and keys explain a failure better.
@@ -207,9 +208,12 @@ pub fn measure(scenario: &mut Scenario, run: &mut Runner<'_>) -> Description {
     }
     if scenario.crash_points.is_some() && scenario.crash_list.is_none() {
         let measure = |run: &mut Runner<'_>| crash_points::list(scenario, run);
-        let (measured, failed) = if scenario.runs_test() {
+        let failures::Collected { measured, failed } = if scenario.runs_test() {
             // The last crash point follows the exit, so its seeds repeat the whole probe.
-            (test_points::list(scenario, run), vec![])
+            failures::Collected {
+                measured: test_points::list(scenario, run),
+                failed: vec![],
+            }
         } else {
             failures::collect(scenario, "crash-points", run, measure)
         };

@@ -31,7 +31,7 @@ pub use awaited::Awaited;
 pub(crate) use cases::{Cases, Listing, UsableFaults};
 pub(crate) use fit::why_unfit;
 pub use leaves::{Leaf, field_of, header_leaves, is_at_or_below, leaves, pattern_of, sent_leaves};
-pub use recording::{Call, CallKind, LeftOut, Recorded, Recording};
+pub use recording::{Call, CallKind, LeftOut, Recipient, Recorded, Recording};
 pub(crate) use resend::RequestsSection;
 pub use resend::{Interruption, Resend};
 pub use step::{Address, Header, Keep, Step};

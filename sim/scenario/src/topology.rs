@@ -16,7 +16,7 @@
 #[cfg(test)]
 mod tests;
 
-use crate::{NodeRole, Spec};
+use crate::{NodeRole, RoleNodes, Spec};
 use squall_collections::Collect;
 use squall_history::{NodeId, Party};
 use std::collections::{BTreeMap, BTreeSet};
@@ -53,9 +53,9 @@ impl Topology {
         Topology::of(scenario.roles(size))
     }
 
-    fn of(roles: Vec<(&NodeRole, Vec<NodeId>)>) -> Topology {
+    fn of(roles: Vec<RoleNodes<'_>>) -> Topology {
         let mut topology = Topology::default();
-        for (index, (role, nodes)) in roles.into_iter().enumerate() {
+        for (index, RoleNodes { role, nodes }) in roles.into_iter().enumerate() {
             topology.roles.push(role.clone());
             topology.role_of.extend(nodes.iter().map(|id| (*id, index)));
         }

@@ -23,7 +23,7 @@ use squall_report::{
     add_new_lines, format_stacks, node_log_files, saved_run_files_detailed, story_text,
 };
 use squall_run::{Destination, RunOptions, TraceEvent, Traffic};
-use squall_scenario::Plan;
+use squall_scenario::{Plan, RoleNodes};
 use std::{fs, io, path::Path};
 
 /// The work above which a run is not simulated a second time to trace its messages. A system with
@@ -51,7 +51,8 @@ pub fn render_recorded(
     let mut details = details(plan, checked, recording, &summary);
     details.is_brief = recording.is_brief;
     let is_page = format.name == Format::HTML.name;
-    let traced = is_page.then(|| with_trace(plan, checked, recording, &summary, &mut details).0);
+    let traced =
+        is_page.then(|| with_trace(plan, checked, recording, &summary, &mut details).report);
     let report = traced.as_ref().unwrap_or(&checked.report);
     Ok(format.run_detailed(report, &checked.run.history, &|| summary.clone(), &details)?)
 }
@@ -60,8 +61,8 @@ fn summarize(checked: &CheckedRun, recording: &Recording) -> FailureSummary {
     let mut summary = checked.failure_summary();
     let lost = recording.lost_operations();
     summary.add_lost_operations(&checked.report, &checked.run.history, &lost);
-    if let Some((checker, cause)) = &recording.cause {
-        summary.set_cause(checker, cause);
+    if let Some(tested) = &recording.cause {
+        summary.set_cause(&tested.checker, &tested.cause);
     }
     summary
 }
@@ -79,7 +80,7 @@ fn details(
     details.stacks = recording.stacks(&checked.report, &checked.run.history);
     let roles = plan.roles(plan.nodes()).into_iter();
     details.roles = roles
-        .map(|(role, nodes)| (role.name.clone(), nodes))
+        .map(|RoleNodes { role, nodes }| (role.name.clone(), nodes))
         .collect();
     let passing = recording.passing_output.as_ref();
     add_new_lines(&mut details, &checked.run.history, summary, passing);
@@ -131,7 +132,10 @@ pub fn save_recorded_to(
     let summary = summarize(checked, recording);
     let mut details = details(plan, checked, recording, &summary);
     let replay = checked.report.replay.clone();
-    let (report, trace_error) = with_trace(plan, checked, recording, &summary, &mut details);
+    let TracedReport {
+        report,
+        error: trace_error,
+    } = with_trace(plan, checked, recording, &summary, &mut details);
     let report = RunReport {
         replay: Some(replay.unwrap_or_else(|| saved.replay_command().to_string())),
         columns: None,
@@ -294,6 +298,13 @@ pub(crate) fn trace_window(plan: &Plan, checked: &CheckedRun) -> Option<(SimTime
         .trace_window(&summary)
 }
 
+/// A report with the messages of its failing operations.
+struct TracedReport {
+    report: RunReport,
+    /// The error of the run that should have recorded the messages.
+    error: Option<Error>,
+}
+
 /// Returns the run's report with the log lines and messages around the violation, and adds the
 /// messages of the failing operations to `details`. If they were not recorded, this simulates the plan
 /// again. The error of that run is returned too, and takes the place of the messages.
@@ -303,13 +314,16 @@ fn with_trace(
     recording: &Recording,
     summary: &FailureSummary,
     details: &mut BinaryDetails,
-) -> (RunReport, Option<Error>) {
+) -> TracedReport {
     let mut report = checked.report.clone();
     let history = &checked.run.history;
     let failing = FailingOperations::of(&report, history, summary, details);
     let window = failing.trace_window(summary);
     let Some(window) = window.filter(|_| report.told.is_empty()) else {
-        return (report, None);
+        return TracedReport {
+            report,
+            error: None,
+        };
     };
     // A caller of the library may have made the run without this recording.
     let estimate = (report.cpu_s * squall_report::WORK_PER_SECOND as f64) as u64;
@@ -320,12 +334,19 @@ fn with_trace(
     match recorded.or_else(|| is_affordable.then(|| retrace(plan, checked, window))) {
         Some(Ok(traffic)) => failing.add_messages(traffic, history, summary, &mut report, details),
         Some(Err(error)) => {
-            report.told = vec![missing_messages(window.1, &error)];
-            return (report, Some(error));
+            let (_, end) = window;
+            report.told = vec![missing_messages(end, &error)];
+            return TracedReport {
+                report,
+                error: Some(error),
+            };
         }
         None => {}
     }
-    (report, None)
+    TracedReport {
+        report,
+        error: None,
+    }
 }
 
 /// Simulates the plan of `checked` again, and returns the messages between two times.

@@ -55,6 +55,12 @@ fn has(record: &RunResult, kind: IncidentKind) -> bool {
         .any(|violation| violation.kind == kind.name())
 }
 
+/// An undisturbed run of a test, and what it shows.
+pub(crate) struct UndisturbedRun {
+    pub(crate) run: SeedRun,
+    pub(crate) outcome: UndisturbedOutcome,
+}
+
 impl Undisturbed<'_> {
     /// Runs the program without a profile, and returns the run with its output.
     pub(crate) fn output_of(
@@ -79,7 +85,7 @@ impl Undisturbed<'_> {
         scope: &Scope,
         number: u64,
         cutoff: Option<Duration>,
-    ) -> Result<(SeedRun, UndisturbedOutcome), Error> {
+    ) -> Result<UndisturbedRun, Error> {
         let loaded = self
             .files
             .scenario(SCHEDULES, scope.test(), launcher.executor.systems())?;
@@ -94,12 +100,21 @@ impl Undisturbed<'_> {
         };
         let run = launcher.run_once(&request(number, cutoff, true))?;
         if run.is_cut_off {
-            return Ok((run, UndisturbedOutcome::CutOff));
+            return Ok(UndisturbedRun {
+                run,
+                outcome: UndisturbedOutcome::CutOff,
+            });
         } else if run.record.test_result() != TestResult::Failed {
-            return Ok((run, UndisturbedOutcome::Passed));
+            return Ok(UndisturbedRun {
+                run,
+                outcome: UndisturbedOutcome::Passed,
+            });
         } else if run.record.verdict != RunStatus::Invalid {
             let reason = run.record.main_reason().to_string();
-            return Ok((run, UndisturbedOutcome::Unusable(reason)));
+            return Ok(UndisturbedRun {
+                run,
+                outcome: UndisturbedOutcome::Unusable(reason),
+            });
         }
         let mut failed = 1;
         for later in number + 1..UNDISTURBED_RUNS {
@@ -110,7 +125,10 @@ impl Undisturbed<'_> {
         if (failed == UNDISTURBED_RUNS || self.files.detects_races)
             && let Some(finding) = self.excuse(launcher, scope, &run, cutoff)
         {
-            return Ok((run, finding));
+            return Ok(UndisturbedRun {
+                run,
+                outcome: finding,
+            });
         }
         let save = |has_profile| {
             let mut saving = request(number, None, has_profile);
@@ -123,7 +141,10 @@ impl Undisturbed<'_> {
             saved = save(true)?;
         }
         saved.test = run.test;
-        Ok((saved, UndisturbedOutcome::Failed(failed)))
+        Ok(UndisturbedRun {
+            run: saved,
+            outcome: UndisturbedOutcome::Failed(failed),
+        })
     }
 
     /// Returns the reason why a test that always fails is not at fault, if there is one.

@@ -147,7 +147,8 @@ impl Explanation {
 /// use std::{path::Path, sync::atomic::AtomicBool};
 ///
 /// fn print_explanation(saved_run: &Path, systems: &Systems) -> Result<(), Error> {
-///     let (options, cancel) = (ExplainOptions::default(), AtomicBool::new(false));
+///     let options = ExplainOptions::default();
+///     let cancel = AtomicBool::new(false);
 ///     let explanation = explain(saved_run, &options, systems, &cancel, &|_| {})?;
 ///     for finding in &explanation.findings {
 ///         println!("{finding}");

@@ -166,7 +166,8 @@ impl fmt::Display for ShrinkReport {
 /// use std::{path::Path, sync::atomic::AtomicBool};
 ///
 /// fn minimize(saved_run: &Path, systems: &Systems) -> Result<(), Error> {
-///     let (options, cancel) = (ShrinkOptions::default(), AtomicBool::new(false));
+///     let options = ShrinkOptions::default();
+///     let cancel = AtomicBool::new(false);
 ///     let report = shrink(saved_run, &options, systems, &cancel, &|progress| {
 ///         eprintln!("{progress}");
 ///     })?;

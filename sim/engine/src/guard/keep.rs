@@ -251,7 +251,10 @@ pub fn keep_measured(
 
     let reused = if better.is_some() { 0 } else { reused };
     let start = better.as_mut().unwrap_or(&mut given);
-    let (aimed, timed) = measurement.aim(start, alternatives, may_edit.then_some(&lost))?;
+    let measure::Aimed {
+        better: aimed,
+        timed,
+    } = measurement.aim(start, alternatives, may_edit.then_some(&lost))?;
     let given_rate = start.sample.tally(&target).rate().unwrap_or_default();
     // A replacement must have failed under at least one other timing.
     let better = aimed

@@ -112,7 +112,7 @@ pub(crate) fn has_occurred(plan: &Plan, run: &RunResult, id: &str) -> bool {
 /// Describes what the fault with this id waits for, if it has a trigger.
 pub(crate) fn describe_trigger(plan: &Plan, id: &str) -> Option<String> {
     if let Some(step) = plan.steps().into_iter().find(|step| step.id == id) {
-        let event = single_line(step.wait?.0.name());
+        let event = single_line(step.wait?.event.name());
         return Some(format!("`{id}` waits for {event}"));
     }
     let fault = plan.planned_faults().iter().find(|fault| fault.id == id)?;
@@ -327,7 +327,8 @@ fn missing_command<'r>(plan: &Plan, regression: &'r Regression) -> Option<&'r st
 /// the attempt with the given number, or returns `None` to give up. Returns one result that stands for
 /// all attempts.
 pub(crate) fn sweep_attempts(
-    (plan, regression): (&Plan, &Regression),
+    plan: &Plan,
+    regression: &Regression,
     known: &KnownFailures,
     mut attempt: impl FnMut(u64) -> Result<Option<RunResult>, Error>,
 ) -> Result<Option<RunResult>, Error> {

@@ -41,7 +41,7 @@ use crate::{
 use evidence::{Evidence, TIMINGS_IF_FAILING};
 use search::{Outcome, Search};
 use squall_report::{RunResult, RunStatus};
-use squall_scenario::{Plan, Regression};
+use squall_scenario::{Plan, Regression, Reproduction};
 use std::{
     collections::{BTreeMap, BTreeSet},
     fmt,
@@ -127,7 +127,7 @@ pub struct Verification {
     /// The violation and the failure rate that were recorded with the plan.
     pub before: Regression,
     /// The number of timings that have the violation now, and the number that were tried.
-    pub rate: (u64, u64),
+    pub rate: Reproduction,
     /// The number of timings that did not pass, by fingerprint.
     pub failures: BTreeMap<String, usize>,
     /// The number of other timings that had only known failures.
@@ -178,13 +178,14 @@ impl fmt::Display for Verification {
             Conclusion::FailsDifferently => "FAILS DIFFERENTLY",
             Conclusion::Unknown(_) => "UNKNOWN",
         };
-        let (failed, timings) = self.rate;
+        let Reproduction { failed, timings } = self.rate;
         write!(f, "{word}  {}: ", self.name)?;
         match self.before.rate {
             _ if self.runs == 0 => write!(f, "no timing ran")?,
-            Some((k, n)) => write!(
+            Some(before) => write!(
                 f,
-                "failed {k} of {n} timings before, {failed} of {timings} now"
+                "failed {} of {} timings before, {failed} of {timings} now",
+                before.failed, before.timings
             )?,
             None => write!(f, "failed {failed} of {timings} timings now")?,
         }
@@ -252,7 +253,8 @@ impl fmt::Display for Verification {
 /// use std::{path::Path, sync::atomic::AtomicBool};
 ///
 /// fn is_fixed(regression: &Path, systems: &Systems) -> Result<bool, Error> {
-///     let (options, cancel) = (VerifyOptions::default(), AtomicBool::new(false));
+///     let options = VerifyOptions::default();
+///     let cancel = AtomicBool::new(false);
 ///     Ok(verify(regression, &options, systems, &cancel, &|_| {})?.conclusion == Conclusion::Fixed)
 /// }
 /// ```
@@ -321,7 +323,7 @@ pub fn verify(
         if !has_bug(&result) {
             let attempt = attempt_plan(&plan, results.len() as u64);
             if let Err(error) =
-                Ledger::default().recognize((&executor, &known), &attempt, &mut result)
+                Ledger::default().recognize(&executor, &known, &attempt, &mut result)
             {
                 warnings.insert(format!("cannot test whether a failure is known: {error}"));
             }
@@ -403,7 +405,7 @@ pub fn verify(
     let failing = failing.chain(
         near.found
             .iter()
-            .map(|(variation, run)| (variation.plan.clone(), run)),
+            .map(|found| (found.variation.plan.clone(), &found.run)),
     );
     let other_assertion = moved::other_assertion(&before, failing.clone().map(|(_, run)| run));
     let other_cause = match other_assertion {
@@ -449,7 +451,7 @@ pub fn verify(
     for_next.assertion.take_if(|_| other_cause.is_some());
     let mut example = example.map(|(number, run)| (attempt_plan(&plan, number), run));
     let mut nearby = None;
-    if let Some((variation, run)) = &near.found {
+    if let Some(search::FailedVariation { variation, run }) = &near.found {
         // The earlier rate is that of another plan.
         let experiment = Experiment::from(variation.plan.clone());
         let mut tally = Tally::default();
@@ -485,10 +487,10 @@ pub fn verify(
     Ok(Verification {
         name: plan.name.clone(),
         conclusion,
-        rate: (
-            results.iter().filter(|run| has_bug(run)).count() as u64,
-            timings.max(near.survived),
-        ),
+        rate: Reproduction {
+            failed: results.iter().filter(|run| has_bug(run)).count() as u64,
+            timings: timings.max(near.survived),
+        },
         failures,
         known: excused.len(),
         example: saved,

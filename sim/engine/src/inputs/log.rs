@@ -31,6 +31,14 @@ pub(crate) struct InputLog {
     record: Mutex<Record>,
 }
 
+/// What has changed while the runs were in progress.
+#[derive(Default)]
+pub(crate) struct ClosingChanges {
+    pub(crate) inputs: Changes,
+    /// The [listings](Changes::take_listings), which are not among `inputs`.
+    pub(crate) listings: Changes,
+}
+
 impl InputLog {
     /// Creates the log of the process with this `number`, counted from 1. It continues `record`.
     pub(crate) fn new(dir: &Path, number: u32, record: Record) -> InputLog {
@@ -94,8 +102,7 @@ impl InputLog {
     }
 
     /// Returns the inputs that have changed while the runs were in progress, and marks them.
-    /// The second value has the [listings](Changes::take_listings).
-    pub(crate) fn close(&self, systems: &Systems) -> Result<(Changes, Changes), Error> {
+    pub(crate) fn close(&self, systems: &Systems) -> Result<ClosingChanges, Error> {
         let mut record = self.lock();
         if record.is_empty() {
             return Ok(Default::default());
@@ -109,7 +116,10 @@ impl InputLog {
             unsettle(&mut record, &changes);
             self.save(&record)?;
         }
-        Ok((changes, listings))
+        Ok(ClosingChanges {
+            inputs: changes,
+            listings,
+        })
     }
 
     fn save(&self, record: &Record) -> Result<(), Error> {

@@ -121,6 +121,14 @@ pub(crate) struct Executor<'a> {
     observed: Mutex<BTreeSet<String>>,
 }
 
+/// A limit on wall-clock time that replaces the worker's.
+#[derive(Clone, Copy)]
+pub(crate) struct Cutoff {
+    pub(crate) limit: Duration,
+    /// See [`Limits::ignores_load`].
+    pub(crate) ignores_load: bool,
+}
+
 impl<'a> Executor<'a> {
     /// Creates an executor with the limits of `systems`. Runs fail with [`Error::Interrupted`] once
     /// `cancel` is set.
@@ -251,12 +259,12 @@ impl<'a> Executor<'a> {
     }
 
     /// Like [`Executor::call`], but a `cutoff` replaces the worker's limit on wall-clock time. The task
-    /// does not know of it, so its result does not depend on it. Its flag is [`Limits::ignores_load`].
+    /// does not know of it, so its result does not depend on it.
     pub(crate) fn call_within<T: Task>(
         &self,
         task: T,
         isolation: Isolation,
-        cutoff: Option<(Duration, bool)>,
+        cutoff: Option<Cutoff>,
         on_long_run: Option<OnLongRun<'_>>,
     ) -> Result<T::Output, Error> {
         let (Isolation::Pooled { may_share } | Isolation::Fresh { may_share }) = isolation;
@@ -264,7 +272,11 @@ impl<'a> Executor<'a> {
         let mut options = self.options;
         options.on_long_run = on_long_run;
         let time_limit = options.limits.wall_time;
-        if let Some((limit, ignores_load)) = cutoff {
+        if let Some(Cutoff {
+            limit,
+            ignores_load,
+        }) = cutoff
+        {
             options.limits.wall_time = Some(limit);
             options.limits.ignores_load = ignores_load;
         }

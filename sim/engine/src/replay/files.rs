@@ -103,7 +103,7 @@ impl Job for FilesJob {
 fn write_node(dir: &Path, files: &NodeFiles, plan: &Plan) -> Result<WrittenNode, Error> {
     let node = files.node;
     let mut roles = plan.roles(plan.nodes()).into_iter();
-    let role = roles.find(|(_, nodes)| nodes.contains(&node));
+    let role = roles.find(|group| group.nodes.contains(&node));
     let uses_memory = files
         .memory
         .iter()
@@ -111,7 +111,7 @@ fn write_node(dir: &Path, files: &NodeFiles, plan: &Plan) -> Result<WrittenNode,
     let memory = || write_tree(dir, format!("{node}.tmpfs"), &files.memory);
     Ok(WrittenNode {
         node,
-        role: role.map(|(role, _)| role.name.clone()),
+        role: role.map(|group| group.role.name.clone()),
         running: files.is_running,
         disk: write_tree(dir, node.to_string(), &files.disk)?,
         memory: uses_memory.then(memory).transpose()?,

@@ -17,7 +17,8 @@ use std::panic::{AssertUnwindSafe, catch_unwind};
 pub(crate) fn first_violation(
     plan: &Plan,
     change: &Change,
-    (checker, kind): (&str, &str),
+    checker: &str,
+    kind: &str,
     systems: &Systems,
 ) -> Result<Option<(Finding, History)>, Error> {
     let pack = systems.get(&plan.system)?;

@@ -22,6 +22,13 @@ use std::{
     sync::{Arc, OnceLock},
 };
 
+/// The tested cause of a checker's violation.
+#[derive(Clone)]
+pub(crate) struct TestedCause {
+    pub(crate) checker: String,
+    pub(crate) cause: Cause,
+}
+
 /// The file operations that the nodes lost in one run and, if they are unmodified binaries, their
 /// output and system calls. The default value records only the lost operations.
 ///
@@ -44,7 +51,7 @@ pub struct Recording {
     /// The output of passing runs of the plan, with which the reports compare this run's.
     pub(crate) passing_output: Option<LogTemplates>,
     /// A checker, and the tested cause of its violation.
-    pub(crate) cause: Option<(String, Cause)>,
+    pub(crate) cause: Option<TestedCause>,
     /// The period whose messages the reports will need, if an earlier run has shown it.
     pub(crate) window: Option<(SimTime, SimTime)>,
     pub(crate) is_brief: bool,

@@ -1,6 +1,7 @@
 //! Recovers the roles of a saved run whose plan has no `node_roles`, from the run's report.
 
 use super::LoadedScenario;
+use squall_scenario::RoleNodes;
 use std::{fs, path::Path};
 
 /// The files of a saved run that are plans.
@@ -21,7 +22,7 @@ pub(super) fn with_changed_roles(path: &Path, loaded: &LoadedScenario) -> Option
     let reported = parse(list)?;
     let size = loaded.scenario.cluster.smallest();
     let roles = loaded.scenario.roles(size).into_iter();
-    let current = roles.flat_map(|(role, nodes)| vec![role.name.as_str(); nodes.len()]);
+    let current = roles.flat_map(|RoleNodes { role, nodes }| vec![role.name.as_str(); nodes.len()]);
     // The report does not describe a plan that was shrunk to fewer nodes.
     (reported.len() == size as usize && !current.eq(reported.iter().copied()))
         .then(|| format!("{source}\nnode_roles: {reported:?} # from report.txt\n"))

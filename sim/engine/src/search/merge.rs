@@ -79,7 +79,10 @@ pub fn merge_with_known_failures(
     sources: &KnownSources,
     on_event: &(dyn Fn(SweepEvent<'_>) + Sync),
 ) -> Result<SweepOutcome, Error> {
-    let (inputs, _extracted_archives) = input::load_all(paths, options.trust_commit)?;
+    let input::Inputs {
+        sweeps: inputs,
+        _archives,
+    } = input::load_all(paths, options.trust_commit)?;
     let observed = input::observed_by_all(&inputs, on_event)?;
     let mut sources = sources.or_recorded(&inputs[0].manifest.known_failures);
     let known = sources.load(vec![])?;

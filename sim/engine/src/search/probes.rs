@@ -53,11 +53,22 @@ pub fn measure_with(
     systems: &Systems,
     run: &mut dyn FnMut(&str) -> Result<Response, Error>,
 ) -> Result<f64, Error> {
-    measure_from(loaded, systems, &mut |request| Ok((run(request)?, false)))
+    measure_from(loaded, systems, &mut |request| {
+        Ok(Probed {
+            response: run(request)?,
+            is_cached: false,
+        })
+    })
+}
+
+/// The response to a probe, and whether it is from the cache.
+struct Probed {
+    response: Response,
+    is_cached: bool,
 }
 
 /// A function that runs a probe, and also returns whether the response is from the cache.
-type CachedRunner<'r> = dyn FnMut(&str) -> Result<(Response, bool), Error> + 'r;
+type CachedRunner<'r> = dyn FnMut(&str) -> Result<Probed, Error> + 'r;
 
 /// Like [`measure_with`]. The cost includes the original cost of the cached responses.
 fn measure_from(
@@ -79,8 +90,10 @@ fn measure_from(
             }
             probes += 1;
             let request = serde_json::json!([plan.to_yaml_text(), stop]).to_string();
-            let (response, is_cached) =
-                run(&request).map_err(|failure| error.insert(failure).to_string())?;
+            let Probed {
+                response,
+                is_cached,
+            } = run(&request).map_err(|failure| error.insert(failure).to_string())?;
             cached += u32::from(is_cached);
             let (result, cost): (Result<Observed, String>, f64) =
                 serde_json::from_str(&response?).map_err(|error| error.to_string())?;
@@ -146,15 +159,18 @@ pub(crate) fn measure(
     let mut cache = None;
     measure_from(loaded, systems, &mut |request| {
         if may_share && require_workers().is_err() {
-            return Ok((
-                Ok(respond(request, process_cpu_s(), systems).response),
-                false,
-            ));
+            return Ok(Probed {
+                response: Ok(respond(request, process_cpu_s(), systems).response),
+                is_cached: false,
+            });
         }
         // Opening the cache hashes the programs, and most scenarios have no probes.
         let cache = cache.get_or_insert_with(|| Cache::of_probes(&pack));
         if let Some((response, _)) = cache.as_ref().and_then(|cache| cache.get(request)) {
-            return Ok((Ok(response), true));
+            return Ok(Probed {
+                response: Ok(response),
+                is_cached: true,
+            });
         }
         let executor = Executor::new(systems, 1, cancel).contained(LIMITS);
         let task = ProbeTask(request.into());
@@ -173,7 +189,10 @@ pub(crate) fn measure(
             }
             Err(error) => return Err(error),
         };
-        Ok((response, false))
+        Ok(Probed {
+            response,
+            is_cached: false,
+        })
     })
 }
 

@@ -357,9 +357,10 @@ mod tests {
 
     #[test]
     fn a_commit_gets_enough_timings_for_the_measured_rate() {
-        let of = |rate, attempts| {
+        let of = |rate: Option<(u64, u64)>, attempts| {
             let mut recorded = Regression::new(60);
-            recorded.rate = rate;
+            recorded.rate =
+                rate.map(|(failed, timings)| squall_scenario::Reproduction { failed, timings });
             timings(&recorded, attempts)
         };
         assert_eq!(of(None, None), TIMINGS_MIN);

@@ -88,7 +88,8 @@ pub struct Tuned {
 /// use std::{path::PathBuf, sync::atomic::AtomicBool};
 ///
 /// fn optimized_binary(systems: &Systems) -> Result<Option<PathBuf>, Error> {
-///     let (options, cancel) = (TuneOptions::default(), AtomicBool::new(false));
+///     let options = TuneOptions::default();
+///     let cancel = AtomicBool::new(false);
 ///     let tuned = tune(&["scenarios".into()], &options, systems, &cancel, &|_| {})?;
 ///     Ok(tuned.map(|tuned| tuned.binary))
 /// }

@@ -39,7 +39,7 @@ use squall_run::{
     BoxFuture, Capabilities, Cloning, CommandHost, CommandHostContext, NodeContext, Nodes, Profile,
     protocol::Protocol,
 };
-use squall_scenario::{BinarySystem, NODES_MAX, NodeRole, faults::Requirement};
+use squall_scenario::{BinarySystem, DeclaredInvariant, NODES_MAX, NodeRole, faults::Requirement};
 use squall_supervisor::{Forked, Snapshot};
 use std::{collections::BTreeMap, net::SocketAddr, sync::Arc, time::Duration};
 
@@ -333,7 +333,10 @@ fn limits(
     limits.starts_test_early = starts_early(document);
     limits.guarantees = document.guarantees.to_guarantees();
     let invariants = document.invariants.0.iter();
-    limits.invariants = Vec::from_iter(invariants.map(|(name, it)| (name.clone(), it.required)));
+    limits.invariants = Vec::from_iter(invariants.map(|(name, invariant)| DeclaredInvariant {
+        name: name.clone(),
+        is_required: invariant.required,
+    }));
     limits.params = document.allowed_params();
     limits.commands = document.commands().map(|(spec, _)| spec).collect();
     if let Some(items) = &document.setup {

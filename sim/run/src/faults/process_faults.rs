@@ -5,7 +5,7 @@ use crate::{context::RunContext, faults::overlap::Firing};
 use squall_effect::{Effect, Party};
 use squall_history::{EffectChange as Change, EffectResult, FaultRef, stream};
 use squall_machine::{Process, ProcessEntry};
-use squall_scenario::{ProcessScope, ProcessTarget};
+use squall_scenario::{LinuxSignal, ProcessScope, ProcessTarget};
 use std::{collections::BTreeMap, sync::Arc};
 
 const SIGCONT: i32 = 18;
@@ -18,7 +18,7 @@ const COMMAND_SHOWN: usize = 60;
 struct Victim {
     boot: Arc<Process>,
     entry: ProcessEntry,
-    kill_signal: (i32, &'static str),
+    kill_signal: LinuxSignal,
 }
 
 impl Victim {
@@ -101,8 +101,8 @@ impl ProcessFaults {
             .entry((host, victim.boot.incarnation, *pid))
             .or_default();
         let (action, result) = match effect {
-            Effect::Kill { .. } if victim.signal(victim.kill_signal.0) => {
-                (format!("send {} to", victim.kill_signal.1), Applied)
+            Effect::Kill { .. } if victim.signal(victim.kill_signal.number) => {
+                (format!("send {} to", victim.kill_signal.name), Applied)
             }
             Effect::Stop { signal, .. } if victim.signal(signal.number()) => {
                 (format!("send {signal} to"), Applied)

@@ -149,7 +149,7 @@ impl Commands<'_> {
             Placement::Leader => nodes.retain(|it| Some(*it) == self.context.recorder.leader()),
             Placement::Node(node) => nodes.retain(|it| *it == node),
             Placement::Role(role) => {
-                nodes.retain(|it| plan.roles(plan.nodes())[role].1.contains(it))
+                nodes.retain(|it| plan.roles(plan.nodes())[role].nodes.contains(it))
             }
             _ => {}
         }
@@ -399,7 +399,9 @@ impl Commands<'_> {
         if broken.len() > UNREADY_SHOWN {
             let (plan, mut seen) = (&self.context.plan, BTreeSet::new());
             let roles = plan.roles(plan.nodes());
-            broken.retain(|node| seen.insert(roles.iter().position(|it| it.1.contains(node))));
+            broken.retain(|node| {
+                seen.insert(roles.iter().position(|group| group.nodes.contains(node)))
+            });
         }
         let reasons = Vec::from_iter(broken.iter().map(|it| self.describe_unready(*it)));
         let reasons = reasons.join(" | Also not ready: ");

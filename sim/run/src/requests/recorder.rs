@@ -4,7 +4,7 @@ use super::encodings::{body_text, decoded_credentials};
 use squall_history::{NodeId, OWN_SERVER, SimTime, Status};
 use squall_input::secrets::Secrets;
 use squall_machine::RelayedWrite;
-use squall_scenario::requests::{Call, CallKind, LeftOut, Recorded, Recording};
+use squall_scenario::requests::{Call, CallKind, LeftOut, Recipient, Recorded, Recording};
 use squall_wire::{Exchange, Exchanges};
 use std::collections::{BTreeMap, VecDeque};
 
@@ -26,7 +26,7 @@ const TLS_HANDSHAKE: [u8; 2] = [0x16, 3];
 const CALLS_MAX: usize = 1_000;
 
 struct Connection {
-    to: (NodeId, u16),
+    to: Recipient,
     exchanges: Exchanges,
     /// The times and the indexes of the tests' requests on it. Other requests are calls of their server.
     turns: VecDeque<(SimTime, usize)>,
@@ -34,7 +34,7 @@ struct Connection {
 
 /// The requests of the tests by their turns, each with its server.
 #[derive(Default)]
-pub(super) struct SentRequests(BTreeMap<usize, ((NodeId, u16), Exchange)>);
+pub(super) struct SentRequests(BTreeMap<usize, (Recipient, Exchange)>);
 
 impl SentRequests {
     /// Takes a request, even if it has no response.
@@ -73,7 +73,7 @@ fn without_secrets(mut request: Recorded, secrets: &Secrets) -> Recorded {
 }
 
 /// Returns an exchange without its calls.
-fn recorded(turn: usize, to: (NodeId, u16), exchange: Exchange, secrets: &Secrets) -> Recorded {
+fn recorded(turn: usize, to: Recipient, exchange: Exchange, secrets: &Secrets) -> Recorded {
     let Exchange {
         request, response, ..
     } = exchange;
@@ -115,7 +115,10 @@ impl RequestRecorder {
             self.has_tls |= !self.connections.contains_key(&write.connection)
                 && write.bytes.starts_with(&TLS_HANDSHAKE);
             let new = || Connection {
-                to: (node, write.server.port()),
+                to: Recipient {
+                    node,
+                    port: write.server.port(),
+                },
                 exchanges: Exchanges::default(),
                 turns: VecDeque::new(),
             };
@@ -139,7 +142,7 @@ impl RequestRecorder {
 
     pub(super) fn has_only_own_server(&self) -> bool {
         let mut used = self.connections.values().filter(|it| !it.turns.is_empty());
-        used.all(|it| it.to.0 == OWN_SERVER)
+        used.all(|request| request.to.node == OWN_SERVER)
     }
 
     pub(super) fn take_requests(&mut self) -> SentRequests {

@@ -300,8 +300,13 @@ pub(crate) fn flap(target: &Target, down: Duration, up: Duration, length: Durati
     })
 }
 
-pub(crate) fn delay(target: &Target, way: (Direction, Links), by: Span, length: Duration) -> Built {
-    let (direction, links) = way;
+pub(crate) fn delay(
+    target: &Target,
+    direction: Direction,
+    links: Links,
+    by: Span,
+    length: Duration,
+) -> Built {
     Box::new(Delay {
         target: target.clone(),
         by: SampledSpan(by),

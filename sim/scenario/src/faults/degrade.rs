@@ -148,7 +148,7 @@ impl Kind for Delay {
 
 impl Draw for Delay {
     fn draw(rng: &mut SeededStream, _service: &Service, _profile: &Profile) -> Self {
-        let (target, reach) = links::draw(rng);
+        let links::DrawnLinks { target, reach } = links::draw(rng);
         let by = *rng.pick(&[
             Span::millis(5, 50),
             Span::millis(20, 300),
@@ -179,7 +179,7 @@ impl Kind for Loss {
 
 impl Draw for Loss {
     fn draw(rng: &mut SeededStream, _service: &Service, _profile: &Profile) -> Self {
-        let (target, reach) = links::draw(rng);
+        let links::DrawnLinks { target, reach } = links::draw(rng);
         Loss {
             target,
             rate: Probability::percent(*rng.pick(&[2, 10, 40])),
@@ -205,7 +205,7 @@ impl Kind for Bandwidth {
 
 impl Draw for Bandwidth {
     fn draw(rng: &mut SeededStream, _service: &Service, _profile: &Profile) -> Self {
-        let (target, reach) = links::draw(rng);
+        let links::DrawnLinks { target, reach } = links::draw(rng);
         Bandwidth {
             target,
             limit: ByteRate(*rng.pick(&[8 << 10, 32 << 10, 256 << 10])),
@@ -231,7 +231,7 @@ impl Kind for Reorder {
 
 impl Draw for Reorder {
     fn draw(rng: &mut SeededStream, _service: &Service, _profile: &Profile) -> Self {
-        let (target, reach) = links::draw(rng);
+        let links::DrawnLinks { target, reach } = links::draw(rng);
         let by = *rng.pick(&[
             Span::millis(0, 30),
             Span::millis(0, 300),
@@ -262,7 +262,7 @@ impl Kind for Corrupt {
 
 impl Draw for Corrupt {
     fn draw(rng: &mut SeededStream, _service: &Service, _profile: &Profile) -> Self {
-        let (target, reach) = links::draw(rng);
+        let links::DrawnLinks { target, reach } = links::draw(rng);
         Corrupt {
             target,
             rate: Probability::percent(*rng.pick(&[1, 5, 30])),
@@ -289,7 +289,7 @@ impl Kind for Duplicate {
 
 impl Draw for Duplicate {
     fn draw(rng: &mut SeededStream, _service: &Service, _profile: &Profile) -> Self {
-        let (target, reach) = links::draw_peer_links(rng);
+        let links::DrawnLinks { target, reach } = links::draw_peer_links(rng);
         Duplicate {
             target,
             rate: Probability::percent(*rng.pick(&[5, 30, 100])),

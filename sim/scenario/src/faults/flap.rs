@@ -62,7 +62,7 @@ impl Draw for Flap {
         let mut time = || Duration::from_millis(*rng.pick(&[20, 100, 300, 1_000]));
         let down = time();
         let up = time();
-        let (target, reach) = links::draw(rng);
+        let links::DrawnLinks { target, reach } = links::draw(rng);
         Flap {
             target,
             down,

@@ -68,8 +68,14 @@ pub(super) fn check(target: &Target, check: &mut Check<'_>) {
     }
 }
 
+/// The target of a network fault, and a selection of that target's links.
+pub(super) struct DrawnLinks {
+    pub(super) target: Target,
+    pub(super) reach: LinkSelector,
+}
+
 /// Draws a random target for a network fault, and a random selection of that target's links.
-pub(super) fn draw(rng: &mut SeededStream) -> (Target, LinkSelector) {
+pub(super) fn draw(rng: &mut SeededStream) -> DrawnLinks {
     let targets = [
         Target::All,
         Target::One,
@@ -91,22 +97,25 @@ pub(super) fn draw(rng: &mut SeededStream) -> (Target, LinkSelector) {
     } else {
         links
     };
-    (target, LinkSelector { direction, links })
+    DrawnLinks {
+        target,
+        reach: LinkSelector { direction, links },
+    }
 }
 
 /// Draws a random target that consists of nodes, and selects its links to other nodes in a random
 /// direction.
-pub(super) fn draw_peer_links(rng: &mut SeededStream) -> (Target, LinkSelector) {
+pub(super) fn draw_peer_links(rng: &mut SeededStream) -> DrawnLinks {
     let target = rng
         .pick(&[Target::All, Target::One, Target::LEADER, Target::Minority])
         .clone();
-    (
+    DrawnLinks {
         target,
-        LinkSelector {
+        reach: LinkSelector {
             links: Links::Peers,
-            ..draw(rng).1
+            ..draw(rng).reach
         },
-    )
+    }
 }
 
 impl LinkSelector {

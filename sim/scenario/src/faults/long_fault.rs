@@ -36,7 +36,8 @@ pub(crate) fn draw(
 pub(crate) fn draw_for_quorum<'f>(
     rng: &mut SeededStream,
     profile: &Profile,
-    (nodes, kinds): (u32, &[&str]),
+    nodes: u32,
+    kinds: &[&str],
     mut earlier: impl Iterator<Item = &'f dyn PlannedAction>,
     duration: Duration,
 ) -> Box<dyn Fault> {

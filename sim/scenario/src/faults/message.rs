@@ -101,7 +101,8 @@ pub fn selects_messages(fault: &dyn super::Fault) -> bool {
 /// Returns a fault that holds back the messages that `filter` selects between these hosts, or all of
 /// them without a filter. If `drops` is true, it loses them instead.
 pub fn on_messages(
-    (from, to): (Vec<Party>, Vec<Party>),
+    from: Vec<Party>,
+    to: Vec<Party>,
     filter: Option<&MessageFilter>,
     duration: Duration,
     drops: bool,
@@ -128,7 +129,8 @@ impl Selector {
     /// Selects `count` messages from one target to another, after the first `skip`.
     pub(crate) fn some(
         [from, to]: [&Target; 2],
-        (skip, count): (u64, u64),
+        skip: u64,
+        count: u64,
         duration: Duration,
     ) -> Selector {
         Selector {

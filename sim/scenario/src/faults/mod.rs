@@ -48,7 +48,7 @@ use kind::{Draw, Kind, Reduce, common_target, effects_for_each, temporary};
 pub(crate) use load::idle;
 pub(crate) use partition::SHAPE_KEYS;
 pub(crate) use registry::keys;
-pub use registry::{FaultKind, GROUPS};
+pub use registry::{FaultKind, GROUPS, KindKeys};
 use std::time::Duration;
 
 /// Every kind of fault, in the order of the reference manual.

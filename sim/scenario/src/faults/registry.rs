@@ -99,18 +99,31 @@ impl FaultKind {
 pub const GROUPS: &[&str] = &["clock", "disk", "load", "message"];
 
 impl FaultKind {
-    /// Returns the YAML key of this kind, and its nested key if it has one. For example,
-    /// `clock-jump` gives `("clock", Some("jump"))` and `kill` gives `("kill", None)`.
-    pub fn keys(&self) -> (&'static str, Option<&'static str>) {
+    /// Returns the YAML key of this kind, and its nested key if it has one.
+    pub fn keys(&self) -> KindKeys {
         keys(self.name)
     }
 }
 
-/// Returns the YAML key of the fault kind called `name`, and its nested key if it has one. For
-/// example, `clock-jump` gives `("clock", Some("jump"))`.
-pub(crate) fn keys(name: &'static str) -> (&'static str, Option<&'static str>) {
+/// The YAML keys under which a scenario writes a kind of fault.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct KindKeys {
+    /// The outer key, such as `clock` for `clock-jump`, or `kill`.
+    pub key: &'static str,
+    /// The nested key, such as `jump` for `clock-jump`. `kill` has none.
+    pub nested: Option<&'static str>,
+}
+
+/// Returns the YAML key of the fault kind called `name`, and its nested key if it has one.
+pub(crate) fn keys(name: &'static str) -> KindKeys {
     match name.split_once('-') {
-        Some((group, rest)) if GROUPS.contains(&group) => (group, Some(rest)),
-        _ => (name, None),
+        Some((group, rest)) if GROUPS.contains(&group) => KindKeys {
+            key: group,
+            nested: Some(rest),
+        },
+        _ => KindKeys {
+            key: name,
+            nested: None,
+        },
     }
 }

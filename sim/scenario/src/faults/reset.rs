@@ -46,7 +46,8 @@ impl Kind for ResetConnections {
 
 impl Draw for ResetConnections {
     fn draw(rng: &mut SeededStream, _service: &Service, _profile: &Profile) -> Self {
-        let (target, LinkSelector { links, .. }) = links::draw(rng);
+        let links::DrawnLinks { target, reach } = links::draw(rng);
+        let LinkSelector { links, .. } = reach;
         ResetConnections { target, links }
     }
 }

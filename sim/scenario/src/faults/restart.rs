@@ -30,7 +30,7 @@ arguments! {
         /// connections closed. Later faults are delayed by that time
         unseen: bool = false,
         /// with `unseen`, the number of responses that the commands first receive
-        after_responses: Responses = Responses(1, 1),
+        after_responses: Responses = Responses { min: 1, max: 1 },
         /// with `unseen`, the time from the nodes' readiness until the commands continue. If
         /// omitted, `liveness.within`
         warm_up: Option<Span>,
@@ -50,7 +50,7 @@ fn check(restart: &Restart, check: &mut Check<'_>) {
     for (key, is_set) in [
         (
             "after_responses",
-            restart.after_responses != Responses(1, 1),
+            restart.after_responses != Responses { min: 1, max: 1 },
         ),
         ("warm_up", restart.warm_up.is_some()),
     ] {
@@ -63,14 +63,20 @@ fn check(restart: &Restart, check: &mut Check<'_>) {
 
 /// A number of responses, or the range from which a seed draws one.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) struct Responses(pub(crate) u64, pub(crate) u64);
+pub(crate) struct Responses {
+    pub(crate) min: u64,
+    pub(crate) max: u64,
+}
 
 impl Value for Responses {
     type Planned = u64;
 
     fn read(decoder: &mut Decoder, node: &Node) -> Option<Self> {
         let read = |text: &str| match parse_integer_range(text) {
-            Some((min @ 1.., max)) => Ok(Responses(min.into(), max.into())),
+            Some((min @ 1.., max)) => Ok(Responses {
+                min: min.into(),
+                max: max.into(),
+            }),
             _ => Err(String::new()),
         };
         decoder.parsed(node, "a number from 1, or a range such as 1..4", read)
@@ -79,7 +85,7 @@ impl Value for Responses {
     fn write(&self) -> Yaml {
         match self.planned() {
             Some(count) => count.into(),
-            None => format!("{}..{}", self.0, self.1).into(),
+            None => format!("{}..{}", self.min, self.max).into(),
         }
     }
 
@@ -92,21 +98,24 @@ impl Value for Responses {
     }
 
     fn plan(&self, rng: &PlanRng) -> u64 {
-        rng.stream().in_range(self.0..=self.1)
+        rng.stream().in_range(self.min..=self.max)
     }
 
     fn planned(&self) -> Option<u64> {
-        (self.0 == self.1).then_some(self.0)
+        (self.min == self.max).then_some(self.min)
     }
 
     fn unplanned(planned: &u64) -> Self {
-        Responses(*planned, *planned)
+        Responses {
+            min: *planned,
+            max: *planned,
+        }
     }
 
     fn parts(&mut self, key: &'static str, visit: &mut Visit<'_>) {
-        if self.0 == self.1 {
-            visit(key, Part::Number(&mut self.0, 1, u32::MAX.into()));
-            self.1 = self.0;
+        if self.min == self.max {
+            visit(key, Part::Number(&mut self.min, 1, u32::MAX.into()));
+            self.max = self.min;
         }
     }
 }
@@ -118,7 +127,7 @@ impl Restart {
             target: NodeTarget(target),
             power_loss: false,
             unseen: false,
-            after_responses: Responses(1, 1),
+            after_responses: Responses { min: 1, max: 1 },
             warm_up: None,
         }
     }

@@ -31,7 +31,12 @@ impl Spec {
             .binary
             .iter()
             .flat_map(|binary| &binary.invariants);
-        all.map(|(name, is_required)| (format!("{INVARIANT}{name}"), *is_required))
+        all.map(|invariant| {
+            (
+                format!("{INVARIANT}{}", invariant.name),
+                invariant.is_required,
+            )
+        })
     }
 }
 

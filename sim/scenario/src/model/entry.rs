@@ -40,7 +40,7 @@ fn needs_only_length(keys: &[Argument]) -> bool {
 pub(super) fn open_ended(entry: &Node) -> Node {
     let mut entry = entry.clone();
     for kind in faults::REGISTRY {
-        let (key, nested) = kind.keys();
+        let faults::KindKeys { key, nested } = kind.keys();
         let mut arguments = entry.entry_mut(key).map(|(_, value)| value);
         if let Some(nested) = nested {
             arguments = arguments.and_then(|outer| Some(&mut outer.entry_mut(nested)?.1));

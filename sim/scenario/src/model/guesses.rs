@@ -243,7 +243,7 @@ fn kinds_for(name: &str) -> Vec<&'static FaultKind> {
     };
     let is_meant = |kind: &&FaultKind| {
         is_same(kind.name)
-            || kind.keys().1.is_some_and(is_same)
+            || kind.keys().nested.is_some_and(is_same)
             || (kind.name == "loss" && is_same("drop"))
     };
     faults::REGISTRY.iter().filter(is_meant).collect()
@@ -285,9 +285,10 @@ fn translated(kind: &FaultKind, arguments: &Node) -> Node {
 
 /// Returns the key and the value with which a scenario writes `fault`.
 pub(super) fn entry_of(fault: &dyn Fault) -> (&'static str, Yaml) {
-    match faults::keys(fault.kind()) {
-        (group, Some(kind)) => (group, single_entry(kind, fault.to_yaml())),
-        (kind, None) => (kind, fault.to_yaml()),
+    let keys = faults::keys(fault.kind());
+    match keys.nested {
+        Some(kind) => (keys.key, single_entry(kind, fault.to_yaml())),
+        None => (keys.key, fault.to_yaml()),
     }
 }
 
@@ -502,7 +503,8 @@ pub(super) fn guessed_trigger(d: &mut Decoder, when: &Node) -> Option<Diagnostic
 /// Returns the error for the unknown fault `name`, if its meaning can be guessed.
 pub(super) fn unknown_fault(
     d: &mut Decoder,
-    (name, place): (&str, SourceLocation),
+    name: &str,
+    place: SourceLocation,
     arguments: &Node,
 ) -> Option<Diagnostic> {
     // `start_node` ends a kill, but `start_partition` begins a fault.
@@ -541,7 +543,10 @@ pub(super) fn read_arguments(
         && let Some(help) = line_to_write(d, kind.name, arguments)
     {
         d.mistakes.truncate(before);
-        let (group, inner) = kind.keys();
+        let faults::KindKeys {
+            key: group,
+            nested: inner,
+        } = kind.keys();
         let message = format!(
             "`{}` has no key `{}`",
             inner.unwrap_or(group),

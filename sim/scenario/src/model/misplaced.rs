@@ -198,7 +198,8 @@ impl Move<'_> {
 /// follow from it. `tree` is the document, whose source has `size` bytes, and `errors_of` decodes one.
 pub(super) fn explain(
     errors: &mut Vec<Diagnostic>,
-    (tree, size): (&Node, usize),
+    tree: &Node,
+    size: usize,
     errors_of: &dyn Fn(&Node) -> Vec<Diagnostic>,
 ) {
     // Squall writes plans itself, and tries many that are invalid.

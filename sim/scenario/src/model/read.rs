@@ -69,7 +69,7 @@ pub(crate) fn read_scenario(
             .and_then(|tree| decode(&tree).ok())
             .ok_or_else(|| {
                 let errors_of = |tree: &Node| decode(tree).err().unwrap_or_default();
-                super::misplaced::explain(&mut errors, (&tree, source.len()), &errors_of);
+                super::misplaced::explain(&mut errors, &tree, source.len(), &errors_of);
                 Diagnostics::new(name, source, errors)
             })
     })
@@ -235,7 +235,9 @@ fn assemble(d: &mut Decoder, document: Document, tree: &Node, check_swarm: Swarm
         document.never.0.iter().map(|never| never.place).collect();
     let mut entries = flattened.faults;
     let of_phases = entries.len();
-    let (steps, step_places) = steps::assemble(document.steps.as_ref(), &mut entries);
+    let placed = steps::assemble(document.steps.as_ref(), &mut entries);
+    let steps = placed.steps;
+    let step_places = placed.places;
     fault_checks::check(d, &entries[of_phases..], bounds);
     let (placed, endings) = entry::split(document.faults.0.into_iter().chain(entries).collect());
     let names = Vec::from_iter(

@@ -97,6 +97,26 @@ impl RegressionSection {
     }
 }
 
+/// How often a plan had its violation under other timing seeds.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct Reproduction {
+    /// The number of timing seeds that had the violation.
+    pub failed: u64,
+    /// The number of timing seeds that were tried.
+    pub timings: u64,
+}
+
+/// A call that the service must still make under a regression's load.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct RareCall {
+    /// The kind of system call.
+    pub call: FileCall,
+    /// The pattern of the files.
+    pub path: String,
+    /// The number of such calls on one node, after the first acknowledged write.
+    pub count: u64,
+}
+
 /// How a plan is run as a regression test, and how often it failed while the bug was present.
 #[derive(Clone, Debug, PartialEq, Eq)]
 #[non_exhaustive]
@@ -114,15 +134,14 @@ pub struct Regression {
     /// Texts that mark a violation of that kind as a different, known bug.
     pub except: Vec<String>,
     /// The number of other timing seeds that had the violation, and the number that were tried.
-    pub rate: Option<(u64, u64)>,
+    pub rate: Option<Reproduction>,
     /// The ids of the faults that must each take effect in some attempt. With `None`, any one of
     /// the plan's faults is enough.
     pub faults: Option<Vec<String>>,
     /// If true, an attempt counts only if a fault fires after the service has begun to work.
     pub after_startup: bool,
-    /// The calls that the service must still make under the plan's load, each with the pattern of its
-    /// files and its number.
-    pub calls: Vec<(FileCall, String, u64)>,
+    /// The calls that the service must still make under the plan's load.
+    pub calls: Vec<RareCall>,
     /// The number of variations of the plan that follow the attempts, if it is not the default.
     pub variations: Option<u64>,
 }
@@ -168,10 +187,17 @@ impl From<RegressionSection> for Regression {
                 .flat_map(|list| list.0)
                 .map(|text| text.0)
                 .collect(),
-            rate: rate.map(|(failed, timings)| (failed.0, timings.0)),
+            rate: rate.map(|(failed, timings)| Reproduction {
+                failed: failed.0,
+                timings: timings.0,
+            }),
             faults: section.faults.map(ids),
             after_startup: section.after_startup == Some(true),
-            calls: Vec::from_iter(calls.map(|site| (site.call, site.path.0, site.count.0))),
+            calls: Vec::from_iter(calls.map(|site| RareCall {
+                call: site.call,
+                path: site.path.0,
+                count: site.count.0,
+            })),
             variations: section.variations.map(|variations| variations.0),
         }
     }
@@ -182,7 +208,7 @@ impl From<Regression> for RegressionSection {
         let list = |ids: Vec<String>| UniqueList(ids.into_iter().map(Name).collect());
         let place = Vec::from_iter(regression.place.into_iter().map(Prose));
         let except: Vec<Prose> = regression.except.into_iter().map(Prose).collect();
-        let call = |(call, path, count)| NeededCall {
+        let call = |RareCall { call, path, count }| NeededCall {
             call,
             path: PathPattern(path),
             count: Number(count),
@@ -195,8 +221,8 @@ impl From<Regression> for RegressionSection {
             assertion: regression.assertion.map(Prose),
             place: (!place.is_empty()).then_some(UniqueList(place)),
             except: (!except.is_empty()).then_some(UniqueList(except)),
-            failed: regression.rate.map(|(failed, _)| Number(failed)),
-            timings: regression.rate.map(|(_, timings)| Number(timings)),
+            failed: regression.rate.map(|rate| Number(rate.failed)),
+            timings: regression.rate.map(|rate| Number(rate.timings)),
             faults: regression.faults.map(list),
             after_startup: regression.after_startup.then_some(true),
             calls: (!calls.is_empty()).then_some(List(calls)),

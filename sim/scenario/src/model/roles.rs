@@ -10,7 +10,7 @@ use super::{
     written_plan::WrittenPlan,
 };
 use crate::{
-    BinarySystem, Decoder, NodeRole,
+    BinarySystem, Decoder, RoleNodes,
     values::List,
     vocabulary::assign_roles,
     yaml::{Diagnostic, Kind, Node},
@@ -120,7 +120,7 @@ pub struct RoleTolerance {
 impl Spec {
     /// Returns each role of the system file with its nodes in a cluster of `size` nodes. The result
     /// is empty if the system has no roles.
-    pub fn roles(&self, size: u32) -> Vec<(&NodeRole, Vec<NodeId>)> {
+    pub fn roles(&self, size: u32) -> Vec<RoleNodes<'_>> {
         let binary = self.profile.binary.as_ref();
         let roles = binary.map_or(&[][..], |binary| &binary.roles);
         assign_roles(roles, size)
@@ -129,7 +129,9 @@ impl Spec {
     fn role_of_each_node(&self, size: u32) -> Vec<RecordedRole> {
         let roles = self.roles(size).into_iter();
         roles
-            .flat_map(|(role, nodes)| vec![RecordedRole(role.name.clone()); nodes.len()])
+            .flat_map(|RoleNodes { role, nodes }| {
+                vec![RecordedRole(role.name.clone()); nodes.len()]
+            })
             .collect()
     }
 
@@ -146,8 +148,8 @@ impl Spec {
     pub fn jobs(&self, size: u32) -> Vec<NodeId> {
         let roles = self.roles(size).into_iter();
         roles
-            .filter(|(role, _)| role.is_job)
-            .flat_map(|(_, nodes)| nodes)
+            .filter(|group| group.role.is_job)
+            .flat_map(|group| group.nodes)
             .collect()
     }
 
@@ -164,8 +166,8 @@ impl Spec {
     pub fn caches(&self, size: u32) -> Vec<NodeId> {
         let roles = self.roles(size).into_iter();
         roles
-            .filter(|(role, _)| role.is_cache)
-            .flat_map(|(_, nodes)| nodes)
+            .filter(|group| group.role.is_cache)
+            .flat_map(|group| group.nodes)
             .collect()
     }
 
@@ -174,8 +176,8 @@ impl Spec {
         let role = self
             .roles(size)
             .into_iter()
-            .find(|(role, _)| role.name == name.0);
-        role.map_or(vec![], |(_, nodes)| nodes)
+            .find(|group| group.role.name == name.0);
+        role.map_or(vec![], |group| group.nodes)
     }
 
     /// Returns the node ids of each role in a cluster of `size` nodes.
@@ -183,7 +185,7 @@ impl Spec {
         let ids = |nodes: Vec<NodeId>| nodes.iter().map(|id| u64::from(id.0)).collect();
         self.roles(size)
             .into_iter()
-            .map(|(_, nodes)| ids(nodes))
+            .map(|group| ids(group.nodes))
             .collect()
     }
 
@@ -191,13 +193,13 @@ impl Spec {
     /// of them may fail.
     pub fn tolerance_of(&self, node: NodeId, size: u32) -> RoleTolerance {
         let mut roles = self.roles(size).into_iter().zip(self.replica_sets(size));
-        let (role, peers) = roles.find(|((_, nodes), _)| nodes.contains(&node)).unzip();
+        let (role, peers) = roles.find(|(group, _)| group.nodes.contains(&node)).unzip();
         let count = peers.as_ref().map_or(size as usize, Voters::len);
         let general = match self.profile.tolerance {
             tolerance if tolerance.of(count) < count => tolerance,
             _ => Tolerance::AllButOne,
         };
-        let own = role.and_then(|(role, _)| self.profile.role_tolerance.get(&role.name));
+        let own = role.and_then(|group| self.profile.role_tolerance.get(&group.role.name));
         RoleTolerance {
             role: peers,
             tolerance: own.copied().unwrap_or(general),

@@ -177,17 +177,20 @@ impl ScheduledFault {
 }
 
 pub(super) fn read_kind(d: &mut Decoder, fields: &mut Fields<'_>) -> Option<Box<dyn Fault>> {
-    let mut names: Vec<&'static str> = faults::REGISTRY.iter().map(|k| k.keys().0).collect();
+    let mut names: Vec<&'static str> = faults::REGISTRY
+        .iter()
+        .map(|kind| kind.keys().key)
+        .collect();
     names.dedup();
     let has_kind = names.iter().any(|name| fields.peek(name).is_some());
     let (name, node) = match fields.one_of(d, &names) {
         Some(found) => found,
         None => {
-            if let Some(key @ (name, place)) = fields.first_remaining().filter(|_| !has_kind) {
+            if let Some((name, place)) = fields.first_remaining().filter(|_| !has_kind) {
                 let value = fields.peek(name)?;
                 let is_shape = faults::SHAPE_KEYS.contains(&name);
-                let guessed =
-                    unknown_fault(d, key, value).filter(|_| !is_shape || value.as_text().is_none());
+                let guessed = unknown_fault(d, name, place, value)
+                    .filter(|_| !is_shape || value.as_text().is_none());
                 let error = d.mistakes.last_mut()?;
                 if let Some(guessed) = guessed {
                     *error = guessed;
@@ -205,8 +208,8 @@ pub(super) fn read_kind(d: &mut Decoder, fields: &mut Fields<'_>) -> Option<Box<
     };
     let of_group: Vec<&'static str> = faults::REGISTRY
         .iter()
-        .filter(|k| k.keys().0 == name)
-        .filter_map(|k| k.keys().1)
+        .filter(|kind| kind.keys().key == name)
+        .filter_map(|kind| kind.keys().nested)
         .collect();
     if of_group.is_empty() {
         let kind = faults::REGISTRY
@@ -220,7 +223,7 @@ pub(super) fn read_kind(d: &mut Decoder, fields: &mut Fields<'_>) -> Option<Box<
     let fault = found.and_then(|(kind, node)| {
         let kind = faults::REGISTRY
             .iter()
-            .find(|k| k.keys() == (name, Some(kind)))
+            .find(|known| known.keys().key == name && known.keys().nested == Some(kind))
             .expect("`one_of` must return a registered fault kind");
         read_arguments(d, kind, node)
     });
@@ -331,8 +334,11 @@ impl Value for ScheduledFault {
             let mut value = (kind.schema)(vocabulary);
             value["description"] = kind.about().into();
             match kind.keys() {
-                (key, None) => _ = fault.insert(key.to_string(), value),
-                (group, Some(key)) => {
+                faults::KindKeys { key, nested: None } => _ = fault.insert(key.to_string(), value),
+                faults::KindKeys {
+                    key: group,
+                    nested: Some(key),
+                } => {
                     let group = fault
                         .entry(group.to_string())
                         .or_insert_with(|| schema::closed(Map::new(), &[]));
@@ -347,7 +353,10 @@ impl Value for ScheduledFault {
                 }
             }
         }
-        let mut kinds: Vec<&str> = faults::REGISTRY.iter().map(|kind| kind.keys().0).collect();
+        let mut kinds: Vec<&str> = faults::REGISTRY
+            .iter()
+            .map(|kind| kind.keys().key)
+            .collect();
         kinds.dedup();
         let mut fault = schema::closed(fault, &[]);
         fault["allOf"] = json!([schema::one_of(SCHEDULE_KEYS), schema::one_of(kinds)]);

@@ -109,8 +109,9 @@ pub struct Spec {
     pub never: Vec<Never>,
     /// The expected verdict.
     pub expect: Expect,
-    /// The seed that the plan was made from. It is only informational, because the plan may have
-    /// been edited or shrunk since.
+    /// The seed that the plan was made from. The plan may have been edited or shrunk since, so
+    /// the seed does not reproduce it. A run still derives some choices from it, such as the nodes
+    /// that it loses.
     pub seed: Option<String>,
     /// The timing seed of the setup phase. Planning derives an omitted one, and a run takes it as 0.
     pub(crate) setup_seed: Option<u64>,

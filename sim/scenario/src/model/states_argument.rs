@@ -37,7 +37,8 @@ impl FromStr for CrashStates {
         for name in text.split(',').map(str::trim) {
             let Some((_, state)) = CrashState::WORDS.iter().find(|(word, _)| *word == name) else {
                 let names = Vec::from_iter(CrashState::WORDS.iter().map(|(word, _)| *word));
-                let (found, help) = (name.escape_debug(), suggest(name, &names));
+                let found = name.escape_debug();
+                let help = suggest(name, &names);
                 return Err(format!("`{found}` is not a crash state: {help}"));
             };
             if states.contains(state) {

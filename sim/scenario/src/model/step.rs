@@ -14,13 +14,22 @@ pub(crate) const STEP_DUE: Event = Event::custom(&EventKind {
 /// The kind under which a history has a step without a fault whose wait has failed.
 pub const WAIT_KIND: &str = "wait";
 
+/// The occurrences of an event that a step waits for.
+#[derive(Clone, Copy, Debug, PartialEq)]
+pub struct StepWait {
+    /// The event.
+    pub event: Event,
+    /// The number of its occurrences.
+    pub count: u32,
+}
+
 /// One step, without its fault.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Step {
     /// The id of the step and of its fault.
     pub id: String,
     /// The event that the step waits for, and the number of its occurrences.
-    pub wait: Option<(Event, u32)>,
+    pub wait: Option<StepWait>,
     /// The longest wait, unless that is `liveness.within`.
     pub timeout: Option<Duration>,
     /// The delay after the wait. A plan has one value.

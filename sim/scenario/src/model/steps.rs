@@ -58,7 +58,7 @@ impl Spec {
         let waits = self
             .steps()
             .into_iter()
-            .filter_map(|step| Some(step.wait?.0));
+            .filter_map(|step| Some(step.wait?.event));
         triggers.chain(waits).chain(self.ending_events())
     }
 

@@ -21,7 +21,7 @@ arguments! {
     /// A random mix of faults. Each seed picks a few kinds, and gives each of them a random rate.
     pub struct Swarm, "`swarm`" {
         /// the number of fault kinds that each seed picks
-        pick: KindCount = KindCount(1, 4),
+        pick: KindCount = KindCount { min: 1, max: 4 },
         /// the fault families to pick from. If omitted, all except `http2`
         families: UniqueList<Family>,
         /// the fault kinds to pick from. If omitted, all kinds in `families`
@@ -126,7 +126,7 @@ arguments! {
         /// the time from the start of one sequence to the start of the next
         every: SampledSpan = SampledSpan(Span::millis(500, 2_000)),
         /// the number of faults in a sequence, from 1 to 5
-        length: KindCount = KindCount(2, 3),
+        length: KindCount = KindCount { min: 2, max: 3 },
         /// the events that may trigger a fault. If omitted, all that can occur in the scenario
         events: UniqueList<Event>,
         /// the failpoints that sequences and traps may arm. If omitted, all of the system's
@@ -136,7 +136,7 @@ arguments! {
         if args.every.0.min < SEQUENCE_GAP_MIN {
             check.error("every", "`every` must be at least 10ms");
         }
-        if args.length.1 > 5 {
+        if args.length.max > 5 {
             check.error("length", "a sequence can have at most 5 faults").help =
                 Some("for more faults, lower `every`".to_string());
         }
@@ -216,7 +216,12 @@ impl Swarm {
 
 /// The minimum and maximum number of fault kinds that a swarm picks.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct KindCount(pub u32, pub u32);
+pub struct KindCount {
+    /// The smallest number.
+    pub min: u32,
+    /// The largest number.
+    pub max: u32,
+}
 
 impl Value for KindCount {
     as_written!();
@@ -228,13 +233,19 @@ impl Value for KindCount {
             |text| {
                 parse_integer_range(text)
                     .filter(|(low, _)| *low >= 1)
-                    .map(|(low, high)| KindCount(low, high))
+                    .map(|(low, high)| KindCount {
+                        min: low,
+                        max: high,
+                    })
             },
         )
     }
 
     fn write(&self) -> Yaml {
-        let KindCount(low, high) = self;
+        let KindCount {
+            min: low,
+            max: high,
+        } = self;
         if low == high {
             (*low).into()
         } else {

@@ -174,7 +174,8 @@ impl Probes<'_, '_> {
         &mut self,
         name: &str,
         mut draft: Draft,
-        (schedule, fault): (Schedule, Box<dyn Fault>),
+        schedule: Schedule,
+        fault: Box<dyn Fault>,
         stop: &Stop,
     ) -> Option<Ended> {
         let mut with_fault = draft.clone();
@@ -225,27 +226,30 @@ impl Probes<'_, '_> {
         } else {
             CrashState::Killed
         };
-        let fault = (schedule, build::crash(state, &Target::All, Some(INSTANT)));
+        let fault = build::crash(state, &Target::All, Some(INSTANT));
         let stop = Stop {
             silence: Some(self.wait * 2),
             ..Stop::default()
         };
-        let Ended { run, has_fault } = self.run_ending_with("startup", draft, fault, &stop)?;
+        let Ended { run, has_fault } =
+            self.run_ending_with("startup", draft, schedule, fault, &stop)?;
 
         let first = run.acknowledged(1)?;
         let writes = run.writes.iter().take(self.first_writes() as usize);
-        let mut latencies: Vec<Duration> = writes.map(|(start, end)| *end - *start).collect();
+        let mut latencies: Vec<Duration> = writes.map(|write| write.end - write.start).collect();
         latencies.dyn_sort();
         self.values.startup = rounded(first);
         self.values.latency = rounded(latencies[latencies.len() / 2]);
-        if let Some((at, _)) = run.effect("idle") {
+        if let Some(at) = run.effect_time("idle") {
             self.values.idle_calls_per_second =
                 run.calls_between(at + SECOND / 4, at + SECOND * 5 / 4);
         }
         self.measure_operations(&run, run.acknowledged(latencies.len())?);
-        let restart = run.effect(LAST).zip(run.outage()).filter(|_| has_fault);
-        let (at, outage) =
-            restart.map_or((Duration::ZERO, first), |((at, _), outage)| (at, outage));
+        let restart = run
+            .effect_time(LAST)
+            .zip(run.outage())
+            .filter(|_| has_fault);
+        let (at, outage) = restart.unwrap_or((Duration::ZERO, first));
         if restart.is_none() {
             self.note("no write after a restart was observed, so `restart` is the startup time");
         }
@@ -318,9 +322,10 @@ impl Probes<'_, '_> {
                 grace + self.values.restart,
             );
             let schedule = after_writes(LAST, writes, AT_ONCE);
-            let fault = (schedule, build::stop(&Target::All, grace));
+            let fault = build::stop(&Target::All, grace);
             let stop = self.stop(grace);
-            let Ended { run, has_fault } = self.run_ending_with("load", draft, fault, &stop)?;
+            let Ended { run, has_fault } =
+                self.run_ending_with("load", draft, schedule, fault, &stop)?;
             let reached = run.acknowledged(writes as usize);
             let end = reached.or(run.acknowledged(run.writes.len()))?;
             self.measure_operations(&run, end);
@@ -399,7 +404,7 @@ impl Probes<'_, '_> {
     }
 
     fn add_failover(&mut self, run: &Observed) -> Option<()> {
-        let Some(((at, _), outage)) = run.effect(LAST).zip(run.outage()) else {
+        let Some((at, outage)) = run.effect_time(LAST).zip(run.outage()) else {
             self.note("no write after the loss of a node was observed, so there is no `failover`");
             self.values.failover = None;
             return None;
@@ -409,10 +414,8 @@ impl Probes<'_, '_> {
         self.values.sites.retain(|site| {
             let mut changes = run.changes.iter().filter(|change| change.at > at);
             site.cause != SiteCause::Shutdown
-                || !changes.any(|later| {
-                    let (call, path) = &later.site;
-                    *call == site.call && *path == site.path
-                })
+                || !changes
+                    .any(|later| later.site.call == site.call && later.site.path == site.path)
         });
         sites::add(&mut self.values.sites, run, SiteCause::Failover, |change| {
             change.at > at
@@ -456,7 +459,8 @@ impl Probes<'_, '_> {
                 ..self.stop(pause)
             },
         )?;
-        let ((_, node), (at, _)) = run.effect(LAG).zip(run.effect(LAST))?;
+        let node = run.effect(LAG)?.node;
+        let at = run.effect_time(LAST)?;
         sites::add(&mut self.values.sites, &run, SiteCause::CatchUp, |change| {
             Some(change.node) == node && change.at >= at
         });

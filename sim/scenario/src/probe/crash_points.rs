@@ -57,7 +57,11 @@ pub(super) fn list(scenario: &Scenario, run: &mut Runner<'_>) -> Noted<PointList
     list.startup = steady.acknowledged(1).unwrap_or_default();
     let mut notes = Vec::new();
     let mut outage = list.startup;
-    for (name, first) in finder.first_crashes(warm) {
+    for FirstCrash {
+        name,
+        occurrence: first,
+    } in finder.first_crashes(warm)
+    {
         let mut probe = shared.clone();
         let end = first.at + WAIT.max(shared.liveness.within);
         probe.duration = probe
@@ -109,13 +113,12 @@ fn spread<T: Clone>(items: &[T], limit: usize) -> Vec<T> {
 }
 
 fn site_name(change: &Change) -> String {
-    let (call, path) = &change.site;
-    format!("{} `{path}`", call.name())
+    format!("{} `{}`", change.site.call.name(), change.site.path)
 }
 
 /// Returns the cue for one side of a change, which is its node's `count`-th such call.
 fn cue(change: &Change, side: Side, count: u32) -> Cue {
-    let (call, _) = change.site;
+    let call = change.site.call;
     let mut filter = CallFilter::new(CallPoint::File(side, call));
     filter.on = Some(Callers::Node(change.node));
     filter.during = Some(if change.in_recovery {
@@ -131,6 +134,14 @@ struct Finder<'s> {
     leader: Option<NodeId>,
     /// The occurrences of each point, by its description.
     points: BTreeMap<String, Vec<Occurrence>>,
+}
+
+/// A crash whose recovery is probed.
+#[derive(Clone)]
+struct FirstCrash {
+    /// The name of the crash's point.
+    name: String,
+    occurrence: Occurrence,
 }
 
 impl Finder<'_> {
@@ -151,8 +162,8 @@ impl Finder<'_> {
         };
         let role = roles
             .iter()
-            .find(|(_, nodes)| roles.len() > 1 && nodes.contains(&node));
-        name.extend(role.map(|(role, _)| format!(" ({})", role.name)));
+            .find(|group| roles.len() > 1 && group.nodes.contains(&node));
+        name.extend(role.map(|group| format!(" ({})", group.role.name)));
         let after = first.cloned().map(Box::new);
         self.points.entry(name).or_default().push(Occurrence {
             at,
@@ -168,7 +179,7 @@ impl Finder<'_> {
         let mut previous: BTreeMap<NodeId, (&Change, u32)> = BTreeMap::new();
         for change in &run.changes {
             let node = change.node;
-            let (call, _) = change.site;
+            let call = change.site.call;
             let count = counts.entry((node, call, change.in_recovery)).or_insert(0);
             *count += 1;
             if *count > COUNT_MAX
@@ -197,7 +208,7 @@ impl Finder<'_> {
 
     /// Adds the first reply after each file call. A service that changes no file has no points.
     fn add_replies(&mut self, run: &Observed) {
-        let last_request = run.writes.last().map(|(start, _)| *start);
+        let last_request = run.writes.last().map(|write| write.start);
         for change in run
             .changes
             .iter()
@@ -225,12 +236,14 @@ impl Finder<'_> {
     }
 
     /// Chooses the crashes whose recovery is probed, preferring those with data to recover.
-    fn first_crashes(&self, warm: Duration) -> Vec<(String, Occurrence)> {
+    fn first_crashes(&self, warm: Duration) -> Vec<FirstCrash> {
         let points = self.sampled(warm).into_iter();
-        let mut all =
-            Vec::from_iter(points.map(|point| (point.name, point.occurrences[0].clone())));
-        if all.iter().any(|(_, occurrence)| occurrence.at >= warm) {
-            all.retain(|(_, occurrence)| occurrence.at >= warm);
+        let mut all = Vec::from_iter(points.map(|point| FirstCrash {
+            name: point.name,
+            occurrence: point.occurrences[0].clone(),
+        }));
+        if all.iter().any(|crash| crash.occurrence.at >= warm) {
+            all.retain(|crash| crash.occurrence.at >= warm);
         }
         spread(&all, FIRST_CRASHES_MAX)
     }

@@ -44,6 +44,12 @@ impl FailedProbe {
     }
 }
 
+/// The result of a measurement, and the probes that broke the service during it.
+pub(super) struct Collected<T> {
+    pub(super) measured: T,
+    pub(super) failed: Vec<FailedProbe>,
+}
+
 /// Runs `measure` with a runner that examines each probe that ends early. Returns its result, and
 /// the first probe that shows each kind of violation. Probes that are checked in full are left to
 /// `measure`. `purpose` is part of the names of the runs.
@@ -52,7 +58,7 @@ pub(super) fn collect<T>(
     purpose: &str,
     run: &mut Runner<'_>,
     measure: impl FnOnce(&mut Runner<'_>) -> T,
-) -> (T, Vec<FailedProbe>) {
+) -> Collected<T> {
     let mut failed = Vec::new();
     let mut kinds = Vec::new();
     let mut count = 0;
@@ -88,7 +94,10 @@ pub(super) fn collect<T>(
             Ok(observed)
         }
     });
-    (result, failed)
+    Collected {
+        measured: result,
+        failed,
+    }
 }
 
 /// Runs `plan` to its end. A crash or wrong data needs no wait for a late recovery.
@@ -108,19 +117,22 @@ fn suspect_part(scenario: &Scenario, plan: &Plan, stop: &Stop, run: &Observed) -
         // The run has no history, so its time of failure is unknown. It ends there by itself.
         return Some(plan.clone());
     }
-    let fired = |fault: &ScheduledFault| run.effect(fault.id.as_ref()?).map(|(at, _)| at);
+    let fired = |fault: &ScheduledFault| run.effect_time(fault.id.as_ref()?);
     let at = match &run.violation {
         Some(violation) => violation.at,
         None => {
-            let (start, end) = *run.writes.last()?;
-            let has_failures = run.failed_writes.last().is_some_and(|time| *time >= start);
-            if !has_failures || run.end < end + STALL {
+            let last = run.writes.last()?;
+            let has_failures = run
+                .failed_writes
+                .last()
+                .is_some_and(|time| *time >= last.start);
+            if !has_failures || run.end < last.end + STALL {
                 return None;
             }
             plan.faults
                 .iter()
                 .filter_map(fired)
-                .fold(end, Duration::max)
+                .fold(last.end, Duration::max)
         }
     };
     let has_fired = |fault: &ScheduledFault| fired(fault).is_some_and(|time| time <= at);

@@ -80,8 +80,8 @@ impl Stop {
             COMMANDS_AFTERWARDS
         };
         let has_result = run
-            .effect(LAST)
-            .is_some_and(|(at, _)| run.writes_from(at + self.delay).count() >= enough);
+            .effect_time(LAST)
+            .is_some_and(|at| run.writes_from(at + self.delay).count() >= enough);
         let startup_calls = run.calls_until(run.acknowledged(1).unwrap_or(run.end));
         let latest = run.acknowledged(run.writes.len()).unwrap_or_default();
         has_result
@@ -93,12 +93,32 @@ impl Stop {
     }
 }
 
+/// A kind of call on the files of one pattern. It is stored as an array.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[serde(from = "(FileCall, String)", into = "(FileCall, String)")]
+pub(super) struct ChangeSite {
+    pub(super) call: FileCall,
+    pub(super) path: String,
+}
+
+impl From<(FileCall, String)> for ChangeSite {
+    fn from((call, path): (FileCall, String)) -> Self {
+        Self { call, path }
+    }
+}
+
+impl From<ChangeSite> for (FileCall, String) {
+    fn from(ChangeSite { call, path }: ChangeSite) -> Self {
+        (call, path)
+    }
+}
+
 /// A call that changed a file.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub(super) struct Change {
     pub(super) at: Duration,
     pub(super) node: NodeId,
-    pub(super) site: (FileCall, String),
+    pub(super) site: ChangeSite,
     pub(super) in_recovery: bool,
     /// True if the file was only in use for a moment, or holds no data.
     #[serde(default)]
@@ -114,11 +134,54 @@ pub(super) struct Violation {
     pub(super) is_crash: bool,
 }
 
+/// The times of a write that succeeded. It is stored as an array.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(from = "(Duration, Duration)", into = "(Duration, Duration)")]
+pub(super) struct AcknowledgedWrite {
+    pub(super) start: Duration,
+    pub(super) end: Duration,
+}
+
+impl From<(Duration, Duration)> for AcknowledgedWrite {
+    fn from((start, end): (Duration, Duration)) -> Self {
+        Self { start, end }
+    }
+}
+
+impl From<AcknowledgedWrite> for (Duration, Duration) {
+    fn from(AcknowledgedWrite { start, end }: AcknowledgedWrite) -> Self {
+        (start, end)
+    }
+}
+
+/// The time and the node of a fault's first effect. It is stored as an array.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(
+    from = "(Duration, Option<NodeId>)",
+    into = "(Duration, Option<NodeId>)"
+)]
+pub(super) struct FirstEffect {
+    pub(super) at: Duration,
+    pub(super) node: Option<NodeId>,
+}
+
+impl From<(Duration, Option<NodeId>)> for FirstEffect {
+    fn from((at, node): (Duration, Option<NodeId>)) -> Self {
+        Self { at, node }
+    }
+}
+
+impl From<FirstEffect> for (Duration, Option<NodeId>) {
+    fn from(FirstEffect { at, node }: FirstEffect) -> Self {
+        (at, node)
+    }
+}
+
 /// The facts about one probe run. Times count from the start of the scenario.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub struct Observed {
-    /// The start and the end of each acknowledged write, ordered by the end.
-    pub(super) writes: Vec<(Duration, Duration)>,
+    /// The acknowledged writes, ordered by the end.
+    pub(super) writes: Vec<AcknowledgedWrite>,
     /// The start of each write that failed or had an unknown outcome.
     pub(super) failed_writes: Vec<Duration>,
     /// The end of each successful operation.
@@ -147,7 +210,7 @@ pub struct Observed {
     #[serde(default)]
     pub(super) is_spinning: bool,
     /// The time and the node of each fault's first effect, by the fault's id.
-    effects: BTreeMap<String, (Duration, Option<NodeId>)>,
+    effects: BTreeMap<String, FirstEffect>,
     system_calls: Vec<(Duration, u64)>,
     has_inferred_leader: bool,
     /// The leader that was last inferred after the fault [`LAST`].
@@ -199,8 +262,11 @@ impl Observed {
                 }
                 EntryKind::Ok { op, .. } => {
                     self.successes.push(now);
-                    self.writes
-                        .extend(self.pending.remove(op).map(|start| (start, now)));
+                    self.writes.extend(
+                        self.pending
+                            .remove(op)
+                            .map(|start| AcknowledgedWrite { start, end: now }),
+                    );
                 }
                 EntryKind::Fail { op, .. } | EntryKind::Info { op, .. } => {
                     self.failed_writes.extend(self.pending.remove(op));
@@ -214,7 +280,10 @@ impl Observed {
                 }
                 EntryKind::Effect(effect) => {
                     let first = self.effects.entry(effect.fault.id.clone());
-                    first.or_insert((now, affected_node(effect)));
+                    first.or_insert(FirstEffect {
+                        at: now,
+                        node: affected_node(effect),
+                    });
                 }
                 _ => {}
             }
@@ -247,7 +316,10 @@ impl Observed {
         self.changes.extend(records.iter().map(|record| Change {
             at: elapsed(record.at),
             node: record.node,
-            site: (record.call, pattern_of(&record.path)),
+            site: ChangeSite {
+                call: record.call,
+                path: pattern_of(&record.path),
+            },
             in_recovery: record.in_recovery,
             is_scratch: is_disposable(&record.path)
                 || scratch.contains(&(record.node, &*record.path)),
@@ -261,7 +333,12 @@ impl Observed {
 
     /// Adds the output of the nodes, after the whole history.
     pub fn add_output(&mut self, lines: Vec<(SimTime, NodeId, String)>) {
-        if let (Some((lost, Some(old))), Some(outage)) = (self.effect(LAST), self.outage()) {
+        if let Some(FirstEffect {
+            at: lost,
+            node: Some(old),
+        }) = self.effect(LAST)
+            && let Some(outage) = self.outage()
+        {
             let lines = lines.into_iter().map(|(at, node, text)| winners::Line {
                 at: elapsed(at),
                 node,
@@ -290,37 +367,40 @@ impl Observed {
         kind.or(self.is_spinning.then(|| SPINNING.to_string()))
     }
 
-    pub(super) fn effect(&self, id: &str) -> Option<(Duration, Option<NodeId>)> {
+    pub(super) fn effect(&self, id: &str) -> Option<FirstEffect> {
         self.effects.get(id).copied()
+    }
+
+    pub(super) fn effect_time(&self, id: &str) -> Option<Duration> {
+        Some(self.effect(id)?.at)
     }
 
     /// Returns the node that the fault [`LAST`] took for the leader, unless that was a guess.
     pub(super) fn leader(&self, scenario: &Spec) -> Option<NodeId> {
-        let (_, node) = self.effect(LAST)?;
+        let node = self.effect(LAST)?.node;
         node.filter(|_| self.has_inferred_leader || !scenario.can_infer_leader())
     }
 
     /// Returns the time at which `count` writes had been acknowledged.
     pub(super) fn acknowledged(&self, count: usize) -> Option<Duration> {
-        let (_, end) = self.writes.get(count.checked_sub(1)?)?;
-        Some(*end)
+        Some(self.writes.get(count.checked_sub(1)?)?.end)
     }
 
     pub(super) fn writes_until(&self, time: Duration) -> u64 {
-        self.writes.partition_point(|(_, end)| *end <= time) as u64
+        self.writes.partition_point(|write| write.end <= time) as u64
     }
 
     /// Returns the ends of the acknowledged writes that began after `time`.
     pub(super) fn writes_from(&self, time: Duration) -> impl Iterator<Item = Duration> {
         self.writes
             .iter()
-            .filter(move |(start, _)| *start > time)
-            .map(|(_, end)| *end)
+            .filter(move |write| write.start > time)
+            .map(|write| write.end)
     }
 
     /// Returns the time from the fault [`LAST`] until a later write was acknowledged.
     pub(super) fn outage(&self) -> Option<Duration> {
-        let (start, _) = self.effect(LAST)?;
+        let start = self.effect_time(LAST)?;
         Some(self.writes_from(start).next()? - start)
     }
 

@@ -1,6 +1,9 @@
 //! Groups the file calls of probe runs into sites, and attributes each to a cause.
 
-use super::observed::{Change, Observed};
+use super::{
+    observed::ChangeSite,
+    observed::{Change, Observed},
+};
 use crate::{Site, SiteCause};
 use squall_history::calls::{FileCall, is_valid_pattern};
 use std::{collections::BTreeMap, time::Duration};
@@ -42,7 +45,7 @@ pub(super) fn add(
         .iter()
         .filter(|change| !change.is_scratch && select(change))
     {
-        let (call, path) = change.site.clone();
+        let ChangeSite { call, path } = change.site.clone();
         let cause = if change.in_recovery {
             SiteCause::Recovery
         } else {
@@ -85,7 +88,7 @@ pub(super) fn add_load(sites: &mut Vec<Site>, run: &Observed, end: Duration, val
     let is_early = |at: &Duration| run.writes_until(*at) * 4 < run.writes_until(end);
     times.retain(|_, by_node| !by_node.values().flatten().all(is_early));
     for (site, by_node) in times {
-        let (call, path) = site.clone();
+        let ChangeSite { call, path } = site.clone();
         let writes = by_node.values().map(period).min().unwrap_or(1).max(1);
         let is_same =
             |old: &&mut Site| (old.call, &old.path, old.cause) == (call, &path, SiteCause::Load);

@@ -4,6 +4,7 @@
 use super::{
     draft::shared_run,
     noted::Noted,
+    observed::ChangeSite,
     observed::{Observed, Runner, Stop},
 };
 use crate::{
@@ -80,7 +81,7 @@ fn points(run: &Observed) -> Vec<Point> {
         .skip_while(|(_, print)| **print == 0)
         .peekable();
     for (number, change) in (1..).zip(&run.changes) {
-        let (call, path) = &change.site;
+        let ChangeSite { call, path } = &change.site;
         let name = format!("before file call {number}, {} `{path}`", call.name());
         all.push(point(
             name,

@@ -71,9 +71,43 @@ impl Point {
     }
 
     /// Returns the form that a [`RequestCase`] stores.
-    fn stored(self) -> (String, u64, bool) {
-        let name = self.interruption.name().to_string();
-        (name, self.call, self.counts_reads)
+    fn stored(self) -> StoredPoint {
+        StoredPoint {
+            interruption: self.interruption.name().to_string(),
+            call: self.call,
+            counts_reads: self.counts_reads,
+        }
+    }
+}
+
+/// A [`Point`] as a [`RequestCase`] stores it, which is as an array.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(from = "(String, u64, bool)", into = "(String, u64, bool)")]
+struct StoredPoint {
+    interruption: String,
+    call: u64,
+    counts_reads: bool,
+}
+
+impl From<(String, u64, bool)> for StoredPoint {
+    fn from((interruption, call, counts_reads): (String, u64, bool)) -> Self {
+        Self {
+            interruption,
+            call,
+            counts_reads,
+        }
+    }
+}
+
+impl From<StoredPoint> for (String, u64, bool) {
+    fn from(
+        StoredPoint {
+            interruption,
+            call,
+            counts_reads,
+        }: StoredPoint,
+    ) -> Self {
+        (interruption, call, counts_reads)
     }
 }
 
@@ -88,7 +122,7 @@ struct RequestCase {
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     is_background: bool,
     /// A [stored](Point::stored) point. Without one, threads are stalled.
-    point: Option<(String, u64, bool)>,
+    point: Option<StoredPoint>,
 }
 
 /// The runs that the seeds of a scenario with `requests` go through.
@@ -600,7 +634,12 @@ impl Cases {
         } else {
             script
         };
-        if let Some((name, call, count_reads)) = &case.point {
+        if let Some(StoredPoint {
+            interruption: name,
+            call,
+            counts_reads: count_reads,
+        }) = &case.point
+        {
             let (_, interruption) = Interruption::WORDS.iter().find(|(word, _)| *word == name)?;
             resend.interrupt = Some(*interruption);
             resend.background = case.is_background;

@@ -36,11 +36,33 @@ pub struct Call {
     pub text: String,
 }
 
+/// The address to which a request was sent. It is stored as an array.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(from = "(NodeId, u16)", into = "(NodeId, u16)")]
+pub struct Recipient {
+    /// The node, which may be `OWN_SERVER`.
+    pub node: NodeId,
+    /// The port.
+    pub port: u16,
+}
+
+impl From<(NodeId, u16)> for Recipient {
+    fn from((node, port): (NodeId, u16)) -> Self {
+        Self { node, port }
+    }
+}
+
+impl From<Recipient> for (NodeId, u16) {
+    fn from(Recipient { node, port }: Recipient) -> Self {
+        (node, port)
+    }
+}
+
 /// One request, with its response and its calls.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct Recorded {
-    /// The node, which may be `OWN_SERVER`, and the port.
-    pub to: (NodeId, u16),
+    /// The node and the port that received it.
+    pub to: Recipient,
     /// Its index in [`Recording::sent`].
     pub turn: usize,
     /// The method and the target.
@@ -108,7 +130,7 @@ impl Recording {
     fn has_own_server(&self) -> bool {
         self.executions[0]
             .iter()
-            .any(|request| request.to.0 == OWN_SERVER)
+            .any(|request| request.to.node == OWN_SERVER)
     }
 
     /// Returns whether the second execution must be repeated from the state in which the first began.

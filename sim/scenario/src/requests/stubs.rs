@@ -23,16 +23,16 @@ impl Recording {
             let is_exempt = except
                 .iter()
                 .any(|pattern| covers(&pattern.0, &left_out(request)));
-            request.to.0 != OWN_SERVER && !request.line.starts_with("GET ") && !is_exempt
+            request.to.node != OWN_SERVER && !request.line.starts_with("GET ") && !is_exempt
         };
         if self.executions[0].iter().any(is_write_to_node) {
             let own = self.executions[0]
                 .iter()
-                .filter(|request| request.to.0 == OWN_SERVER);
+                .filter(|request| request.to.node == OWN_SERVER);
             self.left_out
                 .extend(own.map(left_out).filter(|request| request.has_changes));
             for all in &mut self.executions {
-                all.retain(|request| request.to.0 != OWN_SERVER);
+                all.retain(|request| request.to.node != OWN_SERVER);
             }
         }
         self

@@ -171,7 +171,8 @@ fn is_same_order(first: &[&Recorded], second: &[&Recorded]) -> bool {
 
 fn step_of(request: &Recorded) -> Step {
     let headers = request.headers.iter().cloned();
-    let (node, port) = request.to;
+    let node = request.to.node;
+    let port = request.to.port;
     Step {
         send: Line(request.line.clone()),
         endpoint: None,
@@ -294,7 +295,7 @@ impl Suite {
             // The port of a server that the tests start is not part of their data.
             for step in [&mut step, &mut twin]
                 .into_iter()
-                .filter(|_| both[0].to.0 == OWN_SERVER)
+                .filter(|_| both[0].to.node == OWN_SERVER)
             {
                 step.headers.0.retain(|Header(name, _)| name != "host");
             }

@@ -1,8 +1,8 @@
 //! Tests of the pairs and cuts that a recorded suite yields.
 
 use super::{
-    Call, CallKind, Cases, Recorded, Recording, RequestsSection, Resend, leaves, pattern_of,
-    suite::Suite,
+    Call, CallKind, Cases, Recipient, Recorded, Recording, RequestsSection, Resend, leaves,
+    pattern_of, suite::Suite,
 };
 use crate::{
     language::Value,
@@ -20,7 +20,10 @@ fn request(line: String, header: String, body: String, response: String) -> Reco
     let is_read = line.starts_with("GET");
     let kinds = [CallKind::Read, CallKind::Staged, CallKind::Lasting];
     Recorded {
-        to: (NodeId(1), 80),
+        to: Recipient {
+            node: NodeId(1),
+            port: 80,
+        },
         turn: 0,
         calls: kinds
             .into_iter()
@@ -454,7 +457,10 @@ fn only_the_ids_that_a_script_creates_are_ignored() {
 #[test]
 fn a_server_of_tests_that_write_to_a_node_is_a_stub_unless_those_writes_are_exempt() {
     let post = |line: &str, node| Recorded {
-        to: (NodeId(node), 80),
+        to: Recipient {
+            node: NodeId(node),
+            port: 80,
+        },
         ..request(line.into(), String::new(), String::new(), String::new())
     };
     let in_memory = Recorded {

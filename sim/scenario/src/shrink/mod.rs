@@ -40,7 +40,7 @@ mod warm_up;
 
 use crate::{model::When, plan::Plan};
 pub use edits::with_faults;
-pub use oracle::{FailingRun, Oracle, PlanSize};
+pub use oracle::{FailingRun, Oracle, PlanSize, Steadier};
 use shrinker::Shrinker;
 pub use shrinker::{is_expensive, variations};
 use squall_collections::DynSort;

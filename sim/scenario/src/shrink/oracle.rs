@@ -45,10 +45,9 @@ pub trait Oracle {
     /// Returns the number of timing seeds, out of [`Oracle::trials`], under which the plan fails.
     fn score(&mut self, plan: &Plan) -> usize;
 
-    /// Finds a candidate that fails under more timing seeds than the baseline plan `than`. Returns
-    /// the candidate's index and its number of failing seeds (its [score](Oracle::score)). If
+    /// Finds a candidate that fails under more timing seeds than the baseline plan `than`. If
     /// candidates tie, the earlier one is chosen.
-    fn steadier(&mut self, than: &Plan, candidates: &[Plan]) -> Option<(usize, usize)>;
+    fn steadier(&mut self, than: &Plan, candidates: &[Plan]) -> Option<Steadier>;
 
     /// Returns the number of timing seeds that [`Oracle::score`] tries.
     fn trials(&self) -> usize;
@@ -56,6 +55,15 @@ pub trait Oracle {
     /// Sets the acceptance threshold: from now on, a candidate must fail under at least `score`
     /// timing seeds.
     fn demand(&mut self, score: usize);
+}
+
+/// The candidate that [`Oracle::steadier`] has chosen.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Steadier {
+    /// The candidate's index.
+    pub index: usize,
+    /// Its number of failing seeds (its [score](Oracle::score)).
+    pub score: usize,
 }
 
 /// A run that has the violation. The shrinker uses it to decide what to remove first.

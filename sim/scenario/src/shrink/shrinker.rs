@@ -105,12 +105,12 @@ impl<'o> Shrinker<'o> {
                 break;
             }
             let candidates = variations(&self.best);
-            let Some((at, better)) = self.oracle.steadier(&self.best, &candidates) else {
+            let Some(steadier) = self.oracle.steadier(&self.best, &candidates) else {
                 break;
             };
-            self.best = candidates[at].clone();
+            self.best = candidates[steadier.index].clone();
             self.size_at_last_drop = None;
-            score = better;
+            score = steadier.score;
         }
         // For a rare failure, require only one failing seed. A low threshold is expensive, because
         // rejecting a candidate then takes a run with almost every seed.

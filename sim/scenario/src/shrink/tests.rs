@@ -6,6 +6,7 @@ use super::{
 };
 use crate::{
     Capabilities, Service, Vocabulary, WrittenPlan, faults, plan,
+    shrink::Steadier,
     testing::{Note, parse, service},
     workloads::ScriptOp,
 };
@@ -54,7 +55,7 @@ impl<F: Fn(&Plan) -> bool> Oracle for PredicateOracle<F> {
         self.calls += 1;
         if (self.fails)(plan) { self.trials() } else { 0 }
     }
-    fn steadier(&mut self, _than: &Plan, _candidates: &[Plan]) -> Option<(usize, usize)> {
+    fn steadier(&mut self, _than: &Plan, _candidates: &[Plan]) -> Option<Steadier> {
         None
     }
     fn trials(&self) -> usize {
@@ -268,11 +269,12 @@ impl<F: Fn(&Plan) -> usize> Oracle for ScoreOracle<F> {
     fn score(&mut self, plan: &Plan) -> usize {
         (self.0)(plan)
     }
-    fn steadier(&mut self, than: &Plan, candidates: &[Plan]) -> Option<(usize, usize)> {
+    fn steadier(&mut self, than: &Plan, candidates: &[Plan]) -> Option<Steadier> {
         let scores = candidates.iter().map(&self.0).enumerate();
         scores
             .max_by_key(|(at, score)| (*score, std::cmp::Reverse(*at)))
             .filter(|(_, score)| *score > (self.0)(than))
+            .map(|(index, score)| Steadier { index, score })
     }
     fn trials(&self) -> usize {
         8

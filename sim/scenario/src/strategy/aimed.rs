@@ -151,7 +151,7 @@ impl Planner<'_> {
         start: Duration,
         rng: &mut SeededStream,
     ) -> Vec<ScheduledFault> {
-        let length = rng.in_range(self.aimed.length.0.into()..=self.aimed.length.1.into());
+        let length = rng.in_range(self.aimed.length.min.into()..=self.aimed.length.max.into());
         let mut sequence: Vec<ScheduledFault> = Vec::new();
         let mut causes = Vec::new();
         for position in 1..=length {

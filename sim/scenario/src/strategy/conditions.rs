@@ -61,7 +61,8 @@ impl Strategy for Conditions {
                     long_fault::draw_for_quorum(
                         &mut rng,
                         &plan.profile,
-                        (nodes, &kinds),
+                        nodes,
+                        &kinds,
                         earlier,
                         length,
                     )

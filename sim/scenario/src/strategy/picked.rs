@@ -57,10 +57,14 @@ pub(super) fn kinds(draft: &Draft<'_>) -> Vec<&'static FaultKind> {
             kinds.retain(|kind| fit::draw(kind, plan, &probe).is_some());
         }
         rng.shuffle(&mut kinds);
-        kinds.truncate(rng.in_range(count.0.into()..=count.1.into()) as usize);
+        kinds.truncate(rng.in_range(count.min.into()..=count.max.into()) as usize);
         kinds
     };
-    let extra = pick("swarm also", swarm.additions(), KindCount(0, 2));
+    let extra = pick(
+        "swarm also",
+        swarm.additions(),
+        KindCount { min: 0, max: 2 },
+    );
     [pick("swarm", swarm.candidates(), swarm.pick), extra].concat()
 }
 

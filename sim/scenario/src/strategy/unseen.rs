@@ -118,7 +118,10 @@ fn draw(plan: &Scenario, pace: &Pace, nodes: u32, rng: &mut SeededStream) -> Res
         let fault = Restart {
             power_loss: allows(plan, LoseUnsynced::NAME),
             unseen: true,
-            after_responses: Responses(count, count),
+            after_responses: Responses {
+                min: count,
+                max: count,
+            },
             warm_up: Some(Span::fixed(build::whole_micros(warm_up))),
             ..Restart::of(if is_partial { Target::One } else { Target::All })
         };

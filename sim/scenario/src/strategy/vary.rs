@@ -73,7 +73,10 @@ fn shorten(draft: &mut Draft<'_>) {
     draft.is_short = true;
     draft.nodes = plan.spec.cluster.smallest();
     let fewest = u32::from(plan.swarm_shape.aimed.is_none());
-    swarm.pick = KindCount(fewest, swarm.pick.1.min(2));
+    swarm.pick = KindCount {
+        min: fewest,
+        max: swarm.pick.max.min(2),
+    };
     if plan
         .swarm_shape
         .conditions

@@ -6,8 +6,8 @@ mod resolve;
 mod role;
 mod syntax;
 
+pub use process::{LinuxSignal, ProcessScope, ProcessTarget};
 pub(crate) use process::{ProcessPattern, ProcessSignal};
-pub use process::{ProcessScope, ProcessTarget};
 pub use resolve::{PlannedTarget, Target};
 pub use role::RoleTarget;
 pub(crate) use syntax::NODE_COUNT;

@@ -133,17 +133,47 @@ words! {
     }
 }
 
+/// A signal as Linux knows it.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct LinuxSignal {
+    /// The signal's number.
+    pub number: i32,
+    /// The signal's name, such as `SIGKILL`.
+    pub name: &'static str,
+}
+
 impl ProcessSignal {
     /// Returns the signal's number and name on Linux.
-    pub(crate) fn on_linux(self) -> (i32, &'static str) {
+    pub(crate) fn on_linux(self) -> LinuxSignal {
         match self {
-            ProcessSignal::Kill => (9, "SIGKILL"),
-            ProcessSignal::Terminate => (15, "SIGTERM"),
-            ProcessSignal::Interrupt => (2, "SIGINT"),
-            ProcessSignal::Quit => (3, "SIGQUIT"),
-            ProcessSignal::Hangup => (1, "SIGHUP"),
-            ProcessSignal::User1 => (10, "SIGUSR1"),
-            ProcessSignal::User2 => (12, "SIGUSR2"),
+            ProcessSignal::Kill => LinuxSignal {
+                number: 9,
+                name: "SIGKILL",
+            },
+            ProcessSignal::Terminate => LinuxSignal {
+                number: 15,
+                name: "SIGTERM",
+            },
+            ProcessSignal::Interrupt => LinuxSignal {
+                number: 2,
+                name: "SIGINT",
+            },
+            ProcessSignal::Quit => LinuxSignal {
+                number: 3,
+                name: "SIGQUIT",
+            },
+            ProcessSignal::Hangup => LinuxSignal {
+                number: 1,
+                name: "SIGHUP",
+            },
+            ProcessSignal::User1 => LinuxSignal {
+                number: 10,
+                name: "SIGUSR1",
+            },
+            ProcessSignal::User2 => LinuxSignal {
+                number: 12,
+                name: "SIGUSR2",
+            },
         }
     }
 }
@@ -156,7 +186,7 @@ pub struct ProcessScope {
     /// The process.
     pub target: ProcessTarget,
     /// The number and the name of the signal that a `Kill` sends.
-    pub kill_signal: (i32, &'static str),
+    pub kill_signal: LinuxSignal,
 }
 
 impl ProcessScope {

@@ -62,7 +62,9 @@ impl RoleTarget {
 
     /// Chooses the nodes in a cluster of `size` nodes, and returns them in order.
     pub(super) fn choose(&self, rng: &mut SeededStream, size: u32) -> Vec<NodeId> {
-        let (_, mut nodes) = assign_roles(&self.roles, size).swap_remove(self.index);
+        let mut nodes = assign_roles(&self.roles, size)
+            .swap_remove(self.index)
+            .nodes;
         rng.shuffle(&mut nodes);
         nodes.truncate(match self.share {
             Share::All => nodes.len(),

@@ -6,8 +6,18 @@ use super::{
     params::{AllowedParams, Params},
     role::{NodeRole, assign_roles},
 };
+use crate::RoleNodes;
 use squall_history::{CommandOp, Event, NodeId, Op};
 use std::time::Duration;
+
+/// One of a system file's `invariants`.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct DeclaredInvariant {
+    /// The invariant's name.
+    pub name: String,
+    /// True if every scenario must test it.
+    pub is_required: bool,
+}
 
 /// The facts about a system file that the parser and the planner need, in addition to the
 /// [`Service`](super::Service) of its client protocol.
@@ -68,8 +78,8 @@ pub struct BinarySystem {
     pub test_stall: Option<Duration>,
     /// True if the test program starts in a setup phase, and learns of the plan's `test` at time 0.
     pub starts_test_early: bool,
-    /// The name of each of the `invariants`, and whether every scenario must test it.
-    pub invariants: Vec<(String, bool)>,
+    /// The system file's `invariants`.
+    pub invariants: Vec<DeclaredInvariant>,
     /// True if the client cannot perform the liveness probe of a script that accesses nothing.
     pub lacks_default_probe: bool,
     /// The service's guarantees across restarts and disk errors.
@@ -155,7 +165,7 @@ impl BinarySystem {
         let roles = assign_roles(&self.roles, size);
         roles
             .iter()
-            .all(|(role, nodes)| role.serves_clients || !nodes.contains(&node))
+            .all(|RoleNodes { role, nodes }| role.serves_clients || !nodes.contains(&node))
     }
 }
 

@@ -11,15 +11,15 @@ pub(crate) mod profile;
 mod role;
 mod system;
 
-pub use binary::BinarySystem;
 pub(crate) use binary::reason_for;
+pub use binary::{BinarySystem, DeclaredInvariant};
 pub use command::{CommandPhase, CommandSpec, Placement, Precondition};
 pub use guarantees::{GracefulRestarts, Guarantees};
 pub use named::{Capabilities, EventInfo, Failpoint, HolderTarget, NamedItem};
 pub use params::{AllowedParams, Params};
 pub use profile::{Framing, Profile};
-pub use role::NodeRole;
 pub(crate) use role::assign_roles;
+pub use role::{NodeRole, RoleNodes};
 pub use system::{
     Argument, Decoder, Probe, Rename, ScriptSyntax, Service, Vocabulary, WorkloadKind,
 };

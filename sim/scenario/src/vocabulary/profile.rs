@@ -87,8 +87,8 @@ impl Profile {
     pub fn restarts_gracefully(&self, node: NodeId, size: u32) -> bool {
         let roles = self.binary.as_ref().map_or(&[][..], |binary| &binary.roles);
         let roles = assign_roles(roles, size);
-        let role = roles.iter().find(|(_, nodes)| nodes.contains(&node));
-        let name = role.map(|(role, _)| role.name.as_str());
+        let role = roles.iter().find(|group| group.nodes.contains(&node));
+        let name = role.map(|group| group.role.name.as_str());
         self.guarantees.graceful_restarts.covers(name)
     }
 

@@ -53,13 +53,23 @@ impl NodeRole {
     }
 }
 
+/// A role with its nodes in a cluster of some size.
+#[derive(Clone, Debug)]
+pub struct RoleNodes<'r> {
+    /// The role.
+    pub role: &'r NodeRole,
+    /// The nodes that have it.
+    pub nodes: Vec<NodeId>,
+}
+
 /// Returns each of `roles` with its nodes in a cluster of `size` nodes.
-pub(crate) fn assign_roles(roles: &[NodeRole], size: u32) -> Vec<(&NodeRole, Vec<NodeId>)> {
+pub(crate) fn assign_roles(roles: &[NodeRole], size: u32) -> Vec<RoleNodes<'_>> {
     let rest = size.saturating_sub(roles.iter().filter_map(|role| role.count).sum());
     let mut ids = (1..=size).map(NodeId);
     let mut take = |count: u32| ids.by_ref().take(count as usize).collect();
-    let assigned = roles
-        .iter()
-        .map(|role| (role, take(role.count.unwrap_or(rest))));
+    let assigned = roles.iter().map(|role| RoleNodes {
+        role,
+        nodes: take(role.count.unwrap_or(rest)),
+    });
     assigned.collect()
 }

@@ -230,10 +230,12 @@ fn run_one(
         mark_gap(&loaded.scenario, checked);
         if args.junit.junit.is_some() || !known.disabled {
             let sweep = sweep_of_run(
-                (&loaded.scenario, &args.scenario),
+                &loaded.scenario,
+                &args.scenario,
                 &plan,
                 checked,
-                (&known, systems),
+                &known,
+                systems,
             )?;
             is_known = sweep.known_runs() > 0;
             args.junit.write_sweep(&sweep)?;
@@ -278,10 +280,12 @@ fn run_regression(
         verdicts.retain(|(name, _)| *name != EARLY_FAULTS);
         args.junit.write(|| {
             let sweep = sweep_of_run(
-                (&loaded.scenario, &args.scenario),
+                &loaded.scenario,
+                &args.scenario,
                 &shown,
                 checked,
-                (known, systems),
+                known,
+                systems,
             )?;
             Ok(Format::JUNIT.sweep(&sweep)?)
         })?;

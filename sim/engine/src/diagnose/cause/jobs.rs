@@ -14,6 +14,7 @@ use crate::{
         executor::{Job, job_cpu_s},
         simulate::require_finished,
     },
+    run::TestedCause,
     run::{CheckedRun, Recording, StopAt, recording::make_relative, run_changed},
     violation::{Failure, Selection, Target},
 };
@@ -34,6 +35,27 @@ use std::{collections::BTreeSet, ffi::OsString, path::Path};
 /// The units of work above which a run is [costly](Observed::is_costly).
 const COSTLY_RUN: u64 = 5_000;
 
+/// A violation, and the history that has it. A worker sends it as an array.
+#[derive(Clone, Serialize, Deserialize)]
+#[serde(from = "(Failure, String)", into = "(Failure, String)")]
+pub(super) struct FailingHistory {
+    pub(super) failure: Failure,
+    /// The encoded history.
+    pub(super) lines: String,
+}
+
+impl From<(Failure, String)> for FailingHistory {
+    fn from((failure, lines): (Failure, String)) -> Self {
+        Self { failure, lines }
+    }
+}
+
+impl From<FailingHistory> for (Failure, String) {
+    fn from(FailingHistory { failure, lines }: FailingHistory) -> Self {
+        (failure, lines)
+    }
+}
+
 /// The result of one run of an experiment.
 #[derive(Default, Serialize, Deserialize)]
 pub(crate) struct Observed {
@@ -49,7 +71,7 @@ pub(crate) struct Observed {
     /// The conclusion about a pair or a cut.
     pub(super) comparison: Option<Box<Comparison>>,
     /// The violation and the encoded history, for [`Question::History`].
-    pub(super) history: Option<(Failure, String)>,
+    pub(super) history: Option<FailingHistory>,
     /// The operations that power losses undid, and the calls that failed, for [`Question::Files`].
     pub(super) lost: Vec<LostAtSite>,
     pub(super) failed_calls: Vec<FileCallRecord>,
@@ -173,7 +195,10 @@ impl ObserveJob {
                     Response::of(&failure, &history).filter(|response| response.is_read);
             }
             let wants_history = matches!(self.question, Question::History);
-            observed.history = wants_history.then(|| (failure, history::encode(&history)));
+            observed.history = wants_history.then(|| FailingHistory {
+                failure,
+                lines: history::encode(&history),
+            });
         }
         Ok(observed)
     }
@@ -319,7 +344,10 @@ impl Job for SaveCauseJob {
             cause.code.clone_from(&code);
             let is_secondary = cause.is_secondary;
             recording.passing_output = self.passing_output;
-            recording.cause = Some((checker.clone(), cause));
+            recording.cause = Some(TestedCause {
+                checker: checker.clone(),
+                cause,
+            });
             save_recorded_to(plan, None, &checked, &recording, Path::new(dir))?;
             if is_secondary {
                 self.target.save_in(Path::new(dir))?;

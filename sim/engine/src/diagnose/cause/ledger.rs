@@ -194,8 +194,10 @@ impl Ledger {
     pub(crate) fn allows(
         &self,
         finding: &RunFinding,
-        (stage, is_new): (Option<Stage>, bool),
-        (bill, own): (&Bill, Cost),
+        stage: Option<Stage>,
+        is_new: bool,
+        bill: &Bill,
+        own: Cost,
     ) -> bool {
         let Some(stage) = stage else {
             return false;
@@ -409,8 +411,10 @@ impl Ledger {
             let finding = &result.findings[index];
             self.allows(
                 finding,
-                (progress.stage, true),
-                (&progress.bill, Cost::default()),
+                progress.stage,
+                true,
+                &progress.bill,
+                Cost::default(),
             ) || !listed(known, finding).is_empty()
         })
     }
@@ -419,8 +423,10 @@ impl Ledger {
     /// Returns true if the run is worth an [investigation](Ledger::investigate).
     pub(crate) fn match_repeats(
         &self,
-        (executor, known): (&Executor<'_>, &KnownFailures),
-        (plan, progress): (&Plan, &mut CauseProgress),
+        executor: &Executor<'_>,
+        known: &KnownFailures,
+        plan: &Plan,
+        progress: &mut CauseProgress,
         result: &mut RunResult,
     ) -> Result<bool, Error> {
         while let Some(index) = open_finding(result, known) {
@@ -435,11 +441,12 @@ impl Ledger {
                 !listed.contains(signature) && restricted(plan, signature).is_some()
             });
             let manifestation = finding.manifestation().to_string();
-            let terms = (progress.stage, progress.is_new);
+            let stage = progress.stage;
+            let is_new = progress.is_new;
             // A known failure decides the verdict, so its test does not depend on the budget.
             let unpaid = progress.bill.clone();
             let may_run = |own: Cost| {
-                self.allows(finding, terms, (&unpaid, own))
+                self.allows(finding, stage, is_new, &unpaid, own)
                     || (!listed.is_empty() && own.is_within(FINISH_S))
             };
             let target = Target::of_finding(finding);
@@ -491,8 +498,10 @@ impl Ledger {
     /// what the earlier experiments have shown.
     pub(crate) fn investigate(
         &self,
-        (executor, known): (&Executor<'_>, &KnownFailures),
-        (plan, progress): (&Plan, &mut CauseProgress),
+        executor: &Executor<'_>,
+        known: &KnownFailures,
+        plan: &Plan,
+        progress: &mut CauseProgress,
         result: &mut RunResult,
     ) -> Result<(), Error> {
         let Some(index) = open_finding(result, known) else {
@@ -504,7 +513,7 @@ impl Ledger {
         let unpaid = progress.bill.clone();
         let ignores_bugs = progress.ignores_bugs;
         let may_run = |own: Cost| {
-            self.allows(finding, (stage, true), (&unpaid, own))
+            self.allows(finding, stage, true, &unpaid, own)
                 || (may_be_known && own.is_within(FINISH_S))
         };
         let target = Target::of_finding(finding);
@@ -549,21 +558,23 @@ impl Ledger {
     /// Does all that a sweep would do to find out whether the failures of a run are known.
     pub(crate) fn recognize(
         &self,
-        context: (&Executor<'_>, &KnownFailures),
+        executor: &Executor<'_>,
+        known: &KnownFailures,
         plan: &Plan,
         result: &mut RunResult,
     ) -> Result<(), Error> {
-        self.recognize_within(context, (plan, &mut CauseProgress::default()), result)
+        self.recognize_within(executor, known, plan, &mut CauseProgress::default(), result)
     }
 
     /// Like [`Ledger::recognize`], as a part of the experiments in `whole`.
     pub(crate) fn recognize_within(
         &self,
-        context: (&Executor<'_>, &KnownFailures),
-        (plan, whole): (&Plan, &mut CauseProgress),
+        executor: &Executor<'_>,
+        known: &KnownFailures,
+        plan: &Plan,
+        whole: &mut CauseProgress,
         result: &mut RunResult,
     ) -> Result<(), Error> {
-        let (_, known) = context;
         // Once a violation has proved to be known, the next one needs its test.
         for _ in 0..result.findings.len() {
             let mut progress = CauseProgress {
@@ -572,12 +583,12 @@ impl Ledger {
             };
             let mut test = || -> Result<bool, Error> {
                 if !self.may_test(result, known, &progress)
-                    || !self.match_repeats(context, (plan, &mut progress), result)?
+                    || !self.match_repeats(executor, known, plan, &mut progress, result)?
                     || !self.may_test(result, known, &progress)
                 {
                     return Ok(false);
                 }
-                self.investigate(context, (plan, &mut progress), result)?;
+                self.investigate(executor, known, plan, &mut progress, result)?;
                 Ok(!progress.is_paused)
             };
             let continues = test();

@@ -79,7 +79,8 @@ impl Outage<'_> {
                     bind: None,
                     when: self.fault.when,
                     fault: on_messages(
-                        (group.from.clone(), group.to.clone()),
+                        group.from.clone(),
+                        group.to.clone(),
                         filter,
                         self.duration,
                         self.drops(),

@@ -114,7 +114,7 @@ impl Row {
         let executor = Executor::new(&systems, 1, &cancel);
         let mut result = invalid(violations);
         // A sweep only warns about an error, so the result alone decides.
-        _ = Ledger::default().recognize((&executor, &known), &plan, &mut result);
+        _ = Ledger::default().recognize(&executor, &known, &plan, &mut result);
         result.is_known(&known)
     }
 

@@ -8,7 +8,7 @@ use crate::{
 };
 use squall_scenario::{
     Plan,
-    shrink::{FailingRun, Oracle, cheapen},
+    shrink::{FailingRun, Oracle, Steadier, cheapen},
 };
 
 /// The number of timings under which a candidate can be tried, and the first of their seeds.
@@ -83,7 +83,7 @@ impl Oracle for Candidates<'_, '_> {
 
     fn failing_run(&mut self, _accepted: &Plan) -> Option<FailingRun> {
         let FailedPlan { plan, run } = &self.accepted;
-        let (failure, lines) = run.history.as_ref()?;
+        let super::jobs::FailingHistory { failure, lines } = run.history.as_ref()?;
         let pack = self.bench.executor.systems().get(&plan.system).ok()?;
         Some(failure.to_run(history::decode(lines, &*pack).ok()?, true))
     }
@@ -110,13 +110,14 @@ impl Oracle for Candidates<'_, '_> {
             .count()
     }
 
-    fn steadier(&mut self, than: &Plan, candidates: &[Plan]) -> Option<(usize, usize)> {
+    fn steadier(&mut self, than: &Plan, candidates: &[Plan]) -> Option<Steadier> {
         let least = self.score(than);
         candidates
             .iter()
             .map(|plan| self.score(plan))
             .enumerate()
-            .find(|(_, score)| *score > least)
+            .map(|(index, score)| Steadier { index, score })
+            .find(|candidate| candidate.score > least)
     }
 
     // One failing run is always enough here: the experiments on faults measure the rate.

@@ -9,7 +9,7 @@ use crate::lab::{budget::Budget, executor::Pool};
 use squall_collections::DynSort;
 use squall_scenario::{
     Plan,
-    shrink::{FailingRun, Oracle, in_order},
+    shrink::{FailingRun, Oracle, Steadier, in_order},
 };
 use std::{
     cmp::Reverse,
@@ -380,7 +380,7 @@ impl Oracle for TrialOracle<'_> {
         self.count_failures(&candidate, &slots)
     }
 
-    fn steadier(&mut self, current: &Plan, variations: &[Plan]) -> Option<(usize, usize)> {
+    fn steadier(&mut self, current: &Plan, variations: &[Plan]) -> Option<Steadier> {
         let current = Candidate::new(current);
         let variations: Vec<_> = variations.iter().map(Candidate::new).collect();
         // A more reliable variation must fail in a slot in which the current plan passes, so those
@@ -420,7 +420,10 @@ impl Oracle for TrialOracle<'_> {
                 best_score = self.count_failures(&variations[index], &slots);
             }
         }
-        best.map(|index| (index, best_score))
+        best.map(|index| Steadier {
+            index,
+            score: best_score,
+        })
     }
 
     fn trials(&self) -> usize {

@@ -7,10 +7,10 @@ use crate::guard::regression::{
 use squall_collections::DynSort;
 use squall_history::{
     Event, LostOperation, NodeId,
-    calls::{CallFilter, CallPoint, Callers, FileCall, Period, Side, site_pattern},
+    calls::{CallFilter, CallPoint, Callers, Period, Side, site_pattern},
 };
 use squall_scenario::{
-    Plan, PlannedStart, Span, Trigger, When,
+    Plan, PlannedStart, RareCall, Span, Trigger, When,
     faults::{Family, need::POWER_LOSS},
     selects_messages,
 };
@@ -207,9 +207,7 @@ impl Before<'_> {
     fn calls(&self, node: NodeId) -> Vec<Anchor> {
         let rare = self.survey.rare_calls();
         let is_rare = |call: &&Call| {
-            let is_site = |(kind, site, _): &(FileCall, String, u64)| {
-                *kind == call.kind && *site == call.site
-            };
+            let is_site = |rare: &RareCall| rare.call == call.kind && rare.path == call.site;
             self.survey.writes.first() < Some(&call.at) && rare.iter().any(is_site)
         };
         let last = self.calls_of(node).next_back();

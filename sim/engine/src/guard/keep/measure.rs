@@ -75,16 +75,24 @@ pub(super) struct Measurement<'a, 'l> {
     pub(super) budget: Budget<'a>,
 }
 
+/// The result of [`Measurement::aim`].
+pub(super) struct Aimed {
+    /// The plan to keep in place of the first, if there is one.
+    pub(super) better: Option<Candidate>,
+    /// The kept plan as it was without the new triggers.
+    pub(super) timed: Plan,
+}
+
 impl Measurement<'_, '_> {
     /// Measures `start`, or returns the measurement of a better plan: one with triggers in place of
-    /// fixed times or, if the failure is rare, one of the `alternatives`. Also returns the kept plan
-    /// as it was without those triggers. If `lost` is `None`, no plan gets any.
+    /// fixed times or, if the failure is rare, one of the `alternatives`. If `lost` is `None`, no plan
+    /// gets triggers.
     pub(super) fn aim(
         &mut self,
         start: &mut Candidate,
         alternatives: Vec<Candidate>,
         lost: Option<&[LostOperation]>,
-    ) -> Result<(Option<Candidate>, Plan), Error> {
+    ) -> Result<Aimed, Error> {
         let mut best = self.anchor(start, lost)?;
         let mut timed = start.plan.clone();
         let tally = self.first_look(best.as_mut().unwrap_or(start))?;
@@ -111,7 +119,10 @@ impl Measurement<'_, '_> {
             self.budget,
             is_complete,
         )?;
-        Ok((best, timed))
+        Ok(Aimed {
+            better: best,
+            timed,
+        })
     }
 
     /// Returns `timed` with triggers in place of fixed times, if that fails about as often.

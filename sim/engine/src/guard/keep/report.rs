@@ -10,7 +10,7 @@ use crate::{
     },
 };
 use squall_report::CommandLine;
-use squall_scenario::Regression;
+use squall_scenario::{Regression, Reproduction};
 use std::{collections::BTreeSet, fmt, path::PathBuf};
 
 /// The result of [`keep_measured`](super::keep_measured). It displays as a short summary.
@@ -25,7 +25,7 @@ pub struct KeepReport {
     pub origin: KeptPlan,
     /// The number of timings under which the given plan, or its reduced form, failed, and the number
     /// that were tried.
-    pub given_rate: (u64, u64),
+    pub given_rate: Reproduction,
     /// The fingerprints of the timings that failed without the regression's violation.
     pub other_failures: BTreeSet<String>,
     /// The mean CPU-seconds of one attempt.
@@ -106,7 +106,7 @@ impl fmt::Display for KeepReport {
             KeptPlan::Variation => Some("a variation, because the first plan"),
         };
         if let Some(reason) = replacement {
-            let (failed, timings) = self.given_rate;
+            let Reproduction { failed, timings } = self.given_rate;
             writeln!(
                 f,
                 "plan        {reason} failed only {failed} of {timings} timings"
@@ -115,7 +115,7 @@ impl fmt::Display for KeepReport {
         for trigger in &self.triggers {
             writeln!(f, "trigger     {trigger}")?;
         }
-        let (failed, timings) = self.regression.rate.unwrap_or_default();
+        let Reproduction { failed, timings } = self.regression.rate.unwrap_or_default();
         writeln!(
             f,
             "measured    {} in {failed} of {timings} other timings ({}, {:.1} CPU-seconds{})",

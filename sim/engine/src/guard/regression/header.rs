@@ -3,7 +3,7 @@
 //! rate. Their wording is therefore a stored format, and must not change.
 
 use crate::lab::experiment::Tally;
-use squall_scenario::{ATTEMPTS_MAX, Regression};
+use squall_scenario::{ATTEMPTS_MAX, Regression, Reproduction};
 
 /// The number of attempts of a regression whose failure rate is unknown.
 pub(crate) const DEFAULT_ATTEMPTS: u64 = 20;
@@ -54,7 +54,7 @@ pub(crate) fn settings(source: &str) -> Regression {
         let (failed, rest) = line.strip_prefix(RATE)?.split_once(" of ")?;
         let failed = failed.parse().ok()?;
         let timings = rest.split(' ').next()?.parse().ok()?;
-        (failed <= timings && timings <= ATTEMPTS_MAX).then_some((failed, timings))
+        (failed <= timings && timings <= ATTEMPTS_MAX).then_some(Reproduction { failed, timings })
     });
     let mut regression = with_rate(Tally::of_rate(rate));
     regression.violation = comments(source).find_map(|line| {
@@ -79,7 +79,14 @@ mod tests {
             seeds fail too.\n# Saved from `swarm`, seed 2, found at commit eedefd9c.\nformat: 1\n";
         let found = settings(source);
         assert!(is_kept(source));
-        assert_eq!((found.attempts, found.rate), (11, Some((9, 20))));
+        assert_eq!(found.attempts, 11);
+        assert_eq!(
+            found.rate,
+            Some(Reproduction {
+                failed: 9,
+                timings: 20
+            })
+        );
         assert_eq!(found.violation.as_deref(), Some("lease/overdue"));
         assert_eq!(settings(&source.replace("9 of", "0 of")).attempts, 60);
         assert_eq!(settings(&source.replace("9 of", "21 of")).rate, None);

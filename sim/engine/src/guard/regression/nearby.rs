@@ -161,9 +161,9 @@ pub(crate) fn variation(plan: &Plan, index: u64) -> Variation {
                 }
             }
             scenario.edit_steps(|step| {
-                if let Some((_, count)) = &mut step.wait {
-                    let scaled = u64::from(*count) * rng.in_range(50..=300);
-                    *count = scaled.div_ceil(100).min(1_000_000) as u32;
+                if let Some(wait) = &mut step.wait {
+                    let scaled = u64::from(wait.count) * rng.in_range(50..=300);
+                    wait.count = scaled.div_ceil(100).min(1_000_000) as u32;
                 }
             });
             stretch(&mut scenario, 300)

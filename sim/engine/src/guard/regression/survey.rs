@@ -10,7 +10,7 @@ use squall_history::{
     calls::{FileCall, is_valid_pattern, matches_pattern, site_pattern},
 };
 use squall_run::{CallSurvey, RunOptions};
-use squall_scenario::{Plan, after_warm_up};
+use squall_scenario::{Plan, RareCall, after_warm_up};
 use std::{
     collections::{BTreeMap, BTreeSet},
     sync::Arc,
@@ -99,7 +99,7 @@ impl Survey {
     }
 
     /// Returns the calls with which a service rotates or compacts its files, with their counts.
-    pub(crate) fn rare_calls(&self) -> Vec<(FileCall, String, u64)> {
+    pub(crate) fn rare_calls(&self) -> Vec<RareCall> {
         let mut sites = BTreeSet::new();
         for call in self.later_calls() {
             // A service may name its files after keys.
@@ -110,11 +110,15 @@ impl Survey {
         let counted = sites
             .into_iter()
             .filter(|(_, site)| is_valid_pattern(site))
-            .map(|(kind, site)| (kind, site.clone(), self.count(kind, site)));
+            .map(|(kind, site)| RareCall {
+                call: kind,
+                path: site.clone(),
+                count: self.count(kind, site),
+            });
         let is_rare =
             |count: u64| (1..=self.writes.len() / RARE_WRITES).contains(&(count as usize));
         counted
-            .filter(|(_, _, count)| is_rare(*count))
+            .filter(|call| is_rare(call.count))
             .take(CALLS_MAX)
             .collect()
     }

@@ -17,7 +17,7 @@ use crate::{
 };
 use squall_history::IncidentKind;
 use squall_report::{RunResult, RunStatus};
-use squall_scenario::{Plan, Regression, shrink::with_faults};
+use squall_scenario::{Plan, RareCall, Regression, shrink::with_faults};
 use std::{
     cell::RefCell,
     collections::{BTreeMap, BTreeSet, VecDeque},
@@ -85,6 +85,12 @@ pub(super) struct Search<'a, 'l> {
     pub(super) has_survived: &'a dyn Fn(&RunResult) -> bool,
 }
 
+/// A variation whose run has the bug.
+pub(super) struct FailedVariation {
+    pub(super) variation: Variation,
+    pub(super) run: RunResult,
+}
+
 /// The result of a [`Search`].
 #[derive(Default)]
 pub(super) struct Outcome {
@@ -101,7 +107,7 @@ pub(super) struct Outcome {
     /// The reason why some kind of variation never reached a verdict.
     pub(super) undecided: Option<String>,
     /// The run that has the bug.
-    pub(super) found: Option<(Variation, RunResult)>,
+    pub(super) found: Option<FailedVariation>,
 }
 
 impl Search<'_, '_> {
@@ -242,8 +248,8 @@ impl Search<'_, '_> {
                 break;
             };
             let mut calls = regression.calls.iter();
-            let Some((call, path, count)) =
-                calls.find(|(call, path, count)| survey.count(*call, path) < *count)
+            let Some(RareCall { call, path, count }) =
+                calls.find(|rare| survey.count(rare.call, &rare.path) < rare.count)
             else {
                 return Ok(factor);
             };
@@ -265,7 +271,7 @@ impl Search<'_, '_> {
         plans: impl Iterator<Item = Variation>,
         share: f64,
         mut is_done: impl FnMut(RunResult) -> bool,
-    ) -> Result<Option<(Variation, RunResult)>, Error> {
+    ) -> Result<Option<FailedVariation>, Error> {
         let started = RefCell::new(VecDeque::new());
         let mut found = None;
         let systems = self.lab.executor.systems();
@@ -285,7 +291,10 @@ impl Search<'_, '_> {
                 let variation = started.borrow_mut().pop_front();
                 found = variation
                     .filter(|_| has_bug(&result))
-                    .map(|variation| (variation, result.clone()));
+                    .map(|variation| FailedVariation {
+                        variation,
+                        run: result.clone(),
+                    });
                 is_done(result) || found.is_some()
             })?;
         Ok(found)

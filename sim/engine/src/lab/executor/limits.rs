@@ -123,6 +123,13 @@ pub(super) struct Meter {
     exceeded: Option<Overrun>,
 }
 
+/// A limit that a run has just been found to exceed.
+struct Excess {
+    limit: Exceeded,
+    /// The time that the run gets to end.
+    grace: Duration,
+}
+
 impl Meter {
     pub(super) fn start(limits: Limits) -> Meter {
         Meter {
@@ -159,7 +166,7 @@ impl Meter {
             }
         }
         if self.exceeded.is_none()
-            && let Some((limit, grace)) = self.find_exceeded()
+            && let Some(Excess { limit, grace }) = self.find_exceeded()
         {
             let grace = if stop(&limit) { grace } else { Duration::ZERO };
             let end = self.waited + grace;
@@ -183,12 +190,15 @@ impl Meter {
     }
 
     /// Returns a limit that the run has exceeded, and the time that it gets to end.
-    fn find_exceeded(&mut self) -> Option<(Exceeded, Duration)> {
+    fn find_exceeded(&mut self) -> Option<Excess> {
         if let Some(limit) = self.limits.wall_time.filter(|limit| self.waited >= *limit) {
             let wall = self.waited;
             let cpu = self.total_cpu();
             if let Some(exceeded) = self.clock.check(self.limits, Times { wall, cpu }) {
-                return Some((exceeded, GRACE_MAX.min(limit / 2)));
+                return Some(Excess {
+                    limit: exceeded,
+                    grace: GRACE_MAX.min(limit / 2),
+                });
             }
         }
         let limit = self
@@ -199,7 +209,10 @@ impl Meter {
             status: RunStatus::OutOfMemory,
             reason: format!("the run used more than {} MiB", limit >> 20),
         };
-        Some((exceeded, GRACE_MAX))
+        Some(Excess {
+            limit: exceeded,
+            grace: GRACE_MAX,
+        })
     }
 
     /// Returns the time so far if the run should now be reported as long.

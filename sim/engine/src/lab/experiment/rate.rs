@@ -4,7 +4,7 @@
 //! This uses Fisher's exact test instead: if the bug is unchanged, the chance of a miss is the chance
 //! that all failures fall among the measured timings and none among the attempts.
 
-use squall_scenario::ATTEMPTS_MAX;
+use squall_scenario::{ATTEMPTS_MAX, Reproduction};
 use std::fmt;
 
 /// The probability with which a set of runs should detect a bug.
@@ -45,17 +45,20 @@ impl Tally {
     }
 
     /// Converts the rate of a [`Regression`](squall_scenario::Regression).
-    pub(crate) fn of_rate(rate: Option<(u64, u64)>) -> Tally {
-        let (failed, total) = rate.unwrap_or_default();
+    pub(crate) fn of_rate(rate: Option<Reproduction>) -> Tally {
+        let Reproduction { failed, timings } = rate.unwrap_or_default();
         Tally {
             failed: failed as usize,
-            total: total as usize,
+            total: timings as usize,
         }
     }
 
     /// The inverse of [`Tally::of_rate`]. Returns `None` if there was no run.
-    pub(crate) fn rate(self) -> Option<(u64, u64)> {
-        (self.total > 0).then_some((self.failed as u64, self.total as u64))
+    pub(crate) fn rate(self) -> Option<Reproduction> {
+        (self.total > 0).then_some(Reproduction {
+            failed: self.failed as u64,
+            timings: self.total as u64,
+        })
     }
 
     pub(crate) fn add(&mut self, fails: bool) {
@@ -136,7 +139,7 @@ mod tests {
 
     #[test]
     fn a_smaller_sample_needs_more_attempts() {
-        let needed = |rate| Tally::of_rate(Some(rate)).attempts_needed();
+        let needed = |(failed, total)| Tally { failed, total }.attempts_needed();
         let needed = [(90, 200), (9, 20), (0, 20)].map(needed);
         assert_eq!(needed, [Some(8), Some(11), None]);
     }

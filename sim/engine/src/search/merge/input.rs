@@ -37,14 +37,18 @@ pub(super) struct InputSweep {
     first_record: String,
 }
 
+/// The sweeps to merge.
+pub(super) struct Inputs {
+    pub(super) sweeps: Vec<InputSweep>,
+    /// The extracted archives, which hold some of the sweeps until they are dropped.
+    pub(super) _archives: Vec<TempDir>,
+}
+
 /// Loads the sweeps in `paths`, sorted by shard. On success, the list has at least one sweep.
 ///
 /// Also returns the temporary directories into which archives were extracted. The caller must keep
 /// them until the merge ends.
-pub(super) fn load_all(
-    paths: &[PathBuf],
-    trust_commit: bool,
-) -> Result<(Vec<InputSweep>, Vec<TempDir>), Error> {
+pub(super) fn load_all(paths: &[PathBuf], trust_commit: bool) -> Result<Inputs, Error> {
     let mut dirs = Vec::new();
     let mut extracted = Vec::new();
     for path in paths {
@@ -82,7 +86,10 @@ pub(super) fn load_all(
         }
         require_same_inputs(first, other, &records_of(&inputs))?;
     }
-    Ok((inputs, extracted))
+    Ok(Inputs {
+        sweeps: inputs,
+        _archives: extracted,
+    })
 }
 
 /// Returns what the runs of all `sweeps` observed of the host. Fails if they disagree on a file,

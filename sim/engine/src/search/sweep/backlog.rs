@@ -58,10 +58,11 @@ impl Pending {
     }
 
     fn try_test(&mut self, launcher: &Launcher<'_>, result: &mut RunResult) -> Result<(), Error> {
-        let context = (&launcher.executor, &launcher.known);
+        let executor = &launcher.executor;
+        let known = &launcher.known;
         let ledger = &launcher.causes;
-        let (_, plan) = self.request.task.load(launcher.executor.systems())?;
-        let is_new = ledger.match_repeats(context, (&plan, &mut self.progress), result);
+        let plan = self.request.task.load(executor.systems())?.plan;
+        let is_new = ledger.match_repeats(executor, known, &plan, &mut self.progress, result);
         if is_new.map_err(|error| launcher.warn(result, &error)) == Ok(false)
             || self.progress.is_paused
             || launcher.executor.is_cancelled()
@@ -75,7 +76,7 @@ impl Pending {
                 self.result.kept.clone_from(&result.kept);
             }
         }
-        ledger.investigate(context, (&plan, &mut self.progress), result)
+        ledger.investigate(executor, known, &plan, &mut self.progress, result)
     }
 }
 
@@ -253,10 +254,16 @@ impl Backlog {
                 Stage::Searching => Cost { cpu_s, work } + Cost { cpu_s, work },
                 Stage::Finishing => Cost::default(),
             };
-            let terms = (Some(stage), next.progress.is_new);
+            let progress = &next.progress;
             let is_due = (!must_wait || urgency == first)
                 && !self.busy.contains(finding.manifestation())
-                && ledger.allows(finding, terms, (&next.progress.bill, needed));
+                && ledger.allows(
+                    finding,
+                    Some(stage),
+                    progress.is_new,
+                    &progress.bill,
+                    needed,
+                );
             is_due.then_some((urgency, &mut group.waiting, index))
         });
         let (_, waiting, index) = candidates.min_by(|(one, ..), (other, ..)| one.cmp(other))?;

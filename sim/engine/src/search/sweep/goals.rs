@@ -7,7 +7,7 @@ use squall_history::{
     calls::{CallFilter, FileCall, NodeCall, Side, matches_pattern, parse_trigger},
 };
 use squall_report::{GoalKind, RunResult};
-use squall_scenario::{Plan, Scenario, Site, SiteCause, tried_combinations};
+use squall_scenario::{Plan, Scenario, Site, SiteCause, TriedCombinations, tried_combinations};
 use std::collections::BTreeMap;
 
 /// Adds the coverage of a run to its result: its writes, assertions and commands and, if the
@@ -49,7 +49,7 @@ pub(crate) fn note_coverage(
     } else if scenario.swarm.is_none() && triggers.is_empty() {
         return;
     }
-    for (filter, has_fired) in &triggers {
+    for CallTrigger { filter, has_fired } in &triggers {
         result.note_goal(
             GoalKind::Trigger,
             &trigger_name(filter),
@@ -141,7 +141,10 @@ fn note_combinations(result: &mut RunResult, scenario: &Scenario, plan: &Plan, h
         EntryKind::Effect(effect) if effect.took_effect() => Some(effect.fault.id.as_str()),
         _ => None,
     });
-    let (total, tried) = tried_combinations(scenario, plan, &effective.collect_set());
+    let TriedCombinations {
+        total,
+        names: tried,
+    } = tried_combinations(scenario, plan, &effective.collect_set());
     if total > 0 {
         result.note_goal(GoalKind::Combinations, "", total as u64);
     }
@@ -171,13 +174,22 @@ fn fired_calls(history: &[Entry]) -> impl Iterator<Item = (&str, &str)> {
     })
 }
 
+/// A trigger on a call, and whether it fired in a run.
+struct CallTrigger {
+    filter: &'static CallFilter,
+    has_fired: bool,
+}
+
 /// Returns the plan's call triggers, each with whether it fired.
-fn triggers(plan: &Plan, history: &[Entry]) -> Vec<(&'static CallFilter, bool)> {
+fn triggers(plan: &Plan, history: &[Entry]) -> Vec<CallTrigger> {
     let fired = fired_calls(history).map(|(id, _)| id).collect_set();
     let faults = plan.faults.iter().zip(plan.planned_faults());
     faults
         .filter_map(|(entry, planned)| {
-            Some((entry.when.call_filter()?, fired.contains(&*planned.id)))
+            Some(CallTrigger {
+                filter: entry.when.call_filter()?,
+                has_fired: fired.contains(&*planned.id),
+            })
         })
         .collect()
 }

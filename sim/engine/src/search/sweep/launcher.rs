@@ -13,6 +13,7 @@ use crate::{
     diagnose::cause::{Bill, Ledger, Stage},
     history::first_difference,
     inputs::InputLog,
+    lab::executor::Cutoff,
     lab::{
         account::Purpose,
         budget::round_cpu_s,
@@ -62,6 +63,13 @@ pub(crate) struct Launcher<'a> {
     pub(super) launched: AtomicU64,
 }
 
+/// The purpose and the start of a run that has been executed before.
+#[derive(Clone, Copy)]
+pub(super) struct Repetition {
+    pub(super) purpose: Purpose,
+    pub(super) start: Start,
+}
+
 impl<'a> Launcher<'a> {
     pub(crate) fn new(executor: Executor<'a>, known: KnownFailures, dir: &Path) -> Launcher<'a> {
         Launcher {
@@ -90,7 +98,10 @@ impl<'a> Launcher<'a> {
             .execute(
                 request,
                 None,
-                Some((Purpose::Confirmations, request.repeat)),
+                Some(Repetition {
+                    purpose: Purpose::Confirmations,
+                    start: request.repeat,
+                }),
                 bill,
             )?
             .record;
@@ -123,7 +134,9 @@ impl<'a> Launcher<'a> {
             .inputs
             .as_ref()
             .map(|log| log.close(self.executor.systems()));
-        let (changes, listings) = changes.transpose()?.unwrap_or_default();
+        let closing = changes.transpose()?.unwrap_or_default();
+        let changes = closing.inputs;
+        let listings = closing.listings;
         if !listings.is_empty() {
             (self.on_event)(SweepEvent::ListingsChanged(&listings.to_string()));
         }
@@ -147,7 +160,7 @@ impl<'a> Launcher<'a> {
         &self,
         request: &Request,
         history: Option<&Path>,
-        again: Option<(Purpose, Start)>,
+        again: Option<Repetition>,
         bill: &mut Bill,
     ) -> Result<SeedRun, Error> {
         let is_repeated = again.is_some();
@@ -157,7 +170,8 @@ impl<'a> Launcher<'a> {
             .get(&request.system)?
             .may_share_process();
         let mut task = request.task.clone();
-        let (purpose, start) = again.unwrap_or((Purpose::Search, Start::Clone));
+        let purpose = again.map_or(Purpose::Search, |again| again.purpose);
+        let start = again.map_or(Start::Clone, |again| again.start);
         task.history = history.map(Into::into);
         task.start = start;
         task.has_known_failures = !self.known.is_empty();
@@ -168,14 +182,15 @@ impl<'a> Launcher<'a> {
         let cutoff = request.cutoff.filter(|_| !is_repeated);
         let cutoff = cutoff.map(|limit| {
             let end = unix_ms().saturating_add(limit.as_millis() as u64);
-            (
+            Cutoff {
                 limit,
-                self.default_deadline
+                ignores_load: self
+                    .default_deadline
                     .is_some_and(|deadline| end >= deadline),
-            )
+            }
         });
-        let strict = cutoff.filter(|(_, ignores_load)| !ignores_load);
-        task.clone_limit = strict.and_then(|(limit, _)| limit.checked_sub(self.startup));
+        let strict = cutoff.filter(|cutoff| !cutoff.ignores_load);
+        task.clone_limit = strict.and_then(|cutoff| cutoff.limit.checked_sub(self.startup));
         task.stops_at_limits = cutoff.is_none();
         let on_long_run = |waited: Duration| {
             let scenario = &request.scenario;
@@ -244,7 +259,7 @@ impl<'a> Launcher<'a> {
             TestResult::Met => Start::Clone,
             TestResult::Failed | TestResult::Caught => request.repeat,
         };
-        let mut run = self.execute(request, None, Some((purpose, start)), bill)?;
+        let mut run = self.execute(request, None, Some(Repetition { purpose, start }), bill)?;
         if run.record.digest == cloned.digest {
             run.record.cpu_s = round_cpu_s(run.record.cpu_s + cloned.cpu_s);
             return Ok(run);
@@ -271,7 +286,10 @@ impl<'a> Launcher<'a> {
         purpose: Purpose,
         bill: &mut Bill,
     ) -> Result<SeedRun, Error> {
-        let again = Some((purpose, Start::Scratch));
+        let again = Some(Repetition {
+            purpose,
+            start: Start::Scratch,
+        });
         let mut run = self.execute(request, Some(&histories[0]), again, bill)?;
         run.record.cpu_s = round_cpu_s(run.record.cpu_s + cloned.cpu_s);
         // From scratch, a limit may come before the clone's violation.
@@ -325,7 +343,10 @@ impl<'a> Launcher<'a> {
         let second = self.execute(
             &again,
             Some(&histories[1]),
-            Some((Purpose::Rechecks, Start::Scratch)),
+            Some(Repetition {
+                purpose: Purpose::Rechecks,
+                start: Start::Scratch,
+            }),
             bill,
         )?;
         let comparison = cpu_time::ThreadTime::now();
@@ -367,7 +388,7 @@ impl<'a> Launcher<'a> {
             for (from, to) in histories.iter().zip(&saved).filter(|_| calls.is_some()) {
                 fs::rename(calls_path(from), calls_path(to)).map_err(Error::io(&dir))?;
             }
-            save_plan(&request.task.load(self.executor.systems())?.1, &dir)
+            save_plan(&request.task.load(self.executor.systems())?.plan, &dir)
         };
         let difference = match save() {
             Ok(_) => compare_files(&saved).unwrap_or_else(|error| error.to_string()),

@@ -23,6 +23,27 @@ pub(crate) const MANIFEST_FILE: &str = "sweep.json";
 
 const FORMAT: u32 = 1;
 
+/// The seeds of a sweep. It is stored as an array.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(from = "(u64, u64)", into = "(u64, u64)")]
+pub(crate) struct SeedRange {
+    pub(crate) first: u64,
+    /// The exclusive end.
+    pub(crate) end: u64,
+}
+
+impl From<(u64, u64)> for SeedRange {
+    fn from((first, end): (u64, u64)) -> Self {
+        Self { first, end }
+    }
+}
+
+impl From<SeedRange> for (u64, u64) {
+    fn from(SeedRange { first, end }: SeedRange) -> Self {
+        (first, end)
+    }
+}
+
 /// The contents of `sweep.json`.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct Manifest {
@@ -47,8 +68,7 @@ pub(crate) struct Manifest {
     pub(crate) known_failures: KnownSources,
     /// The path and SHA-256 hash of each scenario file.
     pub(crate) files: Vec<(PathBuf, String)>,
-    /// The range of seeds: the first seed, and the exclusive end.
-    pub(crate) seeds: (u64, u64),
+    pub(crate) seeds: SeedRange,
     pub(crate) shard: Option<Shard>,
     pub(crate) bugs: Vec<String>,
     /// One entry per scenario file. The list is empty in sweeps written by release 1657bdb; see the
@@ -118,7 +138,10 @@ impl Manifest {
                 .collect(),
             known_failures: KnownSources::default(),
             files: hashed.collect::<Result<_, Error>>()?,
-            seeds: (selection.seeds.start, selection.seeds.end),
+            seeds: SeedRange {
+                first: selection.seeds.start,
+                end: selection.seeds.end,
+            },
             shard: selection.shard,
             bugs: selection.bugs.clone(),
             scenarios: vec![],
@@ -191,7 +214,7 @@ impl Manifest {
 
     /// Returns the runs of `shard`, or of the whole sweep, in order.
     pub(crate) fn runs(&self, shard: Option<Shard>) -> impl Iterator<Item = ScheduledRun<'_>> {
-        schedule(&self.scenarios, self.seeds.0..self.seeds.1, shard)
+        schedule(&self.scenarios, self.seeds.first..self.seeds.end, shard)
     }
 
     /// Returns the data that reports need to print commands that reproduce this sweep's runs.
@@ -206,7 +229,7 @@ impl Manifest {
         context.environment.clone_from(&self.environment);
         context.system_options.clone_from(&self.system_options);
         context.is_shard = self.shard.is_some_and(|shard| shard.count() > 1);
-        context.first_seed = self.seeds.0;
+        context.first_seed = self.seeds.first;
         context.timeout = limits.and_then(|limits| limits.wall_time);
         context.memory_limit = limits.and_then(|limits| limits.memory);
         context.plan_files = self.scenarios.iter().filter_map(plan_file).collect();

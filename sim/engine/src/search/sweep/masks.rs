@@ -87,7 +87,7 @@ impl Rerun {
     /// Returns the request for the rerun, or `None` if such a plan is not repeated.
     pub(super) fn request(&mut self, systems: &Systems) -> Result<Option<Request>, Error> {
         let origin = &self.failure.request;
-        let (loaded, plan) = origin.task.load(systems)?;
+        let super::seed::LoadedTask { loaded, plan } = origin.task.load(systems)?;
         let Some(seed) = self.failure.rerun_seed.clone().filter(|_| is_search(&plan)) else {
             return Ok(None);
         };
@@ -251,7 +251,7 @@ impl Masks {
         }
         let is_due = |request: &Request| {
             let loaded = request.task.load(systems).ok();
-            loaded.is_none_or(|(_, plan)| is_search(&plan))
+            loaded.is_none_or(|task| is_search(&task.plan))
         };
         self.unmade
             .iter()

@@ -30,6 +30,12 @@ pub(super) struct Passed<'s> {
     used: AtomicUsize,
 }
 
+/// The result of a regression that has passed before, and the bill for its work.
+pub(super) struct StoredPass {
+    pub(super) record: RunResult,
+    pub(super) bill: Bill,
+}
+
 impl<'s> Passed<'s> {
     pub(super) fn open(systems: &'s Systems) -> Passed<'s> {
         let packs = systems.all().iter();
@@ -47,7 +53,7 @@ impl<'s> Passed<'s> {
         system: &str,
         key: &str,
         executor: &Executor<'_>,
-    ) -> Option<(RunResult, Bill)> {
+    ) -> Option<StoredPass> {
         let (json, inputs) = self.caches.get(system)?.get(key)?;
         let (mut result, work): (RunResult, u64) = serde_json::from_str(&json).ok()?;
         executor.add_observed(inputs.keys().cloned());
@@ -67,7 +73,10 @@ impl<'s> Passed<'s> {
         let mut bill = Bill::default();
         (bill.account).charge(Purpose::Regressions, Cost { cpu_s: 0.0, work });
         self.used.fetch_add(1, Relaxed);
-        Some((result, bill))
+        Some(StoredPass {
+            record: result,
+            bill,
+        })
     }
 
     /// Stores `result` if it is a pass that needed no experiment.

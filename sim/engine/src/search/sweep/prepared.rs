@@ -120,7 +120,10 @@ impl PreparedSweep {
         manifest.ended_after = None;
         manifest.merged = vec![];
         let files = manifest.files.iter().map(|(path, _)| path.as_path());
-        let (mut scenarios, environment) = load_entries(files, &manifest.bugs, systems)?;
+        let super::selection::Entries {
+            mut scenarios,
+            environment,
+        } = load_entries(files, &manifest.bugs, systems)?;
         let start_s = process_cpu_s();
         let mut dry_runs = DryRuns::default();
         for (index, entry) in scenarios.iter_mut().enumerate() {
@@ -151,7 +154,7 @@ impl PreparedSweep {
         } else {
             manifest.environment = environment;
         }
-        let seed_count = manifest.seeds.1.saturating_sub(manifest.seeds.0);
+        let seed_count = manifest.seeds.end.saturating_sub(manifest.seeds.first);
         if seed_count > MAX_SEEDS {
             return Err(SweepError::TooManySeeds { max: MAX_SEEDS }.into());
         }
@@ -186,7 +189,7 @@ impl PreparedSweep {
     /// Lets the scenarios that have `swarm.feedback` choose their seeds. The selection's range then
     /// numbers their runs. A resumed sweep keeps its way of choosing.
     pub fn with_feedback(mut self) -> PreparedSweep {
-        if self.resumed_dir.is_none() && feedback::has_candidates(self.manifest.seeds.1) {
+        if self.resumed_dir.is_none() && feedback::has_candidates(self.manifest.seeds.end) {
             let all = self.manifest.scenarios.iter_mut();
             all.flat_map(|entry| &mut entry.feedback)
                 .for_each(|is_on| *is_on = true);

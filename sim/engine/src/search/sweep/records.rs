@@ -58,12 +58,17 @@ fn lines(bytes: &[u8]) -> impl Iterator<Item = &[u8]> {
     bytes.split(|b| *b == b'\n').filter(|line| !line.is_empty())
 }
 
+/// The contents of a sweep's directory.
+pub(crate) struct StoredSweep {
+    pub(crate) manifest: Manifest,
+    pub(crate) sweep: Sweep,
+    /// True if the scenarios had to be inferred from the records.
+    pub(crate) is_inferred: bool,
+}
+
 /// Reads the manifest and all records of the sweep in `dir`. The marks in `histories` are added to
-/// its known failures. Also returns whether the scenarios had to be inferred from the records.
-pub(crate) fn read_sweep(
-    dir: &Path,
-    histories: Vec<PathBuf>,
-) -> Result<(Manifest, Sweep, bool), Error> {
+/// its known failures.
+pub(crate) fn read_sweep(dir: &Path, histories: Vec<PathBuf>) -> Result<StoredSweep, Error> {
     let mut manifest = Manifest::read(dir)?;
     let files = record_files(dir)?;
     let is_legacy = manifest.scenarios.is_empty();
@@ -86,7 +91,19 @@ pub(crate) fn read_sweep(
     selected.retain(|entry| !is_legacy || sweep.runs_of(&entry.scenario) > 0);
     sweep.selected = selected;
     sweep.context = manifest.context();
-    Ok((manifest, sweep, is_legacy))
+    Ok(StoredSweep {
+        manifest,
+        sweep,
+        is_inferred: is_legacy,
+    })
+}
+
+/// The progress in reading a record file that another process writes.
+#[derive(Default)]
+struct ReadPosition {
+    inode: u64,
+    /// The number of bytes read so far.
+    offset: u64,
 }
 
 /// The record log of a sweep: the file that this process appends to, and the totals of the records
@@ -94,8 +111,8 @@ pub(crate) fn read_sweep(
 pub(crate) struct RecordLog {
     file: File,
     path: PathBuf,
-    /// The inode of each record file that another process writes, and the bytes read from it so far.
-    read_offsets: BTreeMap<PathBuf, (u64, u64)>,
+
+    read_offsets: BTreeMap<PathBuf, ReadPosition>,
     /// The causes that the files still lack.
     amendments: Amendments,
     pub(crate) sweep: Sweep,
@@ -163,7 +180,7 @@ impl RecordLog {
         // Oldest first: records.jsonl, records-2.jsonl, and so on.
         paths.dyn_sort_by_key(|path| path.as_os_str().len());
         for path in paths {
-            let (inode, offset) = self.read_offsets.entry(path.clone()).or_default();
+            let ReadPosition { inode, offset } = self.read_offsets.entry(path.clone()).or_default();
             let mut file = File::open(&path).map_err(Error::io(&path))?;
             let metadata = file.metadata().map_err(Error::io(&path))?;
             if std::mem::replace(inode, metadata.ino()) != *inode {

@@ -142,7 +142,7 @@ impl Runner<'_> {
     /// Executes the runs that `log` has no record of.
     pub(super) fn execute(&self, mut log: RecordLog) -> Execution {
         for run in self.runs {
-            let Some((plan, _)) = self.regression(run) else {
+            let Some(step::LoadedRegression { plan, .. }) = self.regression(run) else {
                 continue;
             };
             if let Some(warning) = plan.unrecorded_roles_warning() {

@@ -176,6 +176,12 @@ pub(super) fn calls_path(history: &Path) -> PathBuf {
     history.with_extension("calls.log.gz")
 }
 
+/// The scenario of a task, and the plan to run.
+pub(super) struct LoadedTask {
+    pub(super) loaded: LoadedScenario,
+    pub(super) plan: Plan,
+}
+
 impl SeedTask {
     /// Creates a task that saves nothing. `measurements` are those of the scenario.
     pub(crate) fn new(source: Source, measurements: Option<Measurements>) -> SeedTask {
@@ -207,7 +213,7 @@ impl SeedTask {
     }
 
     /// Returns the scenario and the plan to run.
-    pub(super) fn load(&self, systems: &Systems) -> Result<(LoadedScenario, Plan), Error> {
+    pub(super) fn load(&self, systems: &Systems) -> Result<LoadedTask, Error> {
         let (loaded, plan) = match &self.source {
             Source::File {
                 path,
@@ -238,7 +244,8 @@ impl SeedTask {
                 (LoadedScenario { scenario, source }, plan)
             }
         };
-        Ok((loaded, attempt_plan(&plan, self.attempt.unwrap_or(0))))
+        let plan = attempt_plan(&plan, self.attempt.unwrap_or(0));
+        Ok(LoadedTask { loaded, plan })
     }
 
     /// Returns whether `record` is a failure that is left unsaved until it proves to be new.
@@ -411,10 +418,12 @@ pub fn mark_gap(scenario: &Scenario, checked: &mut CheckedRun) {
 
 /// Returns the sweep that consists of one run of the scenario at `path`.
 pub fn sweep_of_run(
-    (scenario, path): (&Scenario, &Path),
+    scenario: &Scenario,
+    path: &Path,
     plan: &Plan,
     checked: &CheckedRun,
-    (known, systems): (&KnownSources, &Systems),
+    known: &KnownSources,
+    systems: &Systems,
 ) -> Result<Sweep, Error> {
     let mut sweep = Sweep::with_known_failures(known.load(vec![])?);
     let has_known = !sweep.known_failures().is_empty();
@@ -423,7 +432,7 @@ pub fn sweep_of_run(
     let cancel = AtomicBool::new(false);
     let executor = Executor::new(systems, 1, &cancel);
     if let Err(error) =
-        Ledger::default().recognize((&executor, sweep.known_failures()), plan, &mut result)
+        Ledger::default().recognize(&executor, sweep.known_failures(), plan, &mut result)
     {
         let note = format!("cannot test whether this failure is known: {error}");
         result.notes.insert("harness".to_string(), note);
@@ -446,7 +455,7 @@ impl Task for SeedTask {
     type Output = SeedRun;
 
     fn execute(self, systems: &Systems) -> Result<SeedRun, Error> {
-        let (loaded, plan) = self.load(systems)?;
+        let LoadedTask { loaded, plan } = self.load(systems)?;
         systems.memo().expect(self.concluded.clone());
         let mut recording = Recording::new(&plan, systems)?;
         recording.window = self.trace.filter(|_| !matches!(self.save, Save::Nowhere));

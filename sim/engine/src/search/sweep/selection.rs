@@ -229,13 +229,19 @@ fn write_with_sensitivity(
     Ok(Some(path))
 }
 
+/// The manifest entries of some files, and the environment of their systems.
+pub(crate) struct Entries {
+    pub(crate) scenarios: Vec<ScenarioEntry>,
+    pub(crate) environment: Environment,
+}
+
 /// Loads each file, and returns the manifest entries and the environment of their systems. Fails if
 /// two scenarios have the same name.
 pub(crate) fn load_entries<'a>(
     files: impl Iterator<Item = &'a Path>,
     bugs: &[String],
     systems: &Systems,
-) -> Result<(Vec<ScenarioEntry>, Environment), Error> {
+) -> Result<Entries, Error> {
     let mut loaded: Vec<(&Path, Scenario)> = Vec::new();
     for path in files {
         let scenario = scenario::load_unmeasured(path, bugs, systems)?.scenario;
@@ -254,10 +260,10 @@ pub(crate) fn load_entries<'a>(
     let entry = |(path, scenario): &(&Path, Scenario)| entry_of(path, scenario, systems);
     let is_used = |name: &str| loaded.iter().any(|(_, scenario)| scenario.system == name);
     let packs = systems.all().iter().filter(|pack| is_used(pack.name()));
-    Ok((
-        loaded.iter().map(entry).collect(),
-        inputs::environment(packs),
-    ))
+    Ok(Entries {
+        scenarios: loaded.iter().map(entry).collect(),
+        environment: inputs::environment(packs),
+    })
 }
 
 /// Returns the manifest's entry for the scenario at `path`, without measurements.

@@ -77,6 +77,12 @@ impl Started {
     }
 }
 
+/// A run that needs no further step, and the cost of all its steps.
+pub(super) struct Settled {
+    pub(super) run: SeedRun,
+    pub(super) bill: Bill,
+}
+
 impl Launcher<'_> {
     /// Executes a run, and all further runs that its record needs. Fails with
     /// [`Error::Interrupted`] if it is cancelled.
@@ -86,7 +92,7 @@ impl Launcher<'_> {
         } else {
             Recheck::No
         };
-        let (run, bill) = self.finish(self.start(request, recheck)?, Scope::Sweep)?;
+        let Settled { run, bill } = self.finish(self.start(request, recheck)?, Scope::Sweep)?;
         self.causes.note(&run.record, bill);
         Ok(run)
     }
@@ -127,7 +133,7 @@ impl Launcher<'_> {
         let may_test =
             !first.is_cut_off && self.causes.may_test(&first.record, &self.known, &progress);
         let plan = may_test.then(|| request.task.load(self.executor.systems()).ok());
-        let plan = plan.flatten().map(|(_, plan)| plan);
+        let plan = plan.flatten().map(|loaded| loaded.plan);
         let unexplained =
             plan.filter(|plan| self.is_unexplained(plan, &mut progress, &mut first.record));
         Ok(Started {
@@ -150,9 +156,9 @@ impl Launcher<'_> {
         progress: &mut CauseProgress,
         record: &mut RunResult,
     ) -> bool {
-        let is_new =
-            self.causes
-                .match_repeats((&self.executor, &self.known), (plan, progress), record);
+        let is_new = self
+            .causes
+            .match_repeats(&self.executor, &self.known, plan, progress, record);
         is_new.map_err(|error| self.warn(record, &error)) != Ok(false)
             && self.causes.may_test(record, &self.known, progress)
     }
@@ -168,11 +174,7 @@ impl Launcher<'_> {
 
     /// Makes the further executions of a run. The caller must [note](crate::diagnose::cause::Ledger::note)
     /// the result, or discard it.
-    pub(super) fn finish(
-        &self,
-        mut started: Started,
-        scope: Scope,
-    ) -> Result<(SeedRun, Bill), Error> {
+    pub(super) fn finish(&self, mut started: Started, scope: Scope) -> Result<Settled, Error> {
         let resumed_ms = unix_ms();
         let started_ms = started.started_ms;
         let first_step_ms = started.took_ms;
@@ -186,8 +188,11 @@ impl Launcher<'_> {
             started.unexplained =
                 (started.unexplained).filter(|plan| self.is_unexplained(plan, progress, record));
         }
-        let (mut run, bill) = if started.first.is_cut_off {
-            (started.first, started.progress.bill)
+        let Settled { mut run, bill } = if started.first.is_cut_off {
+            Settled {
+                run: started.first,
+                bill: started.progress.bill,
+            }
         } else {
             self.settle(started, scope)?
         };
@@ -206,10 +211,10 @@ impl Launcher<'_> {
             machine: hostname().to_string(),
             twice,
         });
-        Ok((run, bill))
+        Ok(Settled { run, bill })
     }
 
-    fn settle(&self, started: Started, scope: Scope) -> Result<(SeedRun, Bill), Error> {
+    fn settle(&self, started: Started, scope: Scope) -> Result<Settled, Error> {
         let Started {
             mut request,
             mut first,
@@ -261,21 +266,28 @@ impl Launcher<'_> {
         }
         if let Some(plan) = unexplained {
             (self.on_event)(SweepEvent::FindingCause(&run.record));
-            let context = (&self.executor, &self.known);
+
             let record = &mut run.record;
-            let mut outcome = self
-                .causes
-                .investigate(context, (&plan, &mut progress), record);
+            let mut outcome =
+                self.causes
+                    .investigate(&self.executor, &self.known, &plan, &mut progress, record);
             if outcome.is_ok() && !progress.is_paused {
-                outcome = self
-                    .causes
-                    .recognize_within(context, (&plan, &mut progress), record);
+                outcome = self.causes.recognize_within(
+                    &self.executor,
+                    &self.known,
+                    &plan,
+                    &mut progress,
+                    record,
+                );
             }
             if let Err(error) = outcome {
                 self.warn(&run.record, &error);
             }
         }
-        Ok((run, progress.bill))
+        Ok(Settled {
+            run,
+            bill: progress.bill,
+        })
     }
 
     fn is_confirmed_once(&self, record: &RunResult) -> bool {

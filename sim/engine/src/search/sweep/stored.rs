@@ -4,7 +4,7 @@
 //! scenario is a canary (one that is expected to fail). The missing information is inferred from
 //! the records, because the scenario files may no longer exist.
 
-use super::schedule::ScenarioEntry;
+use super::{manifest::SeedRange, schedule::ScenarioEntry};
 use crate::Error;
 use serde::Deserialize;
 use squall_collections::DynSort;
@@ -68,7 +68,7 @@ impl Observed {
 /// files of all its shards.
 pub(crate) fn infer_scenarios(
     files: &[(PathBuf, String)],
-    seeds: (u64, u64),
+    seeds: SeedRange,
     record_files: &[PathBuf],
 ) -> Result<Vec<ScenarioEntry>, Error> {
     let mut observed: BTreeMap<String, Observed> = BTreeMap::new();
@@ -91,7 +91,7 @@ pub(crate) fn infer_scenarios(
 /// Pairs scenarios with files: by name if a file is named after its scenario, otherwise in order.
 fn match_files(
     files: Vec<&Path>,
-    (first, end): (u64, u64),
+    SeedRange { first, end }: SeedRange,
     observed: BTreeMap<String, Observed>,
 ) -> Vec<ScenarioEntry> {
     let stem = |path: &Path| {

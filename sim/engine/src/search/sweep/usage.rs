@@ -4,14 +4,19 @@ use squall_collections::DynSort;
 use squall_report::RunResult;
 use std::collections::BTreeSet;
 
+/// A run's work, and its start and end in milliseconds since the Unix epoch.
+#[derive(PartialEq, Eq, PartialOrd, Ord)]
+struct TimedRun {
+    start: u64,
+    end: u64,
+    work: u64,
+}
+
 /// A sweep's progress towards its `time_budget` and `until_quiet` limits. It is derived from the
 /// records, so it carries over when the sweep is resumed.
 #[derive(Default)]
 pub(super) struct Usage {
-    /// The start and end of each run, in milliseconds since the Unix epoch.
-    intervals: Vec<(u64, u64)>,
-    /// The start and the work of each run.
-    work: Vec<(u64, u64)>,
+    runs: Vec<TimedRun>,
     /// The descriptions of the events, faults and failures observed so far.
     seen: BTreeSet<String>,
     /// A description of the last new event, fault or failure.
@@ -24,8 +29,11 @@ impl Usage {
     pub(super) fn add(&mut self, record: &RunResult) {
         if let Some(made) = &record.made {
             let end = made.at.saturating_add((made.took_s * 1e3).ceil() as u64);
-            self.intervals.push((made.at, end));
-            self.work.push((made.at, record.work));
+            self.runs.push(TimedRun {
+                start: made.at,
+                end,
+                work: record.work,
+            });
         }
         // A canary's runs are alike until it is caught, so they do not count as quiet.
         if record.canary.is_some() {
@@ -54,17 +62,17 @@ impl Usage {
 
     /// Returns the work of the runs that started at `since` or later.
     pub(super) fn work(&self, since: u64) -> u64 {
-        let later = self.work.iter().filter(|(start, _)| *start >= since);
-        later.map(|(_, work)| work).sum()
+        let later = self.runs.iter().filter(|run| run.start >= since);
+        later.map(|run| run.work).sum()
     }
 
     /// Returns the milliseconds during which at least one run was in progress, counting the runs
     /// that started at `since` or later.
     pub(super) fn busy_ms(&mut self, since: u64) -> u64 {
-        self.intervals.dyn_sort();
+        self.runs.dyn_sort();
         let mut busy = 0;
         let mut covered = since;
-        for (start, end) in self.intervals.iter().filter(|(start, _)| *start >= since) {
+        for TimedRun { start, end, .. } in self.runs.iter().filter(|run| run.start >= since) {
             busy += end.saturating_sub(covered.max(*start));
             covered = covered.max(*end);
         }
@@ -79,7 +87,13 @@ mod tests {
     #[test]
     fn charges_parallel_runs_once_and_ignores_pauses() {
         let mut usage = Usage {
-            intervals: vec![(5_000, 5_100), (100, 200), (150, 300), (160, 170)],
+            runs: [(5_000, 5_100), (100, 200), (150, 300), (160, 170)]
+                .map(|(start, end)| TimedRun {
+                    start,
+                    end,
+                    work: 0,
+                })
+                .into(),
             ..Usage::default()
         };
         assert_eq!((usage.busy_ms(0), usage.busy_ms(1_000)), (300, 100));

@@ -46,6 +46,13 @@ fn may_be_excused(run: &SeedRun) -> bool {
     run.record.verdict == RunStatus::Invalid && !run.record.violations().any(is_bug)
 }
 
+/// The run that stands for a schedule.
+pub(super) struct ScheduleRun {
+    pub(super) run: SeedRun,
+    /// The failure of the schedule, if only a late thread has caused it.
+    pub(super) late: Option<LateRun>,
+}
+
 /// Runs a `seed` that makes a thread late, and repeats a failure without the lateness. Returns the run
 /// that counts, and the late one if only that has failed. If the test already `has_late_run`, another
 /// one is not saved.
@@ -55,7 +62,7 @@ pub(super) fn run(
     seed: u64,
     has_late_run: bool,
     launch: impl Fn(Request, Purpose) -> Result<SeedRun, Error>,
-) -> Result<(SeedRun, Option<LateRun>), Error> {
+) -> Result<ScheduleRun, Error> {
     let launch_late = |purpose| launch(Request::of_loaded(scenario, None, seed), purpose);
     let plan = scenario.plan(seed);
     let policy = plan
@@ -64,7 +71,10 @@ pub(super) fn run(
         .find_map(|fault| fault.fault.preemption());
     let hold = policy.and_then(|policy| policy.holds()?.first().cloned());
     let Some((wait, place)) = hold.and_then(|hold| Some((hold.wait?, hold.at))) else {
-        return Ok((launch_late(Purpose::Schedule)?, None));
+        return Ok(ScheduleRun {
+            run: launch_late(Purpose::Schedule)?,
+            late: None,
+        });
     };
     let preview = has_late_run.then(|| launch_late(Purpose::Preview));
     let needs_no_files = |run: &SeedRun| {
@@ -76,12 +86,12 @@ pub(super) fn run(
         None => launch_late(Purpose::Schedule)?,
     };
     if !may_be_excused(&run) {
-        return Ok((run, None));
+        return Ok(ScheduleRun { run, late: None });
     }
     let mut control = launch(punctual(scenario, places, seed), Purpose::Control)?;
     // A test may crash a child on purpose, but then it does so without the lateness too.
     if !run.test.traps.is_subset(&control.test.traps) {
-        return Ok((run, None));
+        return Ok(ScheduleRun { run, late: None });
     }
     let has_passed = control.record.verdict == RunStatus::Valid && !control.is_cut_off;
     control.test.held.extend(run.test.held);
@@ -96,5 +106,8 @@ pub(super) fn run(
         let reason = format!("the test fails if {}: {failure}", late.condition);
         control.record.note_gap(LATENESS, reason);
     }
-    Ok((control, has_passed.then_some(late)))
+    Ok(ScheduleRun {
+        run: control,
+        late: has_passed.then_some(late),
+    })
 }

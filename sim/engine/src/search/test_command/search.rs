@@ -2,6 +2,7 @@
 
 use super::{
     files::{SCHEDULES, TestFiles},
+    lateness::ScheduleRun,
     lateness::{self, Purpose},
     options::{RACE_DIVISOR, SEEDS_WITHOUT_PLACES},
     terms::{Loaded, Terms, Turn},
@@ -190,8 +191,8 @@ impl<'a> Search<'a> {
         let undisturbed = &self.undisturbed;
         let execute = |work, cutoff| match work {
             Work::Profile(scope, number) => {
-                let (run, meaning) = undisturbed.run(launcher, &scope, number, cutoff)?;
-                Ok((run, Done::Profile(number, meaning)))
+                let profile = undisturbed.run(launcher, &scope, number, cutoff)?;
+                Ok((profile.run, Done::Profile(number, profile.outcome)))
             }
             Work::Schedule {
                 scenario,
@@ -212,13 +213,16 @@ impl<'a> Search<'a> {
                         may_recheck && request.recheck(is_first, percent) != Recheck::No,
                     )
                 };
-                let (run, late) = match &late {
+                let ScheduleRun { run, late } = match &late {
                     Some(places) => {
                         lateness::run(&scenario, places, schedule.seed, has_late_run, launch)?
                     }
                     None => {
                         let request = Request::of_loaded(&scenario, None, schedule.seed);
-                        (launch(request, Purpose::Schedule)?, None)
+                        ScheduleRun {
+                            run: launch(request, Purpose::Schedule)?,
+                            late: None,
+                        }
                     }
                 };
                 Ok((run, Done::Schedule(schedule, late)))
@@ -231,7 +235,11 @@ impl<'a> Search<'a> {
                 launcher.causes.postpone_end(tests.terms.current_deadline());
                 error.is_none().then(|| tests.next(turn))?
             },
-            |(index, work, cutoff)| {
+            |Assignment {
+                 index,
+                 work,
+                 cutoff,
+             }| {
                 let start = unix_ms();
                 let result = execute(work, cutoff);
                 (index, result, unix_ms().saturating_sub(start).max(1))
@@ -296,6 +304,14 @@ fn seed_count(files: &TestFiles) -> u64 {
     seeds.end.saturating_sub(seeds.start) / divisor(files)
 }
 
+/// The next run of a search.
+struct Assignment {
+    /// The index of the run's unit.
+    index: usize,
+    work: Work,
+    cutoff: Option<Duration>,
+}
+
 impl Tests<'_> {
     /// Returns this shard's share of the first `limit` seeds of a test.
     fn seeds(&self, limit: u64) -> StepBy<Range<u64>> {
@@ -355,7 +371,7 @@ impl Tests<'_> {
         })
     }
 
-    fn next(&mut self, turn: Turn) -> Option<(usize, Work, Option<Duration>)> {
+    fn next(&mut self, turn: Turn) -> Option<Assignment> {
         let due = self
             .charges(turn.is_for_sequential)
             .filter(|charge| charge.ms < turn.allowance_ms);
@@ -387,12 +403,13 @@ impl Tests<'_> {
         };
         unit.running += 1;
         let limit_ms = turn.run_ms.max(unit.longest_ms * GROWTH);
-        Some((
+        Some(Assignment {
             index,
             work,
-            self.terms
+            cutoff: self
+                .terms
                 .cutoff(limit_ms.saturating_add(self.startup_ms * 2)),
-        ))
+        })
     }
 
     fn finish(

@@ -121,6 +121,12 @@ pub(crate) struct NewPanic {
     pub(crate) place: String,
 }
 
+/// A test's verdict, and the text that explains it.
+struct Assessment {
+    verdict: TestVerdict,
+    summary: String,
+}
+
 impl Unit {
     pub(crate) fn new(scope: Scope, seeds: StepBy<Range<u64>>) -> Unit {
         Unit {
@@ -224,7 +230,10 @@ impl Unit {
 
     /// Returns the test's result. `is_out_of_time` is true if the budget ended the search.
     pub(crate) fn row(&self, program: &str, is_out_of_time: bool) -> TestRow {
-        let (mut result, mut summary) = self.verdict(is_out_of_time);
+        let Assessment {
+            verdict: mut result,
+            mut summary,
+        } = self.verdict(is_out_of_time);
         let late = self
             .late_run
             .as_ref()
@@ -265,15 +274,21 @@ impl Unit {
         self.has_held_a_step() || (self.has_one_thread() && self.held.contains(REPLY_PLACE))
     }
 
-    fn verdict(&self, is_out_of_time: bool) -> (TestVerdict, String) {
+    fn verdict(&self, is_out_of_time: bool) -> Assessment {
         if let Some(failure) = &self.failure {
-            return (TestVerdict::Fail, failure.summary.clone());
+            return Assessment {
+                verdict: TestVerdict::Fail,
+                summary: failure.summary.clone(),
+            };
         } else if let Some(NewPanic { seed, place }) = self.new_panics.first() {
             let summary = format!(
                 "a detached thread panicked at {place} with seed {seed}, but in no undisturbed \
                  run. Join that thread, and check its result"
             );
-            return (TestVerdict::Unknown, summary);
+            return Assessment {
+                verdict: TestVerdict::Unknown,
+                summary,
+            };
         }
         let schedules = plural(self.schedules, "schedule");
         let held = self.held.len();
@@ -288,21 +303,24 @@ impl Unit {
         }
         let unfinished = |text: String| {
             if is_out_of_time && self.spent_ms > 0 {
-                (
-                    TestVerdict::Unknown,
-                    format!("too slow: {text}. Raise --budget, or select fewer tests"),
-                )
+                Assessment {
+                    verdict: TestVerdict::Unknown,
+                    summary: format!("too slow: {text}. Raise --budget, or select fewer tests"),
+                }
             } else {
-                (
-                    TestVerdict::Unfinished,
-                    format!("the search ended early: {text}"),
-                )
+                Assessment {
+                    verdict: TestVerdict::Unfinished,
+                    summary: format!("the search ended early: {text}"),
+                }
             }
         };
         let endless = self.unfinished.iter().find(|run| run.cuts > 1);
         let seconds = self.longest_ms as f64 / 1e3;
         match (&self.stage, self.places.unexplored_runtime(), endless) {
-            (Stage::Ended(verdict, reason), ..) => (*verdict, reason.clone()),
+            (Stage::Ended(verdict, reason), ..) => Assessment {
+                verdict: *verdict,
+                summary: reason.clone(),
+            },
             (_, Some(runtime), _) => {
                 let delayed = if self.held.iter().any(|place| is_event_place(place)) {
                     ", with late timers or replies,"
@@ -313,36 +331,50 @@ impl Unit {
                     "{schedules}{delayed} showed no failure. That is not a pass, because Squall \
                      cannot hold a thread in code that {runtime} runs"
                 );
-                (TestVerdict::Unknown, summary)
+                Assessment {
+                    verdict: TestVerdict::Unknown,
+                    summary,
+                }
             }
             (Stage::Profile(0), ..) if self.spent_ms > 0 => {
                 unfinished(format!("its first run was cut off after {seconds:.1} s"))
             }
             (Stage::Profile(_), ..) => unfinished("no schedule ran".to_string()),
             (.., Some(run)) => unfinished(format!("{done}, but seed {} did not end", run.seed)),
-            _ if self.is_sequential() => (
-                TestVerdict::SingleThreaded,
-                match self.scope {
+            _ if self.is_sequential() => Assessment {
+                verdict: TestVerdict::SingleThreaded,
+                summary: match self.scope {
                     Scope::Program if held == 0 => format!("{schedules}; {NO_STALLS}"),
                     _ => format!(
                         "{} passed, with one thread",
                         plural(self.schedules + 1, "seed")
                     ),
                 },
-            ),
+            },
             _ if self.has_work() && self.schedules == 0 => {
                 unfinished("no schedule ran".to_string())
             }
-            _ if self.has_threads() && self.places.has_only_events() && self.schedules > 0 => (
-                TestVerdict::Unknown,
-                format!("{schedules} showed no failure, but {NO_PLACES}"),
-            ),
+            _ if self.has_threads() && self.places.has_only_events() && self.schedules > 0 => {
+                Assessment {
+                    verdict: TestVerdict::Unknown,
+                    summary: format!("{schedules} showed no failure, but {NO_PLACES}"),
+                }
+            }
             _ if self.has_work() && self.schedules < SCHEDULES_MIN => {
                 unfinished(format!("only {done}"))
             }
-            _ if self.started == 0 => (TestVerdict::Pass, "all runs belong to other shards".into()),
-            _ if !self.has_explored() => (TestVerdict::Unknown, format!("{done}. Raise --count")),
-            _ => (TestVerdict::Pass, done),
+            _ if self.started == 0 => Assessment {
+                verdict: TestVerdict::Pass,
+                summary: "all runs belong to other shards".into(),
+            },
+            _ if !self.has_explored() => Assessment {
+                verdict: TestVerdict::Unknown,
+                summary: format!("{done}. Raise --count"),
+            },
+            _ => Assessment {
+                verdict: TestVerdict::Pass,
+                summary: done,
+            },
         }
     }
 }

@@ -12,7 +12,11 @@ use crate::{
     guard::known::KnownSources,
     search::{
         merge::completeness::describe_missing,
-        sweep::{manifest::MANIFEST_FILE, outcome::load_summaries, records::read_sweep},
+        sweep::{
+            manifest::MANIFEST_FILE,
+            outcome::load_summaries,
+            records::{StoredSweep, read_sweep},
+        },
     },
 };
 use squall_input::atomic;
@@ -50,7 +54,11 @@ pub fn add_sweeps(
     }
     history.apply(&KnownSources::default().load(vec![path.to_path_buf()])?);
     for dir in sweeps.iter().map(|dir| resolve_latest(dir)) {
-        let (manifest, mut sweep, is_inferred) = read_sweep(&dir, vec![path.to_path_buf()])?;
+        let StoredSweep {
+            manifest,
+            mut sweep,
+            is_inferred,
+        } = read_sweep(&dir, vec![path.to_path_buf()])?;
         if sweep.runs() == 0 {
             return Err(NightError::EmptySweep(dir).into());
         }

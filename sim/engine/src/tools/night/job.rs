@@ -287,7 +287,7 @@ impl JobOptions {
     ) -> Result<Values, NightError> {
         let shard_count = self.shards.unwrap_or(DEFAULT_SHARDS).max(1);
         let shard_indexes: Vec<String> = (1..=shard_count).map(|i| i.to_string()).collect();
-        let (up, out) = if self.scheduler.is_script() {
+        let ScriptDirectory { up, prefix: out } = if self.scheduler.is_script() {
             script_directory(&self.out)?
         } else {
             Default::default()
@@ -326,10 +326,19 @@ impl JobOptions {
     }
 }
 
+/// The paths between the project's root and the directory of a script.
+#[derive(Default)]
+struct ScriptDirectory {
+    /// The suffix that leads from the script's directory to the root.
+    up: String,
+    /// The quoted prefix that leads from the root to the script's directory.
+    prefix: String,
+}
+
 /// Returns two strings for a script written to `out`: the path suffix that leads from `out` back to
 /// the current directory, such as `/..`, and `out` as a shell-quoted prefix for file names. Both
 /// are empty if `out` is the current directory.
-fn script_directory(out: &Path) -> Result<(String, String), NightError> {
+fn script_directory(out: &Path) -> Result<ScriptDirectory, NightError> {
     let mut up = String::new();
     for component in out.components() {
         match component {
@@ -342,7 +351,7 @@ fn script_directory(out: &Path) -> Result<(String, String), NightError> {
         return Ok(Default::default());
     }
     let prefix = CommandLine::quote(Path::new(".").join(out)) + "/";
-    Ok((up, prefix))
+    Ok(ScriptDirectory { up, prefix })
 }
 
 /// Checks the lists of known failures, and that job files can hold the paths and package names.

@@ -52,7 +52,7 @@ pub(super) fn sources(
         let mut files = sweep_files(scenarios, extras, systems)?;
         add_service_files(&mut files, extras, on_warning)?;
         reject_secrets(&files, extras)?;
-        (data, items) = config_map(&files)?;
+        ConfigMap { data, items } = config_map(&files)?;
     }
     Ok(vec![
         ("COPY", flag(!clone.is_empty() || !data.is_empty())),
@@ -154,8 +154,14 @@ fn read_text_below(path: &Path) -> Option<Files> {
     (!files.is_empty()).then_some(files)
 }
 
-/// Returns the YAML lines of a ConfigMap's `data` and of its volume's `items`.
-fn config_map(files: &Files) -> Result<(Vec<String>, Vec<String>), Error> {
+/// The YAML lines of a ConfigMap's `data` and of its volume's `items`.
+struct ConfigMap {
+    data: Vec<String>,
+    items: Vec<String>,
+}
+
+/// Returns the ConfigMap that holds `files`.
+fn config_map(files: &Files) -> Result<ConfigMap, Error> {
     let quote = |text: &str| serde_json::Value::from(text).to_string();
     let mut data = Vec::new();
     let mut items = Vec::new();
@@ -171,7 +177,7 @@ fn config_map(files: &Files) -> Result<(Vec<String>, Vec<String>), Error> {
     if data.iter().map(String::len).sum::<usize>() > MAX_CONFIG_MAP_BYTES {
         return Err(NightError::ConfigMapTooLarge.into());
     }
-    Ok((data, items))
+    Ok(ConfigMap { data, items })
 }
 
 /// Returns the git remote `origin` of the current directory, or else the directory itself.

@@ -89,7 +89,7 @@ pub fn mark_failure(
 
 /// Adds the sweep in `dir` to `history`, which is from `path`, if it is readable and not yet there.
 fn add_in_memory(history: &mut NightlyHistory, dir: &Path, path: &Path) {
-    let Ok((_, mut sweep, _)) = read_sweep(dir, vec![path.to_path_buf()]) else {
+    let Ok(mut sweep) = read_sweep(dir, vec![path.to_path_buf()]).map(|stored| stored.sweep) else {
         return;
     };
     load_summaries(&mut sweep, &|_| {});

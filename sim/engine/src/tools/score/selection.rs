@@ -57,15 +57,15 @@ impl ScenarioSet {
             require_same_system(&system, &other.loaded.scenario.system)?;
         }
         let files = scenarios.iter().map(|file| file.path.as_path());
-        let (entries, environment) = load_entries(files, &[], systems)?;
+        let loaded = load_entries(files, &[], systems)?;
         Ok(ScenarioSet {
             system,
-            entries,
+            entries: loaded.scenarios,
             sources: scenarios
                 .into_iter()
                 .map(|file| file.loaded.source)
                 .collect(),
-            environment,
+            environment: loaded.environment,
             param,
         })
     }

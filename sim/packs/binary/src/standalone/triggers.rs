@@ -7,7 +7,7 @@ use squall_history::{
     EffectResult, Entry, EntryKind, NodeId, Observation, Party, SimTime,
     calls::{CallFilter, CallPoint, Callers, Period, parse_trigger},
 };
-use squall_scenario::{Plan, PlannedStart, PlannedTrigger};
+use squall_scenario::{Plan, PlannedStart, PlannedTrigger, StepWait};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// A call that has fired a fault.
@@ -45,7 +45,7 @@ fn arguments(node: NodeId, filter: &CallFilter, count: u32) -> Option<String> {
 fn step_trigger(plan: &Plan, id: &str) -> Option<(String, PlannedStart)> {
     let steps = plan.steps();
     let rest = &steps[steps.iter().position(|it| it.id == id)?..];
-    let (event, count) = rest[0].wait?;
+    let StepWait { event, count } = rest[0].wait?;
     let mut trigger = PlannedTrigger {
         event,
         count,

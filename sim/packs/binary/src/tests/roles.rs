@@ -10,7 +10,7 @@ use squall_history::{NodeId, SimTime};
 use squall_run::Pack;
 use squall_scenario::{
     Cluster, Party, Plan, plan,
-    shrink::{Oracle, shrink},
+    shrink::{Oracle, Steadier, shrink},
 };
 use std::{collections::BTreeSet, net::Ipv4Addr};
 
@@ -205,7 +205,7 @@ impl Oracle for Recorder {
     fn score(&mut self, _plan: &Plan) -> usize {
         1
     }
-    fn steadier(&mut self, _than: &Plan, _candidates: &[Plan]) -> Option<(usize, usize)> {
+    fn steadier(&mut self, _than: &Plan, _candidates: &[Plan]) -> Option<Steadier> {
         None
     }
     fn trials(&self) -> usize {

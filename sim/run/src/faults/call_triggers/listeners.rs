@@ -26,7 +26,10 @@ pub(super) struct Listeners {
 impl Listeners {
     pub(super) fn of(plan: &Plan) -> Listeners {
         let endings = BTreeSet::from_iter(plan.ending_events());
-        let waits = plan.steps().into_iter().filter_map(|it| Some(it.wait?.0));
+        let waits = plan
+            .steps()
+            .into_iter()
+            .filter_map(|step| Some(step.wait?.event));
         let forbidden = plan.never.iter().map(|it| it.limit().event);
         let all = waits
             .chain(forbidden)

@@ -14,7 +14,7 @@ use squall_history::{
     calls::trigger_observation,
 };
 use squall_scenario::{
-    PlannedFault, PlannedStart, Step, WAIT_KIND, faults::Family, format_duration,
+    PlannedFault, PlannedStart, Step, StepWait, WAIT_KIND, faults::Family, format_duration,
 };
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -148,7 +148,7 @@ impl Faults<'_> {
 
     fn begin_step(&mut self, step: &Step) {
         let context = &self.interpreter.context;
-        let Some((event, _)) = step.wait else {
+        let Some(StepWait { event, .. }) = step.wait else {
             return self.delay_step(step);
         };
         let timeout = step.timeout.unwrap_or(context.plan.liveness.within);
@@ -168,7 +168,7 @@ impl Faults<'_> {
             return;
         };
         let step = self.steps.all[self.steps.current];
-        let Some((_, count)) = step.wait.filter(|it| it.0 == event) else {
+        let Some(StepWait { count, .. }) = step.wait.filter(|wait| wait.event == event) else {
             return;
         };
         self.steps
@@ -266,7 +266,7 @@ impl Faults<'_> {
             self.steps.all[self.steps.current],
         );
         let text = match (self.steps.stage, step.wait) {
-            (Stage::Waiting(since, seen), Some((event, count))) => {
+            (Stage::Waiting(since, seen), Some(StepWait { event, count })) => {
                 let waited = Duration::from_millis(context.now().since(since).as_millis() as u64);
                 let wanted = match count {
                     1 => format!("`{}`", event.name()),

@@ -63,8 +63,10 @@ pub(super) async fn check_health(context: &RunContext, membership: &Membership) 
             failure.summary()
         );
         let roles = context.plan.roles(context.plan.nodes());
-        let role = roles.iter().find(|it| it.1.contains(&node));
-        let name = role.map_or("health".to_string(), |it| format!("health-{}", it.0.name));
+        let role = roles.iter().find(|group| group.nodes.contains(&node));
+        let name = role.map_or("health".to_string(), |group| {
+            format!("health-{}", group.role.name)
+        });
         let (subject, output) = (
             Subject::Check(name),
             [failure.output, failure.notes].concat(),

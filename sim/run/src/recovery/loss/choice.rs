@@ -109,7 +109,11 @@ fn replica_sets(interpreter: &Interpreter) -> Option<Vec<Vec<NodeId>>> {
     {
         return None;
     }
-    let mut sets = Vec::from_iter(plan.roles(plan.nodes()).into_iter().map(|(_, nodes)| nodes));
+    let mut sets = Vec::from_iter(
+        plan.roles(plan.nodes())
+            .into_iter()
+            .map(|group| group.nodes),
+    );
     if sets.is_empty() {
         sets.push(membership.started());
     }

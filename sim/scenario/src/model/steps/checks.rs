@@ -61,7 +61,7 @@ pub(in crate::model) fn check(
     }
     let mut awaited = Vec::new();
     for (index, (step, place)) in steps.iter().zip(places).enumerate() {
-        awaited.extend(step.wait.map(|(event, _)| (event, place)));
+        awaited.extend(step.wait.map(|wait| (wait.event, place)));
         let own = fault_of(&step.id).filter(|scheduled| scheduled.when.is_step());
         let is_like = |id: &str| id == step.id || FaultRef::from_planned_id(id).name() == step.id;
         let mut others = scenario
@@ -76,8 +76,7 @@ pub(in crate::model) fn check(
             report(place, text, "give this step another `id`");
         }
         let has_subject = |step: &&crate::model::Step| {
-            step.wait
-                .is_some_and(|(event, _)| event.subject().is_some())
+            step.wait.is_some_and(|wait| wait.event.subject().is_some())
         };
         let latest_wait = steps[..=index].iter().rfind(|step| step.wait.is_some());
         if own

@@ -1,7 +1,7 @@
 //! Reads and writes the `steps` section.
 
 use crate::{
-    Decoder, Vocabulary, faults,
+    Decoder, StepWait, Vocabulary, faults,
     language::{Part, Value, as_written, schema},
     model::{
         entry::{FaultEntry, open_ended, read_until},
@@ -162,7 +162,10 @@ fn read_step(d: &mut Decoder, node: &Node) -> Option<WrittenStep> {
     Some(WrittenStep {
         step: Step {
             id,
-            wait: trigger.map(|trigger| (trigger.event, trigger.count)),
+            wait: trigger.map(|trigger| StepWait {
+                event: trigger.event,
+                count: trigger.count,
+            }),
             timeout,
             after: after.or(inner_delay).unwrap_or(Span::fixed(Duration::ZERO)),
             ends: ends.into_iter().map(|name| name.0).collect(),
@@ -186,7 +189,7 @@ fn write_item(item: &Item<Located<WrittenStep>>) -> Yaml {
         Item::Single(Located { value, .. }) => {
             let step = &value.step;
             let fault = value.fault.as_ref();
-            let when = step.wait.map(|(event, count)| match count {
+            let when = step.wait.map(|StepWait { event, count }| match count {
                 1 => Selected(event).write(),
                 _ => EventTrigger::new(event, count, Span::fixed(Duration::ZERO)).write(),
             });
@@ -258,7 +261,7 @@ impl Value for WrittenSteps {
             ]
             .map(|(key, schema)| (key.to_string(), schema)),
         );
-        let kinds = faults::REGISTRY.iter().map(|kind| kind.keys().0);
+        let kinds = faults::REGISTRY.iter().map(|kind| kind.keys().key);
         for key in kinds.chain(["id", "as", "when", "until", "repeat"]) {
             keys.insert(key.to_string(), of_fault(key));
         }
@@ -297,11 +300,17 @@ impl WrittenSteps {
     }
 }
 
-/// Gives each step an id, and moves its fault to `faults`. Returns the steps, and the place of each.
+/// The steps of a file, and the place of each.
+pub(in crate::model) struct PlacedSteps {
+    pub(in crate::model) steps: Vec<Item<Step>>,
+    pub(in crate::model) places: Vec<SourceLocation>,
+}
+
+/// Gives each step an id, and moves its fault to `faults`.
 pub(in crate::model) fn assemble(
     written: Option<&WrittenSteps>,
     faults: &mut Vec<Located<FaultEntry>>,
-) -> (Vec<Item<Step>>, Vec<SourceLocation>) {
+) -> PlacedSteps {
     let mut places = Vec::new();
     let items = written.map_or(&[][..], |written| &written.0);
     let steps = map(items, &mut |Located { place, value }| {
@@ -317,7 +326,7 @@ pub(in crate::model) fn assemble(
         }
         step
     });
-    (steps, places)
+    PlacedSteps { steps, places }
 }
 
 /// The two keys of a file that list faults.

@@ -57,6 +57,18 @@ struct Breakage {
     is_undecided: bool,
 }
 
+/// The smallest size of values that breaks the service.
+struct BreakingSize {
+    size: u64,
+    breakage: Box<Breakage>,
+}
+
+/// A small number of keys that works, and the way in which more fail.
+struct KeyLimit {
+    keys: u32,
+    unfit: Unfit,
+}
+
 impl Probes<'_, '_> {
     /// Limits the runs to the values and keys that the service accepts. A load that breaks it is a
     /// bug, which its probe reports. The runs include that load too, unless it would only stop them.
@@ -65,7 +77,7 @@ impl Probes<'_, '_> {
         if self.has_commands() && self.base.0.workloads.len() == 1 {
             return;
         }
-        if let Some((keys, unfit)) = self.many_keys() {
+        if let Some(KeyLimit { keys, unfit }) = self.many_keys() {
             self.base = self.with_open(&self.base, Keys(keys));
             match unfit {
                 Unfit::Rejected(reason) => {
@@ -80,7 +92,7 @@ impl Probes<'_, '_> {
                 }
             }
         }
-        if let Some((size, breakage)) = self.large_values() {
+        if let Some(BreakingSize { size, breakage }) = self.large_values() {
             let limit = ValueSize(0, self.values.max_value_size);
             self.report(&format!("values of {size} bytes"), &breakage, limit);
             if !breakage.is_outage {
@@ -96,7 +108,10 @@ impl Probes<'_, '_> {
         let value = match limit {
             ValueSize(_, 0) => "0".to_string(),
             ValueSize(_, max) => format!("0..{max}"),
-            _ => flow(&limit.entry().1),
+            _ => {
+                let (_, value) = limit.entry();
+                flow(&value)
+            }
         };
         let open = scenario.workloads.iter().filter(|workload| {
             let changed = limit.apply(&***workload, &scenario.service, &scenario.profile);
@@ -246,7 +261,7 @@ impl Probes<'_, '_> {
 
     /// Finds the largest values that the service accepts, and the sites that only they reach.
     /// Returns the smallest size that breaks it, if there is one.
-    fn large_values(&mut self) -> Option<(u64, Box<Breakage>)> {
+    fn large_values(&mut self) -> Option<BreakingSize> {
         let has_rotated =
             self.values.sites.is_empty() || sites::cycle(&self.values.sites).is_some();
         let base = self.sequential(if has_rotated {
@@ -269,7 +284,7 @@ impl Probes<'_, '_> {
                 Err(Unfit::Rejected(reason)) => {
                     note = Some(format!("values of {size} bytes are not used: {reason}"));
                 }
-                Err(Unfit::Broke(breakage)) => broken = Some((size, breakage)),
+                Err(Unfit::Broke(breakage)) => broken = Some(BreakingSize { size, breakage }),
             }
         }
         self.notes.extend(note);
@@ -281,16 +296,19 @@ impl Probes<'_, '_> {
             self.report_plain_load(&breakage);
             return None;
         }
-        let (size, breakage) = broken?;
+        let BreakingSize { size, breakage } = broken?;
         // Damage is certain once some smaller values come back intact.
         if breakage.is_undecided
             && let Err(Unfit::Broke(mixed)) =
                 self.run_checked(&self.with_open(&base, ValueSize(0, size)))
             && !mixed.is_undecided
         {
-            return Some((size, mixed));
+            return Some(BreakingSize {
+                size,
+                breakage: mixed,
+            });
         }
-        Some((size, breakage))
+        Some(BreakingSize { size, breakage })
     }
 
     /// Records that the workloads break the service with no fault and no special load.
@@ -306,7 +324,7 @@ impl Probes<'_, '_> {
     }
 
     /// If only a few keys work, returns their number and the way in which more fail.
-    fn many_keys(&mut self) -> Option<(u32, Unfit)> {
+    fn many_keys(&mut self) -> Option<KeyLimit> {
         let base = self.sequential(u64::from(MANY_KEYS) * 2);
         if !self.has_chains || !self.can_vary([Keys(1), Keys(MANY_KEYS)]) {
             return None;
@@ -317,7 +335,7 @@ impl Probes<'_, '_> {
             .err()?;
         let works = |keys: &u32| (self.run_checked(&self.with_open(&base, Keys(*keys)))).is_ok();
         match (FEW_KEYS.into_iter().find(works), unfit) {
-            (Some(keys), unfit) => return Some((keys, unfit)),
+            (Some(keys), unfit) => return Some(KeyLimit { keys, unfit }),
             (None, Unfit::Broke(breakage)) => self.report_plain_load(&breakage),
             (None, Unfit::Rejected(_)) => {}
         }

@@ -2,7 +2,7 @@
 
 use crate::{
     Plan, When, plan,
-    shrink::{FailingRun, Oracle, shrink_run, shrinker::Shrinker},
+    shrink::{FailingRun, Oracle, Steadier, shrink_run, shrinker::Shrinker},
     testing::parse,
 };
 use squall_history::{SimTime, stream};
@@ -72,7 +72,7 @@ impl<F: Fn(&Plan, usize) -> bool> Oracle for Counting<F> {
     fn score(&mut self, _plan: &Plan) -> usize {
         unreachable!("each candidate gets one timing")
     }
-    fn steadier(&mut self, _than: &Plan, _candidates: &[Plan]) -> Option<(usize, usize)> {
+    fn steadier(&mut self, _than: &Plan, _candidates: &[Plan]) -> Option<Steadier> {
         None
     }
     fn trials(&self) -> usize {

@@ -6,7 +6,7 @@ use crate::{
     model::WrittenPlan,
     plan,
     shrink::{
-        FailingRun, Oracle,
+        FailingRun, Oracle, Steadier,
         evidence::Evidence,
         hosts::{with_chosen_nodes, with_client_counts},
         shrink_run,
@@ -184,7 +184,7 @@ impl<F: Fn(&Plan) -> bool> Oracle for FlakyOracle<F> {
     fn score(&mut self, _plan: &Plan) -> usize {
         1
     }
-    fn steadier(&mut self, _than: &Plan, _candidates: &[Plan]) -> Option<(usize, usize)> {
+    fn steadier(&mut self, _than: &Plan, _candidates: &[Plan]) -> Option<Steadier> {
         None
     }
     fn trials(&self) -> usize {

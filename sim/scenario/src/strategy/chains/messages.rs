@@ -40,7 +40,7 @@ impl Timeline<'_> {
             }
             1 if self.allows(Pause::NAME) => self.add_now(build::pause(&node, hold)),
             // Only the bytes in flight are late. New connections overtake them.
-            _ => self.add_now(build::delay(&node, (direction, links), late, caught)),
+            _ => self.add_now(build::delay(&node, direction, links, late, caught)),
         }
         if self.nodes > 1 && self.one_in(3) {
             self.outage(self.here().after(caught), &self.leader(), hold * 3 / 4);

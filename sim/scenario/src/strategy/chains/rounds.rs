@@ -314,8 +314,9 @@ impl Rounds<'_, '_> {
     /// Drops or holds a few messages between two nodes, often until later terms.
     fn hold_messages(&mut self, mut ends: [&Target; 2]) {
         self.rng.shuffle(&mut ends);
-        let messages = (self.pick(&[0, 0, 1, 2]), self.pick(&[1, 1, 2]));
-        let selector = Selector::some(ends, messages, self.failovers(80, 400));
+        let skip = self.pick(&[0, 0, 1, 2]);
+        let count = self.pick(&[1, 1, 2]);
+        let selector = Selector::some(ends, skip, count, self.failovers(80, 400));
         if self.one_in(4) {
             self.add_now(Box::new(DropMessages { selector }))
         } else {
@@ -360,7 +361,7 @@ impl Rounds<'_, '_> {
             let slowest = self.failovers(30, 60);
             let length = self.failovers(150, 300);
             let by = span(slowest / 2, slowest);
-            self.add_now(build::delay(&Target::All, (From, Links::Peers), by, length));
+            self.add_now(build::delay(&Target::All, From, Links::Peers, by, length));
             return self.wait_for_leader(length);
         }
         if self.plays(Move::Interrupt) {
@@ -460,7 +461,7 @@ impl Timeline<'_> {
             1 => self.add_now(build::isolate(leader, From, long)),
             2 => self.add_now(build::isolate(leader, To, long)),
             3 => self.add_now(build::cut(leader, follower, brief)),
-            4 => self.add_now(build::delay(leader, (To, Links::Peers), late, brief)),
+            4 => self.add_now(build::delay(leader, To, Links::Peers, late, brief)),
             5 => {
                 let node = self.pick(&[leader, leader, follower]);
                 self.add_now(build::slow_disk(node, Span::fixed(hold / 4), hold / 4));

@@ -1,7 +1,7 @@
 //! Lets the faults of a timeline follow each other as steps, so that they can wait for events.
 
 use super::timeline::{Timeline, readable};
-use crate::{model::Step, values::Span};
+use crate::{StepWait, model::Step, values::Span};
 use squall_history::Event;
 use std::time::Duration;
 
@@ -59,7 +59,7 @@ impl Timeline<'_> {
     /// Waits for the `count`-th `event`, which should come after `usual`, for at most `timeout`.
     pub(super) fn wait_for(&mut self, event: Event, count: u32, [usual, timeout]: [Duration; 2]) {
         let step = self.open_step();
-        step.wait = Some((event, count));
+        step.wait = Some(StepWait { event, count });
         step.timeout = Some(readable(timeout));
         self.close_step("wait");
         self.pass(usual);

@@ -388,11 +388,17 @@ impl Timeline<'_> {
             Failure::Slow => {
                 // Only some requests are late, so that whole operations of others overtake them.
                 let period = self.pace.operation * 2;
-                let way = (Direction::To, Links::Peers);
+
                 let length = (period * LATE_PERIODS).min(self.time_for(200));
                 let starts = (0..LATE_PERIODS).map(|index| period * index);
                 for start in starts.filter(|start| *start < length) {
-                    let late = build::delay(target, way, Span::fixed(period), period / 4);
+                    let late = build::delay(
+                        target,
+                        Direction::To,
+                        Links::Peers,
+                        Span::fixed(period),
+                        period / 4,
+                    );
                     self.add(self.here().after(start), late);
                 }
                 return self.rush(length);

@@ -44,8 +44,9 @@ impl PreparedSweep {
         let files = regression_files(systems)?;
         let settings = Settings::default().with(options);
         let mut manifest = Manifest::new(&files, selection)?;
-        (manifest.scenarios, manifest.environment) =
-            load_entries(files.iter().map(PathBuf::as_path), &[], systems)?;
+        let entries = load_entries(files.iter().map(PathBuf::as_path), &[], systems)?;
+        manifest.scenarios = entries.scenarios;
+        manifest.environment = entries.environment;
         if files.is_empty() {
             let packs = systems
                 .all()

@@ -139,7 +139,9 @@ impl Runner<'_> {
                 let mut request = started.request.clone();
                 request.task.concluded = None;
                 let finished = self.launcher.finish(*started, Scope::Sweep);
-                finished.map(|(run, bill)| Some(Arrived::finished(run.record, request, bill)))
+                finished.map(|settled| {
+                    Some(Arrived::finished(settled.run.record, request, settled.bill))
+                })
             }
         };
         RerunDone(ticket, rerun, result)
@@ -251,7 +253,7 @@ impl Runner<'_> {
         }
         let dir = without_leading_dash(self.dir);
         let loaded = request.task.load(self.launcher.executor.systems());
-        match loaded.and_then(|(_, plan)| save_plan(&plan, &run_dir(&dir, &plan))) {
+        match loaded.and_then(|task| save_plan(&task.plan, &run_dir(&dir, &task.plan))) {
             Ok(saved) => record.kept = Some(saved.dir().display().to_string()),
             Err(error) => record.note_unsaved(error),
         }

@@ -72,6 +72,12 @@ impl Arrived {
     }
 }
 
+/// The plan of a regression, and the settings of its attempts.
+pub(super) struct LoadedRegression {
+    pub(super) plan: Plan,
+    pub(super) settings: Regression,
+}
+
 impl Runner<'_> {
     /// Executes a step of the run at `index`.
     pub(super) fn take_step(&self, index: usize, step: Step) -> Result<Arrived, Error> {
@@ -83,7 +89,7 @@ impl Runner<'_> {
         let mut request = self.request_for(run, seed);
         request.task.save = Save::In(without_leading_dash(self.dir).into());
         let recheck = request.recheck(self.is_first(index), self.settings.recheck_percent);
-        if let Some((plan, settings)) = self.regression(run) {
+        if let Some(LoadedRegression { plan, settings }) = self.regression(run) {
             return self.run_regression(run, &plan, &settings, request, recheck);
         }
         let started = self.launcher.start(&request, recheck)?;
@@ -109,8 +115,8 @@ impl Runner<'_> {
     fn finish(&self, run: &ScheduledRun<'_>, started: Started) -> Result<Arrived, Error> {
         let mut request = started.request.clone();
         request.task.concluded = None;
-        let (finished, bill) = self.launcher.finish(started, Scope::Sweep)?;
-        let mut record = finished.record;
+        let settled = self.launcher.finish(started, Scope::Sweep)?;
+        let mut record = settled.run.record;
         if let Some(probe) = run
             .probe
             .filter(|_| record.test_result() == TestResult::Failed)
@@ -118,7 +124,7 @@ impl Runner<'_> {
             let note = record.notes.entry(NOTE_SOURCE.to_string());
             note.or_insert_with(|| probe.about.clone());
         }
-        Ok(Arrived::finished(record, request, bill))
+        Ok(Arrived::finished(record, request, settled.bill))
     }
 
     fn run_regression(
@@ -136,20 +142,21 @@ impl Runner<'_> {
         let terms = (recheck, self.settings.limits(), launcher.known.is_empty());
         let file = std::path::absolute(&run.entry.path).ok();
         let key = format!("{terms:?} {file:?} {settings:?} {plan_text}");
-        if let Some((record, bill)) = self.passed.find(&system, &key, &launcher.executor) {
+        if let Some(pass) = self.passed.find(&system, &key, &launcher.executor) {
             launcher.store_inputs()?;
-            return Ok(Arrived::finished(record, request, bill));
+            return Ok(Arrived::finished(pass.record, request, pass.bill));
         }
         let mut is_complete = true;
-        let record = regression::sweep_attempts((plan, settings), &launcher.known, |number| {
+        let record = regression::sweep_attempts(plan, settings, &launcher.known, |number| {
             if number > 0 && self.deadline.is_some_and(|deadline| unix_ms() >= deadline) {
                 return Ok(None);
             }
             request.task.attempt = Some(number);
             let started =
                 launcher.start(&request, if number == 0 { recheck } else { Recheck::No })?;
-            let (run, its_bill) = launcher.finish(started, Scope::Alone)?;
-            bill.add(its_bill);
+            let settled = launcher.finish(started, Scope::Alone)?;
+            bill.add(settled.bill);
+            let run = settled.run;
             // A variation that has reached a limit may finish, and fail, another time.
             is_complete &= !run.record.digest.is_empty();
             Ok(Some(run.record))
@@ -166,11 +173,14 @@ impl Runner<'_> {
 
     /// Returns the plan and the settings of `run` if it is a regression. An error in the file is
     /// left for the worker to report.
-    pub(super) fn regression(&self, run: &ScheduledRun<'_>) -> Option<(Plan, Regression)> {
+    pub(super) fn regression(&self, run: &ScheduledRun<'_>) -> Option<LoadedRegression> {
         run.entry.plan.as_ref()?;
         let systems = self.launcher.executor.systems();
         let loaded = scenario::load_unmeasured(&run.entry.path, self.bugs, systems).ok()?;
         let settings = regression::settings(&loaded, &run.entry.path)?;
-        Some((loaded.plan(0), settings))
+        Some(LoadedRegression {
+            plan: loaded.plan(0),
+            settings,
+        })
     }
 }

@@ -52,6 +52,12 @@ struct Property {
     value: Value,
 }
 
+/// A program, and the arguments with which it runs one test.
+struct Invocation {
+    program: Program,
+    args: Vec<String>,
+}
+
 impl Test {
     fn property(&self, name: &str) -> &Value {
         self.properties
@@ -61,7 +67,7 @@ impl Test {
     }
 
     /// Returns the test's own program and arguments, unless it needs ctest, as `WILL_FAIL` does.
-    fn direct(&self) -> Option<(Program, Vec<String>)> {
+    fn direct(&self) -> Option<Invocation> {
         let (binary, args) = self.command.split_first()?;
         let variables = self
             .property("ENVIRONMENT")
@@ -85,10 +91,10 @@ impl Test {
             NEUTRAL.contains(&property.name.as_str())
                 || (is_gtest && property.name == "SKIP_REGULAR_EXPRESSION")
         };
-        self.properties
-            .iter()
-            .all(is_neutral)
-            .then(|| (program, args.to_vec()))
+        self.properties.iter().all(is_neutral).then(|| Invocation {
+            program,
+            args: args.to_vec(),
+        })
     }
 
     /// Returns the arguments with which `ctest` runs only this test and its fixtures.
@@ -141,9 +147,10 @@ pub(super) fn programs(ctest: &Program) -> Result<Vec<Program>, Error> {
                 test.name.escape_debug()
             )));
         }
-        let (program, args) = test
-            .direct()
-            .unwrap_or_else(|| (ctest.clone(), test.through(ctest)));
+        let Invocation { program, args } = test.direct().unwrap_or_else(|| Invocation {
+            program: ctest.clone(),
+            args: test.through(ctest),
+        });
         groups.entry(program).or_default().push(Case {
             name: test.name,
             args,
