@@ -134,9 +134,10 @@ fn a_python_thread_fails_unless_it_logs_its_exception_itself() {
 fn a_java_thread_fails_unless_it_logs_its_exception_itself() {
     let node = Node::build("javac Node.java");
     let java = "java -XX:TieredStopAtLevel=1 -XX:+UseSerialGC -cp {system_dir} Node";
-    insta::assert_snapshot!(node.results(java, &["dies", "main", "catches"]), @r"
+    insta::assert_snapshot!(node.results(java, &["dies", "main", "waits", "catches"]), @r"
     dies: no-panic/thread-crash/number-format-exception-81d0/in-Node.fail
     main: no-panic/thread-crash/number-format-exception-81d0/in-Node.fail
+    waits: no-panic/thread-crash/number-format-exception-81d0/in-Node.fail
     catches: valid
     ");
 }

@@ -211,7 +211,8 @@ pub enum ProcessEvent<'a> {
         /// The record of the command that the process belongs to, if that is watched.
         traffic: Option<&'a Traffic>,
     },
-    /// A Rust, Python or Java thread of the process has died of an uncaught error.
+    /// A Rust, Python or Java thread of the process has died of an uncaught error. For a main thread,
+    /// this repeats if the report grows.
     ThreadDied {
         /// The text that the thread wrote from the start of its runtime's report on.
         report: &'a str,

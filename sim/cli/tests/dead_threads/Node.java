@@ -1,3 +1,6 @@
+import java.io.FileDescriptor;
+import java.io.FileOutputStream;
+import java.io.PrintStream;
 import java.util.concurrent.locks.LockSupport;
 
 /** A server whose argument selects what one of its threads does. */
@@ -14,6 +17,24 @@ public class Node {
         }
     }
 
+    /** Fails, and waits without a deadline after each line of the report. */
+    static void failSlowly() {
+        System.setErr(new PrintStream(new FileOutputStream(FileDescriptor.err), true) {
+            @Override
+            public void println(Object line) {
+                super.println(line);
+                Thread other = new Thread(() -> LockSupport.parkNanos(1_000_000));
+                other.start();
+                try {
+                    other.join();
+                } catch (InterruptedException error) {
+                    throw new IllegalStateException(error);
+                }
+            }
+        });
+        fail();
+    }
+
     static void idle() {
         while (true) {
             LockSupport.park();
@@ -26,6 +47,7 @@ public class Node {
         new Thread(Node::idle).start();
         switch (args[0]) {
             case "main" -> fail();
+            case "waits" -> failSlowly();
             case "catches" -> new Thread(Node::survive).start();
             default -> new Thread(Node::fail, "compactor").start();
         }

@@ -86,6 +86,8 @@ pub(crate) struct Monitor {
     volume_homes: Vec<NodeId>,
     /// Whether each process has ended, among those in which a thread has died.
     has_ended: Mutex<BTreeMap<u32, bool>>,
+    /// The latest report of each dead main thread that is not recorded yet, by process.
+    main_deaths: Mutex<BTreeMap<u32, Incident>>,
     /// True if the program is a test, which has its own rules for dead threads.
     is_test: bool,
     /// True if the system file guarantees no recovery from a disk error without a restart.
@@ -151,6 +153,7 @@ impl Monitor {
             traps: Mutex::default(),
             volume_homes: Vec::new(),
             has_ended: Mutex::default(),
+            main_deaths: Mutex::default(),
             is_test: false,
             needs_restart_after_disk_error: false,
         }
@@ -158,6 +161,12 @@ impl Monitor {
 
     fn has_ended(&self) -> MutexGuard<'_, BTreeMap<u32, bool>> {
         self.has_ended.lock().expect("this mutex is never poisoned")
+    }
+
+    fn main_deaths(&self) -> MutexGuard<'_, BTreeMap<u32, Incident>> {
+        self.main_deaths
+            .lock()
+            .expect("this mutex is never poisoned")
     }
 
     fn recorded(&self) -> MutexGuard<'_, Vec<Incident>> {
@@ -465,12 +474,18 @@ impl Monitor {
             return self.record(incident);
         }
         // If the process is about to exit, the rules for exits apply instead.
+        if is_main && self.main_deaths().insert(pid, incident.clone()).is_some() {
+            return;
+        }
         self.has_ended().insert(pid, false);
         let monitor = self.clone();
         drop(SimEnv::spawn(async move {
             SimEnv::sleep(Incident::THREAD_WINDOW).await;
+            let fullest = is_main
+                .then(|| monitor.main_deaths().remove(&pid))
+                .flatten();
             if !monitor.has_ended()[&pid] {
-                monitor.record(incident);
+                monitor.record(fullest.unwrap_or(incident));
             }
         }));
     }

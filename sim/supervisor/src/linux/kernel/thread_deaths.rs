@@ -46,6 +46,7 @@ impl Kernel {
             at,
             stack,
             has_continued: false,
+            reported_len: 0,
             has_lost_caller: vitals.has_lost_caller,
         }));
     }
@@ -109,7 +110,8 @@ impl Kernel {
                 let has_own_id = report.contains(format!("' ({}) panicked", thread.id).as_bytes());
                 is_fatal.is_none() && is_last_act && has_own_id
             }
-            Origin::Thread | Origin::JavaMain => is_last_act,
+            Origin::Thread => is_last_act,
+            Origin::JavaMain => is_last_act && report.text.len() > report.reported_len,
             Origin::BufferedThread => is_last_act && report.has_python_error(),
             Origin::PythonMain => false,
         };
@@ -126,16 +128,21 @@ impl Kernel {
     /// that has died of an error and now waits for the other threads.
     pub(crate) fn examine_endless_wait(&mut self) {
         let is_due = |it: &mut Box<Report>| match it.origin {
-            Origin::JavaMain => it.contains(b"\n\tat "),
+            Origin::JavaMain => it.text.len() > it.reported_len && it.contains(b"\n\tat "),
             Origin::PythonMain => it.contains(PYTHON_FRAME),
             Origin::Rust | Origin::Thread | Origin::BufferedThread => false,
         };
-        if let Some(report) = self.thread().vitals.report.take_if(is_due)
+        if let Some(mut report) = self.thread().vitals.report.take_if(is_due)
             && self.is_last_act(&report)
             && (report.origin == Origin::JavaMain
                 || (self.process).unwatched(|| report.stack.is_in_final_traceback()))
         {
             self.report_death(&report);
+            // The JVM also waits between the lines of a report, for example at a safepoint.
+            if report.origin == Origin::JavaMain {
+                report.reported_len = report.text.len();
+                self.thread().vitals.report = Some(report);
+            }
         }
     }
 

@@ -70,6 +70,8 @@ pub(super) struct Report {
     pub(super) stack: Backtrace,
     /// True if the thread has used a socket or read a pipe since.
     pub(super) has_continued: bool,
+    /// The length that `text` had when the thread's death was last reported.
+    pub(super) reported_len: usize,
     pub(super) has_lost_caller: bool,
 }
 
