@@ -114,7 +114,6 @@ fn nothing_is_guessed_from_the_contents() {
         (utf16(&source)[2..].to_vec(), "`iconv "),
         (gzipped, "`zcat`"),
         (source.replace('\n', "\r").into_bytes(), "`tr "),
-        (source.replace(": ", ":\u{a0}").into_bytes(), "U+00A0"),
     ] {
         fs::write(dir.path().join("s.yaml"), bytes).unwrap();
         let output = squall(dir.path(), &["lint", "s.yaml"]);

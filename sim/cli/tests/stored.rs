@@ -132,6 +132,15 @@ fn every_listed_release_is_tested() {
     assert_eq!(Vec::from_iter(listed.lines()), RELEASES);
 }
 
+/// Counts the faults in a plan's `steps`.
+fn faults_in(steps: &serde_json::Value) -> usize {
+    use squall_scenario::faults::{GROUPS, find};
+    let steps = steps.as_array().into_iter().flatten();
+    let keys = steps.flat_map(|step| step.as_object().unwrap().keys());
+    keys.filter(|key| find(key).is_some() || GROUPS.contains(&key.as_str()))
+        .count()
+}
+
 #[test]
 #[ignore = "parses about 1,300 files"]
 fn released_scenarios_and_plans_parse() {
@@ -193,7 +202,8 @@ fn released_scenarios_and_plans_parse() {
             };
             assert_eq!(
                 scenario.faults.len(),
-                faults.filter(|line| line.starts_with(bullet)).count(),
+                faults.filter(|line| line.starts_with(bullet)).count()
+                    + faults_in(&whole::yaml(&source)["steps"]),
                 "{}",
                 path.display()
             );

@@ -1,7 +1,7 @@
 //! Reads and writes histories as JSON Lines: a header line, then one line per entry.
 
 use crate::{
-    Entry, EntryKind, History, OpId, OpRequest, Payload, Untyped,
+    CommandExit, CommandOp, Entry, EntryKind, History, OpId, OpRequest, Payload, Untyped,
     stored::{format_6, text_effects},
 };
 use serde::{Deserialize, Serialize};
@@ -108,7 +108,7 @@ pub fn to_line(entry: &Entry) -> String {
 }
 
 fn parse_line(line: &str, codec: Codec) -> serde_json::Result<Entry> {
-    if let Some(entry) = crate::command::parse_entry(line) {
+    if let Some(entry) = parse_command_entry(line) {
         return Ok(entry);
     }
     (codec.parse_entry)(line)
@@ -200,6 +200,15 @@ fn read_lines(input: &mut dyn BufRead, codec: Codec) -> Result<History, ReadErro
     } else {
         Err(ReadError::Empty)
     }
+}
+
+/// Parses a line of a history if it holds the request or the result of a command.
+fn parse_command_entry(line: &str) -> Option<Entry> {
+    if !line.contains("\"squall_command") {
+        return None;
+    }
+    let entry = serde_json::from_str::<Entry<CommandOp, CommandExit, CommandExit>>(line);
+    entry.ok().map(Entry::untyped)
 }
 
 #[cfg(test)]

@@ -1,6 +1,6 @@
 //! Executions of a system file's `commands`, which can be among the operations of any service.
 
-use crate::{Entry, EntryKind, Op, OpId, OpRequest};
+use crate::{Op, OpRequest};
 use serde::{Deserialize, Serialize};
 use std::{collections::BTreeSet, fmt, sync::Mutex};
 
@@ -77,18 +77,6 @@ impl CommandOp {
     pub fn template(&self) -> Option<&str> {
         Some(self.name.split_once('/')?.0)
     }
-
-    /// Returns a filter that rejects the entries of commands. It must receive the entries in order.
-    pub fn excluded() -> impl FnMut(&&Entry) -> bool {
-        let mut commands: BTreeSet<OpId> = BTreeSet::new();
-        move |entry| match &entry.what {
-            EntryKind::Invoke { op, ask, .. } => !(ask.is_command() && commands.insert(*op)),
-            EntryKind::Ok { op, .. } | EntryKind::Fail { op, .. } | EntryKind::Info { op, .. } => {
-                !commands.contains(op)
-            }
-            _ => true,
-        }
-    }
 }
 
 impl fmt::Display for CommandOp {
@@ -139,11 +127,4 @@ impl fmt::Display for CommandExit {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "exit code {}", self.code)
     }
-}
-
-/// Parses a line of a history if it holds the request or the result of a command.
-pub(crate) fn parse_entry(line: &str) -> Option<Entry> {
-    line.contains("\"squall_command").then_some(())?;
-    let entry = serde_json::from_str::<Entry<CommandOp, CommandExit, CommandExit>>(line);
-    entry.ok().map(Entry::untyped)
 }

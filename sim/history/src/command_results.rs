@@ -67,3 +67,17 @@ pub fn command_results(history: &[Entry]) -> Vec<CommandResults> {
     }
     all.into_values().collect()
 }
+
+impl CommandOp {
+    /// Returns a filter that rejects the entries of commands. It must receive the entries in order.
+    pub fn excluded() -> impl FnMut(&&Entry) -> bool {
+        let mut commands: BTreeSet<OpId> = BTreeSet::new();
+        move |entry| match &entry.what {
+            EntryKind::Invoke { op, ask, .. } => !(ask.is_command() && commands.insert(*op)),
+            EntryKind::Ok { op, .. } | EntryKind::Fail { op, .. } | EntryKind::Info { op, .. } => {
+                !commands.contains(op)
+            }
+            _ => true,
+        }
+    }
+}
