@@ -141,15 +141,6 @@ impl Machine {
         self.lock().1.net.link(from.0, to.0).set_profile(profile);
     }
 
-    /// If `enable` is true, makes `host` refuse new connections with a reset. If it is false,
-    /// reverts one earlier call that enabled refusal.
-    ///
-    /// # Panics
-    /// If `enable` is false and the host is not refusing connections.
-    pub fn refuse(&self, host: HostId, enable: bool) {
-        self.lock().1.net.refuse(host.0, enable);
-    }
-
     /// Returns whether the process of `host` listens on any TCP port.
     pub fn is_listening(&self, host: HostId) -> bool {
         self.incarnation(host)

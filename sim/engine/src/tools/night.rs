@@ -1,7 +1,7 @@
 //! Generates scheduled sweep jobs, and tracks the failures that they find over time.
 //!
 //! [`generate_job`] writes the files that make a scheduler run a sweep. [`add_sweeps`] appends
-//! results to a history file, from which [`squall_report::findings`] derives which failures are
+//! results to a history file, from which a report derives which failures are
 //! new, ongoing, resolved or regressed.
 //!
 //! ```no_run

@@ -76,7 +76,7 @@ pub struct ScoreOptions {
     /// `rates`, it may instead be the JSON file of an earlier report.
     pub against: Vec<PathBuf>,
     /// The planted bugs to measure. If this is empty, all bugs of the system are measured, except
-    /// its [`bug_settings`](squall_run::Pack::bug_settings).
+    /// its [`bug_settings`](squall_run::Catalog::bug_settings).
     pub bugs: Vec<String>,
     /// The parameter of the system file that selects a bug. Its default value is the correct
     /// service, and each other value is a bug. `None` means `bug`.

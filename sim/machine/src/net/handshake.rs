@@ -209,7 +209,7 @@ impl Traffic<'_> {
         if self.net.is_cut(c.host, to) || !self.net.nics[to].powered {
             return None;
         }
-        let refuses = (self.net.refuses(to) && !c.remote.ip().is_loopback())
+        let refuses = (self.net.host_faults[to].refusals > 0 && !c.remote.ip().is_loopback())
             || self.net.gate.has(CutOffKind::Refuse, c.host, to);
         let listening = self.net.listening.receiving(to, c.remote);
         let Some(listening) = listening.filter(|_| !refuses) else {

@@ -27,6 +27,7 @@ mod gate;
 mod gating;
 mod handshake;
 mod held;
+mod host_faults;
 mod inspect;
 mod keepalive;
 mod link;

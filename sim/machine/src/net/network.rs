@@ -6,6 +6,7 @@ use super::{
     conns::Conns,
     datagrams::Datagrams,
     gate::{CutOffKind, Gate},
+    host_faults::HostFaults,
     link::{Link, LinkProfile},
     listeners::Listeners,
     options::TcpOptions,
@@ -173,8 +174,8 @@ pub(crate) struct Network {
     cuts: usize,
     /// True once traffic has met a cut link, or a fault on messages.
     pub(crate) has_met_cut: Cell<bool>,
-    /// For each host, the number of faults that make it refuse new connections.
-    refusing: BTreeMap<usize, u32>,
+    /// The faults of each host that concern all its links.
+    pub(super) host_faults: Vec<HostFaults>,
     /// The random stream that selects requests to duplicate.
     duplicate_rng: SeededStream,
     tap: Option<Arc<dyn Tap>>,
@@ -198,6 +199,7 @@ impl Network {
         let mut network = Network {
             links: Vec::new(),
             nics: Vec::new(),
+            host_faults: Vec::new(),
             conns: Conns::default(),
             connecting: BTreeMap::new(),
             listening: Listeners::default(),
@@ -211,7 +213,6 @@ impl Network {
             piece_rngs: BTreeMap::new(),
             cuts: 0,
             has_met_cut: Cell::new(false),
-            refusing: BTreeMap::new(),
             duplicate_rng: stream(world_seed, DUPLICATE_LABEL),
             tap,
             progress,
@@ -226,6 +227,7 @@ impl Network {
         let (before, mut existing) = (self.nics.len(), std::mem::take(&mut self.links).into_iter());
         self.nics.extend(nics);
         let count = self.nics.len();
+        self.host_faults.resize(count, HostFaults::default());
         for (index, (is_loopback, rng)) in link_rngs(self.seed, &self.nics).enumerate() {
             let exists = index / count < before && index % count < before;
             let link = exists.then(|| existing.next()).flatten();
@@ -363,11 +365,6 @@ impl Network {
         self.cuts > 0
     }
 
-    /// Returns whether a fault makes the host reset new connections.
-    pub(super) fn refuses(&self, host: usize) -> bool {
-        self.refusing.get(&host).is_some_and(|times| *times > 0)
-    }
-
     /// Returns whether the link from one host to another is cut, for traffic that needs it.
     pub(super) fn is_cut(&self, from: usize, to: usize) -> bool {
         let is_cut = self.links[from * self.nics.len() + to].is_cut();
@@ -391,30 +388,21 @@ impl Network {
         self.cuts -= usize::from(open);
     }
 
-    /// Reverts all network faults: cut links, degraded links, and hosts that refuse connections.
+    /// Reverts all network faults: cut links, degraded links, and the faults of hosts.
     pub(crate) fn heal_all(&mut self) {
         self.cuts = 0;
         self.links.iter_mut().for_each(Link::heal_all);
-        self.refusing.clear();
-    }
-
-    /// If `enable` is true, makes `host` refuse new connections with a reset. If it is false,
-    /// reverts one earlier call that enabled refusal.
-    pub(crate) fn refuse(&mut self, host: usize, enable: bool) {
-        let times = self.refusing.entry(host).or_default();
-        *times = if enable {
-            *times + 1
-        } else {
-            times
-                .checked_sub(1)
-                .expect("cannot revert a refusal that is not active")
-        };
+        self.host_faults.fill(HostFaults::default());
     }
 
     /// Asserts that no fault affects `host`'s listeners or outgoing links.
     pub(crate) fn assert_no_faults(&self, host: usize) {
         let from = &self.nics[host].label;
-        assert!(!self.refuses(host), "{from} still refuses connections");
+        let faults = &self.host_faults[host];
+        assert!(
+            *faults == HostFaults::default(),
+            "{from} still has {faults:?}"
+        );
         for (link, to) in self.links[host * self.nics.len()..].iter().zip(&self.nics) {
             let (to, changes) = (&to.label, link.changes());
             assert!(!link.is_cut(), "the link {from}>{to} is still cut");

@@ -201,7 +201,7 @@ impl dyn PlannedAction {
     }
 
     /// Returns the hosts that the fault's `as` key names if the fault fires in `view`: those of its
-    /// [`target`](Self::target), or the first side of a partition.
+    /// target, or the first side of a partition.
     pub fn resolve_target(&self, view: &ClusterView) -> Vec<Party> {
         let of_target = || Some(self.target()?.resolve(view));
         self.bound_parties(view)
