@@ -5,7 +5,7 @@ use crate::{
     clock::PERFECT_RATE_PPM,
     ids::HostId,
     machine::{Machine, State},
-    net::{LinkProfile, MessageSelector},
+    net::{HostFault, LinkProfile, MessageSelector},
 };
 use squall_effect::{ClockChange, Damage, DiskChange, Http2Change, LinkChange};
 use std::{collections::BTreeMap, time::Duration};
@@ -139,6 +139,19 @@ impl Machine {
     /// Sets the base latency, loss rate and bandwidth of the link from `from` to `to`.
     pub fn set_link(&self, from: HostId, to: HostId, profile: LinkProfile) {
         self.lock().1.net.link(from.0, to.0).set_profile(profile);
+    }
+
+    /// Starts a fault of the network of `host`.
+    pub fn start_host_fault(&self, host: HostId, fault: HostFault) {
+        self.lock().1.net.host_faults[host.0].start(fault);
+    }
+
+    /// Reverts one call of [`start_host_fault`](Self::start_host_fault).
+    ///
+    /// # Panics
+    /// If the fault is not active.
+    pub fn end_host_fault(&self, host: HostId, fault: HostFault) {
+        self.lock().1.net.host_faults[host.0].end(fault);
     }
 
     /// Returns whether the process of `host` listens on any TCP port.

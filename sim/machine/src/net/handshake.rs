@@ -5,6 +5,7 @@ use super::{
     address::{Binding, EPHEMERAL_PORTS, destination},
     conn::{Body, Conn, End, EndState},
     gate::CutOffKind,
+    host_faults::HostFault,
     network::{Attempt, Connecting},
     options::TcpOptions,
     traffic::Traffic,
@@ -209,7 +210,8 @@ impl Traffic<'_> {
         if self.net.is_cut(c.host, to) || !self.net.nics[to].powered {
             return None;
         }
-        let refuses = (self.net.host_faults[to].refusals > 0 && !c.remote.ip().is_loopback())
+        let refuses = (self.net.host_faults[to].has(HostFault::Refuse)
+            && !c.remote.ip().is_loopback())
             || self.net.gate.has(CutOffKind::Refuse, c.host, to);
         let listening = self.net.listening.receiving(to, c.remote);
         let Some(listening) = listening.filter(|_| !refuses) else {

@@ -1,33 +1,28 @@
 //! The network faults that concern a whole host, rather than one of its links.
 
-use crate::{HostId, Machine};
+/// A fault of a host's network.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum HostFault {
+    /// The host answers new connections with a reset.
+    Refuse,
+}
 
-/// The number of active faults of each kind on one host. The heal resets them all.
+/// The active faults of one host. A fault that has started twice must also end twice.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub(super) struct HostFaults {
-    /// Those that make it answer new connections with a reset.
-    pub(super) refusals: u32,
-}
+pub(crate) struct HostFaults(Vec<HostFault>);
 
-/// Counts a fault that starts, or else one that ends.
-fn count(active: &mut u32, starts: bool) {
-    *active = if starts {
-        *active + 1
-    } else {
-        active
-            .checked_sub(1)
-            .expect("cannot revert a fault that is not active")
-    };
-}
+impl HostFaults {
+    pub(crate) fn has(&self, fault: HostFault) -> bool {
+        self.0.contains(&fault)
+    }
 
-impl Machine {
-    /// If `enable` is true, makes `host` refuse new connections with a reset. If it is false,
-    /// reverts one earlier call that enabled refusal.
-    ///
-    /// # Panics
-    /// If `enable` is false and the host is not refusing connections.
-    pub fn refuse(&self, host: HostId, enable: bool) {
-        let (_, mut state) = self.lock();
-        count(&mut state.net.host_faults[host.0].refusals, enable);
+    pub(crate) fn start(&mut self, fault: HostFault) {
+        self.0.push(fault);
+    }
+
+    pub(crate) fn end(&mut self, fault: HostFault) {
+        let index = self.0.iter().position(|active| *active == fault);
+        self.0
+            .remove(index.expect("cannot end a fault that is not active"));
     }
 }

@@ -49,6 +49,7 @@ pub use conn::Keepalive;
 pub use datagrams::{Datagram, UdpOptions};
 pub(crate) use gate::Countdown;
 pub use gate::{CutOff, CutOffKind};
+pub use host_faults::HostFault;
 pub use inspect::Lingering;
 pub use link::LinkProfile;
 pub(crate) use network::{Network, Nic};

@@ -175,7 +175,7 @@ pub(crate) struct Network {
     /// True once traffic has met a cut link, or a fault on messages.
     pub(crate) has_met_cut: Cell<bool>,
     /// The faults of each host that concern all its links.
-    pub(super) host_faults: Vec<HostFaults>,
+    pub(crate) host_faults: Vec<HostFaults>,
     /// The random stream that selects requests to duplicate.
     duplicate_rng: SeededStream,
     tap: Option<Arc<dyn Tap>>,

@@ -14,6 +14,7 @@ use squall_effect::{
 use squall_history::{
     EffectChange as Change, EffectResult, EntryKind, FaultRef, NodeId, Observation,
 };
+use squall_machine::HostFault;
 use std::sync::Arc;
 
 pub(crate) struct Interpreter {
@@ -174,11 +175,11 @@ impl Interpreter {
                 )
             }
             Effect::Refuse { node } => {
-                machine.refuse(machine.node(node), true);
+                machine.start_host_fault(machine.node(node), HostFault::Refuse);
                 (on(node), Change::Refuse, Started)
             }
             Effect::Accept { node } => {
-                machine.refuse(machine.node(node), false);
+                machine.end_host_fault(machine.node(node), HostFault::Refuse);
                 (on(node), Change::Refuse, Stopped)
             }
             other => unreachable!("expected a network effect, found {other:?}"),

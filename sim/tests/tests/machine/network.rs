@@ -4,8 +4,8 @@ use crate::support::{n, on_machine, run_on, sleep};
 use squall_effect::{LinkChange, Probability, Span};
 use squall_env::{Env, Listener, Net};
 use squall_machine::{
-    CONNECT_TIMEOUT, HostId, Keepalive, Machine, RETRANSMIT_TIMEOUT, SimEnv, SimNet, SimStream,
-    USER_TIMEOUT,
+    CONNECT_TIMEOUT, HostFault, HostId, Keepalive, Machine, RETRANSMIT_TIMEOUT, SimEnv, SimNet,
+    SimStream, USER_TIMEOUT,
 };
 use std::{
     io,
@@ -715,9 +715,9 @@ fn refusing_host_rejects_new_connections_and_keeps_existing_ones() {
         boot_writer(&machine, &log, 100, 20);
         sleep(&machine, 500).await;
         // Two faults make the host refuse connections. It must keep refusing until both have ended.
-        machine.refuse(n(&machine, 2), true);
-        machine.refuse(n(&machine, 2), true);
-        machine.refuse(n(&machine, 2), false);
+        machine.start_host_fault(n(&machine, 2), HostFault::Refuse);
+        machine.start_host_fault(n(&machine, 2), HostFault::Refuse);
+        machine.end_host_fault(n(&machine, 2), HostFault::Refuse);
         let addr = machine.addr(n(&machine, 2), 80);
         let kinds = run_on(&machine, 3, move || async move {
             SimNet::current()
@@ -727,7 +727,7 @@ fn refusing_host_rejects_new_connections_and_keeps_existing_ones() {
                 .map_err(|e| e.kind())
         });
         assert_eq!(kinds.await, Err(std::io::ErrorKind::ConnectionRefused));
-        machine.refuse(n(&machine, 2), false);
+        machine.end_host_fault(n(&machine, 2), HostFault::Refuse);
         sleep(&machine, 3000).await;
         log
     });
