@@ -3,18 +3,20 @@
 //! Only this option, its default from the user's own `squall.toml`, and `--run-programs` start a
 //! binary. No saved run, archive or environment variable does.
 
-#[cfg(feature = "binary")]
-use squall_binary::{
-    BinaryPack, HostNeeds, Overrides, SystemFile, image_problems, stale_copy_warning,
-    stale_program_warning,
-};
-use squall_engine::scenario;
 use squall_engine::{BisectService, Error, Systems, night::JobExtras};
-use squall_run::Pack;
 use std::path::{Path, PathBuf};
-use std::{
-    collections::BTreeMap,
-    sync::{Arc, Mutex, Once},
+#[cfg(feature = "binary")]
+use {
+    squall_binary::{
+        BinaryPack, HostNeeds, Overrides, SystemFile, image_problems, stale_copy_warning,
+        stale_program_warning,
+    },
+    squall_engine::scenario,
+    squall_run::Pack,
+    std::{
+        collections::BTreeMap,
+        sync::{Arc, Mutex, Once},
+    },
 };
 
 #[derive(clap::Args, Clone, Default)]
