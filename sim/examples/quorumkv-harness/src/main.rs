@@ -14,7 +14,7 @@ use squall::{
 };
 use squall_env::Env;
 use squall_rpc::{
-    Channel, ChannelOptions, Refusals,
+    Channel, ChannelOptions, RejectionRules,
     outcome::{Certainty, classify},
 };
 use std::process::ExitCode;
@@ -27,7 +27,7 @@ struct NodeClient<E: Env>(KvClient<Channel<E>>);
 /// `FailedPrecondition`, which it does only before writing.
 fn to_call_error(status: Status) -> CallError {
     let is_certain = status.code() == Code::FailedPrecondition
-        || classify(&status, &Refusals::NONE) == Certainty::Definite;
+        || classify(&status, &RejectionRules::NONE) == Certainty::Definite;
     if is_certain {
         CallError::refused(status.message())
     } else {
