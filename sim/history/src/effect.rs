@@ -221,7 +221,7 @@ pub enum Change {
     Nothing,
     /// All faults have ended.
     Healed,
-    /// An effect that has only a description: a signal to one process of a node, or any effect in
+    /// An effect that has only a description: one that has no record of its own, or any effect in
     /// an old history format.
     Said {
         /// The effect's description.

@@ -12,7 +12,7 @@ pub enum EventSubject {
     Client,
 }
 
-/// What decides whether a run records an event.
+/// The source of an event, which determines whether a run records it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum EventOrigin {
     /// Every run derives it, and swarms may wait for it. No service can declare its name.
@@ -50,7 +50,7 @@ macro_rules! events {
                 match self { $(Event::$variant => $subject,)* Event::Own(own) => own.0.subject }
             }
 
-            /// Returns what decides whether a run records the event.
+            /// Returns the source of the event.
             pub const fn origin(self) -> EventOrigin {
                 match self { $(Event::$variant => EventOrigin::$origin,)* Event::Own(_) => EventOrigin::Service }
             }

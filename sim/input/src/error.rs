@@ -44,7 +44,7 @@ const ENCODINGS: &str = "UTF-8, or UTF-16 with a byte order mark";
 /// The command that converts any other encoding.
 const ICONV: &str = "`iconv -f ENCODING -t UTF-8`";
 
-/// What makes input unreadable as text.
+/// The reason why input cannot be read as text.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum Flaw {
     /// Bytes that are not valid in the encoding, as in a Latin-1 file.

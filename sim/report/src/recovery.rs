@@ -10,7 +10,7 @@ pub(crate) struct RecoveryTimes([Vec<u32>; 3]);
 
 /// A kind of recovery time.
 struct Kind {
-    /// The name in reports for people.
+    /// The name in human-readable reports.
     label: &'static str,
     /// The key in the JSON report.
     key: &'static str,

@@ -31,7 +31,7 @@ pub(crate) struct InputLog {
     record: Mutex<Record>,
 }
 
-/// What has changed while the runs were in progress.
+/// The inputs that changed while the runs were in progress.
 #[derive(Default)]
 pub(crate) struct ClosingChanges {
     pub(crate) inputs: Changes,

@@ -3,7 +3,7 @@
 /// A fault of a host's network.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum HostFault {
-    /// The host answers new connections with a reset.
+    /// The host rejects new connections with a reset.
     Refuse,
 }
 

@@ -1,4 +1,4 @@
-//! `squall bench`: measures the simulator, for those who work on Squall itself.
+//! `squall bench`: measures the simulator, for Squall's contributors.
 
 mod simulator;
 

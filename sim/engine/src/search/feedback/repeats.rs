@@ -13,7 +13,7 @@ struct RecentRun {
     bug: Option<BugKey>,
 }
 
-/// What the runs with one bug have in common.
+/// The features that all runs with one bug share.
 struct Risk {
     /// The features that nearly all of them have.
     needs: Features,

@@ -46,7 +46,7 @@ fn may_be_excused(run: &SeedRun) -> bool {
     run.record.verdict == RunStatus::Invalid && !run.record.violations().any(is_bug)
 }
 
-/// The run that stands for a schedule.
+/// The run that represents a schedule.
 pub(super) struct ScheduleRun {
     pub(super) run: SeedRun,
     /// The failure of the schedule, if only a late thread has caused it.

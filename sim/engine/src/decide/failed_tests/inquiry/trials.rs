@@ -61,7 +61,7 @@ impl Observed {
     }
 }
 
-/// Where an error appears once the request that got it is cut off.
+/// The location of an error after the request that received it is cut off.
 pub(super) struct ErrorAfterLoss {
     /// True if a new execution gets an error.
     pub(super) is_passed_on: bool,

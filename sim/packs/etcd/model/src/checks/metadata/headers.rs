@@ -70,7 +70,7 @@ struct Seen {
     revision: Option<(u64, OpId)>,
 }
 
-/// What is wrong with a response.
+/// A defect in a response.
 struct Problem {
     text: String,
     /// The nodes that `text` names.
