@@ -61,6 +61,7 @@ mod narrative;
 mod new_lines;
 mod nightly;
 mod node_log;
+mod obligation;
 mod parse_error;
 mod picture;
 mod plain;
@@ -114,6 +115,7 @@ pub use nightly::{
     BugRow, Finding, FindingStatus, KnownIssue, Marking, NightlyEntry, NightlyFailure,
     NightlyHistory, NightlyRun, ScenarioTotals, bug_rows, mark_line, system_of,
 };
+pub use obligation::{Obligation, ObligationState};
 pub use parse_error::ParseError;
 pub use plain::{escape_for_log, escape_line, escape_markdown, wrap_text};
 pub use problems::Problem;
