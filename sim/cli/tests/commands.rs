@@ -67,6 +67,7 @@ mod nightly;
 #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
 mod node_files;
 #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
+mod obligations;
 mod places;
 #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
 mod portable;

@@ -203,7 +203,11 @@ impl<'a> Replay<'a> {
             .is_some_and(|dir| SavedRun::new(dir).plan_path() == plan);
         if is_original && source.is_file() {
             let loaded = scenario::load_unmeasured(&source, &[], self.systems)?;
-            crate::search::sweep::seed::mark_gap(&loaded.scenario, checked);
+            // Only planning shows which of the plan's faults are the scenario's own.
+            if loaded.scenario.swarm.is_none() {
+                let plan = loaded.plan(checked.report.seed.parse().unwrap_or(0));
+                crate::search::sweep::seed::mark_gap(&loaded.scenario, &plan, checked);
+            }
         }
         Ok(())
     }

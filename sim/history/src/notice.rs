@@ -84,6 +84,11 @@ pub enum Notice {
         /// The description of that violation.
         summary: String,
     },
+    /// Nothing has used the links and disks that some faults changed.
+    Unnoticed {
+        /// The ids of those faults.
+        faults: Vec<String>,
+    },
     /// The invariants and the errors in the nodes' output, at the end of the run.
     Logs(Box<LogSummary>),
 }
@@ -112,6 +117,7 @@ impl Notice {
     pub fn host(&self) -> Option<Party> {
         match self {
             Notice::Errors(_) | Notice::Resent(_) | Notice::Compared(_) => None,
+            Notice::Unnoticed { .. } => None,
             Notice::Incident { host, .. } => Some(*host),
             Notice::Exit { node, .. } | Notice::Stall { node, .. } => Some(Party::Node(*node)),
             Notice::Loss { loss, .. } => loss.lost.first().copied().map(Party::Node),
@@ -157,6 +163,9 @@ impl fmt::Display for Notice {
                     f,
                     "has the violation `{kind}` in a rerun whose faults end at {at}"
                 )
+            }
+            Notice::Unnoticed { faults } => {
+                write!(f, "has used nothing that {} affected", faults.join(", "))
             }
             Notice::Compared(comparison) => write!(f, "was sent {}", comparison.summary),
             Notice::Assertions(_) | Notice::Logs(_) => f.write_str("is at the end of the run"),

@@ -11,18 +11,19 @@ use squall_effect::{ClockChange, Damage, DiskChange, Http2Change, LinkChange};
 use std::{collections::BTreeMap, time::Duration};
 
 impl Machine {
-    /// Returns whether a fault of a link or a disk may have affected anything. One of `nodes` that has
-    /// restarted counts, since a failure may have been the reason.
-    pub fn has_obstructed(&self, nodes: impl IntoIterator<Item = HostId>) -> bool {
-        let (_, state) = self.lock();
-        let mut hosts = nodes.into_iter().map(|id| &state.hosts[id.0]);
-        state.net.has_obstructed()
-            || hosts.any(|host| {
-                host.saw_injected_error
-                    || host.disk.ran_out_of_space
-                    || host.had_silent_disk_fault
-                    || host.incarnations > 1
-            })
+    /// Returns whether traffic has met a directed link that was cut, since its latest [`Machine::cut`].
+    pub fn has_met_cut(&self, from: HostId, to: HostId) -> bool {
+        self.lock().1.net.link(from.0, to.0).has_met_cut.get()
+    }
+
+    /// Returns whether traffic has met a changed link, since its latest [`Machine::shape`].
+    pub fn has_met_shape(&self, from: HostId, to: HostId) -> bool {
+        self.lock().1.net.link(from.0, to.0).has_shaped
+    }
+
+    /// Returns whether `change` has affected an operation of a host's disk, since it was last added.
+    pub fn has_met_disk_fault(&self, host: HostId, change: &DiskChange) -> bool {
+        self.lock().1.hosts[host.0].disk.met_faults.contains(change)
     }
 
     /// Changes a host's clocks and re-arms its timers.
@@ -217,8 +218,6 @@ impl Machine {
 impl Machine {
     /// Adds a fault to a host's disk. The effects of several faults are combined.
     pub fn add_disk_fault(&self, host: HostId, change: DiskChange) {
-        self.lock().1.hosts[host.0].had_silent_disk_fault |=
-            matches!(change, DiskChange::Slow(_) | DiskChange::Misdirect { .. });
         let (now, mut state) = self.lock();
         state.hosts[host.0].disk.add_fault(now, change);
     }

@@ -33,8 +33,6 @@ pub(crate) struct Host {
     /// True if a fault has returned an error to the current process. A later fatal exit is then
     /// attributed to that fault.
     pub(crate) saw_injected_error: bool,
-    /// True once the disk has had a fault that shows in other ways than by errors.
-    pub(crate) had_silent_disk_fault: bool,
     /// The host's best response to a request that it did not serve.
     pub(crate) declined: Option<Declined>,
     pub(crate) incarnations: u32,

@@ -148,7 +148,6 @@ pub(crate) fn new_host(config: &MachineConfig, id: HostId) -> (Host, Nic) {
         failpoints: Vec::new(),
         preemptions: Vec::new(),
         saw_injected_error: false,
-        had_silent_disk_fault: false,
         declined: None,
         incarnations: 0,
         boots: 1,

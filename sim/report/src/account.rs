@@ -13,13 +13,21 @@ pub(crate) struct ClaimRuns {
     pub(crate) violated: u64,
     pub(crate) untested: u64,
     pub(crate) is_required: bool,
-    /// The lowest seed that has not tested it, and the reason.
+    /// The lowest seed that has a reason for not testing it, and that reason.
     pub(crate) example: Option<(Seed, String)>,
 }
 
 impl ClaimRuns {
     pub(crate) fn tested(&self) -> u64 {
         self.held + self.violated
+    }
+
+    pub(crate) fn result(&self) -> ClaimResult {
+        match (self.violated, self.held) {
+            (1.., _) => ClaimResult::Violated,
+            (0, 1..) => ClaimResult::Held,
+            (0, 0) => ClaimResult::NotTested,
+        }
     }
 }
 
@@ -32,6 +40,11 @@ pub(crate) struct Account {
 }
 
 impl Account {
+    /// Returns whether some run has held or violated the claim `name`.
+    pub(crate) fn has_tested(&self, name: &str) -> bool {
+        self.claims.get(name).is_some_and(|runs| runs.tested() > 0)
+    }
+
     pub(crate) fn add(&mut self, seed: &Seed, result: &RunResult) {
         self.accepted.extend(result.accepted_gaps.iter().cloned());
         for (name, claim) in &result.claims {
@@ -42,10 +55,11 @@ impl Account {
                 ClaimResult::Violated => runs.violated += 1,
                 ClaimResult::NotTested => {
                     runs.untested += 1;
-                    if runs
-                        .example
-                        .as_ref()
-                        .is_none_or(|(lowest, _)| seed < lowest)
+                    if !claim.reason.is_empty()
+                        && runs
+                            .example
+                            .as_ref()
+                            .is_none_or(|(lowest, _)| seed < lowest)
                     {
                         runs.example = Some((seed.clone(), claim.reason.clone()));
                     }

@@ -30,7 +30,7 @@ pub struct SweepContext {
     pub crash_points: BTreeMap<String, Vec<(String, Vec<String>)>>,
     /// The recorded requests of each scenario that has pairs and cuts.
     pub(crate) requests: BTreeMap<String, RequestAccount>,
-    /// Whether coverage gaps fail the sweep (`--strict`).
+    /// Whether what only the runs discover, such as assertions, is an obligation too (`--strict`).
     pub strict: bool,
     /// Whether this is one shard of a larger sweep.
     pub is_shard: bool,

@@ -1,44 +1,27 @@
-//! The goals of a run or a sweep, and how often each was reached.
+//! The statistics of what a run has reached.
 
-pub(crate) mod assessment;
 pub(crate) mod sections;
 
-use crate::RunStatus;
+use crate::{RunStatus, thresholds::UNSUCCESSFUL_OPS_MIN};
 use serde::{Deserialize, Serialize};
 use squall_history::{
-    EffectChange, EffectResult, Entry, EntryKind, FaultRef, OpCounts, assertion_summary,
+    Entry, OpCounts, assertion_summary,
     assertions::{Facts, Property},
 };
-use std::collections::BTreeSet;
+use std::collections::BTreeMap;
 
-/// A kind of thing that some run should reach. Reports list gaps in this order.
+/// A kind of thing that a run can reach.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 #[non_exhaustive]
 pub enum GoalKind {
-    /// A run tests something.
-    Evidence,
     /// Writes do not keep failing.
     Writes,
-    /// Every node that accepts connections responds.
-    Responses,
-    /// Some fault takes effect.
-    AnyFault,
-    /// Something uses the links and disks that faults affect.
-    NoticedFault,
-    /// Each crash point has a crash with every disk state.
-    CrashPoints,
     /// An event in the scenario's `sometimes` list occurs.
     Event,
-    /// One of the scenario's faults fires.
-    Fault,
     /// One of a system file's `commands` exits with 0.
     Command,
-    /// An operation of some kind succeeds.
-    Operation,
-    /// A checker that the scenario names reaches a verdict.
-    Checker,
-    /// A fault that has fired takes effect.
+    /// A fault that has fired takes effect. Only the records of earlier releases have it.
     FaultEffect,
     /// A call trigger fires.
     Trigger,
@@ -48,8 +31,6 @@ pub enum GoalKind {
     Situation,
     /// A program reaches an assertion, or sends a message that a fault waits for.
     Assertion,
-    /// A run tests a claim that the scenario requires, or a recorded write.
-    Claim,
     /// A site gets one of its faults, in one role. A run lists only those that it has tried.
     Combination,
     /// The scenario has combinations. The count is their number.
@@ -85,7 +66,7 @@ pub struct Coverage {
     pub name: String,
     /// The number of times that the run reached the goal. An assertion counts at most once.
     pub count: u64,
-    /// True if a `--strict` sweep of enough runs fails when none reaches the goal.
+    /// False if the goal is only a statistic, or an optional assertion.
     pub strict: bool,
     /// The location of an assertion, or else the reason why the goal was missed.
     #[serde(default, skip_serializing_if = "String::is_empty")]
@@ -113,55 +94,6 @@ impl Coverage {
     pub(crate) fn failing_writes(detail: String) -> Coverage {
         let missed = Coverage::new(GoalKind::Writes, "", 0);
         Coverage { detail, ..missed }
-    }
-
-    /// Returns a missed goal, named by its id, for each of the `missed` faults that waited in vain for
-    /// an event, or whose request was refused or got no response.
-    pub(crate) fn of_unmatched_selectors(
-        missed: &BTreeSet<FaultRef>,
-        history: &[Entry],
-    ) -> Vec<Coverage> {
-        let explain = |fault: &FaultRef| {
-            history.iter().find_map(|entry| {
-                let EntryKind::Effect(effect) = &entry.what else {
-                    return None;
-                };
-                let text = match (&effect.change, effect.result) {
-                    (EffectChange::Said { text }, EffectResult::NoTarget)
-                        if effect.on.is_empty() =>
-                    {
-                        text.clone()
-                    }
-                    (
-                        EffectChange::Admin {
-                            said: Some(text), ..
-                        },
-                        EffectResult::Refused,
-                    ) => format!("its request ended with: {text}"),
-                    (_, EffectResult::TimedOut) => "its request timed out".to_string(),
-                    _ => return None,
-                };
-                (effect.fault == *fault).then(|| Coverage {
-                    detail: text,
-                    strict: false,
-                    ..Coverage::new(GoalKind::FaultEffect, &fault.id, 0)
-                })
-            })
-        };
-        let unanswered = |fault: &FaultRef| {
-            let mut effects = history.iter().rev().filter_map(|entry| match &entry.what {
-                EntryKind::Effect(effect) if effect.fault == *fault => Some(effect),
-                _ => None,
-            });
-            (effects.next()?.result == EffectResult::Asked).then(|| Coverage {
-                detail: "its request got no response, so it may still have had one".to_string(),
-                strict: false,
-                ..Coverage::new(GoalKind::FaultEffect, &fault.id, 0)
-            })
-        };
-        let all = missed.iter();
-        all.filter_map(|it| explain(it).or_else(|| unanswered(it)))
-            .collect()
     }
 
     /// Returns the missed goal of a valid run in which writes kept failing.
@@ -196,4 +128,19 @@ impl Coverage {
         (self.goal == GoalKind::Assertion)
             .then(|| Property(FACTS.iter().fold(basic, add), self.detail.clone()))
     }
+}
+
+/// Returns whether the operations of the kind `verb` run a command.
+pub(crate) fn is_command(verb: &str) -> bool {
+    verb.starts_with("run ")
+}
+
+/// Returns each kind of operation that was often attempted and never succeeded, with its attempts.
+pub(crate) fn failing_operations(
+    kinds: &BTreeMap<String, OpCounts>,
+) -> impl Iterator<Item = (&str, u64)> {
+    let failing = kinds.iter().filter(|(_, ops)| ops.ok == 0);
+    failing
+        .map(|(verb, ops)| (verb.as_str(), ops.fail + ops.info))
+        .filter(|(_, attempts)| *attempts >= UNSUCCESSFUL_OPS_MIN)
 }

@@ -1,14 +1,14 @@
 //! States the result of a sweep: its one-line summary, what it rests on, and its warnings.
 
 use crate::{
-    Sweep, TestResult,
-    coverage::assessment::Standing,
+    ObligationState, Sweep, TestResult,
     plain::{count, flat, one_line},
     remarks::{ENDPOINTS, LIST_MAX, Remark},
     result::claims::WARNINGS,
     tally::ScenarioTally,
 };
-use squall_collections::{Collect, DynSort};
+use squall_collections::Collect;
+use std::collections::BTreeSet;
 
 /// The minimum number of runs for which the summary gives an upper bound on the failure rate. With
 /// fewer runs, the bound is too high to be useful.
@@ -34,7 +34,6 @@ impl Sweep {
             ("undecided-canary", "canary undecided", "canaries undecided"),
             ("untested", "scenario untested", "scenarios untested"),
             ("not-run", "scenario not run", "scenarios not run"),
-            ("coverage-gap", "coverage gap", "coverage gaps"),
         ] {
             let mut own = Vec::from_iter(problems.iter().filter(|it| it.kind == kind));
             own.dedup_by(|a, b| kind == "untested" && a.scenario == b.scenario);
@@ -65,7 +64,10 @@ impl Sweep {
         }
         text.push('.');
         // Crash points are not a random sample.
-        let has_bound = failed + known == 0 && self.crash_sections().next().is_none();
+        let has_bound = failed + known == 0
+            && self.crash_sections().next().is_none()
+            && problems.is_empty()
+            && !self.has_open_obligation();
         let trials = if has_bound { self.samples() } else { 0 };
         if trials >= RUNS_FOR_BOUND {
             // The rule of three (Hanley and Lippman-Hand 1983).
@@ -78,7 +80,8 @@ impl Sweep {
     }
 
     /// Returns the number of runs that are random samples of a scenario and tested something. Canaries
-    /// are meant to fail, and plans, regressions, probes, pairs and cuts are not random.
+    /// are meant to fail, and plans, regressions, probes, pairs and cuts are not random. Seeds that share
+    /// draws count once.
     fn samples(&self) -> u64 {
         let plans = &self.context.plan_files;
         let of_scenario = |name: &str, is_plan: bool| {
@@ -86,7 +89,11 @@ impl Sweep {
                 seed.parse::<u64>().is_ok() && !plans.contains_key(&(name.to_string(), seed))
             };
             let runs = self.tally(name).runs().filter(|(_, run)| !run.is_empty);
-            let samples = runs.map(|(seed, _)| u64::from(is_sample(seed))).sum();
+            let mut seen = BTreeSet::new();
+            let independent = runs.filter(|(seed, run)| {
+                is_sample(seed.clone()) && run.shared_draws.is_none_or(|draws| seen.insert(draws))
+            });
+            let samples = independent.count() as u64;
             // A plan can share its name with a scenario.
             let has_seeds = !is_plan || plans.keys().any(|it| it.0 == name);
             let most = u64::from(has_seeds) * self.tally(name).non_canary_runs;
@@ -168,15 +175,13 @@ impl Sweep {
         let accepted = self.accepted_gaps().into_iter();
         let accepted =
             accepted.map(|it| format!("{it} was not tested, which the scenario accepts"));
-        [
-            self.general_warnings(),
-            self.missed_goals(),
-            accepted.collect(),
-        ]
-        .concat()
+        self.general_warnings()
+            .into_iter()
+            .chain(accepted)
+            .collect()
     }
 
-    /// Returns the warnings that do not concern one scenario's goals.
+    /// Returns the warnings that do not concern one scenario's obligations.
     pub(crate) fn general_warnings(&self) -> Vec<String> {
         let warning = |(event, text): (&str, &str)| {
             let runs: u64 = self
@@ -199,24 +204,14 @@ impl Sweep {
 
     /// Returns the gaps that the scenarios accept, as `scenario: name`.
     pub(crate) fn accepted_gaps(&self) -> Vec<String> {
-        let accepted = self
-            .goals()
-            .into_iter()
-            .filter(|it| it.standing == Standing::Accepted);
-        accepted
-            .map(|it| flat(&format!("{}: {}", it.scenario, it.name)))
-            .collect()
-    }
-
-    /// Returns the warnings about goals that no run reached.
-    pub(crate) fn missed_goals(&self) -> Vec<String> {
-        let mut missed = self.goals();
-        missed.retain(|it| it.standing == Standing::Warning);
-        missed.dyn_sort_by_key(|it| it.goal);
-        missed
-            .iter()
-            .map(|it| flat(&format!("{}: {}", it.scenario, it.message)))
-            .collect()
+        let mut all = Vec::new();
+        for selected in &self.selected {
+            let own = self.obligations(selected).into_iter();
+            let accepted = own.filter(|obligation| obligation.state == ObligationState::Accepted);
+            let scenario = &selected.scenario;
+            all.extend(accepted.map(|gap| flat(&format!("{scenario}: {}", gap.name))));
+        }
+        all
     }
 }
 

@@ -126,7 +126,10 @@ pub use program::{
 pub use record::{
     CanaryResult, FORMAT as RECORD_FORMAT, Provenance, RunStatus, TestResult, fingerprint,
 };
-pub use result::{FindingClass, RunFinding, RunResult, WORK_PER_SECOND, claims::LATENESS};
+pub use result::{
+    FindingClass, RunFinding, RunResult, WORK_PER_SECOND,
+    claims::{LATENESS, UNNOTICED, describe_gap},
+};
 pub use stacks::{StackLimits, format_stacks};
 pub use sweep::{FailureGroup, SelectedScenario, ShrunkRun, Sweep, ViolationCount};
 pub use symptoms::{Symptoms, symptoms_of};

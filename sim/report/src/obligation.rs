@@ -1,5 +1,7 @@
 //! The three states of something that the input requires to be tested.
 
+mod of_sweep;
+
 use serde::Serialize;
 
 /// The state of an [`Obligation`].

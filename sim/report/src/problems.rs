@@ -1,15 +1,7 @@
-//! Lists the reasons, other than failed runs, for which a sweep does not pass, and its coverage gaps.
+//! Lists the reasons, other than failed runs, for which a sweep does not pass.
 
-use crate::{
-    CommandLine, Sweep,
-    coverage::{
-        GoalKind,
-        assessment::{Assessment, Standing},
-    },
-    plain::count,
-    thresholds::SEEDS_FOR_SOMETIMES,
-};
-use squall_collections::DynSort;
+use crate::{CommandLine, Obligation, Sweep, plain::count, result::claims::describe_gap};
+use std::collections::BTreeMap;
 
 /// A reason, other than a failed run, for which a sweep exits with a nonzero code.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -23,8 +15,7 @@ pub struct Problem {
     /// * `undecided-canary`: a canary has not found its planted bug, but not all its seeds ran.
     /// * `rate-jump`: a known failure is much more frequent than it used to be.
     /// * `not-run`: a scenario has no runs.
-    /// * `untested`: no run tested what a scenario exists for, or a property that it requests.
-    /// * `coverage-gap`: a scenario did not test something that it was meant to test.
+    /// * `untested`: an obligation is open.
     /// * `incomplete`: some or all of the sweep's runs are missing.
     pub kind: &'static str,
     /// A description that does not repeat the scenario's name. It may contain untrusted text.
@@ -58,8 +49,7 @@ impl Sweep {
         self.failures().is_empty() && self.problems().is_empty()
     }
 
-    /// Returns every reason for a nonzero exit code except the failed runs. Coverage gaps count
-    /// only in a strict sweep.
+    /// Returns every reason for a nonzero exit code except the failed runs.
     pub fn problems(&self) -> Vec<Problem> {
         let mut all = self.untested_scenarios();
         let missed = self.missed_canaries().into_iter();
@@ -86,18 +76,14 @@ impl Sweep {
             command: jump.command,
             ..problem(Some(jump.scenario), "rate-jump", jump.message)
         }));
-        if self.context.strict || (self.enforces_claims() && self.runs() > 0) {
-            for name in self.ordinary_scenarios().filter(|it| self.runs_of(it) == 0) {
-                let message =
-                    "the sweep stopped before this scenario ran. Raise `--budget`, or leave the \
-                               scenario out"
-                        .to_string();
-                all.push(problem(Some(name), "not-run", message));
-            }
-        }
-        if self.context.strict {
-            for (scenario, message) in self.strict_gaps() {
-                all.push(problem(scenario, "coverage-gap", message));
+        if self.enforces_obligations() && self.runs() > 0 {
+            for name in self
+                .ordinary_scenarios()
+                .filter(|name| self.runs_of(name) == 0)
+            {
+                let message = "the sweep stopped before this scenario ran. Raise `--budget`, or \
+                    leave the scenario out";
+                all.push(problem(Some(name), "not-run", message.to_string()));
             }
         }
         let nothing_ran = (self.runs() == 0).then(|| "no run was completed".to_string());
@@ -106,57 +92,44 @@ impl Sweep {
         all
     }
 
-    /// Returns a problem for each scenario that has only empty runs, and for each claim that a scenario
-    /// requires but that no run has tested.
+    /// Returns a problem for each scenario that has only empty runs, and for the open obligations. Those
+    /// of one scenario that have the same reason share a problem.
     pub fn untested_scenarios(&self) -> Vec<Problem> {
-        let describe = |it: Assessment<'_>| {
-            let example = self.tally(it.scenario).empty_example.as_ref();
-            let example = example.filter(|_| it.goal == GoalKind::Evidence);
-            Problem {
-                command: example.and_then(|run| self.rerun_command(&run.result)),
-                ..problem(Some(it.scenario), "untested", it.message)
+        let is_enforced = self.enforces_obligations();
+        let mut all = Vec::new();
+        for selected in self
+            .selected
+            .iter()
+            .filter(|selected| selected.canary.is_none())
+        {
+            let scenario = selected.scenario.as_str();
+            if let Some(message) = self.why_all_empty(scenario) {
+                let example = self.tally(scenario).empty_example.as_ref();
+                all.push(Problem {
+                    command: example.and_then(|run| self.rerun_command(&run.result)),
+                    ..problem(Some(scenario), "untested", message)
+                });
+            } else if is_enforced {
+                let messages = describe_open(self.obligations(selected), self.runs_of(scenario));
+                all.extend(messages.map(|message| problem(Some(scenario), "untested", message)));
             }
-        };
-        self.standing(Standing::Untested).map(describe).collect()
-    }
-
-    fn standing(&self, standing: Standing) -> impl Iterator<Item = Assessment<'_>> {
-        let all = self.goals().into_iter();
-        all.filter(move |it| it.standing == standing && it.goal != GoalKind::Assertion)
-    }
-
-    /// Returns the gaps that fail a strict sweep, each with its scenario if it has one.
-    pub(crate) fn strict_gaps(&self) -> impl Iterator<Item = (Option<&str>, String)> {
-        let assertions = self.assertion_gaps().into_iter().map(|gap| (None, gap));
-        let gaps = self.standing(Standing::Gap);
-        gaps.map(|it| (Some(it.scenario), it.message))
-            .chain(assertions)
-    }
-
-    /// Returns what the scenarios were meant to test but did not, as (scenario, message). It omits
-    /// what [`Sweep::problems`] lists.
-    pub(crate) fn coverage_gaps(&self) -> Vec<(&str, String)> {
-        let strict = self
-            .standing(Standing::Gap)
-            .filter(|_| !self.context.strict);
-        let single = strict.chain(self.standing(Standing::Advisory));
-        let mut gaps = Vec::from_iter(single.map(|it| (it.scenario, it.message)));
-        let mut grouped = Vec::from_iter(self.standing(Standing::ByChance));
-        grouped.dyn_sort_by_key(|it| it.scenario);
-        grouped.extend(self.standing(Standing::Pending));
-        for group in grouped.chunk_by(|a, b| (a.scenario, a.standing) == (b.scenario, b.standing)) {
-            let names = Vec::from_iter(group.iter().map(|it| it.name)).join("`, `");
-            let runs = count(self.runs_of(group[0].scenario) as u64, "run");
-            let message = if group[0].standing == Standing::ByChance {
-                format!("`{names}` did not occur in {runs} of the swarm, possibly by chance")
-            } else {
-                format!(
-                    "`{names}` did not happen in {runs} (`sometimes` is enforced only with at \
-                     least {SEEDS_FOR_SOMETIMES} runs)"
-                )
-            };
-            gaps.push((group[0].scenario, message));
         }
-        gaps
+        if is_enforced {
+            let messages = describe_open(self.assertion_obligations(), self.runs());
+            all.extend(messages.map(|message| problem(None, "untested", message)));
+        }
+        all
     }
+}
+
+/// Describes the open ones among `obligations`, with one message for each reason.
+fn describe_open(obligations: Vec<Obligation>, runs: usize) -> impl Iterator<Item = String> {
+    let mut names = BTreeMap::<String, Vec<String>>::new();
+    for obligation in obligations.into_iter().filter(Obligation::is_open) {
+        let same = names.entry(obligation.reason).or_default();
+        same.push(obligation.name);
+    }
+    let runs = count(runs as u64, "run");
+    let groups = names.into_iter();
+    groups.map(move |(reason, names)| describe_gap(&names, &runs, &reason))
 }

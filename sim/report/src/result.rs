@@ -227,6 +227,9 @@ pub struct RunResult {
     pub scenario: String,
     /// The seed that produced the plan.
     pub seed: String,
+    /// The seed of the draws that the run shares with those of other seeds, such as its setup phase.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub shared_draws: Option<u64>,
     /// The final status.
     pub verdict: RunStatus,
     /// The name of the system file, or else of the pack. Earlier releases did not store it.
@@ -396,6 +399,7 @@ impl RunResult {
             cpu_s: 0.0,
             work: 0,
             budget_spent: None,
+            shared_draws: None,
             rss_mb: 0.0,
             ops: OpCounts::default(),
             kinds: BTreeMap::new(),
@@ -456,8 +460,6 @@ impl RunResult {
             result.note_goal(GoalKind::Event, event.name(), count);
         }
         result.notes.extend(doubt_note(history));
-        let unmatched = Coverage::of_unmatched_selectors(&facts.missed, history);
-        result.coverage.extend(unmatched);
         let missed = facts.missed.iter().map(|fault| fault.name()).collect_set();
         let (events, servers) = (facts.events.iter(), facts.answered_by.iter());
         let logs = log_summary(history).unwrap_or_default();
@@ -618,6 +620,11 @@ impl RunResult {
 
     pub(crate) fn main_class(&self) -> Option<FindingClass> {
         self.findings.first().map(|main| main.class)
+    }
+
+    /// Returns whether the run is valid or invalid.
+    pub fn is_decided(&self) -> bool {
+        matches!(self.verdict, RunStatus::Valid | RunStatus::Invalid)
     }
 
     /// Returns whether the run is `unknown` only because it tested nothing.

@@ -59,7 +59,7 @@ pub struct Sweep {
     pub cut_short: Option<String>,
     /// Whether the text report includes the coverage counts and the recovery times.
     pub show_coverage: bool,
-    /// Whether the text report has only the result, the bugs and one line on what was not tested.
+    /// Whether the text report has only the result, the bugs and what was not tested.
     pub is_brief: bool,
     /// The summary of each saved failure, keyed by the directory `DIR` in which it was saved. The
     /// summary of its shrunk run has the key `DIR/small`, and that of the run with only the needed
@@ -328,6 +328,11 @@ impl Sweep {
         self.tally(scenario).len()
     }
 
+    /// Returns the counted work of the runs of `scenario`.
+    pub fn work_of(&self, scenario: &str) -> u64 {
+        self.tally(scenario).work()
+    }
+
     /// Returns whether the sweep has a run of this scenario and seed.
     pub fn has(&self, scenario: &str, seed: &str) -> bool {
         self.tally(scenario).has(seed)
@@ -419,15 +424,6 @@ impl Sweep {
     /// Returns whether the expected checker found a violation in any run of the canary `scenario`.
     pub fn is_caught(&self, scenario: &str) -> bool {
         self.tally(scenario).caught().is_some()
-    }
-
-    /// Returns the faults that fired but never had an effect, as (scenario, fault).
-    pub fn ineffective_faults(&self) -> BTreeSet<(&str, &str)> {
-        let idle = self.tallies.iter().flat_map(|(scenario, tally)| {
-            let idle = tally.missed.iter().filter(|id| tally.effects(id) == 0);
-            idle.map(|id| (scenario.as_str(), id.as_str()))
-        });
-        idle.collect_set()
     }
 
     /// Returns each checker's verdict counts over all runs, excluding canaries.

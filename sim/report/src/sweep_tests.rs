@@ -14,6 +14,15 @@ fn json(sweep: &Sweep) -> Value {
     serde_json::from_str(&render("json", sweep)).unwrap()
 }
 
+/// Returns the JSON report's `unfired_faults`, each as `SCENARIO/FAULT`.
+fn unfired_faults(sweep: &Sweep) -> Vec<String> {
+    let report = json(sweep);
+    let all = report["unfired_faults"].as_array().unwrap().iter();
+    let name = |gap: &Value, key| gap[key].as_str().unwrap().to_string();
+    all.map(|gap| name(gap, "scenario") + "/" + &name(gap, "fault"))
+        .collect()
+}
+
 fn record(scenario: &str, seed: &str, verdict: RunStatus, why: &str) -> RunResult {
     if verdict == RunStatus::Invalid {
         return invalid(scenario, seed, "raft/election-safety", why);
@@ -162,20 +171,20 @@ fn passing_sweep_reports_rate_bound_and_missing_events() {
         ),
         "{text}"
     );
+    assert_eq!(quiet.worst(), None);
+    let mut open = of(299);
+    let mut last = record("s", "299", RunStatus::Valid, "");
+    last.require_claim("leader-changed", "it never occurred");
+    open.add_result(last);
+    let text = render("text", &open);
+    let line = "UNKNOWN  s: `leader-changed` was not tested in 300 runs: it never occurred";
     assert!(
-        text.contains("`leader-changed` is listed under `sometimes` but never happened"),
+        text.contains(line) && !text.contains("Failure rate"),
         "{text}"
     );
-    assert_eq!(quiet.worst(), None);
-    let quiet = of(19);
-    assert!(quiet.missing_events().is_empty(), "19 runs are too few");
-    assert!(
-        render("text", &quiet).contains(
-            "s: `leader-changed` did not happen in 19 runs (`sometimes` is enforced only with at \
-             least 20 runs)"
-        ),
-        "the report explains that there are too few runs"
-    );
+    assert_eq!(json(&open)["missing_events"][0]["event"], "leader-changed");
+    open.context.is_shard = true;
+    assert!(open.passed() && !open.summary().contains("Failure rate"));
     let mut quiet = of(0);
     quiet.selected = of(1).selected;
     assert!(
@@ -193,13 +202,13 @@ fn counts_verdicts_and_reports_checkers_without_any() {
     for (i, record) in records.iter_mut().enumerate() {
         let status = [RunStatus::Invalid, RunStatus::Unknown, RunStatus::Valid][i.min(2)];
         record.checkers = BTreeMap::from([("raft".to_string(), status)]);
+        record.require_claim("lease", "it had nothing to check");
     }
     let mut all = sweep(records);
-    assert!(all.has_full_coverage());
     all.selected[0].checkers = vec!["raft".into(), "lease".into()];
     assert_eq!(
-        (all.checkers_without_verdict(), all.has_full_coverage()),
-        (vec![("s", "lease", 20)], false)
+        json(&all)["idle_checkers"],
+        serde_json::json!([{ "scenario": "s", "checker": "lease", "runs": 20 }])
     );
     assert!(
         render("text", &all)
@@ -224,24 +233,19 @@ fn reports_faults_that_never_had_an_effect() {
         .map(|i| record("s", &i.to_string(), RunStatus::Valid, ""))
         .collect();
     records[0].missed = vec!["cut-off".into(), "kill".into()];
-    assert_eq!(sweep(records.clone()).ineffective_faults().len(), 2);
+    assert_eq!(unfired_faults(&sweep(records.clone())).len(), 2);
     records[2].faults = BTreeMap::from([("kill".to_string(), 1)]);
     let one = sweep(records.clone());
     assert_eq!(
-        one.ineffective_faults(),
-        BTreeSet::from([("s", "cut-off")]),
+        unfired_faults(&one),
+        ["s/cut-off"],
         "`kill` took effect in another run"
-    );
-    assert!(
-        render("text", &one).contains("s: the fault `cut-off` never had an effect"),
-        "{}",
-        render("text", &one)
     );
     records[1].scenario = "other".into();
     records[1].missed = vec!["kill".into()];
     assert_eq!(
-        sweep(records).ineffective_faults(),
-        BTreeSet::from([("s", "cut-off"), ("other", "kill")]),
+        unfired_faults(&sweep(records)),
+        ["other/kill", "s/cut-off"],
         "scenarios are counted separately"
     );
 }
@@ -571,18 +575,11 @@ fn counts_fired_faults_and_reports_unfired_ones() {
     };
     let mut sweep = of(&records);
     assert!(
-        !render("text", &sweep).contains("kill") && render("text", &sweep).contains("never fired"),
-        "only gaps are shown by default"
+        !render("text", &sweep).contains("kill"),
+        "counts are not shown by default"
     );
     sweep.show_coverage = true;
-    assert_eq!(
-        sweep
-            .unfired_faults()
-            .iter()
-            .map(|(_, fault)| *fault)
-            .collect::<Vec<_>>(),
-        ["wipe", "torn"]
-    );
+    assert_eq!(unfired_faults(&sweep), ["s/torn", "s/wipe"]);
     let text = render("text", &sweep);
     let kills = records.len().div_ceil(2);
     assert!(
@@ -596,9 +593,7 @@ fn counts_fired_faults_and_reports_unfired_ones() {
         )),
         "{text}"
     );
-    assert!(text.contains("the fault `wipe` never fired"), "{text}");
-    // With too few runs, unfired faults are not reported.
-    assert!(of(&records[..10]).unfired_faults().is_empty());
+    assert!(text.contains("never had an effect: torn, wipe"), "{text}");
 }
 
 #[test]
@@ -616,25 +611,22 @@ fn reports_frequent_verbs_that_never_succeeded() {
         .into();
     }
     let one = sweep(records.clone());
-    assert_eq!(
-        (one.verbs_without_success(), one.has_full_coverage()),
-        (vec![("s", "work", 24)], false)
-    );
+    assert_eq!((one.passed(), one.problems().len()), (false, 1));
     let text = render("text", &one);
     assert!(
-        text.contains("s: none of 24 `work` operations succeeded"),
+        text.contains("s: `operation/work` was not tested in 4 runs: none of 24 attempts"),
         "{text}"
     );
     assert_eq!(json(&one)["operations_without_success"][0]["verb"], "work");
-    assert!(render("github", &one).contains("::warning title=s::none of 24 `work` operations"));
+    assert!(render("github", &one).contains("::error title=s::`operation/work`"));
     // Canaries are exempt.
     let mut canary = sweep(records.clone());
     canary.selected[0].canary = Some("raft".into());
-    assert!(canary.verbs_without_success().is_empty());
+    assert!(canary.untested_scenarios().is_empty());
     // One success in any run is enough.
     records[3].kinds.insert("work".into(), ops(1, 0, 0));
     let one = sweep(records);
-    assert!(one.verbs_without_success().is_empty() && one.has_full_coverage());
+    assert!(one.passed());
 }
 
 #[test]

@@ -26,6 +26,8 @@ pub(crate) struct RunSummary {
     pub(crate) is_empty: bool,
     pub(crate) cpu_ms: u32,
     work: u64,
+    /// The seed of the draws that the run shares with those of other seeds, if it does.
+    pub(crate) shared_draws: Option<u64>,
     digest: Box<str>,
     pub(crate) saved_dir: Option<Box<str>>,
 }
@@ -121,14 +123,6 @@ pub(crate) struct Reach {
     pub(crate) tried: BTreeSet<String>,
 }
 
-/// The runs in which a fault matched no message.
-#[derive(Clone, Debug, PartialEq)]
-pub(crate) struct Unmatched {
-    pub(crate) runs: usize,
-    /// The lowest seed, and what was sent in its run.
-    pub(crate) example: (Seed, String),
-}
-
 impl Reach {
     fn add(&mut self, record: &RunResult) {
         use GoalKind::{Command, Site, Situation, Trigger};
@@ -190,8 +184,6 @@ pub(crate) struct ScenarioTally {
     pub(crate) faults: BTreeMap<String, Frequency>,
     named_faults: BTreeMap<String, Frequency>,
     pub(crate) missed: BTreeSet<String>,
-    /// The faults that matched no message, by id.
-    pub(crate) unmatched: BTreeMap<String, Unmatched>,
     pub(crate) kinds: BTreeMap<String, OpCounts>,
     /// The verdict counts, by checker.
     pub(crate) verdict_counts: BTreeMap<String, VerdictCounts>,
@@ -360,7 +352,7 @@ impl ScenarioTally {
 
     fn insert(&mut self, seed: Seed, record: RunResult, matches: Vec<Match>) {
         let (verdict, test_result) = (record.verdict, record.test_result());
-        let is_decided = matches!(verdict, RunStatus::Valid | RunStatus::Invalid);
+        let is_decided = record.is_decided();
         self.non_canary_runs += u64::from(record.canary.is_none());
         if has_verdict(verdict) {
             self.reach.add(&record);
@@ -405,6 +397,7 @@ impl ScenarioTally {
             is_known: !matches.is_empty(),
             cpu_ms: thousandths(record.cpu_s) as u32,
             work: record.work,
+            shared_draws: record.shared_draws,
             digest: record.digest.as_str().into(),
             saved_dir: record.kept.as_deref().map(Into::into),
         };
@@ -414,16 +407,6 @@ impl ScenarioTally {
         }
         self.runs.insert(seed.clone(), summary);
         self.masked.extend(record.is_masked().then(|| seed.clone()));
-        let coverage = record.coverage.iter();
-        for it in coverage.filter(|it| it.goal == GoalKind::FaultEffect) {
-            let example = (seed.clone(), it.detail.clone());
-            let known = self.unmatched.entry(it.name.clone()).or_insert(Unmatched {
-                runs: 0,
-                example: example.clone(),
-            });
-            known.runs += 1;
-            known.example = example.min(known.example.clone());
-        }
         self.missed.extend(record.missed.iter().cloned());
         self.systems.extend(record.named_system());
         if !matches.is_empty() {

@@ -1,26 +1,18 @@
-//! The constants that decide whether a sweep has a coverage gap, whether a known failure has become
+//! The constants that decide whether a sweep has an open obligation, whether a known failure has become
 //! more frequent, and whether a finding is resolved.
 //!
 //! Display limits are defined where they are used.
 
-// Coverage
+// Obligations
 
-/// The minimum number of runs needed before `sometimes` and other coverage requirements are
-/// enforced.
-pub(crate) const SEEDS_FOR_SOMETIMES: usize = 20;
+/// The number of runs from which a shard does not leave it to the merge that all of them are empty.
+pub(crate) const RUNS_OF_EMPTY_SHARD: usize = 20;
 
-/// The number of runs from which `sometimes` is enforced for a swarm. An event that occurs in 3 %
-/// of the runs is then missed by about one sweep in 10,000.
-pub(crate) const SWARM_RUNS_FOR_SOMETIMES: usize = 300;
-
-/// The number of runs, for each kind that a swarm draws from, by which every kind must have fired.
-/// A kind that fires a tenth as often as its share is then missed by one sweep in 20,000.
-pub(crate) const SWARM_RUNS_PER_KIND: usize = 100;
-
-/// The number of attempts from which a kind of operation that never succeeded is a coverage gap.
+/// The number of attempts from which a kind of operation that never succeeded is an open obligation.
+/// A script may expect a few to fail.
 pub(crate) const UNSUCCESSFUL_OPS_MIN: u64 = 20;
 
-/// The number of empty runs, for each run that tested a fault, from which they are a coverage gap.
+/// The number of empty runs, for each run that tested a fault, from which `--strict` rejects them.
 /// A sweep tolerates empty runs unless they are typical of their scenario.
 pub(crate) const EMPTY_RUNS_PER_TESTED: usize = 9;
 
@@ -44,6 +36,3 @@ pub const UNGUIDED_EVERY: u64 = 5;
 /// The significance level: a finding counts as resolved once the probability that it is absent by
 /// mere chance falls below this value.
 pub(crate) const RESOLVED_SIGNIFICANCE: f64 = 0.05;
-
-/// A sweep warns about a step or a fault that waits in vain in at least one of this many runs.
-pub(crate) const RUNS_PER_MISSED_FAULT: usize = 4;

@@ -11,6 +11,7 @@ pub(crate) mod interpreter;
 pub(crate) mod lasting_faults;
 pub(crate) mod load_factor;
 pub(crate) mod message_faults;
+pub(crate) mod obstructions;
 pub(crate) mod overlap;
 pub(crate) mod preemptions;
 pub(crate) mod process_faults;

@@ -59,13 +59,16 @@ pub use model::{
     PlannedWarmUp, QuorumWrites, RareCall, Regression, Reproduction, RoleTolerance, Scenario,
     ScenarioFile, ScheduledFault, Sensitivity, Site, SiteCause, Spec, Step, StepWait, Sticky,
     Swarm, Trigger, Vary, WAIT_KIND, WARM_UP_CLIENT, WARMED_UP, WhatIf, When, WrittenPlan, Zones,
-    after_warm_up, claims::RequiredClaim, held_places, states_argument::CrashStates,
+    after_warm_up, held_places,
+    requirements::{Evidence, Requirement},
+    states_argument::CrashStates,
 };
 pub use parse::{parse, parse_with_profiles, parts, schema};
 pub use plan::{NotAPlan, Plan};
 pub use planning::{
     outline::{ChainShare, Outline, Outliner, has_feedback},
     plan,
+    prospects::{ForeseenGap, SPARED},
 };
 pub use probe::places::{profile_plan, set_places};
 pub use reachability::OmittedKind;

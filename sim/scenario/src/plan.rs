@@ -5,7 +5,7 @@ use crate::{
     workloads::PlannedWorkload,
 };
 use squall_history::{ErrorLevel, LossRun, SimTime};
-use std::{sync::Arc, time::Duration};
+use std::{collections::BTreeMap, sync::Arc, time::Duration};
 
 /// A scenario with all random choices resolved, ready to run. A plan dereferences to its
 /// [`WrittenPlan`], and is printed in the scenario format.
@@ -59,6 +59,10 @@ impl Plan {
     pub(crate) fn made_from(mut self, seed: u64) -> Plan {
         self.written.seed = Some(seed.to_string());
         self
+    }
+
+    pub(crate) fn set_origins(&mut self, origins: BTreeMap<String, String>) {
+        self.written.origins = origins;
     }
 
     /// Returns the initial number of nodes.

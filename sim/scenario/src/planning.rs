@@ -7,6 +7,7 @@
 //! that is already a plan is left unchanged.
 
 pub(crate) mod outline;
+pub(crate) mod prospects;
 #[cfg(test)]
 mod tests;
 
@@ -69,7 +70,10 @@ fn finish(draft: Draft<'_>, workloads: Vec<Box<dyn PlannedWorkload>>) -> Plan {
         PlannedStart::On(_) => Duration::ZERO,
     });
     let endings = Vec::from_iter(drawn.iter().map(|occurrence| occurrence.until));
+    let origins = Vec::from_iter(drawn.iter().map(|occurrence| occurrence.origin.clone()));
     let mut faults = assign_ids(drawn);
+    let origins = faults.iter().zip(origins);
+    (plan.origins).extend(origins.filter_map(|(planned, name)| Some((planned.id.clone(), name?))));
     let endings = faults.iter().zip(endings);
     plan.endings =
         (endings.filter_map(|(planned, until)| Some((planned.id.clone(), until?)))).collect();

@@ -26,7 +26,7 @@ mod vary;
 mod warm_up;
 
 pub(crate) use chains::combinations;
-pub(crate) use draft::{Draft, Occurrence};
+pub(crate) use draft::{Draft, Occurrence, SEEDS_PER_SETUP};
 pub(crate) use interface::{Share, Strategy};
 pub(crate) use registry::{REGISTRY, check};
 pub(crate) use rotation::Rotation;

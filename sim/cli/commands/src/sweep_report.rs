@@ -42,9 +42,8 @@ pub(crate) struct Output {
     /// Like --verbose, with the number of runs in which each fault and event occurred, and recovery times
     #[arg(long)]
     coverage: bool,
-    /// Exit with code 4 if there is a coverage gap: a `sometimes` event that never happened, a
-    /// checker that the scenario names but that had nothing to check, a fault that never fired, or
-    /// a kind of operation that never succeeded
+    /// Also require what only the runs discover: each assertion of the programs, each crash point, each
+    /// recorded write, and the invariants with `required: false`
     #[arg(long)]
     pub(crate) strict: bool,
     #[command(flatten)]

@@ -11,6 +11,7 @@ use crate::{
     },
     scenario::{LoadedScenario, expectations},
     search::sweep::{
+        extra_seeds::ExtraSeeds,
         launcher::Launcher,
         outcome::load_summaries,
         records::add_new_result,
@@ -154,6 +155,7 @@ pub fn run_seeds(
             disabled: true,
         },
         recheck_percent: if options.recheck { 100 } else { 0 },
+        may_add_seeds: false,
     };
     let on_result = |result: &RunResult| on_event(SeedsEvent::Finished(result));
     let mut once = options.clone();
@@ -174,6 +176,8 @@ pub struct SeedSearch {
     pub known: KnownSources,
     /// The percentage of the seeds that run twice. It replaces [`SeedsOptions::recheck`].
     pub recheck_percent: u64,
+    /// If true, further seeds run while chance may explain an open obligation.
+    pub may_add_seeds: bool,
 }
 
 impl SeedSearch {
@@ -194,7 +198,7 @@ impl SeedSearch {
         if let Expect::Violation { within_seeds, .. } = scenario.expect {
             end = end.min(start.saturating_add(within_seeds));
         }
-        let total = end.saturating_sub(start);
+        let mut total = end.saturating_sub(start);
         let pack = systems.get(&scenario.system)?;
         let budget = Budget::start(Duration::MAX, cancel);
         let temporary = std::env::temp_dir();
@@ -222,25 +226,40 @@ impl SeedSearch {
         };
         let mut error = None;
         let executor = &launcher.executor;
-        executor.stream(budget, start..end, work, |(seed, run)| {
-            let added = run.and_then(|mut run| {
-                results.charge(&mut run.record, budget.used_s());
-                results.add(seed, run, &options.reports, on_result)
+        let mut extra = ExtraSeeds::new(end, &[]);
+        let mut seeds: Box<dyn Iterator<Item = u64>> = Box::new(start..end);
+        loop {
+            executor.stream(budget, seeds, work, |(seed, run)| {
+                let added = run.and_then(|mut run| {
+                    results.charge(&mut run.record, budget.used_s());
+                    results.add(seed, run, &options.reports, on_result)
+                });
+                let flow = added.unwrap_or_else(|failure| {
+                    on_event(SeedsEvent::Failed { seed });
+                    error = Some(failure);
+                    ControlFlow::Break(())
+                });
+                let done = results.sweep.runs();
+                let findings = results.findings;
+                on_event(SeedsEvent::Progress {
+                    done,
+                    total,
+                    findings,
+                });
+                flow
             });
-            let flow = added.unwrap_or_else(|failure| {
-                on_event(SeedsEvent::Failed { seed });
-                error = Some(failure);
-                ControlFlow::Break(())
-            });
-            let done = results.sweep.runs();
-            let findings = results.findings;
-            on_event(SeedsEvent::Progress {
-                done,
-                total,
-                findings,
-            });
-            flow
-        });
+            let is_complete = results.finding.is_none() && results.sweep.runs() as u64 == total;
+            if !self.may_add_seeds || !is_complete || error.is_some() {
+                break;
+            }
+            let selected = expectations(scenario, &options.path, total);
+            let round = extra.next_round(&results.sweep, &selected, scenario);
+            if round.is_empty() {
+                break;
+            }
+            total += round.len() as u64;
+            seeds = Box::new(round.into_iter());
+        }
         // Later seeds were already running, and a known failure needs only one example.
         if let Some(latest) = results.reported.last().and_then(|dir| dir.file_name()) {
             link_latest(&options.reports, &latest.to_string_lossy());

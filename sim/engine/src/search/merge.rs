@@ -45,7 +45,7 @@ pub struct MergeOptions {
     pub reports: PathBuf,
     /// If true, shards from different builds are accepted if they ran at the same commit.
     pub trust_commit: bool,
-    /// If true, the merged result is inconclusive if the sweep has a coverage gap.
+    /// If true, what only the runs discover, such as assertions and crash points, must be tested too.
     pub strict: bool,
 }
 

@@ -30,11 +30,13 @@
 mod backlog;
 mod error;
 pub(crate) mod event;
+pub(crate) mod extra_seeds;
 pub(crate) mod goals;
 pub(crate) mod launcher;
 pub(crate) mod lines;
 pub(crate) mod manifest;
 mod masks;
+mod obligations;
 pub(crate) mod outcome;
 mod passed;
 pub(crate) mod prepared;
@@ -56,8 +58,9 @@ mod usage;
 
 pub use error::SweepError;
 pub use event::SweepEvent;
-pub use goals::note_claims;
+pub use extra_seeds::ExtraSeeds;
 pub use lines::LCOV_FILE;
+pub use obligations::{FaultOutcomes, first_gap, note_claims};
 pub use outcome::SweepOutcome;
 pub use prepared::PreparedSweep;
 pub use report_options::ReportOptions;

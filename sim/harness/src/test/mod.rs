@@ -12,10 +12,14 @@ use seeds::SeedsError;
 use squall_engine::{
     NONDETERMINISM_CAUSES, Systems, regression,
     scenario::{self, LoadedScenario},
+    sweep::{ExtraSeeds, first_gap, note_claims},
 };
-use squall_report::{CommandLine, Sweep, TestResult};
-use squall_scenario::Expect;
-use std::{ops::RangeInclusive, path::PathBuf};
+use squall_report::{CommandLine, RunResult, Sweep, TestResult};
+use squall_scenario::{Expect, Regression};
+use std::{
+    ops::RangeInclusive,
+    path::{Path, PathBuf},
+};
 use worker::{Request, TestCall, WorkerError};
 
 /// The number of seeds that a test runs by default.
@@ -61,11 +65,6 @@ enum TestFailure {
     NoViolation { checker: String, runs: usize },
     #[error("{0}")]
     Untested(String),
-    #[error(
-        "`sometimes` lists `{event}`, which occurred in none of {runs} runs. Add a fault or \
-         workload that causes this event, or remove the event from `sometimes`"
-    )]
-    MissingEvent { event: String, runs: usize },
 }
 
 impl<O: Operation, A: Response> Harness<O, A> {
@@ -93,8 +92,9 @@ impl<O: Operation, A: Response> Harness<O, A> {
     /// # Panics
     /// Panics if the harness is incomplete, the scenario has errors, or a run is invalid or
     /// undecided. For a failing run, the message has the witness, the path of its report and the
-    /// command that repeats it. Also panics if an expected violation is not found or, with 20 seeds
-    /// or more, if a `sometimes` event never occurs.
+    /// command that repeats it. Also panics if an expected violation is not found, or if no run
+    /// tests something that the scenario has, such as a fault or a `sometimes` event. Unless the
+    /// environment fixes the seeds, further ones run first.
     #[track_caller]
     pub fn test(self, scenario: Scenario) {
         let systems = Systems::new(vec![self.pack()]);
@@ -124,93 +124,141 @@ fn run_test(scenario: &Scenario, call: &TestCall, systems: &Systems) -> Result<(
     if run_failed_probes(&loaded, call, *seeds.start(), systems)? == TestResult::Caught {
         return Ok(());
     }
-    let settings = regression::settings(&loaded, &path);
-    let attempts = settings.as_ref().map_or(1, |settings| settings.attempts);
-    let mut records = Vec::new();
-    for (seed, attempt) in seeds.flat_map(|seed| (0..attempts).map(move |n| (seed, n))) {
-        let repeat = repeat_command(call, seed);
-        let run = |save_in| {
-            let plan = regression::attempt_plan(&loaded.plan(seed), attempt).to_yaml_text();
-            let request = Request {
-                plan,
-                source: loaded.source.clone(),
-                save_in,
-                repeat: repeat.clone(),
-            };
-            call.run(request).map_err(|error| TestFailure::Worker {
-                seed,
-                error,
-                repeat: repeat.clone(),
-            })
-        };
-        let dir = reports_dir(call)
-            .join(&loaded.scenario.name)
-            .join(seed.to_string());
-        let mut result = run(Some(dir.into()))?;
-        if settings.iter().any(|settings| !settings.after_startup) {
-            result.record.allow_early_faults();
-        }
-        let meaning = result.record.test_result();
-        if (records.is_empty() || meaning != TestResult::Met) && run(None)?.digest != result.digest
-        {
-            return Err(TestFailure::Nondeterministic {
-                seed,
-                first_run: result.text,
-                repeat,
-            });
-        }
-        match meaning {
-            TestResult::Met => records.push(result.record),
-            TestResult::Caught => return Ok(()),
-            TestResult::Failed => {
-                return Err(TestFailure::Run {
-                    seed,
-                    text: result.text,
-                    report: result.report,
-                    repeat,
-                });
+    let mut runs = TestRuns {
+        loaded: &loaded,
+        call,
+        settings: regression::settings(&loaded, &path),
+        records: Vec::new(),
+    };
+    let mut extra = ExtraSeeds::new(seeds.end().saturating_add(1), &[]);
+    let mut round = Vec::from_iter(seeds.clone());
+    let mut sweep = Sweep::default();
+    while !round.is_empty() {
+        for seed in round {
+            if runs.run_seed(seed)? == TestResult::Caught {
+                return Ok(());
             }
         }
+        sweep = runs.to_sweep(&path);
+        round = if seeds::are_fixed() {
+            vec![]
+        } else {
+            extra.next_round(&sweep, &sweep.selected[0], &loaded.scenario)
+        };
     }
-
-    let runs = records.len();
+    let count = runs.records.len();
     if let Some(checker) = loaded.scenario.expect.checker() {
         return Err(TestFailure::NoViolation {
             checker: checker.to_string(),
-            runs,
+            runs: count,
         });
     }
-    if let Some(settings) = &settings
-        && let Some(reason) = regression::why_untested(&loaded.plan(0), settings, &records)
-    {
+    let plan = loaded.plan(*seeds.start());
+    let of_regression = (runs.settings.as_ref())
+        .and_then(|settings| regression::why_untested(&plan, settings, &runs.records));
+    let gap = match &runs.records[..] {
+        // This is how a failure is repeated.
+        [only] if seeds::are_fixed() && !only.is_empty_run() => {
+            first_gap(only, &loaded.scenario, &plan)
+        }
+        _ => sweep
+            .untested_scenarios()
+            .pop()
+            .map(|problem| problem.message),
+    };
+    if let Some(reason) = of_regression.or(gap) {
         return Err(TestFailure::Untested(reason));
     }
-    let expected = scenario::expectations(&loaded.scenario, &path, runs as u64);
-    let mut sweep = Sweep::of(vec![expected], []);
-    for mut result in records {
-        squall_engine::sweep::note_claims(&mut result, &loaded.scenario);
-        sweep.add_result(result);
-    }
-    let points = loaded
-        .scenario
-        .measurements()
-        .and_then(|it| it.crash_points());
-    sweep
-        .context
-        .crash_points
-        .extend(points.map(|it| (loaded.scenario.name.clone(), it)));
-    if let Some(problem) = sweep.untested_scenarios().pop() {
-        return Err(TestFailure::Untested(problem.message));
-    }
-    if let Some((_, event)) = sweep.missing_events().first() {
-        return Err(TestFailure::MissingEvent {
-            event: event.to_string(),
-            runs,
-        });
-    }
-    let passed = runs - sweep.empty_runs();
-    println!("{}: {passed} of {runs} runs passed", loaded.scenario.name);
+    let passed = count - sweep.empty_runs();
+    println!("{}: {passed} of {count} runs passed", loaded.scenario.name);
     Ok(())
+}
+
+/// The runs of one test.
+struct TestRuns<'t> {
+    loaded: &'t LoadedScenario,
+    call: &'t TestCall,
+    /// The settings of the attempts, if the scenario is a regression.
+    settings: Option<Regression>,
+    /// The results of the runs that have passed.
+    records: Vec<RunResult>,
+}
+
+impl TestRuns<'_> {
+    /// Runs each attempt of `seed`, up to one that fails or catches a canary.
+    fn run_seed(&mut self, seed: u64) -> Result<TestResult, TestFailure> {
+        let TestRuns { loaded, call, .. } = *self;
+        let attempts = self
+            .settings
+            .as_ref()
+            .map_or(1, |settings| settings.attempts);
+        let repeat = repeat_command(call, seed);
+        let planned = loaded.plan(seed);
+        for attempt in 0..attempts {
+            let run = |save_in| {
+                let request = Request {
+                    plan: regression::attempt_plan(&planned, attempt).to_yaml_text(),
+                    source: loaded.source.clone(),
+                    save_in,
+                    repeat: repeat.clone(),
+                };
+                call.run(request).map_err(|error| TestFailure::Worker {
+                    seed,
+                    error,
+                    repeat: repeat.clone(),
+                })
+            };
+            let dir = reports_dir(call)
+                .join(&loaded.scenario.name)
+                .join(seed.to_string());
+            let mut result = run(Some(dir.into()))?;
+            if self.settings.iter().any(|settings| !settings.after_startup) {
+                result.record.allow_early_faults();
+            }
+            let meaning = result.record.test_result();
+            let is_rechecked = self.records.is_empty() || meaning != TestResult::Met;
+            if is_rechecked && run(None)?.digest != result.digest {
+                return Err(TestFailure::Nondeterministic {
+                    seed,
+                    first_run: result.text,
+                    repeat,
+                });
+            }
+            match meaning {
+                TestResult::Met => {
+                    note_claims(
+                        &mut result.record,
+                        &loaded.scenario,
+                        &planned,
+                        &result.outcomes,
+                    );
+                    self.records.push(result.record);
+                }
+                TestResult::Caught => return Ok(meaning),
+                TestResult::Failed => {
+                    return Err(TestFailure::Run {
+                        seed,
+                        text: result.text,
+                        report: result.report,
+                        repeat,
+                    });
+                }
+            }
+        }
+        Ok(TestResult::Met)
+    }
+
+    /// Returns the runs so far as a sweep of the scenario at `path`.
+    fn to_sweep(&self, path: &Path) -> Sweep {
+        let scenario = &self.loaded.scenario;
+        let expected = scenario::expectations(scenario, path, self.records.len() as u64);
+        let mut sweep = Sweep::of(vec![expected], self.records.iter().cloned());
+        let points = scenario
+            .measurements()
+            .and_then(|measured| measured.crash_points());
+        (sweep.context.crash_points).extend(points.map(|points| (scenario.name.clone(), points)));
+        sweep
+    }
 }
 
 /// Repeats the probes that broke the service, up to one that catches a canary. They are the same for

@@ -44,6 +44,11 @@ pub(super) fn from_env(default_count: u64) -> Result<RangeInclusive<u64>, SeedsE
     Ok(first..=last)
 }
 
+/// Returns whether the environment names the first seed.
+pub(super) fn are_fixed() -> bool {
+    variable("SQUALL_SEED").is_some()
+}
+
 /// Returns the value of an environment variable, or `None` if it is unset or empty. CI systems set
 /// a variable to the empty string when an input is missing.
 fn variable(name: &str) -> Option<String> {

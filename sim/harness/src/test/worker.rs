@@ -6,7 +6,7 @@
 //! There it executes the requested run and exits.
 
 use serde::{Deserialize, Serialize, de::DeserializeOwned};
-use squall_engine::{Error, Systems, artifacts, process, run, scenario};
+use squall_engine::{Error, Systems, artifacts, process, run, scenario, sweep::FaultOutcomes};
 use squall_report::{Format, RunResult, TestResult};
 use squall_scenario::Plan;
 use std::{
@@ -52,6 +52,7 @@ pub(super) struct Request {
 #[derive(Serialize, Deserialize)]
 pub(super) struct FinishedRun {
     pub(super) record: RunResult,
+    pub(super) outcomes: FaultOutcomes,
     pub(super) digest: String,
     /// The checkers' verdicts and the evidence for any violations, formatted for display.
     pub(super) text: String,
@@ -227,6 +228,7 @@ fn execute(request: &Request, systems: &Systems) -> Result<FinishedRun, Error> {
     }
     Ok(FinishedRun {
         record,
+        outcomes: FaultOutcomes::of(&checked.run.history, &checked.report.facts),
         digest: checked.run.digest,
         text,
         report,

@@ -105,7 +105,7 @@ impl DiskState {
     }
 
     fn draw_error(&mut self, access: DiskAccess, includes_partial: bool) -> Option<Injected> {
-        self.faults.iter().find_map(|fault| {
+        let injected = self.faults.iter().find_map(|fault| {
             let (DiskChange::Errors { on, errno, rate }
             | DiskChange::SingleError { on, errno, rate }) = fault
             else {
@@ -117,7 +117,9 @@ impl DiskState {
                     .fault_rng
                     .ratio(rate.numerator.into(), rate.denominator.into());
             is_hit.then(|| (fault.clone(), *errno))
-        })
+        })?;
+        self.meet_faults(|fault| *fault == injected.0);
+        Some(injected)
     }
 
     fn end_if_single(&mut self, fault: &DiskChange) {

@@ -213,6 +213,8 @@ pub(crate) struct DiskState {
     /// change the sequence of normal latencies.
     faults: Vec<DiskChange>,
     fault_rng: SeededStream,
+    /// The faults that have affected an operation since they were last added.
+    pub(crate) met_faults: Vec<DiskChange>,
     /// The number of bytes that can still be allocated. Only used while a fault limits the space.
     free: u64,
     /// True if files take space in whole blocks, rather than byte by byte.
@@ -280,6 +282,7 @@ impl DiskState {
             rng,
             faults: Vec::new(),
             fault_rng,
+            met_faults: Vec::new(),
             free: 0,
             allocates_blocks: false,
             next_write_error: None,
@@ -405,6 +408,7 @@ impl DiskState {
         let extra_latencies = slow
             .map(|(change, by)| (change.clone(), self.fault_rng.duration(by.min, by.max)))
             .collect();
+        self.meet_faults(|fault| matches!(fault, DiskChange::Slow(_)));
         let ticket = self.next_ticket;
         self.next_ticket += 1;
         let failure = self.injected_error(DiskAccess::Sync);
@@ -479,6 +483,7 @@ impl DiskState {
         if self.is_full() {
             let left = self.free.checked_sub(self.space_for(inode, bytes));
             self.ran_out_of_space |= left.is_none();
+            self.meet_faults(|fault| left.is_none() && matches!(fault, DiskChange::Full { .. }));
             self.free = left.ok_or_else(|| io::Error::from_raw_os_error(Errno::Enospc.number()))?;
         }
         Ok(())
@@ -601,6 +606,7 @@ impl DiskState {
             self.fault_rng
                 .ratio(rate.numerator.into(), rate.denominator.into())
         });
+        self.meet_faults(|fault| hit && matches!(fault, DiskChange::Misdirect { .. }));
         hit.then(|| self.fault_rng.in_range(1..=16) as usize)
     }
 
@@ -720,7 +726,17 @@ impl DiskState {
         if !self.fails_reads() {
             self.cached.clear();
         }
+        self.met_faults.retain(|met| *met != change);
         self.faults.push(change);
+    }
+
+    /// Notes that the active faults for which `is_met` holds have affected an operation.
+    fn meet_faults(&mut self, is_met: impl Fn(&DiskChange) -> bool) {
+        for fault in self.faults.iter().filter(|fault| is_met(fault)) {
+            if !self.met_faults.contains(fault) {
+                self.met_faults.push(fault.clone());
+            }
+        }
     }
 
     /// Removes one instance of a fault, along with its effect on the syncs in flight.

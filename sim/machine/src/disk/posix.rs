@@ -9,6 +9,7 @@ use super::{
     tree::Node,
     volume::Volume,
 };
+use squall_effect::DiskChange;
 use squall_env::WallTime;
 use squall_history::FileChange;
 use std::{io, ops::Range};
@@ -303,7 +304,10 @@ impl SimDisk {
     /// Returns the number of bytes that can still be allocated, or `None` unless a fault limits
     /// the space.
     pub fn free_space(&self) -> Option<u64> {
-        let free = self.with_state(|disk| Ok(disk.is_full().then_some(disk.free)));
+        let free = self.with_state(|disk| {
+            disk.meet_faults(|fault| matches!(fault, DiskChange::Full { .. }));
+            Ok(disk.is_full().then_some(disk.free))
+        });
         free.ok().flatten()
     }
 }

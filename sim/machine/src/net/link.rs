@@ -3,7 +3,7 @@
 use crate::tap::{Corruption, Loss};
 use squall_effect::{LinkChange, Probability};
 use squall_history::{SeededStream, SimTime};
-use std::time::Duration;
+use std::{cell::Cell, time::Duration};
 
 /// The limit on retransmission backoff under random loss. Once a segment's retransmission timeout
 /// reaches this value, the segment is not lost again, so loss alone never makes a connection fail.
@@ -39,9 +39,11 @@ pub(crate) struct Link {
     profile: LinkProfile,
     /// The changes made by active faults. Their effects are combined.
     changes: Vec<LinkChange>,
-    /// True once traffic has met one of those changes.
-    pub(super) has_shaped: bool,
+    /// True if traffic has met one of those changes since the latest was made.
+    pub(crate) has_shaped: bool,
     cuts: u32,
+    /// True if traffic has found the link cut since its latest cut.
+    pub(crate) has_met_cut: Cell<bool>,
     /// If true, a corrupted segment is lost instead of being delivered.
     pub(super) verifies_checksums: bool,
     /// The time at which the bytes that wait for bandwidth have left.
@@ -60,6 +62,7 @@ impl Link {
             changes: Vec::new(),
             has_shaped: false,
             cuts: 0,
+            has_met_cut: Cell::new(false),
             verifies_checksums: false,
             free_at: SimTime(0),
             longest_wait: Duration::ZERO,
@@ -96,6 +99,7 @@ impl Link {
 
     pub(crate) fn cut(&mut self) {
         self.cuts += 1;
+        self.has_met_cut.set(false);
     }
 
     pub(crate) fn heal(&mut self) {
@@ -122,6 +126,7 @@ impl Link {
 
     pub(crate) fn shape(&mut self, change: LinkChange) {
         self.changes.push(change);
+        self.has_shaped = false;
         self.reset_queue();
     }
 

@@ -21,7 +21,6 @@ use crate::{
 };
 use squall_history::{SeededStream, SimTime, stream};
 use std::{
-    cell::Cell,
     collections::{BTreeMap, VecDeque},
     io,
     net::{IpAddr, Ipv4Addr, SocketAddr},
@@ -172,8 +171,6 @@ pub(crate) struct Network {
     piece_rngs: BTreeMap<(usize, usize), SeededStream>,
     /// The number of links that are cut.
     cuts: usize,
-    /// True once traffic has met a cut link, or a fault on messages.
-    pub(crate) has_met_cut: Cell<bool>,
     /// The faults of each host that concern all its links.
     pub(crate) host_faults: Vec<HostFaults>,
     /// The random stream that selects requests to duplicate.
@@ -212,7 +209,6 @@ impl Network {
             splits_streams: false,
             piece_rngs: BTreeMap::new(),
             cuts: 0,
-            has_met_cut: Cell::new(false),
             duplicate_rng: stream(world_seed, DUPLICATE_LABEL),
             tap,
             progress,
@@ -355,11 +351,6 @@ impl Network {
         self.nics.iter().position(|nic| nic.has_address(ip))
     }
 
-    /// Returns whether traffic has met a link that a fault had cut or changed.
-    pub(crate) fn has_obstructed(&self) -> bool {
-        self.has_met_cut.get() || self.links.iter().any(|link| link.has_shaped)
-    }
-
     /// Returns whether any link is cut.
     pub(crate) fn any_cut(&self) -> bool {
         self.cuts > 0
@@ -367,9 +358,10 @@ impl Network {
 
     /// Returns whether the link from one host to another is cut, for traffic that needs it.
     pub(super) fn is_cut(&self, from: usize, to: usize) -> bool {
-        let is_cut = self.links[from * self.nics.len() + to].is_cut();
+        let link = &self.links[from * self.nics.len() + to];
+        let is_cut = link.is_cut();
         if is_cut {
-            self.has_met_cut.set(true);
+            link.has_met_cut.set(true);
         }
         is_cut || self.gate.has(CutOffKind::Silence, from, to)
     }

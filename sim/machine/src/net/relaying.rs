@@ -50,10 +50,8 @@ impl Network {
                 is_response,
                 name,
             };
-            let fate = (interceptor.and_then(|it| it.select(&write, name)))
-                .or_else(|| self.relays.selector.as_ref()?(&message))?;
-            self.has_met_cut.set(true);
-            Some(fate)
+            (interceptor.and_then(|it| it.select(&write, name)))
+                .or_else(|| self.relays.selector.as_ref()?(&message))
         };
         conn.relay.as_mut().map_or(Vec::new(), |it| {
             it.proxy.sent(ENDS[end], bytes, &mut decide)

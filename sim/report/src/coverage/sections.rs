@@ -1,15 +1,13 @@
 //! The parts of a sweep's reports that describe its reach, its crash points and its assertions.
 
-use super::{GoalKind, assessment::Shortfall};
+use super::{GoalKind, is_command};
 use crate::{
-    Sweep,
+    SelectedScenario, Sweep,
     plain::{count, flat},
-    thresholds::SEEDS_FOR_SOMETIMES,
 };
 use serde_json::{Value, json};
-use squall_collections::DynSort;
 use squall_history::assertions::{AssertionSummary, Facts, Property, quote};
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 /// The most names that a line about a scenario's reach lists. The JSON output has all of them.
 const NAMES_MAX: usize = 8;
@@ -17,25 +15,14 @@ const NAMES_MAX: usize = 8;
 /// The most missed crash points that a readable report lists.
 const POINTS_MAX: usize = 20;
 
-/// The most messages that a coverage gap names.
-const MESSAGES_MAX: usize = 3;
-
-/// The goals that a scenario's reach lists, each with its key in JSON and its label in text.
-const REACH: [(GoalKind, &str, &str); 6] = [
-    (GoalKind::Trigger, "triggers", "triggers that never fired"),
-    (GoalKind::Site, "sites", "file sites without a fault"),
-    (GoalKind::Fault, "faults", "faults that never had an effect"),
-    (
-        GoalKind::Command,
-        "commands",
-        "commands that never exited with 0",
-    ),
-    (
-        GoalKind::Operation,
-        "operations",
-        "operations that never succeeded",
-    ),
-    (GoalKind::Situation, "situations", "never observed"),
+/// The rows of a scenario's reach, each with its key in JSON and its label in text.
+const REACH: [(&str, &str); 6] = [
+    ("triggers", "triggers that never fired"),
+    ("sites", "file sites without a fault"),
+    ("faults", "faults that never had an effect"),
+    ("commands", "commands that never exited with 0"),
+    ("operations", "operations that never succeeded"),
+    ("situations", "never observed"),
 ];
 
 /// The work of one scenario's runs, and the goals that none reached.
@@ -60,7 +47,7 @@ impl Unreached<'_> {
             let (tried, all) = (self.tried, count(self.combinations, "combination"));
             lines.push(format!("tried {tried} of {all} of a site and a fault"));
         }
-        for ((.., label), names) in REACH.iter().zip(&self.names) {
+        for ((_, label), names) in REACH.iter().zip(&self.names) {
             let listed = flat(&names[..names.len().min(NAMES_MAX)].join(", "));
             match names.len() {
                 0 => {}
@@ -78,8 +65,8 @@ impl Unreached<'_> {
         if self.combinations > 0 {
             all["combinations"] = json!({ "tried": self.tried, "total": self.combinations });
         }
-        for ((goal, key, _), names) in REACH.iter().zip(&self.names) {
-            if *goal != GoalKind::Command || !names.is_empty() {
+        for ((key, _), names) in REACH.iter().zip(&self.names) {
+            if *key != "commands" || !names.is_empty() {
                 all[key] = json!(names);
             }
         }
@@ -110,7 +97,26 @@ struct MissedPoint<'s> {
     states_covered: usize,
 }
 
+/// The reason why no run has satisfied an assertion.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Shortfall {
+    Failed,
+    NeverSent,
+    NeverTrue,
+    NeverReached,
+}
+
 impl Shortfall {
+    pub(crate) fn of(facts: Facts) -> Option<Shortfall> {
+        match facts {
+            Facts::AWAITED => Some(Shortfall::NeverSent),
+            _ if facts.has(Facts::FAILED) => Some(Shortfall::Failed),
+            _ if facts.has(Facts::REACHED) || !facts.has(Facts::REQUIRED) => None,
+            _ if facts.has(Facts::EVALUATED) => Some(Shortfall::NeverTrue),
+            _ => Some(Shortfall::NeverReached),
+        }
+    }
+
     pub(crate) const GAPS: [Shortfall; 3] = [Self::NeverSent, Self::NeverTrue, Self::NeverReached];
 
     fn all() -> impl Iterator<Item = Shortfall> {
@@ -152,22 +158,31 @@ pub(crate) fn totals(summary: &AssertionSummary) -> String {
 impl Sweep {
     /// Returns the reach of each scenario that is a search, or of all with `show_coverage`.
     pub(crate) fn unreached(&self) -> impl Iterator<Item = Unreached<'_>> {
-        let mut missed = self.goals();
-        missed.retain(|it| it.count == 0 && !it.is_command_operation());
-        missed.dyn_sort_by_key(|it| it.name);
-        self.ordinary_scenarios().filter_map(move |scenario| {
-            let reach = &self.tally(scenario).reach;
+        let ordinary = self
+            .selected
+            .iter()
+            .filter(|selected| selected.canary.is_none());
+        ordinary.filter_map(move |selected| {
+            let scenario = selected.scenario.as_str();
+            let tally = self.tally(scenario);
+            let reach = &tally.reach;
             let is_search = !reach.goals.is_empty() || self.context.swarms.contains_key(scenario);
             (is_search || self.show_coverage).then_some(())?;
-            let names = REACH.map(|(goal, ..)| {
-                let is_listed =
-                    |kind| kind == goal || (kind, goal) == (GoalKind::FaultEffect, GoalKind::Fault);
-                let own = missed.iter().filter(|it| it.scenario == scenario);
-                let mut names =
-                    Vec::from_iter(own.filter(|it| is_listed(it.goal)).map(|it| it.name));
-                names.dedup();
-                names
-            });
+            let missed = |wanted: GoalKind| {
+                let goals = reach.goals.iter();
+                let missed = goals.filter(|((goal, _), count)| *goal == wanted && **count == 0);
+                Vec::from_iter(missed.map(|((_, name), _)| name.as_str()))
+            };
+            let verbs = tally.kinds.iter();
+            let verbs = verbs.filter(|(verb, ops)| ops.ok == 0 && !is_command(verb));
+            let names = [
+                missed(GoalKind::Trigger),
+                missed(GoalKind::Site),
+                self.ineffective_faults(selected),
+                missed(GoalKind::Command),
+                verbs.map(|(verb, _)| verb.as_str()).collect(),
+                missed(GoalKind::Situation),
+            ];
             Some(Unreached {
                 scenario,
                 median_writes: median(&reach.writes)?,
@@ -177,6 +192,16 @@ impl Sweep {
                 names,
             })
         })
+    }
+
+    /// Returns the sorted names of a scenario's faults and drawn kinds that have never had an effect.
+    pub(crate) fn ineffective_faults<'s>(&'s self, selected: &'s SelectedScenario) -> Vec<&'s str> {
+        let tally = self.tally(&selected.scenario);
+        let all = selected.faults.iter().chain(&tally.missed);
+        let ineffective = all
+            .map(String::as_str)
+            .filter(|name| tally.effects(name) == 0);
+        Vec::from_iter(BTreeSet::from_iter(ineffective))
     }
 
     pub(crate) fn crash_coverage(&self, scenario: &str) -> Option<CrashCoverage<'_>> {
@@ -228,42 +253,16 @@ impl Sweep {
         })
     }
 
-    /// Describes the coverage gaps among the assertions. They concern the whole sweep.
-    pub(crate) fn assertion_gaps(&self) -> Vec<String> {
-        let describe = |gap: Shortfall| {
-            let all = gap.list(&self.assertions);
-            let (number, label) = (count(all.len() as u64, "assertion"), gap.words().1);
-            let named = all[..all.len().min(MESSAGES_MAX)].join(", ");
-            let more = if all.len() > MESSAGES_MAX {
-                ", ..."
-            } else {
-                ""
-            };
-            (!all.is_empty() && self.is_whole(self.runs()))
-                .then(|| format!("{number} {label}: {named}{more}"))
-        };
-        Shortfall::GAPS.into_iter().filter_map(describe).collect()
-    }
-
     /// Returns the totals and up to `limit` lines for each shortfall, if the sweep has assertions.
     pub(crate) fn assertion_section(&self, limit: usize) -> Option<(String, Vec<String>)> {
         self.assertions.properties.first_key_value()?;
-        let (mut lines, mut has_gap) = (Vec::new(), false);
+        let mut lines = Vec::new();
         for shortfall in Shortfall::all() {
             let (all, label) = (shortfall.list(&self.assertions), shortfall.words().1);
             lines.extend(all.iter().take(limit).map(|it| format!("{label}: {it}")));
             if let more @ 1.. = all.len().saturating_sub(limit) {
                 lines.push(format!("{label}: {more} more, which the JSON report lists"));
             }
-            has_gap |= shortfall != Shortfall::Failed && !all.is_empty();
-        }
-        if has_gap && !self.is_whole(self.runs()) {
-            let condition = if self.context.is_shard {
-                "after the shards are merged".to_string()
-            } else {
-                format!("with at least {SEEDS_FOR_SOMETIMES} runs")
-            };
-            lines.push(format!("coverage is enforced only {condition}"));
         }
         Some((totals(&self.assertions), lines))
     }

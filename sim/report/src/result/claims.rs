@@ -11,7 +11,7 @@ use crate::{
 use serde::{Deserialize, Serialize};
 use squall_history::{
     Agreement, Entry, InvariantState, Subject,
-    claims::{CUTS, FAULTS, INVARIANT, RACES, UNDECIDED},
+    claims::{CUTS, FAULTS, HEALTH_SKIPPED, INVARIANT, RACES, UNDECIDED, UNSEEN_RESTARTS_UNTESTED},
     resent,
 };
 use squall_judge::FAULTS_UNNOTICED;
@@ -63,7 +63,7 @@ pub(crate) const SKIPS: [Skip; 9] = [
         "no write or command could be repeated",
     ),
     skip(
-        "unseen-restarts-untested",
+        UNSEEN_RESTARTS_UNTESTED,
         "durability",
         "no test passed across an unseen restart; vary `after_responses`",
     ),
@@ -73,7 +73,7 @@ pub(crate) const SKIPS: [Skip; 9] = [
         "they reach at most one writer; mount it read-only where a node only reads",
     ),
     skip(
-        "health-skipped",
+        HEALTH_SKIPPED,
         "health after the faults",
         "a check failed while a member was down or damaged",
     ),
@@ -98,8 +98,12 @@ pub(crate) const WARNINGS: [(&str, &str); 2] = [
     ),
 ];
 
-const UNNOTICED: &str =
-    "nothing used the links and disks that the faults affected. Check their targets and times";
+/// The reason for a fault of links or disks that has obstructed nothing.
+pub const UNNOTICED: &str =
+    "nothing used the links and disks that were affected. Check the target and the time";
+
+/// The most names that the description of a gap lists.
+const NAMES_MAX: usize = 5;
 
 /// The end of a claim.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -138,7 +142,7 @@ impl Claim {
         }
     }
 
-    /// Returns a claim for which a check has reached `verdict`. This is the only way to hold one.
+    /// Returns a claim for which a check has reached `verdict`.
     fn checked(verdict: RunStatus) -> Option<Claim> {
         let result = match verdict {
             RunStatus::Valid => ClaimResult::Held,
@@ -252,10 +256,25 @@ impl RunResult {
             .is_required = true;
     }
 
-    /// Records that the run leaves the claim `name` open, which does not fail a sweep.
+    /// Records that the run has not tested the claim `name`, and does not require it.
     pub fn note_gap(&mut self, name: &str, reason: String) {
         self.claims
             .insert(name.to_string(), Claim::untested(reason));
+    }
+
+    /// Records that the run has tested the claim `name`, unless it already has an entry for it.
+    pub fn hold_claim(&mut self, name: &str) {
+        let held = Claim {
+            result: ClaimResult::Held,
+            ..Claim::untested("")
+        };
+        self.claims.entry(name.to_string()).or_insert(held);
+    }
+
+    /// Returns whether the run has tested the claim `name`, and has not violated it.
+    pub fn has_held(&self, name: &str) -> bool {
+        let claim = self.claims.get(name);
+        claim.is_some_and(|claim| claim.result == ClaimResult::Held)
     }
 
     /// Records the names of the gaps that the scenario accepts.
@@ -269,35 +288,45 @@ impl RunResult {
         claim.is_some_and(|it| it.result != ClaimResult::NotTested)
     }
 
-    /// Describes the first required claim that the run has not tested, unless that is accepted.
-    pub fn first_gap(&self) -> Option<String> {
-        let (name, claim) = self.claims.iter().find(|(name, claim)| {
-            let is_accepted = *name == CUTS || self.accepted_gaps.contains(name);
-            claim.is_required && !self.has_tested(name) && !is_accepted
-        })?;
-        let gap = describe_gap(name, "this run", &claim.reason);
-        Some(format!("{gap}. {}", how_to_accept(name)))
+    /// Returns the names of the claims that the run requires.
+    pub fn required_claims(&self) -> impl Iterator<Item = &str> {
+        let required = self.claims.iter().filter(|(_, claim)| claim.is_required);
+        required.map(|(name, _)| name.as_str())
+    }
+
+    /// Describes the claim `name` if the run has not tested it, unless that is accepted.
+    pub fn describe_gap(&self, name: &str) -> Option<String> {
+        let is_accepted = self.accepted_gaps.iter().any(|accepted| accepted == name);
+        let claim = self.claims.get(name)?;
+        let reason = Some(&*claim.reason).filter(|reason| !reason.is_empty());
+        let reason = reason.unwrap_or("this seed did not draw it");
+        (!is_accepted && !self.has_tested(name))
+            .then(|| describe_gap(&[name.to_string()], "this run", reason))
     }
 }
 
-/// Describes a claim that these `runs` have not tested.
-pub(crate) fn describe_gap(name: &str, runs: &str, reason: &str) -> String {
-    match name.strip_prefix(UNDECIDED) {
-        Some(_) => reason.to_string(),
-        None => format!("`{name}` was not tested in {runs}: {reason}"),
-    }
+/// Describes claims that these `runs` have not tested for one `reason`, and how to accept that.
+pub fn describe_gap(names: &[String], runs: &str, reason: &str) -> String {
+    let listed = &names[..names.len().min(NAMES_MAX)];
+    let quoted = listed.join("`, `");
+    let gap = match (listed, names.len() - listed.len()) {
+        ([name], _) if name.starts_with(UNDECIDED) => reason.to_string(),
+        ([_], _) => format!("`{quoted}` was not tested in {runs}: {reason}"),
+        (_, 0) => format!("`{quoted}` were not tested in {runs}: {reason}"),
+        (_, more) => format!("`{quoted}` and {more} more were not tested in {runs}: {reason}"),
+    };
+    let mut values = Vec::from_iter(listed.iter().map(|name| yaml_item(name)));
+    values.extend((listed.len() < names.len()).then(|| "...".to_string()));
+    let values = values.join(", ");
+    format!("{gap}. To accept that, add `allow_untested: [{values}]` to the scenario")
 }
 
-/// Returns the sentence that gives the line with which a scenario accepts the gap `name`.
-pub(crate) fn how_to_accept(name: &str) -> String {
-    let is_plain = name
-        .chars()
-        .all(|it| it.is_ascii_alphanumeric() || it == '-')
-        || name.starts_with(INVARIANT);
-    let value = if is_plain {
+/// Returns `name` as an item of a YAML list.
+fn yaml_item(name: &str) -> String {
+    let is_plain = |letter: char| letter.is_ascii_alphanumeric() || "-_/=".contains(letter);
+    if name.chars().all(is_plain) {
         name.to_string()
     } else {
         serde_json::Value::from(name).to_string()
-    };
-    format!("To accept that, add `allow_untested: [{value}]` to the scenario")
+    }
 }

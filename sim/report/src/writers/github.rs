@@ -6,7 +6,6 @@ use crate::{
     check::DetailedCheck,
     plain::{count, one_line, printable},
 };
-use squall_collections::DynSort;
 use squall_judge::VerdictKind;
 
 pub(super) const FORMAT: Format = Format {
@@ -92,19 +91,11 @@ fn sweep(sweep: &Sweep) -> String {
             data(&(problem.message + &command))
         )
     });
-    let mut gaps = Vec::from_iter(sweep.strict_gaps().filter(|_| !sweep.context.strict));
-    gaps.dyn_sort_by_key(|(scenario, _)| scenario.is_some());
-    let gaps = gaps
-        .into_iter()
-        .map(|(scenario, gap)| (scenario.unwrap_or("assertions"), gap));
     let warnings = sweep
         .no_pass_notice()
         .into_iter()
         .chain(sweep.warnings())
-        .map(|warning| ("squall", warning))
-        .chain(gaps);
-    let warnings = warnings
-        .map(|(title, text)| format!("::warning title={}::{}\n", property(title), data(&text)));
+        .map(|text| format!("::warning title=squall::{}\n", data(&text)));
     let known = sweep.known_groups().into_iter().map(|group| {
         let title = property(&format!("known failure {}", group.title()));
         format!(

@@ -5,7 +5,7 @@ use crate::{
     BinaryDetails, CheckedBy, ModelCheck, RunReport, SelectedScenario, Sweep,
     bugs::Bug,
     check::DetailedCheck,
-    coverage::GoalKind,
+    coverage::failing_operations,
     lost_operations::LostOperations,
     result::RunResult,
     symptoms::{Symptoms, symptom_counts},
@@ -196,33 +196,36 @@ fn sweep(sweep: &Sweep) -> String {
         .violation_counts()
         .into_iter()
         .map(|count| json!({ "kind": count.kind, "runs": count.runs, "after": count.after }));
-    let missing_events = sweep
-        .missing_events()
-        .into_iter()
-        .map(|(scenario, event)| json!({ "scenario": scenario, "event": event }));
-    let idle_checkers = sweep
-        .checkers_without_verdict()
-        .into_iter()
-        .map(|(name, checker, runs)| json!({ "scenario": name, "checker": checker, "runs": runs }));
-    let failing_verbs = sweep
-        .verbs_without_success()
-        .into_iter()
-        .map(|(name, verb, n)| json!({ "scenario": name, "verb": verb, "attempts": n }));
-    let unfired_faults = sweep
-        .unfired_faults()
-        .into_iter()
-        .map(|(scenario, fault)| json!({ "scenario": scenario, "fault": fault }));
-    let gaps = sweep.strict_gaps().map(
-        |(scenario, message)| json!({ "scenario": scenario.unwrap_or(""), "message": message }),
-    );
-    let goals = sweep.goals().into_iter().map(|it| {
-        json!({
-            "scenario": it.scenario,
-            "goal": it.goal,
-            "name": if it.goal == GoalKind::AnyFault { "" } else { it.name },
-            "count": it.count,
-            "fails_strict": it.fails_strict(),
-        })
+    let mut missing_events = Vec::new();
+    let mut idle_checkers = Vec::new();
+    let mut failing_verbs = Vec::new();
+    let mut unfired_faults = Vec::new();
+    for selected in sweep
+        .selected
+        .iter()
+        .filter(|selected| selected.canary.is_none())
+    {
+        let name = &selected.scenario;
+        let tally = sweep.tally(name);
+        let runs = tally.len();
+        let events = selected.sometimes.iter();
+        let events = events.filter(|event| runs > 0 && tally.occurrences(event) == 0);
+        missing_events.extend(events.map(|event| json!({ "scenario": name, "event": event })));
+        let checkers = selected.checkers.iter();
+        let checkers = checkers.filter(|checker| runs > 0 && !tally.account.has_tested(checker));
+        let describe = |checker| json!({ "scenario": name, "checker": checker, "runs": runs });
+        idle_checkers.extend(checkers.map(describe));
+        let describe =
+            |(verb, attempts)| json!({ "scenario": name, "verb": verb, "attempts": attempts });
+        failing_verbs.extend(failing_operations(&tally.kinds).map(describe));
+        let faults = sweep
+            .ineffective_faults(selected)
+            .into_iter()
+            .filter(|_| runs > 0);
+        unfired_faults.extend(faults.map(|fault| json!({ "scenario": name, "fault": fault })));
+    }
+    let gaps = sweep.untested_scenarios().into_iter().map(|problem| {
+        json!({ "scenario": problem.scenario.unwrap_or_default(), "message": problem.message })
     });
     let jumps = sweep.rate_jumps();
     let known = sweep.known_groups().into_iter().map(|group| {
@@ -254,11 +257,11 @@ fn sweep(sweep: &Sweep) -> String {
         "fingerprints": Value::from_iter(groups),
         "violations": Value::from_iter(violations),
         "missed_canaries": Vec::from_iter(sweep.missed_canaries().iter().map(|s| &s.scenario)),
-        "missing_events": Value::from_iter(missing_events),
+        "missing_events": missing_events,
         "checkers": sweep.verdict_counts(),
-        "idle_checkers": Value::from_iter(idle_checkers),
-        "operations_without_success": Value::from_iter(failing_verbs),
-        "unfired_faults": Value::from_iter(unfired_faults),
+        "idle_checkers": idle_checkers,
+        "operations_without_success": failing_verbs,
+        "unfired_faults": unfired_faults,
         "coverage": sweep.coverage().into_iter().collect_map(),
         "failures": Value::from_iter(sweep.failed_runs().map(|run| run.result.to_json())),
         "empty_runs": sweep.empty_runs(),
@@ -272,7 +275,6 @@ fn sweep(sweep: &Sweep) -> String {
     all["no_run_passed"] = sweep.no_run_passed().into();
     all["systems"] = json!(systems);
     all["unreached"] = sweep.unreached().map(|it| it.to_json()).collect();
-    all["goals"] = goals.collect();
     all["claims"] = sweep.claims_json();
     if let Some(assertions) = sweep.assertions_json() {
         all["assertions"] = assertions;

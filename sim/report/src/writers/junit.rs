@@ -8,7 +8,7 @@ use crate::{
     CommandLine, Problem, RunStatus, Sweep, TestResult,
     bugs::{Bug, BugKey, CauseLine},
     check::DetailedCheck,
-    coverage::assessment::Shortfall,
+    coverage::sections::Shortfall,
     plain::{count, one_line, xml},
     result::{RunResult, claims::LATENESS},
 };
@@ -210,7 +210,7 @@ fn problem_case(suite: &str, problem: &Problem) -> TestCase {
         "rate-jump" => (one_line(&problem.message, 200), Failure),
         "undecided-canary" => ("canary".to_string(), Error),
         // Servers merge cases that have the same name, and a scenario can have several gaps.
-        "coverage-gap" => (one_line(&problem.message, 200), Error),
+        "untested" => (one_line(&problem.message, 200), Error),
         other => (other.to_string(), Error),
     };
     let mut case = case(suite, name, failed(kind, problem.kind, &problem.message));

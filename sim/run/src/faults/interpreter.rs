@@ -4,7 +4,7 @@
 use crate::{
     clients::processes::Clients,
     context::RunContext,
-    faults::{damage::Damage, load_factor::LoadFactor},
+    faults::{damage::Damage, load_factor::LoadFactor, obstructions::Obstructions},
     membership::Membership,
     recovery::quorum::QuorumMonitor,
 };
@@ -23,6 +23,7 @@ pub(crate) struct Interpreter {
     pub(crate) damage: Arc<Damage>,
     pub(crate) clients: Clients,
     pub(crate) load_factor: Arc<LoadFactor>,
+    pub(crate) obstructions: Obstructions,
     pub(crate) quorum: QuorumMonitor,
 }
 
@@ -40,6 +41,7 @@ impl Interpreter {
     /// Applies one step of a fault and returns its result. Returns `None` for an admin request or a
     /// membership change that is attempted, because those record their own results in the history.
     pub(crate) fn perform(&self, fault: &FaultRef, effect: Effect) -> Option<EffectResult> {
+        self.obstructions.note(&self.context, fault, &effect);
         let result = self.apply(fault, effect.clone());
         self.quorum.applied(&self.context, &effect, result);
         result

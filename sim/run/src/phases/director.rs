@@ -14,7 +14,7 @@ use crate::{
     context::RunContext,
     faults::{
         call_triggers::CallTriggers, damage::Damage, firing::Faults, interpreter::Interpreter,
-        load_factor::LoadFactor,
+        load_factor::LoadFactor, obstructions::note_unnoticed_faults,
     },
     hosting::Hosting,
     membership::Membership,
@@ -30,7 +30,7 @@ use crate::{
         loss,
         probe::probe_nodes,
         quorum::QuorumMonitor,
-        settle::{Replicas, note_unnoticed_faults, settle},
+        settle::{Replicas, settle},
         timeouts,
     },
     requests,
@@ -77,6 +77,7 @@ impl Director {
             damage,
             clients,
             load_factor: Arc::new(LoadFactor::default()),
+            obstructions: Default::default(),
             quorum: QuorumMonitor::default(),
         };
         Director {
@@ -279,9 +280,8 @@ impl Director {
     async fn after_the_heal(&self, healer: &Healer<'_>, driver: Driver<SimEnv>, healed: SimTime) {
         let context = &self.context;
         if context.plan.workloads.is_empty() {
-            let membership = &self.interpreter.membership;
             let deadline = || healer.recovery_deadline(healed);
-            let finish = no_workload::finish(context, membership, self.commands(), deadline);
+            let finish = no_workload::finish(&self.interpreter, self.commands(), deadline);
             with_background(finish, self.note_late_starts(healer, healed)).await;
             return loss::skip_losses(&self.interpreter);
         }
@@ -379,7 +379,7 @@ impl Director {
             healer.note_if_late(healed, since);
         }
         self.interpreter.membership.require_readiness().await;
-        note_unnoticed_faults(context, &self.interpreter.membership);
+        note_unnoticed_faults(context, &self.interpreter.obstructions);
         let membership = &self.interpreter.membership;
         let deadline = healer.recovery_deadline(healed);
         // Probes may write, which a final command must not observe.

@@ -2,13 +2,9 @@
 
 use crate::{
     clients::command_clients::CommandClients,
-    context::RunContext,
-    membership::Membership,
+    faults::{interpreter::Interpreter, obstructions::note_unnoticed_faults},
     phases::{commands, test_program},
-    recovery::{
-        settle::{note_unnoticed_faults, settle},
-        timeouts,
-    },
+    recovery::{settle::settle, timeouts},
     thresholds::OWN_LOAD_TIME,
 };
 use squall_history::{EntryKind, SimTime};
@@ -19,11 +15,15 @@ const POLL: Duration = Duration::from_millis(10);
 
 /// Waits for the nodes to recover by `deadline`, and runs the final commands and the checks.
 pub(crate) async fn finish(
-    context: &RunContext,
-    membership: &Membership,
+    interpreter: &Interpreter,
     clients: Option<&CommandClients>,
     deadline: impl Fn() -> SimTime + Sync,
 ) {
+    let Interpreter {
+        context,
+        membership,
+        ..
+    } = interpreter;
     // Every history has this phase, even if there is nothing to read.
     context.record(EntryKind::FinalReads);
     if context.plan.runs_test() {
@@ -47,7 +47,7 @@ pub(crate) async fn finish(
     let settled = context.now() + timeouts::settling(&context.plan);
     settle(context, membership, deadline().max(settled)).await;
     membership.require_readiness().await;
-    note_unnoticed_faults(context, membership);
+    note_unnoticed_faults(context, &interpreter.obstructions);
     if let Some(clients) = clients {
         clients.finish(&deadline).await;
     }

@@ -10,8 +10,8 @@ use crate::{
     },
     thresholds::PROCESS_STABLE_AFTER,
 };
-use squall_history::{EffectChange as Change, Entry, EntryKind, NodeId, Observation, SimTime};
-use squall_judge::{FAULTS_UNNOTICED, FINAL_STATE_MISSING};
+use squall_history::{EntryKind, NodeId, Observation, SimTime};
+use squall_judge::FINAL_STATE_MISSING;
 use std::time::Duration;
 
 /// The interval at which the replicas' states are compared.
@@ -34,37 +34,6 @@ async fn await_stable_processes(context: &RunContext, membership: &Membership, d
     while before != boots() && context.now() < deadline {
         before = boots();
         context.sleep(PROCESS_STABLE_AFTER).await;
-    }
-}
-
-/// Records an event if the run's only faults changed links or disks, and nothing used those.
-pub(crate) fn note_unnoticed_faults(context: &RunContext, membership: &Membership) {
-    let is_passive = |history: &[Entry]| {
-        let mut changes = history.iter().filter_map(|entry| match &entry.what {
-            EntryKind::Effect(effect) if effect.took_effect() && !effect.fault.is_heal() => {
-                Some(&effect.change)
-            }
-            _ => None,
-        });
-        changes.clone().next().is_some()
-            && changes.all(|it| {
-                matches!(
-                    it,
-                    Change::Cut { .. } | Change::Shape { .. } | Change::Disk { .. }
-                )
-            })
-    };
-    let nodes = Vec::from_iter(
-        membership
-            .started()
-            .into_iter()
-            .map(|id| context.machine.node(id)),
-    );
-    if !context.machine.has_obstructed(nodes) && context.recorder.inspect(is_passive) {
-        context.record(EntryKind::Event {
-            event: FAULTS_UNNOTICED,
-            node: None,
-        });
     }
 }
 

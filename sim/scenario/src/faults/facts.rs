@@ -11,6 +11,8 @@ pub struct FaultFacts {
     pub(crate) need: Option<&'static str>,
     /// The smallest cluster that the fault needs, regardless of its target.
     pub(crate) least_nodes: u32,
+    /// True if it is a restart that the commands do not see.
+    pub(crate) is_unseen: bool,
     /// True if an omitted argument still has to come from the system file.
     pub(crate) is_incomplete: bool,
     /// The process to which the fault is limited on each of its nodes, if any.

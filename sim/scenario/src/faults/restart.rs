@@ -143,6 +143,7 @@ impl Kind for Restart {
     fn facts(&self) -> FaultFacts {
         FaultFacts {
             need: Some(super::need::of_crash(self.power_loss)),
+            is_unseen: self.unseen,
             ..FaultFacts::default()
         }
     }

@@ -288,6 +288,7 @@ fn assemble(d: &mut Decoder, document: Document, tree: &Node, check_swarm: Swarm
         duration,
         faults,
         endings,
+        origins: Default::default(),
         steps,
         ends_with_steps: document.duration.is_none() || document.ends_with_steps.0 == Some(true),
         resend: document.resend.0.map(Arc::new),
@@ -360,7 +361,7 @@ fn assemble(d: &mut Decoder, document: Document, tree: &Node, check_swarm: Swarm
         check_reachability(d, &scenario, swarm_place, &sometimes_places, &fault_places);
         check_never(d, &scenario, &never_places);
         steps::check(d, &scenario, &step_places, &fault_places);
-        super::claims::check(d, &scenario, tree);
+        super::requirements::check(d, &scenario, tree);
         if let Some(place) = swarm_place {
             check_swarm(d, &scenario, place);
         }

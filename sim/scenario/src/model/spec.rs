@@ -70,6 +70,9 @@ pub struct Spec {
     pub faults: Vec<ScheduledFault>,
     /// The event that ends a fault early, by the fault's id.
     pub(crate) endings: BTreeMap<String, Event>,
+    /// The name in the scenario of each of its own faults and steps, by their ids in a plan. It is not
+    /// printed with the plan.
+    pub(crate) origins: BTreeMap<String, String>,
     /// The `steps` section, whose faults are among `faults`.
     pub(crate) steps: Vec<Item<Step>>,
     /// Whether the faults end after the last step.
@@ -125,6 +128,11 @@ impl Spec {
     /// Returns the profile of the system under test.
     pub fn profile(&self) -> &Profile {
         &self.profile
+    }
+
+    /// Returns the timing seed of the setup phase, which the runs of many seeds share, if there is one.
+    pub fn shared_setup(&self) -> Option<u64> {
+        self.setup_seed
     }
 
     /// Returns `cluster.network.bandwidth` in bytes per second, or `None` if links have no limit.

@@ -16,11 +16,13 @@ use squall_history::{Event, SeededStream, stream};
 use std::{collections::BTreeMap, time::Duration};
 
 /// The number of consecutive seeds that share a setup phase, so that their runs can be clones.
-const SEEDS_PER_SETUP: u64 = 64;
+pub(crate) const SEEDS_PER_SETUP: u64 = 64;
 
 /// One planned occurrence of a fault, which may not have an id yet.
 pub(crate) struct Occurrence {
     pub(crate) id: Option<String>,
+    /// The name of the scenario's own fault of which this is an occurrence.
+    pub(crate) origin: Option<String>,
     pub(crate) bind: Option<String>,
     pub(crate) until: Option<Event>,
     pub(crate) start: PlannedStart,
@@ -31,6 +33,7 @@ impl Occurrence {
     fn new(start: PlannedStart, fault: Box<dyn PlannedAction>) -> Occurrence {
         Occurrence {
             id: None,
+            origin: None,
             bind: None,
             until: None,
             start,
@@ -144,7 +147,8 @@ impl<'s> Draft<'s> {
         self.plan.workloads = workloads.iter().map(|load| load.written()).collect();
         let growth = Growth::of(scenario);
         let mut seen = BTreeMap::<String, u32>::new();
-        for entry in scenario.faults.iter().filter(|entry| !entry.when.is_step()) {
+        let named = scenario.faults.iter().zip(scenario.fault_names());
+        for (entry, name) in named.filter(|(entry, _)| !entry.when.is_step()) {
             let fault = &entry.fault;
             let when = entry.when;
             let describe = || format!("{} {} {}", fault.kind(), when.to_text(), fault.label());
@@ -158,7 +162,11 @@ impl<'s> Draft<'s> {
             if fault.least_nodes() > scenario.cluster.smallest() {
                 self.nodes += growth.added(when.latest());
             }
+            let earlier = self.faults.len();
             self.add(entry, &label);
+            for occurrence in &mut self.faults[earlier..] {
+                occurrence.origin = Some(name.clone());
+            }
             self.nodes = initial;
         }
         workloads

@@ -60,6 +60,8 @@ impl Unrolled {
         let Occurrences { count, .. } = self.counts.entry(step.id.clone()).or_default();
         *count += 1;
         let id = format!("{}-{count}", step.id);
+        let origin = scenario.origins.get(&step.id).unwrap_or(&step.id);
+        draft.plan.origins.insert(id.clone(), origin.clone());
         let is_own = |scheduled: &&ScheduledFault| {
             scheduled.when.is_step() && scheduled.id.as_ref() == Some(&step.id)
         };

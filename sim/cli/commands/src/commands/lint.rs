@@ -7,7 +7,9 @@ use squall_engine::{
     project::read_project_file,
     scenario::{find_files, load_unmeasured},
 };
-use std::path::PathBuf;
+use squall_report::describe_gap;
+use squall_scenario::ForeseenGap;
+use std::path::{Path, PathBuf};
 
 #[derive(clap::Args)]
 pub(crate) struct Args {
@@ -27,6 +29,7 @@ pub(crate) fn run(args: &Args, systems: &Systems) -> Result<Exit, Error> {
         return Ok(Exit::Nothing);
     }
     let mut errors = 0;
+    let mut open = 0;
     for file in &files {
         if file.ends_with(squall_init::PROJECT_FILE) {
             read_project_file(file)?;
@@ -41,6 +44,10 @@ pub(crate) fn run(args: &Args, systems: &Systems) -> Result<Exit, Error> {
             }
             let loaded = load_unmeasured(file, &[], systems)?;
             system_file::note_omitted_faults(&loaded.scenario);
+            for gap in loaded.scenario.foreseen_gaps() {
+                open += 1;
+                print_gap(file, &gap, args.json);
+            }
             Ok(())
         });
         let diagnostics = match result {
@@ -80,9 +87,28 @@ pub(crate) fn run(args: &Args, systems: &Systems) -> Result<Exit, Error> {
             suffix(errors)
         );
     }
-    Ok(if errors == 0 {
-        Exit::Ok
-    } else {
-        Exit::Scenario
+    Ok(match (errors, open) {
+        (0, 0) => Exit::Ok,
+        (0, _) => Exit::Inconclusive,
+        _ => Exit::Scenario,
     })
+}
+
+/// Prints an obligation that every sweep of `file` would leave open.
+fn print_gap(file: &Path, gap: &ForeseenGap, is_json: bool) {
+    let message = describe_gap(std::slice::from_ref(&gap.name), "any plan", gap.reason);
+    if is_json {
+        let entry = json!({
+            "format": 1,
+            "file": file.display().to_string(),
+            "line": 1,
+            "column": 1,
+            "length": 0,
+            "message": message,
+            "help": null,
+        });
+        println!("{entry}");
+    } else {
+        eprintln!("UNKNOWN  {}: {message}", file.display());
+    }
 }

@@ -25,10 +25,6 @@ use std::{
     sync::atomic::AtomicBool,
 };
 
-/// The number of runs needed to conclude that a `sometimes` event (one that the scenario expects in
-/// some run) does not happen. With fewer runs, the warning about missing events includes a caveat.
-const MIN_RUNS_FOR_COVERAGE: u64 = 20;
-
 #[derive(clap::Args)]
 #[command(
     mut_arg("seed", default("0")),
@@ -226,8 +222,7 @@ fn run_one(
     let mut is_known = false;
     let mode = Mode::Run { loaded };
     let exit = run_and_print(&plan, mode, &args.output, systems, |checked, _| {
-        note_unfired_triggers(loaded, &plan, checked);
-        mark_gap(&loaded.scenario, checked);
+        mark_gap(&loaded.scenario, &plan, checked);
         if args.junit.junit.is_some() || !known.disabled {
             let sweep = sweep_of_run(
                 &loaded.scenario,
@@ -320,27 +315,6 @@ fn note_dropped_faults(loaded: &LoadedScenario, plan: &Plan) {
             plan.seed.as_deref().unwrap_or_default(),
             plan.dropped.len()
         );
-    }
-}
-
-/// Prints a note for each of the scenario's own faults whose event never came.
-fn note_unfired_triggers(loaded: &LoadedScenario, plan: &Plan, checked: &CheckedRun) {
-    if loaded.scenario.swarm.is_some() || loaded.is_plan() || checked.run.stopped {
-        return;
-    }
-    let facts = &checked.report.facts;
-    for fault in plan.planned_faults() {
-        let has_fired = facts
-            .faults
-            .keys()
-            .chain(&facts.missed)
-            .any(|it| it.id == fault.id);
-        if matches!(fault.start, squall_scenario::PlannedStart::On(_)) && !has_fired {
-            eprintln!(
-                "note: the fault `{}` never fired: check its `when`",
-                fault.id
-            );
-        }
     }
 }
 
@@ -478,6 +452,7 @@ fn run_seeds(
     let search = SeedSearch {
         known: args.known.sources(),
         recheck_percent: args.output.recheck.unwrap_or(0),
+        may_add_seeds: !args.seeds.is_explicit(),
     };
     let options = SeedsOptions {
         seeds,
@@ -533,16 +508,6 @@ fn run_seeds(
             .print_note(&format!("UNKNOWN  {}", problem.message));
     }
     let (done, total) = (outcome.done, outcome.total);
-    let events = loaded.scenario.sometimes.iter().map(|event| event.name());
-    let missing: Vec<&str> = events.filter(|e| !outcome.sweep.happened(e)).collect();
-    if !missing.is_empty() {
-        let caveat = match done {
-            MIN_RUNS_FOR_COVERAGE.. => String::new(),
-            _ => format!(" (possibly by chance: try at least {MIN_RUNS_FOR_COVERAGE} runs)"),
-        };
-        let missing = missing.join(", ");
-        eprintln!("`sometimes` events that never happened in {done} runs: {missing}{caveat}");
-    }
     if outcome.sweep.cut_short.is_some() {
         eprintln!("interrupted after {done} of {total} runs");
     }

@@ -146,7 +146,7 @@ pub(crate) fn run(args: &Args, systems: &Systems) -> Result<Exit, Error> {
                 let sweep = if args.seeds.is_explicit() {
                     sweep
                 } else {
-                    sweep.with_feedback()
+                    sweep.with_feedback().with_extra_seeds()
                 };
                 if args.seeds.has_count() {
                     sweep

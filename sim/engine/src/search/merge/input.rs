@@ -192,6 +192,7 @@ fn difference(a: &Manifest, b: &Manifest, trust_commit: bool) -> Option<ShardDif
     let contents = |manifest: &Manifest| -> (Vec<String>, Vec<ScenarioEntry>) {
         let without_path = |mut entry: ScenarioEntry| {
             (entry.path, entry.expected.file.0) = Default::default();
+            entry.extra_seeds.clear();
             entry
         };
         let hashes = manifest.files.iter().map(|(_, hash)| hash.clone());

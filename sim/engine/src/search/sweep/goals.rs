@@ -19,10 +19,7 @@ pub(crate) fn note_coverage(
     history: &[Entry],
 ) {
     result.note_history(history);
-    // A short run may omit `quorum_writes`, and leave it to the other seeds.
-    note_selected_claims(result, scenario, |name| {
-        name != "quorum-writes" || plan.quorum_writes.is_some() || scenario.quorum_writes.is_none()
-    });
+    result.shared_draws = plan.shared_setup().or(scenario.world_seed);
     if plan.resend().is_some() {
         return;
     }
@@ -84,27 +81,6 @@ fn note_waits(result: &mut RunResult, plan: &Plan, history: &[Entry]) {
             *result.named.entry(name).or_default() += 1;
         }
     }
-}
-
-/// Adds the claims that `scenario` requires, and the gaps that it accepts, to the result of a run.
-pub fn note_claims(result: &mut RunResult, scenario: &Scenario) {
-    note_selected_claims(result, scenario, |_| true);
-}
-
-/// Like [`note_claims`], but a claim that the run does not require is only listed as not tested.
-fn note_selected_claims(
-    result: &mut RunResult,
-    scenario: &Scenario,
-    asks_for: impl Fn(&str) -> bool,
-) {
-    for claim in scenario.required_claims() {
-        if asks_for(&claim.name) {
-            result.require_claim(&claim.name, &claim.reason)
-        } else {
-            result.note_gap(&claim.name, "short runs omit it".to_string())
-        }
-    }
-    result.accept_gaps(scenario.accepted_gaps());
 }
 
 /// Returns the name of the goal that a trigger with this filter fires.

@@ -69,6 +69,9 @@ pub(crate) struct Manifest {
     /// The path and SHA-256 hash of each scenario file.
     pub(crate) files: Vec<(PathBuf, String)>,
     pub(crate) seeds: SeedRange,
+    /// True if the user has not fixed the seeds, so that an open obligation gets further ones.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub(crate) may_add_seeds: bool,
     pub(crate) shard: Option<Shard>,
     pub(crate) bugs: Vec<String>,
     /// One entry per scenario file. The list is empty in sweeps written by release 1657bdb; see the
@@ -142,6 +145,7 @@ impl Manifest {
                 first: selection.seeds.start,
                 end: selection.seeds.end,
             },
+            may_add_seeds: false,
             shard: selection.shard,
             bugs: selection.bugs.clone(),
             scenarios: vec![],

@@ -42,7 +42,6 @@ impl SweepOutcome {
     /// Returns the sweep's exit code, which is normally determined by the worst verdict of any run.
     pub fn exit(&self) -> Exit {
         let sweep = &self.sweep;
-        let has_coverage_gap = sweep.context.strict && !sweep.has_full_coverage();
         match sweep.worst() {
             _ if self.empty_shard.is_some() => Exit::Ok,
             _ if self.is_cancelled => Exit::Interrupted,
@@ -53,9 +52,7 @@ impl SweepOutcome {
             }
             Some(RunStatus::Invalid) => Exit::Violation,
             Some(RunStatus::Unknown) => Exit::Inconclusive,
-            Some(RunStatus::Valid) | None if has_coverage_gap || !sweep.passed() => {
-                Exit::Inconclusive
-            }
+            Some(RunStatus::Valid) | None if !sweep.passed() => Exit::Inconclusive,
             Some(RunStatus::Valid) | None => Exit::Ok,
         }
     }

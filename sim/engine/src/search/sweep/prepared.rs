@@ -1,5 +1,6 @@
 //! Starts, resumes and finishes a sweep.
 
+mod added_seeds;
 pub(crate) mod open;
 
 use super::{
@@ -61,6 +62,12 @@ pub struct PreparedSweep {
     listings: Changes,
     /// The CPU-seconds of the probes.
     calibration_s: f64,
+}
+
+/// The runs of a sweep, and its manifest with the seeds that were added.
+struct Executed {
+    execution: Execution,
+    manifest: Manifest,
 }
 
 impl PreparedSweep {
@@ -131,6 +138,7 @@ impl PreparedSweep {
                 entry.measurements = stored.measurements.take();
                 entry.seed_count = stored.seed_count;
                 entry.feedback = stored.feedback;
+                entry.extra_seeds = std::mem::take(&mut stored.extra_seeds);
             } else if entry.plan.is_none() {
                 let loaded = dry_runs.load(&entry.path, &[], systems)?;
                 entry.measurements = loaded.scenario.measurements();
@@ -194,6 +202,13 @@ impl PreparedSweep {
             all.flat_map(|entry| &mut entry.feedback)
                 .for_each(|is_on| *is_on = true);
         }
+        self
+    }
+
+    /// Lets the sweep add seeds to a scenario while chance may explain an open obligation. A shard cannot
+    /// know what is open, and adds none.
+    pub fn with_extra_seeds(mut self) -> PreparedSweep {
+        self.manifest.may_add_seeds = self.manifest.shard.is_none_or(|shard| shard.count() == 1);
         self
     }
 
@@ -274,7 +289,7 @@ impl PreparedSweep {
     /// An error after the first run has started does not discard the results. It is returned by
     /// [`SweepOutcome::into_result`].
     pub fn run(
-        self,
+        mut self,
         systems: &Systems,
         cancel: &AtomicBool,
         on_event: &(dyn Fn(SweepEvent<'_>) + Sync),
@@ -300,8 +315,7 @@ impl PreparedSweep {
             feedback.values_mut().for_each(Feedback::learn_at_once);
         }
         let mut log = RecordLog::open(&dir, known, feedback, on_event)?;
-        let selected = self.scenarios();
-        if selected.is_empty() && self.manifest.shard.is_some() {
+        if self.scenarios().is_empty() && self.manifest.shard.is_some() {
             let mut outcome = SweepOutcome::new(Sweep::default(), dir);
             outcome.empty_shard = self.manifest.shard;
             return Ok(outcome);
@@ -327,7 +341,12 @@ impl PreparedSweep {
             }
             on_event(event);
         };
-        let mut execution = self.execute(log, &dir, deadline, systems, cancel, &on_run_event);
+        let Executed {
+            mut execution,
+            manifest,
+        } = self.execute(log, &dir, deadline, systems, cancel, &on_run_event);
+        self.manifest = manifest;
+        let selected = self.scenarios();
         let sweep = &mut execution.log.sweep;
         for entry in &self.manifest.scenarios {
             let name = &entry.expected.scenario;
@@ -457,7 +476,7 @@ impl PreparedSweep {
         systems: &Systems,
         cancel: &AtomicBool,
         on_event: OnEvent<'_>,
-    ) -> Execution {
+    ) -> Executed {
         let mut runs: Vec<ScheduledRun<'_>> = self.manifest.runs(self.manifest.shard).collect();
         // Another process may still be running this sweep, so successive processes start at
         // opposite ends of the ordinary runs. Feedback depends on the order, so it keeps that if a
@@ -503,6 +522,7 @@ impl PreparedSweep {
         };
         let runner = Runner {
             runs: &runs,
+            earlier_runs: 0,
             passed,
             launcher: &launcher,
             settings: &self.settings,
@@ -511,14 +531,21 @@ impl PreparedSweep {
             deadline,
             on_event,
         };
+        let mut manifest = self.manifest.clone();
         let mut execution = runner.execute(log);
+        if manifest.may_add_seeds {
+            execution = added_seeds::execute(&runner, &mut manifest, execution);
+        }
         execution.error = execution.error.or(launcher.check_inputs().err());
         if execution.stop == Some(StopReason::Cancelled) {
             let charged_s = launcher.causes.account().total().cpu_s - self.calibration_s;
             let interrupted_s = process_cpu_s() - start_s - charged_s;
             execution.log.sweep.add_other_cost(interrupted_s.max(0.0));
         }
-        execution
+        Executed {
+            execution,
+            manifest,
+        }
     }
 }
 

@@ -304,14 +304,14 @@ impl RecordLog {
 
     /// Returns whether the search of `run` has all results on which the choice of its seed depends.
     pub(super) fn can_choose(&self, run: &ScheduledRun<'_>) -> bool {
-        let feedback = run.seed.and(self.feedback.get(run.scenario()));
+        let feedback = run.candidates().and(self.feedback.get(run.scenario()));
         feedback.is_none_or(Feedback::can_choose)
     }
 
     /// Returns the seed with which to start `run`, or 0 if it needs none.
     pub(super) fn seed_for(&mut self, run: &ScheduledRun<'_>) -> u64 {
         match (run.seed, self.feedback.get_mut(run.scenario())) {
-            (Some(number), Some(feedback)) => feedback.choose(number),
+            (Some(number), Some(feedback)) if !run.is_extra => feedback.choose(number),
             (seed, _) => seed.unwrap_or(0),
         }
     }

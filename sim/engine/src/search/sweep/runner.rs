@@ -87,7 +87,7 @@ pub(super) struct Execution {
 
 impl Execution {
     /// Prevents further runs from starting. The completed runs are still reported.
-    fn fail(&mut self, error: Error) {
+    pub(super) fn fail(&mut self, error: Error) {
         self.stop = Some(StopReason::Error);
         self.error.get_or_insert(error);
     }
@@ -127,6 +127,8 @@ struct State {
 /// The settings and state that all runs of a sweep share.
 pub(super) struct Runner<'a> {
     pub(super) runs: &'a [ScheduledRun<'a>],
+    /// The number of the sweep's runs that precede these.
+    pub(super) earlier_runs: usize,
     pub(super) launcher: &'a Launcher<'a>,
     pub(super) passed: Passed<'a>,
     pub(super) settings: &'a Settings,
@@ -154,7 +156,9 @@ impl Runner<'_> {
         }
         let total = self.runs.len();
         let executor = &self.launcher.executor;
-        (self.on_event)(SweepEvent::Started { total });
+        (self.on_event)(SweepEvent::Started {
+            total: self.earlier_runs + total,
+        });
         let backlog = self.earlier_backlog(&log);
         let masks = self.earlier_masks(&mut log);
         let mut state = State {
@@ -553,7 +557,7 @@ impl Runner<'_> {
         }
         (self.on_event)(SweepEvent::Progress {
             done: log.sweep.seeds_run(),
-            total: self.runs.len(),
+            total: self.earlier_runs + self.runs.len(),
             failures: log.sweep.failures().len(),
         });
         Ok(())

@@ -46,6 +46,9 @@ pub(crate) struct ScenarioEntry {
     /// numbers its runs.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) feedback: Option<bool>,
+    /// The seeds that the sweep has added, because an obligation was open.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub(crate) extra_seeds: Vec<u64>,
 }
 
 impl ScenarioEntry {
@@ -64,16 +67,29 @@ pub(crate) struct ScheduledRun<'a> {
     pub(super) seed: Option<u64>,
     /// The probe that this run repeats, in place of a seed.
     pub(super) probe: Option<&'a FailedProbe>,
+    /// True if the seed is one of [`ScenarioEntry::extra_seeds`].
+    pub(super) is_extra: bool,
     /// The number that assigns this run to a shard: the shard's zero-based index is this number
     /// modulo the shard count.
     shard_key: u64,
 }
 
 impl<'a> ScheduledRun<'a> {
-    /// Returns true if the run is one seed of a scenario that is expected to pass. Returns false if
+    /// Returns the run of a seed that the sweep has added.
+    pub(super) fn extra(entry: &'a ScenarioEntry, seed: u64) -> Self {
+        ScheduledRun {
+            entry,
+            seed: Some(seed),
+            probe: None,
+            is_extra: true,
+            shard_key: 0,
+        }
+    }
+
+    /// Returns true if the run is a requested seed of a scenario that is expected to pass. Returns false if
     /// the file is a plan or expects a violation.
     pub(super) fn is_ordinary(&self) -> bool {
-        self.seed.is_some() && self.entry.within_seeds.is_none()
+        self.seed.is_some() && self.entry.within_seeds.is_none() && !self.is_extra
     }
 
     pub(crate) fn scenario(&self) -> &'a str {
@@ -82,7 +98,9 @@ impl<'a> ScheduledRun<'a> {
 
     /// Returns the seeds among which feedback chooses this run, if it does.
     pub(crate) fn candidates(&self) -> Option<Range<u64>> {
-        let number = self.seed.filter(|_| self.entry.feedback == Some(true))?;
+        let number = self
+            .seed
+            .filter(|_| self.entry.feedback == Some(true) && !self.is_extra)?;
         Some(number * CANDIDATES_PER_RUN..(number + 1) * CANDIDATES_PER_RUN)
     }
 
@@ -106,7 +124,7 @@ impl<'a> ScheduledRun<'a> {
 
 /// Returns the runs of a shard, or of the whole sweep, in order: the probes that broke a service,
 /// plans, then canaries (scenarios that are expected to fail), then pairs and cuts of requests, then
-/// all other scenarios seed by seed.
+/// all other scenarios seed by seed, and then the added seeds.
 ///
 /// Canaries come early so that they have a result even if the sweep runs out of time. Pairs and cuts
 /// are cheap and finite, so they do not wait for the seeds of a swarm.
@@ -129,6 +147,7 @@ pub(super) fn schedule(
         entry,
         seed: None,
         probe: None,
+        is_extra: false,
         shard_key: i,
     });
     // All seeds of a canary belong to one shard, because the first violation makes the rest
@@ -143,6 +162,7 @@ pub(super) fn schedule(
                 entry,
                 seed: Some(first_seed.saturating_add(round)),
                 probe: None,
+                is_extra: false,
                 shard_key: i,
             })
             .collect::<Vec<_>>()
@@ -163,6 +183,7 @@ pub(super) fn schedule(
         entry: ordinary[(n % runs_per_seed) as usize],
         seed: Some(first_seed + n / runs_per_seed),
         probe: None,
+        is_extra: false,
         shard_key: plan_count + n,
     });
     let case_runs = listed.into_iter().flat_map(move |entry| {
@@ -171,6 +192,7 @@ pub(super) fn schedule(
             entry,
             seed: Some(first_seed.saturating_add(n)),
             probe: None,
+            is_extra: false,
             shard_key: n,
         })
     });
@@ -186,14 +208,20 @@ pub(super) fn schedule(
             entry,
             seed: None,
             probe: Some(probe),
+            is_extra: false,
             shard_key: canary.map_or(i, |key| key as u64),
         }
+    });
+    let extra_runs = entries.iter().flat_map(|entry| {
+        let seeds = entry.extra_seeds.iter();
+        seeds.map(move |seed| ScheduledRun::extra(entry, *seed))
     });
     probe_runs
         .chain(plan_runs)
         .chain(canary_runs)
         .chain(case_runs)
         .chain(ordinary_runs.filter(is_needed))
+        .chain(extra_runs)
         .filter(move |run| run.is_in(shard))
 }
 

@@ -1,7 +1,8 @@
 //! Runs one seed, makes its record, and saves the run if it fails.
 
 use super::{
-    goals::{note_claims, note_coverage},
+    goals::note_coverage,
+    obligations::{FaultOutcomes, first_gap, note_claims},
     test_facts::TestFacts,
 };
 use crate::{
@@ -233,7 +234,7 @@ impl SeedTask {
                 (loaded, plan)
             }
             Source::Planned { plan, scenario } => {
-                let plan = systems.parse_plan(plan)?;
+                let mut plan = systems.parse_plan(plan)?;
                 let source = scenario.clone();
                 // A caller of the library may have built the scenario without a text.
                 let parsed = systems.parse("scenario", &source);
@@ -241,6 +242,7 @@ impl SeedTask {
                 if let Some(measurements) = &self.measurements {
                     scenario.set_measurements(measurements)?;
                 }
+                plan.trace_to(&scenario);
                 (LoadedScenario { scenario, source }, plan)
             }
         };
@@ -361,6 +363,8 @@ impl SeedTask {
 fn with_coverage(scenario: &Scenario, plan: &Plan, checked: &CheckedRun) -> RunResult {
     let mut record = RunResult::of(&checked.report, &checked.run.history);
     note_coverage(&mut record, scenario, plan, &checked.run.history);
+    let outcomes = FaultOutcomes::of(&checked.run.history, &checked.report.facts);
+    note_claims(&mut record, scenario, plan, &outcomes);
     record
 }
 
@@ -397,23 +401,16 @@ pub fn result_of_run(
     with_later_violations(record, checked, has_known)
 }
 
-/// Returns whether one run of `scenario` is only a sample, which need not test every claim.
-fn is_sampled(scenario: &Scenario) -> bool {
-    scenario.swarm.is_some()
-}
-
-/// Makes the only run of `scenario` unknown if it is valid, but has not tested a required claim.
-pub fn mark_gap(scenario: &Scenario, checked: &mut CheckedRun) {
-    if checked.report.verdict() != VerdictKind::Valid || is_sampled(scenario) {
+/// Makes the only run of `scenario`, whose plan is `plan`, unknown if it is valid but leaves an
+/// obligation open.
+pub fn mark_gap(scenario: &Scenario, plan: &Plan, checked: &mut CheckedRun) {
+    if checked.report.verdict() != VerdictKind::Valid || scenario.swarm.is_some() {
         return;
     }
-    let mut result = RunResult::of(&checked.report, &checked.run.history);
-    note_claims(&mut result, scenario);
-    let unknown = |gap| ("not-tested", Verdict::Unknown(gap));
-    checked
-        .report
-        .verdicts
-        .extend(result.first_gap().map(unknown));
+    let result = with_coverage(scenario, plan, checked);
+    let gap = first_gap(&result, scenario, plan);
+    let unknown = gap.map(|gap| ("not-tested", Verdict::Unknown(gap)));
+    checked.report.verdicts.extend(unknown);
 }
 
 /// Returns the sweep that consists of one run of the scenario at `path`.
@@ -437,7 +434,8 @@ pub fn sweep_of_run(
         let note = format!("cannot test whether this failure is known: {error}");
         result.notes.insert("harness".to_string(), note);
     }
-    sweep.context.is_shard = is_sampled(scenario) && !result.is_empty_run();
+    // The run already has the verdict that its own obligations give it.
+    sweep.context.is_shard = !result.is_empty_run();
     sweep.add_result(result);
     Ok(sweep)
 }

@@ -271,6 +271,7 @@ pub(crate) fn entry_of(path: &Path, scenario: &Scenario, systems: &Systems) -> S
     ScenarioEntry {
         measurements: None,
         seed_count: None,
+        extra_seeds: vec![],
         feedback: (has_feedback(scenario) && scenario.expect == Expect::Valid).then_some(false),
         path: path.to_path_buf(),
         plan: is_plan(scenario).then(|| scenario.seed.clone().unwrap_or_default()),

@@ -39,8 +39,7 @@ pub struct SweepOptions {
     /// If true, the sweep ends by shrinking one run from each group of failures with the same
     /// fingerprint. It picks the run that did the least work.
     pub shrink: bool,
-    /// If true, a gap in coverage, such as a fault that never fired or a `sometimes` event that
-    /// never occurred, makes the sweep's result inconclusive.
+    /// If true, what only the runs discover, such as assertions and crash points, must be tested too.
     pub strict: bool,
 }
 

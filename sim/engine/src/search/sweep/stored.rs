@@ -108,6 +108,7 @@ fn match_files(
         |path: &Path, scenario: &str, seen: &Observed, plan: Option<String>| ScenarioEntry {
             measurements: None,
             seed_count: None,
+            extra_seeds: vec![],
             feedback: None,
             path: path.to_path_buf(),
             within_seeds: seen.canary.as_ref().map(|_| seen.seeds.len() as u64),

@@ -360,6 +360,7 @@ mod tests {
         let entry = |name: &str| ScenarioEntry {
             measurements: None,
             seed_count: None,
+            extra_seeds: vec![],
             feedback: None,
             swarm: None,
             path: format!("{name}.yaml").into(),

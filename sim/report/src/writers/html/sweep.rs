@@ -312,7 +312,7 @@ pub(super) fn write(sweep: &Sweep) -> String {
         .iter()
         .map(|(_, [.., most])| *most)
         .fold(0.0, f64::max);
-    let (all, bugs, gaps) = (sweep.runs(), sweep.bugs(), sweep.coverage_gaps());
+    let (all, bugs) = (sweep.runs(), sweep.bugs());
     let (at, commit) = sweep.start_and_commit();
     let (word, class) = match sweep.word() {
         "PASS" => ("PASSED", "valid"),
@@ -350,12 +350,6 @@ pub(super) fn write(sweep: &Sweep) -> String {
             (problems(sweep))
             @for warning in sweep.warnings() { p { b { "Warning: " } (warning) } }
             @for (scenario, it) in sweep.remarks() { (remark(&it.heading(scenario), &it.details)) }
-            @if !gaps.is_empty() {
-                section {
-                    h2 { "Coverage gaps" }
-                    @for (scenario, gap) in &gaps { p { (flat(scenario)) ": " (flat(gap)) } }
-                }
-            }
             @for it in sweep.unreached() {
                 section {
                     h2 { "Reach of " (flat(it.scenario)) }

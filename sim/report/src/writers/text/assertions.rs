@@ -3,7 +3,7 @@
 use crate::{
     RunReport,
     chart::by_time,
-    coverage::{assessment::Shortfall, sections::totals},
+    coverage::{sections::Shortfall, sections::totals},
     plain::flat,
 };
 use squall_collections::DynSort;

@@ -4,14 +4,22 @@ use crate::{
     RunStatus, Sweep,
     bugs::CauseLine,
     leads::LEADS,
-    plain::{count, flat, one_line},
+    plain::{flat, one_line},
     remarks::{DOUBTS, ENDPOINTS, Remark},
     result::RunResult,
     result::claims::LATENESS,
 };
 
-/// The most characters of the example of what was not tested.
-const EXAMPLE_MAX: usize = 200;
+/// The most characters of the list of accepted gaps.
+const ACCEPTED_MAX: usize = 400;
+
+/// The most scenarios that the report of a passing sweep lists one by one.
+const SCENARIOS_MAX: usize = 6;
+
+/// Returns whether the report has only the totals of the scenarios, because all of many have passed.
+pub(super) fn is_condensed(sweep: &Sweep) -> bool {
+    sweep.is_brief && sweep.selected.len() > SCENARIOS_MAX && sweep.passed()
+}
 
 /// Returns the statement of what happened in the run `record`.
 pub(super) fn reason(record: &RunResult, text: &str) -> CauseLine {
@@ -24,7 +32,7 @@ pub(super) fn reason(record: &RunResult, text: &str) -> CauseLine {
     CauseLine::list("reason", lines.next().unwrap_or_default(), lines)
 }
 
-/// Returns the counts of crash points, the doubts about all runs, and one line on what was not tested.
+/// Returns the counts of crash points, the doubts about all runs, and the accepted gaps.
 pub(super) fn limits(sweep: &Sweep) -> String {
     let mut out = String::from_iter(
         sweep
@@ -41,7 +49,8 @@ pub(super) fn limits(sweep: &Sweep) -> String {
     let is_listed = |it: &Remark| match it.label {
         DOUBTS => sweep.word() != "UNKNOWN",
         ENDPOINTS => sweep.failures().is_empty(),
-        _ => it.label == LATENESS || it.label == LEADS,
+        LATENESS | LEADS => true,
+        _ => it.is_limit && !is_condensed(sweep) && sweep.failures().is_empty(),
     };
     let listed = sweep.remarks().into_iter().filter(|(_, it)| is_listed(it));
     out.extend(listed.map(|(scenario, it)| it.to_text(scenario)));
@@ -49,43 +58,11 @@ pub(super) fn limits(sweep: &Sweep) -> String {
     if !accepted.is_empty() {
         out += &format!(
             "accepted gaps: {}\n",
-            one_line(&accepted.join(", "), 2 * EXAMPLE_MAX)
+            one_line(&accepted.join(", "), ACCEPTED_MAX)
         );
     }
-    let mut gaps = sweep.missed_goals();
-    let remarks = sweep
-        .remarks()
-        .into_iter()
-        .filter(|(_, it)| it.is_limit && !is_listed(it));
-    gaps.extend(remarks.map(|(scenario, it)| it.heading(scenario)));
-    gaps.extend(
-        sweep
-            .assertion_gaps()
-            .into_iter()
-            .filter(|_| !sweep.context.strict),
-    );
-    gaps.extend(
-        sweep
-            .coverage_gaps()
-            .iter()
-            .map(|(scenario, gap)| format!("{scenario}: {gap}")),
-    );
-    for reach in sweep.unreached() {
-        gaps.extend(
-            reach
-                .lines()
-                .iter()
-                .skip(1)
-                .map(|it| format!("{}: {it}", reach.scenario)),
-        );
+    if let Some((totals, _)) = sweep.assertion_section(0) {
+        out += &format!("assertions: {totals}\n");
     }
-    out.extend(gaps.first().map(|first| match gaps.len() as u64 {
-        1 => format!("not tested: {}\n", flat(first)),
-        all => format!(
-            "not tested: {}, which --verbose lists, such as {}\n",
-            count(all, "gap"),
-            one_line(first, EXAMPLE_MAX)
-        ),
-    }));
     out
 }

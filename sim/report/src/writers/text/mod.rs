@@ -10,18 +10,17 @@ pub(super) use sweep::sweep;
 
 use super::{CheckWriter, Format, RunsWriter, SavedFiles};
 use crate::{
-    BinaryDetails, RunReport, Sweep,
+    BinaryDetails, RunReport,
     binaries::executable_lines,
     chart::{by_time, sorted_violations},
+    coverage::failing_operations,
     picture::picture,
     plain::{count, flat, printable},
     remarks::Basis,
-    result::RunResult,
-    result::claims::WARNINGS,
+    result::{RunResult, claims::WARNINGS},
     stacks::{StackLimits, format_named_stacks},
     stalls::suspect_stalls,
     symptoms::{symptoms_of, with_symptoms},
-    thresholds::SEEDS_FOR_SOMETIMES,
 };
 use squall_history::{
     EffectChange, EffectResult, Entry, EntryKind, Event, IncidentKind, incidents,
@@ -158,8 +157,7 @@ fn statistics(r: &RunReport) -> String {
     if !silent.is_empty() {
         writeln!(
             out,
-            "sometimes   expected events that did not occur in this run (a sweep of \
-             {SEEDS_FOR_SOMETIMES} or more runs must see each one): {}",
+            "sometimes   expected events that did not occur in this run (a sweep must see each one): {}",
             silent.join(", ")
         )
         .expect(infallible);
@@ -288,7 +286,7 @@ pub(super) fn run_detailed(
             .collect();
         writeln!(out, "served by   {}", all.join(", ")).expect(infallible);
     }
-    for (_, verb, attempts) in Sweep::of_one(r, history, details).verbs_without_success() {
+    for (verb, attempts) in failing_operations(&r.facts.kinds) {
         writeln!(
             out,
             "            none of {attempts} `{verb}` operations succeeded, so `{verb}` was not \

@@ -1,9 +1,9 @@
-//! The text report of a sweep: a table and the coverage gaps, then the failures, and the result in
+//! The text report of a sweep: a table and what the result rests on, then the failures, and the result in
 //! the last line.
 
 use super::brief;
 use crate::{
-    RunStatus, Sweep,
+    RunStatus, SelectedScenario, Sweep,
     binaries::executable_lines,
     bugs::{Bug, CauseLine, screen},
     diagnosis::Origin,
@@ -104,10 +104,6 @@ fn overlap(bugs: &[Bug<'_>]) -> String {
 
 /// Returns all sections between the table and the bugs.
 fn details(sweep: &Sweep) -> Vec<String> {
-    let gaps = sweep.coverage_gaps().into_iter();
-    let gaps = String::from_iter(
-        gaps.map(|(scenario, gap)| format!("  {}: {}\n", flat(scenario), flat(&gap))),
-    );
     vec![
         executable_lines(&sweep.context.environment),
         crash_points(sweep),
@@ -116,11 +112,6 @@ fn details(sweep: &Sweep) -> Vec<String> {
         unreached(sweep),
         sweep.describe_assertions().unwrap_or_default(),
         remarks(sweep),
-        if gaps.is_empty() {
-            gaps
-        } else {
-            format!("coverage gaps:\n{gaps}")
-        },
         warnings(sweep),
     ]
 }
@@ -183,7 +174,7 @@ fn canaries(sweep: &Sweep) -> String {
             .count(),
     );
     let mut out = String::new();
-    for (checker, record) in &caught {
+    for (checker, record) in caught.iter().filter(|_| !brief::is_condensed(sweep)) {
         out.push_str(&format!(
             "{}: canary caught by `{}` at seed {}\n",
             flat(&record.scenario),
@@ -332,60 +323,64 @@ fn table(sweep: &Sweep, wide: bool) -> String {
             .chain(if wide { &more[..] } else { &[] })
             .copied(),
     );
-    for s in &sweep.selected {
-        let tally = sweep.tally(&s.scenario);
-        let mean = |sum: u64, unit: f64| {
-            if tally.len() == 0 {
-                0.0
-            } else {
-                sum as f64 / unit / tally.len() as f64
-            }
-        };
-        let counts = [RunStatus::Valid, RunStatus::Invalid, RunStatus::Unknown]
-            .map(|ending| tally.count(ending));
-        let name = if s.canary.is_some() {
-            format!("{} (canary)", s.scenario)
-        } else {
-            s.scenario.clone()
-        };
-        let mut row = vec![
-            // The name gets the width that the other columns leave.
-            one_line(
-                &name,
-                if wide {
-                    34
-                } else {
-                    (columns(sweep) - 66).max(12)
-                },
-            ),
-            match tally.masked_runs() {
-                0 => format!("{}/{}", tally.len(), s.seeds),
-                masked => format!("{}/{}+{masked}", tally.seeds(), s.seeds),
-            },
-            counts[0].to_string(),
-            counts[1].to_string(),
-            counts[2].to_string(),
-            (tally.len() - counts.iter().sum::<usize>()).to_string(),
-            tally.ok.to_string(),
-            format!("{:.1}", tally.cpu_s()),
-        ];
-        if wide {
-            row.push(format!("{:.0}", tally.sim_ms as f64 / 1e3));
-            row.push(
-                tally
-                    .faults
-                    .values()
-                    .map(|seen| seen.total)
-                    .sum::<u64>()
-                    .to_string(),
-            );
-            row.push(format!("{:.1}", mean(tally.p50_us, 1e3)));
-            row.push(format!("{:.1}", mean(tally.p99_us, 1e3)));
-            row.push(format!("{:.2}", mean(tally.leaderless_ms, 1e3)));
-        }
-        table.push_record(row);
+    let rows = if brief::is_condensed(sweep) && !wide {
+        vec![&sweep.selected[..]]
+    } else {
+        Vec::from_iter(sweep.selected.chunks(1))
+    };
+    for scenarios in rows {
+        table.push_record(row(sweep, scenarios, wide));
     }
     table.build().with(Style::blank()).to_string()
+}
+
+/// Returns the cells of the table's row with the totals of `scenarios`.
+fn row(sweep: &Sweep, scenarios: &[SelectedScenario], wide: bool) -> Vec<String> {
+    let tallies = || {
+        scenarios
+            .iter()
+            .map(|selected| sweep.tally(&selected.scenario))
+    };
+    let total = |of: &dyn Fn(&ScenarioTally) -> u64| tallies().map(of).sum::<u64>();
+    let runs = total(&|tally| tally.len() as u64);
+    let mean = |of: &dyn Fn(&ScenarioTally) -> u64| total(of) as f64 / 1e3 / runs.max(1) as f64;
+    let counts = [RunStatus::Valid, RunStatus::Invalid, RunStatus::Unknown]
+        .map(|verdict| total(&|tally| tally.count(verdict) as u64));
+    let name = match scenarios {
+        [only] if only.canary.is_some() => format!("{} (canary)", only.scenario),
+        [only] => only.scenario.clone(),
+        all => count(all.len() as u64, "scenario"),
+    };
+    // The name gets the width that the other columns leave.
+    let width = if wide {
+        34
+    } else {
+        (columns(sweep) - 66).max(12)
+    };
+    let seeds: u64 = scenarios.iter().map(|selected| selected.seeds).sum();
+    let mut row = vec![
+        one_line(&name, width),
+        match total(&|tally| tally.masked_runs() as u64) {
+            0 => format!("{runs}/{seeds}"),
+            masked => format!("{}/{seeds}+{masked}", runs - masked),
+        },
+    ];
+    row.extend(counts.map(|runs| runs.to_string()));
+    row.push((runs - counts.iter().sum::<u64>()).to_string());
+    row.push(total(&|tally| tally.ok).to_string());
+    row.push(format!(
+        "{:.1}",
+        tallies().map(ScenarioTally::cpu_s).sum::<f64>()
+    ));
+    if wide {
+        row.push(format!("{:.0}", total(&|tally| tally.sim_ms) as f64 / 1e3));
+        let faults = total(&|tally| tally.faults.values().map(|seen| seen.total).sum());
+        row.push(faults.to_string());
+        row.push(format!("{:.1}", mean(&|tally| tally.p50_us)));
+        row.push(format!("{:.1}", mean(&|tally| tally.p99_us)));
+        row.push(format!("{:.2}", mean(&|tally| tally.leaderless_ms)));
+    }
+    row
 }
 
 /// Joins `words` with commas, and wraps them into indented lines of at most `columns` characters.

@@ -41,7 +41,7 @@ const RETRY_PAUSE: Duration = Duration::from_millis(250);
 
 /// The event recorded if a run's unseen restarts have shown nothing about durability.
 const UNSEEN_UNTESTED: Event = Event::custom(&EventKind {
-    name: "unseen-restarts-untested",
+    name: squall_history::claims::UNSEEN_RESTARTS_UNTESTED,
     subject: None,
     about: "no test passed across an unseen restart",
 });

@@ -17,7 +17,7 @@ const VOLUME_WITHOUT_FAULTS: Event = Event::custom(&EventKind {
 });
 
 const HEALTH_SKIPPED: Event = Event::custom(&EventKind {
-    name: "health-skipped",
+    name: squall_history::claims::HEALTH_SKIPPED,
     subject: Some(EventSubject::Node),
     about: "a node failed its health check after the faults, but a member was down or damaged",
 });

@@ -93,6 +93,7 @@ impl PreparedSweep {
         launcher.on_event = on_event;
         let runner = Runner {
             runs: &Vec::from_iter(manifest.runs(manifest.shard)),
+            earlier_runs: 0,
             launcher: &launcher,
             passed: Default::default(),
             settings,

@@ -109,7 +109,8 @@ impl Runner<'_> {
 
     /// Returns true for the first seed of a scenario or, if the sweep has none, for its first run.
     fn is_first(&self, index: usize) -> bool {
-        index == (self.runs.iter().position(|run| run.seed.is_some())).unwrap_or(0)
+        self.earlier_runs == 0
+            && index == (self.runs.iter().position(|run| run.seed.is_some())).unwrap_or(0)
     }
 
     fn finish(&self, run: &ScheduledRun<'_>, started: Started) -> Result<Arrived, Error> {

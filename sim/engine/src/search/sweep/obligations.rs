@@ -1,0 +1,257 @@
+//! Records in the result of a run which of its scenario's requirements it has tested.
+
+use serde::{Deserialize, Serialize};
+use squall_history::{
+    EffectChange, EffectResult, Entry, EntryKind, Notice, RunStats,
+    calls::parse_trigger,
+    claims::{CUTS, FAULTS, UNSEEN_RESTARTS_UNTESTED},
+};
+use squall_report::{RunResult, UNNOTICED};
+use squall_scenario::{Evidence, Plan, PlannedStart, Requirement, SPARED, Scenario};
+use std::collections::{BTreeMap, BTreeSet};
+
+const UNOBSERVED: &str = "no operation succeeded after it. Give the clients time after it, or add `liveness` to `checkers`";
+const NO_TARGET: &str = "it had no effect. Check its target and its time";
+const NOT_REACHED: &str = "the faults ended before its turn. Lengthen `duration`, or fix the \
+    earlier step that did not finish";
+const WITHOUT_FAULTS: &str = "it had something to check only while no fault took effect";
+const NO_TEST_ACROSS: &str = "no test passed across an unseen restart, so durability was not checked. \
+    Make the tests reconnect, or vary `after_responses`";
+
+/// The outcomes of the faults and steps of one run, by their ids in its plan.
+#[derive(Default, Serialize, Deserialize)]
+pub struct FaultOutcomes {
+    /// The faults whose effect was followed by an observation of the service.
+    tested: BTreeSet<String>,
+    /// The faults and steps whose trigger has fired.
+    triggered: BTreeSet<String>,
+    /// The reason for each fault or step that was due, but has tested nothing.
+    shortfalls: BTreeMap<String, String>,
+}
+
+impl FaultOutcomes {
+    /// Reads the outcomes from the `history` of a run, whose statistics are `stats`.
+    pub fn of(history: &[Entry], stats: &RunStats) -> FaultOutcomes {
+        let mut outcomes = FaultOutcomes::default();
+        let is_success = |entry: &Entry| matches!(entry.what, EntryKind::Ok { .. });
+        // A run without clients is observed through its output, which lasts to the end.
+        let last_success = history.iter().rposition(is_success).unwrap_or(usize::MAX);
+        let mut unnoticed = &[][..];
+        for (index, entry) in history.iter().enumerate() {
+            match &entry.what {
+                EntryKind::Node { saw, .. } => {
+                    let id = parse_trigger(saw).map(|(id, _)| id.to_string());
+                    outcomes.triggered.extend(id);
+                }
+                EntryKind::Notice(notice) => {
+                    if let Notice::Unnoticed { faults } = &**notice {
+                        unnoticed = faults;
+                    }
+                }
+                EntryKind::Effect(effect) if stats.faults.contains_key(&effect.fault) => {
+                    let id = effect.fault.id.clone();
+                    if index < last_success {
+                        outcomes.tested.insert(id);
+                    } else {
+                        outcomes.shortfalls.insert(id, UNOBSERVED.to_string());
+                    }
+                }
+                EntryKind::Effect(effect) if stats.missed.contains(&effect.fault) => {
+                    if let Some(reason) = why_ineffective(&effect.change, effect.result) {
+                        let id = effect.fault.id.clone();
+                        outcomes.shortfalls.insert(id, reason);
+                    }
+                }
+                _ => {}
+            }
+        }
+        for id in unnoticed {
+            outcomes.tested.remove(id);
+            outcomes
+                .shortfalls
+                .insert(id.clone(), UNNOTICED.to_string());
+        }
+        outcomes
+    }
+
+    /// Returns whether the step `id` of `plan`, which has no fault, was performed.
+    fn has_performed(&self, plan: &Plan, id: &str) -> bool {
+        let steps = plan.steps();
+        let Some(position) = steps.iter().position(|step| step.id == id) else {
+            return false;
+        };
+        if steps[position].wait.is_some() {
+            return self.triggered.contains(id);
+        }
+        // Such a step leaves no trace, unless the faults end during it or before it.
+        let is_missed = |id: &String| self.shortfalls.contains_key(id);
+        let has_acted = |id: &String| self.tested.contains(id) || self.triggered.contains(id);
+        !steps[..=position].iter().any(|step| is_missed(&step.id))
+            || steps[position..].iter().any(|step| has_acted(&step.id))
+    }
+
+    /// Returns the reason why none of these occurrences of a fault or a step has tested anything.
+    fn reason(&self, plan: &Plan, ids: &[&str]) -> String {
+        if let Some(reason) = ids.iter().find_map(|id| self.shortfalls.get(*id)) {
+            return reason.clone();
+        }
+        if ids.iter().any(|id| plan.has_dropped(id)) {
+            return SPARED.to_string();
+        }
+        let is_step = plan.steps().iter().any(|step| ids.contains(&&*step.id));
+        let mut faults = plan.planned_faults().iter();
+        let fault = faults.find(|fault| ids.contains(&&*fault.id));
+        match fault.map(|fault| fault.start) {
+            _ if is_step => NOT_REACHED.to_string(),
+            Some(PlannedStart::On(trigger)) => format!(
+                "it never fired. Check its `when`, which waits for number {} of `{}`",
+                trigger.count,
+                trigger.event.name()
+            ),
+            Some(PlannedStart::At(_)) | None => "it never fired. Check its time".to_string(),
+        }
+    }
+}
+
+/// Describes an effect of a fault that has changed nothing, unless it only undoes an earlier one.
+fn why_ineffective(change: &EffectChange, result: EffectResult) -> Option<String> {
+    Some(match (change, result) {
+        (_, EffectResult::Started | EffectResult::Stopped | EffectResult::Applied) => return None,
+        (EffectChange::Said { text }, _) => text.clone(),
+        (
+            EffectChange::Admin {
+                said: Some(text), ..
+            },
+            EffectResult::Refused,
+        ) => {
+            format!("its request ended with: {text}")
+        }
+        (_, EffectResult::TimedOut) => "its request timed out".to_string(),
+        (_, EffectResult::Asked) => "its request got no response".to_string(),
+        (_, EffectResult::Spared) => SPARED.to_string(),
+        (_, EffectResult::Armed | EffectResult::NotHit) => {
+            "its failpoint was never reached. Add a load that reaches it".to_string()
+        }
+        (_, EffectResult::NoTarget | EffectResult::Refused) => NO_TARGET.to_string(),
+    })
+}
+
+/// Returns the reason why a run with a verdict has not tested `requirement`, or `None` if it has.
+/// Checks are not decided here, because they settle their own claims.
+fn shortfall(
+    requirement: &Requirement,
+    plan: &Plan,
+    outcomes: &FaultOutcomes,
+    result: &RunResult,
+) -> Option<String> {
+    let ids = || plan.occurrences_of(&requirement.name);
+    match &requirement.evidence {
+        Evidence::Fault {
+            is_unseen: true, ..
+        } if result.events.contains_key(UNSEEN_RESTARTS_UNTESTED) => {
+            Some(NO_TEST_ACROSS.to_string())
+        }
+        Evidence::Fault { .. } => {
+            let is_tested = ids().iter().any(|id| outcomes.tested.contains(*id));
+            (!is_tested).then(|| outcomes.reason(plan, &ids()))
+        }
+        Evidence::Step => {
+            let is_tested = ids().iter().any(|id| outcomes.has_performed(plan, id));
+            (!is_tested).then(|| outcomes.reason(plan, &ids()))
+        }
+        Evidence::Event(event) => (!result.events.contains_key(event.name())).then(|| {
+            "`sometimes` lists it, but it never occurred. Add a load or a fault that causes it"
+                .into()
+        }),
+        Evidence::Command(command) => {
+            let counts = result.kinds.get(&command.to_string());
+            let has_passed = counts.is_some_and(|counts| counts.ok > 0);
+            (!has_passed).then(|| "the command never exited with 0. Read its output".to_string())
+        }
+        Evidence::Param { .. }
+        | Evidence::Nodes(_)
+        | Evidence::Verdict(_)
+        | Evidence::VerdictAfterFault(_) => None,
+    }
+}
+
+/// Adds a claim for each requirement of `scenario`, and the gaps that it accepts, to the `result` of a
+/// run of `plan`.
+pub fn note_claims(
+    result: &mut RunResult,
+    scenario: &Scenario,
+    plan: &Plan,
+    outcomes: &FaultOutcomes,
+) {
+    let requirements = scenario.requirements();
+    let accepted = scenario.accepted_gaps();
+    let requires_fault = requirements.iter().any(|requirement| {
+        let is_fault =
+            matches!(requirement.evidence, Evidence::Fault { .. }) || requirement.name == FAULTS;
+        is_fault && !accepted.contains(&requirement.name)
+    });
+    let lacks_fault = requires_fault && outcomes.tested.is_empty();
+    // A check goes first, so that nothing else with its name can hold its claim.
+    let (checks, others): (Vec<_>, Vec<_>) = requirements.iter().partition(|requirement| {
+        matches!(
+            requirement.evidence,
+            Evidence::Verdict(_) | Evidence::VerdictAfterFault(_)
+        )
+    });
+    for requirement in checks.into_iter().chain(others) {
+        let name = &requirement.name;
+        let mut reason = String::new();
+        match &requirement.evidence {
+            // Another run has a better reason, or none has drawn it.
+            _ if !plan.has_drawn(requirement) => result.note_gap(name, String::new()),
+            Evidence::VerdictAfterFault(_) if lacks_fault && result.has_held(name) => {
+                result.note_gap(name, WITHOUT_FAULTS.to_string());
+            }
+            Evidence::Verdict(usual) | Evidence::VerdictAfterFault(usual) => {
+                reason.clone_from(usual)
+            }
+            _ if !result.is_decided() => {}
+            Evidence::Param { .. } | Evidence::Nodes(_) if lacks_fault => {
+                let reason = "no fault took effect in the runs that drew it. Run more seeds";
+                result.note_gap(name, reason.to_string());
+            }
+            _ => match shortfall(requirement, plan, outcomes, result) {
+                Some(reason) => result.note_gap(name, reason),
+                None => result.hold_claim(name),
+            },
+        }
+        result.require_claim(name, &reason);
+    }
+    result.accept_gaps(accepted);
+}
+
+/// Describes the first requirement that the only run of `scenario` should have tested, but has not.
+/// `result` must have its [claims](note_claims).
+///
+/// One run cannot have every event, value and choice. A swarm's run is only a sample.
+pub fn first_gap(result: &RunResult, scenario: &Scenario, plan: &Plan) -> Option<String> {
+    let is_due = |requirement: &Requirement| match requirement.evidence {
+        Evidence::Verdict(_) => requirement.name != CUTS,
+        Evidence::VerdictAfterFault(_) => true,
+        Evidence::Fault { .. } | Evidence::Step => {
+            let is_choice = scenario
+                .steps()
+                .iter()
+                .any(|step| step.id == requirement.name);
+            !is_choice || plan.has_drawn(requirement)
+        }
+        Evidence::Event(_) | Evidence::Command(_) | Evidence::Param { .. } | Evidence::Nodes(_) => {
+            false
+        }
+    };
+    if scenario.swarm.is_some() {
+        return None;
+    }
+    let (due, others): (Vec<_>, Vec<_>) = scenario.requirements().into_iter().partition(is_due);
+    let due = due.iter().map(|requirement| requirement.name.as_str());
+    // The run itself may require further claims, such as that of an undecided pair.
+    let further = result.required_claims();
+    let further = further.filter(|name| others.iter().all(|other| other.name != *name));
+    due.chain(further)
+        .find_map(|name| result.describe_gap(name))
+}

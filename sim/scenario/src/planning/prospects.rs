@@ -1,0 +1,163 @@
+//! Decides by planning alone which seeds can test a [`Requirement`].
+
+use super::plan;
+use crate::{
+    Plan,
+    model::{
+        CANDIDATES_PER_RUN, Scenario, SwarmShape,
+        requirements::{Evidence, LEFT_OUT, Requirement},
+    },
+    strategy::SEEDS_PER_SETUP,
+};
+use std::collections::BTreeSet;
+
+/// The number of plans that must all lack a fault for it to be foreseen as untested.
+const PLANS_TO_FORESEE: u64 = 100;
+
+/// The most plans that are made in search of one that can test a requirement.
+const PLANS_TO_SEARCH: u64 = 400;
+
+/// The reason for a fault that planning or the run has left out to protect data.
+pub const SPARED: &str = "it would destroy data on more nodes than may fail, so it was left out. Set \
+    `allow_data_loss: true` to apply it";
+
+/// A requirement that no seed can test.
+#[derive(Clone, Debug)]
+pub struct ForeseenGap {
+    /// The name of the requirement.
+    pub name: String,
+    /// The reason, and the next step.
+    pub reason: &'static str,
+}
+
+impl Plan {
+    /// Returns the ids that the scenario's fault or step `name` has in this plan, including those that
+    /// planning has dropped.
+    pub fn occurrences_of<'p>(&'p self, name: &'p str) -> Vec<&'p str> {
+        // A scenario that is already a plan keeps its ids.
+        if self.origins.is_empty() {
+            return Vec::from_iter(self.has_id(name).then_some(name));
+        }
+        let own = self.origins.iter().filter(|(_, origin)| *origin == name);
+        own.map(|(id, _)| id.as_str()).collect()
+    }
+
+    /// Restores the link to the faults and steps of `scenario` in a plan that was read from its text.
+    pub fn trace_to(&mut self, scenario: &Scenario) {
+        let is_scripted = !scenario.faults.is_empty() || !scenario.steps.is_empty();
+        let seed = self.seed.as_ref().and_then(|seed| seed.parse().ok());
+        if let Some(seed) = seed.filter(|_| is_scripted) {
+            self.set_origins(plan(scenario, seed).origins.clone());
+        }
+    }
+
+    /// Returns whether planning has dropped the fault `id` to protect data.
+    pub fn has_dropped(&self, id: &str) -> bool {
+        let mut notes = self.dropped.iter();
+        notes.any(|note| {
+            note.split_once(": ")
+                .is_some_and(|(dropped, _)| dropped == id)
+        })
+    }
+
+    fn has_id(&self, id: &str) -> bool {
+        self.planned_faults().iter().any(|fault| fault.id == id)
+            || self.steps().iter().any(|step| step.id == id)
+    }
+
+    /// Returns false if the seed of this plan has not drawn what `requirement` needs.
+    pub fn has_drawn(&self, requirement: &Requirement) -> bool {
+        match &requirement.evidence {
+            Evidence::Fault { .. } | Evidence::Step => {
+                !self.occurrences_of(&requirement.name).is_empty()
+            }
+            Evidence::Param { name, value } => {
+                let default = self.profile().allowed_params().values(name).first();
+                self.params().get(name).or(default) == Some(value)
+            }
+            Evidence::Nodes(nodes) => self.nodes() == *nodes,
+            // Short runs omit it.
+            Evidence::VerdictAfterFault(_) if requirement.name == "quorum-writes" => {
+                self.quorum_writes.is_some()
+            }
+            Evidence::Command(command) => self.chosen_commands().contains(&command),
+            Evidence::Verdict(_) | Evidence::VerdictAfterFault(_) | Evidence::Event(_) => true,
+        }
+    }
+}
+
+impl Scenario {
+    /// Returns the requirements that no run can test, unless the scenario accepts them.
+    pub fn foreseen_gaps(&self) -> Vec<ForeseenGap> {
+        let mut scripted = self.clone();
+        scripted.swarm = None;
+        scripted.swarm_shape = SwarmShape::default();
+        scripted.crash_points = None;
+        scripted.requests = None;
+        scripted.remove_calibration();
+        let plans = || (0..PLANS_TO_FORESEE).map(|seed| plan(&scripted, seed));
+        let accepted = self.accepted_gaps();
+        let mut open = self.requirements();
+        open.retain(|requirement| !accepted.contains(&requirement.name));
+        let mut gaps = Vec::new();
+        let mut faults = Vec::new();
+        for Requirement { name, evidence } in open {
+            match evidence {
+                Evidence::VerdictAfterFault(_) if self.leaves_out(&name) => {
+                    let reason = LEFT_OUT;
+                    gaps.push(ForeseenGap { name, reason });
+                }
+                Evidence::Fault { .. } => faults.push(name),
+                _ => {}
+            }
+        }
+        let mut dropped = BTreeSet::new();
+        for plan in plans() {
+            faults.retain(|name| {
+                let ids = plan.occurrences_of(name);
+                dropped.extend((!ids.is_empty()).then(|| name.clone()));
+                ids.iter().all(|id| plan.has_dropped(id))
+            });
+            if faults.is_empty() {
+                break;
+            }
+        }
+        for name in faults {
+            // A step may be one of very many choices.
+            let is_step = self.steps().iter().any(|step| step.id == name);
+            if dropped.contains(&name) {
+                let reason = SPARED;
+                gaps.push(ForeseenGap { name, reason });
+            } else if !is_step {
+                let reason = "its times lie beyond the end of the faults. Lengthen `duration`";
+                gaps.push(ForeseenGap { name, reason });
+            }
+        }
+        gaps
+    }
+
+    /// Returns whether each seed is a new sample, unlike those of a plan, of crash points or of requests.
+    pub fn has_random_seeds(&self) -> bool {
+        self.crash_points.is_none()
+            && self.requests.is_none()
+            && Plan::try_from(self.clone()).is_err()
+    }
+
+    /// Returns seeds from `first` on whose plans can test `requirement`.
+    pub fn seeds_for<'s>(
+        &'s self,
+        requirement: &'s Requirement,
+        first: u64,
+    ) -> impl Iterator<Item = u64> + 's {
+        let shares_value =
+            matches!(requirement.evidence, Evidence::Param { .. }) && self.has_setup_phase();
+        // Consecutive seeds share a setup phase, and with it their parameters.
+        let stride = match (shares_value, self.swarm_shape.feedback) {
+            (true, true) => SEEDS_PER_SETUP * CANDIDATES_PER_RUN + 1,
+            (true, false) => SEEDS_PER_SETUP + 1,
+            (false, _) => 1,
+        };
+        let seeds = (0..PLANS_TO_SEARCH).map_while(move |step| first.checked_add(step * stride));
+        seeds.filter(move |seed| plan(self, *seed).has_drawn(requirement))
+    }
+}
