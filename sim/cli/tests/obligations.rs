@@ -7,7 +7,7 @@ use serde_json::Value;
 
 const SWEEP: &str = "sweep s.yaml --system system.yaml";
 const LOAD: &str = "cluster: { nodes: 1 }\n\
-    workloads: [register: { clients: 1, keys: 1, rotate_after: 1000, think: 100ms, value_size: 0 }]\n";
+    workloads: [register: { clients: 1, keys: 3, rotate_after: 1000, think: 50ms, value_size: 0 }]\n";
 const PAUSE: &str = "{ at: 300ms, pause: { target: n1, for: 50ms } }";
 const NEVER_FIRES: &str =
     "{ when: { event: after-write, path: jornal }, pause: { target: n1, for: 50ms } }";
@@ -59,9 +59,8 @@ fn each_scripted_fault_is_tested_accepted_or_open() {
 #[test]
 fn a_fault_that_nothing_meets_is_open_beside_one_that_has_an_effect() {
     let project = correct_project();
-    let error =
-        "{ id: unread, at: 400ms, disk: { io-error: { target: n1, on: [read], for: 100ms } } }";
-    let slow = "{ id: slow, at: 0s, disk: { slow: { target: n1, by: 1ms, for: 900ms } } }";
+    let error = "{ id: unread, at: 400ms, disk: { io-error: { target: n1, operations: [read], for: 100ms } } }";
+    let slow = "{ id: slow, at: 0s, disk: { slow: { target: n1, latency: 1ms, for: 900ms } } }";
     project.scenario(1, &[LOAD, &format!("faults: [{PAUSE}, {error}, {slow}]")]);
     let report = report(&project, "--seeds 0..2", 4);
     assert_eq!(names_in_state(&report, "open"), ["unread"]);
@@ -89,7 +88,9 @@ sometimes: [steps-completed, write-acknowledged]\n";
 #[test]
 fn a_miss_gets_more_seeds_unless_the_seeds_are_fixed() {
     let project = correct_project();
-    let choice = |id| format!("{{ id: {id}, after: 300ms, pause: {{ target: n1, for: 50ms }} }}");
+    let choice = |id| {
+        format!("{{ id: {id}, when: write-acknowledged, pause: {{ target: n1, for: 50ms }} }}")
+    };
     let choices = ["a", "b", "c"].map(choice).join(", ");
     project.scenario(1, &[LOAD, &format!("steps: [one_of: [{choices}]]")]);
     let fixed = report(&project, "--seeds 0..1", 4);
@@ -109,22 +110,22 @@ fn a_miss_gets_more_seeds_unless_the_seeds_are_fixed() {
 }
 
 #[test]
-#[ignore = "calibrates a program; CI runs it"]
+#[ignore = "sweeps many setups; CI runs it"]
 fn each_varied_value_is_tested_and_shared_draws_give_no_bound() {
     let system = |values| {
         format!(
             "args: ['{{param.bug}}', stored]\nparams: {{ bug: {{ vary: [{values}] }} }}\nsetup: []"
         )
     };
-    let project = project(&system("a, b, c, d, e, down"));
-    let search = "calibration: auto\nswarm: { chains: all, kinds: [pause] }";
+    let project = project(&system("a, b, c, d, e, stale"));
+    let search = "swarm: { chains: all, kinds: [pause] }";
     project.scenario(3, &[LOAD, search]);
     let fixed = report(&project, "--seeds 128..140", 4);
-    assert!(names_in_state(&fixed, "open").contains(&"bug=down".to_string()));
+    assert!(names_in_state(&fixed, "open").contains(&"bug=stale".to_string()));
     project.expect(
         &format!("{SWEEP} --count 2 --max-fail 1 --cause-share 0%"),
         1,
-        &["down"],
+        &["linearizable"],
     );
 
     project.system(&system("a, b"));
@@ -136,7 +137,7 @@ fn each_varied_value_is_tested_and_shared_draws_give_no_bound() {
 fn lint_reports_what_no_seed_can_test() {
     let project = correct_project();
     let wipe = |node| format!("{{ at: 300ms, wipe: {{ target: {node} }} }}");
-    let load = "workloads: [register: { clients: 1, think: 100ms }]\n";
+    let load = "system: etcd\ncluster: { nodes: 3 }\nworkloads: [register: { clients: 1, think: 100ms }]\n";
     let wipes = format!("faults: [{}, {}]\n", wipe("n1"), wipe("n2"));
     project.scenario(1, &[load, &wipes]);
     let parts = ["`wipe/2` was not tested", "allow_data_loss: true"];

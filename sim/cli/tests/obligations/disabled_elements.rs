@@ -12,7 +12,7 @@ use squall_history::stream;
 const SWEEP: [&str; 7] = [
     "sweep",
     "--system=system.yaml",
-    "--count=4",
+    "--count=10",
     "--max-fail=1",
     "--cause-share=0%",
     "--jobs=1",
@@ -46,7 +46,7 @@ const DECOYS: [&str; 4] = [
     "{ at: 150ms, pause: { target: n1, for: 30ms } }",
     "{ at: 120ms, kill: { target: n1, restart_after: 10ms } }",
     "{ every: 300ms, clock: { jump: { target: n1, by: 1s } } }",
-    "{ at: 0s, disk: { slow: { target: n1, by: 1ms, for: 500ms } } }",
+    "{ at: 0s, disk: { slow: { target: n1, latency: 1ms, for: 500ms } } }",
 ];
 
 /// Writes the project of `seed`, with its `element` working or not.

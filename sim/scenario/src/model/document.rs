@@ -148,7 +148,7 @@ arguments! {
         /// whether a run can be valid if all its faults fire before the service works. Set it to test
         /// faults during startup
         allow_early_faults: bool = false,
-        /// the gaps that do not keep a sweep from passing, by the names that its report gives
+        /// the open obligations that do not keep a sweep from passing, by the names that its report gives
         allow_untested: UniqueList<Prose>,
         /// whether the run fires its faults again if all of them fired before the service worked.
         /// The plan of a swarm sets it
@@ -163,9 +163,7 @@ arguments! {
         latency_bound formerly "prompt": Option<LatencyBound>,
         /// the checkers to run. If omitted, every applicable checker runs
         checkers: Option<UniqueList<CheckerName>>,
-        /// events that must each occur in at least one run when the scenario is run with 20 or more
-        /// seeds. If one never occurs, the scenario is reported as vacuous: it did not exercise
-        /// what it was meant to test
+        /// events that must each occur in at least one run of a sweep
         sometimes: LocatedList<Selected>,
         /// events that make a run invalid if they occur
         never: LocatedList<Never>,

@@ -80,8 +80,12 @@ pub(crate) fn run(args: &Args, systems: &Systems) -> Result<Exit, Error> {
     }
     if !args.json {
         let suffix = |count: usize| if count == 1 { "" } else { "s" };
+        let gaps = match open {
+            0 => String::new(),
+            _ => format!(", {open} open obligation{}", suffix(open)),
+        };
         println!(
-            "{} file{}, {errors} error{}",
+            "{} file{}, {errors} error{}{gaps}",
             files.len(),
             suffix(files.len()),
             suffix(errors)
@@ -109,6 +113,6 @@ fn print_gap(file: &Path, gap: &ForeseenGap, is_json: bool) {
         });
         println!("{entry}");
     } else {
-        eprintln!("UNKNOWN  {}: {message}", file.display());
+        println!("UNKNOWN  {}: {message}", file.display());
     }
 }
