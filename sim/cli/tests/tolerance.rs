@@ -91,24 +91,58 @@ fn a_later_restart_does_not_hide_a_follower_that_was_left_out() {
 
 #[test]
 #[ignore = "slow; CI runs it"]
-fn a_livelock_is_reported_without_the_whole_overtime() {
+fn a_livelock_is_reported_at_its_deadline() {
     let project = project();
-    configure(&project, "churns", 3, "", &[LOAD, PARTITION].concat());
-    let output = project.expect(&format!("{RUN} --json"), 1, &["as in a livelock"]);
-    assert_eq!(trials(&project).1.last().unwrap(), "[2] livelocked");
-    // The node makes 4,000 calls a second, and the waits of a quiet one would last 400 s.
-    let record: serde_json::Value = serde_json::from_str(&output).unwrap();
-    assert!(
-        (50_000..400_000).contains(&record["work"].as_u64().unwrap()),
-        "{record}"
+    let deadline = "liveness: { overtime: 5s }\n";
+    configure(
+        &project,
+        "churns",
+        3,
+        "",
+        &[LOAD, PARTITION, deadline].concat(),
     );
+    project.expect(RUN, 1, &["no longer survives the loss of n2", "waited 15"]);
+}
+
+#[test]
+#[ignore = "slow; CI runs it"]
+fn a_slow_failover_is_measured_and_hides_no_bug() {
+    let project = project();
+    let stated = "liveness: { within: 10s }\n";
+    for (patience, deadline) in [(15, ""), (53, ""), (53, stated)] {
+        let system = format!("env: {{ PATIENCE: '{patience}' }}");
+        let scenario = [LOAD, PARTITION, deadline].concat();
+        configure(&project, "left-out", 3, &system, &scenario);
+        project.expect(RUN, 1, &["no longer survives the loss of n2"]);
+
+        configure(&project, "correct", 3, &system, &scenario);
+        let output = project.expect(&format!("{RUN} --json"), 0, &[]);
+        let record: serde_json::Value = serde_json::from_str(&output).unwrap();
+        let failover = record["late_s"]["failover"].as_f64().unwrap();
+        assert!(
+            (0.9..1.1).contains(&(failover / f64::from(patience))),
+            "{record}"
+        );
+        assert!(record.get("untolerated_loss").is_none(), "{record}");
+    }
+}
+
+#[test]
+#[ignore = "slow; CI runs it"]
+fn the_calibration_measures_the_silent_loss_of_a_follower() {
+    let project = project();
+    let scenario = [LOAD, "calibration: auto\n"].concat();
+    configure(&project, "correct", 3, "env: { PATIENCE: '15' }", &scenario);
+    let output = project.expect("plan s.yaml --system system.yaml --calibration", 0, &[]);
+    let is_measured = |seconds| output.contains(&format!("failover: {seconds}s"));
+    assert!((15..=17).any(is_measured), "{output}");
 }
 
 #[test]
 #[ignore = "slow; CI runs it"]
 fn a_livelock_takes_only_its_share_of_a_budget_and_is_no_pass() {
     let project = project();
-    // With this failover, busy nodes get three minutes, at 4,000 calls a second.
+    // With this failover, the first wait lasts 12 minutes, at 4,000 calls a second.
     configure(
         &project,
         "churns",
@@ -126,11 +160,6 @@ fn a_livelock_takes_only_its_share_of_a_budget_and_is_no_pass() {
     let record: serde_json::Value = serde_json::from_str(&record.unwrap()).unwrap();
     let spent = record["budget_spent"].as_u64().unwrap();
     assert!((500_000..650_000).contains(&spent), "{record}");
-    project.expect(
-        "replay reports/latest/s/0 --system system.yaml",
-        1,
-        &["as in a livelock"],
-    );
 }
 
 #[test]

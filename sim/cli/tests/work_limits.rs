@@ -19,21 +19,28 @@ fn assert_has_stacks(project: &Project) {
 
 #[test]
 #[ignore = "slow; the slow stage `exhaustive` runs it"]
-fn full_a_busy_service_loses_its_overtime_and_its_run_ends() {
+fn full_a_busy_service_that_reaches_the_limit_on_work_is_unknown() {
     let project = project(
         &["busy"],
         "n1",
         &[REGISTER, "liveness: { within: 100ms, overtime: 10m }"],
     );
     let mut run = command(binary());
-    // The limit on work then follows soon after the overtime.
+    // The limit on work then precedes the deadline.
     run.args(["run", "s.yaml", "--system=system.yaml", "--verbose"])
         .env("SQUALL_WATCHDOG", "0.35");
-    let output = expect_exit(&run.current_dir(project.path()).output().unwrap(), 1);
-    for part in ["not-served", "busy-without-progress", "work-limit-reached"] {
+    let output = expect_exit(&run.current_dir(project.path()).output().unwrap(), 4);
+    for part in ["state `liveness.within`", "work-limit-reached"] {
         assert!(output.contains(part), "{part}: {output}");
     }
     assert_has_stacks(&project);
+}
+
+#[test]
+#[ignore = "slow; CI runs it"]
+fn a_busy_recovery_gets_the_whole_deadline() {
+    let project = project(&["rebuilds"], "n1", &[REGISTER]);
+    project.expect(RUN, 0, &["the service recovered"]);
 }
 
 /// Requires `command` to save a run at its limit, and to report the violation of another.

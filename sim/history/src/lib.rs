@@ -91,7 +91,7 @@ pub use incident::{
     named_incident,
 };
 pub use log_summary::{ErrorLine, InvariantState, LogSummary, line_template};
-pub use loss::{Loss, LossRun, LossStep, list_nodes};
+pub use loss::{LongTrial, Loss, LossRun, LossStep, list_nodes};
 pub use lost_operation::{FileChange, LossCause, LostOperation};
 pub use node_event::NodeEvent;
 pub use notice::{ExitDetails, Notice};

@@ -26,28 +26,32 @@ pub enum LossStep {
     Survived(u64),
     /// No write has succeeded until this time. A conclusion follows.
     Stalled(u64),
-    /// Like `Stalled`, but the wait has ended early, because the nodes stayed busy.
+    /// Like `Stalled`, but the wait has ended early, because the nodes stayed busy. Only earlier
+    /// releases record this.
     Busy(u64),
-    /// Like `Busy`, and they have been so since a wait before the loss, which ended early too.
+    /// Like `Busy`, and they have been so since a wait before the loss, which ended early too. Only
+    /// earlier releases record this.
     StillBusy(u64),
-    /// The cluster does not survive this loss even without faults.
+    /// Even without faults, no write succeeded after this loss by the deadline.
     NotTolerated,
     /// In a rerun, the service rejected the writes even before the loss.
     NotCaused,
     /// In a rerun that waited longer, a write succeeded at this time.
     Late(u64),
+    /// Like `Late`, but the cluster is about as slow without faults.
+    Failover(u64),
     /// The cluster survives this loss without faults, but not in a rerun that waited until this time.
     Stuck(u64),
-    /// Like `Stuck`, but the nodes stayed busy until this time.
+    /// Like `Stuck`, but busy nodes ended the wait at this time. Only earlier releases record this.
     Livelocked(u64),
-    /// One of the further runs could not finish.
+    /// One of the further runs could not finish, or could not make its trial.
     Undecided,
 }
 
 impl LossStep {
     /// Returns whether this step shows that the faults have cost the cluster its tolerance.
     pub fn is_violation(self) -> bool {
-        matches!(self, LossStep::Stuck(_) | LossStep::Livelocked(_))
+        matches!(self, LossStep::Stuck(_))
     }
 
     /// Returns whether this step is the result of further runs, and so was appended to its history.
@@ -66,12 +70,31 @@ impl LossStep {
 /// A further run that helps to conclude a stalled trial.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum LossRun {
-    /// The plan has no faults, and ends with only this trial.
+    /// The plan has no faults, and ends with only this trial, which waits as long as any recovery may take.
     Control(Loss),
-    /// The plan is unchanged, but this trial waits as long as any recovery may take.
-    Extended(Loss),
+    /// The plan is unchanged, but this trial waits as long.
+    Extended(LongTrial),
     /// Like `Extended`, but the wait precedes the loss, because a node may need a quorum to rejoin.
-    Postponed(Loss),
+    Postponed(LongTrial),
+}
+
+/// A stalled trial that a rerun gives more time.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct LongTrial {
+    /// The nodes that it cuts off.
+    pub loss: Loss,
+    /// The least time to wait after the loss. It derives from the failover in a run without faults.
+    pub failover_limit: Duration,
+}
+
+impl LossRun {
+    /// Returns the trial that gets more time, or `None` for a control run.
+    pub fn long_trial(&self) -> Option<&LongTrial> {
+        match self {
+            LossRun::Control(_) => None,
+            LossRun::Extended(trial) | LossRun::Postponed(trial) => Some(trial),
+        }
+    }
 }
 
 /// Lists nodes as in "n1, n2 and n3".
@@ -122,14 +145,16 @@ impl Loss {
                     time(wait)
                 )
             }
-            LossStep::NotTolerated => f.write_str("is needed for writes even without faults"),
+            LossStep::NotTolerated => {
+                f.write_str("stops writes until the deadline, even if it is lost without faults")
+            }
             LossStep::Undecided => {
-                write!(f, "was needed, and a run to find out why did not finish")
+                write!(f, "was needed, and no further run has shown why")
             }
             LossStep::NotCaused => {
                 f.write_str("is not the cause: writes also fail before its loss")
             }
-            LossStep::Late(after) => {
+            LossStep::Late(after) | LossStep::Failover(after) => {
                 write!(
                     f,
                     "is not needed in a longer run: a write succeeds after {}",

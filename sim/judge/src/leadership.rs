@@ -5,7 +5,7 @@
 //! passed, the run records [`LEADERSHIP_DUE`]. Neither a fault nor a request explains the elections
 //! that follow.
 
-use crate::{Verdict, Witness, livelock::LIVELOCK, slack::time_until, thresholds::LATE_ELECTIONS};
+use crate::{Verdict, Witness, slack::time_until, thresholds::LATE_ELECTIONS};
 use squall_history::{Event, EventKind, NodeId, Observation, Role, SimTime, View};
 use std::collections::BTreeMap;
 
@@ -14,13 +14,6 @@ pub const LEADERSHIP_DUE: Event = Event::custom(&EventKind {
     name: "leadership-due",
     subject: None,
     about: "the time for leadership to settle has passed, but leaders still change",
-});
-
-/// The event recorded if busy nodes end the wait before their leader has lasted for long enough.
-pub const LEADERSHIP_UNDECIDED: Event = Event::custom(&EventKind {
-    name: "leadership-undecided",
-    subject: None,
-    about: "the nodes stayed busy, so the run did not wait for leadership to settle",
 });
 
 /// The elections of each replica group, collected from the nodes' observations.
@@ -102,14 +95,6 @@ pub(crate) fn check_leadership(view: &View<'_>, healed: SimTime) -> Option<Verdi
     )
 }
 
-/// Returns `unknown` if the run has not waited for leadership to settle.
-pub(crate) fn check_undecided_leadership(view: &View<'_>) -> Verdict {
-    match time_until(LEADERSHIP_UNDECIDED, view.entries()) {
-        Some(_) => Verdict::Unknown(format!("leadership was not seen to settle{LIVELOCK}")),
-        None => Verdict::Valid,
-    }
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -132,16 +117,6 @@ mod tests {
         check_leadership(&View::new(&history), SimTime(0))
             .map(with_listed_nodes)
             .is_some()
-    }
-
-    #[test]
-    fn a_wait_that_busy_nodes_have_ended_is_no_pass() {
-        let verdict = |event| {
-            let (t, what) = (SimTime(1), EntryKind::Event { event, node: None });
-            check_undecided_leadership(&View::new(&[Entry { t, what }]))
-        };
-        assert!(matches!(verdict(LEADERSHIP_UNDECIDED), Verdict::Unknown(_)));
-        assert!(matches!(verdict(LEADERSHIP_DUE), Verdict::Valid));
     }
 
     #[test]

@@ -84,8 +84,7 @@ pub use early_faults::{EARLY_FAULTS_ALLOWED, EarlyFaults, check_fault_times, fin
 pub use empty_run::{CONVERGENCE, EARLY_FAULTS, EMPTY_RUN, FAULTS_UNNOTICED, check_empty_run};
 pub use failing_writes::{failing_writes, frequent_errors};
 pub use finding::Finding;
-pub use leadership::{Elections, LEADERSHIP_DUE, LEADERSHIP_UNDECIDED};
-pub use livelock::BUSY_WITHOUT_PROGRESS;
+pub use leadership::{Elections, LEADERSHIP_DUE};
 pub use liveness::{
     DELIVERED_LATE, FINAL_READ_FAILED, FINAL_STATE_MISSING, OVERLOADED, RECOVERED_LATE,
     is_rejection, unreadable::FAULT_FREE,

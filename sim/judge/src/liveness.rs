@@ -5,20 +5,10 @@
 pub(crate) mod unreadable;
 
 use crate::{
-    Checker, Verdict, Witness,
-    disk_errors::DiskErrors,
-    lasting_errors::check_errors,
-    leaderless::no_leader_hint,
-    leadership::{check_leadership, check_undecided_leadership},
-    no_workload,
-    readiness::check_readiness,
-    sink::Sink,
-    thresholds::REJECTED_WITHIN,
-    tolerance::check_tolerance,
-};
-use crate::{
-    livelock::{BUSY_WITHOUT_PROGRESS, LIVELOCK},
-    stored::hosts_in,
+    Checker, Verdict, Witness, disk_errors::DiskErrors, lasting_errors::check_errors,
+    leaderless::no_leader_hint, leadership::check_leadership, livelock::doubt_early_end,
+    no_workload, readiness::check_readiness, sink::Sink, stored::hosts_in,
+    thresholds::REJECTED_WITHIN, tolerance::check_tolerance,
 };
 use squall_collections::{Collect, Lookup, LookupSet};
 use squall_history::{
@@ -92,23 +82,8 @@ fn check(view: &View<'_>) -> Verdict {
                 witness.summary
             ))
         }
-        Verdict::Invalid(mut witness)
-            if busy_since(view).is_some_and(|at| at <= witness.at)
-                && witness.kind != crate::tolerance::LOST_TOLERANCE =>
-        {
-            witness.summary += LIVELOCK;
-            Verdict::Invalid(witness)
-        }
-        verdict => verdict,
+        verdict => doubt_early_end(view, verdict),
     }
-}
-
-/// Returns the time at which busy nodes first ended a wait after the heal.
-fn busy_since(view: &View<'_>) -> Option<SimTime> {
-    let is_busy = |it: &EntryKind| matches!(it, EntryKind::Event { event, .. } if *event == BUSY_WITHOUT_PROGRESS);
-    view.entries()
-        .skip_while(|(_, it)| !matches!(it.what, EntryKind::Healed { .. }))
-        .find_map(|(_, it)| is_busy(&it.what).then_some(it.t))
 }
 
 fn is_missed_deadline(witness: &Witness) -> bool {
@@ -138,7 +113,6 @@ fn check_recovery(view: &View<'_>) -> Verdict {
         );
     };
     let last = last_disturbance(view, healed);
-    let within = busy_since(view).map_or(within, |at| within.min(at.since(last)));
     let deadline = last + within;
     let ops = view.ops();
     if let Some(verdict) = unserved_command(view, last, within) {
@@ -202,7 +176,6 @@ fn check_recovery(view: &View<'_>) -> Verdict {
     let replicas = check_replicas(view, nodes, within, deadline);
     // Of equally bad verdicts, this selects the last.
     let all = [
-        check_undecided_leadership(view),
         check_tolerance(view),
         unreadable::check_final_reads(view),
         writes,
@@ -864,13 +837,13 @@ mod tests {
     }
 
     #[test]
-    fn a_busy_service_misses_the_rest_of_its_overtime() {
+    fn a_stored_wait_that_busy_nodes_ended_is_unknown() {
         let line = |t, what| Entry {
             t: SimTime(t),
             what,
         };
         let (client, op) = (ClientId(1), OpId(1));
-        for (is_busy, expected) in [(false, "valid"), (true, "invalid")] {
+        for (is_busy, expected) in [(false, "invalid"), (true, "unknown")] {
             let (within, nodes) = (100, vec![NodeId(1)]);
             let ask = Untyped("get".into()).into();
             let mut history = vec![
@@ -878,7 +851,7 @@ mod tests {
                 line(20, EntryKind::Invoke { client, op, ask }),
             ];
             if is_busy {
-                let (event, node) = (BUSY_WITHOUT_PROGRESS, None);
+                let (event, node) = (crate::livelock::BUSY_WITHOUT_PROGRESS, None);
                 history.push(line(40, EntryKind::Event { event, node }));
             }
             let response = EntryKind::Ok {
@@ -886,7 +859,7 @@ mod tests {
                 output: Untyped("got".into()).into(),
                 position: None,
             };
-            history.push(line(50, response));
+            history.push(line(150, response));
             assert_eq!(
                 with_listed_nodes(check(&View::new(&history))).as_str(),
                 expected

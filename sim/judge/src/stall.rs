@@ -1,11 +1,7 @@
 //! Adds to the verdict of `liveness` what a run has learned about a service that stopped making
 //! progress: that this happened between two faults, and whether a restart cures it.
 
-use crate::{Verdict, disk_errors::DiskErrors};
-use crate::{
-    Witness,
-    livelock::{BUSY_WITHOUT_PROGRESS, LIVELOCK},
-};
+use crate::{Verdict, Witness, disk_errors::DiskErrors};
 use squall_history::{
     Entry, EntryKind, Event, EventKind, NodeId, Observation, Party, SimTime, View, format_duration,
 };
@@ -68,13 +64,10 @@ fn time_of(view: &View<'_>, wanted: Event) -> Option<SimTime> {
 fn describe_stall(view: &View<'_>) -> Option<String> {
     let (end, start) = time_of(view, FAULTS_ABANDONED).zip(time_of(view, FAULTS_HELD))?;
     let length = Duration::from_secs(end.since(start).as_secs_f64().round() as u64);
-    let is_busy = |it: &Entry| matches!(it.what, EntryKind::Event { event, .. } if event == BUSY_WITHOUT_PROGRESS);
-    let was_busy = view.entries().any(|(_, it)| it.t == end && is_busy(it));
     Some(format!(
         "the faults due from {start} on did not fire, because the service then made no progress for \
-         {} although no fault was active{}",
-        format_duration(length),
-        if was_busy { LIVELOCK } else { "" }
+         {} although no fault was active",
+        format_duration(length)
     ))
 }
 

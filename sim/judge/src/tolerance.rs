@@ -60,12 +60,10 @@ fn cured(at: SimTime, kind: &str, summary: &str) -> Verdict {
 
 /// Returns the summary of the violation that `step` shows, if it shows one.
 pub fn describe_lost_tolerance(loss: &Loss, step: LossStep) -> Option<String> {
-    let (wait, ending) = match step {
-        LossStep::Stuck(wait) => (wait, ""),
-        LossStep::Livelocked(wait) => (wait, crate::livelock::LIVELOCK),
-        _ => return None,
+    let LossStep::Stuck(wait) = step else {
+        return None;
     };
-    Some(summary(loss, Duration::from_nanos(wait)) + ending)
+    Some(summary(loss, Duration::from_nanos(wait)))
 }
 
 /// Returns the nodes of which one seems not to have rejoined.
@@ -111,8 +109,7 @@ mod tests {
         for (steps, expected) in [
             (&[(2, Began), (2, Survived(1))][..], "valid"),
             (&[(2, Stalled(1))], "valid"),
-            (&[(2, Busy(1))], "valid"),
-            (&[(2, Busy(1)), (2, Livelocked(1))], "invalid"),
+            (&[(2, Stalled(1)), (2, Failover(2))], "valid"),
             (&[(2, Stalled(1)), (2, Undecided)], "unknown"),
             (&[(2, Stalled(1)), (2, NotTolerated)], "valid"),
             (&[(2, Stalled(1)), (2, Late(2))], "valid"),

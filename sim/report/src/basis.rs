@@ -30,6 +30,8 @@ pub(crate) enum Late {
     Delivery,
     /// The first write after the loss of a node that follows the heal.
     Loss,
+    /// Like `Loss`, but the cluster is about as slow without faults.
+    Failover,
 }
 
 impl Late {
@@ -43,6 +45,10 @@ impl Late {
             Late::Recovery => ("the service recovered", "the faults ended"),
             Late::Delivery => ("the last data arrived", "the faults ended"),
             Late::Loss => ("writes resumed", "the test of a lost node began"),
+            Late::Failover => (
+                "writes resumed",
+                "the loss of a node, which is slow without faults too",
+            ),
         };
         format!("{what} {seconds:.1} s after {since}")
     }
@@ -51,6 +57,17 @@ impl Late {
         match self {
             Late::Recovery | Late::Loss => "late recovery",
             Late::Delivery => "late delivery",
+            Late::Failover => "slow failover",
+        }
+    }
+
+    /// Returns what the user can do about it.
+    pub(crate) fn advice(self) -> &'static str {
+        match self {
+            Late::Recovery | Late::Delivery | Late::Loss => {
+                "state `liveness.within` to make that a violation"
+            }
+            Late::Failover => "state `failover` in the system file to save the reruns",
         }
     }
 }
@@ -79,7 +96,7 @@ fn losses(history: &[Entry]) -> impl Iterator<Item = (Loss, LossStep)> {
     })
 }
 
-/// Returns the nodes whose loss the cluster does not survive even without faults.
+/// Returns the nodes whose loss stops writes until the deadline, even without faults.
 pub(crate) fn untolerated_loss(history: &[Entry]) -> Vec<NodeId> {
     let found = losses(history).find(|(_, step)| *step == LossStep::NotTolerated);
     found.map_or(vec![], |(loss, _)| loss.lost)
@@ -100,11 +117,15 @@ pub(crate) fn late_of(report: &RunReport, history: &[Entry]) -> BTreeMap<Late, f
         let healed = last(&|what| matches!(what, EntryKind::Healed { .. }))?;
         Some((late, seconds(at.0.saturating_sub(healed.0))))
     };
-    let after_loss = losses(history).filter_map(|(_, step)| match step {
-        LossStep::Late(nanos) => Some(nanos),
-        _ => None,
-    });
-    let after_loss = after_loss.max().map(|nanos| (Late::Loss, seconds(nanos)));
-    let all = Late::EVENTS.into_iter().filter_map(delay);
-    all.chain(after_loss).collect_map()
+    let mut all = Late::EVENTS.into_iter().filter_map(delay).collect_map();
+    for (_, step) in losses(history) {
+        let (late, nanos) = match step {
+            LossStep::Late(nanos) => (Late::Loss, nanos),
+            LossStep::Failover(nanos) => (Late::Failover, nanos),
+            _ => continue,
+        };
+        let longest = all.entry(late).or_insert(0.0);
+        *longest = seconds(nanos).max(*longest);
+    }
+    all
 }

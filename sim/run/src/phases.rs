@@ -2,7 +2,6 @@
 
 pub(crate) mod attempts;
 pub(crate) mod branch;
-pub(crate) mod busy_check;
 pub(crate) mod commands;
 pub(crate) mod director;
 pub(crate) mod no_workload;

@@ -169,8 +169,6 @@ pub(crate) struct FinalReadPlan {
     pub(crate) poll_timeout: Duration,
     /// The further time for those that [deserve it](FinalReads::deserves_overtime).
     pub(crate) overtime: Duration,
-    /// The number of failed reads in a row that ends them, if the service has not recovered.
-    pub(crate) unserved_failures_max: u32,
 }
 
 impl FinalReadPlan {
@@ -181,7 +179,6 @@ impl FinalReadPlan {
             reads: final_reads.reads(),
             polls: final_reads.looks(),
             overtime: Duration::ZERO,
-            unserved_failures_max: crate::thresholds::UNSERVED_FINAL_READS_MAX,
             poll_timeout: if final_reads.polls_follow_reads() {
                 final_reads.lives()
             } else {

@@ -196,23 +196,22 @@ pub(crate) const BUSY_RATE_FACTOR: f64 = 2.0;
 /// simulated second. The second is 1 MiB.
 pub(crate) const BUSY_RATES_MIN: [f64; 3] = [IDLE_WORK_PER_SECOND, 16.0, 100.0];
 
-/// The amounts beyond those rates after which a wait for busy nodes ends. The second is 256 MiB.
+/// The amounts beyond those rates from which their work counts against a share of a budget.
+/// The second is 256 MiB.
 pub(crate) const BUSY_WORK_MIN: [f64; 3] = [500_000.0, 4_096.0, 10_000.0];
 
 /// They also get this multiple of their work so far, since a recovery may redo all of it.
 pub(crate) const BUSY_REDO_FACTOR: f64 = 2.0;
 
-/// The units and messages that nodes may spend for each unit of their clients, until the load is thinned.
+/// The units and messages that nodes may spend for each unit of their clients.
 pub(crate) const BUSY_WORK_PER_CLIENT_WORK: u64 = 20;
 
 /// The shortest period of service from which a rate of work is estimated.
 pub(crate) const BUSY_SAMPLE_MIN: Duration = Duration::from_millis(250);
 
-/// The time that even busy nodes get, unless a third of the default deadline is longer.
-pub(crate) const BUSY_WAIT_MIN: Duration = Duration::from_secs(10);
-
-/// The time that they get in each later wait, if they have stayed busy throughout that.
-pub(crate) const BUSY_WAIT_AGAIN: Duration = Duration::from_secs(5);
+/// The least overtime that a cluster without faults gets to survive the loss of a node. A stated
+/// deadline does not shorten it, because a miss turns the check of that loss off.
+pub(crate) const CONTROL_OVERTIME_MIN: Duration = Duration::from_secs(180);
 
 /// The system calls without a successful operation after which a run ends. They take several
 /// CPU-minutes, as long as a sweep's default `--run-timeout`.

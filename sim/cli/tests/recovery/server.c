@@ -47,6 +47,14 @@ int main(int argc, char **argv) {
     time_t start = time(NULL);
     long first = ALSO("aborts") ? millis() : 0;
     if (AGAIN("slow")) sleep(15);
+    // After a restart, this mode reads 400 MiB in 20 s.
+    for (int round = 0; AGAIN("rebuilds") && round < 400; round++) {
+        static char block[1 << 20];
+        int index = open("index", O_RDWR | O_CREAT, 0644);
+        if ((round ? read(index, block, sizeof block) : write(index, block, sizeof block)) <= 0) return 1;
+        close(index);
+        usleep(50000);
+    }
     // After a restart, this mode damages its data, serves a few requests and then stays busy.
     if (AGAIN("wrong-then-busy") || AGAIN("wrong")) store("k1", "77"), store("k2", "77");
     signal(SIGPIPE, SIG_IGN);

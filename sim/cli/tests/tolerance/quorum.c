@@ -25,7 +25,9 @@ int main(int argc, char **argv) {
     if (bind(listener, (void *)&address, size) || listen(listener, 16) || bind(peers, (void *)&address, size)) return 1;
     signal(SIGPIPE, SIG_IGN);
     if (IS("drains")) signal(SIGTERM, stop);
-    time_t skipped_until[10] = {0}, committed_at = 0;
+    time_t skipped_until[10] = {0}, committed_at = 0, silent_since[10] = {0};
+    // Writes wait for a silent node for this many seconds.
+    int patience = getenv("PATIENCE") ? atoi(getenv("PATIENCE")) : 0;
     for (char value[32] = ""; !is_stopping;) {
         struct pollfd ready[] = {{peers, POLLIN}, {listener, POLLIN}};
         int events = poll(ready, 2, IS("churns") && skipped_until[3] > time(NULL) ? 1 : -1);
@@ -39,17 +41,22 @@ int main(int argc, char **argv) {
         FILE *in = fdopen(accept(listener, NULL, NULL), "r");
         if (fgets(request, sizeof request, in))
             while (fgets(line, sizeof line, in) && line[0] != '\r') {}
-        int votes = 1, status = 421;
+        int votes = 1, status = 421, is_waiting = 0;
         for (int peer = 2; is_first && peer <= nodes; peer++) {
             // As with a change of members, only a quorum can admit a node again.
             if (IS("readmits") ? committed_at < skipped_until[peer] : time(NULL) < skipped_until[peer]) continue;
             address.sin_addr.s_addr = htonl(0x0a000000 + peer);
             sendto(peers, "", 1, 0, (void *)&address, size);
-            if (poll(ready, 1, 100) > 0) votes += read(peers, &on, 1);
-            else skipped_until[peer] = time(NULL) + (IS("left-out") || IS("churns") ? 99999 : IS("slow") || IS("readmits") ? 40 : 0);
+            if (poll(ready, 1, 100) > 0) {
+                votes += read(peers, &on, 1), silent_since[peer] = 0;
+                continue;
+            }
+            if (!silent_since[peer]) silent_since[peer] = time(NULL);
+            is_waiting |= time(NULL) < silent_since[peer] + patience;
+            skipped_until[peer] = time(NULL) + (IS("left-out") || IS("churns") ? 99999 : IS("slow") || IS("readmits") ? 40 : 0);
         }
         if (nodes == 1) usleep(200000);
-        if (is_first) status = (IS("needs-all") ? votes == nodes : votes * 2 > nodes) ? 200 : 503;
+        if (is_first) status = (IS("needs-all") ? votes == nodes : votes * 2 > nodes) && !is_waiting ? 200 : 503;
         if (status == 200) committed_at = time(NULL);
         if (status == 200) sscanf(request, "PUT /%*[^=]=%31s", value);
         dprintf(fileno(in), "HTTP/1.0 %d X\r\nContent-Length: %zu\r\n\r\n%s", status == 200 && !*value ? 404 : status, strlen(value), value);

@@ -13,7 +13,7 @@ use crate::{
     lab::{change::Change, executor::Job, further_runs, simulate},
 };
 use serde::{Deserialize, Serialize};
-use squall_history::{Entry, EntryKind, Notice, SimTime};
+use squall_history::{Entry, EntryKind, LossStep, Notice, SimTime};
 use squall_judge::{CURABLE, LOST_TOLERANCE, Verdict, check_history, describe_lost_tolerance};
 use squall_run::{Run, Trial};
 use squall_scenario::Plan;
@@ -117,6 +117,12 @@ pub(crate) fn decide(
             break;
         }
         trials.result?;
+        let mut steps = trials.steps.into_iter();
+        if let Some(LossTrial { loss, step }) =
+            steps.find(|trial| trial.step == LossStep::Undecided)
+        {
+            further_runs::append(run, vec![Notice::Loss { loss, step }]);
+        }
     }
     Ok(())
 }

@@ -1,27 +1,28 @@
 //! Concludes the trials in which no write succeeded after the loss of some nodes.
 //!
-//! A short control run without faults shows whether the cluster ever survives that loss. Only if it
-//! does, the plan runs again with a long wait after the loss, and then with one before it. Those
-//! distinguish a slow node from a stuck one.
+//! A control run without faults measures how long the cluster needs to survive that loss. Unless it
+//! misses its long deadline, the plan runs again with a long wait after the loss, and then with one
+//! before it. Both allow for the measured failover, and distinguish a slow node from a stuck one.
 //!
 //! The control run keeps its own leader, and so may lose other nodes. A command may know only one
 //! address, so with commands the control must also survive the loss of the same nodes. The wait
-//! before the loss is for a node that needs a quorum to rejoin. If busy nodes have ended the first
-//! wait, they would end a longer one at the same point, so that rerun is left out. So is the other, if
-//! they have stayed busy since a wait before the loss.
+//! before the loss is for a node that needs a quorum to rejoin.
 
 use crate::{
     Error, Systems,
     lab::{change::Change, executor::Job, further_runs, simulate},
 };
 use serde::{Deserialize, Serialize};
-use squall_history::{Entry, EntryKind, Loss, LossRun, LossStep, Notice, SimTime};
+use squall_history::{Entry, EntryKind, LongTrial, Loss, LossRun, LossStep, Notice, SimTime};
 use squall_run::Run;
 use squall_scenario::Plan;
 use std::time::Duration;
 
 /// The duration of the load in a control run. It is the plan's own if that proves too short.
 const CONTROL_LOAD: Duration = Duration::from_secs(1);
+
+/// The multiple of its failover without faults that a cluster gets after them, at least.
+const FAILOVER_FACTOR: u32 = 3;
 
 /// A step that the trial of a loss has reached.
 #[derive(Serialize, Deserialize)]
@@ -54,10 +55,9 @@ impl Job for LossJob {
     fn execute(self, plan: &Plan, systems: &Systems) -> Result<Self::Output, Error> {
         let plan = (plan.cut_off_at(self.cut_off)).for_loss_run(self.run.clone(), self.duration);
         let run = simulate::unchecked(&plan, &self.change, systems)?;
-        let last = steps(&run.history).last().filter(|trial| match &self.run {
-            LossRun::Control(_) => true,
-            LossRun::Extended(stalled) | LossRun::Postponed(stalled) => trial.loss == *stalled,
-        });
+        let wanted = self.run.long_trial();
+        let is_wanted = |trial: &LossTrial| wanted.is_none_or(|long| long.loss == trial.loss);
+        let last = steps(&run.history).last().filter(is_wanted);
         Ok(LossResult {
             step: last.map(|trial| trial.step),
             cpu: run.cpu,
@@ -118,10 +118,7 @@ pub(super) fn conclude_all(
     let mut cpu = Duration::ZERO;
     let mut result = Ok(());
     for LossTrial { loss, step } in steps {
-        if !matches!(
-            step,
-            LossStep::Stalled(_) | LossStep::Busy(_) | LossStep::StillBusy(_)
-        ) {
+        if !matches!(step, LossStep::Stalled(_)) {
             continue;
         }
         let further = |run, duration| -> Result<Option<LossStep>, Error> {
@@ -139,7 +136,7 @@ pub(super) fn conclude_all(
             cpu += rerun.cpu;
             Ok(rerun.step)
         };
-        match known(&loss).map_or_else(|| conclude(&loss, step, plan.duration, further), Ok) {
+        match known(&loss).map_or_else(|| conclude(&loss, plan.duration, further), Ok) {
             Ok(step) => {
                 conclusions.push(LossTrial { loss, step });
                 if step.is_violation() {
@@ -187,35 +184,38 @@ fn controls(loss: &Loss) -> Vec<Loss> {
 
 fn conclude(
     loss: &Loss,
-    first: LossStep,
     duration: Duration,
     mut further: impl FnMut(LossRun, Duration) -> Result<Option<LossStep>, Error>,
 ) -> Result<LossStep, Error> {
+    let (mut failover, mut is_measured) = (Duration::ZERO, true);
     for loss in controls(loss) {
         let mut control = further(LossRun::Control(loss.clone()), duration.min(CONTROL_LOAD))?;
         if control.is_none() && duration > CONTROL_LOAD {
             control = further(LossRun::Control(loss), duration)?;
         }
-        if !matches!(control, Some(LossStep::Survived(_))) {
-            return Ok(LossStep::NotTolerated);
+        match control {
+            Some(LossStep::Survived(after)) => failover = failover.max(Duration::from_nanos(after)),
+            Some(LossStep::Stalled(_)) => return Ok(LossStep::NotTolerated),
+            _ => is_measured = false,
         }
     }
-    let extended = match first {
-        LossStep::StillBusy(wait) => return Ok(LossStep::Livelocked(wait)),
-        LossStep::Busy(_) => Some(first),
-        _ => further(LossRun::Extended(loss.clone()), duration)?,
+    let failover_limit = failover * FAILOVER_FACTOR;
+    let trial = LongTrial {
+        loss: loss.clone(),
+        failover_limit,
     };
-    let stuck = match extended {
+    let wait = match further(LossRun::Extended(trial.clone()), duration)? {
+        Some(LossStep::Survived(after)) if Duration::from_nanos(after) <= failover_limit => {
+            return Ok(LossStep::Failover(after));
+        }
         Some(LossStep::Survived(after)) => return Ok(LossStep::Late(after)),
-        Some(LossStep::Stalled(wait)) => LossStep::Stuck(wait),
-        Some(LossStep::Busy(wait) | LossStep::StillBusy(wait)) => LossStep::Livelocked(wait),
+        Some(LossStep::Stalled(wait)) => wait,
         _ => return Ok(LossStep::NotCaused),
     };
-    Ok(match further(LossRun::Postponed(loss.clone()), duration)? {
+    Ok(match further(LossRun::Postponed(trial), duration)? {
         Some(LossStep::Survived(after)) => LossStep::Late(after),
-        // Only a rerun makes sure that writes succeed just before the loss.
-        None if matches!(first, LossStep::Busy(_)) => LossStep::NotCaused,
-        _ => stuck,
+        _ if is_measured => LossStep::Stuck(wait),
+        _ => LossStep::Undecided,
     })
 }
 
@@ -245,40 +245,42 @@ mod tests {
                     _ => LossStep::Stalled(1),
                 }))
             };
-            assert_eq!(
-                conclude(&loss, LossStep::Stalled(1), CONTROL_LOAD, further).ok(),
-                Some(expected)
-            );
+            assert_eq!(conclude(&loss, CONTROL_LOAD, further).ok(), Some(expected));
         }
     }
 
     #[test]
-    fn a_livelock_is_not_waited_for_twice() {
+    fn the_deadline_follows_the_failover_without_faults() {
         use LossStep::*;
+        const SECOND: u64 = 1_000_000_000;
         let loss = Loss {
             lost: vec![NodeId(2)],
             needed: vec![NodeId(1), NodeId(3)],
             leader: Some(NodeId(1)),
         };
-        for (first, extended, postponed, expected) in [
-            (Busy(1), None, Some(Busy(3)), Livelocked(1)),
-            (Busy(1), None, Some(Survived(3)), Late(3)),
-            (Busy(1), None, None, NotCaused),
-            (StillBusy(1), None, Some(Survived(3)), Livelocked(1)),
-            (Stalled(1), Some(Busy(2)), Some(Busy(3)), Livelocked(2)),
-            (Stalled(1), Some(Stalled(2)), Some(Stalled(3)), Stuck(2)),
+        let healthy = Some(Survived(15 * SECOND));
+        // The rerun waits for 20 s or its limit, and writes resume after `resumes` seconds.
+        for (control, resumes, expected) in [
+            (healthy, 15, Failover(15 * SECOND)),
+            (healthy, 40, Failover(40 * SECOND)),
+            (healthy, 50, Stuck(45 * SECOND)),
+            (Some(Survived(SECOND)), 15, Late(15 * SECOND)),
+            (Some(Stalled(190 * SECOND)), 500, NotTolerated),
+            (None, 15, Late(15 * SECOND)),
+            (None, 500, Undecided),
         ] {
             let further = |run: LossRun, _: Duration| {
-                Ok(match run {
-                    LossRun::Control(_) => Some(Survived(1)),
-                    LossRun::Extended(_) => Some(extended.expect("this rerun is not needed")),
-                    LossRun::Postponed(_) => postponed,
-                })
+                let Some(trial) = run.long_trial() else {
+                    return Ok(control);
+                };
+                let wait = trial.failover_limit.as_secs().max(20);
+                Ok(Some(if resumes <= wait {
+                    Survived(resumes * SECOND)
+                } else {
+                    Stalled(wait * SECOND)
+                }))
             };
-            assert_eq!(
-                conclude(&loss, first, CONTROL_LOAD, further).ok(),
-                Some(expected)
-            );
+            assert_eq!(conclude(&loss, CONTROL_LOAD, further).ok(), Some(expected));
         }
     }
 }

@@ -12,7 +12,7 @@ use crate::{
     record::history_sink::HistorySink,
     recovery::{timeouts::thinned, write_recovery::WriteRecovery},
     service_events::{FinalReadPlan, FinalReads, Repetition},
-    thresholds::WARM_UP_FAILURES_MAX,
+    thresholds::{UNSERVED_FINAL_READS_MAX, WARM_UP_FAILURES_MAX},
 };
 use squall_collections::DynSort;
 use squall_env::Env;
@@ -351,7 +351,7 @@ impl<E: Env> Driver<E> {
             let note = |event| history.write(EntryKind::Event { event, node: None });
             let mut failures = 0;
             for read in plan.reads {
-                if is_unserved && failures == plan.unserved_failures_max {
+                if is_unserved && failures == UNSERVED_FINAL_READS_MAX {
                     break;
                 }
                 let mut first_failure: Option<SimTime> = None;

@@ -294,11 +294,8 @@ impl Director {
         let overdue = || (!healer.overtime().is_zero()).then(|| healer.recovery_due(healed));
         driver.thin_after(overdue().filter(|_| may_thin));
         loop {
-            tokio::select! {
-                biased;
-                () = self.wait(&driver, deadline, || driver.has_recovered()) => {}
-                () = healer.end_if_busy(healed, || true) => deadline = context.now(),
-            }
+            self.wait(&driver, deadline, || driver.has_recovered())
+                .await;
             // A node that had to be restarted after the heal gets the full recovery time again.
             let later = healer.recovery_deadline(healed);
             if driver.has_recovered() || later <= deadline {
@@ -320,8 +317,7 @@ impl Director {
         }
         if let Some(commands) = self.commands() {
             let since = context.now().max(healer.recovery_due(healed));
-            let busy = healer.end_if_busy(healed, || self.has_failed_since(since));
-            with_background(commands.recover(&|| healer.recovery_deadline(healed)), busy).await;
+            commands.recover(&|| healer.recovery_deadline(healed)).await;
             if self.has_failed_since(since) {
                 healer.note_if_late(healed, since);
             }
@@ -353,8 +349,6 @@ impl Director {
         let mut reads = driver.final_read_plan(timeouts::slack(&context.plan));
         if driver.has_recovered() {
             reads.overtime = healer.overtime();
-        } else if healer.is_cut_short() {
-            reads.unserved_failures_max = 1;
         }
         driver.thin_after(overdue());
         self.final_reads(&driver, reads, until).await;

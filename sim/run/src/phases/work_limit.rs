@@ -26,19 +26,21 @@ const EXHAUSTED: Event = Event::custom(&EventKind {
 const SHARE_SPENT: Event = Event::custom(&EventKind {
     name: "livelock-share-spent",
     subject: None,
-    about: "a livelock used its share of a sweep's budget",
+    about: "busy nodes used their run's share of a sweep's budget",
 });
 
 /// The reasons for the verdicts on such runs.
 const WORK_LIMIT_REASON: &str = "the run reached its limit on work. \
-    If the service really needs more, raise SQUALL_WATCHDOG (default: 5)";
-const SHARE_SPENT_REASON: &str = "the nodes stayed busy without progress, as in a livelock, until the run had \
+    If the service has stopped making progress, state `liveness.within` to get a verdict sooner. If it \
+    really needs more, raise SQUALL_WATCHDOG (default: 5)";
+const SHARE_SPENT_REASON: &str = "the nodes stayed busy without recovering, until the run had \
     used its share of the sweep's budget. Replay it for a verdict";
 
 /// The [`livelock_share`], or 0 if there is none.
 static LIVELOCK_SHARE: AtomicU64 = AtomicU64::new(0);
 
-/// Limits the work that each run of this process, and of its later clones, may do in a livelock.
+/// Limits the work that each run of this process, and of its later clones, may do while it waits
+/// for busy nodes. A run that exceeds it is unknown.
 pub fn set_livelock_share(units: Option<u64>) {
     LIVELOCK_SHARE.store(units.unwrap_or(0), Relaxed);
 }
@@ -72,11 +74,6 @@ fn ends_with(history: &[Entry], limit: Event) -> bool {
     last.any(|it| matches!(it.what, EntryKind::Event { event, .. } if event == limit))
 }
 
-/// Returns whether busy nodes can lose a part of `liveness.within`.
-pub(super) fn may_end_early(plan: &Plan) -> bool {
-    !plan.overtime().is_zero() && plan.has_default_deadline()
-}
-
 /// The limits of one run.
 #[derive(Default)]
 pub(crate) struct WorkLimit {
@@ -84,7 +81,6 @@ pub(crate) struct WorkLimit {
     livelock: Mutex<Livelock>,
     /// The work that the run may do in a livelock, if that is limited.
     share: OnceLock<u64>,
-    pub(super) busy: Notify,
     pub(crate) exhausted: Notify,
     pub(crate) stop_requested: Notify,
 }
@@ -99,7 +95,8 @@ impl WorkLimit {
     ) {
         *self.meter() = Meter::new(nodes, plan.duration, machine.limit_factor());
         // A stated deadline is for nodes that are busy by design.
-        let is_limited = plan.regression.is_none() && may_end_early(plan);
+        let is_stated = plan.overtime().is_zero() || !plan.has_default_deadline();
+        let is_limited = plan.regression.is_none() && !is_stated;
         if let Some(units) = livelock_share().filter(|_| is_limited) {
             _ = self.share.set(units);
         }
@@ -112,7 +109,7 @@ impl WorkLimit {
         self.meter.lock().expect("this mutex is never poisoned")
     }
 
-    pub(super) fn livelock(&self) -> MutexGuard<'_, Livelock> {
+    fn livelock(&self) -> MutexGuard<'_, Livelock> {
         self.livelock.lock().expect("this mutex is never poisoned")
     }
 
@@ -121,8 +118,6 @@ impl WorkLimit {
         self.livelock().advance(work, has_served, is_calm);
         if self.meter().advance(work, has_served) == State::Exhausted || self.has_spent_share() {
             self.exhausted.notify_one();
-        } else if self.livelock().is_shown() {
-            self.busy.notify_waiters();
         }
         if MUST_STOP.get().is_some_and(|it| it()) {
             self.stop_requested.notify_one();
@@ -143,9 +138,14 @@ impl WorkLimit {
         }
     }
 
-    /// Returns whether the nodes have stayed busy ever since they ended an earlier wait.
-    pub(crate) fn is_still_busy(&self) -> bool {
-        self.livelock().was_shown()
+    /// Starts a wait for the service to recover. Only such waits use the [`livelock_share`].
+    pub(crate) fn begin_wait(&self) {
+        self.livelock().begin_wait();
+    }
+
+    /// Ends that wait, because further faults follow.
+    pub(crate) fn end_wait(&self) {
+        self.livelock().end_wait();
     }
 
     /// Keeps the work so far from counting as a livelock, as when a node boots.

@@ -5,7 +5,6 @@
 
 use crate::{
     faults::interpreter::Interpreter,
-    phases::busy_check::{BusyCheck, note_busy},
     recovery::{
         disk_error_restarts::{nodes_needing_restart, restart},
         load_meter::{LoadMeter, were_clients_congested},
@@ -34,8 +33,6 @@ pub(crate) struct Healer<'r> {
     within: OnceLock<Duration>,
     /// The further time in which a recovery is late, but no violation.
     overtime: OnceLock<Duration>,
-    /// The time at which the wait for a busy service has ended, and the part of the overtime before it.
-    shortened: OnceLock<(SimTime, Duration)>,
 }
 
 impl<'r> Healer<'r> {
@@ -45,7 +42,6 @@ impl<'r> Healer<'r> {
             late_error: Mutex::default(),
             within: OnceLock::new(),
             overtime: OnceLock::new(),
-            shortened: OnceLock::new(),
         }
     }
 
@@ -138,6 +134,7 @@ impl<'r> Healer<'r> {
             within: (self.within() + self.overtime()).as_nanos() as u64,
             nodes: running,
         });
+        context.work.begin_wait();
         context.now()
     }
 
@@ -159,9 +156,6 @@ impl<'r> Healer<'r> {
     /// Returns `liveness.overtime`. A service that has served nothing although it met no fault gets
     /// none, because it is misconfigured and not recovering.
     pub(crate) fn overtime(&self) -> Duration {
-        if let Some((_, overtime)) = self.shortened.get() {
-            return *overtime;
-        }
         let context = &self.interpreter.context;
         *self.overtime.get_or_init(|| {
             let is_success = |it: &EntryKind| matches!(it, EntryKind::Ok { .. });
@@ -171,27 +165,6 @@ impl<'r> Healer<'r> {
                 Duration::ZERO
             }
         })
-    }
-
-    /// Returns whether the recovery has lost the rest of its time.
-    pub(crate) fn is_cut_short(&self) -> bool {
-        self.shortened.get().is_some()
-    }
-
-    /// Ends the time for the recovery, and completes, once the nodes have stayed busy for too long.
-    pub(crate) async fn end_if_busy(&self, healed: SimTime, is_failing: impl Fn() -> bool) {
-        let context = &self.interpreter.context;
-        loop {
-            let due = self.recovery_due(healed);
-            BusyCheck::start(context, due).busy().await;
-            // A node that has exited because of an injected error gets the full time again.
-            if due == self.recovery_due(healed) && is_failing() {
-                let overtime = context.now().since(due).min(self.overtime());
-                _ = self.shortened.set((context.now(), overtime));
-                return note_busy(context);
-            }
-            context.work.forgive();
-        }
     }
 
     /// Records a late recovery if the run is in its overtime, and has been waiting beyond `since`.
@@ -257,11 +230,7 @@ impl<'r> Healer<'r> {
             .late_error
             .lock()
             .expect("this mutex is never poisoned");
-        let due = last.map_or(healed, |at| at.max(healed)) + self.within();
-        match self.shortened.get() {
-            Some((cut, _)) if last < Some(*cut) => due.min(*cut),
-            _ => due,
-        }
+        last.map_or(healed, |at| at.max(healed)) + self.within()
     }
 
     /// Runs `meanwhile`, and restarts any node that exits during that time because of an injected

@@ -23,8 +23,8 @@ use crate::{
     context::RunContext,
     faults::{inferred_leader::InferredLeader, interpreter::Interpreter},
     pack::Pack,
-    phases::busy_check::BusyCheck,
     recovery::timeouts,
+    thresholds::CONTROL_OVERTIME_MIN,
     trial::Trial,
 };
 use squall_history::{EntryKind, Event, EventKind, Loss, LossRun, LossStep, NodeId, Notice};
@@ -110,9 +110,8 @@ pub(crate) async fn try_losses(
     context.recorder.set_muted(true);
     let mut lacks_writes = false;
     for loss in choice.losses {
-        let rerun = plan.loss_run().filter(
-            |run| matches!(run, LossRun::Extended(it) | LossRun::Postponed(it) if *it == loss),
-        );
+        let is_repeated = |run: &&LossRun| run.long_trial().is_some_and(|long| long.loss == loss);
+        let rerun = plan.loss_run().filter(is_repeated);
         let writer = Writer::new(interpreter, pack, driver, &loss, writes.clone());
         let has_survived = trial(interpreter, &loss, writer, rerun).await;
         lacks_writes |= has_survived.is_none();
@@ -137,9 +136,7 @@ async fn trial(
 ) -> Option<bool> {
     let (context, plan) = (&*interpreter.context, &interpreter.context.plan);
     let is_extended = rerun.is_some();
-    // During a livelock, no rerun follows.
-    let was_busy = context.work.is_still_busy();
-    if !writer.prepare(is_extended || was_busy).await {
+    if !writer.prepare(is_extended).await {
         return None;
     }
     let record = |step| {
@@ -148,35 +145,33 @@ async fn trial(
         context.record(Notice::Loss { loss, step }.into());
         context.recorder.set_muted(true);
     };
-    let usual = plan.liveness.within + timeouts::slack(plan);
-    let mut wait = usual;
-    if is_extended {
-        wait += plan.overtime();
+    let is_control = matches!(plan.loss_run(), Some(LossRun::Control(_)));
+    let long_trial = rerun.and_then(LossRun::long_trial);
+    let failover_limit = long_trial.map_or(Duration::ZERO, |long| long.failover_limit);
+    let mut wait = plan.liveness.within + timeouts::slack(plan);
+    if is_control {
+        wait += plan.overtime().max(CONTROL_OVERTIME_MIN);
+    } else if is_extended {
+        wait = failover_limit.max(wait + plan.overtime());
     }
     let start = context.now();
     let elapsed = || context.now().since(start);
     if let Some(LossRun::Postponed(_)) = rerun {
-        let busy_check = BusyCheck::start(context, start + usual);
         while elapsed() < wait {
             writer.attempt().await;
             let pause = PAUSE.max(elapsed()).min(wait.saturating_sub(elapsed()));
-            if busy_check.sleep_until(context, context.now() + pause).await {
-                wait = elapsed();
-            }
+            context.machine.sleep_until(context.now() + pause).await;
         }
-        wait += timeouts::settling(plan);
+        wait += timeouts::settling(plan).max(failover_limit);
     }
     record(LossStep::Began);
     loss.lost.iter().for_each(|it| cut_off(interpreter, *it));
     // Commands are expensive, and only an extended trial reports the time of its success.
-    let (shortest, share) = if writer.runs_commands() && !is_extended {
-        (PAUSE * 10, 1)
-    } else {
-        (PAUSE, 4)
+    let (shortest, share) = match (writer.runs_commands(), rerun) {
+        (true, None) => (PAUSE * 10, 1),
+        (false, Some(LossRun::Extended(_))) => (PAUSE, 16),
+        _ => (PAUSE, 4),
     };
-    // A control run that gave up early would excuse the loss.
-    let is_control = matches!(plan.loss_run(), Some(LossRun::Control(_)));
-    let (busy_check, mut is_busy) = (BusyCheck::start(context, context.now() + usual), false);
     let has_survived = loop {
         let is_last = elapsed() >= wait;
         if writer.attempt().await {
@@ -185,24 +180,13 @@ async fn trial(
         }
         if is_last {
             context.note_stuck();
-            let step = if !is_busy {
-                LossStep::Stalled
-            } else if was_busy && context.work.is_still_busy() {
-                LossStep::StillBusy
-            } else {
-                LossStep::Busy
-            };
-            record(step(wait.as_nanos() as u64));
+            record(LossStep::Stalled(wait.as_nanos() as u64));
             break false;
         }
         let pause = shortest
             .max(elapsed() / share)
             .min(wait.saturating_sub(elapsed()));
-        if is_control {
-            context.sleep(pause).await;
-        } else if busy_check.sleep_until(context, context.now() + pause).await {
-            (is_busy, wait) = (true, wait.min(elapsed()));
-        }
+        context.machine.sleep_until(context.now() + pause).await;
     };
     context.machine.heal_all_links();
     Some(has_survived)

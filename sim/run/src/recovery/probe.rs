@@ -9,7 +9,6 @@ use crate::{
     hosting::Hosting,
     membership::Membership,
     pack::{Client, ClientContext, Pack, StreamSink},
-    phases::busy_check::{BusyCheck, note_busy},
     recovery::{
         servers::{Servers, interchangeable_nodes, repeated_operations},
         timeouts,
@@ -127,9 +126,8 @@ fn requests(context: &RunContext, driver: &Driver<SimEnv>, may_write: bool) -> V
 }
 
 impl Probe<'_> {
-    async fn run(mut self, mut suspects: Vec<NodeId>, mut deadline: SimTime) {
+    async fn run(mut self, mut suspects: Vec<NodeId>, deadline: SimTime) {
         let context = self.context;
-        let (busy_check, mut is_busy) = (BusyCheck::start(context, deadline), false);
         for round in 0.. {
             let has_tried_all = (round + 1) * PROBE_ROUND_REQUESTS >= self.requests.len();
             let is_last = has_tried_all && context.now() >= deadline;
@@ -145,12 +143,7 @@ impl Probe<'_> {
             self.requests.rotate_left(tried);
             let next = context.now() + PAUSE * (1 << round.min(8));
             let end = next.min(deadline).max(context.now());
-            if busy_check.sleep_until(context, end).await {
-                (is_busy, deadline) = (true, context.now());
-            }
-        }
-        if is_busy && !suspects.is_empty() {
-            note_busy(context);
+            context.machine.sleep_until(end).await;
         }
         for node in suspects {
             context.note_stuck();

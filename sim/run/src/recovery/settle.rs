@@ -3,7 +3,6 @@
 use crate::{
     context::RunContext,
     membership::Membership,
-    phases::busy_check::{BusyCheck, note_busy},
     recovery::{
         timeouts::{settling, thinned},
         unready::unready_nodes,
@@ -66,14 +65,13 @@ fn are_at_one_index<'s>(mut states: impl Iterator<Item = Option<&'s [Observation
 pub(crate) async fn settle(
     context: &RunContext,
     membership: &Membership,
-    mut deadline: SimTime,
+    deadline: SimTime,
 ) -> Replicas {
     let usual = deadline
         .since(context.now())
         .saturating_sub(context.plan.overtime());
     let due = deadline.min(context.now() + usual.max(settling(&context.plan)));
     await_stable_processes(context, membership, due).await;
-    let (busy_check, mut is_busy) = (BusyCheck::start(context, due), false);
     loop {
         membership.query_final_states(deadline).await;
         let finals = membership.final_states();
@@ -102,12 +100,7 @@ pub(crate) async fn settle(
         } else {
             deadline
         };
-        // Replicas that report nothing cannot be seen to settle, and a livelock makes waiting dear.
-        let is_futile = is_valid && states.is_empty() && context.work.is_still_busy();
-        if is_done || is_futile || context.now() >= end {
-            if is_busy && !is_valid {
-                note_busy(context);
-            }
+        if is_done || context.now() >= end {
             if !is_done {
                 context.note_stuck();
             }
@@ -133,10 +126,6 @@ pub(crate) async fn settle(
         let (now, last) = (context.now(), deadline.since(context.now()));
         let pause = thinned(now.since(due)).min(last.saturating_sub(POLL_INTERVAL));
         let end = now + pause.max(POLL_INTERVAL);
-        if is_valid || has_diverged || is_busy {
-            context.machine.sleep_until(end).await;
-        } else if busy_check.sleep_until(context, end).await {
-            (is_busy, deadline) = (true, deadline.min(context.now() + settling(&context.plan)));
-        }
+        context.machine.sleep_until(end).await;
     }
 }

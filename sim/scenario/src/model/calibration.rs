@@ -28,7 +28,8 @@ pub struct Calibration {
     /// The time from restarting all nodes to the next acknowledged write.
     pub restart: Duration,
     /// The time from silently losing the leader, or the node that matters most, to the next
-    /// acknowledged write. It is `None` if there is one node, or no failover.
+    /// acknowledged write. That node can be a follower. It is `None` if there is one node, or no
+    /// failover.
     pub failover: Option<Duration>,
     /// The node that acted as the leader, if any.
     pub leader: Option<NodeId>,

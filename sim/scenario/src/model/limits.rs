@@ -20,4 +20,4 @@ pub(crate) const FAULTS_MAX: usize = 10_000;
 pub(crate) const JOINING_NODES_MAX: u32 = 12;
 
 /// The failover time with the default `cluster` settings, which random faults are written for.
-pub(super) const DEFAULT_FAILOVER: Duration = Duration::from_millis(1_200);
+pub(crate) const DEFAULT_FAILOVER: Duration = Duration::from_millis(1_200);

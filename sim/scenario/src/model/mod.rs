@@ -74,7 +74,7 @@ pub(crate) use document::{parts, scenario_schema};
 pub(crate) use fault_checks::RunBounds;
 pub(crate) use growth::{Growth, prune_zones};
 pub use limits::NODES_MAX;
-pub(crate) use limits::{DURATION_MAX, FAULTS_MAX};
+pub(crate) use limits::{DEFAULT_FAILOVER, DURATION_MAX, FAULTS_MAX};
 pub(crate) use names::Prose;
 pub use never::Never;
 pub(crate) use obstacle::Obstacle;

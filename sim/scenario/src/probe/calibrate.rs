@@ -16,7 +16,8 @@ use crate::{
         Fault,
         build::{self, CrashState, Direction, INSTANT},
     },
-    model::RoleName,
+    format_duration,
+    model::{DEFAULT_FAILOVER, RoleName},
     strategy::pace::is_suite,
     workloads::SharedArgument::Think,
 };
@@ -62,20 +63,23 @@ pub(super) fn calibrate(scenario: &Scenario, run: &mut Runner<'_>) -> Noted<Cali
         if !probes.is_suite_on_stack() {
             probes.load();
         }
-        if scenario.cluster.smallest() > 1 && !probes.lacks_peers() {
+        let has_peers = scenario.cluster.smallest() > 1 && !probes.lacks_peers();
+        if has_peers {
             probes.failover();
             if !probes.values.sites.is_empty() {
                 probes.catch_up();
             }
         }
         probes.capacity();
+        if has_peers {
+            probes.lose_follower();
+        }
     } else {
         probes.note("no write was acknowledged, so all values are defaults");
         if probes.has_chains && scenario.profile.binary.is_some() {
             probes.find_assertions();
         }
     }
-    probes.notes.dedup();
     Noted {
         value: probes.values,
         notes: probes.notes,
@@ -108,7 +112,10 @@ struct Probes<'p, 'r> {
 
 impl Probes<'_, '_> {
     fn note(&mut self, text: impl Into<String>) {
-        self.notes.push(text.into());
+        let text = text.into();
+        if !self.notes.contains(&text) {
+            self.notes.push(text);
+        }
     }
 
     fn has_commands(&self) -> bool {
@@ -405,7 +412,11 @@ impl Probes<'_, '_> {
 
     fn add_failover(&mut self, run: &Observed) -> Option<()> {
         let Some((at, outage)) = run.effect_time(LAST).zip(run.outage()) else {
-            self.note("no write after the loss of a node was observed, so there is no `failover`");
+            self.note(format!(
+                "no write succeeded within {} of the loss of a node. If a failover takes longer, \
+                 state `failover` in the system file",
+                format_duration(self.wait)
+            ));
             self.values.failover = None;
             return None;
         };
@@ -423,19 +434,34 @@ impl Probes<'_, '_> {
         Some(())
     }
 
+    /// Returns a peer that is not the leader.
+    fn follower(&self) -> Option<Target> {
+        let leader = self.values.leader;
+        if leader.is_some() && self.values.replicas.is_empty() {
+            return Some(Target::Chosen(PlannedTarget::Follower(1)));
+        }
+        let peer = self
+            .peers()
+            .into_iter()
+            .rfind(|peer| Some(*peer) != leader)?;
+        Some(Target::node(peer.0))
+    }
+
+    /// Measures the silent loss of a follower, since a leader may wait long before it continues without
+    /// one. That is the failover if it is the longest outage, and longer than deadlines assume.
+    fn lose_follower(&mut self) -> Option<()> {
+        let is_measured = self.values.leader.is_none() && self.values.failover.is_some();
+        let target = self.follower().filter(|_| !is_measured)?;
+        let outage = rounded(self.lose(&target)?.outage()?);
+        if outage > self.values.longest_outage().max(DEFAULT_FAILOVER) {
+            self.values.failover = Some(outage);
+        }
+        Some(())
+    }
+
     /// Finds the sites of a follower that returns after the others have rotated their files.
     fn catch_up(&mut self) -> Option<()> {
-        let target = match self.values.leader {
-            Some(_) if self.values.replicas.is_empty() => {
-                Target::Chosen(PlannedTarget::Follower(1))
-            }
-            leader => Target::node(
-                self.peers()
-                    .into_iter()
-                    .rfind(|peer| Some(*peer) != leader)?
-                    .0,
-            ),
-        };
+        let target = self.follower()?;
         let writes =
             self.first_writes() * 2 + sites::cycle(&self.values.sites).unwrap_or(0) * 5 / 4;
         let mut draft = self.busy();

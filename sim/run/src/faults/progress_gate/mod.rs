@@ -20,7 +20,6 @@ mod evidence;
 
 use crate::{
     faults::interpreter::Interpreter,
-    phases::busy_check::{BusyCheck, note_busy},
     recovery::{
         disk_error_restarts::{nodes_needing_restart, restart},
         timeouts::thinned,
@@ -61,7 +60,6 @@ struct Suspension {
     /// The time at which the clients' latest pause ends, or has ended.
     resumed: SimTime,
     is_load_paused: bool,
-    busy_check: BusyCheck,
 }
 
 pub(crate) struct ProgressGate<'r> {
@@ -156,15 +154,12 @@ impl<'r> ProgressGate<'r> {
                     return Admission::Fire;
                 }
                 self.record(FAULTS_HELD);
+                self.interpreter.context.work.begin_wait();
                 restart(self.interpreter, &nodes);
                 self.suspension = Some(Suspension {
                     start: now,
                     resumed: now,
                     is_load_paused: false,
-                    busy_check: BusyCheck::start(
-                        &self.interpreter.context,
-                        now + self.interpreter.context.plan.liveness.within,
-                    ),
                 });
                 Admission::Suspend
             }
@@ -203,11 +198,7 @@ impl<'r> ProgressGate<'r> {
             self.evidence.forget(now);
             return self.end_suspension(&suspension, Admission::Fire);
         }
-        let is_over = waited >= plan.liveness.within + plan.overtime();
-        if is_over || suspension.busy_check.is_busy() {
-            if !is_over {
-                note_busy(context);
-            }
+        if waited >= plan.liveness.within + plan.overtime() {
             self.record(FAULTS_ABANDONED);
             return self.end_suspension(&suspension, Admission::Abandon);
         }
@@ -227,6 +218,7 @@ impl<'r> ProgressGate<'r> {
     }
 
     fn end_suspension(&self, suspension: &Suspension, admission: Admission) -> Admission {
+        self.interpreter.context.work.end_wait();
         if suspension.is_load_paused {
             self.interpreter.load_factor.remove(0);
         }

@@ -1,8 +1,8 @@
-//! Distinguishes a livelock from a slow recovery, by comparing the nodes with their own earlier service.
+//! Measures what a possible livelock costs, by comparing the nodes with their own earlier service.
 //!
-//! Waiting is cheap for a service that waits too, so it gets all of its time. One that works far harder
-//! than when it served its clients, and still does not recover, uses up an allowance. All waits of a
-//! run share it.
+//! Nodes that work far harder than when they served their clients use up an allowance, which all waits
+//! of a run share. The work after that is the overrun, which a sweep with a budget limits. It is no
+//! evidence of a livelock, since a recovery can be as busy: only a missed deadline is.
 //!
 //! There are three kinds of work. The allowance for system calls is generous, because a healthy node
 //! may poll while it waits. Those for bytes and for messages among the nodes are much smaller.
@@ -11,7 +11,6 @@ use crate::thresholds::{
     BUSY_RATE_FACTOR, BUSY_RATES_MIN, BUSY_REDO_FACTOR, BUSY_SAMPLE_MIN, BUSY_WORK_MIN,
     BUSY_WORK_PER_CLIENT_WORK, IDLE_WORK_PER_SECOND,
 };
-use squall_history::SimTime;
 use squall_machine::Work;
 use std::array::from_fn;
 
@@ -22,15 +21,6 @@ const TRANSFERS: usize = 1;
 
 fn kinds(work: Work) -> Kinds {
     [work.of_nodes, work.of_transfers, work.messages].map(|it| it as f64)
-}
-
-/// A wait for the service.
-#[derive(Clone, Copy)]
-struct Wait {
-    /// The earliest time at which it may be cut short.
-    earliest: SimTime,
-    /// The time from which the clients are thinned out.
-    due: SimTime,
 }
 
 #[derive(Default)]
@@ -48,9 +38,8 @@ pub(in crate::phases) struct Livelock {
     rates: Kinds,
     excess: Kinds,
     allowances: Kinds,
-    wait: Option<Wait>,
-    /// True if the nodes have stayed busy ever since they ended an earlier wait.
-    was_shown: bool,
+    /// True while the run waits for the service to recover.
+    is_waiting: bool,
     /// All work of the run while the allowance was spent.
     overrun: u64,
 }
@@ -70,11 +59,8 @@ impl Livelock {
         (time >= BUSY_SAMPLE_MIN).then(|| from_fn(rate))
     }
 
-    pub(in crate::phases) fn begin_wait(&mut self, earliest: SimTime, due: SimTime) {
-        self.wait = Some(Wait { earliest, due });
-        if self.was_shown {
-            return;
-        }
+    pub(in crate::phases) fn begin_wait(&mut self) {
+        self.is_waiting = true;
         // A livelock may have begun while the other nodes still served.
         let usual = self
             .rates_until(self.calm)
@@ -89,12 +75,7 @@ impl Livelock {
     }
 
     pub(in crate::phases) fn end_wait(&mut self) {
-        self.was_shown |= self.is_shown();
-        self.wait = None;
-    }
-
-    pub(in crate::phases) fn was_shown(&self) -> bool {
-        self.was_shown
+        self.is_waiting = false;
     }
 
     pub(in crate::phases) fn overrun(&self) -> u64 {
@@ -103,7 +84,7 @@ impl Livelock {
 
     /// Restores the whole allowance.
     pub(in crate::phases) fn forgive(&mut self) {
-        (self.excess, self.was_shown) = Default::default();
+        self.excess = Kinds::default();
     }
 
     /// `has_served` is true if an operation has succeeded since the last call, and `is_calm` if the
@@ -112,12 +93,11 @@ impl Livelock {
         let before = std::mem::replace(&mut self.latest, work);
         if before.total == 0 {
             (self.start, self.served) = (work, work);
-        } else if self.wait.is_some() || self.was_shown {
+        } else if self.is_waiting {
             if self.is_spent() {
                 self.overrun += work.total - before.total;
             }
             self.add_excess(before, work);
-            self.was_shown &= self.is_spent();
         }
         let was_calm = std::mem::replace(&mut self.was_calm, is_calm);
         if has_served {
@@ -131,11 +111,8 @@ impl Livelock {
 
     fn add_excess(&mut self, before: Work, work: Work) {
         let seconds = work.elapsed.since(before.elapsed).as_secs_f64();
-        let for_clients = if self.wait.is_some_and(|it| work.elapsed < it.due) {
-            (work.total - before.total) - (work.of_nodes - before.of_nodes)
-        } else {
-            0
-        } * BUSY_WORK_PER_CLIENT_WORK;
+        let of_clients = (work.total - before.total) - (work.of_nodes - before.of_nodes);
+        let for_clients = of_clients * BUSY_WORK_PER_CLIENT_WORK;
         self.excess = from_fn(|kind| {
             let excused = if kind == TRANSFERS {
                 0.0
@@ -156,13 +133,6 @@ impl Livelock {
             .zip(self.allowances)
             .any(|(excess, allowance)| *excess > allowance)
     }
-
-    /// Returns whether the current wait should end.
-    pub(in crate::phases) fn is_shown(&self) -> bool {
-        self.wait
-            .is_some_and(|it| self.latest.elapsed >= it.earliest)
-            && self.is_spent()
-    }
 }
 
 #[cfg(test)]
@@ -177,8 +147,7 @@ mod tests {
     const LIGHT: Rates = [2_000, 0, 200, 0];
     const CHATTER: Rates = [12_000, 0, 2_400, 0];
 
-    /// One node is calm for 5 s, and serves under faults for 5 s. A wait follows, which may end after
-    /// 10 s, and whose load is thinned after 60.
+    /// One node is calm for 5 s, and serves under faults for 5 s. A wait follows.
     struct Run(Livelock, Work);
 
     impl Run {
@@ -186,7 +155,7 @@ mod tests {
             let mut run = Run(Livelock::new(1), Work::default());
             (0..5).for_each(|_| run.second(calm, true, true));
             (0..5).for_each(|_| run.second(faulty, true, false));
-            run.0.begin_wait(SimTime(20 * SECOND), SimTime(70 * SECOND));
+            run.0.begin_wait();
             run
         }
 
@@ -200,17 +169,17 @@ mod tests {
             self.0.advance(*work, has_served, is_calm);
         }
 
-        /// Returns the second in which the wait is cut short.
+        /// Returns the second in which the allowance is spent.
         fn wait(&mut self, rates: impl Fn(u64) -> Rates) -> Option<u64> {
             (1..190).find(|second| {
                 self.second(rates(*second), false, false);
-                self.0.is_shown()
+                self.0.is_spent()
             })
         }
     }
 
     #[test]
-    fn only_nodes_that_work_far_harder_than_when_they_served_are_cut_short() {
+    fn only_nodes_that_work_far_harder_than_when_they_served_spend_their_allowance() {
         let (heavy, bulk) = ([100_000, 0, 20_000, 0], [600, 600, 50, 0]);
         for (case, calm, faulty, waiting, expected) in [
             ("slow", LIGHT, LIGHT, [500, 0, 20, 0], None),
@@ -229,17 +198,17 @@ mod tests {
                 [7_000, 0, 0, 0],
                 Some(181),
             ),
-            ("a livelock", LIGHT, LIGHT, CHATTER, Some(10)),
+            ("a livelock", LIGHT, LIGHT, CHATTER, Some(8)),
             ("a slow one", LIGHT, LIGHT, [3_000, 0, 900, 0], Some(29)),
             ("one that began earlier", LIGHT, CHATTER, CHATTER, Some(19)),
-            ("large messages", LIGHT, LIGHT, bulk, Some(10)),
+            ("large messages", LIGHT, LIGHT, bulk, Some(8)),
             ("large messages by design", bulk, bulk, bulk, None),
             (
                 "clients that retry at once",
                 LIGHT,
                 LIGHT,
                 [12_000, 0, 2_400, 1_000],
-                Some(67),
+                None,
             ),
         ] {
             assert_eq!(Run::new(calm, faulty).wait(|_| waiting), expected, "{case}");
@@ -260,7 +229,7 @@ mod tests {
         run.second([128, 0, 0, 0], false, true);
         run.second([128, 0, 10, 0], true, false);
         (0..8).for_each(|_| run.second(CHATTER, true, false));
-        run.0.begin_wait(SimTime(20 * SECOND), SimTime(70 * SECOND));
+        run.0.begin_wait();
         assert!(run.wait(|_| CHATTER).is_some());
     }
 
@@ -269,22 +238,12 @@ mod tests {
         let heavy = [100_000, 0, 20_000, 0];
         let mut restless = Run::new(heavy, heavy);
         assert_eq!((restless.wait(|_| heavy), restless.0.overrun()), (None, 0));
-        // The allowance ends in the 8th of the 10 s that the nodes get in any case.
+        // The allowance ends in the 8th second.
         let mut busy = Run::new(LIGHT, LIGHT);
-        assert_eq!(
-            (busy.wait(|_| CHATTER), busy.0.overrun()),
-            (Some(10), 2 * CHATTER[0])
-        );
-    }
-
-    #[test]
-    fn a_livelock_is_remembered_only_while_it_lasts() {
-        let mut run = Run::new(LIGHT, LIGHT);
-        assert!(run.wait(|_| CHATTER).is_some());
-        run.0.end_wait();
-        (0..30).for_each(|_| run.second(CHATTER, true, false));
-        assert!(run.0.was_shown());
-        (0..3).for_each(|_| run.second(LIGHT, false, false));
-        assert!(!run.0.was_shown());
+        (0..10).for_each(|_| busy.second(CHATTER, false, false));
+        assert_eq!(busy.0.overrun(), 2 * CHATTER[0]);
+        busy.0.end_wait();
+        busy.second(CHATTER, false, false);
+        assert_eq!(busy.0.overrun(), 2 * CHATTER[0], "only waits count");
     }
 }

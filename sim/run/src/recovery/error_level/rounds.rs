@@ -1,11 +1,7 @@
 //! Repeats failing requests in rounds until they recover, and measures those that outlast the
 //! deadline. Workloads and commands each provide a [`Source`] of requests.
 
-use crate::{
-    context::RunContext,
-    phases::busy_check::{BusyCheck, note_busy},
-    thresholds::ERROR_ROUNDS_MIN,
-};
+use crate::{context::RunContext, thresholds::ERROR_ROUNDS_MIN};
 use squall_history::{EntryKind, ErrorLevel, Notice, SimTime};
 use squall_judge::RECOVERED_LATE;
 use std::time::Duration;
@@ -21,9 +17,8 @@ pub(crate) trait Source {
 
 /// Runs the rounds, and records a late recovery or the errors that remain. The recovery is late
 /// after the first of `times`, and has failed at the second.
-pub(crate) async fn run(context: &RunContext, source: &mut impl Source, mut times: [SimTime; 2]) {
-    let (busy_check, mut was_late) = (BusyCheck::start(context, times[1]), false);
-    let deadline = times[1];
+pub(crate) async fn run(context: &RunContext, source: &mut impl Source, times: [SimTime; 2]) {
+    let mut was_late = false;
     for round in 0u32.. {
         let is_usual = source.is_round_usual(round == 0).await;
         match next_step(round, is_usual, was_late, context.now(), times) {
@@ -35,18 +30,13 @@ pub(crate) async fn run(context: &RunContext, source: &mut impl Source, mut time
             }
             Step::Repeat { pause, is_late } => {
                 was_late = is_late;
-                if busy_check.sleep_until(context, context.now() + pause).await {
-                    times = times.map(|it| it.min(context.now()));
-                }
+                context.machine.sleep_until(context.now() + pause).await;
             }
             Step::Measure => break,
         }
     }
     let level = source.measure().await;
     if level.samples.iter().any(|it| it.count.errors > 0) {
-        if times[1] < deadline {
-            note_busy(context);
-        }
         context.note_stuck();
         record(context, level);
     }
