@@ -15,8 +15,6 @@ use squall_collections::Collect;
 use squall_history::{NodeId, list_nodes};
 use std::collections::BTreeMap;
 
-const DEADLINE_ADVICE: &str = "state `liveness.within` to make that a violation";
-
 /// The label of the remark on pairs and cuts.
 pub(crate) const ENDPOINTS: &str = "endpoints";
 
@@ -219,7 +217,7 @@ impl Basis {
             };
             Remark {
                 label: if is_single_run { "late" } else { late.label() },
-                text: one_line(&format!("{text} ({DEADLINE_ADVICE})"), 2 * EXAMPLE_MAX),
+                text: one_line(&format!("{text} ({})", late.advice()), 2 * EXAMPLE_MAX),
                 details: vec![],
                 is_limit: true,
             }
@@ -228,8 +226,8 @@ impl Basis {
         let tolerance = self.untolerated_loss.as_ref().map(|lost| Remark {
             label: "tolerance",
             text: format!(
-                "the cluster does not survive the loss of {} even without faults (if that is by \
-                 design, state `tolerates` to skip this test)",
+                "without {}, no write succeeded by the deadline even in a run without faults (state \
+                 `failover` if it takes longer, or `tolerates` if that is by design)",
                 list_nodes(lost)
             ),
             details: vec![],
