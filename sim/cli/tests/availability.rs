@@ -123,6 +123,29 @@ fn outcome(keys: &str) -> (Vec<(&'static str, Verdict)>, bool) {
     (checked.verdicts, applied)
 }
 
+#[test]
+fn an_outage_includes_the_pauses_between_failures_but_no_idle_period() {
+    let verdicts = |clients: &str, fault: &str| {
+        let keys = format!(
+            "cluster: {{ nodes: 1 }}\nworkloads: [register: {{ clients: 2, think: 500ms }}]\n\
+             clients: {{ {clients} }}\nduration: 10s\navailable: {{ max_gap: 5s }}\n\
+             faults: [{{ at: 2s, kill: {{ target: all, restart_after: 7s }} }}, {fault}]"
+        );
+        outcome(&keys).0
+    };
+    for clients in ["retries: 0", "timeout: 300ms"] {
+        let found = verdicts(clients, "");
+        assert!(
+            matches!(found[..], [("available", Verdict::Invalid(_))]),
+            "{found:?}"
+        );
+        assert_eq!(
+            verdicts(clients, "{ at: 3s, load: { idle: { for: 4s } } }"),
+            []
+        );
+    }
+}
+
 /// Asserts that a scenario passes, and that `checker` reports a violation with `bug`.
 fn assert_detects(keys: &str, bug: &str, checker: &str) {
     assert_eq!(outcome(keys).0, []);

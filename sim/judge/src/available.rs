@@ -2,14 +2,27 @@
 //! operation. The check starts at the first success. It ends when the faults are healed or when the
 //! workload ends, as the scenario specifies.
 //!
-//! A success of any client ends an outage, and time without a pending request does not count. An
-//! operation that blocks by design, such as a lock wait or a stream, counts as pending only if it
+//! A success of any client ends an outage. The outage includes the time in which a request is pending,
+//! and the clients' pauses between two failures. It excludes the pause before its first request and
+//! after its last failure, and a period in which a fault makes the clients idle, because nothing
+//! shows that the service was down then. A pause that alone exceeds `max_gap` makes the verdict unknown.
+//!
+//! An operation that blocks by design, such as a lock wait or a stream, counts as pending only if it
 //! failed without having received anything.
 
-use crate::{Checker, Verdict, leaderless::no_leader_hint};
+use crate::{Checker, Verdict, leaderless::no_leader_hint, liveness::is_rejection};
 use squall_collections::LookupSet;
-use squall_history::{AvailableUntil, EntryKind, Op, OpEnd, OpId, SimTime, View, format_duration};
-use std::time::Duration;
+use squall_history::{
+    AvailableUntil, EntryKind, Event, EventKind, Op, OpEnd, OpId, SimTime, View, format_duration,
+};
+use std::{ops::Range, time::Duration};
+
+/// The event recorded when a fault makes the clients idle, if the scenario sets `available`.
+pub const CLIENTS_IDLE: Event = Event::custom(&EventKind {
+    name: "clients-idle",
+    subject: None,
+    about: "a fault stopped the clients' requests, so their pause is no outage",
+});
 
 pub(crate) const CHECKER: Checker = Checker {
     name: "available",
@@ -38,29 +51,59 @@ fn check(view: &View<'_>) -> Verdict {
     };
     // A node without a quorum can still open a stream, which must not hide an outage of the other
     // operations.
-    match check_ops(view, max_gap, until, |op| !is_stream(op)) {
-        Verdict::Valid | Verdict::Unknown(_) if view.requests().any(is_stream) => {
-            check_ops(view, max_gap, until, |_| true)
-        }
+    let mut long_pause = None;
+    let mut scan = |include| check_ops(view, max_gap, until, include, &mut long_pause);
+    let verdict = match scan(|op| !is_stream(op)) {
+        Verdict::Valid | Verdict::Unknown(_) if view.requests().any(is_stream) => scan(|_| true),
         verdict => verdict,
+    };
+    match (verdict, long_pause) {
+        (Verdict::Valid, Some(pause)) => Verdict::Unknown(format!(
+            "availability could not be checked: requests failed before {} and after {}, and no client \
+             tried in between. Shorten the clients' pauses, or raise `available.max_gap`",
+            pause.start, pause.end
+        )),
+        (verdict, _) => verdict,
     }
 }
 
-/// A period in which requests were pending and none succeeded.
+/// A period in which requests were pending or failing, and none succeeded.
 #[derive(Default)]
 struct Outage {
     start: Option<SimTime>,
     end: SimTime,
-    /// The total time in which a request was pending.
+    /// The total time in which the clients tried.
     waited: Duration,
     /// The time at which `waited` first exceeded `available.max_gap`.
     exceeded: Option<SimTime>,
+    /// The time of the latest failure, until the next request.
+    failed: Option<SimTime>,
+    /// The pause after that failure. It counts once a later request fails too.
+    pause: Option<Range<SimTime>>,
 }
 
 impl Outage {
     fn extend(&mut self, from: SimTime, to: SimTime) {
         self.start.get_or_insert(from);
         (self.end, self.waited) = (to, self.waited + to.since(from));
+    }
+
+    /// Records the start of a request while no other is pending.
+    fn resume(&mut self, now: SimTime) {
+        self.pause = self.failed.take().map(|since| since..now);
+    }
+
+    /// Records a failure, and counts the pause before it. Returns that pause instead if it is longer
+    /// than `max_gap`.
+    fn fail(&mut self, now: SimTime, max_gap: Duration) -> Option<Range<SimTime>> {
+        self.failed = Some(now);
+        let pause = self.pause.take()?;
+        let length = pause.end.since(pause.start);
+        if length > max_gap {
+            return Some(pause);
+        }
+        self.waited += length;
+        None
     }
 
     fn describe(&self, max_gap: Duration, has_ended: bool) -> String {
@@ -70,7 +113,7 @@ impl Outage {
             if has_ended { "" } else { "at least " },
         );
         let idle = if end.since(start) > self.waited {
-            ", not counting time without a pending request"
+            ", not counting time in which no client tried"
         } else {
             ""
         };
@@ -83,11 +126,13 @@ impl Outage {
 }
 
 /// Checks the availability requirement, considering only the operations that `include` selects.
+/// Stores the first pause between two failures that is too long to count in `long_pause`.
 fn check_ops(
     view: &View<'_>,
     max_gap: Duration,
     until: AvailableUntil,
     include: fn(&Op) -> bool,
+    long_pause: &mut Option<Range<SimTime>>,
 ) -> Verdict {
     let opened: LookupSet<OpId> = view.stream_events().map(|(_, _, op, _)| op).collect();
     // `counted` holds the operations whose duration counts as waiting. `unserved` holds those that
@@ -103,7 +148,11 @@ fn check_ops(
     }
     let (mut pending, mut served, mut before, mut outage) =
         (0u32, false, SimTime(0), Outage::default());
+    let mut is_idle = false;
     for (_, entry) in view.entries() {
+        if matches!(entry.what, EntryKind::Invoke { .. }) && std::mem::take(&mut is_idle) {
+            outage.failed = None;
+        }
         if pending > 0 {
             outage.extend(before, entry.t);
         }
@@ -112,7 +161,13 @@ fn check_ops(
             outage.exceeded.get_or_insert(entry.t);
         }
         match (&entry.what, until) {
-            (EntryKind::Invoke { op, .. }, _) => pending += u32::from(counted.contains(op)),
+            (EntryKind::Invoke { op, .. }, _) if counted.contains(op) => {
+                if pending == 0 {
+                    outage.resume(entry.t);
+                }
+                pending += 1;
+            }
+            (EntryKind::Event { event, .. }, _) if *event == CLIENTS_IDLE => is_idle = true,
             // A stream is served when it first receives something. Its end only means that its time
             // is up.
             (EntryKind::Ok { op, .. } | EntryKind::Heard { op, .. }, _)
@@ -129,8 +184,17 @@ fn check_ops(
                 pending = pending.saturating_sub(counted.remove(op).into());
                 (outage, served) = (Outage::default(), true);
             }
-            (EntryKind::Fail { op, .. } | EntryKind::Info { op, .. }, _) => {
+            // A request that is wrong in itself fails on an available service too.
+            (EntryKind::Fail { op, code, .. }, _) if is_rejection(code, Duration::MAX) => {
                 pending = pending.saturating_sub(counted.remove(op).into())
+            }
+            (EntryKind::Fail { op, .. } | EntryKind::Info { op, .. }, _)
+                if counted.contains(op) =>
+            {
+                counted.remove(op);
+                pending = pending.saturating_sub(1);
+                let too_long = outage.fail(entry.t, max_gap);
+                *long_pause = long_pause.take().or(too_long);
             }
             // An outage that is already too long is followed to its end.
             (EntryKind::Healed { .. }, AvailableUntil::Heal)
@@ -328,9 +392,14 @@ mod tests {
                 ));
             }
             let end = match outcome {
-                "fail" => EntryKind::Fail {
+                "fail" | "rejected" => EntryKind::Fail {
                     op,
-                    code: "unavailable".into(),
+                    code: if outcome == "fail" {
+                        "unavailable"
+                    } else {
+                        "not-found"
+                    }
+                    .into(),
                     why: String::new(),
                 },
                 "info" => EntryKind::Info {
@@ -382,6 +451,27 @@ mod tests {
                 ],
                 "invalid",
             ),
+        ] {
+            assert_eq!(check_script(ops).as_str(), expect, "{ops:?}");
+        }
+    }
+
+    #[test]
+    fn pauses_count_only_between_failures() {
+        let put = |at, outcome| ("put", at, at, outcome);
+        for (ops, expect) in [
+            (
+                &[put(2, "fail"), put(4, "info"), put(6, "fail")][..],
+                "invalid",
+            ),
+            (&[put(4, "fail"), put(6, "fail"), put(9, "ok")], "valid"),
+            (&[put(2, "fail"), put(4, "ok"), put(6, "fail")], "valid"),
+            (
+                &[put(2, "rejected"), put(4, "rejected"), put(6, "rejected")],
+                "valid",
+            ),
+            (&[put(2, "fail"), put(12, "ok")], "valid"),
+            (&[put(2, "fail"), put(12, "fail"), put(13, "ok")], "unknown"),
         ] {
             assert_eq!(check_script(ops).as_str(), expect, "{ops:?}");
         }

@@ -79,6 +79,7 @@ mod unwritable;
 mod verdict;
 
 pub use anomaly_names::common_name;
+pub use available::CLIENTS_IDLE;
 pub use checker::{AppliesFn, CheckFn, Checker};
 pub use early_faults::{EARLY_FAULTS_ALLOWED, EarlyFaults, check_fault_times, find_early_faults};
 pub use empty_run::{CONVERGENCE, EARLY_FAULTS, EMPTY_RUN, FAULTS_UNNOTICED, check_empty_run};

@@ -108,6 +108,10 @@ impl Interpreter {
             E::Http2 { party, change } => self.on_http2(party, change),
             E::Load { times } => {
                 self.load_factor.push(times);
+                if times == 0 && self.context.plan.available.is_some() {
+                    let event = squall_judge::CLIENTS_IDLE;
+                    self.context.record(EntryKind::Event { event, node: None });
+                }
                 (vec![], Change::Load { times }, EffectResult::Started)
             }
             E::RestoreLoad { times } => {
