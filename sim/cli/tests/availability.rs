@@ -1,7 +1,7 @@
 //! Availability of the built-in cluster on slow links, behind partial partitions and with a full
 //! disk.
 
-use crate::support::{parse, scenario};
+use crate::support::{expect_exit, parse, scenario, squall};
 use squall_history::{EntryKind, OpEnd, SimTime, View};
 use squall_judge::{Verdict, check_history};
 use squall_run::{Pack, run};
@@ -108,6 +108,36 @@ fn no_quorum_is_expected_to_serve_while_none_is_healthy() {
             (vec![], false),
             "{fault}"
         );
+    }
+}
+
+#[test]
+fn an_untested_quorum_names_the_fault_that_exempts_it() {
+    let dir = tempfile::tempdir().unwrap();
+    for (fault, name, state) in [
+        (
+            "loss: { target: all, rate: 1%, for: 3s }",
+            "loss",
+            "is degraded",
+        ),
+        (
+            "id: outage, kill: { target: majority }",
+            "outage",
+            "too few nodes",
+        ),
+    ] {
+        let source = format!(
+            "format: 1\nname: x\ncluster: {{ nodes: 3 }}\nduration: 4s\n\
+             workloads: [register: {{ clients: 1, think: 200ms }}]\nquorum_writes: {{ within: 2s }}\n\
+             faults: [{{ at: 1s, {fault} }}, {{ id: brief, at: 2s, loss: {{ target: n1, rate: 1%, for: 100ms }} }}]\n"
+        );
+        std::fs::write(dir.path().join("s.yaml"), source).unwrap();
+        let output = expect_exit(&squall(dir.path(), &["run", "s.yaml"]), 4);
+        assert!(
+            output.contains(&format!("the fault `{name}` exempted")),
+            "{output}"
+        );
+        assert!(output.contains(state), "{output}");
     }
 }
 

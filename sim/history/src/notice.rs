@@ -91,6 +91,13 @@ pub enum Notice {
     },
     /// The invariants and the errors in the nodes' output, at the end of the run.
     Logs(Box<LogSummary>),
+    /// The run gives a checker nothing to check.
+    Unchecked {
+        /// The name of the checker.
+        checker: String,
+        /// The reason, and the next step.
+        reason: String,
+    },
 }
 
 /// The parts of a node's panic or fatal error.
@@ -124,7 +131,10 @@ impl Notice {
             Notice::GracefulRestart { node, .. } | Notice::Profile { node, .. } => {
                 Some(Party::Node(*node))
             }
-            Notice::Assertions(_) | Notice::Logs(_) | Notice::Cured { .. } => None,
+            Notice::Assertions(_)
+            | Notice::Logs(_)
+            | Notice::Cured { .. }
+            | Notice::Unchecked { .. } => None,
             Notice::Execution(record) => Some(Party::Client(record.client)),
         }
     }
@@ -166,6 +176,9 @@ impl fmt::Display for Notice {
             }
             Notice::Unnoticed { faults } => {
                 write!(f, "has used nothing that {} affected", faults.join(", "))
+            }
+            Notice::Unchecked { checker, reason } => {
+                write!(f, "does not test `{checker}`: {reason}")
             }
             Notice::Compared(comparison) => write!(f, "was sent {}", comparison.summary),
             Notice::Assertions(_) | Notice::Logs(_) => f.write_str("is at the end of the run"),

@@ -102,6 +102,17 @@ pub(crate) fn untolerated_loss(history: &[Entry]) -> Vec<NodeId> {
     found.map_or(vec![], |(loss, _)| loss.lost)
 }
 
+/// Returns the reason why a checker had nothing to check, by its name, if the run recorded one.
+pub(crate) fn unchecked_reasons(history: &[Entry]) -> BTreeMap<String, String> {
+    let reasons = history
+        .iter()
+        .filter_map(|entry| match entry.what.notice()? {
+            Notice::Unchecked { checker, reason } => Some((checker.clone(), reason.clone())),
+            _ => None,
+        });
+    reasons.collect_map()
+}
+
 fn seconds(nanos: u64) -> f64 {
     (nanos / 1_000_000) as f64 / 1e3
 }

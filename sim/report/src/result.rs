@@ -6,7 +6,7 @@ mod stored;
 
 use crate::{
     BinaryDetails, CanaryResult, Provenance, RECORD_FORMAT, RunReport, RunStatus, TestResult,
-    basis::{Late, TestCounts, late_of, tests_of, untolerated_loss},
+    basis::{Late, TestCounts, late_of, tests_of, unchecked_reasons, untolerated_loss},
     binaries::system_label,
     bugs::Cause,
     cause,
@@ -494,6 +494,9 @@ impl RunResult {
             recovery: facts.recovery.clone(),
             ..result
         };
+        for (checker, reason) in unchecked_reasons(history) {
+            result.note_gap(&checker, reason);
+        }
         result.settle_claims();
         result
     }

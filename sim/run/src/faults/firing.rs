@@ -726,7 +726,7 @@ impl<'r> Faults<'r> {
             let now = context.now();
             self.interpreter
                 .quorum
-                .disturb(Some(firing), now..now + duration);
+                .disturb(named, Some(firing), now..now + duration);
         } else {
             GracePeriods::shorten(self.interpreter, effects);
         }

@@ -43,7 +43,7 @@ impl Interpreter {
     pub(crate) fn perform(&self, fault: &FaultRef, effect: Effect) -> Option<EffectResult> {
         self.obstructions.note(&self.context, fault, &effect);
         let result = self.apply(fault, effect.clone());
-        self.quorum.applied(&self.context, &effect, result);
+        self.quorum.applied(&self.context, fault, &effect, result);
         result
     }
 

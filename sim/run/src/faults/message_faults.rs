@@ -183,7 +183,8 @@ impl<'r> MessageFaults<'r> {
     pub(crate) fn record_matches(&self) {
         for it in self.rules.lock().values_mut() {
             for link in &it.affected[it.recorded..] {
-                self.quorum.filter_link(*link, it.is_over.clone());
+                self.quorum
+                    .filter_link(&it.fault, *link, it.is_over.clone());
                 self.context.record_effect(
                     &it.fault,
                     vec![],

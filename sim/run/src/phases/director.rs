@@ -138,6 +138,7 @@ impl Director {
                 quorum.record_periods(context, membership, damage),
             )
             .await;
+            quorum.note_exemption(context);
             let healed = healer.heal().await;
             healer
                 .with_restarts(self.after_the_heal(&healer, driver, healed))

@@ -10,16 +10,19 @@
 //! has selected its last. No period begins while that leaves a possible leader without a majority,
 //! because the messages that still pass may keep it in office.
 
+mod exemptions;
+
 use crate::{
     context::RunContext,
     faults::{damage::Damage, overlap::Firing},
     membership::Membership,
     recovery::load_meter::{LoadMeter, were_clients_congested},
 };
+use exemptions::{Exemption, Exemptions};
 use squall_effect::{
     ClockChange, Degradation, DiskChange, Effect, LinkChange, Party, budget::Voters,
 };
-use squall_history::{ClientId, EffectResult, EntryKind, Link, NodeId, SimTime};
+use squall_history::{ClientId, EffectResult, EntryKind, FaultRef, Link, NodeId, Notice, SimTime};
 use squall_judge::{QUORUM_CONNECTED, QUORUM_DISTURBED, QUORUM_DUE};
 use squall_scenario::{Capacity, RoleTolerance};
 use std::{
@@ -58,6 +61,7 @@ struct ActiveFaults {
     degraded: i64,
     /// The end of each fault on single processes or threads, with its firing if it can end early.
     disturbances: Vec<(Option<Firing>, SimTime)>,
+    exemptions: Exemptions,
 }
 
 fn remove_one<T: PartialEq>(from: &mut Vec<T>, item: &T) {
@@ -87,8 +91,9 @@ impl QuorumMonitor {
     }
 
     /// Records a fault on one process, which degrades its node during `period`.
-    pub(crate) fn disturb(&self, firing: Option<Firing>, period: Range<SimTime>) {
+    pub(crate) fn disturb(&self, fault: &FaultRef, firing: Option<Firing>, period: Range<SimTime>) {
         let mut faults = self.faults();
+        faults.exemptions.begin(Exemption::Disturbed, fault);
         faults.changes += 1;
         faults.disturbances.retain(|it| it.1 >= period.start);
         faults.disturbances.push((firing, period.end));
@@ -104,8 +109,10 @@ impl QuorumMonitor {
     }
 
     /// Records that a fault on messages affects `link` until it `is_over`.
-    pub(crate) fn filter_link(&self, link: Link, is_over: Arc<AtomicBool>) {
+    pub(crate) fn filter_link(&self, fault: &FaultRef, link: Link, is_over: Arc<AtomicBool>) {
         let mut faults = self.faults();
+        faults.exemptions.begin(Exemption::Messages, fault);
+        faults.exemptions.begin(Exemption::NoQuorum, fault);
         faults.changes += 1;
         faults
             .filtered
@@ -118,6 +125,7 @@ impl QuorumMonitor {
     pub(crate) fn applied(
         &self,
         context: &RunContext,
+        fault: &FaultRef,
         effect: &Effect,
         result: Option<EffectResult>,
     ) {
@@ -129,6 +137,9 @@ impl QuorumMonitor {
         let process = |party: &Party| (*party, context.machine.incarnation(context.host(*party)));
         let mut faults = self.faults();
         faults.changes += 1;
+        if let Some(exemption) = exemption_of(effect) {
+            faults.exemptions.begin(exemption, fault);
+        }
         match effect {
             Effect::Cut(links) => faults.cuts.extend(links),
             Effect::Heal(links) => links
@@ -141,7 +152,12 @@ impl QuorumMonitor {
             Effect::DegradeDisk {
                 node,
                 change: DiskChange::Full { .. },
-            } => faults.full.push(*node),
+            } => {
+                faults.full.push(*node);
+                faults
+                    .exemptions
+                    .begin(Exemption::FullAndPartitioned, fault);
+            }
             Effect::RestoreDisk {
                 node,
                 change: DiskChange::Full { .. },
@@ -171,8 +187,14 @@ impl QuorumMonitor {
                 change: DiskChange::Slow(by),
             } => remove_one(&mut faults.slow, &(*node, by.max)),
             _ => match effect.degradation() {
-                Some(Degradation::Starts) => faults.degraded += 1,
-                Some(Degradation::Ends) => faults.degraded -= 1,
+                Some(Degradation::Starts) => {
+                    faults.degraded += 1;
+                    faults.exemptions.begin(Exemption::Degraded, fault);
+                }
+                Some(Degradation::Ends) => {
+                    faults.degraded -= 1;
+                    faults.exemptions.end(Exemption::Degraded, fault);
+                }
                 None => {}
             },
         }
@@ -224,7 +246,17 @@ impl QuorumMonitor {
                 capacity.is_limited() && were_clients_congested(context, membership, timeout);
             let current = self
                 .snapshot(context, membership, damage)
-                .filter(|_| !is_congested && load.fits(context, capacity, timeout));
+                .and_then(|snapshot| {
+                    if !is_congested && load.fits(context, capacity, timeout) {
+                        Ok(snapshot)
+                    } else {
+                        Err(Exemption::Overloaded)
+                    }
+                });
+            if let Err(exemption) = current {
+                self.faults().exemptions.add(exemption, step);
+            }
+            let current = current.ok();
             age = match (current.as_ref().filter(|_| current == previous), age) {
                 (None, None) => None,
                 (None, Some(_)) => {
@@ -252,14 +284,29 @@ impl QuorumMonitor {
         }
     }
 
-    /// Returns a snapshot of the cluster and its quorum, or `None` if there is no connected,
-    /// healthy quorum or if a link, disk or process is degraded.
+    /// Records why `quorum-writes` has nothing to check, if an exemption explains that.
+    pub(crate) fn note_exemption(&self, context: &RunContext) {
+        let Some(property) = &context.plan.quorum_writes else {
+            return;
+        };
+        let is_due = |what: &EntryKind| matches!(what, EntryKind::Event { event, .. } if *event == QUORUM_DUE);
+        if context.recorder.has_recorded(is_due) {
+            return;
+        }
+        let reason = self.faults().exemptions.explain(property.within);
+        if let Some(reason) = reason {
+            let checker = "quorum-writes".to_string();
+            context.record(Notice::Unchecked { checker, reason }.into());
+        }
+    }
+
+    /// Returns a snapshot of the cluster and its quorum, or the reason why no quorum has to serve writes.
     fn snapshot(
         &self,
         context: &RunContext,
         membership: &Membership,
         damage: &Damage,
-    ) -> Option<Snapshot> {
+    ) -> Result<Snapshot, Exemption> {
         let founders = membership
             .founders()
             .iter()
@@ -271,10 +318,10 @@ impl QuorumMonitor {
             .into_iter()
             .collect();
         let [configuration] = &configurations[..] else {
-            return None;
+            return Err(Exemption::Reconfiguring);
         };
         let [voters] = &configuration[..] else {
-            return None;
+            return Err(Exemption::Reconfiguring);
         };
 
         let leader = only_leader(context);
@@ -287,13 +334,20 @@ impl QuorumMonitor {
         // A member that acknowledges heartbeats but stores nothing can keep a partitioned leader in
         // office.
         let full_and_partitioned = !faults.full.is_empty() && !faults.cuts.is_empty();
-        if faults.degraded != 0
-            || faults.disturbances.iter().any(|it| it.1 >= context.now())
-            || !faults.drifting.is_empty()
-            || full_and_partitioned
-            || clients().any(is_paused)
-        {
-            return None;
+        let is_disturbed = faults
+            .disturbances
+            .iter()
+            .any(|(_, end)| *end >= context.now());
+        for (holds, exemption) in [
+            (faults.degraded != 0, Exemption::Degraded),
+            (is_disturbed, Exemption::Disturbed),
+            (!faults.drifting.is_empty(), Exemption::Drifting),
+            (full_and_partitioned, Exemption::FullAndPartitioned),
+            (clients().any(is_paused), Exemption::PausedClient),
+        ] {
+            if holds {
+                return Err(exemption);
+            }
         }
 
         let filtered = faults
@@ -332,7 +386,7 @@ impl QuorumMonitor {
             .iter()
             .filter(|link| matches!(link, (Party::Node(_), Party::Node(_))));
         if between_nodes.any(|(from, to)| may_block(*from) || may_block(*to)) {
-            return None;
+            return Err(Exemption::Messages);
         }
         let incarnations = nodes
             .iter()
@@ -345,13 +399,48 @@ impl QuorumMonitor {
             let members = quorum.iter().filter(|node| set.contains(&node.0.into()));
             set.len() - members.count() <= tolerance.of(set.len())
         };
-        (!quorum.is_empty() && nodes.iter().all(has_enough_peers)).then(|| Snapshot {
+        if quorum.is_empty() || !nodes.iter().all(has_enough_peers) {
+            return Err(Exemption::NoQuorum);
+        }
+        Ok(Snapshot {
             changes: faults.changes,
             filtered: filtered.clone(),
             incarnations,
             voters: voters.clone(),
             quorum,
         })
+    }
+}
+
+/// Returns the exemption that `effect` can cause, unless that is a degradation.
+fn exemption_of(effect: &Effect) -> Option<Exemption> {
+    match effect {
+        Effect::Pause {
+            party: Party::Client(_),
+        } => Some(Exemption::PausedClient),
+        Effect::Clock {
+            change: ClockChange::Rate(rate),
+            ..
+        } if *rate != 0 => Some(Exemption::Drifting),
+        Effect::DegradeLink {
+            change: LinkChange::Bandwidth(_),
+            ..
+        }
+        | Effect::DegradeDisk {
+            change: DiskChange::Slow(_),
+            ..
+        } => Some(Exemption::Overloaded),
+        Effect::Cut(_)
+        | Effect::Pause { .. }
+        | Effect::Kill { .. }
+        | Effect::Stop { .. }
+        | Effect::Damage { .. }
+        | Effect::Wipe { .. }
+        | Effect::DegradeDisk {
+            change: DiskChange::Full { .. },
+            ..
+        } => Some(Exemption::NoQuorum),
+        _ => None,
     }
 }
 

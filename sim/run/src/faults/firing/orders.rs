@@ -68,7 +68,9 @@ impl Faults<'_> {
         let context = &self.interpreter.context;
         let duration = context.trial().control.fit(Pause::Hold, duration);
         let until = (context.now() + duration).min(context.faults_end());
-        self.interpreter.quorum.disturb(None, context.now()..until);
+        self.interpreter
+            .quorum
+            .disturb(fault, None, context.now()..until);
         for target in targets {
             if let Some(preempted) = PreemptedNode::start(context, fault, target, policy, until) {
                 self.agenda
