@@ -131,8 +131,9 @@ fn a_slow_failover_is_measured_and_hides_no_bug() {
 #[ignore = "slow; CI runs it"]
 fn the_calibration_measures_the_silent_loss_of_a_follower() {
     let project = project();
-    let scenario = [LOAD, "calibration: auto\n"].concat();
-    configure(&project, "correct", 3, "env: { PATIENCE: '15' }", &scenario);
+    let scenario =
+        "workloads: [register: { clients: 1, keys: 1, value_size: 0 }]\ncalibration: auto\n";
+    configure(&project, "correct", 3, "env: { PATIENCE: '15' }", scenario);
     let output = project.expect("plan s.yaml --system system.yaml --calibration", 0, &[]);
     let is_measured = |seconds| output.contains(&format!("failover: {seconds}s"));
     assert!((15..=17).any(is_measured), "{output}");
