@@ -93,7 +93,7 @@ fn logs_of_other_tools_are_checked_and_explained() {
 }
 
 #[test]
-fn nil_reads_and_independent_keys_in_edn_follow_their_flags() {
+fn nil_reads_and_independent_keys_in_edn_are_checked() {
     let dir = tempfile::tempdir().unwrap();
     let edn = "[{:process 0, :type :invoke, :f :write, :value 1, :time 1}\n {:process 0, \
          :type :ok, :f :write, :value 1, :time 2}\n\
@@ -101,7 +101,7 @@ fn nil_reads_and_independent_keys_in_edn_follow_their_flags() {
          :f :read, :value nil, :time 4}]";
     assert_eq!(
         check(dir.path(), "a.edn", edn, &["--model", "register"]).0,
-        0
+        1
     );
     assert_eq!(
         check(
@@ -180,17 +180,12 @@ fn transaction_anomalies_are_reported_with_their_cycle() {
         code == 2 && text.contains("list-append and rw-register"),
         "{code} {text}"
     );
-    for (option, value) in [("--explain", "0"), ("--nil-means-absent", "")] {
-        let more: Vec<&str> = ["--model", "list-append", option, value]
-            .into_iter()
-            .filter(|word| !word.is_empty())
-            .collect();
-        let (code, text) = check(dir.path(), "lost.edn", lost, &more);
-        assert!(
-            code == 2 && text.contains(&format!("{option} does not apply to list-append")),
-            "{code} {text}"
-        );
-    }
+    let more = ["--model", "list-append", "--explain", "0"];
+    let (code, text) = check(dir.path(), "lost.edn", lost, &more);
+    assert!(
+        code == 2 && text.contains("--explain does not apply to list-append"),
+        "{code} {text}"
+    );
     let (code, text) = check(
         dir.path(),
         "lost.edn",

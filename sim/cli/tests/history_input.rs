@@ -134,7 +134,7 @@ fn unreadable_input_is_named() {
         NATIVE,
         "- --model register --independent",
         2,
-        "do not apply to Squall's own histories",
+        "does not apply to Squall's own histories",
     );
     assert_check("", ". --model register", 2, "this is a directory");
 }
@@ -288,7 +288,6 @@ fn export_is_escaped_and_keeps_the_verdict() {
         "3 calls",
     );
     assert_check(STALE_READ, "- --export edn", 0, ":value :green");
-    // In a log, unlike in EDN, a read of nil observes an empty register.
     let log: String = STALE_READ
         .replace(":read :red", ":read nil")
         .lines()

@@ -93,9 +93,6 @@ fn a_history_without_a_successful_call_is_unknown() {
         4,
         "no call succeeded",
     );
-    let dead = edn(&["0 fail write 1", "1 ok read nil"]);
-    check(&dead, "--model register", 4, "only reads of nil succeeded");
-    check(&dead, "--model register --nil-means-absent", 0, "VALID");
     let native = r#"{"squall_history":6}
 {"t":1,"what":{"invoke":{"client":1,"op":1,"ask":{"put":{"key":"k","value":"a"}}}}}
 {"t":2,"what":"end"}

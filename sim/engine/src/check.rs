@@ -20,7 +20,7 @@ use limits::Limits;
 use session::{Session, State};
 use source::Source;
 use squall_history::View;
-use squall_linear::{NilReads, formats};
+use squall_linear::formats;
 use std::{
     path::Path,
     sync::{Mutex, atomic::AtomicBool},
@@ -92,7 +92,7 @@ pub fn to_edn(path: &Path, options: &CheckOptions, systems: &Systems) -> Result<
     match source::read(path, options, systems)? {
         Source::Native(history, pack) => {
             let calls = source::to_calls(path, &*pack, &View::new(&history))?;
-            Ok(formats::write_edn_with_reads(&calls, NilReads::NilIsSeen))
+            Ok(formats::write_edn(&calls))
         }
         Source::Foreign(text) => formats::convert_to_edn(&text, source::read_options(options))
             .map_err(|error| CheckError::input(path, error).into()),

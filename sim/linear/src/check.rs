@@ -6,14 +6,14 @@ pub use crate::verdict::{CheckResult, HistoryVerdict, StreamingVerdict};
 use crate::{
     brute_force::replay,
     call::{Call, CallId, NEVER, SimplifiedHistory},
-    conversion::{InitialState, NilReads, Parsed},
+    conversion::{InitialState, Parsed},
     decision::{Decision, NotLinearizable, Progress, unlimited},
     erased::{Erased, Opaque, OpaqueCall, OpaqueOutput, erase_output, typed},
     explain::{Counterexample, Effort, explain, explain_from},
     frontier::{Strategy, decide_with},
     isolation::Isolation,
     model::{CallOf, Model, Refutation},
-    raw::{RawCall, RawHistory, Remark, Value},
+    raw::{RawCall, RawHistory, Value},
     refute::{Refuted, refute_by_pairs, refute_long_history},
     simplify::with_pairs,
 };
@@ -21,8 +21,6 @@ use rustc_hash::FxHashMap;
 
 /// Options for checking a history. The default sets no limits and has no callbacks.
 pub struct Options<'w> {
-    /// The meaning of a read that returned nil.
-    pub reads: NilReads,
     /// The initial state, for the built-in models that support one.
     pub initial: InitialState,
     /// Whether to return a linearization for a valid history.
@@ -44,14 +42,13 @@ pub struct Options<'w> {
 
 impl<'w> Options<'w> {
     /// Creates options with the given callbacks. The other fields have their defaults, including
-    /// [`NilReads::NilIsSeen`] and [`Effort::Bounded`].
+    /// [`Effort::Bounded`].
     pub fn with_callbacks(
         watchdog: impl FnMut(Progress) -> bool + 'w,
         may_explain: impl FnMut(Progress) -> bool + 'w,
         found: impl FnMut(&CheckResult) + 'w,
     ) -> Self {
         Options {
-            reads: NilReads::NilIsSeen,
             initial: InitialState::Default,
             order: false,
             isolation: Isolation::default(),
@@ -129,7 +126,7 @@ const WIDTH_PER_VISIT: usize = 32;
 /// let (_, history) = formats::read(file, Default::default())?;
 ///
 /// let models = |_: Option<&Value>, _: &[_]| vec![Register(Value::Nil)];
-/// let parse = |call: &RawCall, _| match (&*call.kind, &call.end) {
+/// let parse = |call: &RawCall| match (&*call.kind, &call.end) {
 ///     (_, RawOutcome::Failed(_)) => Ok(None),
 ///     ("set", _) => {
 ///         Ok(Some((RegisterOp::Write(call.input.clone()), Some(RegisterResponse::Written))))
@@ -146,7 +143,7 @@ const WIDTH_PER_VISIT: usize = 32;
 /// ```
 pub fn check_history<M>(
     models: impl Fn(Option<&Value>, &[CallOf<M>]) -> Vec<M>,
-    parse: impl Fn(&RawCall, NilReads) -> Parsed<M::Input, M::Output>,
+    parse: impl Fn(&RawCall) -> Parsed<M::Input, M::Output>,
     keyed: bool,
     history: &RawHistory,
     options: &mut Options<'_>,
@@ -160,11 +157,11 @@ where
             .map(Erased::owned)
             .collect()
     };
-    let mut parse = |call: &RawCall, reads: NilReads| {
+    let mut parse = |call: &RawCall| {
         let erase = |(input, output): (M::Input, Option<M::Output>)| {
             (Opaque::new(input), output.map(erase_output))
         };
-        Ok(parse(call, reads)?.map(erase))
+        Ok(parse(call)?.map(erase))
     };
     check_erased(&models, &mut parse, keyed, history, options)
 }
@@ -176,45 +173,30 @@ type ModelsOf<'f, 'm> = &'f (dyn Fn(Option<&Value>, &[OpaqueCall]) -> Vec<Erased
 /// implementation of [`check_history`], so it is compiled only once.
 pub(crate) fn check_erased(
     models: ModelsOf<'_, '_>,
-    parse: &mut dyn FnMut(&RawCall, NilReads) -> Parsed<Opaque, OpaqueOutput>,
+    parse: &mut dyn FnMut(&RawCall) -> Parsed<Opaque, OpaqueOutput>,
     keyed: bool,
     history: &RawHistory,
     options: &mut Options<'_>,
 ) -> Result<CheckResult, crate::UnsupportedCall> {
-    let (keys, remarks) = split_by_key(parse, keyed, history, options.reads)?;
-    let mut result = require_success(history, check_keys(models, keys, &remarks, options));
-    let mut successes = history
-        .calls
-        .iter()
-        .filter(|call| matches!(call.end, crate::RawOutcome::Ok(_)));
-    if matches!(result.verdict, HistoryVerdict::Linearizable(_))
-        && options.reads == NilReads::NilIsUnknown
-        && successes.all(RawCall::is_read_of_nil)
-    {
-        result.verdict = HistoryVerdict::Unknown(
-            "only reads of nil succeeded, and reads of nil are not checked".to_string(),
-        );
-    }
-    Ok(result)
+    let keys = split_by_key(parse, keyed, history)?;
+    Ok(require_success(history, check_keys(models, keys, options)))
 }
 
 /// The calls of each key.
 type Keys<'h> = Vec<(Option<&'h Value>, Vec<OpaqueCall>)>;
 
-/// Parses a history. Returns its calls in order of their keys, and remarks on what is not checked.
+/// Parses a history. Returns its calls in order of their keys.
 fn split_by_key<'h>(
-    parse: &mut dyn FnMut(&RawCall, NilReads) -> Parsed<Opaque, OpaqueOutput>,
+    parse: &mut dyn FnMut(&RawCall) -> Parsed<Opaque, OpaqueOutput>,
     keyed: bool,
     history: &'h RawHistory,
-    reads: NilReads,
-) -> Result<(Keys<'h>, Vec<Remark>), crate::UnsupportedCall> {
-    let (mut keys, mut nil_reads): (Keys<'h>, u64) = (Vec::new(), 0);
+) -> Result<Keys<'h>, crate::UnsupportedCall> {
+    let mut keys: Keys<'h> = Vec::new();
     let mut index_of_key = FxHashMap::default();
     for raw in &history.calls {
-        let Some((input, output)) = parse(raw, reads)? else {
+        let Some((input, output)) = parse(raw)? else {
             continue;
         };
-        nil_reads += u64::from(reads == NilReads::NilIsUnknown && raw.is_read_of_nil());
         let key = raw.key.as_ref().filter(|_| keyed);
         let index = *index_of_key.entry(key).or_insert(keys.len());
         if index == keys.len() {
@@ -229,29 +211,17 @@ fn split_by_key<'h>(
         });
     }
     keys.sort_by_key(|(key, _)| *key);
-    let what = "reads of nil were not checked, as in Knossos; pass --nil-means-absent to check \
-                them as reads of an empty value";
-    let remark = (nil_reads > 0).then(|| Remark {
-        what: what.to_string(),
-        count: nil_reads,
-        line: None,
-    });
-    Ok((keys, Vec::from_iter(remark)))
+    Ok(keys)
 }
 
-fn check_keys(
-    models: ModelsOf<'_, '_>,
-    keys: Keys<'_>,
-    remarks: &[Remark],
-    options: &mut Options<'_>,
-) -> CheckResult {
+fn check_keys(models: ModelsOf<'_, '_>, keys: Keys<'_>, options: &mut Options<'_>) -> CheckResult {
     let calls = keys.iter().map(|(_, calls)| calls.len()).sum();
     let key_count = keys.len().max(1);
     let result = |verdict| CheckResult {
         calls,
         keys: key_count,
         verdict,
-        remarks: remarks.to_vec(),
+        remarks: vec![],
     };
     let searches = keys.into_iter().map(|(key, calls)| {
         let models = models(key, &calls);

@@ -3,15 +3,6 @@
 use crate::raw::{RawCall, RawOutcome, Value};
 use squall_input::excerpt;
 
-/// The meaning of a read that returned nil.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum NilReads {
-    /// The read observed that there was no value.
-    NilIsSeen,
-    /// The result is unknown, so the read is always legal. Knossos's models use this convention.
-    NilIsUnknown,
-}
-
 /// The initial state of the objects in a history.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub enum InitialState {

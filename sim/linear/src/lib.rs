@@ -85,7 +85,7 @@ mod verdict;
 pub use brute_force::{replay, some_order_exists};
 pub use call::{Call, CallId, NEVER, SimplifiedHistory};
 pub use check::{CheckResult, HistoryVerdict, Options, StreamingVerdict, check_history};
-pub use conversion::{InitialState, NilReads, Parsed, UnsupportedCall, bad_input, bad_output};
+pub use conversion::{InitialState, Parsed, UnsupportedCall, bad_input, bad_output};
 pub use decision::{Decision, NotLinearizable, Progress, unlimited};
 pub use erased::{ErasedHistory, Opaque};
 pub use explain::{

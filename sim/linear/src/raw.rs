@@ -110,14 +110,6 @@ pub struct RawCall {
     pub times: (u64, u64),
 }
 
-impl RawCall {
-    /// Returns whether this is a read that returned nil.
-    pub fn is_read_of_nil(&self) -> bool {
-        matches!(&*self.kind, "read" | "get")
-            && matches!(self.end, RawOutcome::Ok(Some(Value::Nil)))
-    }
-}
-
 /// A history that has been parsed but not yet interpreted by a model.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct RawHistory {

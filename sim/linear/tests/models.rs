@@ -30,6 +30,7 @@ fn table(rows: &[&str]) -> String {
             words.next().unwrap_or("null"),
         );
         let (from, to) = span.split_once(' ').unwrap();
+        let output = output.or((kind == "txn").then_some(input));
         let output = output.map_or(String::new(), |o| {
             format!(",\"output\":{}", o.replace(' ', ","))
         });

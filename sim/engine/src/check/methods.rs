@@ -11,7 +11,7 @@ use crate::Error;
 use squall_history::{History, OpId, View};
 use squall_judge::{Symptom, check_each, symptom_of_model, symptom_of_operation};
 use squall_linear::{
-    Bank, CheckResult, HistoryVerdict, MODELS, NilReads, Options, RawHistory,
+    Bank, CheckResult, HistoryVerdict, MODELS, Options, RawHistory,
     formats::Loaded,
     txn::{self, Workload},
 };
@@ -95,10 +95,8 @@ pub(super) fn native(
         (Some(_), _) => {
             session.start_model(input, false);
             let calls = to_calls(session.path, pack, &view)?;
-            let result = session.search(NilReads::NilIsSeen, |options| {
-                general_model(session, &calls, options)
-            })?;
-            let symptom = general_symptom(session, &calls, &result, NilReads::NilIsSeen);
+            let result = session.search(|options| general_model(session, &calls, options))?;
+            let symptom = general_symptom(session, &calls, &result);
             with_symptom(session.model_outcome(input, result, Some(calls)), symptom)
         }
     };
@@ -142,7 +140,7 @@ fn system_model(
 ) -> CheckOutcome {
     let successful = || view.ops().iter().filter(|op| op.output().is_some());
     session.start_model(input, successful().all(|op| op.position.is_some()));
-    let mut result = session.search(NilReads::NilIsSeen, |options| (model.judge)(view, options));
+    let mut result = session.search(|options| (model.judge)(view, options));
     if matches!(result.verdict, HistoryVerdict::Linearizable(_)) && successful().next().is_none() {
         result.verdict = HistoryVerdict::nothing_succeeded();
     }
@@ -176,7 +174,7 @@ pub(super) fn foreign(session: &Session<'_>, loaded: Loaded) -> Result<CheckOutc
     let records_checker = session.options.records_checker;
     let records_checker = records_checker.filter(|_| loaded.has_records);
     let calls = loaded.history;
-    let mut result = session.search(loaded.reads, |options| match records_checker {
+    let mut result = session.search(|options| match records_checker {
         Some(checker) => {
             (checker.check)(&calls, options).map_err(|e| CheckError::input(session.path, e))
         }
@@ -184,7 +182,7 @@ pub(super) fn foreign(session: &Session<'_>, loaded: Loaded) -> Result<CheckOutc
     })?;
     *session.state() = State::Finished;
     result.remarks.splice(0..0, calls.remarks.iter().cloned());
-    let symptom = general_symptom(session, &calls, &result, loaded.reads);
+    let symptom = general_symptom(session, &calls, &result);
     let symptom = symptom.filter(|_| records_checker.is_none());
     let calls = match records_checker {
         Some(checker) => (checker.describe)(&calls),
@@ -200,11 +198,10 @@ fn general_symptom(
     session: &Session<'_>,
     calls: &RawHistory,
     result: &CheckResult,
-    reads: NilReads,
 ) -> Option<Symptom> {
     let model = session.options.model.as_deref()?;
     let initial = session.options.initial.clone().unwrap_or_default();
-    symptom_of_model(model, calls, &result.verdict, &initial, reads)
+    symptom_of_model(model, calls, &result.verdict, &initial)
 }
 
 /// Adds the symptom of a model's violation to its outcome.

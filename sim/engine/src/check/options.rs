@@ -40,9 +40,6 @@ pub struct CheckOptions {
     /// If true, the value of each operation in the history is read as a `[key value]` pair, and
     /// each key is checked separately.
     pub independent: bool,
-    /// If true, a read that returns nil in an EDN history means that the value was absent. By
-    /// default, the result of such a read is treated as unknown.
-    pub nil_means_absent: bool,
     /// The initial state of the model. By default it is empty.
     pub initial: Option<InitialState>,
     /// The isolation level for transactional models. By default it is strict serializability.
@@ -127,11 +124,6 @@ impl CheckOptions {
             "`--initial unknown` applies only to the models register and cas-register".into()
         } else if self.isolation.is_some() && !is_transactional {
             "--isolation applies only to the models list-append and rw-register".into()
-        } else if self.nil_means_absent && is_transactional {
-            format!(
-                "--nil-means-absent does not apply to {model}, where a read of nil always \
-                 observes an absent key"
-            )
         } else if self.explain_time.is_some() && is_transactional {
             format!(
                 "--explain does not apply to {model}, which already explains a violation by \

@@ -8,7 +8,7 @@ use super::{
 };
 use crate::process::peak_rss_mb;
 use squall_judge::Verdict;
-use squall_linear::{CheckResult, HistoryVerdict, NilReads, Options, Progress, RawHistory};
+use squall_linear::{CheckResult, HistoryVerdict, Options, Progress, RawHistory};
 use std::{
     cell::Cell,
     path::Path,
@@ -107,11 +107,7 @@ impl Session<'_> {
 
     /// Calls `search` and returns its result. The options passed to `search` make it stop at the
     /// check's limits, and report a violation before minimizing the counterexample.
-    pub(super) fn search<T>(
-        &self,
-        reads: NilReads,
-        search: impl FnOnce(&mut Options<'_>) -> T,
-    ) -> T {
+    pub(super) fn search<T>(&self, search: impl FnOnce(&mut Options<'_>) -> T) -> T {
         let found_after = Cell::new(None);
         let may_explain = |_| {
             let in_time = |found| self.limits.cpu() < self.options.explain_deadline(found);
@@ -129,7 +125,6 @@ impl Session<'_> {
             }
         };
         search(&mut Options {
-            reads,
             initial: self.options.initial.clone().unwrap_or_default(),
             order: self.options.witness,
             explain: self.options.explain_effort(),

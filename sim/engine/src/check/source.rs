@@ -5,8 +5,8 @@ use crate::{Error, Systems, history};
 use squall_history::{History, ReadError, View, read_jsonl};
 use squall_input::LossyText;
 use squall_linear::{
-    NilReads, RawHistory,
-    formats::{self, Format, Loaded, ReadOptions},
+    RawHistory,
+    formats::{self, Loaded, ReadOptions},
     txn::Level,
 };
 use squall_run::Pack;
@@ -47,10 +47,9 @@ pub(super) fn is_native_file(path: &Path) -> Result<bool, Error> {
 
 /// Fails if an option is set that applies only to other tools' formats.
 pub(super) fn reject_foreign_options(path: &Path, options: &CheckOptions) -> Result<(), Error> {
-    if options.independent || options.nil_means_absent {
-        let reason = "--independent and --nil-means-absent do not apply to Squall's own \
-                      histories. Those histories already record each operation's key, and whether \
-                      each read found a value";
+    if options.independent {
+        let reason = "--independent does not apply to Squall's own histories, which already record \
+                      each operation's key";
         return Err(CheckError::input(path, reason).into());
     }
     Ok(())
@@ -181,7 +180,7 @@ pub(super) fn parse_foreign(
     options: &CheckOptions,
 ) -> Result<Loaded, CheckError> {
     let loaded = formats::load(&input, read_options(options));
-    let mut loaded = loaded.map_err(|error| CheckError::input(path, error))?;
+    let loaded = loaded.map_err(|error| CheckError::input(path, error))?;
     // Suggest --independent only if it would work.
     if loaded.looks_keyed
         && let Err(error) = formats::load(&input, ReadOptions { independent: true })
@@ -194,9 +193,6 @@ pub(super) fn parse_foreign(
     }
     if let Some(reason) = mismatch(&loaded, options) {
         return Err(CheckError::input(path, reason));
-    }
-    if options.nil_means_absent {
-        loaded.reads = NilReads::NilIsSeen;
     }
     Ok(loaded)
 }
@@ -214,13 +210,7 @@ fn mismatch(loaded: &Loaded, options: &CheckOptions) -> Option<String> {
         options.isolation,
         Some(Level::StrongSessionSerializable | Level::StrongSessionSnapshotIsolation)
     );
-    let nil_is_ambiguous = matches!(loaded.format, Format::Edn | Format::JepsenText);
-    let reason = if options.nil_means_absent && !nil_is_ambiguous {
-        format!(
-            "--nil-means-absent applies only to EDN and history.txt; in {format} input, a read of \
-             nil already means that the value was absent"
-        )
-    } else if loaded.has_records && options.independent {
+    let reason = if loaded.has_records && options.independent {
         "--independent does not apply to Porcupine records (with `Call` and `Return` fields)".into()
     } else if loaded.has_records && options.records_checker.is_none() {
         "this program cannot check Porcupine records (with `Call` and `Return` fields); use the \

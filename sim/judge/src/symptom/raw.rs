@@ -6,22 +6,19 @@ use super::{
 };
 use squall_collections::Collect;
 use squall_history::Access;
-use squall_linear::{
-    CallId, HistoryVerdict, InitialState, NilReads, RawCall, RawHistory, RawOutcome, Value,
-};
+use squall_linear::{CallId, HistoryVerdict, InitialState, RawCall, RawHistory, RawOutcome, Value};
 use std::collections::BTreeSet;
 
 /// The number of a counterexample's calls whose results are examined.
 const SUSPECTS_MAX: usize = 8;
 
 /// Returns the symptom of a violation that the built-in `model` found, if one can be proved.
-/// `initial` and `reads` must be the options of that check.
+/// `initial` must be the initial state of that check.
 pub fn symptom_of_model(
     model: &str,
     history: &RawHistory,
     verdict: &HistoryVerdict,
     initial: &InitialState,
-    reads: NilReads,
 ) -> Option<Symptom> {
     let (suspects, cited, anomaly) = match verdict {
         HistoryVerdict::Not(why) => (vec![why.call], &why.minimal, None),
@@ -36,7 +33,7 @@ pub fn symptom_of_model(
         _ => anomaly.is_none_or(|anomaly| explains(anomaly, kind)),
     };
     let (reader, preferred) = (
-        Reader { model, reads },
+        Reader { model },
         Vec::from_iter(cited.iter().map(|id| id.0)),
     );
     let describe = |id| history.call(CallId(id)).map_or(String::new(), describe);
@@ -83,7 +80,6 @@ fn describe(call: &RawCall) -> String {
 /// Interprets calls as their model does.
 struct Reader<'m> {
     model: &'m str,
-    reads: NilReads,
 }
 
 fn held(value: &Value) -> Option<Value> {
@@ -165,8 +161,7 @@ impl Reader<'_> {
                 Vec::from_iter(found)
             }
             ("set" | "set-full", _) => {
-                let known = result.filter(|it| **it != Value::Nil || self.model == "set-full");
-                Vec::from_iter(known.map(|it| Access::Members(items(it).to_vec())))
+                Vec::from_iter(result.map(|members| Access::Members(items(members).to_vec())))
             }
             ("counter", _) => Vec::from_iter(counter(call)),
             ("queue" | "unordered-queue" | "priority-queue" | "stack", _) => queue(call),
@@ -185,15 +180,12 @@ impl Reader<'_> {
         accesses.into_iter().map(keyed).collect()
     }
 
-    fn read(&self, found: &Value) -> Option<Access<Value>> {
-        let sees_nil = self.reads == NilReads::NilIsSeen || self.model == "rw-register";
-        (*found != Value::Nil || sees_nil).then(|| Access::Read(held(found)))
-    }
-
     fn register(&self, call: &RawCall) -> Vec<Access<Value>> {
         let is_rejected = is_refusal(call) || result(call) == Some(&Value::Bool(false));
         match (&*call.kind, items(&call.input), &call.end) {
-            ("read" | "get", ..) => Vec::from_iter(result(call).and_then(|it| self.read(it))),
+            ("read" | "get", ..) => {
+                Vec::from_iter(result(call).map(|found| Access::Read(held(found))))
+            }
             ("cas", [from, to], _) if is_rejected => {
                 vec![Access::Differs(held(from)), Access::Rejected(held(to))]
             }
@@ -216,7 +208,7 @@ impl Reader<'_> {
                 "w" | "write" => Access::Write(held(value)),
                 _ if result(call).is_none() => return None,
                 _ if self.model == "list-append" => Access::Members(items(value).to_vec()),
-                _ => self.read(value)?,
+                _ => Access::Read(held(value)),
             };
             Some((Some(key.clone()), access))
         };
@@ -228,6 +220,7 @@ impl Reader<'_> {
 fn counter(call: &RawCall) -> Option<Access<Value>> {
     match (&*call.kind, &call.input, result(call)) {
         ("read" | "get", _, Some(Value::Int(count))) => Some(Access::Count(*count)),
+        ("read" | "get", _, Some(Value::Nil)) => Some(Access::Count(0)),
         ("read" | "get", ..) => None,
         ("dec" | "decrement", ..) => Some(Access::Opaque),
         (_, Value::Int(by), _) => Some(Access::Increment(*by)),

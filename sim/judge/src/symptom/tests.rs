@@ -3,8 +3,8 @@
 use super::{Symptom, SymptomKind, SymptomKind::*, symptom_of_model};
 use squall_history::{SeededStream, stream};
 use squall_linear::{
-    CallId, HistoryVerdict, InitialState, MODELS, NEVER, NilReads, Options, RawCall, RawHistory,
-    RawOutcome, Value, formats,
+    CallId, HistoryVerdict, InitialState, MODELS, NEVER, Options, RawCall, RawHistory, RawOutcome,
+    Value, formats,
 };
 use std::collections::BTreeMap;
 
@@ -12,12 +12,12 @@ use std::collections::BTreeMap;
 fn check(model: &str, history: &RawHistory) -> Option<Option<Symptom>> {
     let judge = MODELS.iter().find(|it| it.name == model).unwrap().judge;
     let verdict = judge(history, &mut Options::default()).unwrap().verdict;
-    let (initial, reads) = (InitialState::Default, NilReads::NilIsSeen);
+    let initial = InitialState::Default;
     matches!(
         verdict,
         HistoryVerdict::Not(_) | HistoryVerdict::Anomalies(_)
     )
-    .then(|| symptom_of_model(model, history, &verdict, &initial, reads))
+    .then(|| symptom_of_model(model, history, &verdict, &initial))
 }
 
 /// Checks consecutive calls, each given as `OUTCOME KIND VALUE`.

@@ -10,7 +10,6 @@ use super::{
 };
 use crate::{
     call::{CallId, NEVER},
-    conversion::NilReads,
     raw::{RawCall, RawHistory, RawOutcome, Value},
 };
 use hashbrown::{HashMap, HashSet};
@@ -38,8 +37,6 @@ pub(super) struct Builder {
     fields: Fields,
     pub(super) notes: Notes,
     pub(super) records: Records,
-    /// The meaning of a read of nil, if the history declares it.
-    pub(super) reads: Option<NilReads>,
     /// Whether any invocation by a client has been read. `saw_lone_completion` records whether any
     /// completion had no matching invocation.
     pub(super) saw_invocation: bool,
@@ -74,7 +71,6 @@ impl Builder {
         mut event: Event<'_>,
         at: usize,
     ) -> Result<(), String> {
-        self.reads = self.reads.or(event.reads);
         self.saw_invocation |= event_type == Type::Invoke;
         if event_type == Type::Invoke && self.calls.is_empty() {
             self.lacks_processes = event.process.is_none();

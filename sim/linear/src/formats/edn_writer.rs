@@ -2,12 +2,10 @@
 
 use super::{
     event::{is_transaction, repeats_argument, returns_value},
-    keyed::has_keys,
     pool::Pool,
 };
 use crate::{
     call::NEVER,
-    conversion::NilReads,
     raw::{RawCall, RawHistory, RawOutcome, Value},
 };
 use squall_input::escape;
@@ -19,8 +17,6 @@ pub(super) struct Context<'p> {
     /// The pool that records how each value was spelled in the source, if the history was parsed
     /// from text.
     pub(super) pool: Option<&'p Pool>,
-    /// The meaning of a read of nil.
-    pub(super) reads: Option<NilReads>,
     /// Whether the source had no invocation events. The output then has none either, because they
     /// would imply a real-time order that the source did not record.
     pub(super) completions_only: bool,
@@ -29,9 +25,6 @@ pub(super) struct Context<'p> {
 struct Writer<'p> {
     out: String,
     pool: Option<&'p Pool>,
-    /// The `:squall/nil-is-seen` field to add to the first event. Empty once it is written, or if
-    /// it is not needed.
-    declaration: &'static str,
 }
 
 pub(super) fn write(history: &RawHistory, context: Context<'_>) -> String {
@@ -43,15 +36,9 @@ pub(super) fn write(history: &RawHistory, context: Context<'_>) -> String {
         events.extend(returns(call).then_some((call.returned, true, index)));
     }
     events.sort();
-    let declaration = match context.reads.filter(|_| calls.iter().any(returns_nil)) {
-        Some(NilReads::NilIsSeen) if !has_keys(calls) => ", :squall/nil-is-seen true",
-        Some(NilReads::NilIsUnknown) if has_keys(calls) => ", :squall/nil-is-seen false",
-        _ => "",
-    };
     let mut writer = Writer {
         out: String::new(),
         pool: context.pool,
-        declaration,
     };
     let number = |call: &RawCall| {
         if let Value::Int(n) = call.process {
@@ -99,17 +86,6 @@ pub(super) fn write(history: &RawHistory, context: Context<'_>) -> String {
         writer.completion(&processes[index], &calls[index], false);
     }
     writer.out
-}
-
-/// Returns whether a call's result is nil, or contains a read of nil.
-fn returns_nil(call: &RawCall) -> bool {
-    match &call.end {
-        RawOutcome::Ok(Some(Value::List(steps))) => steps
-            .iter()
-            .any(|step| matches!(step, Value::List(words) if words.contains(&Value::Nil))),
-        RawOutcome::Ok(result) => *result == Some(Value::Nil),
-        RawOutcome::Failed(_) | RawOutcome::Unknown => false,
-    }
 }
 
 impl Writer<'_> {
@@ -177,7 +153,7 @@ impl Writer<'_> {
         if let Some(time) = time {
             _ = write!(self.out, ", :time {time}");
         }
-        _ = writeln!(self.out, "{}}}", std::mem::take(&mut self.declaration));
+        self.out.push_str("}\n");
     }
 
     /// Writes one step of a transaction, such as `[:r :x 1]`. The step's name is always written as

@@ -1,6 +1,6 @@
 //! One event of a history, independent of the file's syntax.
 
-use crate::{conversion::NilReads, raw::Value};
+use crate::raw::Value;
 use smallvec::SmallVec;
 use squall_input::excerpt;
 use std::borrow::Cow;
@@ -48,9 +48,6 @@ pub(super) struct Event<'t> {
     /// Whether a missing result is treated as unknown. If `false`, a missing result is treated as
     /// nil.
     pub(super) result_is_optional: bool,
-    /// The event's declaration, if any, of how to interpret reads that return nil: as an empty
-    /// value or as an unknown result. The declaration applies to the whole history.
-    pub(super) reads: Option<NilReads>,
     /// The names of unrecognized fields whose value is not nil.
     pub(super) unknown: SmallVec<[Cow<'t, str>; 2]>,
 }

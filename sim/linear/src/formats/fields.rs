@@ -21,6 +21,8 @@ const METADATA: &[&str] = &[
     "thread",
     "timestamp",
     "latency",
+    // Stored exports have it. A read of nil is always checked.
+    "squall/nil-is-seen",
 ];
 
 /// Field names that are commonly used for a result. A completion that has such a field and a nil or

@@ -7,7 +7,7 @@ use super::{
     notes::Note,
     syntax::{Error, Reader},
 };
-use crate::{conversion::NilReads, raw::Value};
+use crate::raw::Value;
 use squall_input::excerpt;
 use std::borrow::Cow;
 
@@ -22,7 +22,6 @@ enum Field {
     Input,
     Output,
     Time,
-    NilReads,
     UnknownResult,
 }
 
@@ -38,7 +37,6 @@ impl Field {
             "input" => Field::Input,
             "output" => Field::Output,
             "time" => Field::Time,
-            "squall/nil-is-seen" => Field::NilReads,
             "squall/unknown-result" => Field::UnknownResult,
             _ if name.bytes().any(|byte| byte.is_ascii_uppercase()) => {
                 return Field::parse(&name.to_ascii_lowercase());
@@ -239,13 +237,6 @@ fn field_value<'t>(
         Field::Time => {
             reader.skip_value()?;
             event.time = reader.text[start..reader.at].parse().ok();
-        }
-        Field::NilReads => {
-            event.reads = Some(if reader.value()? == Value::Bool(true) {
-                NilReads::NilIsSeen
-            } else {
-                NilReads::NilIsUnknown
-            })
         }
         Field::UnknownResult => event.result_is_optional = reader.value()? == Value::Bool(true),
     }

@@ -26,7 +26,7 @@ mod tests;
 mod text_log;
 
 use crate::{
-    conversion::{InitialState, NilReads},
+    conversion::InitialState,
     raw::{RawHistory, Remark, Value},
 };
 use builder::Builder;
@@ -42,9 +42,8 @@ use syntax::Reader;
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Format {
     /// A Jepsen log, in which each event has a logger prefix: `INFO  jepsen.util - PROCESS
-    /// :invoke|:ok|:fail|:info :OPERATION VALUE`. A read of `nil` means that the register was
-    /// empty. With the old prefix shown here, which Porcupine's test data uses, a `:fail :cas`
-    /// without an error means that the comparison failed.
+    /// :invoke|:ok|:fail|:info :OPERATION VALUE`. With the old prefix shown here, which
+    /// Porcupine's test data uses, a `:fail :cas` without an error means that the comparison failed.
     JepsenLog,
     /// Jepsen's `history.txt`: `PROCESS :invoke|:ok|:fail|:info :OPERATION VALUE`.
     JepsenText,
@@ -127,9 +126,6 @@ pub struct Loaded {
     pub format: Format,
     /// The parsed calls, with remarks on anything that the reader skipped or had to assume.
     pub history: RawHistory,
-    /// The way to interpret a read that returned nil, by the conventions of the format: as an empty
-    /// value or as an unknown result.
-    pub reads: NilReads,
     /// Whether the text has only completions and no invocations, as Elle allows. The calls then
     /// follow one another in file order, which says nothing about real time, so they must not be
     /// checked for linearizability or strict serializability.
@@ -197,13 +193,12 @@ pub fn read(text: &str, options: ReadOptions) -> Result<(Format, RawHistory), Re
 /// # Examples
 ///
 /// ```
-/// use squall_linear::{NilReads, formats};
+/// use squall_linear::formats;
 ///
 /// let bytes = b"0 :invoke :read nil\n0 :ok :read nil".to_vec();
 /// let text = squall_input::decode_lossy(bytes).unwrap();
 /// let loaded = formats::load(&text, formats::ReadOptions::default()).unwrap();
-/// // Pass this on in `Options::reads` when checking the history.
-/// assert_eq!(loaded.reads, NilReads::NilIsUnknown);
+/// assert_eq!(loaded.format, formats::Format::JepsenText);
 /// ```
 pub fn load(input: &LossyText, options: ReadOptions) -> Result<Loaded, ReadError> {
     Source::new(input, options).load(&mut Pool::new(input.text.len(), false))
@@ -218,7 +213,6 @@ pub fn convert_to_edn(input: &LossyText, options: ReadOptions) -> Result<String,
     let mut pool = Pool::new(input.text.len(), true);
     let Loaded {
         history,
-        reads,
         completions_only,
         ..
     } = Source::new(input, options).load(&mut pool)?;
@@ -226,7 +220,6 @@ pub fn convert_to_edn(input: &LossyText, options: ReadOptions) -> Result<String,
         &history,
         Context {
             pool: Some(&pool),
-            reads: Some(reads),
             completions_only,
         },
     ))
@@ -235,19 +228,6 @@ pub fn convert_to_edn(input: &LossyText, options: ReadOptions) -> Result<String,
 /// Writes a history as EDN, one event per line. All text is written as strings.
 pub fn write_edn(history: &RawHistory) -> String {
     edn_writer::write(history, Context::default())
-}
-
-/// Writes a history as EDN, one event per line. `reads` says how to interpret a read that returned
-/// nil. The output declares that interpretation if [`load`] would otherwise assume the opposite
-/// one.
-pub fn write_edn_with_reads(history: &RawHistory, reads: NilReads) -> String {
-    edn_writer::write(
-        history,
-        Context {
-            reads: Some(reads),
-            ..Context::default()
-        },
-    )
 }
 
 struct Source<'t> {
@@ -295,7 +275,7 @@ impl Source<'_> {
             drop(builder);
             (builder, result) = self.pass(layout, completions_only, pool);
         }
-        let (declared, has_records) = (builder.reads, builder.records.first_offset().is_some());
+        let has_records = builder.records.first_offset().is_some();
         let lacks_processes = builder.lacks_processes;
         let mut history = result
             .and_then(|()| builder.finish(self.text))
@@ -326,19 +306,10 @@ impl Source<'_> {
                 .push(notes::remark(history.calls.len() as u64, template, None));
         }
         let format = Format::of(layout);
-        // Knossos's convention applies to its formats. A `:key` field is Porcupine's.
-        let knossos = matches!(format, Format::Edn | Format::JepsenText)
-            && (self.options.independent || !keyed::has_keys(&history.calls));
-        let reads = declared.unwrap_or(if knossos {
-            NilReads::NilIsUnknown
-        } else {
-            NilReads::NilIsSeen
-        });
         let (looks_keyed, has_decimals) = (evidence == Evidence::Strong, pool.has_decimals);
         Ok(Loaded {
             format,
             history,
-            reads,
             completions_only,
             lacks_processes,
             looks_keyed,

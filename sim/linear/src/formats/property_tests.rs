@@ -161,10 +161,7 @@ fn round_trips(seeds: u64) {
         let original = load(&text, options)
             .unwrap_or_else(|error| panic!("seed {seed}: {error}\n{}", text.text));
         let converted = convert_to_edn(&text, options).unwrap();
-        for edn in [
-            converted,
-            write_edn_with_reads(&original.history, original.reads),
-        ] {
+        for edn in [converted, write_edn(&original.history)] {
             let context = format!("seed {seed}:\n{}\n{edn}", text.text);
             assert!(
                 !edn.contains(|c| c != '\n' && squall_input::needs_escape(c)),
@@ -191,12 +188,6 @@ fn round_trips(seeds: u64) {
                 equalities(&original.history),
                 "{context}"
             );
-            let reads_nil = original
-                .history
-                .calls
-                .iter()
-                .any(|call| call.is_read_of_nil());
-            assert!(again.reads == original.reads || !reads_nil, "{context}");
         }
     }
 }

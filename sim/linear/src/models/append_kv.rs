@@ -2,7 +2,7 @@
 
 use crate::{
     call::NEVER,
-    conversion::{NilReads, Parsed, bad_input, bad_output},
+    conversion::{Parsed, bad_input, bad_output},
     model::{CallOf, Model, OpKind, Refutation},
     persistent::Text,
     raw::{RawCall, RawOutcome, Value},
@@ -271,7 +271,7 @@ fn text(value: &Value) -> Option<Arc<str>> {
     }
 }
 
-pub(super) fn parse(call: &RawCall, _: NilReads) -> Parsed<AppendKvOp, Option<Arc<str>>> {
+pub(super) fn parse(call: &RawCall) -> Parsed<AppendKvOp, Option<Arc<str>>> {
     if matches!(call.end, RawOutcome::Failed(_)) {
         return Ok(None);
     }

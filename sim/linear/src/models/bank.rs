@@ -7,7 +7,7 @@
 use crate::{
     call::{Call, NEVER},
     check::{CheckResult, HistoryVerdict, Options, check_history},
-    conversion::{InitialState, NilReads, Parsed, UnsupportedCall, bad_input, bad_output},
+    conversion::{InitialState, Parsed, UnsupportedCall, bad_input, bad_output},
     explain::Counterexample,
     model::{CallOf, Model, OpKind, Refutation},
     raw::{RawCall, RawHistory, RawOutcome, Value},
@@ -147,7 +147,7 @@ fn accounts(value: &Value) -> Option<Accounts> {
         .collect()
 }
 
-fn parse(call: &RawCall, _: NilReads) -> Parsed<BankOp, Option<Accounts>> {
+fn parse(call: &RawCall) -> Parsed<BankOp, Option<Accounts>> {
     if matches!(call.end, RawOutcome::Failed(_)) {
         return Ok(None);
     }
@@ -170,9 +170,10 @@ fn parse(call: &RawCall, _: NilReads) -> Parsed<BankOp, Option<Accounts>> {
             (BankOp::Transfer { from, to, amount }, Some(None))
         }
         "read" => match &call.end {
-            RawOutcome::Ok(Some(Value::Nil) | None)
-            | RawOutcome::Unknown
-            | RawOutcome::Failed(_) => (BankOp::Read, Some(None)),
+            RawOutcome::Ok(None) | RawOutcome::Unknown | RawOutcome::Failed(_) => {
+                (BankOp::Read, Some(None))
+            }
+            RawOutcome::Ok(Some(Value::Nil)) => (BankOp::Read, Some(Some(Accounts::new()))),
             RawOutcome::Ok(Some(value)) => match accounts(value) {
                 Some(seen) => (BankOp::Read, Some(Some(seen))),
                 None => return bad_output(call, "a map of accounts to whole numbers"),
@@ -265,12 +266,13 @@ fn check(
     )
 }
 
-/// Returns the balances if `call` is a successful read.
+/// Returns the balances if `call` is a successful read. A read of nil found no accounts.
 fn balances(call: &RawCall) -> Option<&[(Value, Value)]> {
     match (&*call.kind, &call.end) {
         ("read", RawOutcome::Ok(Some(Value::Map(balances)))) if call.returned != NEVER => {
             Some(balances)
         }
+        ("read", RawOutcome::Ok(Some(Value::Nil))) => Some(&[]),
         _ => None,
     }
 }
@@ -353,7 +355,7 @@ fn initial_states(
         .min_by_key(|call| call.returned);
     let (mut seen, mut early, mut moved) = (None, vec![], 0_u128);
     for call in calls {
-        match parse(call, NilReads::NilIsSeen)? {
+        match parse(call)? {
             Some((BankOp::Transfer { from, to, amount }, _)) => {
                 moved += u128::from(amount.unsigned_abs());
                 if known.is_none() && first.is_some_and(|first| call.invoked < first.returned) {

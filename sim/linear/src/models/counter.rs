@@ -3,7 +3,7 @@
 use crate::{
     call::NEVER,
     check::{CheckResult, Options, check_history},
-    conversion::{NilReads, Parsed, UnsupportedCall, bad_input, bad_output},
+    conversion::{Parsed, UnsupportedCall, bad_input, bad_output},
     model::{CallOf, Model, OpKind, Refutation},
     raw::{RawCall, RawHistory, RawOutcome, Value},
 };
@@ -250,7 +250,7 @@ pub(super) fn check_raw(
     )
 }
 
-fn parse(call: &RawCall, reads: NilReads) -> Parsed<CounterOp, Option<i64>> {
+fn parse(call: &RawCall) -> Parsed<CounterOp, Option<i64>> {
     if matches!(call.end, RawOutcome::Failed(_)) {
         return Ok(None);
     }
@@ -264,12 +264,11 @@ fn parse(call: &RawCall, reads: NilReads) -> Parsed<CounterOp, Option<i64>> {
         },
         ("read" | "get", _) => match &call.end {
             RawOutcome::Ok(Some(Value::Int(n))) => (CounterOp::Read, Some(Some(*n))),
-            RawOutcome::Ok(Some(Value::Nil)) if reads == NilReads::NilIsSeen => {
-                return bad_output(call, "a number");
+            // A counter that does not exist has counted nothing.
+            RawOutcome::Ok(Some(Value::Nil)) => (CounterOp::Read, Some(Some(0))),
+            RawOutcome::Ok(None) | RawOutcome::Unknown | RawOutcome::Failed(_) => {
+                (CounterOp::Read, Some(None))
             }
-            RawOutcome::Ok(Some(Value::Nil) | None)
-            | RawOutcome::Unknown
-            | RawOutcome::Failed(_) => (CounterOp::Read, Some(None)),
             RawOutcome::Ok(Some(_)) => return bad_output(call, "a number"),
         },
         ("add", _) => return bad_input(call, "a number to add"),

@@ -2,7 +2,7 @@
 
 use super::mutex::{self, MutexOp};
 use crate::{
-    conversion::{NilReads, Parsed, bad_output},
+    conversion::{Parsed, bad_output},
     model::Model,
     raw::{RawCall, RawOutcome, Value},
 };
@@ -76,8 +76,8 @@ impl Model for FencedMutex {
     }
 }
 
-pub(super) fn parse(call: &RawCall, reads: NilReads) -> Parsed<MutexOp, Option<i64>> {
-    let Some((input, _)) = mutex::parse(call, reads)? else {
+pub(super) fn parse(call: &RawCall) -> Parsed<MutexOp, Option<i64>> {
+    let Some((input, _)) = mutex::parse(call)? else {
         return Ok(None);
     };
     let token = match (&input, &call.end) {

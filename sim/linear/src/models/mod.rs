@@ -177,9 +177,8 @@ pub static MODELS: &[NamedModel] = &[
         about: "Accounts with transfer {:from :to :amount} and a read of all balances. As in \
                 Jepsen, reads must have a constant total and no nil or negative balance \
                 (--allow-negative-balances permits negative ones). Unlike in Jepsen, the history \
-                must also be linearizable, so a stale read is invalid. Also unlike in Jepsen, a \
-                read of nil is skipped, and the accounts and their total come from --initial or \
-                the first read",
+                must also be linearizable, so a stale read is invalid. Also unlike in Jepsen, the \
+                accounts and their total come from --initial or the first read",
         initial: true,
         judge: bank::check_raw,
     },

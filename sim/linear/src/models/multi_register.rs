@@ -4,7 +4,7 @@ pub use super::backwards::Step;
 use super::backwards::{self, Forward};
 use crate::{
     call::CallId,
-    conversion::{InitialState, NilReads, Parsed, bad_input, bad_output},
+    conversion::{InitialState, Parsed, bad_input, bad_output},
     decision::Watchdog,
     model::{CallOf, Model, OpKind, Refutation},
     raw::{RawCall, RawOutcome, Value},
@@ -16,7 +16,7 @@ use std::collections::{BTreeMap, BTreeSet};
 ///
 /// A call is a list of `[read k v]` and `[write k v]` steps that are applied in order, so a read
 /// observes the earlier writes of its own transaction. A plain `read` or `write` is a transaction
-/// of one step. Under [`NilReads::NilIsUnknown`], a read of nil is always legal.
+/// of one step.
 #[derive(Clone, Default)]
 pub struct MultiRegister {
     /// The initial values of the registers.
@@ -177,7 +177,8 @@ impl Model for MultiRegister {
     }
 }
 
-fn steps(value: &Value, reads: NilReads) -> Option<Vec<Step>> {
+/// Parses the steps of a transaction. In a request, nil stands for a result that is not known yet.
+fn steps(value: &Value, is_response: bool) -> Option<Vec<Step>> {
     let Value::List(all) = value else { return None };
     let step = |step: &Value| {
         let Value::List(words) = step else {
@@ -191,9 +192,7 @@ fn steps(value: &Value, reads: NilReads) -> Option<Vec<Step>> {
             return None;
         };
         match &**kind {
-            "r" | "read" if value == Value::Nil && reads == NilReads::NilIsUnknown => {
-                Some(Step::Read(key, None))
-            }
+            "r" | "read" if value == Value::Nil && !is_response => Some(Step::Read(key, None)),
             "r" | "read" => Some(Step::Read(key, Some(value))),
             "w" | "write" => Some(Step::Write(key, value)),
             _ => None,
@@ -202,7 +201,7 @@ fn steps(value: &Value, reads: NilReads) -> Option<Vec<Step>> {
     all.iter().map(step).collect()
 }
 
-pub(super) fn parse(call: &RawCall, reads: NilReads) -> Parsed<Vec<Step>, ()> {
+pub(super) fn parse(call: &RawCall) -> Parsed<Vec<Step>, ()> {
     if matches!(call.end, RawOutcome::Failed(_)) {
         return Ok(None);
     }
@@ -213,13 +212,7 @@ pub(super) fn parse(call: &RawCall, reads: NilReads) -> Parsed<Vec<Step>, ()> {
             } else {
                 None
             };
-            return Ok(Some((
-                vec![Step::Read(
-                    key.clone(),
-                    seen.filter(|v| *v != Value::Nil || reads == NilReads::NilIsSeen),
-                )],
-                Some(()),
-            )));
+            return Ok(Some((vec![Step::Read(key.clone(), seen)], Some(()))));
         }
         ("write" | "put", Some(key)) => {
             return Ok(Some((
@@ -230,12 +223,12 @@ pub(super) fn parse(call: &RawCall, reads: NilReads) -> Parsed<Vec<Step>, ()> {
         ("txn" | "read" | "write", _) => &call.input,
         _ => return bad_input(call, "txn, read or write"),
     };
-    let seen = if let RawOutcome::Ok(Some(value)) = &call.end {
-        value
+    let seen = if let RawOutcome::Ok(Some(response)) = &call.end {
+        steps(response, true)
     } else {
-        request
+        steps(request, false)
     };
-    match (steps(seen, reads), steps(request, reads)) {
+    match (seen, steps(request, false)) {
         (Some(steps), Some(_)) => Ok(Some((steps, Some(())))),
         (None, Some(_)) => bad_output(call, "a list of `[read k v]` and `[write k v]`"),
         _ => bad_input(call, "a list of `[read k v]` and `[write k v]`"),

@@ -1,7 +1,7 @@
 //! The model `mutex`: a non-reentrant lock that only its holder may release.
 
 use crate::{
-    conversion::{NilReads, Parsed, bad_input},
+    conversion::{Parsed, bad_input},
     model::{CallOf, Model},
     raw::{RawCall, RawOutcome, Value},
 };
@@ -111,7 +111,7 @@ impl Model for Mutex {
     }
 }
 
-pub(super) fn parse(call: &RawCall, _: NilReads) -> Parsed<MutexOp, ()> {
+pub(super) fn parse(call: &RawCall) -> Parsed<MutexOp, ()> {
     if matches!(call.end, RawOutcome::Failed(_)) {
         return Ok(None);
     }

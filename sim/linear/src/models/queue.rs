@@ -3,7 +3,7 @@
 use crate::{
     call::{Call, CallId, NEVER},
     check::CheckResult,
-    conversion::{NilReads, Parsed, UnsupportedCall, bad_input, bad_output},
+    conversion::{Parsed, UnsupportedCall, bad_input, bad_output},
     model::{CallOf, Model, OpKind, SimplifiedOf, Suspects},
     persistent::Fifo,
     raw::{RawCall, RawHistory, RawOutcome, Value},
@@ -282,7 +282,7 @@ pub(super) fn expand_drains(
     Ok(judged.map_ids(|id| drains.get(&id).copied().unwrap_or(id)))
 }
 
-pub(super) fn parse(call: &RawCall, _: NilReads) -> Parsed<QueueOp, Value> {
+pub(super) fn parse(call: &RawCall) -> Parsed<QueueOp, Value> {
     match (&*call.kind, &call.end) {
         // A failure with the reason `empty` observed an empty queue.
         ("dequeue", RawOutcome::Failed(Some(Value::Text(why)))) if &**why == "empty" => {

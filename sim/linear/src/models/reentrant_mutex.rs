@@ -2,7 +2,7 @@
 
 use super::mutex::{self, MutexOp};
 use crate::{
-    conversion::{NilReads, Parsed},
+    conversion::Parsed,
     model::Model,
     raw::{RawCall, Value},
 };
@@ -71,6 +71,6 @@ impl Model for ReentrantMutex {
     }
 }
 
-pub(super) fn parse(call: &RawCall, reads: NilReads) -> Parsed<MutexOp, ()> {
-    mutex::parse(call, reads)
+pub(super) fn parse(call: &RawCall) -> Parsed<MutexOp, ()> {
+    mutex::parse(call)
 }

@@ -3,7 +3,7 @@
 use crate::{
     call::NEVER,
     check::{CheckResult, Options, check_erased},
-    conversion::{InitialState, NilReads, Parsed, UnsupportedCall, bad_input, bad_output},
+    conversion::{InitialState, Parsed, UnsupportedCall, bad_input, bad_output},
     erased::{Erased, OpaqueCall, RecentValues, typed},
     model::{CallOf, Model, OpKind},
     raw::{RawCall, RawHistory, RawOutcome, Value},
@@ -166,19 +166,12 @@ fn show_value(value: &impl fmt::Display) -> String {
     }
 }
 
-pub(super) fn parse(
-    call: &RawCall,
-    reads: NilReads,
-) -> Parsed<RegisterOp<Value>, RegisterResponse<Value>> {
+pub(super) fn parse(call: &RawCall) -> Parsed<RegisterOp<Value>, RegisterResponse<Value>> {
     let failed = matches!(call.end, RawOutcome::Failed(_));
     let (input, output) = match &*call.kind {
         "read" | "get" => match &call.end {
             RawOutcome::Failed(_) => return Ok(None),
             RawOutcome::Ok(None) => (RegisterOp::Read, None),
-            // In Knossos's convention, nil means that the result is unknown.
-            RawOutcome::Ok(Some(Value::Nil)) if reads == NilReads::NilIsUnknown => {
-                (RegisterOp::Read, None)
-            }
             RawOutcome::Ok(Some(value)) => (
                 RegisterOp::Read,
                 Some(RegisterResponse::Holds(value.clone())),
@@ -242,8 +235,8 @@ pub(super) fn check_raw(
     // Register histories are the longest, so they avoid the copies and allocations of the generic
     // `judge`.
     let (mut inputs, mut outputs) = (RecentValues::new(), RecentValues::new());
-    let mut parse = |call: &RawCall, reads| {
-        Ok(parse(call, reads)?.map(|(input, output)| {
+    let mut parse = |call: &RawCall| {
+        Ok(parse(call)?.map(|(input, output)| {
             (
                 inputs.input(input),
                 output.map(|output| outputs.output(output)),

@@ -2,7 +2,7 @@
 
 use crate::{
     check::{CheckResult, Options, check_history},
-    conversion::{InitialState, NilReads, Parsed, UnsupportedCall, bad_input},
+    conversion::{InitialState, Parsed, UnsupportedCall, bad_input},
     model::Model,
     raw::{RawCall, RawHistory, RawOutcome, Value},
 };
@@ -65,7 +65,7 @@ impl Model for Semaphore {
     }
 }
 
-pub(super) fn parse(call: &RawCall, _: NilReads) -> Parsed<SemaphoreOp, ()> {
+pub(super) fn parse(call: &RawCall) -> Parsed<SemaphoreOp, ()> {
     if matches!(call.end, RawOutcome::Failed(_)) {
         return Ok(None);
     }

@@ -2,7 +2,7 @@
 
 use crate::{
     call::NEVER,
-    conversion::{NilReads, Parsed, bad_input, bad_output},
+    conversion::{Parsed, bad_input, bad_output},
     model::{CallOf, Model, OpKind, Suspects},
     persistent::Members,
     raw::{RawCall, RawOutcome, Value},
@@ -263,7 +263,7 @@ fn format_members<'v>(members: impl IntoIterator<Item = &'v Value>) -> String {
 /// The maximum number of members that a message lists.
 const SHOWN_MAX: usize = 100;
 
-pub(super) fn parse(call: &RawCall, _: NilReads) -> Parsed<SetOp, SetResponse> {
+pub(super) fn parse(call: &RawCall) -> Parsed<SetOp, SetResponse> {
     if matches!(call.end, RawOutcome::Failed(_)) {
         return Ok(None);
     }
@@ -279,12 +279,13 @@ pub(super) fn parse(call: &RawCall, _: NilReads) -> Parsed<SetOp, SetResponse> {
         ("contains", Some(Value::Bool(yes))) => {
             (SetOp::Contains(value), Some(SetResponse::Has(*yes)))
         }
-        ("contains", None) => (SetOp::Contains(value), None),
+        ("contains", None) if call.end == RawOutcome::Unknown => (SetOp::Contains(value), None),
         ("contains", _) => return bad_output(call, "true or false"),
         ("read", Some(Value::List(members))) => {
             (SetOp::Read, Some(SetResponse::Members(sorted(members))))
         }
-        ("read", Some(Value::Nil) | None) => (SetOp::Read, None),
+        ("read", Some(Value::Nil)) => (SetOp::Read, Some(SetResponse::Members(Arc::from([])))),
+        ("read", None) => (SetOp::Read, None),
         ("read", _) => return bad_output(call, "a list"),
         _ => return bad_input(call, "add, remove, contains or read"),
     }))

@@ -3,7 +3,7 @@
 use super::queue::parse_collection;
 use crate::{
     call::{Call, NEVER},
-    conversion::{NilReads, Parsed},
+    conversion::Parsed,
     model::{CallOf, Model, OpKind, SimplifiedOf, Suspects},
     persistent::Lifo,
     raw::{RawCall, Value},
@@ -208,6 +208,6 @@ fn effect(call: &Call<StackOp, Value>) -> CollectionEffect<'_> {
     }
 }
 
-pub(super) fn parse(call: &RawCall, _: NilReads) -> Parsed<StackOp, Value> {
+pub(super) fn parse(call: &RawCall) -> Parsed<StackOp, Value> {
     parse_collection(call, ["push", "pop"], StackOp::Push, StackOp::Pop)
 }

@@ -4,7 +4,7 @@
 use super::Format;
 use crate::RunReport;
 use squall_history::{Entry, View};
-use squall_linear::{NilReads, formats::write_edn_with_reads};
+use squall_linear::formats::write_edn;
 
 pub(super) const FORMAT: Format = Format {
     run: Some(write),
@@ -13,7 +13,7 @@ pub(super) const FORMAT: Format = Format {
 
 fn write(report: &RunReport, history: &[Entry]) -> String {
     match (report.calls)(&View::new(history)) {
-        Some(calls) => write_edn_with_reads(&calls, NilReads::NilIsSeen),
+        Some(calls) => write_edn(&calls),
         None => "; this system's operations cannot be converted to a Jepsen history\n".to_string(),
     }
 }

@@ -68,8 +68,7 @@ pub(crate) struct Args {
     /// Read values as `[key value]` pairs, as in jepsen.independent, and check each key separately
     #[arg(long)]
     independent: bool,
-    /// Treat a read that returns nil as proof that the value was absent; by default such a read in
-    /// EDN has an unknown result, as in Knossos
+    /// Has no effect: a read that returns nil always means that the value was absent
     #[arg(long)]
     nil_means_absent: bool,
     /// The initial state: a value (`0`), values by key (`x=0,y=0`), or `unknown` for an excerpt of
@@ -90,7 +89,7 @@ pub(crate) struct Args {
     explain: Option<Duration>,
     /// Print the history in this format, for use by other tools, instead of checking it
     #[arg(long, value_name = "FORMAT", value_parser = ["edn"])]
-    #[arg(conflicts_with_all = ["model", "format", "json", "nil_means_absent"])]
+    #[arg(conflicts_with_all = ["model", "format", "json"])]
     #[arg(conflicts_with_all = ["budget", "memory_limit"])]
     export: Option<String>,
 }
@@ -224,7 +223,6 @@ fn check_one(
         count_startup_time: turn.index == 0,
         memory_limit: args.memory_limit,
         independent: args.independent,
-        nil_means_absent: args.nil_means_absent,
         initial: args.initial.clone(),
         isolation: args.isolation,
         allow_negative_balances: args.allow_negative_balances,

@@ -97,7 +97,7 @@ fn search(history: &RawHistory, records: &[Record], options: &mut Options<'_>) -
     for record in records {
         by_id.insert(record.id, record);
     }
-    let parsed = |call: &RawCall, _| {
+    let parsed = |call: &RawCall| {
         Ok(by_id
             .get(&call.id)
             .map(|record| (record.input.clone(), record.output.clone())))
