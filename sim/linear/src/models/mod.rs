@@ -133,8 +133,9 @@ pub static MODELS: &[NamedModel] = &[
         name: "set-full",
         about: "A set with add and read. Reads may be stale, as in Jepsen's set-full checker \
                 without its :linearizable? option. The final read must contain every element \
-                that was acknowledged or read earlier. No read may contain duplicates. The \
-                verdict is unknown unless a final read confirms at least one element",
+                that was acknowledged or read earlier. No read may contain duplicates, or an \
+                element that was not added. The verdict is unknown unless a final read confirms \
+                at least one element",
         initial: false,
         judge: set_full::check_raw,
     },

@@ -222,8 +222,8 @@ pub(super) fn effect(call: &Call<QueueOp, Value>) -> CollectionEffect<'_> {
     }
 }
 
-/// Runs `check` on the history with each drain replaced by one dequeue per value. These dequeues
-/// span the drain's interval and may take effect in any order.
+/// Runs `check` on the history with each drain replaced by one dequeue per value, and one that finds
+/// the queue empty. These dequeues span the drain's interval and may take effect in any order.
 pub(super) fn expand_drains(
     history: &RawHistory,
     check: impl FnOnce(&RawHistory) -> Result<CheckResult, UnsupportedCall>,
@@ -254,7 +254,8 @@ pub(super) fn expand_drains(
         };
         let taken = match &call.end {
             RawOutcome::Ok(Some(Value::List(taken))) => &taken[..],
-            RawOutcome::Ok(Some(Value::Nil)) | RawOutcome::Failed(_) => &[],
+            RawOutcome::Ok(Some(Value::Nil)) => &[],
+            RawOutcome::Failed(_) => continue,
             // An indeterminate drain may have taken every value that was ever enqueued.
             RawOutcome::Unknown => {
                 for _ in history.calls.iter().filter(|call| &*call.kind == "enqueue") {
@@ -267,7 +268,7 @@ pub(super) fn expand_drains(
             }
             RawOutcome::Ok(_) => return bad_output(call, "a list of the dequeued values"),
         };
-        for value in taken {
+        for value in taken.iter().chain([&Value::Nil]) {
             push(RawCall {
                 kind: "dequeue".into(),
                 end: RawOutcome::Ok(Some(value.clone())),

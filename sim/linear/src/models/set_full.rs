@@ -1,12 +1,12 @@
-//! A grow-only set whose reads may lag, with the verdicts of Jepsen's `set-full`.
+//! A grow-only set whose reads may lag, as in Jepsen's `set-full`.
 //!
-//! An element is tracked from the invocation of its add, and it is *known* once the add or a read
-//! that contains it completes. Of the reads that complete while it is tracked, the last one to be
-//! invoked decides. If that read contains the element, it is *stable*. If not, and the element was
-//! known before that read was invoked, it is *lost*.
+//! An element is tracked from the invocation of its first add that did not fail, and it is *known*
+//! once an add or a read that contains it completes. Of the reads that complete while it is tracked,
+//! the last one to be invoked decides. If that read contains the element, it is *stable*. If not,
+//! and the element was known before that read was invoked, it is *lost*.
 //!
-//! A lost or duplicated element makes the history invalid. Without a stable element, the verdict is
-//! unknown.
+//! A lost or duplicated element makes the history invalid. Unlike in Jepsen, so does a read of an
+//! element that is not tracked. Without a stable element, the verdict is unknown.
 
 use crate::{
     call::{Call, NEVER},
@@ -14,22 +14,20 @@ use crate::{
     conversion::{UnsupportedCall, bad_input, bad_output},
     explain::Counterexample,
     model::Refutation,
-    raw::{RawCall, RawHistory, RawOutcome, Remark, Value},
+    raw::{RawCall, RawHistory, RawOutcome, Value},
 };
 use rustc_hash::FxHashMap;
 use squall_collections::LookupSet;
 use std::collections::BTreeMap;
 
 struct Element<'h> {
-    /// The element's latest add. Adding an element again restarts its tracking.
+    /// The element's first add that did not fail.
     add: &'h RawCall,
     /// The first call to complete that shows the element to be in the set: either its add, or a
     /// read that contains it.
     known: Option<&'h RawCall>,
     /// The invocation position of the latest read that contains the element.
     present: Option<usize>,
-    /// Whether every add of the element failed.
-    failed: bool,
 }
 
 impl<'h> Element<'h> {
@@ -47,8 +45,6 @@ impl<'h> Element<'h> {
 #[derive(Default)]
 struct Summary {
     stable: usize,
-    /// The number of elements that a read returned although no add could have inserted them.
-    unexpected: u64,
     violation: Option<Counterexample>,
 }
 
@@ -72,10 +68,8 @@ pub(super) fn check_raw(
         verdict: HistoryVerdict::Linearizable(vec![]),
         remarks: vec![],
     };
-    let mut unexpected = 0;
     for (key, calls) in &keys {
         let summary = summarize(*key, calls)?;
-        unexpected += summary.unexpected;
         if let Some(violation) = summary.violation {
             judged.verdict = HistoryVerdict::Not(Box::new(violation));
             break;
@@ -84,18 +78,9 @@ pub(super) fn check_raw(
             let of = key.map_or(String::new(), |key| format!(" of key {key}"));
             judged.verdict = HistoryVerdict::Unknown(format!(
                 "cannot tell whether the set keeps its elements: no final read confirmed that any \
-                 element{of} is present; no element is known to be lost either"
+                 element{of} is present. Record a successful read after the adds"
             ));
         }
-    }
-    if unexpected > 0 {
-        let what = "elements were read that no add could have inserted; the model `set-full` \
-                    allows this, as Jepsen does, but the model `set` does not";
-        judged.remarks.push(Remark {
-            what: what.to_string(),
-            count: unexpected,
-            line: None,
-        });
     }
     Ok(crate::check::require_success(history, judged))
 }
@@ -105,15 +90,16 @@ fn summarize(key: Option<&Value>, calls: &[&RawCall]) -> Result<Summary, Unsuppo
     let mut reads: Vec<(&RawCall, &[Value])> = vec![];
     for &call in calls {
         match (&*call.kind, &call.end) {
+            ("add", RawOutcome::Failed(_)) => {}
             ("add", end) => {
                 let element = elements.entry(&call.input).or_insert(Element {
                     add: call,
                     known: None,
                     present: None,
-                    failed: true,
                 });
-                element.add = call;
-                element.failed &= matches!(end, RawOutcome::Failed(_));
+                if matches!(end, RawOutcome::Ok(_)) {
+                    element.confirm(call);
+                }
             }
             ("read", RawOutcome::Ok(Some(Value::List(members)))) => reads.push((call, members)),
             ("read", RawOutcome::Ok(Some(Value::Nil))) => reads.push((call, &[])),
@@ -122,19 +108,9 @@ fn summarize(key: Option<&Value>, calls: &[&RawCall]) -> Result<Summary, Unsuppo
             _ => return bad_input(call, "add or read"),
         }
     }
-    for &add in calls
-        .iter()
-        .filter(|call| &*call.kind == "add" && matches!(call.end, RawOutcome::Ok(_)))
-    {
-        elements
-            .get_mut(&add.input)
-            .filter(|element| element.add.invoked < add.returned)
-            .into_iter()
-            .for_each(|element| element.confirm(add));
-    }
     reads.retain(|(read, _)| read.returned != NEVER);
     reads.sort_by_key(|(read, _)| read.returned);
-    let (mut summary, mut unexpected) = (Summary::default(), LookupSet::default());
+    let mut summary = Summary::default();
     for &(read, members) in &reads {
         let mut listed = LookupSet::default();
         for member in members {
@@ -147,13 +123,15 @@ fn summarize(key: Option<&Value>, calls: &[&RawCall]) -> Result<Summary, Unsuppo
                 return Ok(summary);
             }
             let element = elements.get_mut(member);
-            if element.as_ref().is_none_or(|element| element.failed) && unexpected.insert(member) {
-                summary.unexpected += 1;
-            }
-            if let Some(element) = element.filter(|element| element.add.invoked < read.returned) {
-                element.confirm(read);
-                element.present = element.present.max(Some(read.invoked));
-            }
+            let Some(element) = element.filter(|element| element.add.invoked < read.returned)
+            else {
+                let why =
+                    format!("the read contains {member}, but no add can have inserted it by then");
+                summary.violation = Some(violation(key, &[read], why));
+                return Ok(summary);
+            };
+            element.confirm(read);
+            element.present = element.present.max(Some(read.invoked));
         }
     }
     // For each read, the last to be invoked among it and the reads that complete after it.

@@ -279,15 +279,16 @@ impl History {
             })
     }
 
-    /// Returns the expected `set-full` verdict, by tracking each element through the events as
-    /// Jepsen's documentation describes.
+    /// Returns the expected `set-full` verdict, by tracking each element through the events.
     fn set_full(&self) -> Option<bool> {
         // For each element: the time it became known, and the latest invocations of reads with and
         // without it. Times start at 1.
         let mut elements: BTreeMap<i128, (Option<usize>, usize, usize)> = BTreeMap::new();
         for (time, op) in self.events() {
             match (op.name, &op.response) {
-                ("add", _) if time == op.invoked => _ = elements.insert(op.args[0], (None, 0, 0)),
+                ("add", response) if time == op.invoked && (op.unknown || response.is_some()) => {
+                    elements.entry(op.args[0]).or_default();
+                }
                 _ if time == op.invoked || op.unknown => {}
                 (_, None) => {}
                 ("add", Some(_)) => {
@@ -298,6 +299,9 @@ impl History {
                         .get_or_insert(time)
                 }
                 (_, Some(read)) if (1..read.len()).any(|at| read[..at].contains(&read[at])) => {
+                    return Some(false);
+                }
+                (_, Some(read)) if !read.iter().all(|member| elements.contains_key(member)) => {
                     return Some(false);
                 }
                 (_, Some(read)) => {

@@ -11,6 +11,7 @@ use squall_collections::DynSort;
 use squall_history::{EntryKind, View};
 use squall_judge::{Checker, Sink, Verdict};
 use squall_linear::{RawCall, RawOutcome, Value};
+use std::collections::BTreeSet;
 
 pub(super) const CHECKER: Checker = Checker {
     name: "durable",
@@ -65,8 +66,16 @@ fn why_no_final_read(view: &View<'_>, object: &Object<'_>) -> String {
 /// Applies the model `set-full` to the writes and the last read. Earlier reads are left out, because
 /// they may have seen a write that was never acknowledged.
 pub(crate) fn check_collection(view: &View<'_>, object: &Object<'_>, last: &Access<'_>) -> Verdict {
+    let may_be_read = |write: &&Access<'_>| {
+        let has_failed = write.call.response.is_none() && !write.call.is_unknown();
+        !has_failed && write.call.op.invoked_at < last.call.op.ended_at
+    };
+    let written = object.writes().filter(may_be_read);
+    let written: BTreeSet<&str> = written.map(|write| write.value).collect();
     let convert = |access: &Access<'_>| {
         let mut members = access.observed.to_vec();
+        // Other checkers report a value that was never written, or that occurs twice.
+        members.retain(|member| written.contains(member.as_str()));
         members.dyn_sort();
         members.dedup();
         let whole = raw_call(access.call, Value::Nil);
