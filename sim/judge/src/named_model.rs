@@ -28,6 +28,8 @@ pub fn check_with_model(
     let within_budget = |progress: Progress| progress.visits < SEARCH_VISITS_MAX;
     let mut options = Options::with_callbacks(within_budget, within_budget, |_| {});
     options.explain = effort();
+    // A run checks each object by itself, and some objects are never read.
+    options.needs_observation = false;
     match model(history, &mut options).map(|result| result.verdict) {
         Ok(HistoryVerdict::Linearizable(_)) => Verdict::Valid,
         Ok(HistoryVerdict::Not(counterexample)) => no_order(view.ops().iter(), *counterexample),

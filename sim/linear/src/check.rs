@@ -25,6 +25,9 @@ pub struct Options<'w> {
     pub initial: InitialState,
     /// Whether to return a linearization for a valid history.
     pub order: bool,
+    /// Whether a built-in model gives an unknown verdict if no call could have shown a violation, as
+    /// when only writes succeeded. It is true by default. Turn it off to check part of a history.
+    pub needs_observation: bool,
     /// The isolation level that the transactional models check.
     pub isolation: Isolation,
     /// The effort to spend on minimizing a counterexample.
@@ -51,12 +54,21 @@ impl<'w> Options<'w> {
         Options {
             initial: InitialState::Default,
             order: false,
+            needs_observation: true,
             isolation: Isolation::default(),
             explain: Effort::Bounded,
             watchdog: Box::new(watchdog),
             may_explain: Box::new(may_explain),
             found: Box::new(found),
         }
+    }
+
+    /// Returns the result of a built-in model after applying [`Options::needs_observation`].
+    pub(crate) fn conclude(&self, history: &RawHistory, mut result: CheckResult) -> CheckResult {
+        if self.needs_observation {
+            result.require_observation(history, &self.initial);
+        }
+        result
     }
 }
 
@@ -164,6 +176,21 @@ where
         Ok(parse(call)?.map(erase))
     };
     check_erased(&models, &mut parse, keyed, history, options)
+}
+
+/// Like [`check_history`], for a built-in model.
+pub(crate) fn check_built_in<M>(
+    models: impl Fn(Option<&Value>, &[CallOf<M>]) -> Vec<M>,
+    parse: impl Fn(&RawCall) -> Parsed<M::Input, M::Output>,
+    keyed: bool,
+    history: &RawHistory,
+    options: &mut Options<'_>,
+) -> Result<CheckResult, crate::UnsupportedCall>
+where
+    M: Model<State: 'static, Input: 'static, Output: 'static>,
+{
+    let result = check_history(models, parse, keyed, history, options)?;
+    Ok(options.conclude(history, result))
 }
 
 /// A function that returns the models for a key, given the key's calls.

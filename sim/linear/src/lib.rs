@@ -72,6 +72,7 @@ mod isolation;
 mod lanes;
 mod model;
 mod models;
+mod observation;
 mod persistent;
 mod raw;
 mod refute;

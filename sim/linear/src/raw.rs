@@ -42,6 +42,17 @@ impl Value {
                 .collect(),
         )
     }
+
+    /// Returns whether this is a transaction that has a step such as `[:r :x 1]`.
+    pub(crate) fn has_read_step(&self) -> bool {
+        let is_read = |step: &Value| {
+            let Value::List(words) = step else {
+                return false;
+            };
+            matches!(words.first(), Some(Value::Text(name)) if matches!(&**name, "r" | "read"))
+        };
+        matches!(self, Value::List(steps) if steps.iter().any(is_read))
+    }
 }
 
 /// Shows the value on one line: control characters are escaped, and text is cut after 60

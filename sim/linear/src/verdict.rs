@@ -2,8 +2,10 @@
 
 use crate::{
     call::CallId,
+    conversion::InitialState,
     explain::Counterexample,
     isolation::Anomaly,
+    observation,
     raw::{RawHistory, RawOutcome, Remark, Value},
 };
 
@@ -16,11 +18,21 @@ pub struct CheckResult {
     pub keys: usize,
     /// The verdict.
     pub verdict: HistoryVerdict,
-    /// Notes on what was skipped or not checked.
+    /// Notes on how the history was interpreted.
     pub remarks: Vec<Remark>,
 }
 
 impl CheckResult {
+    /// Replaces a valid verdict by an unknown one if no call in `history` could have shown a
+    /// violation. The calls must have the names of the built-in models' operations.
+    pub fn require_observation(&mut self, history: &RawHistory, initial: &InitialState) {
+        if matches!(self.verdict, HistoryVerdict::Linearizable(_))
+            && let Some(reason) = observation::shortfall(history, initial)
+        {
+            self.verdict = HistoryVerdict::Unknown(reason);
+        }
+    }
+
     /// Replaces each call ID in the verdict with `name(id)`, and removes the resulting duplicates
     /// from each list of IDs.
     pub(crate) fn map_ids(mut self, name: impl Fn(CallId) -> CallId) -> CheckResult {
@@ -62,7 +74,9 @@ impl HistoryVerdict {
     /// Returns the verdict on a history in which no call succeeded. Every system allows such a
     /// history, so it is not evidence of correctness.
     pub fn nothing_succeeded() -> HistoryVerdict {
-        HistoryVerdict::Unknown("no call succeeded, so there is nothing to check".to_string())
+        let reason = "no call succeeded, so there is nothing to check. Make sure that the clients \
+                      reach the service, and record again";
+        HistoryVerdict::Unknown(reason.to_string())
     }
 }
 

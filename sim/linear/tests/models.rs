@@ -915,7 +915,7 @@ fn other_locks_and_semaphore() {
             (
                 "both permits are taken",
                 true,
-                &["1 acquire | 0 1", "2 acquire | 2 3"],
+                &["1 acquire | 0 1", "2 acquire | 2 3", "3 acquire | 4 .."],
             ),
             (
                 "three holders of two permits",

@@ -8,10 +8,12 @@ use super::{
     source::to_calls,
 };
 use crate::Error;
-use squall_history::{History, OpId, View};
-use squall_judge::{Symptom, check_each, symptom_of_model, symptom_of_operation};
+use squall_history::{Entry, EntryKind, History, OpId, View};
+use squall_judge::{
+    EMPTY_RUN, Symptom, Verdict, check_each, symptom_of_model, symptom_of_operation,
+};
 use squall_linear::{
-    Bank, CheckResult, HistoryVerdict, MODELS, Options, RawHistory,
+    Bank, CheckResult, HistoryVerdict, InitialState, MODELS, Options, RawHistory,
     formats::Loaded,
     txn::{self, Workload},
 };
@@ -123,12 +125,34 @@ fn all_checkers(
         *session.state() = State::Checkers(verdicts.clone());
     }
     verdicts.extend(squall_judge::check_empty_run(history, &verdicts));
+    verdicts.extend(empty_recording(history, view, &verdicts));
     let mut outcome = session.checkers_outcome(verdicts, None);
     if let Results::Checkers { verdicts, rows, .. } = &mut outcome.results {
         *rows = squall_judge::rows(verdicts, history);
         outcome.symptoms = symptoms_of(verdicts, history);
     }
     outcome
+}
+
+/// Returns an unknown verdict for a recording of a real cluster that passes although no operation
+/// succeeded. Such a history has no heal, so [`squall_judge::check_empty_run`] does not apply.
+fn empty_recording(
+    history: &History,
+    view: &View<'_>,
+    verdicts: &[(&'static str, Verdict)],
+) -> Option<(&'static str, Verdict)> {
+    let is_heal = |entry: &Entry| matches!(entry.what, EntryKind::Healed { .. });
+    if verdicts
+        .iter()
+        .any(|(_, verdict)| *verdict != Verdict::Valid)
+        || view.ops().iter().any(|op| op.output().is_some())
+        || history.iter().any(is_heal)
+    {
+        return None;
+    }
+    let reason = "no operation succeeded. Make sure that the clients reach the service, and record \
+                  again";
+    Some((EMPTY_RUN, Verdict::Unknown(reason.to_string())))
 }
 
 fn system_model(
@@ -139,10 +163,15 @@ fn system_model(
     input: InputInfo,
 ) -> CheckOutcome {
     let successful = || view.ops().iter().filter(|op| op.output().is_some());
-    session.start_model(input, successful().all(|op| op.position.is_some()));
+    let has_positions = successful().all(|op| op.position.is_some());
+    session.start_model(input, has_positions);
     let mut result = session.search(|options| (model.judge)(view, options));
     if matches!(result.verdict, HistoryVerdict::Linearizable(_)) && successful().next().is_none() {
         result.verdict = HistoryVerdict::nothing_succeeded();
+    }
+    // A write that reports its position in the commit order could be wrong by itself.
+    if !has_positions && let Some(calls) = pack.calls()(view) {
+        result.require_observation(&calls, &InitialState::Default);
     }
     // Converting the operations is slow, so it is done only if the report describes some.
     let needs_calls = match &result.verdict {

@@ -6,7 +6,7 @@
 
 use crate::{
     call::{Call, NEVER},
-    check::{CheckResult, HistoryVerdict, Options, check_history},
+    check::{CheckResult, HistoryVerdict, Options, check_built_in},
     conversion::{InitialState, Parsed, UnsupportedCall, bad_input, bad_output},
     explain::Counterexample,
     model::{CallOf, Model, OpKind, Refutation},
@@ -257,7 +257,7 @@ fn check(
             }
         }
     }
-    check_history(
+    check_built_in(
         |key, _| starts[&key.cloned()].iter().cloned().map(Bank).collect(),
         parse,
         true,

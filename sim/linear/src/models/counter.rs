@@ -2,7 +2,7 @@
 
 use crate::{
     call::NEVER,
-    check::{CheckResult, Options, check_history},
+    check::{CheckResult, Options, check_built_in},
     conversion::{Parsed, UnsupportedCall, bad_input, bad_output},
     model::{CallOf, Model, OpKind, Refutation},
     raw::{RawCall, RawHistory, RawOutcome, Value},
@@ -241,7 +241,7 @@ pub(super) fn check_raw(
             0
         }
     };
-    check_history(
+    check_built_in(
         |key, _| vec![Unbounded(start(key))],
         parse,
         true,

@@ -33,7 +33,7 @@ pub use stack::Stack;
 pub use unordered_queue::UnorderedQueue;
 
 use crate::{
-    check::{CheckResult, Options, check_history},
+    check::{CheckResult, Options, check_built_in},
     conversion::UnsupportedCall,
     model::Model,
     raw::{RawHistory, Value},
@@ -92,7 +92,7 @@ pub static MODELS: &[NamedModel] = &[
         initial: true,
         judge: |history, options| {
             let initial = options.initial.clone();
-            check_history(
+            check_built_in(
                 move |_, _| vec![MultiRegister::new(initial.clone())],
                 multi_register::parse,
                 false,
@@ -111,7 +111,7 @@ pub static MODELS: &[NamedModel] = &[
                 .calls
                 .iter()
                 .any(|call| matches!(&*call.kind, "put" | "write"));
-            check_history(
+            check_built_in(
                 move |_, _| vec![AppendKv { grows }],
                 append_kv::parse,
                 true,
@@ -126,7 +126,7 @@ pub static MODELS: &[NamedModel] = &[
                 checked separately",
         initial: false,
         judge: |history, options| {
-            check_history(|_, _| vec![Set], set::parse, true, history, options)
+            check_built_in(|_, _| vec![Set], set::parse, true, history, options)
         },
     },
     NamedModel {
@@ -163,7 +163,7 @@ pub static MODELS: &[NamedModel] = &[
         about: "A stack with push and pop. Starts empty. Keys are checked separately",
         initial: false,
         judge: |history, options| {
-            check_history(|_, _| vec![Stack], stack::parse, true, history, options)
+            check_built_in(|_, _| vec![Stack], stack::parse, true, history, options)
         },
     },
     NamedModel {
@@ -189,7 +189,7 @@ pub static MODELS: &[NamedModel] = &[
                 release it. Starts free",
         initial: false,
         judge: |history, options| {
-            check_history(|_, _| vec![Mutex], mutex::parse, true, history, options)
+            check_built_in(|_, _| vec![Mutex], mutex::parse, true, history, options)
         },
     },
     NamedModel {
@@ -197,7 +197,7 @@ pub static MODELS: &[NamedModel] = &[
         about: "A lock that any process may release, like the mutex model of Knossos. Starts free",
         initial: false,
         judge: |history, options| {
-            check_history(
+            check_built_in(
                 |_, _| vec![Semaphore { permits: 1 }],
                 semaphore::parse,
                 true,
@@ -212,7 +212,7 @@ pub static MODELS: &[NamedModel] = &[
                 acquire",
         initial: false,
         judge: |history, options| {
-            check_history(
+            check_built_in(
                 |_, _| vec![ReentrantMutex],
                 reentrant_mutex::parse,
                 true,
@@ -227,7 +227,7 @@ pub static MODELS: &[NamedModel] = &[
                 earlier ones",
         initial: false,
         judge: |history, options| {
-            check_history(
+            check_built_in(
                 |_, _| vec![FencedMutex],
                 fenced_mutex::parse,
                 true,
@@ -280,7 +280,7 @@ fn check_queue<M: Model<State: 'static, Input = queue::QueueOp, Output = Value>>
     options: &mut Options<'_>,
 ) -> Result<CheckResult, UnsupportedCall> {
     queue::expand_drains(history, |history| {
-        check_history(
+        check_built_in(
             move |_, _| vec![model()],
             queue::parse,
             true,

@@ -243,7 +243,8 @@ pub(super) fn check_raw(
             )
         }))
     };
-    check_erased(&models, &mut parse, true, history, options)
+    let result = check_erased(&models, &mut parse, true, history, options)?;
+    Ok(options.conclude(history, result))
 }
 
 /// Returns the candidates for an unknown initial value: each value that was read or compared before

@@ -1,7 +1,7 @@
 //! The models `semaphore` and `mutex-without-owners`.
 
 use crate::{
-    check::{CheckResult, Options, check_history},
+    check::{CheckResult, Options, check_built_in},
     conversion::{InitialState, Parsed, UnsupportedCall, bad_input},
     model::Model,
     raw::{RawCall, RawHistory, RawOutcome, Value},
@@ -91,7 +91,7 @@ pub(super) fn check_raw(
     };
     let Some(permits) = permits(&options.initial) else {
         let Some(first) = history.calls.first() else {
-            return check_history(
+            return check_built_in(
                 |_, _| vec![Semaphore { permits: 1 }],
                 parse,
                 true,
@@ -107,7 +107,7 @@ pub(super) fn check_raw(
             what,
         });
     };
-    check_history(
+    check_built_in(
         move |_, _| vec![Semaphore { permits }],
         parse,
         true,

@@ -85,10 +85,8 @@ pub fn check(
     options: &mut Options<'_>,
 ) -> Result<CheckResult, UnsupportedCall> {
     let txns = Txns::parse(history, workload)?;
-    Ok(require_success(
-        history,
-        check_within(&txns, level, schedule::budget(&txns), options)?,
-    ))
+    let result = check_within(&txns, level, schedule::budget(&txns), options)?;
+    Ok(options.conclude(history, require_success(history, result)))
 }
 
 fn check_within(

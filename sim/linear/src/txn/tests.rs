@@ -101,6 +101,7 @@ fn verdict_of(
         level,
         &mut Options {
             order,
+            needs_observation: false,
             ..Options::default()
         },
     )

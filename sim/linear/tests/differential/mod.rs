@@ -97,6 +97,7 @@ fn compare_object(model: &NamedModel, rng: &mut Rng) -> Option<bool> {
         &parsed,
         &mut Options {
             initial,
+            needs_observation: false,
             ..Options::default()
         },
     )
@@ -124,6 +125,7 @@ fn check(history: &History, level: Level) -> HistoryVerdict {
         level,
         &mut Options {
             order: true,
+            needs_observation: false,
             ..Options::default()
         },
     )

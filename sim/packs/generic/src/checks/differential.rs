@@ -53,6 +53,7 @@ fn history(perform: Perform, count: usize, is_faulty: bool, rng: &mut SeededStre
 fn options() -> Options<'static> {
     Options {
         explain: Effort::Nothing,
+        needs_observation: false,
         ..Options::default()
     }
 }

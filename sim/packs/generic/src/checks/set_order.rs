@@ -190,7 +190,11 @@ mod tests {
         let (mut rng, mut valid) = (stream(1, "histories"), 0);
         for _ in 0..3_000 {
             let mut history = from_calls(random_calls(&mut rng));
-            let result = (model.judge)(&history, &mut Options::default()).unwrap();
+            let mut options = Options {
+                needs_observation: false,
+                ..Options::default()
+            };
+            let result = (model.judge)(&history, &mut options).unwrap();
             let expected = matches!(result.verdict, HistoryVerdict::Linearizable(_));
             remove_repeated_members(&mut history.calls);
             assert_eq!(
