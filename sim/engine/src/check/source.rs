@@ -242,6 +242,12 @@ fn mismatch(loaded: &Loaded, options: &CheckOptions) -> Option<String> {
         "the history's events have no `process`, so the order within a session cannot be checked. \
          Add `process` to every event, or pass a level such as --isolation serializable"
             .into()
+    } else if loaded.lacks_processes
+        && matches!(model, "mutex" | "reentrant-mutex" | "fenced-mutex")
+    {
+        "the history's events have no `process`, so the owner of the lock is not known. Add \
+         `process` to every event, or pass --model mutex-without-owners"
+            .into()
     } else if loaded.has_decimals && model == "priority-queue" {
         "the model `priority-queue` can order numbers only if they are 64-bit integers; scale \
          the history's numbers to integers"

@@ -2,11 +2,15 @@
 
 use super::{
     anonymous,
-    event::{Event, Type, is_transaction, pair, quoted, repeats_argument, returns_value},
+    event::{
+        Event, Type, is_operation, is_transaction, pair, quoted, repeats_argument, returns_value,
+    },
     fields::{Fields, Needs},
+    keyed::has_keys,
     notes::{Note, Notes},
     records::Records,
     syntax::Error,
+    times::{Pending, Times},
 };
 use crate::{
     call::{CallId, NEVER},
@@ -16,6 +20,13 @@ use hashbrown::{HashMap, HashSet};
 use rustc_hash::FxBuildHasher;
 use squall_input::excerpt;
 use std::sync::Arc;
+
+/// A call that has been invoked and has not completed.
+struct Open {
+    /// The index of the call in [`Builder::calls`].
+    index: usize,
+    times: Pending,
+}
 
 /// Builds calls from events in real-time order.
 #[derive(Default)]
@@ -29,11 +40,14 @@ pub(super) struct Builder {
     /// event with that field is not split into `[key value]`.
     key_field_wins: bool,
     calls: Vec<RawCall>,
-    /// For each process that has an open call, the index of that call in `calls`.
-    open: HashMap<Value, usize, FxBuildHasher>,
+    /// The open call of each process.
+    open: HashMap<Value, Open, FxBuildHasher>,
     kinds: HashSet<Arc<str>, FxBuildHasher>,
     position: usize,
     last_time: u64,
+    times: Times,
+    /// The byte offset of the first completion of a call that needs a key if other calls have one.
+    first_without_key: Option<usize>,
     fields: Fields,
     pub(super) notes: Notes,
     pub(super) records: Records,
@@ -43,6 +57,8 @@ pub(super) struct Builder {
     pub(super) saw_lone_completion: bool,
     /// Whether the first invocation had no process, in which case no event may have one.
     pub(super) lacks_processes: bool,
+    /// Whether any call was given a process of its own, because its events name none.
+    pub(super) has_anonymous_calls: bool,
 }
 
 impl Builder {
@@ -113,11 +129,15 @@ impl Builder {
         }
         if event_type == Type::Invoke {
             self.notes.add(Note::MissingProcess, at);
+            self.has_anonymous_calls = true;
             return Ok(Some(anonymous::process(self.calls.len() + 1)));
         }
         anonymous::completed(
             event,
-            self.open.values().map(|call| &self.calls[*call]).collect(),
+            self.open
+                .values()
+                .map(|open| &self.calls[open.index])
+                .collect(),
         )
     }
 
@@ -162,7 +182,7 @@ impl Builder {
             if event
                 .key
                 .as_ref()
-                .or_else(|| self.calls[*open?].key.as_ref())
+                .or_else(|| self.calls[open?.index].key.as_ref())
                 == Some(key)
                 && event.value.is_none()
             {
@@ -222,17 +242,19 @@ impl Builder {
                 ));
             }
         };
-        if let Some(open) = self.open.insert(process.clone(), self.calls.len()) {
-            let (kind, open) = (excerpt(&kind), describe(&self.calls[open]));
+        let id = CallId(self.calls.len() as u64 + 1);
+        let open = Open {
+            index: self.calls.len(),
+            times: self.times.invoke(id, event.clock),
+        };
+        if let Some(open) = self.open.insert(process.clone(), open) {
+            let (kind, open) = (excerpt(&kind), describe(&self.calls[open.index]));
             return Err(format!(
                 "process {process} invokes `{kind}` while its {open} is open; complete the \
                  earlier call first with an `ok`, `fail` or `info` event"
             ));
         }
-        let (id, (invoked, time)) = (
-            CallId(self.calls.len() as u64 + 1),
-            self.advance(event.time, at),
-        );
+        let (invoked, time) = self.advance(event.time, at);
         let (key, end, times) = (event.key, RawOutcome::Unknown, (time, u64::MAX));
         self.calls.push(RawCall {
             id,
@@ -248,6 +270,13 @@ impl Builder {
         Ok(())
     }
 
+    /// Returns whether an `info` event without an invocation is a log message, and not a call.
+    fn is_message(&self, event: &Event<'_>) -> bool {
+        let is_known = |kind: &str| is_operation(kind) || self.kinds.contains(kind);
+        !event.kind.as_deref().is_some_and(is_known)
+            && !event.value.iter().chain(&event.input).any(is_transaction)
+    }
+
     /// Adds a completion together with the invocation that it implies.
     fn whole_call(
         &mut self,
@@ -255,6 +284,11 @@ impl Builder {
         mut event: Event<'_>,
         at: usize,
     ) -> Result<(), String> {
+        if event_type == Type::Info && self.is_message(&event) {
+            self.notes.add(Note::InfoWithoutCall, at);
+            return Ok(());
+        }
+        self.has_anonymous_calls |= event.process.is_none();
         let process = event
             .process
             .get_or_insert_with(|| anonymous::process(self.calls.len() + 1))
@@ -268,14 +302,6 @@ impl Builder {
         } else {
             event.input.clone().or_else(|| event.value.clone())
         };
-        // Such an event is a log message, not a call.
-        if event_type == Type::Info
-            && !event.kind.as_deref().is_some_and(repeats_argument)
-            && !value.as_ref().is_some_and(is_transaction)
-        {
-            self.notes.add(Note::InfoWithoutCall, at);
-            return Ok(());
-        }
         let (kind, key) = (event.kind.clone(), event.key.clone());
         self.invoke(
             Event {
@@ -297,17 +323,17 @@ impl Builder {
         mut event: Event<'_>,
         at: usize,
     ) -> Result<(), String> {
-        let Some(index) = event
+        let Some(Open { index, times }) = event
             .process
             .as_ref()
             .and_then(|process| self.open.remove(process))
         else {
             self.saw_lone_completion = true;
+            if event_type == Type::Info && self.is_message(&event) {
+                self.notes.add(Note::InfoWithoutCall, at);
+                return Ok(());
+            }
             return match event.process {
-                _ if event_type == Type::Info => {
-                    self.notes.add(Note::InfoWithoutCall, at);
-                    Ok(())
-                }
                 Some(process) => Err(format!(
                     "process {process} completes a call, but has no open invocation"
                 )),
@@ -347,16 +373,28 @@ impl Builder {
         {
             return conflict(format!("has the input {}", quoted(input)));
         }
+        let has_returned = event_type != Type::Info;
+        if let Err(other) = self.times.complete(times, event.clock, has_returned) {
+            return Err(format!(
+                "by their times, {} ended before {} began, but the file has them in the opposite \
+                 order; sort the events by time, or remove `time` if the clocks differ",
+                describe(call),
+                describe(&self.calls[other.0 as usize - 1])
+            ));
+        }
         let needs = (event_type == Type::Ok && returns_value(&call.kind)).then_some(Needs::Result);
         if self.fields.record(&event, needs, at)? {
-            self.notes.add(
-                if event.result_is_optional {
-                    Note::MissingResultIsUnknown
-                } else {
-                    Note::MissingValueIsNil
-                },
-                at,
-            );
+            if event.result_is_optional {
+                self.notes.add(Note::MissingResultIsUnknown, at);
+            } else if !event.result_is_required {
+                self.notes.add(Note::MissingValueIsNil, at);
+            } else if &*call.kind == "txn" && !call.input.has_read_step() {
+                event.output = Some(call.input.clone());
+            } else {
+                return conflict(
+                    "has no result; add `output`, with null for an absent value".into(),
+                );
+            }
         }
         let end = match event_type {
             Type::Info => RawOutcome::Unknown,
@@ -374,12 +412,19 @@ impl Builder {
         call.end = end;
         // Some writers name the key only when the call completes.
         call.key = call.key.take().or(event.key);
+        if self.first_without_key.is_none() && lacks_key(call) {
+            self.first_without_key = Some(at);
+        }
         Ok(())
     }
 
     pub(super) fn finish(self, text: &str) -> Result<RawHistory, Error> {
         let mut remarks = self.notes.remarks(text);
         remarks.extend(self.fields.finish(text)?);
+        if let Some(at) = self.first_without_key.filter(|_| has_keys(&self.calls)) {
+            let problem = "this call has no key, although other calls have one; add its `key`";
+            return Err((at, problem.into()));
+        }
         let calls = match self.records.first_offset() {
             None => self.calls,
             Some(_) if self.calls.is_empty() => self.records.into_calls(),
@@ -391,6 +436,17 @@ impl Builder {
         };
         Ok(RawHistory { calls, remarks })
     }
+}
+
+/// Returns whether a completed call bears on the state of one object without naming it.
+fn lacks_key(call: &RawCall) -> bool {
+    let matters = match call.end {
+        RawOutcome::Ok(_) => is_operation(&call.kind),
+        RawOutcome::Unknown => repeats_argument(&call.kind),
+        RawOutcome::Failed(_) => false,
+    };
+    // The steps of a transaction have their own keys.
+    call.key.is_none() && matters && &*call.kind != "txn" && !is_transaction(&call.input)
 }
 
 /// Returns the result of a successful call, or an error if the completion contradicts the

@@ -41,13 +41,18 @@ pub(super) struct Event<'t> {
     pub(super) value: Option<Value>,
     pub(super) input: Option<Value>,
     pub(super) output: Option<Value>,
+    /// The time, if it is a whole number.
     pub(super) time: Option<u64>,
+    /// The time in any notation that can be ordered.
+    pub(super) clock: Option<f64>,
     /// Whether `value` was tagged as a `[key value]` tuple of Jepsen's `jepsen.independent`
     /// namespace.
     pub(super) is_tuple: bool,
     /// Whether a missing result is treated as unknown. If `false`, a missing result is treated as
     /// nil.
     pub(super) result_is_optional: bool,
+    /// Whether a missing result is an error. Only Jepsen's fields define it as nil.
+    pub(super) result_is_required: bool,
     /// The names of unrecognized fields whose value is not nil.
     pub(super) unknown: SmallVec<[Cow<'t, str>; 2]>,
 }
@@ -83,6 +88,14 @@ pub(super) fn repeats_argument(kind: &str) -> bool {
             | "insert"
             | "offer"
     )
+}
+
+/// Returns whether `kind` is the name of a client's operation in one of the built-in models.
+pub(super) fn is_operation(kind: &str) -> bool {
+    returns_value(kind)
+        || repeats_argument(kind)
+        || matches!(kind, "acquire" | "release" | "lock" | "unlock" | "contains")
+        || matches!(kind, "inc" | "increment" | "dec" | "decrement")
 }
 
 /// Returns whether a value is a list of Elle's micro-operations, such as `[[:r :x nil] [:append :y

@@ -5,7 +5,7 @@ use super::{
     event::{is_transaction, pair},
     notes,
 };
-use crate::raw::{RawCall, RawOutcome, Remark, Value};
+use crate::raw::{RawCall, Remark, Value};
 
 /// The strength of the evidence that a history's values are `[key value]` pairs.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -39,28 +39,15 @@ pub(super) fn evidence(calls: &[RawCall]) -> Evidence {
     evidence
 }
 
-/// Returns a warning remark if the values look like `[key value]` pairs that were not split, or if
-/// only some successful calls have a key.
+/// Returns a remark if the values look like `[key value]` pairs that were not split.
 pub(super) fn remark(calls: &[RawCall], evidence: Evidence) -> Option<Remark> {
-    let count = |test: fn(&RawCall) -> bool| calls.iter().filter(|call| test(call)).count() as u64;
-    let (count, what) = if evidence != Evidence::None {
-        (
-            count(|call| call.input != Value::Nil),
-            "<call has|calls have> a pair as the value; if such pairs mean `[key value]`, pass \
-             --independent",
-        )
-    } else if has_keys(calls) {
-        let lacks_key = |call: &RawCall| {
-            call.key.is_none() && &*call.kind != "txn" && matches!(call.end, RawOutcome::Ok(_))
-        };
-        (
-            count(lacks_key),
-            "successful <call has|calls have> no key, although other calls have one",
-        )
-    } else {
+    if evidence == Evidence::None {
         return None;
-    };
-    (count > 0).then(|| notes::remark(count, what, None))
+    }
+    let pairs = calls.iter().filter(|call| call.input != Value::Nil);
+    let what = "<call has|calls have> a pair as the value; if such pairs mean `[key value]`, pass \
+                --independent";
+    Some(notes::remark(pairs.count() as u64, what, None))
 }
 
 /// Returns whether any call has a key.

@@ -7,7 +7,7 @@
 //! INFO [2021-03-04 05:06:07,089] jepsen worker 0 - jepsen.util 0 :ok :read 7
 //! ```
 
-use super::event::{Type, is_nemesis};
+use super::event::{Type, is_nemesis, is_operation};
 
 /// The Jepsen namespaces (logger names) under which operations appear in a log.
 const LOGGERS: &[&str] = &["util", "core", "print", "generator.interpreter"];
@@ -83,6 +83,31 @@ pub(super) fn resembles_event(text: &str) -> bool {
     let (second, _) = word(rest);
     (is_number(first) && (second.starts_with(':') || Type::parse(second).is_some()))
         || (event_type(first).is_some() && second.starts_with(':'))
+}
+
+/// Returns whether a line has `:TYPE :OPERATION` anywhere, even if the type is misspelt.
+pub(super) fn contains_event(line: &str) -> bool {
+    let words: Vec<&str> = line.split_whitespace().collect();
+    words.windows(3).any(|triple| {
+        let is_misspelt = is_number(triple[0]) && triple[1].starts_with(':') && triple[1] != ":f";
+        let has_type = event_type(triple[1]).is_some() || is_misspelt;
+        has_type && triple[2].strip_prefix(':').is_some_and(is_operation)
+    })
+}
+
+/// Returns whether a line has an event type as an EDN keyword or a JSON string, as what remains of
+/// a damaged map does.
+pub(super) fn contains_event_type(line: &str) -> bool {
+    let is_string = |piece: &str| line.contains('"') && Type::parse(piece).is_some();
+    let mut words = line.split(|c: char| c.is_whitespace() || matches!(c, ',' | '}'));
+    words.any(|word| event_type(word).is_some()) || line.split('"').any(is_string)
+}
+
+/// Returns whether a line of a log starts Jepsen's analysis, which quotes events of the history.
+pub(super) fn starts_analysis(line: &str) -> bool {
+    ["Run complete", "Analyzing", "Linearizable prefix"]
+        .iter()
+        .any(|marker| line.contains(marker))
 }
 
 /// Returns the message of a line from one of Jepsen's loggers, and whether the line has the old

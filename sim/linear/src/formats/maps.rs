@@ -6,6 +6,7 @@ use super::{
     fields::is_metadata,
     notes::Note,
     syntax::{Error, Reader},
+    times,
 };
 use crate::raw::Value;
 use squall_input::excerpt;
@@ -159,7 +160,7 @@ fn event(reader: &mut Reader<'_, '_>, builder: &mut Builder) -> Result<(), Error
         Some((_, error)) => return Err(error),
         None => {}
     }
-    event.result_is_optional |= reader.json && seen & Field::F.bit() == 0;
+    event.result_is_required = reader.json && seen & Field::F.bit() == 0;
     match kind {
         Some(kind) if event.kind.as_ref().is_some_and(|f| *f != kind) => {
             event.unknown.push("kind".into())
@@ -233,10 +234,14 @@ fn field_value<'t>(
         Field::Value => value(reader, event)?,
         Field::Input => event.input = Some(reader.value()?),
         Field::Output => event.output = Some(reader.value()?),
-        // Times are only displayed, so other notations are ignored.
         Field::Time => {
             reader.skip_value()?;
-            event.time = reader.text[start..reader.at].parse().ok();
+            let text = &reader.text[start..reader.at];
+            event.time = text.parse().ok();
+            event.clock = event
+                .time
+                .map(|time| time as f64)
+                .or_else(|| times::parse(text));
         }
         Field::UnknownResult => event.result_is_optional = reader.value()? == Value::Bool(true),
     }

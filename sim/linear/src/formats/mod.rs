@@ -1,8 +1,8 @@
 //! Reads histories from other tools: Jepsen's `history.edn`, `history.txt` and logs, Knossos's and
 //! Elle's EDN, Porcupine's logs and operation records, and JSON.
 //!
-//! Nothing is skipped silently. What a reader ignores or has to assume is in the history's remarks,
-//! and ambiguous input is an error.
+//! An event of a client that cannot be read is an error with its line, and so is ambiguous input.
+//! The history's remarks count the lines that hold no call, such as the events of the nemesis.
 
 mod anonymous;
 mod builder;
@@ -24,6 +24,7 @@ mod syntax;
 #[cfg(test)]
 mod tests;
 mod text_log;
+mod times;
 
 use crate::{
     conversion::InitialState,
@@ -130,8 +131,8 @@ pub struct Loaded {
     /// follow one another in file order, which says nothing about real time, so they must not be
     /// checked for linearizability or strict serializability.
     pub completions_only: bool,
-    /// Whether the invocations name no process. Each call then has its own, so guarantees about
-    /// sessions cannot be checked.
+    /// Whether calls name no process. Each then has its own, so sessions and the owners of locks
+    /// cannot be checked.
     pub lacks_processes: bool,
     /// Whether the values are almost certainly `[key value]` pairs although
     /// [`ReadOptions::independent`] was not set.
@@ -276,7 +277,7 @@ impl Source<'_> {
             (builder, result) = self.pass(layout, completions_only, pool);
         }
         let has_records = builder.records.first_offset().is_some();
-        let lacks_processes = builder.lacks_processes;
+        let lacks_processes = builder.has_anonymous_calls;
         let mut history = result
             .and_then(|()| builder.finish(self.text))
             .map_err(|error| self.locate(error))?;
@@ -340,10 +341,13 @@ impl Source<'_> {
                 for line in banner.filter(|line| {
                     !line.is_empty() && *line != "\u{1e}" && !line_shape::is_comment(line)
                 }) {
-                    builder.notes.add(
-                        notes::Note::Banner,
-                        line.as_ptr().addr() - text.as_ptr().addr(),
-                    );
+                    let at = line.as_ptr().addr() - text.as_ptr().addr();
+                    if line_shape::contains_event_type(line) {
+                        let found = excerpt(line);
+                        let problem = format!("expected a whole event, found `{found}`");
+                        return (builder, Err((at, problem)));
+                    }
+                    builder.notes.add(notes::Note::Banner, at);
                 }
                 maps::read(
                     &mut Reader::new(text, start, json, self.lossy, pool),

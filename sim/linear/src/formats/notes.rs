@@ -1,4 +1,4 @@
-//! Counts what a reader skips or has to assume, so that every report can state it.
+//! Counts the lines that hold no call, and the conventions that a reader applies, so that every report can state it.
 
 use crate::raw::Remark;
 use std::collections::BTreeMap;
@@ -10,7 +10,6 @@ pub(super) enum Note {
     TimeDecreases,
     Banner,
     ErrorContinuation,
-    EventOutsideLog,
     TextAfterResult,
     FailedCasIsMismatch,
     MissingValueIsNil,
@@ -24,7 +23,8 @@ impl Note {
         match self {
             Note::Nemesis => "nemesis <event was|events were> skipped",
             Note::InfoWithoutCall => {
-                "`info` <event was|events were> skipped because the process has no open call"
+                "`info` <event names|events name> no operation of a client, and counted as a log \
+                 message"
             }
             Note::TimeDecreases => {
                 "<event has|events have> an earlier time than a previous one; the order in the \
@@ -33,10 +33,6 @@ impl Note {
             Note::Banner => "<line was|lines were> skipped before the first event",
             Note::ErrorContinuation => {
                 "<line was|lines were> skipped as the continuation of an error message"
-            }
-            Note::EventOutsideLog => {
-                "<line that resembles an event was|lines that resemble events were> skipped \
-                 because of an unexpected log prefix"
             }
             Note::TextAfterResult => {
                 "`ok` <event has|events have> extra text after the value; that text was ignored"
@@ -48,7 +44,7 @@ impl Note {
             Note::MissingProcess => "<call has|calls have> no process, so each was given its own",
             Note::MissingValueIsNil => "<event has|events have> no value, which was read as nil",
             Note::MissingResultIsUnknown => {
-                "`ok` <event has|events have> no output, so the result was not checked"
+                "`ok` <event declares|events declare> that the result was not recorded"
             }
         }
     }

@@ -108,9 +108,11 @@ fn history(rng: &mut SeededStream) -> String {
                 } else {
                     *rng.pick(&["output", "output", "error"])
                 };
+                let is_unknown = name == "error";
                 format!(
                     "{{\"process\":{process},\"type\":\"{event_type}\",\
-                     \"kind\":\"{kind}\"{},\"{name}\":{shown}}}\n",
+                     \"kind\":\"{kind}\"{},\"{name}\":{shown},\
+                     \"squall/unknown-result\":{is_unknown}}}\n",
                     key(",\"key\":")
                 )
             }

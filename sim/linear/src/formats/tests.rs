@@ -413,10 +413,10 @@ fn skipped_events_are_counted() {
     let text = "{:process :nemesis :type :info :f :start :value {1}}\n\
                 {:process :w :type :invoke :f :write :value 1 :time 9}\n\
                 {:process :w :type :ok :value 1 :time 7}\n\
-                {:process \"x\" :type :info :f :read}\n";
+                {:process \"x\" :type :info :f :start}\n";
     let expected = "1 nemesis event was skipped (first on line 1)\n\
-                    1 `info` event was skipped because the process has no open call (first on \
-                    line 4)\n\
+                    1 `info` event names no operation of a client, and counted as a log message \
+                    (first on line 4)\n\
                     1 event has an earlier time than a previous one; the order in the file is \
                     used, not the times (first on line 3)\n";
     assert_eq!(notes(text), expected);

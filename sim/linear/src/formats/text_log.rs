@@ -4,8 +4,8 @@ use super::{
     builder::Builder,
     event::{Event, Type, is_nemesis},
     line_shape::{
-        Prefix, after_any_prefix, is_comment, logged_message, resembles_event, split_event, trim,
-        word,
+        Prefix, after_any_prefix, contains_event, contains_event_type, is_comment, logged_message,
+        resembles_event, split_event, starts_analysis, trim, word,
     },
     maps,
     notes::Note,
@@ -51,6 +51,7 @@ pub(super) fn read(
         consumed: 0,
     };
     let (mut stray, mut next_test) = (Stray::Banner, None);
+    let mut is_analysis = false;
     for line in text.lines().map(trim) {
         let at = this.offset(line);
         if line.is_empty() || at < this.consumed || (prefix == Prefix::None && is_comment(line)) {
@@ -62,10 +63,11 @@ pub(super) fn read(
             Prefix::Other => after_any_prefix(line).map(|message| (message, false)),
         };
         let Some((message, old_layout)) = message else {
-            if after_any_prefix(line).is_some()
-                || (prefix == Prefix::Other && line.contains(":invoke"))
-            {
-                this.builder.notes.add(Note::EventOutsideLog, at);
+            is_analysis |= starts_analysis(line);
+            if !is_analysis && is_client_event(line, prefix) {
+                let problem = "this event is damaged, or lacks the log prefix of the others; \
+                               correct it, or use the run's history.edn";
+                return Err((at, format!("{problem}\n  in `{}`", excerpt(line))));
             }
             continue;
         };
@@ -77,9 +79,11 @@ pub(super) fn read(
                         .into(),
                 ));
             }
+            is_analysis = false;
             stray = this.event(process, event_type, rest, old_layout)?;
             continue;
         }
+        is_analysis |= starts_analysis(line);
         let invalid = || {
             Err((
                 at,
@@ -88,6 +92,7 @@ pub(super) fn read(
         };
         match stray {
             _ if resembles_event(message) => return invalid(),
+            _ if !is_analysis && contains_event(message) => return invalid(),
             Stray::ErrorContinuation | Stray::Invalid
                 if prefix == Prefix::Logger && message.starts_with("Running test") =>
             {
@@ -95,12 +100,21 @@ pub(super) fn read(
             }
             _ if prefix != Prefix::None => {}
             _ if after_any_prefix(line).is_some() => return invalid(),
+            Stray::Banner if contains_event_type(line) => return invalid(),
             Stray::Banner => this.builder.notes.add(Note::Banner, at),
             Stray::ErrorContinuation => this.builder.notes.add(Note::ErrorContinuation, at),
             Stray::Invalid => return invalid(),
         }
     }
     Ok(())
+}
+
+/// Returns whether a line without the expected prefix holds an event of a client.
+fn is_client_event(line: &str, prefix: Prefix) -> bool {
+    match after_any_prefix(line) {
+        Some(event) => !is_nemesis(word(event).0),
+        None => contains_event(line) || (prefix == Prefix::Other && line.contains(":invoke")),
+    }
 }
 
 impl<'t> Lines<'t, '_> {
