@@ -1,6 +1,6 @@
 //! The report model for `squall check`, which checks a recorded history.
 
-use crate::symptoms::Symptoms;
+use crate::{obligation::Obligation, symptoms::Symptoms};
 use squall_judge::{Verdict, VerdictKind, worst_verdict};
 use squall_linear::{CheckResult, HistoryVerdict, RawHistory};
 use std::{ops::Deref, time::Duration};
@@ -83,7 +83,7 @@ impl DetailedCheck<'_> {
 }
 
 /// The reason given for the `unknown` verdict of a truncated history.
-pub(crate) const TRUNCATED: &str = "the history is truncated";
+pub(crate) const TRUNCATED: &str = "the history is truncated. Check the complete file";
 
 /// A summary of the result of one checker or model.
 pub(crate) struct CheckSummary {
@@ -176,6 +176,16 @@ impl CheckReport<'_> {
                 worst_verdict(verdicts.iter().map(|(_, verdict)| verdict).chain(&rest))
             }
         }
+    }
+
+    /// Returns an obligation for the model, or one for each checker. Any that is open keeps the
+    /// verdict from being valid.
+    pub fn obligations(&self) -> Vec<Obligation> {
+        let obligation = |summary: CheckSummary| {
+            let shortfall = (summary.verdict == VerdictKind::Unknown).then_some(summary.why);
+            Obligation::new(&summary.checker, shortfall, false)
+        };
+        self.summaries().into_iter().map(obligation).collect()
     }
 
     fn summaries(&self) -> Vec<CheckSummary> {

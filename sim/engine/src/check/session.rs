@@ -146,9 +146,15 @@ impl Session<'_> {
     pub(super) fn model_outcome(
         &self,
         input: InputInfo,
-        result: CheckResult,
+        mut result: CheckResult,
         calls: Option<RawHistory>,
     ) -> CheckOutcome {
+        if let HistoryVerdict::Unknown(reason) = &mut result.verdict
+            && !self.limits.should_continue()
+            && !self.limits.is_cancelled()
+        {
+            reason.push_str(". Check again with a higher limit");
+        }
         self.outcome(Results::Model(Box::new(ModelResult {
             model: self.options.model.clone().unwrap_or_default(),
             input,

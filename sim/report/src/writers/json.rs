@@ -297,6 +297,7 @@ fn ms(time: Duration) -> f64 {
 fn check(check: &DetailedCheck<'_>) -> String {
     let mut object =
         json!({ "squall_check": 1, "file": check.file, "verdict": check.verdict().as_str() });
+    object["obligations"] = json!(check.obligations());
     match &check.by {
         CheckedBy::Model(by) => {
             by_model(by, &mut object);

@@ -2,7 +2,7 @@
 
 use crate::{
     CheckReport, CheckedBy, ModelCheck,
-    check::{DetailedCheck, TRUNCATED},
+    check::DetailedCheck,
     plain::{flat, printable},
     symptoms::with_symptoms,
 };
@@ -49,7 +49,12 @@ pub(super) fn head(check: &CheckReport<'_>) -> String {
 pub(super) fn rest(check: &DetailedCheck<'_>) -> String {
     let mut out = String::new();
     match &check.by {
-        CheckedBy::Model(by) => by_model(&mut out, by, check.symptoms.get(by.model)),
+        CheckedBy::Model(by) => {
+            by_model(&mut out, by, check.symptoms.get(by.model));
+            for open in check.obligations().iter().filter(|item| item.is_open()) {
+                say!(out, "\nNot tested: {}: {}.", open.name, flat(&open.reason));
+            }
+        }
         CheckedBy::Checkers {
             verdicts, stopped, ..
         } => by_checkers(&mut out, &with_symptoms(verdicts, check.symptoms), *stopped),
@@ -64,9 +69,9 @@ fn by_model(out: &mut String, by: &ModelCheck<'_>, symptom: Option<&Symptom>) {
     }
     let [read, check] = [by.took.0, by.took.1].map(|time| (time.as_secs_f64() * 1e6).round() / 1e3);
     let cut = if by.whole {
-        String::new()
+        ""
     } else {
-        format!("; {TRUNCATED}")
+        "; the history is truncated"
     };
     say!(
         out,
@@ -119,7 +124,6 @@ fn by_model(out: &mut String, by: &ModelCheck<'_>, symptom: Option<&Symptom>) {
         (HistoryVerdict::Anomalies(all), history) => {
             all.iter().for_each(|found| anomaly(out, found, history))
         }
-        (HistoryVerdict::Unknown(why), _) => say!(out, "\n{}", flat(why)),
         _ => {}
     }
 }
