@@ -160,3 +160,87 @@ fn a_wrong_total_is_found_without_the_initial_balances() {
         "--initial",
     );
 }
+
+#[test]
+fn a_lost_write_that_is_read_as_nil_is_invalid() {
+    for (model, rows) in [
+        ("register", &["0 ok write 1", "1 ok read nil"][..]),
+        (
+            "multi-register",
+            &["0 ok txn [[:w :x 1]]", "1 ok txn [[:r :x nil]]"],
+        ),
+        ("set", &["0 ok add 1", "1 ok read [1]", "1 ok read nil"]),
+        ("counter", &["0 ok add 1", "1 ok read 1", "1 ok read nil"]),
+        ("bank", &["0 ok read {1 3, 2 3}", "1 ok read nil"]),
+        ("queue", &["0 ok enqueue 1", "1 ok drain nil"]),
+    ] {
+        check(&edn(rows), &format!("--model {model}"), 1, "INVALID");
+    }
+    let text = "0 :invoke :write 1\n0 :ok :write 1\n1 :invoke :read nil\n1 :ok :read nil";
+    check(text, "--model register", 1, "INVALID");
+    let stored = edn(&["0 ok write 1", "1 ok read nil, :squall/nil-is-seen false"]);
+    check(&stored, "--model register", 1, "INVALID");
+}
+
+#[test]
+fn nil_is_valid_before_the_first_write_and_as_a_placeholder() {
+    for (model, write) in [("register", "write"), ("set", "add"), ("counter", "add")] {
+        let history = edn(&["1 ok read nil", &format!("0 ok {write} 1")]);
+        check(&history, &format!("--model {model}"), 0, "VALID");
+    }
+    let history = edn(&[
+        "0 ok txn [[:w :x 1]]",
+        "1 info txn [[:r :x nil] [:w :y 2]]",
+        "2 ok txn [[:r :y 2]]",
+    ]);
+    check(&history, "--model multi-register", 0, "VALID");
+}
+
+#[test]
+fn an_element_that_was_not_added_or_that_was_lost_is_invalid() {
+    for rows in [
+        &["0 ok add 1", "0 fail add 2", "1 ok read #{1 2}"][..],
+        &["0 ok add 1", "1 ok read #{1 2}"],
+        &["1 ok read #{2}", "0 ok add 2", "1 ok read #{2}"],
+        &["0 ok add 1", "0 ok add 2", "0 fail add 2", "1 ok read #{1}"],
+    ] {
+        check(&edn(rows), "--model set-full", 1, "INVALID");
+    }
+    let history = edn(&["0 fail add 1", "0 info add 1", "1 ok read #{1}"]);
+    check(&history, "--model set-full", 0, "VALID");
+}
+
+#[test]
+fn a_history_without_an_observation_has_an_open_obligation() {
+    let blind = edn(&["0 ok write 1", "1 fail read nil"]);
+    let reason = "Not tested: register: no read returned a result";
+    check(&blind, "--model register", 4, reason);
+    check(&blind, "--model register --json", 4, r#""state":"open""#);
+    let observed = edn(&["0 ok write 1", "1 ok read 1"]);
+    check(
+        &observed,
+        "--model register --json",
+        0,
+        r#""state":"tested""#,
+    );
+    let native = r#"{"squall_history":6}
+{"t":1,"what":{"invoke":{"client":1,"op":1,"ask":{"put":{"key":"k","value":"a"}}}}}
+{"t":2,"what":{"ok":{"op":1,"output":"done"}}}
+{"t":3,"what":"end"}
+"#;
+    check(native, "--model kv", 4, "no read returned a result");
+}
+
+#[test]
+fn owners_and_sessions_need_processes() {
+    let lock = edn(&["0 ok acquire nil", "0 ok release nil"]).replace(":process 0,", "");
+    check(
+        &lock,
+        "--model mutex",
+        2,
+        "the owner of the lock is not known",
+    );
+    let completions = "{:type :ok :value [[:w :x 1]]}\n{:type :ok :value [[:r :x nil]]}";
+    let args = "--model rw-register --isolation strong-session-serializable";
+    check(completions, args, 2, "no `process`");
+}

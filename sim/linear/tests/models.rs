@@ -1033,6 +1033,37 @@ fn set_full_is_unknown_without_a_confirming_read() {
 }
 
 #[test]
+fn no_model_passes_without_an_observation() {
+    for model in MODELS {
+        let rows: &[&str] = match model.name {
+            "register" | "cas-register" => &["1 write 1 | 0 1", "2 cas [1 2] | 2 .."],
+            "multi-register" | "rw-register" => &[r#"1 txn [["w" "x" 1]] | 0 1"#],
+            "list-append" => &[r#"1 txn [["append" "x" 1]] | 0 1"#],
+            "append-kv" => &[r#"1 append "a" | 0 1"#, "2 get | 2 .."],
+            "set" | "set-full" | "counter" => &["1 add 1 | 0 1", "2 read | 2 .."],
+            "queue" | "unordered-queue" | "priority-queue" => {
+                &["1 enqueue 1 | 0 1", "2 dequeue | 2 .."]
+            }
+            "stack" => &["1 push 1 | 0 1", "2 pop | 2 .."],
+            "bank" => &[r#"1 transfer {"from":1,"to":2,"amount":3} | 0 1"#],
+            "semaphore" => &["1 acquire | 0 1", "2 acquire | 2 3"],
+            _ => &["1 acquire | 0 1", "1 release | 2 3", "1 acquire | 4 5"],
+        };
+        let (_, history) = formats::read(&table(rows), Default::default()).unwrap();
+        let mut options = Options::default();
+        if model.name == "semaphore" {
+            options.initial = InitialState::Value(Value::Int(2));
+        }
+        let verdict = (model.judge)(&history, &mut options).unwrap().verdict;
+        assert!(
+            matches!(&verdict, HistoryVerdict::Unknown(why) if why.contains(". Record ")),
+            "{}: {verdict:?}",
+            model.name
+        );
+    }
+}
+
+#[test]
 fn decides_many_equivalent_concurrent_writes() {
     use squall_linear::{
         Call, CallId, Decision, Register, RegisterOp, RegisterResponse, decide, replay, unlimited,

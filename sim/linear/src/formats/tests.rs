@@ -427,6 +427,85 @@ fn skipped_events_are_counted() {
 }
 
 #[test]
+fn calls_whose_times_contradict_the_file_are_rejected() {
+    let history = |times: [u32; 4], notation: fn(u32) -> String| {
+        let events = [(0, "invoke"), (0, "ok"), (1, "invoke"), (1, "ok")];
+        let line = |((process, event_type), time)| {
+            format!(
+                "{{:process {process} :type :{event_type} :f :write :value 1 :time {}}}\n",
+                notation(time)
+            )
+        };
+        String::from_iter(events.into_iter().zip(times).map(line))
+    };
+    let notations: [fn(u32) -> String; 3] = [
+        |time| time.to_string(),
+        |time| format!("0.{time}"),
+        |time| format!("\"2026-01-02T03:04:0{time}Z\""),
+    ];
+    for notation in notations {
+        assert_rejected(
+            history([5, 6, 3, 4], notation),
+            "line 4: by their times, `write 1` (call 2) ended before `write 1` (call 1) began",
+        );
+        for overlapping in [[3, 6, 4, 5], [4, 6, 3, 5], [4, 5, 3, 4]] {
+            assert_eq!(
+                loaded(history(overlapping, notation)).history.calls.len(),
+                2
+            );
+        }
+    }
+}
+
+#[test]
+fn no_event_of_a_client_is_left_out() {
+    let logged = "jepsen.util: 0 :invoke :read nil\njepsen.util: 0 :ok :read 1\n";
+    let edn = edn_writes(&["1"]);
+    for (text, expected) in [
+        (
+            format!("{PLAIN}7 :info :write 2"),
+            "line 7: process 7 completes a call",
+        ),
+        (
+            format!("{logged}my.client: 1 :ok :read 2"),
+            "line 3: this event is damaged",
+        ),
+        (
+            format!("{logged}jepsen.util: a 1 :ok :read 2"),
+            "line 3: expected an event",
+        ),
+        (
+            "12:00 0 :invoke :read nil\n12:01 0 :okk :read 1".into(),
+            "line 2: this event is damaged",
+        ),
+        (
+            format!("{PLAIN}node a :ok :read 2"),
+            "line 7: expected an event",
+        ),
+        (
+            format!("ss 1 :type :invoke :f :read}}\n{edn}"),
+            "line 1: expected a whole event",
+        ),
+        (
+            format!("e\":\"ok\",\"value\":2}}\n{JSON}"),
+            "line 1: expected a whole event",
+        ),
+        (
+            JSON.replace(r#","f":"read","value":1"#, ""),
+            "line 4: process 1 has `read` (call 2) open, but this event has no result",
+        ),
+        (
+            format!("{}{edn}", edn.replace(":f", ":key :x :f")),
+            "line 4: this call has no key",
+        ),
+    ] {
+        assert_rejected(text, expected);
+    }
+    let quoted = format!("{logged}jepsen.core: Analyzing\n0 :ok :read 1");
+    assert_eq!(loaded(quoted).history.calls, loaded(logged).history.calls);
+}
+
+#[test]
 fn only_a_bare_failed_cas_in_an_old_log_observed_a_mismatch() {
     let end = |prefix: &str, rest: &str| {
         loaded(format!(
