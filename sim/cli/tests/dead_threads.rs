@@ -80,6 +80,21 @@ fn a_rust_thread_fails_only_if_nothing_catches_its_panic() {
 
 #[test]
 #[ignore = "slow; CI runs it"]
+fn a_bug_fails_even_if_a_framework_catches_its_panic() {
+    let node = Node::build("rustc --edition 2021 node.rs && go build -o server node.go");
+    let modes = ["node catches-bug", "server bug", "server bug stdout", "server aborts"];
+    insta::assert_snapshot!(node.results("env PATH={system_dir}", &modes), @r"
+    node catches-bug: no-panic/thread-crash/panic-885e/in-node.rs.24
+    server bug: no-panic/thread-crash/panic-885e/in-node.go.23
+    server bug stdout: no-panic/thread-crash/panic-885e/in-node.go.23
+    server aborts: valid
+    ");
+    let expected = "expected_failures: [{ kind: thread-crash, matches: nil map }]";
+    assert_eq!(node.result("exec {system_dir}/server bug", expected), "valid");
+}
+
+#[test]
+#[ignore = "slow; CI runs it"]
 fn a_silent_panic_is_found_in_a_stripped_program() {
     let node = Node::build("rustc --edition 2021 -C strip=symbols node.rs");
     let result = node.result("exec {system_dir}/node dies silently", "");

@@ -21,6 +21,7 @@ fn main() {
         let mode = mode.clone();
         move || match &*mode {
             "catches" => drop(panic::catch_unwind(fail)),
+            "catches-bug" => drop(panic::catch_unwind(|| mode.as_bytes()[99])),
             "resumes" => panic::resume_unwind(Box::new(1)),
             "echoes" => eprintln!("thread '<unnamed>' panicked at a.rs:1:1:\nquoted"),
             "scoped" => thread::scope(|_| fail()),

@@ -1,5 +1,6 @@
 //! Interprets a node's output: its role, its events, and the reason for its exit.
 
+pub(crate) mod caught_panic;
 pub(crate) mod dead_thread;
 pub(crate) mod error_words;
 pub(crate) mod exception;

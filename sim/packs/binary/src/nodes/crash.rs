@@ -40,7 +40,8 @@ static NATURES: LazyLock<[(Nature, Regex); 2]> = LazyLock::new(|| {
     let bug = concat!(
         r"^([\w.]*(Attribute|Index|Key|Name|NotImplemented|Reference|UnboundLocal|ZeroDivision)Error\b|",
         r"[\w.]*(NullPointer|OutOfBounds)Exception\b|runtime error: |index out of bounds: |",
-        r"attempt to .* with overflow|concurrent map |SIG(ILL|TRAP|ABRT|BUS|FPE|SEGV)$)",
+        r"attempt to .* with overflow|concurrent map |assignment to entry in nil map|",
+        r"SIG(ILL|TRAP|ABRT|BUS|FPE|SEGV)$)",
     );
     [
         (Nature::Assertion, pattern(assertion)),

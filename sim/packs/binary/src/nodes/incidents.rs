@@ -11,6 +11,7 @@ use crate::{
         stuck,
     },
     output::{
+        caught_panic::{CaughtPanics, is_go_trap},
         dead_thread::DeadThread,
         sanitizer::{Reports, is_signal, is_trap},
     },
@@ -88,6 +89,10 @@ pub(crate) struct Monitor {
     has_ended: Mutex<BTreeMap<u32, bool>>,
     /// The latest report of each dead main thread that is not recorded yet, by process.
     main_deaths: Mutex<BTreeMap<u32, Incident>>,
+    /// The process that has printed last.
+    writer: AtomicU32,
+    /// The reader of the standard output, to which a structured log may send a panic.
+    logged_panics: Mutex<CaughtPanics>,
     /// True if the program is a test, which has its own rules for dead threads.
     is_test: bool,
     /// True if the system file guarantees no recovery from a disk error without a restart.
@@ -108,6 +113,14 @@ struct CrashSite {
     function: String,
     at: LocalInstant,
     ends_program: bool,
+}
+
+/// The readers of one process's standard error.
+#[derive(Default)]
+struct ErrorReaders {
+    log: ErrorLog,
+    reports: Reports,
+    panics: CaughtPanics,
 }
 
 fn process() -> Arc<Process> {
@@ -154,6 +167,8 @@ impl Monitor {
             volume_homes: Vec::new(),
             has_ended: Mutex::default(),
             main_deaths: Mutex::default(),
+            writer: AtomicU32::new(0),
+            logged_panics: Mutex::default(),
             is_test: false,
             needs_restart_after_disk_error: false,
         }
@@ -278,7 +293,7 @@ impl Monitor {
     /// Returns the observer for one start of the program.
     pub(crate) fn observer(self: &Arc<Self>) -> ProcessObserver {
         let monitor = self.clone();
-        let mut processes: BTreeMap<u32, (ErrorLog, Reports)> = BTreeMap::new();
+        let mut processes: BTreeMap<u32, ErrorReaders> = BTreeMap::new();
         let (mut sender, mut command) = (String::new(), None);
         let mut stopping = BTreeSet::new();
         Box::new(move |pid, event| match event {
@@ -294,10 +309,14 @@ impl Monitor {
             }
             ProcessEvent::SdkMessageTooLong => monitor.sender(&sender).on_oversized_message(),
             ProcessEvent::ErrorLine(line) => {
-                let (log, reports) = processes.entry(pid).or_default();
-                log.push(line);
-                monitor.on_report(reports.push(line));
+                let readers = processes.entry(pid).or_default();
+                readers.log.push(line);
+                monitor.on_report(readers.reports.push(line));
+                if let Some(panic) = readers.panics.push(line) {
+                    monitor.on_caught_panic(pid, panic);
+                }
             }
+            ProcessEvent::Prints { .. } => monitor.writer.store(pid, Ordering::Relaxed),
             ProcessEvent::Signalled(signal) => {
                 stopping.extend(STOP_SIGNALS.contains(&signal).then_some(pid));
                 monitor.disruption().observe(pid, event)
@@ -345,9 +364,9 @@ impl Monitor {
                 if let Some(outage) = end.outage() {
                     monitor.recent().outage = Some((SimEnv::now(), outage));
                 }
-                let (log, mut reports) = processes.remove(&pid).unwrap_or_default();
-                monitor.on_report(reports.finish());
-                if let Some(crash) = log.crash(&end) {
+                let mut readers = processes.remove(&pid).unwrap_or_default();
+                monitor.on_report(readers.reports.finish());
+                if let Some(crash) = readers.log.crash(&end) {
                     monitor.on_crash(crash, &end);
                 }
             }
@@ -477,6 +496,33 @@ impl Monitor {
         if is_main && self.main_deaths().insert(pid, incident.clone()).is_some() {
             return;
         }
+        self.record_if_alive(pid, incident, is_main);
+    }
+
+    /// Reads a line of the standard output, which has no secrets.
+    pub(crate) fn on_output_line(self: &Arc<Self>, line: &str) {
+        let reader = self.logged_panics.lock();
+        let panic = reader.expect("this mutex is never poisoned").push(line);
+        if let Some(panic) = panic {
+            self.on_caught_panic(self.writer.load(Ordering::Relaxed), panic);
+        }
+    }
+
+    /// Records a bug that a node has reported and survives. The tests of a client may provoke one.
+    fn on_caught_panic(self: &Arc<Self>, pid: u32, panic: DeadThread) {
+        if self.is_test || matches!(self.host, Host::Client) {
+            return;
+        }
+        let is_excused = self.is_loading_cache.load(Ordering::Relaxed)
+            || self.is_disk_to_blame(is_go_trap(&panic.error))
+            || self.has_failed_volume(Nature::Bug);
+        let mut incident = panic.into_incident();
+        incident.is_expected = is_excused;
+        self.record_if_alive(pid, incident, false);
+    }
+
+    /// Records the failure of a thread after a while, unless its process has ended by then.
+    fn record_if_alive(self: &Arc<Self>, pid: u32, incident: Incident, is_main: bool) {
         self.has_ended().insert(pid, false);
         let monitor = self.clone();
         drop(SimEnv::spawn(async move {

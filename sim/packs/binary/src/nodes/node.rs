@@ -291,9 +291,9 @@ impl Launcher {
         let (launcher, follower, index) = (self.clone(), progress.clone(), own.kind);
         let invariants = InvariantReader::new(invariants_of(&self.document, kind), &progress);
         status::start_polling(&invariants, &node, &progress.ready);
-        let on_output = move |_, line: &str| {
+        let on_output = move |stream, line: &str| {
             invariants.on_line(line);
-            follower.on_line(&launcher.kinds[index], line);
+            follower.on_line(&launcher.kinds[index], stream, line);
         };
         let started = SimEnv::now();
         // Contacts are recorded from the first request for them on.

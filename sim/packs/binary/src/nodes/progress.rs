@@ -11,7 +11,7 @@ use squall_history::{Observation, Role};
 use squall_input::secrets::Secrets;
 use squall_machine::{AbortKind, Process};
 use squall_run::{Lifecycle, Reporter, SimEnv, protocol::Readiness};
-use squall_supervisor::{CommandRunner, RunOptions, UnavailableCalls};
+use squall_supervisor::{CommandRunner, OutputStream, RunOptions, UnavailableCalls};
 use std::{
     sync::{Arc, Mutex, MutexGuard, atomic::Ordering::Relaxed},
     time::Duration,
@@ -62,8 +62,11 @@ impl Progress {
         }
     }
 
-    pub(crate) fn on_line(&self, kind: &NodeKind, line: &str) {
+    pub(crate) fn on_line(&self, kind: &NodeKind, stream: OutputStream, line: &str) {
         let shown = self.secrets.hide(line);
+        if stream == OutputStream::Stdout {
+            self.monitor.on_output_line(&shown);
+        }
         self.output().push(kind, &shown);
         if reads_like_error(&shown) {
             self.reporter

@@ -68,6 +68,13 @@ impl DeadThread {
         DeadThread::new(("a panic", "panic"), (function.clone(), function), &[&line])
     }
 
+    /// Describes a goroutine's panic at `place`, which is a path and a line.
+    pub(crate) fn of_go(error: &str, place: &str, report: &[String]) -> DeadThread {
+        let site = Some(file_name(place).to_string());
+        let lines = Vec::from_iter(report.iter().map(String::as_str));
+        DeadThread::new((error, "panic"), (site.clone(), site), &lines)
+    }
+
     /// Adds the source line of a panic whose report a test runner has captured.
     pub(crate) fn at_line(mut self, path: &str, line: u32, source: Option<&str>) -> DeadThread {
         self.place = Some(format!("{}:{line}", file_name(path)));
