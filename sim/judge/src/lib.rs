@@ -86,6 +86,7 @@ pub use empty_run::{CONVERGENCE, EARLY_FAULTS, EMPTY_RUN, FAULTS_UNNOTICED, chec
 pub use failing_writes::{failing_writes, frequent_errors};
 pub use finding::Finding;
 pub use leadership::{Elections, LEADERSHIP_DUE};
+pub use never::LEADER_UNSEEN;
 pub use liveness::{
     DELIVERED_LATE, FINAL_READ_FAILED, FINAL_STATE_MISSING, OVERLOADED, RECOVERED_LATE,
     is_rejection, unreadable::FAULT_FREE,

@@ -3,7 +3,7 @@
 //! if the system file guarantees that.
 
 use crate::{Checker, Verdict, Witness, dropped_requests, sink::Sink};
-use squall_history::{EntryKind, Event, EventLimit, NodeId, OpId, Party, SimTime, View};
+use squall_history::{EntryKind, Event, EventKind, EventLimit, NodeId, OpId, Party, SimTime, View};
 
 pub(crate) const CHECKER: Checker = Checker {
     name: "never",
@@ -20,6 +20,16 @@ pub(crate) const CHECKER: Checker = Checker {
     check: &check,
 };
 
+/// The event recorded if `never` lists an event of leadership, but no node has reported that it leads.
+pub const LEADER_UNSEEN: Event = Event::custom(&EventKind {
+    name: "leader-unseen",
+    subject: None,
+    about: "no node reported that it leads, so no change of leader could be seen",
+});
+
+const NO_LEADER: &str = "no node reported that it leads, so no change of leader could be seen. \
+    Check that `leadership.leader` matches the line of the first leader";
+
 /// The number of allowed occurrences that a witness lists.
 const LISTED_MAX: usize = 10;
 
@@ -30,10 +40,12 @@ fn check(view: &View<'_>) -> Verdict {
     let mut limits: Vec<(&EventLimit, Vec<Occurrence>)> = Vec::new();
     // The event `outcome-unknown` directly follows the end of its operation.
     let mut unknown = None;
+    let mut is_blind = false;
     for (_, entry) in view.entries() {
         match &entry.what {
             EntryKind::Info { op, .. } => unknown = Some(*op),
             EntryKind::Never(limit) => limits.push((limit, Vec::new())),
+            EntryKind::Event { event, .. } if *event == LEADER_UNSEEN => is_blind = true,
             EntryKind::Event { event, node } => {
                 for (limit, earlier) in &mut limits {
                     if limit.event != *event || !limit.covers(entry.t) {
@@ -53,7 +65,10 @@ fn check(view: &View<'_>) -> Verdict {
             _ => {}
         }
     }
-    dropped_requests::check(view)
+    match dropped_requests::check(view) {
+        Verdict::Valid if is_blind => Verdict::Unknown(NO_LEADER.to_string()),
+        verdict => verdict,
+    }
 }
 
 fn describe((at, node): Occurrence) -> String {

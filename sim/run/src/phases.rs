@@ -4,6 +4,7 @@ pub(crate) mod attempts;
 pub(crate) mod branch;
 pub(crate) mod commands;
 pub(crate) mod director;
+pub(crate) mod forbidden_events;
 pub(crate) mod no_workload;
 pub(crate) mod pauses;
 pub(crate) mod setup;

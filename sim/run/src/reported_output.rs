@@ -4,6 +4,7 @@ use crate::{
     pack::Reporter,
     record::invariants::{CapturedValues, Source},
 };
+use squall_history::{NodeEvent, Observation};
 
 impl Reporter {
     fn is_alive(&self) -> bool {
@@ -26,6 +27,20 @@ impl Reporter {
             let (at, any_cut) = self.context.machine.now_and_cut();
             let (node, boot) = (self.node, self.incarnation);
             (self.context.recorder).capture(Source { at, node, boot }, any_cut, values);
+        }
+    }
+
+    /// Returns whether the plan lists the event `name` under `never`, for any nodes.
+    pub fn forbids(&self, name: &str) -> bool {
+        let mut limits = self.context.plan.never.iter();
+        limits.any(|never| NodeEvent::base(never.limit().event).name() == name)
+    }
+
+    /// Replaces what the lines without a newline report. It is recorded when the node stops or the run
+    /// ends, and is ignored if the process has been killed.
+    pub fn report_unfinished(&self, observations: Vec<Observation>) {
+        if self.is_alive() {
+            (self.context.recorder).set_unfinished(self.node, observations);
         }
     }
 

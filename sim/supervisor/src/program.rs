@@ -246,6 +246,9 @@ pub enum ProcessEvent<'a> {
     /// The next line of the program's output is not a whole one: it has no newline, is a piece of a
     /// longer one, or continues what a failed process left unfinished.
     PrintsFragment,
+    /// The text after the last newline of the standard output or the standard error has changed. This
+    /// has that of both, with any secrets.
+    UnfinishedLines(&'a [Vec<u8>; 2]),
     /// A thread of the process has ended after catching a Rust panic.
     PanicCaught,
     /// The process has called `exit` with 0, and continues only to be examined for a deadlock.

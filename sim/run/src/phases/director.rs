@@ -19,7 +19,7 @@ use crate::{
     hosting::Hosting,
     membership::Membership,
     pack::Pack,
-    phases::{commands, no_workload},
+    phases::{commands, forbidden_events, no_workload},
     record::{call_survey::CallSurvey, time_limits::record_time_limits, watched::Watched},
     recovery::{
         disk_error_restarts::{limit_remounts, try_restart},
@@ -284,6 +284,7 @@ impl Director {
             let deadline = || healer.recovery_deadline(healed);
             let finish = no_workload::finish(&self.interpreter, self.commands(), deadline);
             with_background(finish, self.note_late_starts(healer, healed)).await;
+            forbidden_events::conclude(context);
             return loss::skip_losses(&self.interpreter);
         }
         let mut deadline = healer.recovery_deadline(healed);
@@ -387,6 +388,7 @@ impl Director {
         commands::run_checks(context, membership, driver.has_recovered()).await;
         let times = [healer.recovery_due(healed), deadline];
         test_error_level(&self.interpreter, &self.pack, &driver, times).await;
+        forbidden_events::conclude(context);
         if self.survey.is_none() {
             let has_stragglers = replicas == Replicas::Straggling;
             loss::try_losses(&self.interpreter, &self.pack, &driver, has_stragglers).await;

@@ -4,7 +4,7 @@ use crate::service_events::ServiceEvents;
 use squall_collections::{Collect, Lookup, LookupSet};
 use squall_effect::{Party, budget::Configurations};
 use squall_history::{
-    ClientId, DiskHealth, EntryKind, Event, EventSubject, Failure, NodeId, Observation, OpId, Role,
+    ClientId, DiskHealth, EntryKind, Event, EventSubject, Failure, NodeEvent, NodeId, Observation, OpId, Role,
 };
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -113,7 +113,7 @@ impl EventDeriver {
         if let EntryKind::Never(limit) = what {
             self.forbidden.insert(limit.event);
         }
-        // The final reads exist only for the checkers, so they cause no events.
+        // The final reads exist only for the checkers, so only a forbidden event counts from then on.
         self.in_final_reads |= matches!(what, EntryKind::FinalReads);
         if self.in_final_reads {
             // Keep tracking the membership, because a change may complete this late.
@@ -129,7 +129,7 @@ impl EventDeriver {
             {
                 self.update_members(*index, voters, learners);
             }
-            return vec![];
+            return Vec::from_iter(self.forbidden_report(what));
         }
         let client = match what {
             EntryKind::Invoke { op, client, .. } => {
@@ -200,6 +200,24 @@ impl EventDeriver {
             all.push(DerivedEvent::recorded(event, subject));
         }
         all
+    }
+
+    /// Returns the event that a node reports with `what`, if `never` lists it for any nodes.
+    fn forbidden_report(&mut self, what: &EntryKind) -> Option<DerivedEvent> {
+        let EntryKind::Node { node, saw } = what else {
+            return None;
+        };
+        if self.forbidden.is_empty() {
+            return None;
+        }
+        let event = match saw {
+            Observation::Reached { .. } => self.service.of(what, None)?,
+            Observation::Role { .. } => self.node_event(*node, saw)?,
+            _ => return None,
+        };
+        let mut forbidden = self.forbidden.iter().copied().map(NodeEvent::base);
+        let is_forbidden = forbidden.any(|other| other == event);
+        is_forbidden.then(|| DerivedEvent::recorded(event, Some(Party::Node(*node))))
     }
 
     /// Returns the service-independent event that a history entry implies, if any, and the node

@@ -25,7 +25,7 @@ use squall_history::{
 use squall_judge::Elections;
 use squall_machine::{HostId, Machine, Tap, Watcher};
 use std::{
-    collections::{BTreeSet, VecDeque},
+    collections::{BTreeMap, BTreeSet, VecDeque},
     future::{Future, poll_fn},
     sync::{Arc, Mutex, MutexGuard},
     task::{Poll, Waker},
@@ -106,6 +106,8 @@ struct RecorderState {
     assertions: Assertions,
     invariants: Invariants,
     error_lines: ErrorLines,
+    /// The observations that each node's unfinished lines report, unless they are continued.
+    unfinished: BTreeMap<NodeId, Vec<Observation>>,
     inferred: Option<InferredLeader>,
     watched: Option<Watched>,
     /// The events that can trigger faults. Their occurrences are queued in `unseen`.
@@ -233,6 +235,7 @@ impl Recorder {
             assertions: Assertions::default(),
             invariants: Invariants::default(),
             error_lines: ErrorLines::default(),
+            unfinished: BTreeMap::new(),
             inferred: None,
             watched: None,
             awaited: BTreeSet::new(),
@@ -453,6 +456,19 @@ impl Recorder {
         }
     }
 
+    /// Replaces the observations that are recorded if `node` stops before it finishes its lines.
+    pub(crate) fn set_unfinished(&self, node: NodeId, observations: Vec<Observation>) {
+        self.lock().unfinished.insert(node, observations);
+    }
+
+    /// Records what the unfinished lines of all nodes report.
+    pub(crate) fn finish_lines(&self, (now, any_cut): (SimTime, bool)) {
+        let mut state = self.lock();
+        for node in Vec::from_iter(state.unfinished.keys().copied()) {
+            state.finish_lines(now, node, any_cut);
+        }
+    }
+
     /// Appends the summaries of the output and of the assertions, and the entry that ends the history.
     pub(crate) fn finish(&self, now: (SimTime, bool), last: EntryKind) {
         self.lock().summarize_logs(now.0);
@@ -598,7 +614,16 @@ impl RecorderState {
         }
     }
 
+    fn finish_lines(&mut self, t: SimTime, node: NodeId, any_cut: bool) {
+        for saw in self.unfinished.remove(&node).unwrap_or_default() {
+            self.record(t, EntryKind::Node { node, saw }, any_cut);
+        }
+    }
+
     fn record(&mut self, t: SimTime, what: EntryKind, any_cut: bool) {
+        if let EntryKind::Node { node, saw: Observation::Stopped } = what {
+            self.finish_lines(t, node, any_cut);
+        }
         if self.stopped {
             return;
         }

@@ -110,9 +110,6 @@ impl Watched {
             let own = self.observe(*node, saw);
             found = own.map(|it| (it, Some(Party::Node(*node)))).or(found);
         }
-        if self.is_over {
-            return;
-        }
         let mut added = Vec::from_iter(found.filter(|it| self.plain.contains(&it.0)));
         let bases = events.iter().map(|it| (it.event, it.subject));
         for (base, subject) in Vec::from_iter(bases.chain(added.iter().copied())) {
@@ -122,6 +119,9 @@ impl Watched {
             };
             let selected = self.of_nodes.iter().filter(|it| is_selected(it.1));
             added.extend(selected.map(|it| (*it.0, subject)));
+        }
+        if self.is_over {
+            added.retain(|(event, _)| self.listed.forbidden.contains(event));
         }
         events.extend(added.into_iter().map(|(event, subject)| DerivedEvent {
             event,

@@ -236,7 +236,7 @@ impl Launcher {
             lifecycle.end_test(needs_checks);
             return std::future::pending().await;
         }
-        let mut options = progress.options();
+        let mut options = progress.service_options(kind);
         if self.document.setup.is_some() || self.document.commands().next().is_some() {
             let commands = self.document.commands();
             let all = commands.map(|(spec, it)| (spec.clone(), invoke(spec.to_string(), it)));

@@ -11,7 +11,7 @@ use squall_history::{Observation, Role};
 use squall_input::secrets::Secrets;
 use squall_machine::{AbortKind, Process};
 use squall_run::{Lifecycle, Reporter, SimEnv, protocol::Readiness};
-use squall_supervisor::{CommandRunner, OutputStream, RunOptions, UnavailableCalls};
+use squall_supervisor::{CommandRunner, OutputStream, ProcessEvent, RunOptions, UnavailableCalls};
 use std::{
     sync::{Arc, Mutex, MutexGuard, atomic::Ordering::Relaxed},
     time::Duration,
@@ -45,6 +45,31 @@ impl Progress {
         options.unavailable = self.unavailable.clone();
         options.is_fault_target = true;
         options.observer = Some(self.monitor.observer());
+        options
+    }
+
+    /// Like [`Progress::options`], and also finds forbidden events in lines that never get a newline.
+    pub(crate) fn service_options(&self, kind: &NodeKind) -> RunOptions {
+        let mut options = self.options();
+        let mut forbidden = kind.events.clone();
+        forbidden.retain(|name, _| self.reporter.forbids(name));
+        if forbidden.is_empty() {
+            return options;
+        }
+        let reporter = self.reporter.clone();
+        let mut observer = self.monitor.observer();
+        options.observer = Some(Box::new(move |pid, event| {
+            let ProcessEvent::UnfinishedLines(lines) = event else {
+                return observer(pid, event);
+            };
+            let mut found = Vec::new();
+            for line in lines.iter().filter(|line| !line.is_empty()) {
+                let line = String::from_utf8_lossy(line);
+                let matching = forbidden.iter().filter(|(_, pattern)| pattern.0.is_match(&line));
+                found.extend(matching.map(|(name, _)| events::observation(name)));
+            }
+            reporter.report_unfinished(found);
+        }));
         options
     }
 

@@ -58,6 +58,7 @@ impl Output {
     }
 
     pub(crate) fn write(&mut self, stream: OutputStream, bytes: &[u8]) {
+        let continues_line = !self.partial[stream as usize].is_empty();
         for piece in bytes.split_inclusive(|byte| *byte == b'\n') {
             for piece in piece.chunks(LINE_MAX) {
                 let line = &mut self.partial[stream as usize];
@@ -68,6 +69,16 @@ impl Output {
                     self.partial_writers[stream as usize] = self.writer;
                 }
             }
+        }
+        if continues_line || !self.partial[stream as usize].is_empty() {
+            self.observe_unfinished();
+        }
+    }
+
+    fn observe_unfinished(&mut self) {
+        if let Some(observer) = &mut self.observer {
+            let event = ProcessEvent::UnfinishedLines(&self.partial);
+            observer(self.writer.unwrap_or_default(), event);
         }
     }
 
@@ -118,6 +129,7 @@ impl Output {
         for stream in [OutputStream::Stdout, OutputStream::Stderr] {
             if !self.partial[stream as usize].is_empty() {
                 self.emit(stream);
+                self.observe_unfinished();
             }
         }
     }

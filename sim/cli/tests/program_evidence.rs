@@ -1,0 +1,62 @@
+//! What a program prints and stores late, without a newline or outside `/data` still counts.
+
+use crate::support::{expect_exit, squall, text};
+use std::fs;
+use tempfile::TempDir;
+
+const KILL: &str = "faults: [{ at: 1s, kill: { target: n1, restart_after: 100ms } }]";
+
+/// A directory with the scenario `s.yaml`, and a system file whose node is a shell script.
+struct Project(TempDir);
+
+impl Project {
+    fn new(script: &str, system: &str, scenario: &str) -> Project {
+        let project = Project(tempfile::tempdir().unwrap());
+        project.write("node.sh", &format!("echo ready\n{script}\nexec sleep 9999\n"));
+        let start = "format: 1\nname: node\nbinary: sh\nargs: ['{system_dir}/node.sh']\n\
+                     ready: ready\nchecks: { alive: { run: ['true'] } }";
+        project.write("system.yaml", &format!("{start}\n{system}\n"));
+        let start = "format: 1\nname: s\ncluster: { nodes: 1 }\nworkloads: []\nduration: 3s";
+        project.write("s.yaml", &format!("{start}\n{scenario}\n"));
+        project
+    }
+
+    fn write(&self, file: &str, contents: &str) {
+        fs::write(self.0.path().join(file), contents).unwrap();
+    }
+
+    /// Asserts that a command with the system file exits with `code`, and prints `part`.
+    fn expect(&self, line: &str, code: i32, part: &str) {
+        let args = Vec::from_iter(line.split(' ').chain(["--system", "system.yaml"]));
+        let output = squall(self.0.path(), &args);
+        let all = expect_exit(&output, code) + &text(&output.stderr);
+        assert!(all.contains(part), "`{line}` lacks `{part}`:\n{all}");
+    }
+}
+
+#[test]
+fn a_forbidden_line_counts_if_it_is_late_or_has_no_newline() {
+    let on_first_boot = |script| format!("[ -f seen ] || {{ touch seen; {script}; }}");
+    let on_restart = |script| format!("[ -f seen ] && {{ {script}; }}; touch seen");
+    for (script, limit, code) in [
+        (on_restart("sleep 3; echo CORRUPT"), "", 1),
+        (on_restart("printf CORRUPT"), "", 1),
+        (on_first_boot("printf CORRUPT"), "", 1),
+        (on_first_boot("printf CORRUPT; echo ION-FREE"), "", 0),
+        (on_first_boot("printf CORRUPT; echo"), ", at_most: 1", 0),
+    ] {
+        let scenario = format!("{KILL}\nnever: [{{ event: corrupt{limit} }}]");
+        let project = Project::new(&script, "events: { corrupt: CORRUPT$ }", &scenario);
+        let part = if code == 1 { "`corrupt` occurred on n1" } else { "VALID" };
+        project.expect("run s.yaml", code, part);
+    }
+}
+
+#[test]
+fn a_change_of_leader_is_not_ruled_out_unless_a_leader_was_seen() {
+    for (pattern, code, part) in [("leads", 0, "VALID"), ("laeds", 4, "`leadership.leader`")] {
+        let system = format!("leadership: {{ leader: {pattern} }}");
+        let project = Project::new("echo leads", &system, "never: [leader-changed]");
+        project.expect("run s.yaml", code, part);
+    }
+}
