@@ -60,3 +60,16 @@ fn a_change_of_leader_is_not_ruled_out_unless_a_leader_was_seen() {
         project.expect("run s.yaml", code, part);
     }
 }
+
+#[test]
+fn a_power_loss_erases_synced_files_only_where_linux_does() {
+    let scenario = "faults: [{ at: 1s, restart: { target: n1, power_loss: true } }]\nnever: [lost]";
+    for (dir, code) in [("/var/tmp", 0), ("/var/log", 0), ("/tmp", 1)] {
+        let script = format!(
+            "[ -f seen ] && [ ! -s {dir}/data ] && echo LOST\n\
+             echo x >{dir}/data; touch seen; sync {dir}/data {dir} seen ."
+        );
+        let project = Project::new(&script, "events: { lost: LOST }", scenario);
+        project.expect("run s.yaml", code, "VALID");
+    }
+}

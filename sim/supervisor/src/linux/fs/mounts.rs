@@ -16,7 +16,10 @@ use std::{
 };
 
 /// The directories that the host's programs have in memory.
-const MEMORY_DIRS: [&str; 5] = ["/dev/shm", "/run", "/tmp", "/var/log", "/var/tmp"];
+const MEMORY_DIRS: [&str; 3] = ["/dev/shm", "/run", "/tmp"];
+
+/// The directories that start empty like those, but that Linux preserves across a reboot.
+const PERSISTENT_DIRS: [&str; 2] = ["/var/log", "/var/tmp"];
 
 /// The read-only directories of generated files.
 pub(super) const KERNEL_DIRS: [&str; 3] = ["/dev", "/proc", "/sys"];
@@ -171,6 +174,10 @@ impl MountTable {
                 ..Mount::writable(temporary(at), Volume::Memory, at)
             };
             self.add(at, mount);
+        }
+        for at in PERSISTENT_DIRS {
+            let dir = disk_dir(at, false);
+            self.add(at, Mount::writable(temporary(at), Volume::Disk, &dir));
         }
         Mount::writable(
             Some(Origin::Outside(String::new())),
