@@ -73,3 +73,12 @@ fn a_power_loss_erases_synced_files_only_where_linux_does() {
         project.expect("run s.yaml", code, "VALID");
     }
 }
+
+#[test]
+fn a_system_file_does_not_test_another_copy_of_the_project() {
+    let (project, other) = (Project::new("", "", ""), tempfile::tempdir().unwrap());
+    let root = other.path().display();
+    let system = format!("format: 1\nname: t\nbinary: 'true'\ntest: {{ project: {root} }}\n");
+    project.write("system.yaml", &system);
+    project.expect("run s.yaml", 2, "not the current directory");
+}

@@ -201,17 +201,15 @@ fn generated_scenarios_never_test_the_built_in_cluster() {
 }
 
 #[test]
-fn without_a_project_the_built_in_system_is_chosen_with_a_warning() {
+fn the_built_in_system_is_not_the_default_beside_a_system_file() {
     let project = Project::empty();
     project.write("scenarios/x.yaml", SCENARIO);
-    let errors = || project.run("", "sweep scenarios --dry-run", 0).1;
-    assert_eq!(errors(), "");
+    assert_eq!(project.run("", "sweep scenarios --dry-run", 0).1, "");
     project.write("system.yaml", SYSTEM);
-    assert_eq!(
-        errors(),
-        "warning: this tests the built-in etcd, not system.yaml: pass `--system system.yaml`, or \
-         name it in squall.toml\n"
-    );
+    let error = "would test the built-in etcd, not system.yaml";
+    project.expect("", "sweep scenarios --dry-run", 2, error);
+    project.write("etcd.yaml", format!("system: etcd\n{SCENARIO}"));
+    project.run("", "sweep etcd.yaml --dry-run", 0);
     project.write("app/scenarios/x.yaml", SCENARIO);
     project.write("app/system.yaml", SYSTEM);
     project.write("app/squall.toml", "format = 1\nsystem = \"system.yaml\"\n");

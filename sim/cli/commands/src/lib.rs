@@ -134,6 +134,7 @@ fn run(builtin: &Systems) -> Result<Exit, Stop> {
         options.warn_about_ports();
     }
     if simulates {
+        options.check_project()?;
         options.warn_about_project();
     }
     systems.on_cloning_disabled(|reason| {

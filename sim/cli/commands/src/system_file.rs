@@ -88,6 +88,11 @@ impl SystemOptions {
     /// Does nothing, because this build cannot run binaries.
     pub(crate) fn warn_about_project(&self) {}
 
+    /// Does nothing, because this build has no system files.
+    pub(crate) fn check_project(&self) -> Result<(), Error> {
+        Ok(())
+    }
+
     /// Returns `None`, because this build cannot run binaries.
     pub(crate) fn stale_program(&self) -> Option<String> {
         None
@@ -188,8 +193,8 @@ impl SystemOptions {
         }
     }
 
-    /// Warns if one of `inputs` runs on the built-in system only because no system was named,
-    /// although it is beside a system file. That is an error if the system file is in a project.
+    /// Fails if one of `inputs` would run on the built-in system only because no system was named,
+    /// although it is beside a system file.
     pub(crate) fn check_default_system(
         &self,
         inputs: &[PathBuf],
@@ -220,15 +225,11 @@ impl SystemOptions {
             return Ok(());
         };
         let file = squall_report::CommandLine::quote(&path);
-        let problem = format!("the built-in {system}, not {file}: pass `--system {file}`");
-        if path.with_file_name(squall_init::PROJECT_FILE).exists() {
-            return Err(Error::Usage(format!(
-                "this would test {problem}, or run the command in a project whose squall.toml names \
-                 that file. To test the built-in system, add `system: {system}` to the scenario"
-            )));
-        }
-        eprintln!("warning: this tests {problem}, or name it in squall.toml");
-        Ok(())
+        Err(Error::Usage(format!(
+            "this would test the built-in {system}, not {file}: pass `--system {file}`, or run the \
+             command in a project whose squall.toml names that file. To test the built-in system, \
+             add `system: {system}` to the scenario"
+        )))
     }
 
     /// Warns if the system file relies on default ports that are meant for another protocol.
@@ -267,9 +268,7 @@ impl SystemOptions {
         stale_program_warning(&file, &self.overrides().ok()?)
     }
 
-    /// Warns if the system file or a program is stale, or if the tested project contains neither the
-    /// file nor the current directory. That happens in a copy of a project
-    /// whose system file has not moved with it.
+    /// Warns if the system file or a program is stale.
     pub(crate) fn warn_about_project(&self) {
         let file = self
             .system
@@ -277,21 +276,28 @@ impl SystemOptions {
             .and_then(|it| SystemFile::load(it).ok());
         warn_once(file.as_ref().and_then(stale_copy_warning));
         warn_once(self.stale_program());
+    }
+
+    /// Fails if the tested project has no connection to the system file or the current directory. That
+    /// happens in a copy of a project whose system file has not moved with it.
+    pub(crate) fn check_project(&self) -> Result<(), Error> {
         let other_project = || {
-            let path = self.system.as_ref()?;
-            let project = file.as_ref()?.test_project()?;
-            let project = project.canonicalize().ok()?;
-            let places = [path.canonicalize().ok()?, std::env::current_dir().ok()?];
-            let is_other = !places.iter().any(|it| it.starts_with(&project));
-            is_other.then_some(project)
+            let path = self.system.as_ref()?.canonicalize().ok()?;
+            let project = self.file().ok()??.test_project()?.canonicalize().ok()?;
+            let current = std::env::current_dir().ok()?;
+            let is_near = path.starts_with(&project)
+                || current.starts_with(&project)
+                || project.starts_with(&current);
+            (!is_near).then_some(project)
         };
-        if let Some(project) = other_project() {
-            eprintln!(
-                "warning: the system file tests the project in {}, not the current directory. To \
-                 test this one, change `test.project`, or repeat `squall test` here",
-                squall_report::CommandLine::quote(project)
-            );
-        }
+        let Some(project) = other_project() else {
+            return Ok(());
+        };
+        Err(Error::Usage(format!(
+            "the system file tests the project in {}, not the current directory: run the command \
+             there. To test this one, change `test.project`, or repeat `squall test` here",
+            squall_report::CommandLine::quote(project)
+        )))
     }
 
     /// Returns what a job needs in order to run the system file, if one was given.
