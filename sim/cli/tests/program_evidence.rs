@@ -82,3 +82,12 @@ fn a_system_file_does_not_test_another_copy_of_the_project() {
     project.write("system.yaml", &system);
     project.expect("run s.yaml", 2, "not the current directory");
 }
+
+#[test]
+fn a_replay_does_not_pass_without_the_requirements_of_its_scenario() {
+    let project = Project::new("", "", KILL);
+    project.expect("run s.yaml --save", 0, "VALID");
+    project.expect("replay reports/latest/s/0", 0, "VALID");
+    project.write("reports/latest/s/0/scenario.yaml", "format: [");
+    project.expect("replay reports/latest/s/0", 4, "cannot be read");
+}

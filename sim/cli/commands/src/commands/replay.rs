@@ -9,7 +9,7 @@ use squall_engine::{
 };
 use squall_history::{ClientId, NodeId, Party, SimTime};
 use squall_input::units;
-use squall_judge::EARLY_FAULTS;
+use squall_judge::{EARLY_FAULTS, Verdict, VerdictKind};
 use squall_report::{CommandLine, Format, Moment, StackLimits, escape_line, format_stacks};
 use std::{
     path::{Path, PathBuf},
@@ -287,8 +287,15 @@ fn print_report(replay: &Replay<'_>, args: &Args, systems: &Systems) -> Result<E
                     .verdicts
                     .retain(|(name, _)| *name != EARLY_FAULTS);
             }
-            if let Err(error) = replay.mark_gap(checked) {
-                eprintln!("warning: cannot check what the saved scenario requires: {error}");
+            if let Err(error) = replay.mark_gap(checked)
+                && checked.report.verdict() == VerdictKind::Valid
+            {
+                let reason = format!(
+                    "the saved scenario.yaml cannot be read, so its requirements were not checked. \
+                     Correct that file, or run the present scenario: {error}"
+                );
+                let verdict = ("not-tested", Verdict::Unknown(reason));
+                checked.report.verdicts.push(verdict);
             }
             let run = &checked.run;
             mismatch = replay.digest_mismatch(run)?;
