@@ -253,6 +253,22 @@ fn an_edit_during_a_sweep_is_reported_even_if_it_is_undone() {
 }
 
 #[test]
+#[ignore = "waits for a sweep; CI runs it"]
+fn a_sweep_does_not_pass_if_a_file_changes_while_it_runs() {
+    let project = service();
+    let squall = binary().display();
+    project.shell(&format!(
+        "'{squall}' sweep s.yaml --count 50 --jobs 1 >../output 2>&1 &
+         until [ -s reports/latest/inputs.json ]; do kill -0 $!; sleep 0.02; done
+         put one good; wait $! || echo exit $? >>../output"
+    ));
+    let output = fs::read_to_string(project.at("../output")).unwrap();
+    assert!(output.contains("files changed during the sweep"), "{output}");
+    assert!(output.ends_with("exit 4\n"), "{output}");
+    assert!(!output.contains("Failure rate"), "{output}");
+}
+
+#[test]
 #[ignore = "makes sixty runs; CI runs it"]
 fn samples_are_not_reused_after_an_edit_to_a_file_that_only_other_timings_read() {
     let project = service();

@@ -128,8 +128,8 @@ impl<'a> Launcher<'a> {
             .try_for_each(|log| log.update(&self.executor))
     }
 
-    /// Reports the inputs that have changed since the first run.
-    pub(super) fn check_inputs(&self) -> Result<(), Error> {
+    /// Reports the inputs that have changed since the first run, and returns whether there are any.
+    pub(super) fn check_inputs(&self) -> Result<bool, Error> {
         let changes = self
             .inputs
             .as_ref()
@@ -143,7 +143,7 @@ impl<'a> Launcher<'a> {
         if !changes.is_empty() {
             (self.on_event)(SweepEvent::InputsChanged(&changes.to_string()));
         }
-        Ok(())
+        Ok(!changes.is_empty())
     }
 
     /// Executes a run, and neither confirms nor investigates its failure.

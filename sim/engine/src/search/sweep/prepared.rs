@@ -369,6 +369,7 @@ impl PreparedSweep {
             error,
             unmade_reruns,
             hidden_scenario,
+            has_changed_inputs,
         }: Execution,
         dir: PathBuf,
         deadline: Option<u64>,
@@ -393,6 +394,12 @@ impl PreparedSweep {
                  sweep ended before it repeated one with their bug masked. Raise `--budget`"
             )
         });
+        let is_mixed = has_changed_inputs && sweep.failures().is_empty();
+        let hidden = hidden.or(is_mixed.then(|| {
+            "files changed during the sweep, so its runs may not have tested the present versions. \
+             Repeat the command"
+                .to_string()
+        }));
         if self.manifest.hidden != hidden {
             self.manifest.hidden.clone_from(&hidden);
             self.manifest.save(&dir)?;
@@ -536,7 +543,7 @@ impl PreparedSweep {
         if manifest.may_add_seeds {
             execution = added_seeds::execute(&runner, &mut manifest, execution);
         }
-        execution.error = execution.error.or(launcher.check_inputs().err());
+        execution.note_inputs(launcher.check_inputs());
         if execution.stop == Some(StopReason::Cancelled) {
             let charged_s = launcher.causes.account().total().cpu_s - self.calibration_s;
             let interrupted_s = process_cpu_s() - start_s - charged_s;

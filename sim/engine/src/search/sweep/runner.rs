@@ -83,9 +83,19 @@ pub(super) struct Execution {
     pub(super) unmade_reruns: usize,
     /// A scenario with such a rerun, of which no run has got past the bug.
     pub(super) hidden_scenario: Option<String>,
+    /// True if a file that the runs depend on has changed while they were in progress.
+    pub(super) has_changed_inputs: bool,
 }
 
 impl Execution {
+    /// Adds the result of [`Launcher::check_inputs`].
+    pub(super) fn note_inputs(&mut self, have_changed: Result<bool, Error>) {
+        match have_changed {
+            Ok(have_changed) => self.has_changed_inputs = have_changed,
+            Err(error) => _ = self.error.get_or_insert(error),
+        }
+    }
+
     /// Prevents further runs from starting. The completed runs are still reported.
     pub(super) fn fail(&mut self, error: Error) {
         self.stop = Some(StopReason::Error);
@@ -171,6 +181,7 @@ impl Runner<'_> {
                 error: None,
                 unmade_reruns: 0,
                 hidden_scenario: None,
+                has_changed_inputs: false,
             },
             granted: vec![],
             indexes: 0..total,

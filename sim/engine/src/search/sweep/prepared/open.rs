@@ -147,15 +147,17 @@ impl OpenSweep<'_> {
         manifest.save(&self.dir)?;
         let systems = self.launcher.executor.systems();
         let on_event = self.launcher.on_event;
-        let error = self.launcher.check_inputs().err();
+        let have_inputs_changed = self.launcher.check_inputs();
         drop(self.launcher);
-        let execution = Execution {
+        let mut execution = Execution {
             log: self.log,
             stop,
-            error,
+            error: None,
             unmade_reruns: 0,
             hidden_scenario: None,
+            has_changed_inputs: false,
         };
+        execution.note_inputs(have_inputs_changed);
         (self.prepared).finish(
             execution,
             self.dir,
