@@ -2,6 +2,7 @@
 //! specific to it.
 
 use crate::{
+    balance_ranges::BalanceRanges,
     checks::calls::{Access, Call, Object},
     response::Response,
     spec::WorkloadSpec,
@@ -71,6 +72,10 @@ pub(crate) struct Writes {
     pub(crate) unknown_takes: usize,
     pub(crate) attempts: u64,
     pub(crate) acknowledgements: u64,
+    /// The balances that the transfers of a bank can have left.
+    pub(crate) balances: BalanceRanges,
+    /// True if the last successful read of a bank has returned another balance.
+    pub(crate) has_unexplained_balance: bool,
 }
 
 impl Writes {

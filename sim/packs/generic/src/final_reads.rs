@@ -114,6 +114,7 @@ impl FinalReads for Tracker {
             state.writes.unknown_takes += usize::from(op.action == Action::Take);
             if !op.observes() {
                 state.writes.attempts += 1;
+                state.writes.balances.add(request);
                 if state.read.settle_ms > 0 {
                     state
                         .writes
@@ -145,12 +146,18 @@ impl FinalReads for Tracker {
             if state.read.settle_ms == 0 {
                 continue;
             }
+            let was_applied = !matches!(response, Response::Applied(false) | Response::Absent);
+            state.writes.balances.resolve(request, was_applied);
             if op.observes() {
+                if let Response::Counts(found) = response {
+                    let unexplained = state.writes.balances.unexplained(found);
+                    state.writes.has_unexplained_balance = unexplained.is_some();
+                }
                 if op.action == Action::Take {
                     state.writes.taken.extend(values.iter().cloned());
                 }
                 state.is_settled = state.is_complete(response, values);
-            } else if !matches!(response, Response::Applied(false) | Response::Absent) {
+            } else if was_applied {
                 state.writes.acknowledgements += 1;
                 state.is_settled = false;
                 if let Some((_, done)) = state.writes.times.get_mut(value) {
@@ -161,11 +168,11 @@ impl FinalReads for Tracker {
     }
 
     fn failed(&mut self, op: &Op) {
-        let request = op.get::<Request>();
-        if let Some(take) = request.filter(|it| it.operation().action == Action::Take)
-            && let Some(state) = self.keys.get_mut(&(take.spec().index(), take.key.clone()))
+        if let Some(request) = op.get::<Request>()
+            && let Some(state) = self.keys.get_mut(&(request.spec().index(), request.key.clone()))
         {
-            state.writes.unknown_takes -= 1;
+            state.writes.unknown_takes -= usize::from(request.operation().action == Action::Take);
+            state.writes.balances.resolve(request, false);
         }
     }
 

@@ -14,6 +14,7 @@
 //! assert_eq!(response, Ok(Response::Count(7)));
 //! ```
 
+mod balance_ranges;
 mod checks;
 mod definition;
 mod encoding;

@@ -74,6 +74,8 @@ enum Fault {
     EmptyReplica,
     /// Reads on n2 find nothing until 5 seconds after the first read on a specific node.
     SlowReplica,
+    /// Reads find nothing during the first 40 seconds.
+    LateReads,
     /// Reads on n2 fail.
     SilentReplica,
     /// Like `EmptyReplica` for 5 seconds, and then like `SilentReplica`.
@@ -107,6 +109,9 @@ impl Store {
             Fault::StaleReads => 30,
             Fault::OldSnapshots => 3,
             Fault::BlindReads => return vec![],
+            Fault::LateReads if SimEnv::now().since(LocalInstant::default()).as_secs() < 40 => {
+                return vec![];
+            }
             _ => return self.data.get(key).cloned().unwrap_or_default(),
         };
         // The lag ends with the load, because each final read adds to `past`.
@@ -361,8 +366,12 @@ impl Pack for InMemory {
 }
 
 fn parse(workload: &str) -> Result<squall_scenario::Scenario, String> {
+    parse_with_overtime(workload, "0s")
+}
+
+fn parse_with_overtime(workload: &str, overtime: &str) -> Result<squall_scenario::Scenario, String> {
     let yaml = format!(
-        "format: 1\nname: test\nduration: 1s\nliveness: {{ within: 3s }}\n\
+        "format: 1\nname: test\nduration: 1s\nliveness: {{ within: 3s, overtime: {overtime} }}\n\
          workloads: [{{ {workload} }}]\n"
     );
     let vocabulary = Vocabulary {
@@ -372,7 +381,11 @@ fn parse(workload: &str) -> Result<squall_scenario::Scenario, String> {
 }
 
 fn simulate(workload: &str, fault: Fault) -> squall_run::Run {
-    let plan = squall_scenario::plan(&parse(workload).unwrap(), 1);
+    simulate_scenario(&parse(workload).unwrap(), fault)
+}
+
+fn simulate_scenario(scenario: &squall_scenario::Scenario, fault: Fault) -> squall_run::Run {
+    let plan = squall_scenario::plan(scenario, 1);
     let store = Store {
         fault,
         data: Data::new(),
@@ -815,5 +828,18 @@ fn isolation_is_untested_without_a_transaction_of_two_steps() {
         let events = run(workload, Fault::None).facts.events;
         let has_event = events.keys().any(|it| it.name() == "isolation-untested");
         assert_eq!(has_event, is_untested, "{workload}");
+    }
+}
+
+#[test]
+fn late_balances_get_the_overtime_unless_settle_is_stated() {
+    for (bank, fault, expected) in [
+        ("bank: {}", Fault::LateReads, VerdictKind::Valid),
+        ("bank: { settle: 10s }", Fault::LateReads, VerdictKind::Invalid),
+        ("bank: {}", Fault::DataLoss, VerdictKind::Invalid),
+    ] {
+        let history = simulate_scenario(&parse_with_overtime(bank, "1m").unwrap(), fault).history;
+        let results = check_history(&history, &["durable".to_string()], Generic.checkers());
+        assert_eq!(results.verdict(), expected, "{bank} {fault:?}: {results:#?}");
     }
 }

@@ -4,6 +4,7 @@
 //! so neither a fault nor the shrinker can leave a bank half initialized.
 
 use crate::{
+    balance_ranges::{BalanceRange, BalanceRanges, INITIAL, changes},
     checks::{
         calls::{Access, Call, Object, any_request, calls, violation, worst},
         client::ADVICE,
@@ -27,8 +28,6 @@ use squall_scenario::{
 use std::collections::BTreeMap;
 
 /// The balance with which every account starts.
-const INITIAL: i64 = 100;
-
 const TRANSFER: &OpSpec = &OpSpec {
     fields: &["key", "from", "to", "amount"],
     returns: Returns::Applied,
@@ -56,7 +55,7 @@ pub(crate) const WORKLOAD: Definition = Definition {
     linearizable: Some(linearizable),
     // Balances do not show which transfers they include, so the service gets all of `settle`.
     is_complete: |_, _, _| false,
-    is_overdue: |_| false,
+    is_overdue: |writes| writes.has_unexplained_balance,
     checker: Some((BALANCES, rule)),
     ..Definition::new::<Bank>(SPEC)
 };
@@ -137,22 +136,17 @@ fn balances(call: Call<'_>) -> Option<&Balances> {
     }
 }
 
-/// Returns the source and the destination of a transfer, each with the change of its balance.
-fn changes(call: Call<'_>) -> Option<[(String, i64); 2]> {
-    let [from, to, amount] = ["from", "to", "amount"].map(|name| call.request.number(name));
-    Some([(from?.to_string(), -amount?), (to?.to_string(), amount?)])
-}
-
 /// Returns the initial balance of every account that a transfer or a read names.
 fn initial(bank: &Object<'_>) -> Balances {
-    let changed = bank.calls().filter_map(changes).flatten();
+    let transfers = bank.calls().filter_map(|call| changes(call.request));
+    let changed = transfers.flatten();
     let read = bank.calls().filter_map(balances).flat_map(Balances::keys);
     let accounts = changed.map(|(account, _)| account).chain(read.cloned());
     accounts.map(|account| (account, INITIAL)).collect()
 }
 
 fn to_model(call: Call<'_>, raw: &mut RawCall) {
-    if let Some([(from, _), (to, amount)]) = changes(call) {
+    if let Some([(from, _), (to, amount)]) = changes(call.request) {
         raw.input = Value::map([
             (Value::text("from"), Value::text(&from)),
             (Value::text("to"), Value::text(&to)),
@@ -211,33 +205,30 @@ fn wrong_balances(read: Call<'_>) -> Option<Verdict> {
 
 /// Each final balance must lie within what the transfers with an unknown outcome can explain.
 fn durable(_: &View<'_>, bank: &Object<'_>, last: &Access<'_>) -> Verdict {
-    let mut bounds: BTreeMap<String, (i64, i64)> = BTreeMap::new();
+    let mut ranges = BalanceRanges::default();
     for call in bank.calls().filter(Call::may_have_applied) {
-        for (account, change) in changes(call).into_iter().flatten() {
-            let (least, most) = bounds.entry(account).or_insert((INITIAL, INITIAL));
-            let otherwise = if call.is_unknown() { 0 } else { change };
-            *least += change.min(otherwise);
-            *most += change.max(otherwise);
+        ranges.add(call.request);
+        if !call.is_unknown() {
+            ranges.resolve(call.request, true);
         }
     }
-    for (account, (least, most)) in bounds {
-        let found = balances(last.call).and_then(|all| all.get(&account));
-        let found = found.unwrap_or(&INITIAL);
-        if !(least..=most).contains(found) {
-            let expected = if least == most {
-                least.to_string()
-            } else {
-                format!("{least} to {most}")
-            };
-            let summary = format!(
-                "the transfers leave {expected} in account {account} of {}, but the final read \
-                 returned {found}",
-                show(bank.key)
-            );
-            return violation("lost-write", summary, &[last.call]);
-        }
-    }
-    Verdict::Valid
+    let none = Balances::new();
+    let Some(wrong) = ranges.unexplained(balances(last.call).unwrap_or(&none)) else {
+        return Verdict::Valid;
+    };
+    let BalanceRange { least, most } = wrong.range;
+    let expected = if least == most {
+        least.to_string()
+    } else {
+        format!("{least} to {most}")
+    };
+    let summary = format!(
+        "the transfers leave {expected} in account {} of {}, but the final read returned {}",
+        wrong.account,
+        show(bank.key),
+        wrong.found
+    );
+    violation("lost-write", summary, &[last.call])
 }
 
 fn linearizable(view: &View<'_>, bank: &Object<'_>) -> Verdict {
