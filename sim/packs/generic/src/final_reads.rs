@@ -67,15 +67,21 @@ impl KeyState {
 
     /// Returns the reads that must still be repeated.
     fn pending_reads(&self, nodes: &[NodeId]) -> Vec<Request> {
-        let compares = self.read.guarantee == Guarantee::Eventual && nodes.len() > 1;
+        let may_wait = self.read.settle_ms > 0;
+        let is_replicated = self.read.guarantee == Guarantee::Eventual && nodes.len() > 1;
         let on = |node: &NodeId| Request {
             replica: Some(*node),
             ..self.read.clone()
         };
-        match compares {
-            true if !self.has_converged(nodes.len()) => nodes.iter().map(on).collect(),
-            false if !self.is_settled => vec![self.read.clone()],
-            _ => vec![],
+        if !is_replicated {
+            return Vec::from_iter((may_wait && !self.is_settled).then(|| self.read.clone()));
+        }
+        // A script that omits `settle_ms` has no time at which its nodes must agree.
+        let has_deadline = may_wait || self.read.settle_stated;
+        if has_deadline && !self.has_converged(nodes.len()) {
+            nodes.iter().map(on).collect()
+        } else {
+            vec![]
         }
     }
 }
@@ -205,8 +211,8 @@ impl FinalReads for Tracker {
     }
 
     fn looks(&self) -> Vec<Op> {
-        let weak = self.keys.values().filter(|state| state.read.settle_ms > 0);
-        weak.flat_map(|state| state.pending_reads(&self.nodes))
+        let states = self.keys.values();
+        states.flat_map(|state| state.pending_reads(&self.nodes))
             .map(Op::new)
             .collect()
     }

@@ -77,7 +77,9 @@ pub(crate) fn template(workload: &WorkloadSpec, guarantee: Guarantee, settle: Se
     Request {
         guarantee,
         settle_ms,
-        settle_stated: settle == Settle(Settle::DEFAULT.0, Origin::Stated),
+        // Any other time can only have been stated.
+        settle_stated: settle.1 == Origin::Stated
+            && [Settle::DEFAULT.0, Duration::ZERO].contains(&settle.0),
         ..Request::of(workload, workload.inspection, workload.key(1))
     }
 }

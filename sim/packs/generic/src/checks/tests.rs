@@ -843,3 +843,10 @@ fn late_balances_get_the_overtime_unless_settle_is_stated() {
         assert_eq!(results.verdict(), expected, "{bank} {fault:?}: {results:#?}");
     }
 }
+
+#[test]
+fn replicas_are_compared_even_without_time_to_settle() {
+    let workload = "set: { consistency: eventual, settle: 0s }";
+    assert_valid(workload, Fault::None);
+    assert_violates(workload, Fault::EmptyReplica, "convergence", "diverged");
+}
