@@ -152,6 +152,22 @@ const EDITS: [(&str, &str); 4] = [
 ];
 
 #[test]
+fn a_mount_that_only_an_unshared_write_could_fill_is_rejected() {
+    let compose = |volumes: &str| {
+        format!(
+            "services:\n  app: {{ image: a, ports: ['80:80'], volumes: [{volumes}] }}\n  \
+             proxy: {{ image: b, volumes: ['./static:/static:ro'] }}\n"
+        )
+    };
+    let output = init(&project(&[("compose.yaml", &compose("'.:/app'"))]), &[]);
+    let errors = String::from_utf8_lossy(&output.stderr);
+    assert!(!output.status.success());
+    assert!(errors.contains("`proxy` would always find"), "{errors}");
+    let shared = compose("'.:/app', './static:/app/static'");
+    expect_exit(&init(&project(&[("compose.yaml", &shared)]), &[]), 0);
+}
+
+#[test]
 fn each_command_reads_the_compose_files_again() {
     let dir = project(&APP_FILES);
     expect_exit(&init(&dir, &[]), 0);

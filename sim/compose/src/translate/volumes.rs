@@ -127,6 +127,9 @@ impl<'p> Mounts<'p> {
             return None;
         };
         let shown = (self.show)(path);
+        let is_missing = self.files.kind_of(path).is_none();
+        let mut users = self.all.iter().filter(|other| other.source == mount.source);
+        let stays_empty = is_missing && users.all(|other| other.is_read_only);
         for other in self
             .all
             .iter()
@@ -136,10 +139,19 @@ impl<'p> Mounts<'p> {
                 && written != path
                 && (written.starts_with(path) || path.starts_with(written))
             {
+                if stays_empty {
+                    remarks.reject(format!(
+                        "`{}` would always find {shown} empty: it does not exist, and what `{}` \
+                         writes to {} is not shared. Mount exactly {shown} in `{1}` too, or create it",
+                        mount.service,
+                        other.service,
+                        (self.show)(written)
+                    ));
+                }
                 remarks.note(format!("other services do not see what `{}` writes to {}, unless they mount exactly that path.", other.service, (self.show)(written)));
             }
         }
-        if self.files.kind_of(path).is_none() {
+        if is_missing {
             remarks.note(format!(
                 "{shown} does not exist, so runs use a new volume until it appears."
             ));
