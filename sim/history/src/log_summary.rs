@@ -20,6 +20,9 @@ pub struct LogSummary {
     pub invariants: BTreeMap<String, InvariantState>,
     /// The first line of each kind that reads like an error, in order of time.
     pub errors: Vec<ErrorLine>,
+    /// For each command, the first tests that all of its passing executions have skipped.
+    #[serde(skip_serializing_if = "BTreeMap::is_empty")]
+    pub skipped_tests: BTreeMap<String, Vec<String>>,
 }
 
 /// The result of one invariant in one run.

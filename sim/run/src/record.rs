@@ -18,6 +18,7 @@ pub(crate) mod node_output;
 pub(crate) mod output_survey;
 pub(crate) mod recorder;
 pub(crate) mod setup_recorder;
+pub(crate) mod skipped_tests;
 pub(crate) mod tee;
 pub(crate) mod test_observations;
 pub(crate) mod time_limits;

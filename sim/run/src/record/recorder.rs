@@ -9,6 +9,7 @@ use crate::{
         events::{DerivedEvent, EventDeriver},
         invariants::{CapturedValues, Invariants, Source},
         io_tracker::IoTracker,
+        skipped_tests::SkippedTests,
         tee::tee,
         watched::Watched,
     },
@@ -106,6 +107,7 @@ struct RecorderState {
     assertions: Assertions,
     invariants: Invariants,
     error_lines: ErrorLines,
+    skipped_tests: SkippedTests,
     /// The observations that each node's unfinished lines report, unless they are continued.
     unfinished: BTreeMap<NodeId, Vec<Observation>>,
     inferred: Option<InferredLeader>,
@@ -235,6 +237,7 @@ impl Recorder {
             assertions: Assertions::default(),
             invariants: Invariants::default(),
             error_lines: ErrorLines::default(),
+            skipped_tests: SkippedTests::default(),
             unfinished: BTreeMap::new(),
             inferred: None,
             watched: None,
@@ -456,6 +459,11 @@ impl Recorder {
         }
     }
 
+    /// Notes the tests that a passing execution of `command` has skipped.
+    pub(crate) fn note_skipped_tests(&self, command: &str, skipped: &[String]) {
+        self.lock().skipped_tests.add(command, skipped);
+    }
+
     /// Replaces the observations that are recorded if `node` stops before it finishes its lines.
     pub(crate) fn set_unfinished(&self, node: NodeId, observations: Vec<Observation>) {
         self.lock().unfinished.insert(node, observations);
@@ -655,6 +663,7 @@ impl RecorderState {
         let summary = LogSummary {
             invariants: self.invariants.states(),
             errors: self.error_lines.take(),
+            skipped_tests: self.skipped_tests.take(),
         };
         if summary != LogSummary::default() && !self.stopped && self.history.len() < HISTORY_MAX {
             let what = Notice::Logs(Box::new(summary)).into();

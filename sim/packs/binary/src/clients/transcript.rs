@@ -35,6 +35,9 @@ const TEMPORARY_FAILURE: Exit = Exit::Code(75);
 const MAY_HAVE_SKIPPED: &str = "printed `PASS` without contacting the service, as a Go test does if \
     it skips everything. Give that test `-test.v`, or print another word";
 
+/// The name of the skipped tests that a runner only counts.
+const UNNAMED_TESTS: &str = "tests that only `-v` would name";
+
 static ADDRESS: LazyLock<Regex> = LazyLock::new(|| pattern("0x[0-9a-f]{8,}"));
 
 #[derive(Default)]
@@ -187,10 +190,13 @@ impl Transcript {
             Some(_) => attempt.tests.clone(),
             None => attempt.results(),
         };
-        let ran = tests
-            .into_iter()
-            .filter(|it| it.status != TestStatus::Skipped);
-        let tests = ran.map(|it| TestResult {
+        let is_skipped = |test: &Test| test.status == TestStatus::Skipped;
+        let (skipped, ran): (Vec<Test>, Vec<Test>) = tests.into_iter().partition(is_skipped);
+        let mut skipped = Vec::from_iter(skipped.into_iter().map(|test| test.id));
+        if skipped.is_empty() && attempt.report.counts_skips() {
+            skipped.push(UNNAMED_TESTS.to_string());
+        }
+        let tests = ran.into_iter().map(|it| TestResult {
             name: it.id,
             has_failed: it.status == TestStatus::Failed,
             ended: it.ended,
@@ -198,6 +204,7 @@ impl Transcript {
         ExecutionEvidence {
             requests: exchanges.flat_map(|it| requests(it, nodes)).collect(),
             tests: tests.collect(),
+            skipped,
             has_hit_limit: attempt.report.has_hit_limit(),
             is_temporary: attempt.exit == Some(TEMPORARY_FAILURE),
             matches_outages: attempt.has_outage_line,

@@ -247,6 +247,7 @@ impl Executor {
             }
             Some(Err(failure)) => self.conclude(&attempt, failure, &evidence, &mut record),
             Some(Ok(())) => {
+                (context.recorder).note_skipped_tests(&command.name, &evidence.skipped);
                 self.results(command, |it| it.passed = it.passed.max(Some(start)));
                 if !self.has_seen_fault() {
                     let (requests, nodes) = (&evidence.requests, context.plan.nodes());

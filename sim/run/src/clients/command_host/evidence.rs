@@ -11,6 +11,8 @@ pub struct ExecutionEvidence {
     pub requests: Vec<Request>,
     /// The tests that ran, from the runner's report. Some reports list only those that failed.
     pub tests: Vec<TestResult>,
+    /// The names of the tests that the runner skipped.
+    pub skipped: Vec<String>,
     /// True if the runner stopped at its limit of several failures.
     pub has_hit_limit: bool,
     /// True if the command exited with 75.

@@ -262,6 +262,11 @@ impl Report {
             && !self.counts.has_bare_pass
     }
 
+    /// Returns whether the totals count a skipped test, even if the report does not name it.
+    pub(crate) fn counts_skips(&self) -> bool {
+        self.counts.counts_skips
+    }
+
     /// Returns whether the runners' totals show a test that ran.
     pub(crate) fn ran_some_test(&self) -> bool {
         self.counts.ran > 0

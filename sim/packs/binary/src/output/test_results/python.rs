@@ -128,6 +128,7 @@ impl Pytest {
         if !is_pytest {
             return;
         }
+        counts.counts_skips |= total(line, &["skipped"]) > 0;
         let ran = total(line, &["failed", "passed", "xfailed", "xpassed"]);
         if total(line, &["failed", "error", "errors"]) > 0 {
             counts.count(ran.max(1));
@@ -183,6 +184,7 @@ impl Unittest {
             && let skipped @ 1.. = total(line, &["skipped"])
         {
             counts.skip(skipped);
+            counts.counts_skips = true;
         } else if !self.is_in_messages
             && line.contains(") ... ")
             && let Some(parts) = UNITTEST_RESULT.captures(line)

@@ -12,6 +12,8 @@ pub(super) struct TestCounts {
     /// Grows with each result that can supersede a failure.
     pub(super) passes: usize,
     pub(super) has_skipped: bool,
+    /// True if the totals of pytest or unittest count a skipped test, which they may not name.
+    pub(super) counts_skips: bool,
     /// True if a test was skipped since the last `PASS`, which Go prints in any case.
     pub(super) is_pass_empty: bool,
     /// A lower bound of the number of tests that ran.
