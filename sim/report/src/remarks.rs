@@ -13,7 +13,7 @@ use crate::{
 use serde_json::{Value, json};
 use squall_collections::Collect;
 use squall_history::{NodeId, list_nodes};
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 /// The label of the remark on pairs and cuts.
 pub(crate) const ENDPOINTS: &str = "endpoints";
@@ -23,6 +23,9 @@ pub(crate) const DOUBTS: &str = "undecided";
 
 /// The most characters of a list of endpoints.
 pub(crate) const LIST_MAX: usize = 4_000;
+
+/// The most skipped tests that a remark names.
+const SKIPPED_MAX: usize = 3;
 
 /// One statement about what a pass rests on. Its text has no control characters.
 pub(crate) struct Remark {
@@ -78,6 +81,8 @@ pub(crate) struct Basis {
     runs: u64,
     /// Each command's totals, and the seed of its example.
     tests: BTreeMap<String, (TestCounts, Option<Seed>)>,
+    /// The tests of each command that were skipped throughout some run.
+    skipped_tests: BTreeMap<String, BTreeSet<String>>,
     pub(crate) endpoints: Endpoints,
     /// The lowest seed with each doubt about a pair or a cut.
     doubt_seeds: BTreeMap<String, Seed>,
@@ -107,6 +112,10 @@ impl Basis {
             if counts.example.is_some() && example_seed.as_ref().is_none_or(|it| seed < it) {
                 (sum.example, *example_seed) = (counts.example.clone(), Some(seed.clone()));
             }
+        }
+        for (command, tests) in &result.skipped_tests {
+            let all = self.skipped_tests.entry(command.clone()).or_default();
+            all.extend(tests.iter().cloned());
         }
         self.endpoints.add(&result.endpoints);
         self.account.add(seed, result);
@@ -178,6 +187,20 @@ impl Basis {
         })
     }
 
+    fn skipped_test_remark(&self) -> Option<Remark> {
+        let mut all = self.skipped_tests.iter().flat_map(|(command, tests)| {
+            tests.iter().map(move |test| one_line(&format!("{test} in `{command}`"), EXAMPLE_MAX))
+        });
+        let first = Vec::from_iter(all.by_ref().take(SKIPPED_MAX)).join(", ");
+        let more = if all.next().is_some() { " and more" } else { "" };
+        (!first.is_empty()).then(|| Remark {
+            label: "skipped",
+            text: format!("{first}{more} (a command has only its own `env` and `mounts`)"),
+            details: vec![],
+            is_limit: true,
+        })
+    }
+
     fn skip_remark(&self, is_single_run: bool) -> Option<Remark> {
         let describe = |skip: &crate::result::claims::Skip| {
             let runs = count(self.account.claims.get(skip.event)?.untested, "valid run");
@@ -235,6 +258,7 @@ impl Basis {
         });
         let all = tests
             .into_iter()
+            .chain(self.skipped_test_remark())
             .chain(self.endpoints.remark())
             .chain(self.doubt_remarks())
             .chain(late)
@@ -248,7 +272,7 @@ impl Basis {
         self.remarks(false)
     }
 
-    /// Adds the keys `tests`, `endpoints`, `late` and `untolerated_loss` to a scenario's object, if they apply.
+    /// Adds the keys `tests`, `skipped_tests`, `endpoints`, `late` and `untolerated_loss` to a scenario's object, if they apply.
     pub(crate) fn write_json(&self, scenario: &mut Value) {
         if self.runs > 0 {
             let (passed, explained) = self.totals();
@@ -266,6 +290,9 @@ impl Basis {
                 "only_recovery_checked": passed == 0,
                 "commands": Value::from_iter(commands),
             });
+        }
+        if !self.skipped_tests.is_empty() {
+            scenario["skipped_tests"] = json!(self.skipped_tests);
         }
         if !self.endpoints.is_empty() {
             scenario["endpoints"] = json!(self.endpoints);

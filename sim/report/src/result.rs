@@ -262,6 +262,9 @@ pub struct RunResult {
     /// The results of each command's tests, if a fault took effect.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub(crate) tests: BTreeMap<String, TestCounts>,
+    /// For each command, the first tests that all of its passing executions have skipped.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub(crate) skipped_tests: BTreeMap<String, Vec<String>>,
     /// The endpoints of a pair or a cut that has passed.
     #[serde(default, skip_serializing_if = "Endpoints::is_empty")]
     pub(crate) endpoints: Endpoints,
@@ -385,6 +388,7 @@ impl RunResult {
             unexamined: vec![],
             notes: BTreeMap::new(),
             tests: BTreeMap::new(),
+            skipped_tests: BTreeMap::new(),
             late_s: BTreeMap::new(),
             endpoints: Endpoints::default(),
             untolerated_loss: vec![],
@@ -468,6 +472,7 @@ impl RunResult {
         let mut result = RunResult {
             claims,
             error_lines: logs.errors,
+            skipped_tests: logs.skipped_tests,
             canary: report.canary.as_deref().map(|checker| CanaryResult {
                 checker: checker.to_string(),
                 caught: report.violated().contains(&checker),
