@@ -103,6 +103,7 @@ impl Value for Chains {
 pub(crate) struct Stated {
     paths: BTreeSet<String>,
     has_chains: bool,
+    pub(super) requested: super::untestable::Requested,
 }
 
 impl Stated {
@@ -111,6 +112,7 @@ impl Stated {
         let mut stated = Stated {
             paths: BTreeSet::new(),
             has_chains: swarm.is_some_and(|swarm| swarm.get("chains").is_some()),
+            requested: super::untestable::Requested::of(tree),
         };
         if !stated.has_chains && tree.get("calibration").is_none() {
             return stated;
