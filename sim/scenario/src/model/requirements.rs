@@ -122,6 +122,8 @@ impl Scenario {
         if let Some(system) = &spec.profile().binary {
             all.extend(self.system_requirements(system));
         }
+        let untestable = self.untestable().into_iter();
+        all.extend(untestable.map(|request| required(request.name, Evidence::Verdict(request.reason))));
         if requests.is_some() {
             let cases = self.cases.as_deref();
             let why_none = cases.and_then(|cases| cases.why_none.as_deref());
