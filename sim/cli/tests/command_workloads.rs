@@ -479,7 +479,10 @@ fn a_pass_names_the_tests_that_were_always_skipped() {
     let project = Project::new("");
     let go = "echo \"--- PASS: TestA (0.00s)\"; echo \"--- SKIP: TestB (0.00s)\"; echo PASS";
     let pytest = "echo 1 passed, 1 skipped in 0.01s";
-    for (report, skipped) in [(go, "TestB in `a`"), (pytest, "only `-v` would name in `a`")] {
+    for (report, skipped) in [
+        (go, "TestB in `a`"),
+        (pytest, "only `-v` would name in `a`"),
+    ] {
         project.commands(&[("", &format!("{COUNT}; {report}"))]);
         for args in [&["run", "s.yaml"][..], &["sweep", "s.yaml", "--count", "1"]] {
             let args = [args, &["--system", "system.yaml"]].concat();

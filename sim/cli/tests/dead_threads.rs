@@ -82,7 +82,12 @@ fn a_rust_thread_fails_only_if_nothing_catches_its_panic() {
 #[ignore = "slow; CI runs it"]
 fn a_bug_fails_even_if_a_framework_catches_its_panic() {
     let node = Node::build("rustc --edition 2021 node.rs && go build -o server node.go");
-    let modes = ["node catches-bug", "server bug", "server bug stdout", "server aborts"];
+    let modes = [
+        "node catches-bug",
+        "server bug",
+        "server bug stdout",
+        "server aborts",
+    ];
     insta::assert_snapshot!(node.results("env PATH={system_dir}", &modes), @r"
     node catches-bug: no-panic/thread-crash/panic-885e/in-node.rs.24
     server bug: no-panic/thread-crash/panic-885e/in-node.go.23
@@ -90,7 +95,10 @@ fn a_bug_fails_even_if_a_framework_catches_its_panic() {
     server aborts: valid
     ");
     let expected = "expected_failures: [{ kind: thread-crash, matches: nil map }]";
-    assert_eq!(node.result("exec {system_dir}/server bug", expected), "valid");
+    assert_eq!(
+        node.result("exec {system_dir}/server bug", expected),
+        "valid"
+    );
 }
 
 #[test]

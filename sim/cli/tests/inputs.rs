@@ -263,7 +263,10 @@ fn a_sweep_does_not_pass_if_a_file_changes_while_it_runs() {
          put one good; wait $! || echo exit $? >>../output"
     ));
     let output = fs::read_to_string(project.at("../output")).unwrap();
-    assert!(output.contains("files changed during the sweep"), "{output}");
+    assert!(
+        output.contains("files changed during the sweep"),
+        "{output}"
+    );
     assert!(output.ends_with("exit 4\n"), "{output}");
     assert!(!output.contains("Failure rate"), "{output}");
 }

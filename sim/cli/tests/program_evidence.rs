@@ -12,7 +12,10 @@ struct Project(TempDir);
 impl Project {
     fn new(script: &str, system: &str, scenario: &str) -> Project {
         let project = Project(tempfile::tempdir().unwrap());
-        project.write("node.sh", &format!("echo ready\n{script}\nexec sleep 9999\n"));
+        project.write(
+            "node.sh",
+            &format!("echo ready\n{script}\nexec sleep 9999\n"),
+        );
         let start = "format: 1\nname: node\nbinary: sh\nargs: ['{system_dir}/node.sh']\n\
                      ready: ready\nchecks: { alive: { run: ['true'] } }";
         project.write("system.yaml", &format!("{start}\n{system}\n"));
@@ -47,7 +50,11 @@ fn a_forbidden_line_counts_if_it_is_late_or_has_no_newline() {
     ] {
         let scenario = format!("{KILL}\nnever: [{{ event: corrupt{limit} }}]");
         let project = Project::new(&script, "events: { corrupt: CORRUPT$ }", &scenario);
-        let part = if code == 1 { "`corrupt` occurred on n1" } else { "VALID" };
+        let part = if code == 1 {
+            "`corrupt` occurred on n1"
+        } else {
+            "VALID"
+        };
         project.expect("run s.yaml", code, part);
     }
 }
@@ -99,7 +106,11 @@ fn a_sweep_does_not_pass_over_a_request_that_no_run_can_test() {
     let lossy = "leadership: { leader: leads }";
     for (system, scenario, name) in [
         ("unsupported_faults: [pause]", swarm, "pause"),
-        ("", "swarm: { kinds: [kill, delay], families: [process] }", "delay"),
+        (
+            "",
+            "swarm: { kinds: [kill, delay], families: [process] }",
+            "delay",
+        ),
         ("", stable, "stable-leader"),
         (lossy, stable, "stable-leader"),
     ] {
@@ -107,7 +118,11 @@ fn a_sweep_does_not_pass_over_a_request_that_no_run_can_test() {
         let written = fs::read_to_string(project.0.path().join("s.yaml")).unwrap();
         let written = written.replace("nodes: 1", "nodes: 1, network: { loss: 1% }");
         project.write("s.yaml", &written);
-        project.expect("sweep s.yaml --count 3", 4, &format!("`{name}` was not tested"));
+        project.expect(
+            "sweep s.yaml --count 3",
+            4,
+            &format!("`{name}` was not tested"),
+        );
         project.write("s.yaml", &format!("{written}allow_untested: [{name}]\n"));
         project.expect("sweep s.yaml --count 3", 0, "PASS");
     }

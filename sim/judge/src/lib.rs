@@ -86,7 +86,6 @@ pub use empty_run::{CONVERGENCE, EARLY_FAULTS, EMPTY_RUN, FAULTS_UNNOTICED, chec
 pub use failing_writes::{failing_writes, frequent_errors};
 pub use finding::Finding;
 pub use leadership::{Elections, LEADERSHIP_DUE};
-pub use never::LEADER_UNSEEN;
 pub use liveness::{
     DELIVERED_LATE, FINAL_READ_FAILED, FINAL_STATE_MISSING, OVERLOADED, RECOVERED_LATE,
     is_rejection, unreadable::FAULT_FREE,
@@ -94,6 +93,7 @@ pub use liveness::{
 pub use log_index_map::LogIndexMap;
 pub use model::{check_linearizable, check_linearizable_with, without_minimization};
 pub use named_model::check_with_model;
+pub use never::LEADER_UNSEEN;
 pub use no_panic::{NO_PANIC, finding_of, findings, program_findings, row_of, rows, rule_of};
 pub use no_workload::{CHECK_PASSED, NO_WORKLOAD, TEST_EMPTY, TEST_PASSED};
 pub use quorum_writes::{QUICK_ERROR, QUORUM_CONNECTED, QUORUM_DISTURBED, QUORUM_DUE};

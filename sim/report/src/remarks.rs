@@ -189,10 +189,16 @@ impl Basis {
 
     fn skipped_test_remark(&self) -> Option<Remark> {
         let mut all = self.skipped_tests.iter().flat_map(|(command, tests)| {
-            tests.iter().map(move |test| one_line(&format!("{test} in `{command}`"), EXAMPLE_MAX))
+            tests
+                .iter()
+                .map(move |test| one_line(&format!("{test} in `{command}`"), EXAMPLE_MAX))
         });
         let first = Vec::from_iter(all.by_ref().take(SKIPPED_MAX)).join(", ");
-        let more = if all.next().is_some() { " and more" } else { "" };
+        let more = if all.next().is_some() {
+            " and more"
+        } else {
+            ""
+        };
         (!first.is_empty()).then(|| Remark {
             label: "skipped",
             text: format!("{first}{more} (a command has only its own `env` and `mounts`)"),

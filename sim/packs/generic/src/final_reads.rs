@@ -175,7 +175,9 @@ impl FinalReads for Tracker {
 
     fn failed(&mut self, op: &Op) {
         if let Some(request) = op.get::<Request>()
-            && let Some(state) = self.keys.get_mut(&(request.spec().index(), request.key.clone()))
+            && let Some(state) = self
+                .keys
+                .get_mut(&(request.spec().index(), request.key.clone()))
         {
             state.writes.unknown_takes -= usize::from(request.operation().action == Action::Take);
             state.writes.balances.resolve(request, false);
@@ -212,7 +214,8 @@ impl FinalReads for Tracker {
 
     fn looks(&self) -> Vec<Op> {
         let states = self.keys.values();
-        states.flat_map(|state| state.pending_reads(&self.nodes))
+        states
+            .flat_map(|state| state.pending_reads(&self.nodes))
             .map(Op::new)
             .collect()
     }

@@ -19,7 +19,16 @@ pub(crate) fn conclude(context: &RunContext) {
     let needs_leader = |event: Event| NEED_LEADER.contains(&event) && !plan.declares(event);
     let mut forbidden = plan.never.iter().map(|never| never.limit().event);
     let is_leader = |what: &EntryKind| {
-        matches!(what, EntryKind::Node { saw: Observation::Role { role: Role::Leader, .. }, .. })
+        matches!(
+            what,
+            EntryKind::Node {
+                saw: Observation::Role {
+                    role: Role::Leader,
+                    ..
+                },
+                ..
+            }
+        )
     };
     if plan.profile().capabilities.leaders
         && forbidden.any(|event| needs_leader(NodeEvent::base(event)))

@@ -4,7 +4,8 @@ use crate::service_events::ServiceEvents;
 use squall_collections::{Collect, Lookup, LookupSet};
 use squall_effect::{Party, budget::Configurations};
 use squall_history::{
-    ClientId, DiskHealth, EntryKind, Event, EventSubject, Failure, NodeEvent, NodeId, Observation, OpId, Role,
+    ClientId, DiskHealth, EntryKind, Event, EventSubject, Failure, NodeEvent, NodeId, Observation,
+    OpId, Role,
 };
 use std::collections::{BTreeMap, BTreeSet};
 

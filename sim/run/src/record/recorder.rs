@@ -629,7 +629,11 @@ impl RecorderState {
     }
 
     fn record(&mut self, t: SimTime, what: EntryKind, any_cut: bool) {
-        if let EntryKind::Node { node, saw: Observation::Stopped } = what {
+        if let EntryKind::Node {
+            node,
+            saw: Observation::Stopped,
+        } = what
+        {
             self.finish_lines(t, node, any_cut);
         }
         if self.stopped {

@@ -15,7 +15,10 @@ pub(crate) struct Requested {
 
 impl Requested {
     pub(crate) fn of(tree: &Node) -> Requested {
-        let has = |section, key| tree.get(section).is_some_and(|node| node.get(key).is_some());
+        let has = |section, key| {
+            tree.get(section)
+                .is_some_and(|node| node.get(key).is_some())
+        };
         Requested {
             swarm_kinds: has("swarm", "kinds"),
             stable_leader: has("liveness", "stable_leader"),
@@ -43,7 +46,10 @@ impl Scenario {
     }
 
     fn undrawn_kinds(&self) -> Vec<Untestable> {
-        let swarm = self.swarm.iter().filter(|_| self.stated.requested.swarm_kinds);
+        let swarm = self
+            .swarm
+            .iter()
+            .filter(|_| self.stated.requested.swarm_kinds);
         let named = swarm.flat_map(|swarm| &swarm.kinds.0);
         let undrawn = named.filter_map(|name| {
             let kind = faults::find(name.0)?;

@@ -52,7 +52,7 @@ impl Progress {
     pub(crate) fn service_options(&self, kind: &NodeKind) -> RunOptions {
         let mut options = self.options();
         let mut forbidden = kind.events.clone();
-        forbidden.retain(|name, _| self.reporter.forbids(name));
+        forbidden.retain(|(name, _)| self.reporter.forbids(name));
         if forbidden.is_empty() {
             return options;
         }
@@ -65,7 +65,9 @@ impl Progress {
             let mut found = Vec::new();
             for line in lines.iter().filter(|line| !line.is_empty()) {
                 let line = String::from_utf8_lossy(line);
-                let matching = forbidden.iter().filter(|(_, pattern)| pattern.0.is_match(&line));
+                let matching = forbidden
+                    .iter()
+                    .filter(|(_, pattern)| pattern.0.is_match(&line));
                 found.extend(matching.map(|(name, _)| events::observation(name)));
             }
             reporter.report_unfinished(found);

@@ -135,8 +135,14 @@ mod tests {
                 "attempt to add with overflow at src/s.rs:4".to_string(),
             ),
             (served("the database is down"), String::new()),
-            (format!("panic: {index} [recovered]\n{GO_STACK}"), String::new()),
-            (format!("the peer said: panic serving: {index}"), String::new()),
+            (
+                format!("panic: {index} [recovered]\n{GO_STACK}"),
+                String::new(),
+            ),
+            (
+                format!("the peer said: panic serving: {index}"),
+                String::new(),
+            ),
             (format!("{task}\nconnection reset"), String::new()),
         ] {
             let mut reader = CaughtPanics::default();

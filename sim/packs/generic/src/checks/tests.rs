@@ -369,7 +369,10 @@ fn parse(workload: &str) -> Result<squall_scenario::Scenario, String> {
     parse_with_overtime(workload, "0s")
 }
 
-fn parse_with_overtime(workload: &str, overtime: &str) -> Result<squall_scenario::Scenario, String> {
+fn parse_with_overtime(
+    workload: &str,
+    overtime: &str,
+) -> Result<squall_scenario::Scenario, String> {
     let yaml = format!(
         "format: 1\nname: test\nduration: 1s\nliveness: {{ within: 3s, overtime: {overtime} }}\n\
          workloads: [{{ {workload} }}]\n"
@@ -835,12 +838,20 @@ fn isolation_is_untested_without_a_transaction_of_two_steps() {
 fn late_balances_get_the_overtime_unless_settle_is_stated() {
     for (bank, fault, expected) in [
         ("bank: {}", Fault::LateReads, VerdictKind::Valid),
-        ("bank: { settle: 10s }", Fault::LateReads, VerdictKind::Invalid),
+        (
+            "bank: { settle: 10s }",
+            Fault::LateReads,
+            VerdictKind::Invalid,
+        ),
         ("bank: {}", Fault::DataLoss, VerdictKind::Invalid),
     ] {
         let history = simulate_scenario(&parse_with_overtime(bank, "1m").unwrap(), fault).history;
         let results = check_history(&history, &["durable".to_string()], Generic.checkers());
-        assert_eq!(results.verdict(), expected, "{bank} {fault:?}: {results:#?}");
+        assert_eq!(
+            results.verdict(),
+            expected,
+            "{bank} {fault:?}: {results:#?}"
+        );
     }
 }
 
