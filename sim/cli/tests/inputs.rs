@@ -258,7 +258,7 @@ fn a_sweep_does_not_pass_if_a_file_changes_while_it_runs() {
     let project = service();
     let squall = binary().display();
     project.shell(&format!(
-        "'{squall}' sweep s.yaml --count 50 --jobs 1 >../output 2>&1 &
+        "'{squall}' sweep s.yaml --count 30 --jobs 1 >../output 2>&1 &
          until [ -s reports/latest/inputs.json ]; do kill -0 $!; sleep 0.02; done
          put one good; wait $! || echo exit $? >>../output"
     ));

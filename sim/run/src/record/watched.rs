@@ -110,6 +110,9 @@ impl Watched {
             let own = self.observe(*node, saw);
             found = own.map(|it| (it, Some(Party::Node(*node)))).or(found);
         }
+        // Squall's own requests still append and commit entries after the load.
+        let is_of_leader = |event| matches!(event, Event::LeaderElected | Event::LeaderDeposed);
+        let found = found.filter(|(event, _)| !self.is_over || is_of_leader(*event));
         let mut added = Vec::from_iter(found.filter(|it| self.plain.contains(&it.0)));
         let bases = events.iter().map(|it| (it.event, it.subject));
         for (base, subject) in Vec::from_iter(bases.chain(added.iter().copied())) {

@@ -502,7 +502,9 @@ impl Monitor {
     /// Reads a line of the standard output, which has no secrets.
     pub(crate) fn on_output_line(self: &Arc<Self>, line: &str) {
         let reader = self.logged_panics.lock();
-        let panic = reader.expect("this mutex is never poisoned").push(line);
+        let panic = reader
+            .expect("this mutex is never poisoned")
+            .push_logged(line);
         if let Some(panic) = panic {
             self.on_caught_panic(self.writer.load(Ordering::Relaxed), panic);
         }

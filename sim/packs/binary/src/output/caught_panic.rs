@@ -74,12 +74,18 @@ pub(crate) struct CaughtPanics(Option<Partial>);
 impl CaughtPanics {
     /// Adds a line, and returns the panic whose report it completes.
     pub(crate) fn push(&mut self, line: &str) -> Option<DeadThread> {
-        let mentions_panic = line.contains("anic") || line.contains("PANIC");
-        if mentions_panic && line.starts_with("thread '") {
+        if line.starts_with("thread '") {
             // Before Rust 1.73, the message was on the same line.
             self.0 = Some(Partial::Rust(format!("{line}\n")));
             return rust_bug(&format!("{line}\n"));
         }
+        self.push_logged(line)
+    }
+
+    /// Like [`Self::push`], but starts no Rust report. Outside the standard error, that is only a copy,
+    /// and its process may have ended.
+    pub(crate) fn push_logged(&mut self, line: &str) -> Option<DeadThread> {
+        let mentions_panic = line.contains("anic") || line.contains("PANIC");
         if mentions_panic && GO_HEADING.is_match(line) {
             self.0 = Some(Partial::Go(GoReport::default()));
         }
