@@ -80,10 +80,12 @@ pub(super) fn kind(
 }
 
 pub(super) fn targets(services: &[Arc<Service>]) -> String {
-    let holders = services
-        .iter()
-        .filter_map(|service| service.holder)
-        .map(|holder| (holder.name, holder.about));
+    let holders = Vec::from_iter(services.iter().filter_map(|service| {
+        let holder = service.holder?;
+        let about = format!("{} (only in the system `{}`)", holder.about, service.name);
+        Some((holder.name, about))
+    }));
+    let holders = holders.iter().map(|(name, about)| (*name, about.as_str()));
     names("Target", TARGET_WORDS.iter().copied().chain(holders))
 }
 

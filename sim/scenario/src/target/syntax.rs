@@ -149,6 +149,15 @@ fn singular_hint(text: &str) -> Option<String> {
     }
 }
 
+/// Returns help text for an unknown target that seems to mean one of `holders`. Each system has its
+/// own name for that.
+fn holder_hint(text: &str, holders: &[HolderTarget]) -> Option<String> {
+    let HolderTarget { name, about, .. } = holders.first()?;
+    let lower = text.to_lowercase();
+    let is_meant = lower.ends_with("holder") || lower.ends_with("owner");
+    is_meant.then(|| format!("did you mean `{name}`? In this system, that is {about}"))
+}
+
 impl Value for Target {
     type Planned = PlannedTarget;
 
@@ -158,7 +167,7 @@ impl Value for Target {
                 Some(party) => Some(Target::from_parties(vec![party])),
                 None => {
                     let holders = collect_distinct(decoder.services(), holder);
-                    let holders = holders.iter().map(|holder| {
+                    let holder_words = holders.iter().map(|holder| {
                         (
                             holder.name,
                             Target::Chosen(PlannedTarget::Holder(holder.name)),
@@ -166,7 +175,8 @@ impl Value for Target {
                     });
                     let binary = decoder.scope.profile.binary.clone();
                     let roles = binary.iter().flat_map(|binary| role_words(&binary.roles));
-                    let all = Vec::from_iter(WORDS.iter().cloned().chain(holders).chain(roles));
+                    let all =
+                        Vec::from_iter(WORDS.iter().cloned().chain(holder_words).chain(roles));
                     let words: Vec<(&str, usize)> = all
                         .iter()
                         .enumerate()
@@ -178,7 +188,8 @@ impl Value for Target {
                     let Some(found) = decoder.word_of_service(node, "a target", &words, names)
                     else {
                         let error = decoder.mistakes.pop()?;
-                        return decoder.error(error.maybe_help(singular_hint(text)));
+                        let hint = holder_hint(text, &holders).or_else(|| singular_hint(text));
+                        return decoder.error(error.maybe_help(hint));
                     };
                     let (_, target) = &all[found];
                     Some(target.clone())
