@@ -56,6 +56,14 @@ impl ScheduledFault {
                     text(end)
                 ))
             }
+            When::Every {
+                within: Some(within),
+                ..
+            } if within.min < within.max && earliest >= within.max => Some(format!(
+                "this fault never fires: it starts at {} or later, but `within` ends at {}",
+                text(earliest),
+                text(within.max)
+            )),
             When::Every { gap, repeat, .. } => {
                 let most = (end.as_nanos() / gap.min.as_nanos().max(1))
                     .min(u128::from(repeat.unwrap_or(u32::MAX)));

@@ -5,6 +5,7 @@
 //! knowledge of steps, and leaves their timing as it is.
 
 mod checks;
+mod fit;
 mod syntax;
 #[cfg(test)]
 mod tests;

@@ -105,6 +105,19 @@ const CASES: &[Case] = &[
     BeyondSchema("expect: valid", "steps: []\nexpect: valid"),
     BeyondSchema(
         "expect: valid",
+        "steps: [after: 4s, after: 7s]\nexpect: valid",
+    ),
+    BeyondSchema(
+        "duration: 10s\n",
+        "duration: 1h\nsteps: [{ repeat: 30, steps: [after: 5m] }]\n",
+    ),
+    BeyondSchema("every: 2s..3s", "every: 2s\n    within: 3s..4s"),
+    InSchema(
+        "partition: { isolate: leader, for: 1s }",
+        "pause: { target: lock-owner, for: 1s }",
+    ),
+    BeyondSchema(
+        "expect: valid",
         "steps: [{ steps: [after: 1s], after: 1s }]\nexpect: valid",
     ),
     InSchema(

@@ -1,5 +1,6 @@
 //! Checks the steps of a scenario, and the events that end its faults, against its other parts.
 
+use super::fit::first_late_step;
 use crate::{
     Decoder, faults,
     model::{Obstacle, ScenarioFile, When, entry::why_endless},
@@ -19,6 +20,7 @@ pub(in crate::model) fn check(
     if scenario.world_seed.is_some() {
         return;
     }
+    d.mistakes.extend(first_late_step(scenario, places));
     let mut report = |place: &SourceLocation, text: String, help: &str| {
         d.mistakes.push(Diagnostic::new(*place, text).help(help));
     };
@@ -33,8 +35,12 @@ pub(in crate::model) fn check(
             .filter(|scheduled| scheduled.id.as_deref() == Some(id))
             .count()
     };
+    let has_time = |when: When| match when {
+        When::On(trigger) => trigger.within.is_some() || trigger.after.min >= scenario.duration,
+        When::At(_) | When::Between(_) | When::Every { .. } => true,
+    };
     let has_times = (scenario.faults.iter())
-        .any(|scheduled| !matches!(scheduled.when, When::On(trigger) if trigger.within.is_none()))
+        .any(|scheduled| !scheduled.when.is_step() && has_time(scheduled.when))
         || scenario
             .never
             .iter()

@@ -133,3 +133,62 @@ fn a_step_that_cannot_work_is_an_error_with_its_fix() {
     );
     assert!(text.contains("needs the key `for`"), "{text}");
 }
+
+#[test]
+fn a_step_or_a_fault_that_cannot_fit_is_an_error_at_its_line() {
+    for (keys, part, line) in [
+        (
+            "duration: 2s\nsteps:\n- when: leader-elected\n- after: 500ms\n- { after: 3s, kill: { target: n1 } }",
+            "`step3` does not fit into the run: it is last due at 3.5s or later, but faults end at 2s",
+            9,
+        ),
+        (
+            "steps:\n- repeat: 30\n  steps:\n  - after: 5m",
+            "a run can last at most",
+            8,
+        ),
+        (
+            "duration: 5s\nsteps:\n- one_of:\n  - after: 1s\n  - after: 5s..6s",
+            "raise it above 5s",
+            9,
+        ),
+        (
+            "duration: 9s\nsteps:\n- { repeat: 2, steps: [{ repeat: 4, steps: [after: 1s] }] }\n- after: 1s",
+            "`step2`",
+            8,
+        ),
+        (
+            "steps: [after: 1s]\nfaults: [{ when: { event: write-acknowledged, after: 1m }, kill: { target: n1 } }]",
+            "add `duration`",
+            5,
+        ),
+        (
+            "duration: 9s\nfaults:\n- { every: 3s, within: 1s..4s, kill: { target: n1 } }",
+            "`within` ends at 4s",
+            7,
+        ),
+        (
+            "phases:\n- duration: 9s\n  faults:\n  - { every: 3s, within: 1s..4s, kill: { target: n1 } }",
+            "`within` ends at 4s",
+            8,
+        ),
+    ] {
+        let text = errors(keys);
+        assert!(text.contains(part), "{keys}: {text}");
+        assert!(text.contains(&format!("x:{line}:")), "{keys}: {text}");
+        assert_eq!(text.matches("error:").count(), 1, "{keys}: {text}");
+    }
+}
+
+#[test]
+fn steps_that_may_fit_are_accepted_and_so_is_any_plan() {
+    for keys in [
+        "duration: 5s\nsteps: [{ repeat: 4, one_of: [after: 1s, after: 1500ms..9s] }]",
+        "steps: [{ repeat: 500, steps: [when: write-acknowledged] }]",
+    ] {
+        assert_eq!(errors(keys), "", "{keys}");
+    }
+    let plan = planned(&format!("{START}duration: 7s\nsteps: [after: 3s]"), 0);
+    let shortened = plan.to_yaml_text().replace("duration: 7s", "duration: 2s");
+    assert_eq!(planned(&shortened, 0).duration, Duration::from_secs(2));
+}
