@@ -170,7 +170,6 @@ impl Spec {
         let mut all = Vec::new();
         let mut last = 0;
         for workload in &self.workloads {
-            let ops = workload.asks();
             let is_wanted = |op: &Op| {
                 if is_write {
                     op.is_plain_write()
@@ -179,11 +178,13 @@ impl Spec {
                 }
             };
             let is_fixed = workload.last_at().is_some() || workload.kind() == COMMANDS.name;
-            if !is_fixed
-                && ops.iter().any(is_wanted)
-                && ops.iter().all(|op| op.max_duration().is_zero())
-            {
-                all.extend(last + 1..=last + workload.clients());
+            let can_send = |client: &u32| {
+                let ops = workload.asks_of(*client);
+                ops.iter().any(is_wanted) && ops.iter().all(|op| op.max_duration().is_zero())
+            };
+            if !is_fixed {
+                let clients = (1..=workload.clients()).filter(can_send);
+                all.extend(clients.map(|client| last + client));
             }
             last += workload.clients();
         }

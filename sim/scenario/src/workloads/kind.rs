@@ -26,6 +26,11 @@ pub trait Kind: Arguments<Planned: PlannedKind> {
     /// to determine which events can occur.
     fn asks(&self) -> Vec<Op>;
 
+    /// Like [`Self::asks`], but only for `client`, counted from 1.
+    fn asks_of(&self, _client: u32) -> Vec<Op> {
+        Kind::asks(self)
+    }
+
     /// Returns the time at which the last operation is due, or `None` if that is not known before
     /// the run.
     fn last_at(&self) -> Option<Duration> {
@@ -83,6 +88,10 @@ impl<K: Kind> Workload for K {
 
     fn asks(&self) -> Vec<Op> {
         Kind::asks(self)
+    }
+
+    fn asks_of(&self, client: u32) -> Vec<Op> {
+        Kind::asks_of(self, client)
     }
 
     fn last_at(&self) -> Option<Duration> {

@@ -21,6 +21,11 @@ pub trait Workload: Debug + Send + Sync {
     /// to determine which events can occur.
     fn asks(&self) -> Vec<Op>;
 
+    /// Like [`Self::asks`], but only for `client`, counted from 1.
+    fn asks_of(&self, _client: u32) -> Vec<Op> {
+        self.asks()
+    }
+
     /// Returns the time at which the last operation is due, or `None` if that is not known before
     /// the run.
     fn last_at(&self) -> Option<Duration>;

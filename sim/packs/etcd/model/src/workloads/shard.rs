@@ -50,6 +50,24 @@ impl Kind for Shard {
     }
 
     fn asks(&self) -> Vec<squall_history::Op> {
+        self.asks_of_roles(|role| role < self.clients.to_u32())
+    }
+
+    fn asks_of(&self, client: u32) -> Vec<squall_history::Op> {
+        // The first two roles are alike.
+        let own = Some(role_of(client)).filter(|role| *role != 1);
+        self.asks_of_roles(|role| role == own.unwrap_or(0))
+    }
+}
+
+/// Returns the position of `client` among every five, which determines its kind of operations.
+fn role_of(client: u32) -> u32 {
+    (client - 1) % 5
+}
+
+impl Shard {
+    /// Returns a sample of the operations of the roles that satisfy `used`.
+    fn asks_of_roles(&self, used: impl Fn(u32) -> bool) -> Vec<squall_history::Op> {
         let key = || "{t1}kv/1".to_string();
         let put = Op::Put {
             key: key(),
@@ -69,7 +87,6 @@ impl Kind for Shard {
             without: None,
         };
         let all = [Op::Get { key: key() }, put, once, watch];
-        let used = |role: usize| role < self.clients.0 as usize;
         let of_leases = lease::sample_ops().into_iter().filter(|_| used(3));
         let of_api = kv_api::sample_ops("{t1}kv/", &Shape::ALL).into_iter();
         asks(
@@ -78,7 +95,7 @@ impl Kind for Shard {
                 .filter(|(_, role)| used(*role))
                 .map(|(op, _)| op)
                 .chain(of_leases)
-                .chain(of_api.filter(|_| self.requests == Requests::All)),
+                .chain(of_api.filter(|_| used(0) && self.requests == Requests::All)),
         )
     }
 }
@@ -94,7 +111,7 @@ impl PlannedKind for PlannedShard {
             seed,
             ..
         } = self.clone();
-        let role = (client - 1) % 5;
+        let role = role_of(client);
         let tagged = |kind: &str| {
             (1..=tags.0)
                 .map(|tag| format!("{{t{tag}}}{kind}/"))
