@@ -74,7 +74,8 @@ arguments! {
 
 arguments! {
     /// Cuts the power and replaces the disk with an empty one. The node restarts as an existing
-    /// member.
+    /// member. A voter of the built-in cluster then exits with an error, because it has lost its
+    /// votes. Use `replace` to put an empty node in its place.
     pub(crate) struct Wipe => PlannedWipe, "a disk fault" {
         /// the nodes whose disks are replaced
         target: NodeTarget,

@@ -10,7 +10,7 @@ use super::Faults;
 use crate::{context::RunContext, faults::agenda::Action};
 use squall_effect::Party;
 use squall_history::{
-    EffectChange, EffectResult, EntryKind, Event, FaultRef, NodeId, SimTime,
+    EffectChange, EffectResult, EntryKind, Event, FaultRef, NodeId, Observation, SimTime,
     calls::trigger_observation,
 };
 use squall_scenario::{
@@ -290,20 +290,27 @@ impl Faults<'_> {
     }
 }
 
-/// Describes the events and the operations from the time `since`, and the present leader.
+/// Describes the first fatal error, the events and the operations from the time `since`, and the
+/// present leader.
 fn describe_since(context: &RunContext, since: SimTime) -> String {
     let (mut events, mut succeeded) = (BTreeMap::<&str, u64>::new(), 0);
+    let mut exit = None;
     context.recorder.inspect(|history| {
         for entry in history.iter().rev().take_while(|it| it.t >= since) {
             match &entry.what {
                 EntryKind::Event { event, .. } => *events.entry(event.name()).or_default() += 1,
                 EntryKind::Ok { .. } => succeeded += 1,
+                EntryKind::Node {
+                    node,
+                    saw: Observation::Refused { why },
+                } => exit = Some(format!("{node} exited with the error \"{why}\"")),
                 _ => {}
             }
         }
     });
     let listed = events.iter().take(LISTED_MAX);
-    let mut parts = vec![format!("{succeeded} of the operations succeeded")];
+    let mut parts = Vec::from_iter(exit);
+    parts.push(format!("{succeeded} of the operations succeeded"));
     parts.extend(listed.map(|(name, count)| match count {
         1 => format!("`{name}` occurred once"),
         _ => format!("`{name}` occurred {count} times"),
