@@ -23,7 +23,8 @@ use crate::{
     symptoms::{symptoms_of, with_symptoms},
 };
 use squall_history::{
-    EffectChange, EffectResult, Entry, EntryKind, Event, IncidentKind, incidents,
+    EffectChange, EffectResult, Entry, EntryKind, Event, IncidentKind, Observation, Party,
+    incidents,
 };
 use squall_judge::{NEVER_READY, Verdict, VerdictKind, failing_writes, rows};
 use std::collections::BTreeSet;
@@ -109,6 +110,27 @@ fn accepted_failures(history: &[Entry]) -> String {
         0 => shown,
         more => format!("{shown}            and {more} more\n"),
     }
+}
+
+/// Returns a line for each node that exited with an error in a valid run, with its first such error.
+/// A checker reports the exits that no fault justifies, and a program's are among its incidents.
+fn justified_exits(report: &RunReport, history: &[Entry]) -> String {
+    if report.verdict() != VerdictKind::Valid {
+        return String::new();
+    }
+    let mut reported = BTreeSet::from_iter(incidents(history).map(|(_, host, _)| host));
+    let line = |entry: &Entry| match &entry.what {
+        EntryKind::Node {
+            node,
+            saw: Observation::Refused { why },
+        } if reported.insert(Party::Node(*node)) => Some(format!(
+            "accepted    at {}: {node} exited with an error: {}\n",
+            entry.t,
+            flat(why)
+        )),
+        _ => None,
+    };
+    history.iter().filter_map(line).collect()
 }
 
 /// Returns a line with the first leaders that were inferred, if any.
@@ -316,6 +338,7 @@ pub(super) fn run_detailed(
     out += &invariants::invariant_lines(history);
     out += &remark_lines(r, history);
     out += &accepted_failures(history);
+    out += &justified_exits(r, history);
     out += &stall_lines(r, history);
     if !details.is_brief {
         out += &statistics(r);
