@@ -119,6 +119,9 @@ impl StatsBuilder {
         self.now = now;
         match &entry.what {
             EntryKind::Event { event, .. } => *self.stats.events.entry(*event).or_default() += 1,
+            // A new node changes nothing unless the cluster adds it, which is an effect of its own.
+            EntryKind::Effect(effect)
+                if effect.change == crate::EffectChange::Join && effect.took_effect() => {}
             EntryKind::Effect(effect) if effect.took_effect() && !effect.fault.is_heal() => {
                 *self.stats.faults.entry(effect.fault.clone()).or_default() += 1;
             }

@@ -12,7 +12,7 @@ use crate::{
 use squall_collections::Collect;
 use squall_effect::{Admin, AdminError, Party, budget::Voters};
 use squall_history::{
-    Effect, EffectChange as Change, EffectResult, EntryKind, FaultRef, NodeId, Observation,
+    Effect, EffectChange as Change, EffectResult, EntryKind, Event, FaultRef, NodeId, Observation,
     ProbedState, SimTime,
 };
 use squall_machine::{AbortKind, Process, SimDisk, SimNet};
@@ -233,6 +233,15 @@ impl Membership {
             .is_some_and(|members| !members.contains(&node))
     }
 
+    /// Returns whether `node` was a member, but no longer is.
+    fn has_been_removed(&self, node: NodeId) -> bool {
+        let is_removal = |what: &EntryKind| {
+            matches!(what, EntryKind::Event { event: Event::MemberRemoved, node: removed }
+                if *removed == Some(node))
+        };
+        self.has_left(node) && self.context.recorder.has_recorded(is_removal)
+    }
+
     /// Returns whether a fault may start `node`. A removed node stays down, unless a fault has
     /// allowed it to return.
     pub(crate) fn may_boot(&self, node: NodeId) -> bool {
@@ -330,7 +339,7 @@ impl Membership {
         }
     }
 
-    /// Sends a request to a node's admin handler, and records the result when it arrives.
+    /// Sends a request to a node's admin handler, and records its outcome once that is known.
     pub(crate) fn administer(&self, fault: &FaultRef, node: NodeId, request: Admin) {
         let process = self
             .context
@@ -339,8 +348,9 @@ impl Membership {
         let pending =
             (self.hooks(node).administrator.as_ref()).map(|handle| handle(request.clone()));
         let on = vec![Party::Node(node)];
+        let ask = request.to_string();
         let change = move |message: Option<&str>| Change::Admin {
-            ask: request.to_string(),
+            ask: ask.clone(),
             said: message.map(str::to_string),
         };
         match (process, pending) {
@@ -359,18 +369,36 @@ impl Membership {
             (Some(process), Some(pending)) => {
                 self.context
                     .record_effect(fault, on.clone(), change(None), EffectResult::Asked);
-                let (context, fault) = (self.context.clone(), fault.clone());
+                let context = self.context.clone();
+                let applied = Effect {
+                    fault: fault.clone(),
+                    on,
+                    change: change(None),
+                    result: EffectResult::Applied,
+                };
+                // A node reports success if there was nothing to do.
+                let is_needless =
+                    matches!(request, Admin::RemoveMember { node } if self.has_been_removed(node));
+                let id = (context.recorder)
+                    .with_admin(|open| open.begin(node, &request, applied.clone()));
                 drop(process.spawn(async move {
-                    let (message, result) = match pending.await {
-                        Ok(()) => (None, EffectResult::Applied),
-                        Err(AdminError::Rejected(reason)) => (Some(reason), EffectResult::Refused),
-                        Err(AdminError::TimedOut) => (None, EffectResult::TimedOut),
+                    let response = pending.await;
+                    let is_applied =
+                        (context.recorder).with_admin(|open| open.respond(id, response.is_ok()));
+                    let (message, result) = match response {
+                        Ok(()) if is_needless => {
+                            (Some("it is not a member".into()), EffectResult::Refused)
+                        }
+                        Err(AdminError::Rejected(reason)) if !is_applied => {
+                            (Some(reason), EffectResult::Refused)
+                        }
+                        Err(AdminError::TimedOut) if !is_applied => (None, EffectResult::TimedOut),
+                        Ok(()) | Err(_) => (None, EffectResult::Applied),
                     };
                     context.record(EntryKind::Effect(Box::new(Effect {
-                        fault,
-                        on,
                         change: change(message.as_deref()),
                         result,
+                        ..applied
                     })));
                 }));
             }

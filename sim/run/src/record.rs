@@ -1,5 +1,6 @@
 //! Records the history of a run, and all else that is observed of it.
 
+pub(crate) mod admin_outcomes;
 pub(crate) mod assertions;
 pub(crate) mod audit;
 pub(crate) mod binary_recorder;

@@ -4,6 +4,7 @@
 use crate::{
     faults::inferred_leader::InferredLeader,
     record::{
+        admin_outcomes::AdminOutcomes,
         assertions::Assertions,
         error_lines::ErrorLines,
         events::{DerivedEvent, EventDeriver},
@@ -104,6 +105,7 @@ struct RecorderState {
     history: History,
     events: EventDeriver,
     elections: Elections,
+    admin: AdminOutcomes,
     assertions: Assertions,
     invariants: Invariants,
     error_lines: ErrorLines,
@@ -234,6 +236,7 @@ impl Recorder {
             history: History::with_capacity(HISTORY_CAPACITY),
             events: EventDeriver::new(service_events),
             elections: Elections::default(),
+            admin: AdminOutcomes::default(),
             assertions: Assertions::default(),
             invariants: Invariants::default(),
             error_lines: ErrorLines::default(),
@@ -425,6 +428,11 @@ impl Recorder {
         inspect(&self.lock().elections)
     }
 
+    /// Calls `access` with the open admin requests. It must not use the recorder or the machine.
+    pub(crate) fn with_admin<T>(&self, access: impl FnOnce(&mut AdminOutcomes) -> T) -> T {
+        access(&mut self.lock().admin)
+    }
+
     /// Calls `access` with the SDK messages so far. It must not use the recorder or the machine.
     pub(crate) fn with_assertions<T>(&self, access: impl FnOnce(&mut Assertions) -> T) -> T {
         access(&mut self.lock().assertions)
@@ -479,6 +487,10 @@ impl Recorder {
 
     /// Appends the summaries of the output and of the assertions, and the entry that ends the history.
     pub(crate) fn finish(&self, now: (SimTime, bool), last: EntryKind) {
+        let unconfirmed = self.with_admin(AdminOutcomes::finish);
+        for effect in unconfirmed {
+            self.record(now, EntryKind::Effect(Box::new(effect)));
+        }
         self.lock().summarize_logs(now.0);
         for what in self
             .with_assertions(Assertions::finish)
@@ -657,8 +669,13 @@ impl RecorderState {
             return;
         }
         self.add_watched(Some(&what), &mut events);
+        let applied = self.admin.observe(&what, &events);
         self.history.push(Entry { t, what });
         self.publish(t, events);
+        for effect in applied {
+            let what = EntryKind::Effect(Box::new(effect));
+            self.history.push(Entry { t, what });
+        }
         self.run_monitor();
     }
 
