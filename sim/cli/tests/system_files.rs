@@ -258,6 +258,26 @@ mod supervised {
 
     #[test]
     #[ignore = "slow; CI runs it"]
+    fn an_added_member_that_never_becomes_ready_is_no_pass() {
+        let project = Project::new("", "faults: [{ at: 2999ms, grow: {} }]\n");
+        // The shell cannot follow a link out of the project.
+        fs::copy(&*NODE, project.0.path().join("copy")).unwrap();
+        let script =
+            "[ \"$1\" = --name=n2 ] && exec sleep 9999\nexec \"$(dirname \"$0\")/copy\" \"$@\"\n";
+        project.write("start.sh", script);
+        project.edit("node.yaml", "binary: ./server", "binary: sh");
+        project.edit(
+            "node.yaml",
+            "\nargs:",
+            "\nargs:\n  - '{system_dir}/start.sh'",
+        );
+        project.edit("small.yaml", "nodes: 3", "nodes: 1");
+        let line = "run small.yaml --system node.yaml";
+        project.expect(line, 4, &["n2 never became ready"]);
+    }
+
+    #[test]
+    #[ignore = "slow; CI runs it"]
     fn admin_and_membership_faults_use_the_api() {
         let faults = "faults:\n  - { at: 1s, compact: { keep: 0 } }\n  \
             - { at: 1200ms, transfer-leader: {} }\n  \

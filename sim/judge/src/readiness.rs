@@ -4,7 +4,7 @@ use crate::{Verdict, Witness};
 use squall_history::{EntryKind, Event, EventKind, EventSubject, NodeId, SimTime, View};
 use std::fmt;
 
-/// The event recorded at the end of a run for an initial node that has never been ready.
+/// The event recorded at the end of a run for a member that has never been ready.
 pub const NEVER_READY: Event = Event::custom(&EventKind {
     name: "node-never-ready",
     subject: Some(EventSubject::Node),

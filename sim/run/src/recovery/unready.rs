@@ -5,7 +5,8 @@ use squall_history::{EntryKind, NodeId};
 use squall_judge::{NEVER_READY, NOT_REJOINED};
 
 /// Returns an event for each such member. `reporting` lists those that have a final state, which
-/// shows that they work. A node that is being removed or has a damaged disk need not be ready.
+/// shows that they work. A node that is being removed or has a damaged disk need not be ready, and one
+/// that the cluster has not added is no member.
 pub(crate) fn unready_nodes(
     context: &RunContext,
     membership: &Membership,
@@ -34,11 +35,8 @@ pub(crate) fn unready_nodes(
             (false, false) => silent_node_was_active(context, &members, id)?,
         };
         let event = if was_ready { NOT_REJOINED } else { NEVER_READY };
-        // The cluster may have rejected a node that tried to join.
-        (was_ready || membership.founders().contains(&id)).then_some(EntryKind::Event {
-            event,
-            node: Some(id),
-        })
+        let node = Some(id);
+        Some(EntryKind::Event { event, node })
     };
     members
         .iter()
