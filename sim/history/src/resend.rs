@@ -1,6 +1,6 @@
 //! The results of requests that a plan sends again, together or with an interruption.
 
-use crate::NodeId;
+use crate::{NodeId, SimTime};
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 use std::{fmt, time::Duration};
@@ -110,6 +110,9 @@ pub struct ResendRecord {
     /// In a rerun with shorter pauses, the reason why its other checks have not passed.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub other_failure: Option<String>,
+    /// The time of the history's entry, which is filled in for a comparison.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub ended: Option<SimTime>,
 }
 
 /// The result of comparing a [`ResendRecord`] with those of undisturbed runs.

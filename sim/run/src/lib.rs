@@ -172,7 +172,7 @@ pub use system::{AsSystem, Nodes, Suite, System, Transport};
 
 pub use host_inputs::{HostInputs, build::BuildInputs};
 pub use pins::{pinned, pins_for_worker};
-pub use requests::{Control, Order};
+pub use requests::{Control, Idle, Order};
 pub use squall_effect::Exemption;
 pub use squall_linear::StreamingVerdict;
 pub use squall_machine::{SimDisk, SimEnv, SimNet, cpu_clock};

@@ -14,7 +14,7 @@ mod takeover;
 mod tap;
 
 pub(crate) use control::Pause;
-pub use control::{Control, Order};
+pub use control::{Control, Idle, Order};
 pub(crate) use script::perform;
 pub(crate) use takeover::run_tests_until;
 pub(crate) use tap::CallTap;

@@ -65,6 +65,7 @@ pub(crate) static NO_TRIAL: Trial = Trial {
         is_patient: false,
         is_shifted: false,
         time_limit: None,
+        idle: None,
     },
 };
 

@@ -124,6 +124,22 @@ fn tests_that_go_on_during_a_pair_give_no_verdict() {
 
 #[test]
 #[ignore = "slow; CI runs it"]
+fn a_teardown_after_a_timeout_is_no_race() {
+    for (owner, code, part) in [
+        ("socket", 0, "paired: POST /count"),
+        ("runner", 4, "give up before their end"),
+    ] {
+        let project = Project::new();
+        project.write("test_teardown.py", include_str!("test_teardown.py"));
+        let test = format!("/usr/bin/python3 -S test_teardown.py 0.05 {owner}");
+        let out = squall(project.path(), &["init", "--test", &test]);
+        assert!(out.status.success(), "{}", text(&out.stderr));
+        project.expect(SWEEP, code, &[part]);
+    }
+}
+
+#[test]
+#[ignore = "slow; CI runs it"]
 fn a_kept_takeover_is_not_fixed_by_removing_its_test() {
     let project = board("", "claim", &[]);
     project.expect(&format!("{SWEEP} --max-fail 1"), 1, &["request-race"]);

@@ -9,7 +9,8 @@
 //! ```
 //!
 //! A difference counts only if a later start does not change the value anyway, and if it remains
-//! when all runs give the service much more time to settle.
+//! when all runs give the service much more time to settle. Nothing counts that happened after
+//! the tests gave up on their request, because their teardown may have changed the data.
 
 mod account;
 mod compare;
@@ -19,17 +20,18 @@ mod repeats;
 mod reruns;
 #[cfg(test)]
 mod tests;
+mod tests_timeout;
 
 pub(crate) use memo::{Concluded, Memo};
 pub(crate) use reruns::ResendJob;
 
 use crate::{Error, Systems, lab::change::Change, lab::further_runs};
 use compare::{Difference, Noise};
-use reruns::ReferenceReruns;
+use reruns::{ReferenceReruns, record_of};
 use squall_history::{Agreement, Comparison, Notice, ResendRecord, resent};
 use squall_run::{Control, Order, Run};
 use squall_scenario::{Plan, requests::Resend};
-use std::sync::Arc;
+use std::{sync::Arc, time::Duration};
 
 /// Runs the plan again with a control.
 type Rerun<'r> = dyn FnMut(Control) -> Result<Arc<ResendRecord>, Error> + 'r;
@@ -43,6 +45,12 @@ struct Reference {
     doubt: Option<String>,
 }
 
+/// A comparison, and the time for which the tests wait if they have given up in one of its runs.
+struct Attempt {
+    comparison: Comparison,
+    time_limit: Option<Duration>,
+}
+
 /// Adds the conclusion about the plan's `resend` section to the history of `run`.
 pub(crate) fn decide(
     plan: &Plan,
@@ -50,10 +58,11 @@ pub(crate) fn decide(
     run: &mut Run,
     systems: &Systems,
 ) -> Result<(), Error> {
-    let Some((resend, (record, None))) = plan
-        .resend()
-        .and_then(|resend| Some((resend, resent(&run.history)?)))
-    else {
+    let Some(resend) = plan.resend() else {
+        return Ok(());
+    };
+    let is_open = resent(&run.history).is_some_and(|(_, comparison)| comparison.is_none());
+    let Some(record) = record_of(&run.history).filter(|_| is_open) else {
         return Ok(());
     };
     let mut reruns = ReferenceReruns::new(plan, change, systems);
@@ -72,13 +81,10 @@ fn conclude(
     resend: &Resend,
     record: &ResendRecord,
 ) -> Result<Comparison, Error> {
-    let mut time_limit = record.tests_waited;
-    let noting = &mut |control| {
-        let rerun = run_again(control)?;
-        time_limit = time_limit.or(rerun.tests_waited);
-        Ok(rerun)
-    };
-    let comparison = compare_with_references(noting, resend, record)?;
+    let Attempt {
+        comparison,
+        time_limit,
+    } = compare_while_tests_wait(run_again, resend, record)?;
     // A longer hold would test nothing if it were shortened.
     let may_hurry = !comparison.agreement.is_decided() && resend.linger.is_zero();
     let Some(limit) = time_limit.filter(|_| may_hurry) else {
@@ -91,7 +97,7 @@ fn conclude(
         })
     };
     let record = hurried(Control::default())?;
-    let mut comparison = compare_with_references(hurried, resend, &record)?;
+    let mut comparison = compare_while_tests_wait(hurried, resend, &record)?.comparison;
     account::note_time_limit(&mut comparison, limit);
     if let (Some(failure), Agreement::Same | Agreement::SameButError) =
         (&record.other_failure, comparison.agreement)
@@ -102,6 +108,39 @@ fn conclude(
         return Ok(account::doubtful(resend, &reason));
     }
     Ok(comparison)
+}
+
+/// Compares `record` with the references. A violation becomes a doubt if the tests have given up
+/// during any of the runs that show it.
+fn compare_while_tests_wait(
+    run_again: &mut Rerun<'_>,
+    resend: &Resend,
+    record: &ResendRecord,
+) -> Result<Attempt, Error> {
+    let mut time_limit = record.tests_waited;
+    let mut last_end = record.ended;
+    let noting = &mut |control| {
+        let rerun = run_again(control)?;
+        time_limit = time_limit.into_iter().chain(rerun.tests_waited).min();
+        last_end = last_end.max(rerun.ended);
+        Ok(rerun)
+    };
+    let comparison = compare_with_references(noting, resend, record)?;
+    let is_violation = matches!(comparison.agreement, Agreement::Race | Agreement::HalfDone);
+    if let Some(until) = last_end.filter(|_| is_violation && resend.has_own_server())
+        && let Some(limit) = tests_timeout::measure(run_again, until)?
+    {
+        let reason = "the runs differ, but the tests, which run the server, give up before their \
+                      end. Raise the tests' timeout to get a verdict";
+        return Ok(Attempt {
+            comparison: account::doubtful(resend, reason),
+            time_limit: Some(limit),
+        });
+    }
+    Ok(Attempt {
+        comparison,
+        time_limit,
+    })
 }
 
 fn compare_with_references(
@@ -210,7 +249,7 @@ fn examine(
                 order: Some(order),
                 is_patient,
                 is_shifted,
-                time_limit: None,
+                ..Control::default()
             };
             let mut reference = run_again(control(false, false))?;
             let differs = compare::difference(resend, record, &reference, &noise);
@@ -219,9 +258,14 @@ fn examine(
                 reference = run_again(control(true, false))?;
             }
             let mut difference = compare::difference(resend, record, &reference, &noise);
-            if learns && difference.is_some() {
+            if learns && difference.is_some() && reference.tests_waited.is_none() {
                 let shifted = run_again(control(false, true))?;
-                noise.learn(&*run_again(control(false, false))?, &shifted);
+                if shifted.tests_waited.is_some() {
+                    // Its differences may be those of a teardown, so the noise remains unknown.
+                    reference = shifted.clone();
+                } else {
+                    noise.learn(&*run_again(control(false, false))?, &shifted);
+                }
                 let differs = |other| compare::difference(resend, record, other, &noise);
                 difference = differs(&shifted).and(differs(&reference));
             }

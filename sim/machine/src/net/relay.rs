@@ -51,6 +51,9 @@ pub trait Interceptor: Send + Sync {
 
     /// Receives the name of each message that starts in that write.
     fn select(&self, write: &RelayedWrite<'_>, name: &str) -> Option<Fate>;
+
+    /// Receives the id of each connection that its client closes.
+    fn closed(&self, connection: u64);
 }
 
 /// The state that all proxies share.

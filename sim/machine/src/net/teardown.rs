@@ -107,6 +107,7 @@ impl Traffic<'_> {
         if this.state != EndState::Open {
             return;
         }
+        let is_relayed_client = end == 0 && conn.relay.is_some();
         this.reader = None;
         this.writer = None;
         this.closed_at = Some(now);
@@ -123,6 +124,9 @@ impl Traffic<'_> {
             if !this.pipe.fin_queued {
                 self.send(now, id, end, Body::Fin);
             }
+        }
+        if is_relayed_client && let Some(interceptor) = &self.net.relays.interceptor {
+            interceptor.closed(id.0);
         }
         self.reap(now, id);
     }

@@ -1,7 +1,7 @@
 //! The changes with which the engine reruns a plan's `resend` section, to compare the results.
 
 use serde::{Deserialize, Serialize};
-use squall_history::NodeId;
+use squall_history::{NodeId, SimTime};
 use std::time::Duration;
 
 /// The changes to one rerun. The default has none.
@@ -15,6 +15,17 @@ pub struct Control {
     pub is_shifted: bool,
     /// The time for which tests that run the server wait, if all pauses must fit into it.
     pub time_limit: Option<Duration>,
+    /// If set, no request is sent, and the run only shows whether those tests wait for so long.
+    pub idle: Option<Idle>,
+}
+
+/// The length of a hold of the tests' request, during which nothing else is sent.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Idle {
+    /// The time at which it ends.
+    pub until: SimTime,
+    /// Its greatest length.
+    pub at_most: Duration,
 }
 
 /// A kind of pause, with the number of such pauses that would use up a [`Control::time_limit`].
@@ -29,7 +40,12 @@ pub(crate) enum Pause {
 impl Control {
     /// Returns whether the run is the plan's own, if perhaps with shorter pauses.
     pub fn is_as_planned(&self) -> bool {
-        self.order.is_none() && !self.is_patient && !self.is_shifted
+        self.is_disturbed() && !self.is_patient && !self.is_shifted
+    }
+
+    /// Returns whether the run has the plan's pair or cut.
+    pub fn is_disturbed(&self) -> bool {
+        self.order.is_none() && self.idle.is_none()
     }
 
     /// Returns the length of a pause that usually takes `time`.

@@ -10,7 +10,7 @@ use super::{
     crowd::{Crowd, TOO_MANY_REQUESTS},
     gate::FAULT,
     sender::{RETRY_INTERVAL, Reply, Sender, TIMEOUT},
-    takeover::{abandoned, take_over},
+    takeover::{abandoned, hold_idly, take_over},
     tap::{CallTap, Hit},
 };
 use crate::{
@@ -76,8 +76,13 @@ pub(crate) async fn perform(
         return run_tests(context, commands, survey).await;
     }
     let (control, mut variables) = (context.trial().control, resend.variables());
-    let record = match take_over(context, commands, resend, &mut variables).await {
-        Ok(own_server) => {
+    let takeover = take_over(context, commands, resend, &mut variables).await;
+    let record = match (takeover, control.idle) {
+        (Ok(_), Some(idle)) => ResendRecord {
+            tests_waited: hold_idly(context, idle).await,
+            ..ResendRecord::default()
+        },
+        (Ok(own_server), None) => {
             let sender = Sender {
                 context,
                 process: commands.process(),
@@ -97,7 +102,7 @@ pub(crate) async fn perform(
             };
             script.into_record(has_begun).await
         }
-        Err(reason) => ResendRecord {
+        (Err(reason), _) => ResendRecord {
             unreached: Some(reason),
             ..ResendRecord::default()
         },

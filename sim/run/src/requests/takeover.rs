@@ -1,9 +1,10 @@
 //! Lets the tests prepare the data of a plan's requests, and then takes their place.
 //!
 //! The tests are killed at the awaited request, unless they run the server. In that case they keep
-//! waiting for its response, and the run has no verdict if they give up.
+//! waiting for its response, and the run has no verdict if they give up. They show that by closing
+//! the connection, sending another request or exiting. Only [`hold_idly`] detects any other timeout.
 
-use super::{gate::Stage, tap::CallTap};
+use super::{control::Idle, gate::Stage, tap::CallTap};
 use crate::{clients::command_clients::CommandClients, context::RunContext};
 use squall_scenario::requests::{Awaited, Recorded, Resend, header_leaves, leaves, sent_leaves};
 use std::{cmp::Ordering, collections::BTreeMap, net::SocketAddr, sync::Arc, time::Duration};
@@ -29,7 +30,7 @@ pub(crate) async fn run_tests_until(
         tap.follow_tests(&context.machine, context.command_host());
         tap.with_gate(|it| it.stage = Stage::Running);
         let tap = Arc::clone(tap);
-        commands.start_each(move || tap.end_tests());
+        commands.start_each(move |has_failed| tap.end_tests(has_failed));
     }
     while tap.with_gate(|it| it.progress(awaited)) == Ordering::Less {
         match tap.with_gate(|it| it.release()) {
@@ -101,4 +102,28 @@ pub(super) async fn abandoned(tap: &CallTap) {
     while tap.with_gate(|it| it.stage != Stage::Ended) {
         tap.has_tests_moved.notified().await;
     }
+}
+
+/// Holds the tests' request without sending any other, and then lets the tests finish. Returns the
+/// length of the hold if they fail.
+pub(super) async fn hold_idly(context: &RunContext, idle: Idle) -> Option<Duration> {
+    let tap = context.tap();
+    let hold = idle.until.since(context.now()).min(idle.at_most);
+    tap.with_gate(|gate| {
+        if gate.stage == Stage::Waiting {
+            gate.stage = Stage::Off;
+        }
+    });
+    context.sleep(hold).await;
+    while let Some(fault) = tap.with_gate(|gate| gate.release()) {
+        context.machine.end_message_fault(fault);
+    }
+    // The run must still be able to record the result.
+    let time_left = context.faults_end().since(context.now());
+    tokio::select! {
+        biased;
+        () = abandoned(tap) => {}
+        () = context.sleep(time_left.saturating_sub(WRITING)) => {}
+    }
+    tap.with_gate(|gate| gate.has_failed).then_some(hold)
 }

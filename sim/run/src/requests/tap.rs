@@ -9,7 +9,7 @@
 use super::{
     abridge::{abridged, shortened},
     changes::Changes,
-    gate::{FAULT, Gate, Stage},
+    gate::{FAULT, Gate, Sent, Stage},
     recorder::{RequestRecorder, SentRequests},
     story::{Story, file_text},
 };
@@ -195,8 +195,11 @@ impl CallTap {
         Some(self.lock().gate.progress(resend.takeover()?))
     }
 
-    pub(super) fn end_tests(&self) {
-        self.with_gate(|it| it.stage = Stage::Ended);
+    pub(super) fn end_tests(&self, has_failed: bool) {
+        self.with_gate(|gate| {
+            gate.stage = Stage::Ended;
+            gate.has_failed = has_failed;
+        });
         self.has_tests_moved.notify_one();
     }
 
@@ -431,7 +434,11 @@ impl CallTap {
         let name = format!("{}{name}", if name.starts_with('/') { "POST " } else { "" });
         let name = self.secrets.to_variables(&name);
         (state.recorder.iter_mut()).for_each(|it| it.add_request(write, &name));
-        let fault = state.gate.admit(name, write.server)?;
+        let fault = state.gate.admit(Sent {
+            name,
+            server: write.server,
+            connection: write.connection,
+        })?;
         self.has_tests_moved.notify_one();
         Some(fault)
     }
@@ -463,6 +470,12 @@ impl Interceptor for CallTap {
             && let Some(recorder) = &mut self.lock().recorder
         {
             recorder.wrote(node.unwrap_or(OWN_SERVER), write);
+        }
+    }
+
+    fn closed(&self, connection: u64) {
+        if self.with_gate(|gate| gate.close(connection)) {
+            self.has_tests_moved.notify_one();
         }
     }
 

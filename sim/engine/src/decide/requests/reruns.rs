@@ -7,11 +7,19 @@ use crate::{
 };
 use serde::{Deserialize, Serialize};
 use sha2::{Digest, Sha256};
-use squall_history::{Agreement, Comparison, Notice, ResendRecord, View, resent};
+use squall_history::{Agreement, Comparison, Entry, Notice, ResendRecord, View, resent};
 use squall_judge::{Verdict, check_all};
 use squall_run::{Control, Trial};
 use squall_scenario::Plan;
 use std::{sync::Arc, time::Duration};
+
+/// Returns the results of the requests in `history`, with the time of their end.
+pub(super) fn record_of(history: &[Entry]) -> Option<Box<ResendRecord>> {
+    let (mut record, _) = resent(history)?;
+    let is_record = |entry: &&Entry| matches!(entry.what.notice(), Some(Notice::Resent(_)));
+    record.ended = history.iter().rfind(is_record).map(|entry| entry.t);
+    Some(record)
+}
 
 /// A rerun with a control.
 #[derive(Serialize, Deserialize)]
@@ -31,8 +39,8 @@ impl Job for ResendJob {
 
     fn execute(self, plan: &Plan, systems: &Systems) -> Result<Self::Output, Error> {
         let mut run = simulate::unchecked(plan, &self.change, systems)?;
-        let (mut record, _) =
-            resent(&run.history).ok_or_else(|| Error::harness("it sent no requests"))?;
+        let mut record =
+            record_of(&run.history).ok_or_else(|| Error::harness("it sent no requests"))?;
         // This run takes the place of the plan's own, which has ended before its checks.
         if self.change.trial.control.is_as_planned() && record.unreached.is_none() {
             // Its requests are compared later, so they must not keep the checkers from a verdict.
@@ -91,9 +99,10 @@ impl<'r> ReferenceReruns<'r> {
             control,
             ..Trial::default()
         };
-        let (plan, change) = match control.order {
-            Some(_) => (&self.undisturbed, Change::default().with_trial(trial)),
-            None => (self.plan, self.change.with_trial(trial)),
+        let (plan, change) = if control.is_disturbed() {
+            (self.plan, self.change.with_trial(trial))
+        } else {
+            (&self.undisturbed, Change::default().with_trial(trial))
         };
         let reseeded = control
             .is_shifted

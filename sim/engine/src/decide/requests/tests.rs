@@ -1,7 +1,7 @@
 //! Tests of the conclusion, with reruns that the tests supply.
 
 use super::*;
-use squall_history::{Answer, Status, StoreCount};
+use squall_history::{Answer, SimTime, Status, StoreCount};
 use squall_scenario::parse_value;
 
 fn record(statuses: [u16; 2], read: &str) -> ResendRecord {
@@ -116,5 +116,45 @@ fn background_work_may_move_into_a_hold_but_not_grow() {
             }
         });
         assert_eq!(agreement(&run, &in_turn, &run), expected, "{own:?}");
+    }
+}
+
+#[test]
+fn a_reference_that_the_tests_gave_up_on_teaches_no_noise_and_shows_no_race() {
+    let script = "{ to: 'n1:80', request: { send: POST /a }, with: { send: POST /a }, after: [{ send: GET /a }] }";
+    let [run, in_turn, emptied] =
+        [r#"{"n": 1}"#, r#"{"n": 2}"#, r#"{"n": 0}"#].map(|body| record([200, 200], body));
+    let abandoned = ResendRecord {
+        unreached: Some("the tests went on".to_string()),
+        tests_waited: Some(Duration::from_secs(1)),
+        ..emptied
+    };
+    let mut run_again = |control: Control| {
+        let reference = if control.is_shifted {
+            &abandoned
+        } else {
+            &in_turn
+        };
+        Ok(Arc::new(control.order.map_or(&run, |_| reference).clone()))
+    };
+    let resend = parse_value("script", script).unwrap();
+    let comparison = conclude(&mut run_again, &resend, &run).unwrap();
+    assert_eq!(comparison.agreement, Agreement::Doubtful);
+}
+
+#[test]
+fn the_timeout_of_the_tests_is_measured_only_if_a_hold_makes_them_fail() {
+    let millis = Duration::from_millis;
+    // The longest hold takes 800 ms.
+    for (timeout, expected) in [(900, None), (150, Some(millis(100))), (0, None)] {
+        let mut run_again = |control: Control| {
+            let hold = control.idle.unwrap().at_most.min(millis(800));
+            Ok(Arc::new(ResendRecord {
+                tests_waited: (hold >= millis(timeout)).then_some(hold),
+                ..ResendRecord::default()
+            }))
+        };
+        let measured = tests_timeout::measure(&mut run_again, SimTime(0)).unwrap();
+        assert_eq!(measured, expected, "{timeout}");
     }
 }

@@ -335,7 +335,7 @@ impl Executor {
     pub(super) fn start_unrecorded(
         &self,
         commands: &[&CommandOp],
-        on_end: impl FnOnce() + Send + 'static,
+        on_end: impl FnOnce(bool) + Send + 'static,
     ) -> oneshot::Receiver<()> {
         let client = ClientId(self.context.plan.command_clients().start);
         let all = Vec::from_iter(commands.iter().map(|it| {
@@ -348,15 +348,17 @@ impl Executor {
         }));
         let (mut sender, guard) = oneshot::channel();
         let each = async move {
+            let mut has_failed = false;
             for running in all {
-                _ = running.await;
+                has_failed |= running.await.is_err();
             }
+            has_failed
         };
         drop(self.process.spawn(async move {
             tokio::select! {
                 biased;
                 () = sender.closed() => {}
-                () = each => on_end(),
+                has_failed = each => on_end(has_failed),
             }
         }));
         guard

@@ -362,8 +362,9 @@ impl CommandClients {
         failed
     }
 
-    /// Like [`CommandClients::run_each_once`], but in the background and without a record.
-    pub(crate) fn start_each(&self, on_end: impl FnOnce() + Send + 'static) {
+    /// Like [`CommandClients::run_each_once`], but in the background and without a record. `on_end`
+    /// receives whether any command has failed.
+    pub(crate) fn start_each(&self, on_end: impl FnOnce(bool) + Send + 'static) {
         let mut all = self.commands(Schedule::is_load);
         all.retain(|_| !self.state().is_unprepared);
         let guard = self.executor.start_unrecorded(&all, on_end);
