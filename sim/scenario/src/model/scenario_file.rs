@@ -6,7 +6,7 @@ use super::{
     crash_points::CrashPoints,
     properties::Sensitivity,
     spec::Spec,
-    swarm::{Swarm, SwarmShape},
+    swarm::{Swarm, SwarmShape, Vary},
     what_if::WhatIf,
 };
 use crate::requests::RequestsSection;
@@ -43,6 +43,20 @@ pub struct ScenarioFile {
 }
 
 impl ScenarioFile {
+    /// Returns the checkers that must hold because a workload exists for them. There are none if the
+    /// scenario names its checkers, or if each seed draws its workloads.
+    pub fn workload_checkers(&self) -> Vec<&'static str> {
+        let is_drawn = (self.swarm.iter()).any(|swarm| swarm.vary.0.contains(&Vary::Workloads));
+        if is_drawn || !self.checkers.is_empty() {
+            return vec![];
+        }
+        Vec::from_iter(
+            self.workloads
+                .iter()
+                .filter_map(|workload| workload.checker()),
+        )
+    }
+
     /// Returns a file that has no sections besides those of `spec`.
     pub(crate) fn of(spec: Spec) -> ScenarioFile {
         ScenarioFile {

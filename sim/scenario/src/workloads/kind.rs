@@ -31,6 +31,12 @@ pub trait Kind: Arguments<Planned: PlannedKind> {
         Kind::asks(self)
     }
 
+    /// Returns the checker that the workload exists for, if its operations can succeed without
+    /// testing that.
+    fn checker(&self) -> Option<&'static str> {
+        None
+    }
+
     /// Returns the time at which the last operation is due, or `None` if that is not known before
     /// the run.
     fn last_at(&self) -> Option<Duration> {
@@ -96,6 +102,10 @@ impl<K: Kind> Workload for K {
 
     fn last_at(&self) -> Option<Duration> {
         Kind::last_at(self)
+    }
+
+    fn checker(&self) -> Option<&'static str> {
+        Kind::checker(self)
     }
 
     fn plan(&self, rng: &PlanRng) -> Box<dyn PlannedWorkload> {

@@ -26,6 +26,12 @@ pub trait Workload: Debug + Send + Sync {
         self.asks()
     }
 
+    /// Returns the checker that the workload exists for, if its operations can succeed without
+    /// testing that.
+    fn checker(&self) -> Option<&'static str> {
+        None
+    }
+
     /// Returns the time at which the last operation is due, or `None` if that is not known before
     /// the run.
     fn last_at(&self) -> Option<Duration>;

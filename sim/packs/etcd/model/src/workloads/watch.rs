@@ -54,6 +54,10 @@ impl Kind for Watch {
         self.clients.to_u32()
     }
 
+    fn checker(&self) -> Option<&'static str> {
+        Some("watch")
+    }
+
     fn asks(&self) -> Vec<squall_history::Op> {
         let prefix = self.prefix.0.clone();
         asks([Op::Watch {

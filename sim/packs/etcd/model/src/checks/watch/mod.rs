@@ -26,9 +26,10 @@
 //! writes in the history.
 //!
 //! The checker cannot detect a missed change that was neither acknowledged nor delivered by any
-//! watch, or a watch that delivers nothing at all. It requires previous values only if nodes report
-//! their compactions.
+//! watch. It requires previous values only if nodes report their compactions. A history in which no
+//! watch has delivered a change is never valid: see [`silence`].
 
+mod silence;
 mod streams;
 
 use crate::checks::slack::Slack;
@@ -49,14 +50,22 @@ pub(crate) const CHECKER: Checker = Checker {
     about: "a watch delivers every matching change exactly once and in order; all changes of \
             one revision arrive in the same response",
     applies: &|view| {
-        applies(view, |view| {
-            view.requests().any(|op| {
-                matches!(op, Op::Watch { .. }) || matches!(op.call(), Some(Call::Watch(_)))
-            })
-        })
+        let is_watch =
+            |op: &Op| matches!(op, Op::Watch { .. }) || matches!(op.call(), Some(Call::Watch(_)));
+        applies(view, |view| view.requests().any(is_watch))
+            && (applies(view, silence::has_delivery)
+                || check_all(view, |_| Sink::default()) != Verdict::Valid)
     },
-    check: &|view| check_each_shard(view, check),
+    check: &|view| check_all(view, |view| Sink::of(view)),
 };
+
+/// The response that has confirmed the creation of a watch.
+#[derive(Clone, Copy)]
+struct Creation {
+    at: SimTime,
+    /// The revision that the node had then.
+    revision: u64,
+}
 
 /// The operation that created a watch, and a number that distinguishes its watches.
 type WatchKey = (OpId, usize);
@@ -73,7 +82,7 @@ struct WatchState<'h> {
     /// The first revision to deliver. For a watch without a start revision, it is unknown until the
     /// watch is created.
     from: Option<u64>,
-    is_created: bool,
+    created: Option<Creation>,
     is_canceled: bool,
     /// Whether a violation of this watch was set aside, after which its state is unknown.
     has_failed: bool,
@@ -97,7 +106,7 @@ impl<'h> WatchState<'h> {
             without: None,
             create: None,
             from,
-            is_created: false,
+            created: None,
             is_canceled: false,
             has_failed: false,
             delivered: 0,
@@ -155,8 +164,19 @@ fn violation(kind: &'static str, at: SimTime, ops: &[OpId], summary: String) -> 
     Box::new(Witness::new(kind, at, ops.to_vec(), summary))
 }
 
-fn check(view: &View<'_>) -> Verdict {
-    match Watches::check_streams(view).and_then(|watches| watches.check_against_writes(view)) {
+/// Checks every shard. `sink_of` returns the sink that may set its violations aside.
+fn check_all(view: &squall_history::View<'_>, sink_of: fn(&View<'_>) -> Sink) -> Verdict {
+    match check_each_shard(view, |view| check(view, sink_of(view))) {
+        Verdict::Valid if !applies(view, silence::has_delivery) => {
+            check_each_shard(view, silence::check)
+        }
+        verdict => verdict,
+    }
+}
+
+fn check(view: &View<'_>, sink: Sink) -> Verdict {
+    match Watches::check_streams(view, sink).and_then(|watches| watches.check_against_writes(view))
+    {
         Ok(()) => Verdict::Valid,
         Err(witness) => Verdict::Invalid(witness),
     }
@@ -187,9 +207,9 @@ impl<'h> Watches<'h> {
     }
 
     /// Checks each watch's stream by itself, and collects the delivered changes.
-    fn check_streams(view: &View<'h>) -> Result<Watches<'h>, Violation> {
+    fn check_streams(view: &View<'h>, sink: Sink) -> Result<Watches<'h>, Violation> {
         let mut watches = Watches {
-            sink: Sink::of(view),
+            sink,
             ..Watches::default()
         };
         let mut streams = streams::Streams::new(view.is_shard(), Slack::of(view.entries()));
@@ -274,18 +294,21 @@ impl<'h> Watches<'h> {
             );
         }
         match response {
-            StreamEvent::Created { .. } if watch.is_created => {
+            StreamEvent::Created { .. } if watch.created.is_some() => {
                 return fail("created-twice", "was created twice".to_string());
             }
             StreamEvent::Created { revision } => {
-                watch.is_created = true;
+                watch.created = Some(Creation {
+                    at,
+                    revision: *revision,
+                });
                 watch.from.get_or_insert(revision + 1);
             }
             // etcd addresses a requested progress notification to the stream (watch id -1). Unlike
             // events, it is not held back until the created response, so it does not apply to this
             // watch yet.
-            StreamEvent::Progress { .. } if !watch.is_created => {}
-            StreamEvent::Events { .. } if !watch.is_created => {
+            StreamEvent::Progress { .. } if watch.created.is_none() => {}
+            StreamEvent::Events { .. } if watch.created.is_none() => {
                 return fail(
                     "event-before-created",
                     format!("received events before its creation was confirmed: {response}"),
@@ -312,7 +335,7 @@ impl<'h> Watches<'h> {
             }
             StreamEvent::Canceled { compacted, .. } => {
                 watch.is_canceled = true;
-                if *compacted == 0 && watch.is_created {
+                if *compacted == 0 && watch.created.is_some() {
                     return fail(
                         "spurious-cancel",
                         format!("was canceled, but not because of a compaction: {response}"),
@@ -607,7 +630,10 @@ impl<'h> Watches<'h> {
             ((*revision, key.as_str()), (value.as_deref(), *op))
         }));
         for ((id, _), watch) in &self.by_op {
-            let Some(from) = watch.from.filter(|_| watch.is_created && !watch.has_failed) else {
+            let Some(from) = watch
+                .from
+                .filter(|_| watch.created.is_some() && !watch.has_failed)
+            else {
                 continue;
             };
             let complete = watch.delivered.saturating_sub(watch.is_in_fragment.into());
@@ -689,12 +715,28 @@ mod tests {
     /// * `progress 1 5`: a progress notification.
     /// * `end 1 7`, `moved 1`: a cancellation by a compaction or by a shard move.
     /// * `leaves 7`: a node reports that shard 7 left its group.
+    /// * `close 1 500`: the end of watch 1, 500 ms after the previous step.
     fn verdict(script: &str) -> &'static str {
         verdict_with(script, &Sink::default())
     }
 
     fn verdict_with(script: &str, sink: &Sink) -> &'static str {
+        let check_typed = |view: &View<'_>| check(view, Sink::of(view));
+        kind_of(sink.check(&history_of(script), |view| {
+            View::with_typed(view, check_typed).unwrap()
+        }))
+    }
+
+    fn kind_of(verdict: Verdict) -> &'static str {
+        match verdict {
+            Verdict::Invalid(witness) => witness.kind,
+            other => other.as_str(),
+        }
+    }
+
+    fn history_of(script: &str) -> Vec<squall_history::Entry> {
         let mut history = Vec::new();
+        let mut now = SimTime(1);
         let mut next = 100;
         let mut versions: BTreeMap<String, Vec<(u64, String)>> = BTreeMap::new();
         for line in script.split("; ") {
@@ -766,6 +808,14 @@ mod tests {
                         revision: n(revision),
                     },
                 ),
+                ["close", op, millis] => {
+                    now.0 += n(millis) * 1_000_000;
+                    vec![EntryKind::Ok {
+                        op: id(op),
+                        output: Output::Watched { next: 0 },
+                        position: None,
+                    }]
+                }
                 ["compact", revision] => vec![EntryKind::Node {
                     node: NodeId(1),
                     saw: Observation::Forgot {
@@ -896,15 +946,40 @@ mod tests {
                 }
                 _ => panic!("{line}"),
             };
-            history.extend(kinds.into_iter().map(|what| Entry {
-                t: SimTime(1),
-                what,
-            }));
+            history.extend(kinds.into_iter().map(|what| Entry { t: now, what }));
         }
-        let history = Vec::from_iter(history.into_iter().map(Entry::untyped));
-        match sink.check(&history, |view| View::with_typed(view, check).unwrap()) {
-            Verdict::Invalid(witness) => witness.kind,
-            other => other.as_str(),
+        Vec::from_iter(history.into_iter().map(Entry::untyped))
+    }
+
+    #[test]
+    fn watches_that_deliver_nothing_are_never_valid() {
+        let thrice = |steps: &str| {
+            let watches = ["1", "2", "3"].map(|id| steps.replace('#', id));
+            format!("put 3 a x; {}", watches.join("; "))
+        };
+        let starved = thrice("watch # a 3; created # 3; close # 500");
+        for (script, expected) in [
+            (starved.clone(), Some("unknown")),
+            (
+                starved.clone() + "; watch 4 a 3; created 4 3; events 4 3 a=x@3",
+                Some("valid"),
+            ),
+            (
+                starved + "; watch 4 a 3; created 4 3; progress 4 3",
+                Some("missed-event"),
+            ),
+            // These have tested nothing, but are no sign of a bug.
+            (thrice("watch # a 3; created # 3; close # 50"), None),
+            (thrice("watch # a 3; created # 2; close # 500"), None),
+            (
+                thrice("watch # b 3; created # 3; progress # 3; close # 500"),
+                None,
+            ),
+        ] {
+            let history = history_of(&script);
+            let view = squall_history::View::new(&history);
+            let found = (CHECKER.applies)(&view).then(|| kind_of((CHECKER.check)(&view)));
+            assert_eq!(found, expected, "{script}");
         }
     }
 
