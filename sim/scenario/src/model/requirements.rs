@@ -118,6 +118,12 @@ impl Scenario {
             let reason = "no fault fired".to_string();
             all.push(required(FAULTS, Evidence::Verdict(reason)));
         }
+        for name in self.workload_checkers() {
+            if all.iter().all(|requirement| requirement.name != name) {
+                let reason = "its workload observed nothing. Add one that writes its keys";
+                all.push(required(name, Evidence::VerdictAfterFault(reason.to_string())));
+            }
+        }
         all.extend(self.drawn_values(swarm.as_ref(), swarm_shape));
         if let Some(system) = &spec.profile().binary {
             all.extend(self.system_requirements(system));
