@@ -421,3 +421,82 @@ fn completions(history: &History) -> u64 {
     let completed = events.iter().filter(|it| it.0.name() == "steps-completed");
     completed.map(|it| it.1).sum()
 }
+
+#[test]
+fn a_removal_counts_although_its_node_restarts_before_the_response() {
+    let text = "format: 1\nname: x\ncluster: { nodes: 2 }\nworkloads: [register: { clients: 2, think: 200ms }]
+steps:
+  - when: write-acknowledged
+  - { id: leave, shrink: { target: leader } }
+  - when: { event: membership-proposed, count: 2 }
+  - { when: { event: entry-appended, on: followers }, after: 3ms..10ms, restart: { target: subject, power_loss: true } }
+  - when: leader-elected
+  - when: write-acknowledged";
+    let planned = plan(&parse("x", text).unwrap_or_else(|e| panic!("{e}")), 1);
+    let history = run(&planned, Arc::new(squall_etcd::Etcd)).unwrap().history;
+    assert_eq!(times(&history, "leave-1", EffectResult::Applied).len(), 1);
+    assert_eq!(RunStats::of(&history).missed, BTreeSet::new());
+}
+
+#[test]
+fn a_node_that_the_cluster_rejects_is_no_effect_of_grow() {
+    let history = valid(
+        "steps:
+  - when: write-acknowledged
+  - { id: first, grow: { learner: true } }
+  - { id: second, when: member-added, grow: { learner: true } }
+  - after: 1s",
+    );
+    let missed = RunStats::of(&history).missed;
+    assert_eq!(
+        Vec::from_iter(missed.iter().map(|fault| fault.name())),
+        ["second"]
+    );
+}
+
+#[test]
+fn the_report_has_the_error_of_a_node_that_does_not_start() {
+    let project = Project::new();
+    let steps = "steps:
+  - when: write-acknowledged
+  - wipe: { target: one-follower, restart_after: 100ms }
+  - { when: leader-changed, timeout: 500ms, kill: { target: n1 } }";
+    project.write("s.yaml", &format!("{START}{steps}"));
+    let parts = ["exited with the error \"", "exited with an error: "];
+    project.expect("run s.yaml --seed 1", 0, &parts);
+}
+
+#[test]
+fn send_uses_the_clients_of_shard_that_do_not_watch() {
+    let text =
+        "format: 1\nname: x\ncluster: { nodes: 3, shards: 2 }\nworkloads: [shard: { clients: 10 }]
+steps: [when: write-acknowledged, { id: read, send: { op: read, through: all } }]";
+    let planned = plan(&parse("x", text).unwrap_or_else(|e| panic!("{e}")), 1);
+    assert_eq!(planned.senders(true), [1, 2, 3, 4, 6, 7, 8, 9]);
+    let history = run(&planned, Arc::new(squall_etcd::Etcd)).unwrap().history;
+    assert_eq!(times(&history, "read-1", EffectResult::Applied).len(), 1);
+}
+
+#[test]
+fn the_holder_of_another_system_gets_a_hint() {
+    let steps = "steps: [pause: { target: lock-holder, for: 1s }]";
+    let error = parse("x", &format!("{START}{steps}"))
+        .unwrap_err()
+        .to_string();
+    assert!(error.contains("did you mean `lease-holder`?"), "{error}");
+}
+
+#[test]
+fn a_sweep_whose_watches_deliver_nothing_is_unknown() {
+    let project = Project::new();
+    for (prefix, code) in [("kv/", 0), ("vk/", 4)] {
+        project.write(
+            "s.yaml",
+            &format!(
+                "format: 1\nname: x\ncluster: {{ nodes: 1 }}\nduration: 2s\n\
+                 workloads: [kv: {{ clients: 1, think: 100ms }}, watch: {{ prefix: {prefix} }}]"
+            ),
+        );
+        project.expect("sweep s.yaml --count 1 --jobs 1", code, &[]);
+    }
+}
