@@ -109,6 +109,8 @@ mod test_command;
 mod test_environment;
 mod test_nesting;
 #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
+mod test_omissions;
+#[cfg(all(target_os = "linux", target_arch = "x86_64"))]
 mod test_suites;
 mod tidy;
 #[cfg(all(target_os = "linux", target_arch = "x86_64"))]

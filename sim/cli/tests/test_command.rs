@@ -75,7 +75,11 @@ fn missing_syncs_are_found_and_replayed() {
         0,
         &[],
     );
-    expect(&dir, &args("safe"), 0, &["kept with other arguments"]);
+    let report = expect(&dir, &args("safe"), 4, &["kept with other arguments"]);
+    let (_, name) = report.split_once("--allow-untested ").unwrap();
+    let mut accepting = args("safe").to_vec();
+    accepting.splice(1..1, ["--allow-untested", name.lines().next().unwrap()]);
+    expect(&dir, &accepting, 0, &["PASS"]);
 }
 
 #[test]

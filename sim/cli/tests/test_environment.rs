@@ -10,10 +10,10 @@ squall() { "$SQUALL_BINARY" "$@"; }
 once() { squall run x.yaml --system system.yaml "$@"; }
 "#;
 
-struct Project(TempDir);
+pub(crate) struct Project(TempDir);
 
 impl Project {
-    fn new(setup: &str) -> Project {
+    pub(crate) fn new(setup: &str) -> Project {
         let project = Project(tempfile::tempdir().unwrap());
         project.write(
             "x.yaml",
@@ -23,12 +23,12 @@ impl Project {
         project
     }
 
-    fn write(&self, name: &str, text: &str) {
+    pub(crate) fn write(&self, name: &str, text: &str) {
         fs::write(self.0.path().join(name), text).unwrap();
     }
 
     #[track_caller]
-    fn expect(&self, script: &str, code: i32, text: &str) -> String {
+    pub(crate) fn expect(&self, script: &str, code: i32, text: &str) -> String {
         let mut shell = crate::support::command("sh");
         shell
             .args(["-ec", &format!("{FUNCTIONS}{script}")])
@@ -40,7 +40,7 @@ impl Project {
         output
     }
 
-    fn describe(&self, words: &[&str], keys: &str) {
+    pub(crate) fn describe(&self, words: &[&str], keys: &str) {
         let (binary, args) = (words[0], &words[1..]);
         self.write(
             "system.yaml",

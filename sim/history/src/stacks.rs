@@ -75,6 +75,16 @@ pub struct ThreadState {
     pub awaits_request: bool,
 }
 
+impl ThreadState {
+    /// The words in `state` that precede the time after which a wait ends.
+    pub const TIMEOUT: &str = ", timeout in ";
+
+    /// Returns whether the thread sleeps, or waits with a timeout.
+    pub fn has_timeout(&self) -> bool {
+        self.state.contains(Self::TIMEOUT)
+    }
+}
+
 /// One call in a [`Stack`].
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[non_exhaustive]

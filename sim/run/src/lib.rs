@@ -160,8 +160,8 @@ pub use record::{
     recorder::{ContinueFn, HISTORY_MAX},
     setup_recorder::{CloneRecording, SetupRecorder},
     test_observations::{
-        PanicFate, missing_file, missing_files, thread_panic, thread_panics, trap, traps,
-        unavailable_call, unavailable_calls,
+        PanicFate, has_unchecked_leaks, missing_file, missing_files, thread_panic, thread_panics,
+        trap, traps, unavailable_call, unavailable_calls, unchecked_leaks,
     },
     time_limits::record_time_limits,
 };

@@ -94,7 +94,7 @@ pub use linux::prepare_stalls;
 #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
 pub use linux::{
     Forked, RunningClone, Snapshot, can_snapshot, check_requirements, cpu_profile, exit_clone,
-    flush_mappings, run, run_counting, run_with,
+    flush_mappings, has_leak_sanitizer, run, run_counting, run_with,
 };
 pub use platform::check_platform;
 pub use program::{
@@ -108,5 +108,5 @@ pub use unavailable::prepare_stalls;
 #[cfg(not(all(target_os = "linux", target_arch = "x86_64")))]
 pub use unavailable::{
     Forked, RunningClone, Snapshot, can_snapshot, check_requirements, cpu_profile, exit_clone,
-    flush_mappings, run, run_counting, run_with,
+    flush_mappings, has_leak_sanitizer, run, run_counting, run_with,
 };

@@ -14,6 +14,11 @@ impl Program {
     }
 }
 
+/// Returns false, because no program runs on this platform.
+pub fn has_leak_sanitizer(_executable: &std::fs::File) -> bool {
+    false
+}
+
 /// Aborts the run as unsupported, because this platform cannot run programs.
 pub async fn run(
     _program: Program,

@@ -10,6 +10,7 @@ use crate::{
         },
         test_command::{
             files::{SCHEDULES, TestFiles, UNDISTURBED},
+            options::DEFAULT_TIMEOUT,
             unit::Scope,
         },
     },
@@ -105,10 +106,9 @@ impl Undisturbed<'_> {
                 outcome: UndisturbedOutcome::CutOff,
             });
         } else if run.record.test_result() != TestResult::Failed {
-            return Ok(UndisturbedRun {
-                run,
-                outcome: UndisturbedOutcome::Passed,
-            });
+            let doubt = self.doubt_about_skip(&run);
+            let outcome = doubt.map_or(UndisturbedOutcome::Passed, UndisturbedOutcome::Unusable);
+            return Ok(UndisturbedRun { run, outcome });
         } else if run.record.verdict != RunStatus::Invalid {
             let reason = run.record.main_reason().to_string();
             return Ok(UndisturbedRun {
@@ -123,7 +123,7 @@ impl Undisturbed<'_> {
             failed += u64::from(other.record.verdict != RunStatus::Valid);
         }
         if (failed == UNDISTURBED_RUNS || self.files.detects_races)
-            && let Some(finding) = self.excuse(launcher, scope, &run, cutoff)
+            && let Some(finding) = self.excuse(launcher, scope, &run, cutoff)?
         {
             return Ok(UndisturbedRun {
                 run,
@@ -147,6 +147,31 @@ impl Undisturbed<'_> {
         })
     }
 
+    /// Describes what the test has tried to use in `run`, and the simulation lacks.
+    fn lack(&self, run: &SeedRun) -> Option<String> {
+        if let Some(path) = run.test.hidden.first() {
+            return Some(format!(
+                "looking for {path}, which is outside the project. Add --mount"
+            ));
+        }
+        let missing = Vec::from_iter(run.test.unavailable.difference(&self.harmless).cloned());
+        let calls = missing.join(", ");
+        (!missing.is_empty()).then(|| format!("calls that Squall does not provide: {calls}"))
+    }
+
+    /// Returns the reason why a `run` that has tested nothing need not be a skip outside Squall.
+    fn doubt_about_skip(&self, run: &SeedRun) -> Option<String> {
+        if !run.record.is_empty_run() {
+            return None;
+        } else if run.test.is_unfinished {
+            return Some(run.record.main_reason().to_string());
+        }
+        // Only a runner's list of tests shows the calls that the program tries in every run.
+        let is_specific = self.files.runner.is_some() || !run.test.hidden.is_empty();
+        let lack = self.lack(run).filter(|_| is_specific)?;
+        Some(format!("it is skipped after {lack}"))
+    }
+
     /// Returns the reason why a test that always fails is not at fault, if there is one.
     fn excuse(
         &self,
@@ -154,38 +179,57 @@ impl Undisturbed<'_> {
         scope: &Scope,
         run: &SeedRun,
         cutoff: Option<Duration>,
-    ) -> Option<UndisturbedOutcome> {
-        let excused = |reason: &str| Some(UndisturbedOutcome::Excused(reason.to_string()));
+    ) -> Result<Option<UndisturbedOutcome>, Error> {
         let has = |kind| has(&run.record, kind);
-        let missing = Vec::from_iter(run.test.unavailable.difference(&self.harmless).cloned());
-        if has(IncidentKind::DataRace) || has(IncidentKind::Sanitizer) {
-            return None;
+        let has_default_timeout = self.files.command.timeout == DEFAULT_TIMEOUT;
+        let outcome = if has(IncidentKind::DataRace) || has(IncidentKind::Sanitizer) {
+            return Ok(None);
         } else if *scope == Scope::Together && has(IncidentKind::HungTest) {
             let reason = "the tests take longer than --simulated-timeout";
-            return Some(UndisturbedOutcome::Unusable(reason.to_string()));
+            UndisturbedOutcome::Unusable(reason.to_string())
         } else if self.files.detects_races {
             // For example, the detector changes the number of allocations.
-            return excused("it fails in that build, but without a data race. Add -race=false");
-        } else if let Some(path) = run.test.hidden.first().filter(|_| *scope != Scope::Program) {
-            return excused(&format!(
-                "it fails after looking for {path}, which is outside the project. Add --mount"
-            ));
-        } else if !missing.is_empty() {
-            return excused(&format!(
-                "it fails after calls that Squall does not provide: {}",
-                missing.join(", ")
-            ));
-        }
-        let test = scope.test().filter(|_| self.files.shares_process)?;
+            let reason = "it fails in that build, but without a data race. Add -race=false";
+            UndisturbedOutcome::Excused(reason.to_string())
+        } else if let Some(lack) = self.lack(run) {
+            let failure = run.record.main_reason().lines().next().unwrap_or_default();
+            UndisturbedOutcome::Excused(format!("it fails after {lack} ({failure})"))
+        } else if self.depends_on_order(launcher, scope, run, cutoff) {
+            UndisturbedOutcome::DependsOnOrder
+        } else if has(IncidentKind::HungTest) && has_default_timeout {
+            let again = self.output_of(launcher, scope.test(), None)?;
+            let reason = "it still waits for a timer at the time limit, so it is slow or hangs. Set \
+                --simulated-timeout to the longest time that it may take";
+            let is_undecided = again.test.was_waiting_for_timer;
+            return Ok(is_undecided.then(|| UndisturbedOutcome::Excused(reason.to_string())));
+        } else {
+            return Ok(None);
+        };
+        Ok(Some(outcome))
+    }
+
+    /// Returns whether the test that has failed in `run` passes as a part of the whole program.
+    fn depends_on_order(
+        &self,
+        launcher: &Launcher<'_>,
+        scope: &Scope,
+        run: &SeedRun,
+        cutoff: Option<Duration>,
+    ) -> bool {
+        let Some(test) = scope.test().filter(|_| self.files.shares_process) else {
+            return false;
+        };
         let cutoff = cutoff.map(|cutoff| cutoff.max(WHOLE_MIN));
         let whole = self
             .whole
             .get_or_init(|| self.output_of(launcher, None, cutoff).ok());
-        let whole = whole.as_ref()?;
+        let Some(whole) = whole else {
+            return false;
+        };
         // The runner does not see the other kinds of failure.
-        let runner = self.files.runner.filter(|_| has(IncidentKind::FailedTest));
-        let has_passed = whole.record.verdict == RunStatus::Valid
-            || runner.is_some_and(|runner| runner.reports_pass(&whole.test.output, test));
-        has_passed.then_some(UndisturbedOutcome::DependsOnOrder)
+        let is_failed_test = has(&run.record, IncidentKind::FailedTest);
+        let runner = self.files.runner.filter(|_| is_failed_test);
+        whole.record.verdict == RunStatus::Valid
+            || runner.is_some_and(|runner| runner.reports_pass(&whole.test.output, test))
     }
 }

@@ -158,6 +158,16 @@ impl Recording {
         })
     }
 
+    /// Returns whether a thread still waited for a timer when its program was taken for stuck.
+    pub(crate) fn was_waiting_for_timer(&self) -> bool {
+        let is_stuck = |dump: &StackDump| dump.reason == DumpReason::Stuck;
+        let logs = self.binaries.iter().map(|binaries| binaries.stacks());
+        logs.flat_map(|log| log.dumps(&is_stuck))
+            .flat_map(|dump| dump.stacks)
+            .flat_map(|stack| stack.threads)
+            .any(|thread| thread.has_timeout())
+    }
+
     /// Returns the stacks of the program because of which the run was aborted.
     pub(crate) fn stacks_at_abort(&self) -> Vec<StackDump> {
         let is_abort = |dump: &StackDump| dump.reason == DumpReason::Aborted;

@@ -6,6 +6,7 @@
 mod crashes;
 pub(crate) mod files;
 mod lateness;
+mod omissions;
 pub(crate) mod options;
 pub(crate) mod outcome;
 mod results;
@@ -14,6 +15,7 @@ mod search;
 mod suite;
 mod terms;
 mod toolchain;
+mod totals;
 pub(crate) mod unit;
 
 pub use files::TestFiles;

@@ -7,6 +7,7 @@ use std::collections::BTreeSet;
 const PREFIX: &str = "unavailable:";
 const FILE_PREFIX: &str = "missing:";
 const TRAP_PREFIX: &str = "trap:";
+const LEAKS: &str = "unchecked:leaks";
 
 /// Returns the observation that a test has tried `call` in vain.
 pub fn unavailable_call(call: &str) -> Observation {
@@ -19,7 +20,7 @@ pub fn unavailable_calls(history: &[Entry]) -> BTreeSet<String> {
     recorded(history, PREFIX)
 }
 
-/// Returns the observation that a failed test has not found this file outside its project.
+/// Returns the observation that a failed or skipped test has not found this file outside its project.
 pub fn missing_file(path: &str) -> Observation {
     let place = format!("{FILE_PREFIX}{path}");
     Observation::Reached { place }
@@ -39,6 +40,17 @@ pub fn trap(place: &str) -> Observation {
 /// Returns the places that [`trap`] has recorded in `history`.
 pub fn traps(history: &[Entry]) -> BTreeSet<String> {
     recorded(history, TRAP_PREFIX)
+}
+
+/// Returns the observation that a test has passed without the leak check with which it was built.
+pub fn unchecked_leaks() -> Observation {
+    let place = LEAKS.to_string();
+    Observation::Reached { place }
+}
+
+/// Returns whether `history` has the observation of [`unchecked_leaks`].
+pub fn has_unchecked_leaks(history: &[Entry]) -> bool {
+    !recorded(history, LEAKS).is_empty()
 }
 
 /// What became of a panic that ended a thread of a passing test.

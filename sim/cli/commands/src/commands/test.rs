@@ -62,6 +62,9 @@ pub(crate) struct Args {
     /// The CPU that the command sees [default: portable, which is x86-64-v2]
     #[arg(long, value_name = "MODEL", value_parser = ["portable", "x86-64-v3", "host"])]
     cpu_model: Option<String>,
+    /// Pass even if the row with this name is `unknown`; can be repeated
+    #[arg(long, value_name = "NAME")]
+    allow_untested: Vec<String>,
     /// Directory in which to save the generated files and the failed runs
     #[arg(long, value_name = "DIR", default_value = "reports")]
     reports: PathBuf,
@@ -105,6 +108,7 @@ impl Args {
         command.prepare.clone_from(&self.prepare);
         command.env.extend(self.env.clone());
         command.mounts.clone_from(&self.mount);
+        command.allow_untested.clone_from(&self.allow_untested);
         command.is_like_ext4 = self.disk == Some(Disk::Ext4);
         command.cpu_model = self.cpu_model.clone().filter(|it| it != "portable");
         if let Some(states) = self.states.clone() {

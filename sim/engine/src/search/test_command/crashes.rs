@@ -2,8 +2,10 @@
 
 use super::{
     files::{CRASHES, SCHEDULES, TestFiles, UNDISTURBED},
+    omissions::Omission,
     outcome::{ProgramOutcome, SuiteOutcome, TestOutcome, combined_exit, describe_failure},
     terms::{Loaded, Terms},
+    totals::{describe_open, obligation_of},
 };
 use crate::{
     Error, Exit, Systems,
@@ -15,7 +17,7 @@ use crate::{
     },
 };
 use squall_judge::TEST_EMPTY;
-use squall_report::{RunStatus, Sweep, escape_line};
+use squall_report::{RunStatus, Sweep, TestRow, escape_line};
 use std::time::Duration;
 
 /// Tests the programs in turn. Each gets an equal part of the remaining budget.
@@ -107,7 +109,8 @@ fn run_program(
         return files.conclude(second, summary, terms, systems);
     }
     if second.sweep.failures().is_empty() && second.sweep.context.incomplete.is_none() {
-        second.sweep.context.incomplete = files.gap(&second.sweep, run.shard);
+        let gap = files.gap(&second.sweep, run.shard);
+        second.sweep.context.incomplete = gap.or_else(|| files.open_omissions());
         if let Some(gap) = &second.sweep.context.incomplete {
             Manifest::mark_untested(&second.dir, gap)?;
         }
@@ -121,6 +124,23 @@ fn run_program(
 }
 
 impl TestFiles {
+    /// Returns a row for each omission that concerns the whole program.
+    fn omitted_rows(&self) -> Vec<TestRow> {
+        let own = self
+            .omissions
+            .iter()
+            .filter(|omission| omission.test.is_none());
+        own.map(Omission::row).collect()
+    }
+
+    /// Returns the next step for the omissions that the user has not accepted, if there are any.
+    fn open_omissions(&self) -> Option<String> {
+        let rows = self.omitted_rows();
+        describe_open(&Vec::from_iter(
+            rows.iter().filter_map(|row| obligation_of(row, self)),
+        ))
+    }
+
     /// Returns the reason why a sweep without failures is not a pass.
     fn gap(&self, sweep: &Sweep, shard: Option<Shard>) -> Option<String> {
         let reason = match sweep.covered_crash_points(&self.scenario_name(CRASHES)) {
@@ -206,7 +226,7 @@ impl TestFiles {
             rerun.map(|command| format!("A run has no result. To repeat it:\n  {command}\n")),
         );
         text.extend(sweep.describe_assertions());
-        text.extend(self.unused_regressions()?);
+        text += &TestRow::table(&self.omitted_rows());
         // The summary already states it if every run failed or tested nothing.
         let notice = sweep.no_pass_notice().filter(|_| sweep.known_runs() > 0);
         text.extend(notice.map(|notice| notice + "\n"));

@@ -1,21 +1,19 @@
 //! Writes the system file and the scenarios of a test command.
 
 mod build;
+mod date;
 mod mentions;
 mod paths;
 mod scenarios;
 mod variables;
 
 use super::{
+    omissions::{Kept, Omission},
     options::{RACE_DIVISOR, TestCommand},
     runner::Runner,
     toolchain::{Program, Wanted},
 };
-use crate::{
-    Error, input,
-    scenario::{find_files, recorded_system_file},
-    search::sweep::{seed_from_text, selection::regressions_dir},
-};
+use crate::{Error, search::sweep::seed_from_text};
 use paths::{beside_copy, between, in_copy, is_in_project, project_root, relative, text_of};
 use serde_json::{Map, Value, json};
 use squall_collections::Collect;
@@ -58,6 +56,7 @@ pub struct TestFiles {
     /// True for a command that is divided into other programs, but has regressions as a whole.
     pub(crate) has_only_regressions: bool,
     pub(crate) notes: Vec<String>,
+    pub(crate) omissions: Vec<Omission>,
 }
 
 impl TestCommand {
@@ -71,9 +70,8 @@ impl TestCommand {
     pub fn write_builds(&self, reports: &Path, with_race: bool) -> Result<Vec<TestFiles>, Error> {
         let current = std::env::current_dir().map_err(Error::io(Path::new(".")))?;
         let scratch = tempfile::tempdir().map_err(Error::io(&std::env::temp_dir()))?;
-        let regressions = find_files(&Vec::from_iter(regressions_dir())).unwrap_or_default();
-        let system_of = |file: &PathBuf| recorded_system_file(&input::read(file).ok()?);
-        let kept = Vec::from_iter(regressions.iter().filter_map(system_of));
+        let regressions = Kept::all()?;
+        let kept = Vec::from_iter(regressions.iter().map(|kept| kept.system.clone()));
         let shell = Shell::read(self, &current);
         let mut all: Vec<TestFiles> = Vec::new();
         let whole = Program::of(&self.words, &current)?;
@@ -109,6 +107,7 @@ impl TestCommand {
                 ..self.write_program(&whole, name, &shell, reports)?
             });
         }
+        add_unused_regressions(&mut all, &regressions);
         Ok(all)
     }
 
@@ -134,6 +133,7 @@ impl TestCommand {
             detects_races: false,
             has_only_regressions: false,
             notes: program.notes.clone(),
+            omissions: program.omissions.clone(),
         };
         files.write(program, reports)?;
         files.write_build_inputs(program)?;
@@ -191,6 +191,21 @@ impl TestCommand {
         )
         .trim_start_matches('-')
         .to_string()
+    }
+}
+
+/// Gives each program the regressions that were kept for it, but that none of `all` will run.
+fn add_unused_regressions(all: &mut [TestFiles], regressions: &[Kept]) {
+    let builds = all
+        .iter()
+        .flat_map(|files| [files].into_iter().chain(files.race.as_deref()));
+    let used = builds.map(|files| files.name.clone()).collect_set();
+    for files in all {
+        let unused = regressions
+            .iter()
+            .filter(|kept| !used.contains(&kept.system));
+        let omissions = unused.filter_map(|kept| kept.omission_from(&files.name));
+        files.omissions.extend(omissions);
     }
 }
 
@@ -361,6 +376,9 @@ impl TestFiles {
                 text_of(&python)
             }
         });
+        let visible = [root]
+            .into_iter()
+            .chain(command.mounts.iter().map(PathBuf::as_path));
         let mut system = json!({
             "format": 1,
             "name": self.name,
@@ -369,6 +387,7 @@ impl TestFiles {
             "env": Map::from_iter(env),
             "mounts": mounts,
             "cpus": 4,
+            "date": date::choose(&self.system_file(), visible),
             "cpu_model": command.cpu_model,
             "disk": { "atomic_sectors": command.is_like_ext4, "journaled_names": command.is_like_ext4 },
             "test": {

@@ -14,6 +14,9 @@ pub(super) const SEEDS_WITHOUT_PLACES: u64 = 20;
 /// The factor by which a build with `-race` gets fewer seeds and less time.
 pub(super) const RACE_DIVISOR: u64 = 4;
 
+/// The simulated time within which a command must exit, unless the user chooses it.
+pub(crate) const DEFAULT_TIMEOUT: Duration = Duration::from_secs(120);
+
 /// A command to test in the current directory.
 #[derive(Clone, Debug)]
 #[non_exhaustive]
@@ -42,6 +45,8 @@ pub struct TestCommand {
     pub timeout: Duration,
     /// The longest stall of a thread.
     pub max_stall: Duration,
+    /// The names of the tests, regressions and checks that may remain without a result.
+    pub allow_untested: Vec<String>,
 }
 
 impl TestCommand {
@@ -62,8 +67,9 @@ impl TestCommand {
             cpu_model: None,
             states: 6,
             chosen_states: None,
-            timeout: Duration::from_secs(120),
+            timeout: DEFAULT_TIMEOUT,
             max_stall: USUAL_STALL_MAX,
+            allow_untested: vec![],
         }
     }
 

@@ -1,15 +1,7 @@
 //! The results of a test command, and the parts of their text.
 
-use super::files::TestFiles;
-use crate::{
-    Error, Exit, Systems,
-    artifacts::SavedRun,
-    input,
-    scenario::{find_files, recorded_system_file},
-    search::sweep::selection::regressions_dir,
-};
-use squall_report::{Bug, Sweep, TestRow, escape_line};
-use std::path::PathBuf;
+use crate::{Exit, Systems, artifacts::SavedRun};
+use squall_report::{Bug, Sweep, TestRow};
 
 /// The result of testing one program.
 #[non_exhaustive]
@@ -49,25 +41,6 @@ pub struct SuiteOutcome {
 /// Returns the exit code of several programs, if there are any.
 pub(super) fn combined_exit(exits: impl Iterator<Item = Exit>) -> Option<Exit> {
     exits.max_by_key(|exit| (*exit == Exit::Violation, *exit as u8))
-}
-
-impl TestFiles {
-    /// Returns a note for each regression of this program that was kept with another command line.
-    pub(super) fn unused_regressions(&self) -> Result<Vec<String>, Error> {
-        let program = |name: &str| {
-            name.rsplit_once('-')
-                .map(|(program, _)| program.to_string())
-        };
-        let note = |file: &PathBuf| {
-            let system = recorded_system_file(&input::read(file).ok()?)?;
-            (system != self.name && program(&system) == program(&self.name)).then(|| {
-                let file = escape_line(&file.to_string_lossy());
-                format!("note: {file} did not run, because it was kept with other arguments\n")
-            })
-        };
-        let files = find_files(&Vec::from_iter(regressions_dir()))?;
-        Ok(files.iter().filter_map(note).collect())
-    }
 }
 
 pub(super) fn describe_failure(sweep: &Sweep, bug: &Bug<'_>, systems: &Systems) -> String {

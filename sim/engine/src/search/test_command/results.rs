@@ -1,10 +1,11 @@
 //! Derives the results of programs and of the whole command from those of their tests.
 
 use super::{
+    omissions::Omission,
     outcome::{ProgramOutcome, SuiteOutcome, TestOutcome, combined_exit, describe_failure},
-    runner::Runner,
     search::{Search, Tests},
     terms::Terms,
+    totals::Totals,
     unit::{Scope, Stage, Unit},
 };
 use crate::{
@@ -17,120 +18,10 @@ use squall_collections::DynSort;
 use squall_report::{Cause, RunResult, RunStatus, Sweep, TestRow, TestVerdict, escape_line};
 use std::path::PathBuf;
 
-/// A suite passes only if it has this many explored tests for each one without a result.
-const EXPLORED_PER_UNKNOWN: usize = 3;
-
-/// The numbers that decide the result of several tests.
-#[derive(Default)]
-struct Totals {
-    verdicts: Vec<TestVerdict>,
-    schedules: usize,
-    /// The number of tests whose threads or replies have been reordered.
-    explored: usize,
-    /// The number of sequential tests for whose seeds the budget was too short.
-    lacking_seeds: usize,
-    has_explored_timers: bool,
-    /// True if Go tests, which may each have one goroutine, have been explored in parallel.
-    has_parallel_pass: bool,
-    has_unexplored_runtime: bool,
-    has_suspect: bool,
-    /// True if a test has started, but no run of it has ended with a verdict. It may always fail.
-    has_untested: bool,
-}
-
-impl Totals {
-    fn add(&mut self, build: &Build<'_>) {
-        let is_go = build.tests.program.files.runner == Some(Runner::Go);
-        for (unit, row) in build.tests.units.iter().zip(&build.rows) {
-            self.add_test(unit, row, is_go);
-        }
-    }
-
-    fn add_test(&mut self, unit: &Unit, row: &TestRow, is_go: bool) {
-        self.has_suspect |= unit.is_suspect();
-        self.schedules += row.schedules + row.race_schedules;
-        self.has_unexplored_runtime |= unit.places.unexplored_runtime().is_some();
-        if unit.scope == Scope::Together {
-            self.has_parallel_pass |=
-                is_go && matches!(row.result, TestVerdict::Pass | TestVerdict::Late);
-        } else {
-            self.has_untested |= row.result == TestVerdict::Unknown && !unit.has_finished_run;
-            let is_done = matches!(row.result, TestVerdict::Pass | TestVerdict::Late);
-            self.explored += usize::from(is_done && !unit.is_sequential());
-            self.lacking_seeds +=
-                usize::from(row.result == TestVerdict::SingleThreaded && unit.lacks_seeds());
-            self.has_explored_timers |= unit.has_explored_timers();
-            self.verdicts.push(row.result);
-        }
-    }
-
-    fn count(&self, verdict: TestVerdict) -> usize {
-        self.verdicts
-            .iter()
-            .filter(|other| **other == verdict)
-            .count()
-    }
-
-    fn is_idle(&self) -> bool {
-        let idle = self.count(TestVerdict::Skip) + self.count(TestVerdict::SingleThreaded);
-        let has_result = self.has_parallel_pass || self.has_explored_timers || self.has_suspect;
-        idle == self.verdicts.len() && !has_result
-    }
-
-    /// Returns the reason why these tests do not pass even if none has failed.
-    fn gap(&self, stop: Option<StopReason>) -> Option<&'static str> {
-        let is_unfinished = self.count(TestVerdict::Unfinished) > 0;
-        Some(if stop == Some(StopReason::Cancelled) {
-            "interrupted"
-        } else if is_unfinished && stop == Some(StopReason::MaxFailures) {
-            "the search stopped at --max-fail"
-        } else if is_unfinished {
-            "the budget ended before every test had run. Raise --budget, or select fewer tests"
-        } else if self.has_suspect {
-            "a test or its thread failed, which may be a bug. Fix what its row reports, or leave it out"
-        } else if self.has_untested {
-            "a test did not finish a single run. Fix what its row reports, or leave it out"
-        } else if self.count(TestVerdict::Skip) == self.verdicts.len() {
-            "the program ran no tests. Check the arguments that select them"
-        } else if self.is_idle() {
-            "no test has a second thread, so there is little to explore. To test power losses, add --check"
-        } else if self.has_unexplored_runtime && self.explored == 0 {
-            "the threads of this language cannot be explored"
-        } else if self.count(TestVerdict::Unknown) * EXPLORED_PER_UNKNOWN > self.explored {
-            "too many tests have no result. Fix what their rows report, or leave them out"
-        } else {
-            return None;
-        })
-    }
-
-    fn describe(&self) -> String {
-        let parts = [
-            (TestVerdict::Fail, "failed"),
-            (TestVerdict::Pass, "explored"),
-            (TestVerdict::Late, "dependent on time"),
-            (TestVerdict::SingleThreaded, "with one thread"),
-            (TestVerdict::Skip, "skipped"),
-            (TestVerdict::Unknown, "without a result"),
-            (TestVerdict::Unfinished, "unfinished"),
-        ];
-        let parts = parts.iter().filter(|(verdict, _)| self.count(*verdict) > 0);
-        let parts = String::from_iter(
-            parts.map(|(verdict, label)| format!(", {} {label}", self.count(*verdict))),
-        );
-        let tests = plural(self.verdicts.len(), "test");
-        let schedules = plural(self.schedules, "schedule");
-        let lacking = match self.lacking_seeds {
-            0 => String::new(),
-            count => format!("; too few seeds for {count} with one thread"),
-        };
-        format!("{tests}{parts}; {schedules}{lacking}")
-    }
-}
-
 /// The finished search in one build of a program.
 struct Build<'a> {
     tests: Tests<'a>,
-    /// A row for each unit, and then one for each regression.
+    /// A row for each unit, and then one for each regression and each omission.
     rows: Vec<TestRow>,
     sweep: Sweep,
     /// The directory of the sweep.
@@ -180,7 +71,10 @@ fn regression_row(name: &str, sweep: &Sweep) -> TestRow {
             .iter()
             .any(|untested| untested.scenario.as_deref() == Some(name)) =>
         {
-            (TestVerdict::Skip, "ran no test")
+            (
+                TestVerdict::Unknown,
+                "ran no test. Check the `test` that its file names",
+            )
         }
         None => (TestVerdict::Pass, "passed"),
     };
@@ -194,6 +88,19 @@ fn regression_row(name: &str, sweep: &Sweep) -> TestRow {
     };
     failure.inspect(|record| add_failure(&mut row, sweep, record));
     row
+}
+
+/// Returns a row for each omission that concerns the whole program or one of its `tests`.
+fn omitted_rows(tests: &Tests<'_>) -> Vec<TestRow> {
+    let is_selected = |test: &String| {
+        let mut scopes = tests.units.iter().map(|unit| &unit.scope);
+        scopes.any(|scope| *scope == Scope::Program || scope.test() == Some(test))
+    };
+    let leaks = tests.has_unchecked_leaks.then(Omission::leaks);
+    let all = tests.program.files.omissions.iter().chain(&leaks);
+    all.filter(|omission| omission.test.as_ref().is_none_or(is_selected))
+        .map(Omission::row)
+        .collect()
 }
 
 impl<'a> Build<'a> {
@@ -229,6 +136,7 @@ impl<'a> Build<'a> {
                 .iter()
                 .map(|regression| regression_row(regression, &sweep)),
         );
+        rows.extend(omitted_rows(&tests));
         let mut failures = String::new();
         for bug in sweep.bugs() {
             let is_own = |unit: &&Unit| {
@@ -289,7 +197,6 @@ impl<'a> Build<'a> {
                 row.summary += &format!("; no result with -race: {reason}");
                 if unit.has_excused_failure {
                     row.result = TestVerdict::Unknown;
-                    self.tests.units[index].has_excused_failure = true;
                 }
             } else if row.result == TestVerdict::Pass && other.result == TestVerdict::Late {
                 row.result = other.result;
@@ -308,20 +215,21 @@ impl<'a> Build<'a> {
         }
     }
 
+    fn add_to(&self, totals: &mut Totals) {
+        totals.add(self.tests.program.files, &self.tests.units, &self.rows);
+    }
+
     fn has_failed(&self) -> bool {
         self.rows.iter().any(|row| row.result == TestVerdict::Fail)
     }
 
-    fn into_outcome(
-        mut self,
-        stop: Option<StopReason>,
-        terms: &Terms<'_>,
-    ) -> Result<ProgramOutcome, Error> {
+    fn into_outcome(mut self, stop: Option<StopReason>, terms: &Terms<'_>) -> ProgramOutcome {
         let files = self.tests.program.files;
         let mut totals = Totals::default();
-        totals.add(&self);
-        let gap = totals.gap(stop).filter(|_| !files.has_only_regressions);
-        let Decision { exit, gap } = decide(self.exit, gap, stop);
+        self.add_to(&mut totals);
+        let needs_result = !files.has_only_regressions || totals.has_open();
+        let gap = totals.gap(stop).filter(|_| needs_result);
+        let Decision { exit, gap } = decide(self.exit, gap.as_deref(), stop);
         let is_idle = exit == Exit::Inconclusive && self.exit.is_none() && totals.is_idle();
         let word = if is_idle && !terms.has_one_program {
             "SKIP"
@@ -336,7 +244,6 @@ impl<'a> Build<'a> {
         let mut text = self.failures;
         text.extend(self.rows.iter().filter_map(describe_lateness));
         text.extend(self.sweep.describe_assertions());
-        text.extend(files.unused_regressions()?);
         text.extend(
             self.tests
                 .notes
@@ -362,7 +269,9 @@ impl<'a> Build<'a> {
                 .shard
                 .map(|shard| format!("; shard {} of {}", shard.index(), shard.count())),
         );
-        let is_stated = (is_whole || word == "SKIP")
+        let is_explained =
+            is_whole && (self.rows[0].result == TestVerdict::Unknown || !totals.has_open());
+        let is_stated = (is_explained || word == "SKIP")
             && exit != Exit::Interrupted
             && totals.count(TestVerdict::Unfinished) == 0;
         summary.extend(gap.filter(|_| !is_stated).map(|gap| format!("; {gap}")));
@@ -374,12 +283,12 @@ impl<'a> Build<'a> {
             text,
             sweep: self.sweep,
         };
-        Ok(ProgramOutcome {
+        ProgramOutcome {
             label: files.label(),
             word,
             tests: self.rows,
             outcome,
-        })
+        }
     }
 }
 
@@ -437,14 +346,15 @@ pub(super) fn conclude(
     }
     builds.dyn_sort_by_key(|build| build.exit.is_some());
     let mut totals = Totals::default();
-    builds.iter().for_each(|build| totals.add(build));
-    if let Some(gap) = totals.gap(stop) {
+    builds.iter().for_each(|build| build.add_to(&mut totals));
+    let gap = totals.gap(stop);
+    if let Some(gap) = &gap {
         builds
             .iter()
             .try_for_each(|build| Manifest::mark_untested(&build.dir, gap))?;
     }
     let failed = combined_exit(builds.iter().filter_map(|build| build.exit));
-    let Decision { exit, gap } = decide(failed, totals.gap(stop), stop);
+    let Decision { exit, gap } = decide(failed, gap.as_deref(), stop);
     let word = word(exit, builds.iter().any(Build::has_failed));
     let mut line = format!(
         "{word}  {}: {}",
@@ -457,33 +367,7 @@ pub(super) fn conclude(
         .map(|build| build.into_outcome(stop, terms));
     Ok(SuiteOutcome {
         exit,
-        programs: programs.collect::<Result<_, _>>()?,
+        programs: programs.collect(),
         last_line: (!terms.has_one_program).then_some(line),
     })
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn no_number_of_passes_outweighs_a_test_that_never_finished() {
-        for (scope, has_finished_run, passes) in [
-            (Scope::Test("slow".into()), false, false),
-            (Scope::Program, false, false),
-            (Scope::Test("slow".into()), true, true),
-            (Scope::Together, false, true),
-        ] {
-            let mut unit = Unit::new(scope, (0..9).step_by(1));
-            unit.spent_ms = 1;
-            unit.has_finished_run = has_finished_run;
-            let mut totals = Totals {
-                verdicts: vec![TestVerdict::Pass; 100],
-                explored: 100,
-                ..Totals::default()
-            };
-            totals.add_test(&unit, &unit.row("suite", true), false);
-            assert_eq!(totals.gap(Some(StopReason::TimeBudget)).is_none(), passes);
-        }
-    }
 }

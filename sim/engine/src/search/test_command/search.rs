@@ -63,6 +63,8 @@ pub(super) struct Tests<'a> {
     /// The names of the regressions that ran first.
     pub(super) regressions: Vec<String>,
     pub(super) notes: Vec<String>,
+    /// True if a test has passed without the leak check with which it was built.
+    pub(super) has_unchecked_leaks: bool,
     /// False once a run of all tests together would only repeat the problem of one.
     may_run_together: bool,
     /// The time that a new worker may need before a test starts, in milliseconds.
@@ -127,6 +129,7 @@ impl<'a> Search<'a> {
                 units: vec![],
                 regressions: regressions.collect(),
                 notes: files.notes.clone(),
+                has_unchecked_leaks: false,
                 may_run_together: false,
                 startup_ms: 0,
                 has_rechecked: false,
@@ -494,11 +497,8 @@ impl Tests<'_> {
                 | UndisturbedOutcome::Excused(_)
                 | UndisturbedOutcome::Unusable(_)
         );
+        self.has_unchecked_leaks |= run.test.has_unchecked_leaks;
         let unit = &mut self.units[index];
-        unit.has_finished_run |= !matches!(
-            meaning,
-            UndisturbedOutcome::CutOff | UndisturbedOutcome::Unusable(_)
-        );
         unit.has_excused_failure |= matches!(
             meaning,
             UndisturbedOutcome::Excused(_) | UndisturbedOutcome::DependsOnOrder
@@ -508,7 +508,7 @@ impl Tests<'_> {
                 || run.record.sim_s > files.command.timeout.as_secs_f64() / 2.0);
         match meaning {
             UndisturbedOutcome::CutOff => return Ok(()),
-            UndisturbedOutcome::Excused(_) | UndisturbedOutcome::Unusable(_) if is_command => {
+            UndisturbedOutcome::Unusable(_) if is_command && !run.record.is_empty_run() => {
                 return self.undecided(index, run.record, log);
             }
             UndisturbedOutcome::Excused(reason) | UndisturbedOutcome::Unusable(reason) => {

@@ -3,12 +3,15 @@
 
 mod cargo;
 mod ctest;
+mod doc_tests;
 mod junit;
 mod make;
 mod nextest;
 mod sources;
 
-use super::runner::Runner;
+pub(super) use sources::files_below;
+
+use super::{omissions::Omission, runner::Runner};
 use crate::Error;
 use serde::de::DeserializeOwned;
 use squall_collections::DynSort;
@@ -26,16 +29,6 @@ printf '%s\0' "$(pwd -P)" "$@" >"$to/words"
 cat /proc/$$/environ >"$to/env"
 case $1 in *.test) cp "$1" "$to/binary" ;; esac
 "#;
-
-/// The beginnings of the options with which `cargo test` leaves out documentation tests.
-const CARGO_TARGETS: [&str; 6] = [
-    "--lib",
-    "--bin",
-    "--example",
-    "--test",
-    "--bench",
-    "--all-targets",
-];
 
 /// One program to simulate.
 #[derive(Clone, Default, PartialEq, Eq, PartialOrd, Ord)]
@@ -65,6 +58,8 @@ pub(super) struct Program {
     pub(super) isolates_tests: bool,
     /// Remarks for the report.
     pub(super) notes: Vec<String>,
+    /// The checks of the user's command that no program has.
+    pub(super) omissions: Vec<Omission>,
 }
 
 /// A test with arguments of its own.
@@ -157,13 +152,18 @@ pub(super) fn programs(
             sources::with_go(go_programs(&native, rest, wanted, scratch)?, command)
         }
         ("cargo", Some("test" | "t")) => {
-            let built = record(tool, scratch, cargo::keep_own_variables, |runner| {
+            let mut built = record(tool, scratch, cargo::keep_own_variables, |runner| {
                 let mut cargo = native();
                 configure_cargo(&mut cargo, rest, runner)?;
                 cargo.args(rest);
                 Ok(cargo)
-            });
-            sources::with_cargo(built?)
+            })?;
+            if wanted.single_tests && doc_tests::are_selected(rest) {
+                built[0]
+                    .omissions
+                    .extend(doc_tests::omission(&native, rest));
+            }
+            sources::with_cargo(built)
         }
         ("cargo", Some("nextest"))
             if rest.first().is_some_and(|arg| arg == "run" || arg == "r") =>
@@ -247,11 +247,7 @@ fn go_programs(
                 program.race = same.cloned().map(Box::new);
             }
         }
-        Err(_) => all[0].notes.push(
-            "no schedule uses the race detector, because `go test -race` does not build here. It \
-             needs cgo and a C compiler"
-                .to_string(),
-        ),
+        Err(_) => all[0].omissions.push(Omission::race_detector()),
     }
     Ok(all)
 }
@@ -334,12 +330,12 @@ fn read_json<T: DeserializeOwned>(mut command: Command, name: &str) -> Result<T,
 
 fn configure_cargo(cargo: &mut Command, args: &[String], runner: &str) -> Result<(), Error> {
     let mut own = args.iter().take_while(|arg| *arg != "--");
-    if own.clone().any(|arg| arg == "--doc") {
+    if own.any(|arg| arg == "--doc") {
         return Err(Error::Usage(
             "documentation tests cannot be simulated: remove `--doc`".to_string(),
         ));
     }
-    if !own.any(|arg| CARGO_TARGETS.iter().any(|target| arg.starts_with(target))) {
+    if doc_tests::are_selected(args) {
         cargo.arg("--tests");
     }
     cargo::set_runner(cargo, runner);

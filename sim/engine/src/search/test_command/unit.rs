@@ -104,8 +104,6 @@ pub(crate) struct Unit {
     pub(crate) held: BTreeSet<String>,
     pub(crate) failure: Option<Failure>,
     pub(crate) late_run: Option<LateRun>,
-    /// True once an undisturbed run has ended with a verdict.
-    pub(crate) has_finished_run: bool,
     /// True if the test has failed, but perhaps only because of the way in which Squall runs it.
     pub(crate) has_excused_failure: bool,
     /// The places at which threads panicked in the undisturbed runs, and so on purpose.
@@ -147,7 +145,6 @@ impl Unit {
             held: BTreeSet::new(),
             failure: None,
             late_run: None,
-            has_finished_run: false,
             has_excused_failure: false,
             usual_panics: BTreeSet::new(),
             new_panics: BTreeSet::new(),
@@ -223,9 +220,11 @@ impl Unit {
         self.stage = Stage::Ended(verdict, reason.into());
     }
 
-    /// Returns whether the test or one of its threads has failed in a way that need not be a bug.
-    pub(crate) fn is_suspect(&self) -> bool {
-        self.has_excused_failure || !self.new_panics.is_empty()
+    /// Returns whether the unit needs no result. The user has not requested the schedules of all tests
+    /// together, so they matter only if one has shown a problem.
+    fn is_optional(&self) -> bool {
+        let has_problem = matches!(self.stage, Stage::Ended(..)) || !self.new_panics.is_empty();
+        self.scope == Scope::Together && !has_problem
     }
 
     /// Returns the test's result. `is_out_of_time` is true if the budget ended the search.
@@ -234,6 +233,9 @@ impl Unit {
             verdict: mut result,
             mut summary,
         } = self.verdict(is_out_of_time);
+        if result == TestVerdict::Unknown && self.is_optional() {
+            result = TestVerdict::Skip;
+        }
         let late = self
             .late_run
             .as_ref()

@@ -548,6 +548,7 @@ async fn finish(
     let function = progress.monitor.take_failing_function(is_crash);
     let (ExitReason::Panic(message) | ExitReason::Exception(message) | ExitReason::Error(message)) =
         &cause;
+    let last_words = message.clone();
     let message = match progress.monitor.bind_failure() {
         Some(reason) => format!("{message} ({reason})"),
         None => message.clone(),
@@ -583,6 +584,16 @@ async fn finish(
         restart: Some(kind.restart).filter(|_| !has_timed_out),
     };
     let conclusion = conclude(&cause, circumstances);
+    let missing_call = startup::fatal_call(progress.unavailable.names(), &last_words);
+    let is_violation = matches!(conclusion, Conclusion::Fatal | Conclusion::Panic);
+    if let Some(call) = missing_call.filter(|_| is_violation && nature != Nature::Bug) {
+        let program = describe(kind);
+        return abort(&format!(
+            "{program} needs a call that Squall does not provide: {call}. Configure it to work \
+             without that call. It ended with: {last_words}"
+        ))
+        .await;
+    }
     let is_restarted =
         kind.restart == Restart::Always || (kind.restart == Restart::OnFailure && !is_success);
     if is_restarted

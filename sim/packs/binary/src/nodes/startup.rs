@@ -57,6 +57,27 @@ pub(crate) fn unavailable_note(calls: &UnavailableCalls) -> Option<String> {
     (!rest.is_empty()).then(|| format!("calls that Squall does not provide: {rest}"))
 }
 
+/// Returns the call that Squall lacks, if the `message` with which a program has ended is its error.
+pub(crate) fn fatal_call(calls: Vec<String>, message: &str) -> Option<String> {
+    let message = message.to_lowercase();
+    calls.into_iter().find(|call| {
+        let name = call.split('(').next().unwrap_or_default();
+        let error = call.rsplit(' ').next().unwrap_or_default();
+        let (text, is_common) = match error {
+            "ENOPROTOOPT" => ("protocol not available", false),
+            "ENOSYS" => ("function not implemented", false),
+            "EOPNOTSUPP" => ("operation not supported", false),
+            "EPROTONOSUPPORT" => ("protocol not supported", false),
+            "EINVAL" => ("invalid argument", true),
+            "EPERM" => ("operation not permitted", true),
+            _ => return false,
+        };
+        let has_error = message.contains(text) || message.contains(&error.to_lowercase());
+        // A bug can cause a common error too, so the message must also name the call.
+        has_error && (!is_common || message.contains(name))
+    })
+}
+
 /// Returns a hint if the `output` of a program that has failed suggests that it needs a newer CPU.
 pub(crate) fn cpu_note(program: &Program, output: &[String]) -> Option<String> {
     let is_oldest = (program.cpu, program.cpu_level) == (CpuModel::Portable, 2);
@@ -119,6 +140,23 @@ pub(crate) fn hidden_path(program: &Program, dir: &Path, disk: &SimDisk) -> Opti
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn only_the_error_of_a_missing_call_excuses_an_exit() {
+        let calls = ["fallocate(0x1) = EOPNOTSUPP", "splice() = EINVAL"];
+        for (message, expected) in [
+            (
+                "cannot grow the log: Operation not supported",
+                Some(calls[0]),
+            ),
+            ("splice: invalid argument", Some(calls[1])),
+            ("seek: invalid argument", None),
+            ("the log is corrupt", None),
+        ] {
+            let found = fatal_call(calls.map(String::from).into(), message);
+            assert_eq!(found.as_deref(), expected, "{message}");
+        }
+    }
 
     #[test]
     fn newer_cpu_is_suggested_only_to_a_program_that_complains_about_the_oldest() {

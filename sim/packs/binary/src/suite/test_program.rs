@@ -14,13 +14,16 @@ use crate::{
         test_output::{summarize, title},
         test_results::{Report, TestStatus},
     },
-    suite::{test_nesting::Nesting, test_threads::TestThreads},
+    suite::{test_leaks::LeakCheck, test_nesting::Nesting, test_threads::TestThreads},
 };
 use squall_env::{Env, timeout_at};
 use squall_history::{Identity, Incident, IncidentKind, error_incident, stacks::DumpReason};
 use squall_input::secrets::Secrets;
 use squall_machine::{Process, StackLog, Volume};
-use squall_run::{NodeContext, SimEnv, TEST_EMPTY, TEST_PASSED, missing_file, trap};
+use squall_run::{
+    NodeContext, SimEnv, TEST_EMPTY, TEST_PASSED, missing_file, trap, unavailable_call,
+    unchecked_leaks,
+};
 use squall_scenario::format_duration;
 use squall_supervisor::{
     CommandRunner, Exit, OutputStream, ProcessEvent, Program, RunOptions, secrets_of,
@@ -41,6 +44,8 @@ const LINES_SHOWN: usize = 40;
 const LINE_MAX: usize = 400;
 /// The number of the last missing files that a failure records.
 const MISSING_MAX: usize = 16;
+/// The number that a skip records. A runner may decide on it long before, while it collects tests.
+const MISSING_AT_SKIP_MAX: usize = 256;
 /// The exit code of pytest if it selects no test.
 const PYTEST_EMPTY: i32 = 5;
 /// The time after the exit within which a fault can still fire.
@@ -67,6 +72,9 @@ struct Transcript {
     report: Report,
     nesting: Nesting,
     threads: TestThreads,
+    leak_check: LeakCheck,
+    /// The paths outside the project that the test has not found, the latest first.
+    missing: VecDeque<String>,
     secrets: Secrets,
     /// The processes that have called `exit`, and continue only to be examined.
     exited: Vec<u32>,
@@ -92,7 +100,13 @@ impl Transcript {
     /// Returns false for an event that a process would not have had if it had exited at once.
     fn observe(&mut self, pid: u32, event: ProcessEvent<'_>) -> bool {
         self.nesting.observe(pid, event, &self.report);
+        self.leak_check.observe(event);
         match event {
+            ProcessEvent::NotVisible(path) => {
+                self.missing.retain(|earlier| earlier != path);
+                self.missing.push_front(path.to_string());
+                self.missing.truncate(MISSING_AT_SKIP_MAX);
+            }
             ProcessEvent::Executed { path, file }
                 if self.go_test.is_none() && is_go_test(path.as_ref(), file) =>
             {
@@ -254,20 +268,13 @@ impl TestRun<'_> {
         let (transcript, unavailable) = (
             Arc::new(Mutex::new(Transcript {
                 secrets: secrets_of(&program),
+                leak_check: LeakCheck::of(&program),
                 ..Transcript::default()
             })),
             options.unavailable.clone(),
         );
         let (shared, mut observer) = (transcript.clone(), options.observer.take());
-        let foreign = Arc::<Mutex<VecDeque<String>>>::default();
-        let looked_up = foreign.clone();
         options.observer = Some(Box::new(move |pid, event| {
-            if let ProcessEvent::NotVisible(path) = event {
-                let mut paths = looked_up.lock().expect("this mutex is never poisoned");
-                paths.retain(|it| it != path);
-                paths.push_front(path.to_string());
-                paths.truncate(MISSING_MAX);
-            }
             if lock(&shared).observe(pid, event) {
                 observer.iter_mut().for_each(|it| it(pid, event));
             }
@@ -312,6 +319,11 @@ impl TestRun<'_> {
                 for panic in transcript.threads.panics() {
                     self.node.reporter.report(panic);
                 }
+                if is_empty {
+                    self.report_missing(&transcript, MISSING_AT_SKIP_MAX);
+                } else if transcript.leak_check.is_lost {
+                    self.node.reporter.report(unchecked_leaks());
+                }
                 let event = if is_empty { TEST_EMPTY } else { TEST_PASSED };
                 self.node.reporter.report(events::observation(event.name()));
                 return true;
@@ -327,10 +339,12 @@ impl TestRun<'_> {
                 error_incident(IncidentKind::HungTest, identity, transcript.excerpt())
             }
         };
-        for path in &*foreign.lock().expect("this mutex is never poisoned") {
-            self.node
-                .reporter
-                .report(missing_file(&transcript.secrets.hide(path)));
+        self.report_missing(&transcript, MISSING_MAX);
+        // The node records the calls of a selected test, even if it passes.
+        if selected.is_none() && unavailable_note(&unavailable).is_some() {
+            for call in unavailable.names() {
+                self.node.reporter.report(unavailable_call(&call));
+            }
         }
         // A test that reports a failure only under faults has coped with the same calls before.
         let is_relevant =
@@ -344,6 +358,14 @@ impl TestRun<'_> {
             .extend(notes.into_iter().flatten().map(note_line));
         self.monitor.record(incident);
         false
+    }
+
+    /// Records the last `count` paths that the test has not found.
+    fn report_missing(&self, transcript: &Transcript, count: usize) {
+        for path in transcript.missing.iter().take(count) {
+            let shown = transcript.secrets.hide(path);
+            self.node.reporter.report(missing_file(&shown));
+        }
     }
 
     /// Returns whether a signal or a disk error from a fault explains an exit.

@@ -6,7 +6,7 @@ use crate::linux::{
     kernel::{Kernel, OnSignal, Thread},
     objects::{Address, FileId, Object, Socket},
 };
-use squall_history::format_duration;
+use squall_history::{format_duration, stacks::ThreadState};
 use squall_machine::Process;
 use std::{collections::BTreeSet, time::Duration};
 
@@ -38,10 +38,8 @@ pub(super) fn describe(k: &mut Kernel, index: usize) -> String {
             .clock
             .monotonic(deadline)
             .saturating_sub(k.process.local_time().0);
-        text += &format!(
-            ", timeout in {}",
-            format_duration(Duration::from_nanos(left))
-        );
+        text += ThreadState::TIMEOUT;
+        text += &format_duration(Duration::from_nanos(left));
     }
     text
 }

@@ -2,10 +2,9 @@
 
 use super::{
     filter::FILTER,
-    leak_check,
     loader::{Arguments, ElfFile, Loader, is_native_executable, stub},
     process::Tracee,
-    sdk_environment,
+    sanitizers, sdk_environment,
     thread::{TracedThread, next_event},
     trap_signal::TrapSignal,
     vdso,
@@ -151,7 +150,7 @@ impl Launch<'_> {
             Err(errno) if REJECTIONS.contains(&errno) => return Ok(Err(errno)),
             result => result.map_err(End::failed("open a program"))?,
         };
-        let mut env = leak_check::environment(self.executable, &self.env);
+        let mut env = sanitizers::environment(self.executable, &self.env);
         sdk_environment::restore(self.executable, &mut env);
         let tracee = self.spawn(&executable, interpreter.as_ref(), &env);
         let tracee = tracee.map_err(|reason| self.error(reason))?;

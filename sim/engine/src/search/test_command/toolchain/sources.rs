@@ -44,7 +44,7 @@ pub(super) fn with_cargo(mut programs: Vec<Program>) -> Vec<Program> {
 }
 
 /// Returns the files below `dir`, apart from hidden ones, the output of builds and Squall's reports.
-fn files_below(dir: &Path) -> impl Iterator<Item = PathBuf> + use<> {
+pub(crate) fn files_below(dir: &Path) -> impl Iterator<Item = PathBuf> + use<> {
     let is_source = |entry: &DirEntry| {
         let has = |name: &str| entry.path().join(name).exists();
         let is_reports = || has(BuildInputs::FILE) || has("runs") && has("latest");

@@ -1,4 +1,5 @@
-//! Turns off LeakSanitizer, which needs `ptrace` and so cannot work in a program that is traced.
+//! Adjusts the options of sanitizers. Their reports go to standard error, where Squall reads them.
+//! LeakSanitizer is turned off, because it needs `ptrace` and so cannot work in a traced program.
 //!
 //! Other programs keep their environment, because its size affects their addresses.
 
@@ -7,16 +8,25 @@ use std::{ffi::CString, fs::File, mem::offset_of, os::unix::fs::FileExt};
 
 const VARIABLE: &[u8] = b"LSAN_OPTIONS=";
 
+/// The variables that can send a sanitizer's reports to a file.
+const OPTIONS: [&str; 6] = [
+    "ASAN_OPTIONS",
+    "GORACE",
+    "LSAN_OPTIONS",
+    "MSAN_OPTIONS",
+    "TSAN_OPTIONS",
+    "UBSAN_OPTIONS",
+];
+
 /// The most bytes that are read of one part of an executable.
 const PART_MAX: u64 = 16 << 20;
 
 /// Returns the environment with which to start `executable`.
 pub(super) fn environment(executable: &File, env: &[CString]) -> Vec<CString> {
     let value = |name: &[u8]| env.iter().find_map(|it| it.to_bytes().strip_prefix(name));
-    let has_check = value(b"LD_PRELOAD=").is_some_and(names_sanitizer)
-        || dynamic_strings(executable).is_some_and(|strings| names_sanitizer(&strings));
+    let is_preloaded = value(b"LD_PRELOAD=").is_some_and(names_sanitizer);
     let mut changed = env.to_vec();
-    if has_check {
+    if is_preloaded || has_leak_sanitizer(executable) {
         let options = [
             VARIABLE,
             value(VARIABLE).unwrap_or_default(),
@@ -25,7 +35,24 @@ pub(super) fn environment(executable: &File, env: &[CString]) -> Vec<CString> {
         changed.retain(|it| !it.to_bytes().starts_with(VARIABLE));
         changed.extend(CString::new(options.concat()));
     }
-    changed
+    changed.into_iter().map(with_visible_reports).collect()
+}
+
+/// Returns whether `executable` was built with LeakSanitizer, which AddressSanitizer includes.
+pub fn has_leak_sanitizer(executable: &File) -> bool {
+    dynamic_strings(executable).is_some_and(|strings| names_sanitizer(&strings))
+}
+
+/// Overrides any `log_path` in a variable with a sanitizer's options. The last one applies.
+fn with_visible_reports(variable: CString) -> CString {
+    let Some((name, options)) = variable.to_str().ok().and_then(|text| text.split_once('=')) else {
+        return variable;
+    };
+    let last_path = options.rsplit_once("log_path=").map(|(_, path)| path);
+    if !OPTIONS.contains(&name) || last_path.is_none_or(|path| path == "stderr") {
+        return variable;
+    }
+    CString::new(format!("{name}={options} log_path=stderr")).expect("a variable has no NUL")
 }
 
 fn names_sanitizer(bytes: &[u8]) -> bool {
