@@ -109,7 +109,7 @@ impl SavedRun {
     }
 
     /// Returns the path of `run.json`, which identifies the build and holds the digest.
-    pub(super) fn provenance_path(&self) -> PathBuf {
+    pub(crate) fn provenance_path(&self) -> PathBuf {
         self.dir.join("run.json")
     }
 

@@ -80,7 +80,8 @@ pub struct Diagnostics {
 }
 
 impl Diagnostics {
-    pub(crate) fn new(name: &str, source: &str, mut all: Vec<Diagnostic>) -> Diagnostics {
+    /// Collects the errors of the file `name`, whose text is `source`.
+    pub fn new(name: &str, source: &str, mut all: Vec<Diagnostic>) -> Diagnostics {
         all.dyn_sort_by_key(Diagnostic::position);
         // An error inside an anchored value is found once for each alias.
         let mut seen = BTreeSet::new();
