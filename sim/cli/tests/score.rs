@@ -357,6 +357,25 @@ fn two_stored_scores_are_compared_without_any_run() {
 }
 
 #[test]
+fn a_search_that_loses_a_bug_is_not_better() {
+    let dir = tempfile::tempdir().unwrap();
+    for (file, [easy, hard]) in [("new.json", [300, 0]), ("old.json", [100, 9])] {
+        let bug = |name, detections| json!({ "name": name, "rate": { "detections": detections, "work": 1_000_000 } });
+        let bugs = [bug("easy", easy), bug("hard-1", hard), bug("hard-2", hard)];
+        let report = json!({ "rates": 10, "score": { "bugs": bugs } });
+        write(dir.path(), file, &report.to_string());
+    }
+    let compare = "new.json --rates --against old.json";
+    let (table, _) = score(dir.path(), compare, 0);
+    let conclusion = table.trim_end().lines().last().unwrap();
+    assert!(conclusion.starts_with("Mixed:"), "{table}");
+    assert!(conclusion.ends_with("rarer: hard-1, hard-2."), "{table}");
+    let (report, _) = score(dir.path(), &format!("{compare} --strict --json"), 1);
+    let report: Value = serde_json::from_str(&report).unwrap();
+    assert_eq!(report["comparison"]["rarer"], json!(["hard-1", "hard-2"]));
+}
+
+#[test]
 fn an_unsuitable_stored_score_is_rejected_before_any_run() {
     let dir = project();
     let bugs = |rate| format!(r#"{{"rates":10,"score":{{"bugs":[{{"name":"other"{rate}}}]}}}}"#);

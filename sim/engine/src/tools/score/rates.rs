@@ -79,11 +79,13 @@ impl Sum for Rate {
 #[serde(rename_all = "kebab-case")]
 #[non_exhaustive]
 pub enum RateConclusion {
-    /// The interval of the ratio is above 1.
+    /// The interval of the ratio is above 1, and no bug has become rarer.
     Better,
     /// It is below 1.
     Worse,
-    /// It includes 1.
+    /// It is not below 1, but some bugs have become rarer.
+    Mixed,
+    /// It includes 1, and no bug has become rarer.
     NotShown,
 }
 
@@ -95,6 +97,8 @@ pub struct RateComparison {
     pub conclusion: RateConclusion,
     /// The ratio that all bugs have in common, or `None` if neither search detected any.
     pub ratio: Option<Estimate>,
+    /// The names of the bugs that this search detects significantly less often.
+    pub rarer: Vec<String>,
     /// The bugs that both searches have measured.
     pub bugs: Vec<BugRatio>,
 }
@@ -116,31 +120,59 @@ impl RateComparison {
     pub(super) fn of<'n>(all: impl Iterator<Item = (&'n str, [Rate; 2])>) -> RateComparison {
         let measured = all.filter(|(_, pair)| pair.iter().all(|rate| rate.work > 0));
         let (names, pairs): (Vec<_>, Vec<_>) = measured.unzip();
-        let ratio = common_ratio(&pairs);
-        let conclusion = match ratio {
-            Some(ratio) if ratio.low > 1.0 => RateConclusion::Better,
-            Some(ratio) if ratio.high.is_some_and(|high| high < 1.0) => RateConclusion::Worse,
-            _ => RateConclusion::NotShown,
+        let ratio = common_ratio(&pairs, Z);
+        let is_higher = ratio.is_some_and(|ratio| ratio.low > 1.0);
+        // "Better" must hold for each bug by itself. Otherwise, the test allows for the number of bugs,
+        // or one of many would be rarer by chance. The tail beyond that quantile is at most 2.5% / n.
+        let detected = pairs
+            .iter()
+            .filter(|pair| pair.iter().any(|rate| rate.detections > 0));
+        let tests = if is_higher {
+            1
+        } else {
+            detected.count().max(1)
+        };
+        let quantile = (Z * Z + 2.0 * (tests as f64).ln()).sqrt();
+        let rarer = names.iter().zip(&pairs);
+        let rarer = rarer.filter(|(_, pair)| is_below_one(common_ratio(&[**pair], quantile)));
+        let rarer = Vec::from_iter(rarer.map(|(bug, _)| bug.to_string()));
+        let conclusion = if is_below_one(ratio) {
+            RateConclusion::Worse
+        } else if !rarer.is_empty() {
+            RateConclusion::Mixed
+        } else if is_higher {
+            RateConclusion::Better
+        } else {
+            RateConclusion::NotShown
         };
         let bugs = names.into_iter().zip(pairs).map(|(bug, pair)| BugRatio {
             bug: bug.to_string(),
             against: pair[1],
-            ratio: common_ratio(&[pair]),
+            ratio: common_ratio(&[pair], Z),
         });
         RateComparison {
             conclusion,
             ratio,
+            rarer,
             bugs: bugs.collect(),
         }
     }
 }
 
-/// Estimates the factor by which the first rate of every pair exceeds the second.
+/// Returns true if the whole interval of `ratio` is below 1.
+fn is_below_one(ratio: Option<Estimate>) -> bool {
+    ratio
+        .and_then(|ratio| ratio.high)
+        .is_some_and(|high| high < 1.0)
+}
+
+/// Estimates the factor by which the first rate of every pair exceeds the second. The interval extends
+/// `quantile` standard deviations to each side.
 ///
 /// Given the detections of a bug by both searches, the first one's share is binomial. The interval has
 /// the factors that a score test with continuity correction does not reject. Each bug is compared only
 /// with itself, so it does not matter how either search divided its work among them.
-fn common_ratio(pairs: &[[Rate; 2]]) -> Option<Estimate> {
+fn common_ratio(pairs: &[[Rate; 2]], quantile: f64) -> Option<Estimate> {
     let count = |side: usize| {
         pairs
             .iter()
@@ -176,8 +208,8 @@ fn common_ratio(pairs: &[[Rate; 2]]) -> Option<Estimate> {
     let or_zero = |value: f64| if count(0) > 0.0 { value } else { 0.0 };
     Some(Estimate {
         value: (count(1) > 0.0).then(|| or_zero(solve(0.0, 0.0))),
-        low: or_zero(solve(Z, 0.5)),
-        high: (count(1) > 0.0).then(|| solve(-Z, -0.5)),
+        low: or_zero(solve(quantile, 0.5)),
+        high: (count(1) > 0.0).then(|| solve(-quantile, -0.5)),
     })
 }
 
@@ -213,6 +245,9 @@ mod tests {
             (&[[(10, 10), (10, 20)]], NotShown),
             (&[[(50, 10), (50, 20)]], Better),
             (&[[(90, 10), (0, 0)]], NotShown),
+            (&[[(90, 10), (30, 10)], [(0, 10), (9, 10)]], Mixed),
+            (&[[(60, 10), (45, 10)], [(0, 10), (15, 10)]], Mixed),
+            (&[[(90, 10), (30, 10)], [(1, 10), (3, 10)]], Better),
             // The totals differ only because one search spent its work on the easy bug.
             (&[[(900, 90), (100, 10)], [(1, 10), (9, 90)]], NotShown),
         ] {

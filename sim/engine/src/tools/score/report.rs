@@ -236,12 +236,15 @@ impl ScoreReport {
     }
 
     /// Returns the exit code. A failed control run is always an error. If `strict` is true, so is a
-    /// bug that the first set of scenarios did not find or, in a comparison of rates, a worse one.
+    /// bug that the first set of scenarios did not find or, in a comparison of rates, a worse or mixed result.
     pub fn exit(&self, strict: bool) -> Exit {
         let controls = self.failed_controls();
         let summary = &self.score.summary;
         let has_missed = match &self.comparison {
-            Some(comparison) => comparison.conclusion == RateConclusion::Worse,
+            Some(comparison) => matches!(
+                comparison.conclusion,
+                RateConclusion::Worse | RateConclusion::Mixed
+            ),
             None => summary.found < summary.total,
         };
         if !self.complete {

@@ -70,12 +70,21 @@ pub(super) fn summary(report: &ScoreReport) -> Vec<String> {
         let word = match comparison.conclusion {
             RateConclusion::Better => "Better",
             RateConclusion::Worse => "Worse",
+            RateConclusion::Mixed => "Mixed",
             _ => "Not shown",
         };
         let bugs = count(comparison.bugs.len(), "bug");
+        let rarer = if comparison.rarer.is_empty() {
+            String::new()
+        } else {
+            format!(
+                " Significantly rarer: {}.",
+                squall_input::escape(&comparison.rarer.join(", "))
+            )
+        };
         match comparison.ratio {
             Some(_) => format!(
-                "{word}: the ratio of the rates is {}, over {bugs}.",
+                "{word}: the ratio of the rates is {}, over {bugs}.{rarer}",
                 estimate(comparison.ratio)
             ),
             None => format!("{word}: neither search has a detection, over {bugs}."),
