@@ -60,6 +60,7 @@ check_finding() {
   cat "$work/output"
   if [ -n "${SQUALL_WRITE_PLANS:-}" ]; then
     run=$(saved_run "$checker/")
+    rm -f "$root/docs/findings/$plan"
     squall shrink "$run" --system "$system" --budget "${SQUALL_SHRINK_BUDGET:-60s}" --out "$root/docs/findings/$plan"
   fi
 

@@ -2,6 +2,7 @@
 format: 1
 name: binaries-rolling-upgrade
 about: Three nodes are upgraded one at a time under load, and then all lose power.
+system_file: etcd-upgrade
 cluster: { nodes: 3, election_timeout: 500ms, snapshot_every: 50 }
 workloads:
   # Without compactions, which would trigger a bug in etcd 3.4 and 3.5: see transactions.yaml.

@@ -93,6 +93,7 @@ mod requests;
 mod same_sweeps;
 mod scenario_input;
 mod score;
+mod selection;
 mod setup;
 #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
 mod stacks;

@@ -160,6 +160,30 @@ fn a_bug_is_found_kept_and_verified_from_a_subdirectory_without_flags() {
 }
 
 #[test]
+fn a_resumed_sweep_keeps_its_parameters_but_starts_no_program_by_itself() {
+    let project = Project::failing();
+    let start = "sweep --count 2 --jobs 1 --cause-share 0%";
+    let resume = "sweep --resume";
+    project.run("", &format!("{start} --set bug=none"), 0);
+    project.expect("a", resume, 0, "2 passed");
+    project.expect(
+        "",
+        &format!("{resume} --set bug=default"),
+        2,
+        "none -> default",
+    );
+    project.install("fixed", "#!/bin/sh\nexec $1 none\n");
+    project.run("", &format!("{start} --node-binary ./fixed"), 0);
+    project.expect("", resume, 2, "add `--node-binary ./fixed`");
+    project.expect(
+        "",
+        &format!("{resume} --node-binary ./fixed"),
+        0,
+        "2 passed",
+    );
+}
+
+#[test]
 fn options_and_scenarios_can_choose_another_system() {
     let project = Project::failing();
     project.expect("a", "run --set bug=none", 0, " on serve");

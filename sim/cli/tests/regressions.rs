@@ -171,33 +171,6 @@ fn a_regression_whose_fault_has_no_effect_is_unknown() {
 }
 
 #[test]
-fn a_quick_sweep_skips_costly_regressions_unless_it_names_them() {
-    let project = project(&quick("quick", ""));
-    let dir = project.path();
-    fs::create_dir_all(dir.join("scenarios/regressions")).unwrap();
-    fs::rename(dir.join("scenario.yaml"), dir.join("scenarios/quick.yaml")).unwrap();
-    let plan = fs::read_to_string(dir.join("plan.yaml")).unwrap();
-    let plan = plan.replace("name: quick", "name: bug");
-    for (attempts, args, is_skipped) in [
-        (40, "scenarios/quick.yaml --count 1", false),
-        (41, "scenarios/quick.yaml --count 1", true),
-        (41, "scenarios/quick.yaml", true),
-        (41, "scenarios --count 19", true),
-        (41, "scenarios", false),
-        (41, "scenarios/quick.yaml --count 21", false),
-        (41, "scenarios/quick.yaml --count 1 --shard 1/1", false),
-        (41, "scenarios scenarios/regressions --count 1", false),
-    ] {
-        let section = format!("regression: {{ attempts: {attempts} }}\n");
-        fs::write(dir.join(KEPT), format!("{plan}{section}")).unwrap();
-        let shown = command(dir, &format!("sweep {args} --dry-run"), 0);
-        let has_note = shown.contains("skips the regressions (1, with 41 runs)");
-        let found = (has_note, !shown.contains(KEPT));
-        assert_eq!(found, (is_skipped, is_skipped), "{args}: {shown}");
-    }
-}
-
-#[test]
 fn errors_in_the_regression_section_are_reported() {
     let project = project(&quick("quick", ""));
     let dir = project.path();

@@ -1358,9 +1358,9 @@ fn directories_are_searched_for_every_spelling_of_the_extension() {
     std::os::unix::fs::symlink(".", dir.join("loop")).unwrap();
     assert_eq!(
         expect_exit(&squall_line(dir, "sweep . --count 5 --dry-run"), 0),
-        "b\t5\t./B.YAML\na\t5\t./a.yml\nc\t5\t./c.Yml\n"
+        "b\t5\t./B.YAML\na\t5\t./a.yml\nc\t5\t./c.Yml\nd\t5\t./d.txt\n"
     );
-    assert!(expect_exit(&squall_line(dir, "lint ."), 0).contains("3 files"));
+    assert!(expect_exit(&squall_line(dir, "lint ."), 0).contains("4 files"));
     assert!(!dir.join("reports").exists());
     assert!(
         Command::new("gzip")

@@ -110,30 +110,22 @@ fn plans_run_only_on_the_system_that_they_were_made_for() {
             &[part],
         );
     }
-    let upgrade = scenario("binaries/rolling-upgrade.yaml");
-    let output = squall(project.0.path(), &["run", &upgrade]);
+    let upgrade = fs::read_to_string(scenario("binaries/rolling-upgrade.yaml")).unwrap();
+    project.write(
+        "upgrade.yaml",
+        &upgrade.replace("system_file: etcd-upgrade\n", ""),
+    );
+    let output = project.run("run upgrade.yaml");
     expect_exit(&output, USAGE);
     assert!(text(&output.stderr).contains("upgrades nodes to another binary"));
 
-    for file in ["builtin.yaml", "node.yaml"] {
+    for file in ["builtin.yaml", "node.yaml", "upgrade.yaml"] {
         fs::remove_file(project.0.path().join(file)).unwrap();
     }
     project.expect(
         "sweep . --dry-run",
-        0,
-        &["small.yaml", "skipped: ./other.yaml"],
-    );
-
-    // A sweep skips the regressions of other systems.
-    fs::create_dir_all(project.0.path().join("scenarios/regressions")).unwrap();
-    project.write(
-        "scenarios/regressions/real.yaml",
-        &plan.replace("name: small", "name: real"),
-    );
-    assert!(
-        !project
-            .expect("sweep small.yaml --dry-run", 0, &[])
-            .contains("real")
+        SCENARIO,
+        &["./other.yaml", "named `other`"],
     );
 }
 
@@ -224,7 +216,7 @@ mod supervised {
         let project = Project::new("", "sometimes: [node-ready]\n");
         let line = "sweep small.yaml --count 2 --jobs 1 --recheck 100% --strict --system node.yaml";
         project.expect(line, 0, &["2 passed"]);
-        project.expect("sweep --resume", USAGE, &["`--system FILE`"]);
+        project.expect("sweep --resume", USAGE, &["add `--system node.yaml`"]);
     }
 
     #[test]

@@ -115,6 +115,65 @@ fn a_rewritten_file_keeps_its_links_and_permissions() {
 }
 
 #[test]
+fn no_output_replaces_an_input() {
+    let dir = tempdir().unwrap();
+    let dir = dir.path();
+    fs::write(dir.join("s.yaml"), broken_store("s", "")).unwrap();
+    fs::write(dir.join("squall.toml"), "format = 1\n").unwrap();
+    fs::write(dir.join("calls.jsonl"), "{\"type\":\"invoke\"}\n").unwrap();
+    symlink("s.yaml", dir.join("link.xml")).unwrap();
+    expect(dir, "run s.yaml --history h.jsonl --junit j.xml", 1);
+    expect(dir, "run s.yaml --history h.jsonl --junit j.xml", 1);
+    let run = "reports/latest/s/0";
+    for _ in 0..2 {
+        expect(dir, &format!("export {run} --out run.zip"), 0);
+        expect(dir, &format!("replay {run} --packets run.pcapng"), 0);
+    }
+    let plan = read(dir, &format!("{run}/plan.yaml"));
+    let shrunk = format!("# Shrunk from `s`, seed 0: the violation is tickets.\n{plan}");
+    fs::create_dir_all(dir.join("scenarios/regressions")).unwrap();
+    for file in ["small.yaml", "scenarios/regressions/bug.yaml"] {
+        fs::write(dir.join(file), &shrunk).unwrap();
+    }
+    let before = contents(dir);
+    let mut lines = Vec::new();
+    for command in [
+        "sweep scenarios --junit",
+        "run small.yaml --junit",
+        "run small.yaml --history",
+        "merge reports/latest --junit",
+        "verify small.yaml --junit",
+        "replay small.yaml --history",
+        "replay small.yaml --packets",
+        "shrink small.yaml --out",
+        "export reports/latest/s/0 --out",
+        "night page --out",
+    ] {
+        for file in [
+            "s.yaml",
+            "link.xml",
+            "squall.toml",
+            "calls.jsonl",
+            "small.yaml",
+        ] {
+            lines.push(format!("{command} {file}"));
+        }
+    }
+    lines.push("shrink small.yaml --out scenarios/regressions/bug.yaml".into());
+    lines.push(format!("run s.yaml --history {run}/history.jsonl"));
+    for line in lines {
+        assert!(expect(dir, &line, 2).contains("will not replace"), "{line}");
+    }
+    expect(dir, &format!("{} --nights s.yaml", mark("first")), 2);
+    expect(
+        dir,
+        &format!("{} --known-failures s.yaml", mark("first")),
+        65,
+    );
+    assert!(contents(dir) == before);
+}
+
+#[test]
 fn a_report_can_go_to_a_stream() {
     let dir = tempdir().unwrap();
     let dir = dir.path();

@@ -205,6 +205,9 @@ pub enum Error {
     /// A command of the load gets only errors, even without faults. The text has its output.
     #[error("{0}")]
     TestsFail(String),
+    /// A program is older than one of its sources, so its result would be about old code.
+    #[error("{0}")]
+    StaleProgram(String),
     /// The arguments are invalid in a way that no other variant describes.
     #[error("{0}")]
     Usage(String),
@@ -304,7 +307,7 @@ impl Error {
             | Error::Unfinished { .. }
             | Error::WorkersNotEnabled => Exit::Harness,
             Error::Interrupted => Exit::Interrupted,
-            Error::TestsFail(_) => Exit::Inconclusive,
+            Error::TestsFail(_) | Error::StaleProgram(_) => Exit::Inconclusive,
             Error::Worker { exit, .. } => *exit,
             Error::Sweep(SweepError::NothingSelected)
             | Error::Score(ScoreError::NoScenarios { .. }) => Exit::Nothing,

@@ -4,7 +4,7 @@
 use crate::Error;
 use sha2::{Digest, Sha256};
 use squall_input::{atomic, bounded};
-use squall_scenario::yaml::SOURCE_MAX;
+use squall_scenario::{has_top_level_key, yaml::SOURCE_MAX};
 use std::{
     collections::BTreeMap,
     fs,
@@ -43,6 +43,39 @@ fn read_bytes(path: &Path) -> Result<Vec<u8>, Error> {
 pub fn read(path: &Path) -> Result<String, Error> {
     squall_scenario::decode(&path.display().to_string(), read_bytes(path)?)
         .map_err(|errors| Error::Scenario(Box::new(errors)))
+}
+
+/// Returns true if `source` has a value for a top-level key. The substring check avoids most parsing.
+fn has_key(source: &str, key: &str) -> bool {
+    source.contains(key) && has_top_level_key(source, key)
+}
+
+/// Returns true if YAML text is meant to be a system file.
+pub fn is_system_file(source: &str) -> bool {
+    let has = |key| has_key(source, key);
+    let has_program = ["binary", "image", "compose", "protocol"]
+        .into_iter()
+        .any(has);
+    (has_program || (has("nodes") && !has("workloads"))) && !has("duration")
+}
+
+/// Returns true if YAML text is meant to be a scenario or a plan.
+pub(crate) fn is_scenario(source: &str) -> bool {
+    let has = |key| has_key(source, key);
+    let has_work = || {
+        ["workloads", "faults", "steps", "swarm"]
+            .into_iter()
+            .any(has)
+    };
+    has("format") && has("name") && has_work() && !is_system_file(source)
+}
+
+/// Returns the first `len` bytes of a regular file, or `None` if it is none or cannot be read.
+pub(crate) fn read_start(path: &Path, len: usize) -> Option<Vec<u8>> {
+    if !path.is_file() {
+        return None;
+    }
+    bounded::read_past(fs::File::open(path).ok()?, len - 1).ok()
 }
 
 /// Copies each stream in `paths`, such as standard input, to a file in `<reports>/stdin` that

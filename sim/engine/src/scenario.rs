@@ -1,9 +1,12 @@
 //! Finds and loads scenario files, and turns scenarios into plans.
 
+mod files;
 mod loaded;
 mod reported_roles;
 
-pub use crate::search::probes;
+pub use crate::{input::is_system_file, search::probes};
+pub use files::find_files;
+pub(crate) use files::has_yaml_name;
 pub use loaded::LoadedScenario;
 
 use crate::{Error, Systems, input};
@@ -11,11 +14,7 @@ use squall_collections::DynSort;
 use squall_report::SelectedScenario;
 use squall_run::RunError;
 use squall_scenario::{Plan, Scenario};
-use std::{
-    collections::BTreeSet,
-    fs, io,
-    path::{Path, PathBuf},
-};
+use std::path::Path;
 
 impl LoadedScenario {
     /// Returns the plan for `seed`: the scenario with all of its random choices resolved.
@@ -176,7 +175,7 @@ pub(crate) fn system_mismatch(path: &Path, systems: &Systems) -> Option<Error> {
 }
 
 /// Returns the system that `source` names, if that system needs a system file.
-fn without_nodes(source: &str, systems: &Systems) -> Option<&'static str> {
+pub(crate) fn without_nodes(source: &str, systems: &Systems) -> Option<&'static str> {
     let packs = systems
         .all()
         .iter()
@@ -250,54 +249,4 @@ pub fn expectations(scenario: &Scenario, path: &Path, seeds: u64) -> SelectedSce
         faults,
         seeds,
     }
-}
-
-/// Returns the files in `paths`, without duplicates. Directories are searched recursively for
-/// scenario files.
-pub fn find_files(paths: &[PathBuf]) -> Result<Vec<PathBuf>, Error> {
-    let mut files = Vec::new();
-    for path in paths {
-        if path.is_dir() {
-            search(path, &mut BTreeSet::new(), &mut files)?
-        } else {
-            files.push(path.clone())
-        }
-    }
-    let mut seen = BTreeSet::new();
-    files.retain(|file| seen.insert(fs::canonicalize(file).unwrap_or_else(|_| file.clone())));
-    Ok(files)
-}
-
-/// Returns true if the name ends in `.yaml` or `.yml`, in any letter case and optionally followed
-/// by `.gz`.
-fn is_scenario_file(path: &Path) -> bool {
-    let name = path.file_name().unwrap_or_default();
-    let name = name.to_string_lossy().to_ascii_lowercase();
-    let name = Path::new(name.strip_suffix(".gz").unwrap_or(&name));
-    name.extension()
-        .is_some_and(|extension| extension == "yaml" || extension == "yml")
-}
-
-/// Searches `dir` recursively for scenario files, in sorted order and following symbolic links.
-/// `visited` ensures that a directory is searched only once, however many links lead to it.
-fn search(
-    dir: &Path,
-    visited: &mut BTreeSet<PathBuf>,
-    files: &mut Vec<PathBuf>,
-) -> Result<(), Error> {
-    if !visited.insert(fs::canonicalize(dir).map_err(Error::io(dir))?) {
-        return Ok(());
-    }
-    let entries: io::Result<Vec<PathBuf>> =
-        fs::read_dir(dir).and_then(|entries| entries.map(|entry| Ok(entry?.path())).collect());
-    let mut entries = entries.map_err(Error::io(dir))?;
-    entries.dyn_sort();
-    for path in entries {
-        if path.is_dir() {
-            search(&path, visited, files)?;
-        } else if is_scenario_file(&path) {
-            files.push(path);
-        }
-    }
-    Ok(())
 }

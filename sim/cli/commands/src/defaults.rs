@@ -12,6 +12,7 @@ use squall_engine::{
     Error, Systems, known,
     project::{self, Subject, UserProject, latest_failure},
     scenario::{find_files, read_source},
+    sweep::{PreparedSweep, is_known_list, regressions_dir},
 };
 use squall_report::CommandLine;
 use std::{
@@ -94,7 +95,14 @@ impl Defaults {
             "lint" if given.lacks("paths") => {
                 let list = Some(project::path(known::DEFAULT_FILE)).filter(|it| it.exists());
                 let scenarios = existing_scenarios(project)?.iter().chain(&file.system);
-                set("paths", scenarios.cloned().chain(list).collect())
+                set(
+                    "paths",
+                    scenarios
+                        .cloned()
+                        .chain(regressions_dir())
+                        .chain(list)
+                        .collect(),
+                )
             }
             "run" | "plan" | "record" if given.lacks("scenario") => {
                 let scenario = first_scenario(project)?;
@@ -151,7 +159,7 @@ impl Defaults {
                         .unwrap_or(project.file.reports.clone())
                         .join("latest")
                 };
-                system_options(&dir.unwrap_or_else(latest)).is_none()
+                PreparedSweep::resumed_system_options(&dir.unwrap_or_else(latest)).is_empty()
             }
             // `lint` then reports the errors of the file like those of any other.
             (_, "lint") if matches!(system_file::lint(file), Some(Err(_))) => {
@@ -183,9 +191,9 @@ impl Defaults {
             .values
             .iter()
             .find(|it| needs_system && it.0 == "plan")?;
-        let options = system_options(runs[0].ancestors().nth(2)?)?;
-        let option = options.as_array()?.iter().find(|it| it[0] == "--system")?;
-        option[1].as_str().map(PathBuf::from)
+        let options = PreparedSweep::resumed_system_options(runs[0].ancestors().nth(2)?);
+        let (_, file) = options.into_iter().find(|(name, _)| name == "--system")?;
+        Some(file.into())
     }
 
     /// Returns `program` with these defaults for the command `name`.
@@ -228,13 +236,6 @@ pub(crate) fn all_subjects(inputs: &[PathBuf], test: impl Fn(&Subject) -> bool) 
             .all(|it| Subject::of(it).is_some_and(|it| test(&it)))
 }
 
-/// Returns the options that selected the system file of the sweep in `dir`, if it has one.
-fn system_options(dir: &Path) -> Option<serde_json::Value> {
-    let manifest = std::fs::read(dir.join("sweep.json")).ok()?;
-    let manifest: serde_json::Value = serde_json::from_slice(&manifest).ok()?;
-    manifest.get("system_options").cloned()
-}
-
 fn existing_scenarios(project: &UserProject) -> Result<&[PathBuf], Error> {
     match project.file.scenarios.iter().find(|path| !path.exists()) {
         None => Ok(&project.file.scenarios),
@@ -251,7 +252,7 @@ fn existing_scenarios(project: &UserProject) -> Result<&[PathBuf], Error> {
 /// Returns the project's first scenario that is neither a canary nor a plan.
 fn first_scenario(project: &UserProject) -> Result<PathBuf, Error> {
     let is_ordinary = |path: &PathBuf| {
-        !known::is_list(path)
+        !is_known_list(path)
             && system_file::lint(path).is_none()
             && Subject::of(path).is_some_and(|it| !it.is_plan && !it.is_canary)
     };

@@ -18,6 +18,9 @@ mod harness;
 mod help;
 mod invocation;
 mod limits;
+mod outputs;
+#[cfg(feature = "binary")]
+mod resume;
 mod seed_range;
 mod sweep_report;
 mod system_file;
@@ -106,7 +109,9 @@ fn run(builtin: &Systems) -> Result<Exit, Stop> {
         .apply(program.clone(), &given.name)
         .try_get_matches_from(groups::arguments())?;
     let mut command = Cli::from_arg_matches(&matches)?.command;
-    let complete = Invocation::new(&program, &matches).matches;
+    let complete = Invocation::new(&program, &matches);
+    outputs::check(&complete)?;
+    let complete = complete.matches;
     let mut options = if given.accepts("node_binary") {
         SystemOptions::from_arg_matches(&complete)?
     } else {
@@ -114,6 +119,12 @@ fn run(builtin: &Systems) -> Result<Exit, Stop> {
     };
     if let Command::Night(args) = &mut command {
         args.enter_project(&mut options)?;
+    }
+    #[cfg(feature = "binary")]
+    if let Command::Sweep(args) = &command
+        && let Ok(Some(dir)) = args.resume_dir()
+    {
+        options = resume::system_options(&dir, &given, options)?;
     }
     #[cfg(feature = "binary")]
     let unpacked = archive::enter_if_chosen(&given, &complete, &options, builtin)?;
@@ -137,6 +148,16 @@ fn run(builtin: &Systems) -> Result<Exit, Stop> {
         options.check_project()?;
         options.warn_about_project();
     }
+    let requires_current = matches!(
+        command,
+        Command::Run(_) | Command::Sweep(_) | Command::Score(_)
+    );
+    if simulates
+        && !requires_current
+        && let Some(stale) = options.stale_program()
+    {
+        eprintln!("warning: {stale}");
+    }
     systems.on_cloning_disabled(|reason| {
         eprintln!(
             "note: each run repeats the setup phase, because cloning is not possible: {reason}"
@@ -145,7 +166,7 @@ fn run(builtin: &Systems) -> Result<Exit, Stop> {
     if !matches!(command, Command::Score(_)) {
         systems.on_measured(|text| eprintln!("{text}"));
     }
-    match dispatch(command, &options, &systems) {
+    match dispatch(command, &options, &systems, builtin) {
         Err(error) if error.exit() == Exit::NonDeterminism => {
             terminal::print_error(&error);
             let runs_binaries = systems.all().iter().any(|pack| pack.runs_binaries());
@@ -202,19 +223,24 @@ fn find_defaults(
     Ok((defaults, system))
 }
 
-fn dispatch(command: Command, options: &SystemOptions, systems: &Systems) -> Result<Exit, Error> {
+fn dispatch(
+    command: Command,
+    options: &SystemOptions,
+    systems: &Systems,
+    builtin: &Systems,
+) -> Result<Exit, Error> {
     match command {
         #[cfg(feature = "binary")]
         Command::Test(args) => commands::test::run(&args, systems),
-        Command::Run(args) => commands::run::run(&args, systems),
-        Command::Sweep(args) => commands::sweep::run(&args, systems),
+        Command::Run(args) => commands::run::run(&args, options, systems),
+        Command::Sweep(args) => commands::sweep::run(&args, options, systems),
         Command::Replay(args) => commands::replay::run(&args, systems),
         Command::Debug(args) => commands::debug::run(&args, systems),
         Command::Shrink(args) => commands::shrink::run(&args, systems),
         Command::Explain(args) => commands::explain::run(&args, systems),
         Command::Merge(args) => commands::merge::run(&args),
         Command::Night(args) => commands::night::run(&args, options, systems),
-        Command::Score(args) => commands::score::run(&args, systems),
+        Command::Score(args) => commands::score::run(&args, options, systems),
         Command::Bisect(args) => commands::bisect::run(&args, options, systems),
         Command::Tune(args) => commands::tune::run(&args, systems),
         Command::Export(args) => commands::export::run(&args, options, systems),
@@ -223,7 +249,7 @@ fn dispatch(command: Command, options: &SystemOptions, systems: &Systems) -> Res
         Command::Record(args) => commands::record::run(&args, options, systems),
         Command::Check(args) => commands::check::run(&args, systems),
         Command::Plan(args) => commands::plan::run(&args, systems),
-        Command::Lint(args) => commands::lint::run(&args, systems),
+        Command::Lint(args) => commands::lint::run(&args, systems, builtin),
         Command::New(args) => commands::new::run(&args, systems),
         #[cfg(feature = "cluster")]
         Command::Examples(args) => commands::examples::run(&args, systems),

@@ -8,8 +8,8 @@ use std::path::{Path, PathBuf};
 #[cfg(feature = "binary")]
 use {
     squall_binary::{
-        BinaryPack, HostNeeds, Overrides, SystemFile, image_problems, stale_copy_warning,
-        stale_program_warning,
+        BinaryPack, HostNeeds, Overrides, StaleProgram, SystemFile, image_problems,
+        stale_copy_warning,
     },
     squall_engine::scenario,
     squall_run::Pack,
@@ -98,6 +98,11 @@ impl SystemOptions {
         None
     }
 
+    /// Does nothing, because this build cannot run binaries.
+    pub(crate) fn require_current_programs(&self) -> Result<(), Error> {
+        Ok(())
+    }
+
     /// Returns `builtin`, or fails if the options name a program, which this build cannot run.
     pub(crate) fn apply(&self, builtin: &Systems, _will_run: bool) -> Result<Systems, Error> {
         match self.system.as_ref().or(self.node_binary.first()) {
@@ -174,6 +179,13 @@ impl SystemOptions {
             .retain(|own| other.set.iter().all(|new| differ(own, new)));
         self.set.extend_from_slice(&other.set);
         self
+    }
+
+    /// Adds those of the `settings`, each `NAME=VALUE`, whose parameters these options do not set.
+    pub(crate) fn or_settings(self, settings: Vec<String>) -> SystemOptions {
+        let mut inherited = self.clone();
+        inherited.set = settings;
+        inherited.with_settings_of(&self)
     }
 
     /// Names the checks of `squall doctor` that fail, once, if a system file was given.
@@ -262,20 +274,35 @@ impl SystemOptions {
         }))
     }
 
-    /// Describes a program that is older than one of its sources, if there is one.
-    pub(crate) fn stale_program(&self) -> Option<String> {
+    fn find_stale(&self) -> Option<StaleProgram> {
         let file = SystemFile::load(self.system.as_ref()?).ok()?;
-        stale_program_warning(&file, &self.overrides().ok()?)
+        squall_binary::stale_program(&file, &self.overrides().ok()?)
     }
 
-    /// Warns if the system file or a program is stale.
+    /// Describes a program that is older than one of its sources, if there is one.
+    pub(crate) fn stale_program(&self) -> Option<String> {
+        self.find_stale().as_ref().map(ToString::to_string)
+    }
+
+    /// Fails if a program that the system refers to is older than one of its sources, and warns about
+    /// any other program of the project that is.
+    pub(crate) fn require_current_programs(&self) -> Result<(), Error> {
+        match self.find_stale() {
+            Some(stale) if stale.is_referenced => {
+                return Err(Error::StaleProgram(stale.to_string()));
+            }
+            other => warn_once(other.as_ref().map(ToString::to_string)),
+        }
+        Ok(())
+    }
+
+    /// Warns if the system file is stale.
     pub(crate) fn warn_about_project(&self) {
         let file = self
             .system
             .as_ref()
             .and_then(|it| SystemFile::load(it).ok());
         warn_once(file.as_ref().and_then(stale_copy_warning));
-        warn_once(self.stale_program());
     }
 
     /// Fails if the tested project has no connection to the system file or the current directory. That
@@ -417,9 +444,8 @@ fn system_file_beside(input: &Path) -> Option<PathBuf> {
             .is_some_and(|it| it == "yaml" || it == "yml")
             && path.is_file()
             && scenario::read_source(path).is_ok_and(|source| {
-                // The substring check avoids parsing most scenarios.
                 (source.contains("binary") || source.contains("compose"))
-                    && SystemFile::is_system_file(&source)
+                    && scenario::is_system_file(&source)
             })
     };
     let mut dirs = [Some(dir), above, Some(Path::new(""))]
@@ -487,7 +513,7 @@ pub(crate) fn lint(path: &Path) -> Option<Result<(), Error>> {
                 .for_each(|it| warn_once(Some(it)));
         })
     };
-    SystemFile::is_system_file(&source).then(parse)
+    scenario::is_system_file(&source).then(parse)
 }
 
 /// Returns `None`, because this build has no system files.

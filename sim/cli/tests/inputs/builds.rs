@@ -201,7 +201,7 @@ fn a_nextest_binary_is_stale_after_an_edit() {
 }
 
 #[test]
-fn a_program_that_the_user_builds_gets_a_warning_and_no_fix_until_it_is_rebuilt() {
+fn a_program_that_the_user_builds_gets_no_verdict_until_it_is_rebuilt() {
     const WARNING: &str = "warning: check.c is newer than check,";
     let project = Project::new(&[("check.c", "int main(void) { return 1; }")]);
     project.shell("cc -o check check.c");
@@ -212,10 +212,88 @@ fn a_program_that_the_user_builds_gets_a_warning_and_no_fix_until_it_is_rebuilt(
     project.expect(&format!("{verify} --allow-stale"), 1, WARNING);
     let reason = r#""reason":"check.c is newer than check,"#;
     project.expect(&format!("{verify} --json"), 4, reason);
-    project.expect(test, 1, WARNING);
+    project.expect(test, 4, "error: check.c is newer than check,");
     project.shell("cc -o check check.c");
     assert!(!project.run(test).1.contains(WARNING));
     // The program has the fix, but its source no longer does.
     project.shell("sed -i s/0/1/ check.c");
     project.expect(&verify, 4, "or pass --allow-stale");
+}
+
+/// Returns a project whose committed source is that of its correct `server`, which git ignores.
+fn built_checkout() -> Project {
+    let system = "format: 1\nname: app\nbinary: ./server\nargs: [none]\nports: { client: 8080 }\n\
+        setup: []\nprotocol: http\nhttp: { register: { read: 'GET /{key}', write: 'PUT /{key}?{value}' } }\n";
+    let scenario = "format: 1\nname: s\nduration: 1s\ncluster: { nodes: 1 }\n\
+        workloads: [register: { clients: 1, keys: 1, think: 200ms }]\n";
+    let project = Project::new(&[
+        ("system.yaml", system),
+        ("scenarios/s.yaml", scenario),
+        ("squall.toml", "format = 1\nsystem = \"system.yaml\"\n"),
+        (".gitignore", "server\nreports\n"),
+    ]);
+    let source = crate::support::root().join("sim/cli/tests/known_failures/store.c");
+    project.shell(&format!(
+        "cp '{}' store.c; cc -o server store.c; touch -d 2020-02-01 server
+         {GIT} git init -q; git add .; GIT_COMMITTER_DATE=2020-01-01T00:00:00 git commit -qm first
+         touch -d 2020-01-01 store.c",
+        source.display()
+    ));
+    project
+}
+
+/// Gives git an author.
+const GIT: &str = "export GIT_AUTHOR_NAME=a GIT_COMMITTER_NAME=a EMAIL=a@example.org;";
+
+#[test]
+fn an_edited_source_stops_a_pass_but_a_checkout_does_not() {
+    const STALE: &str = "store.c is newer than server";
+    let project = built_checkout();
+    let expect_after = |script: &str, code: i32| {
+        project.shell(&format!("{GIT} {script}"));
+        let (found, all) = project.run("run");
+        assert_eq!(
+            (found, all.contains(STALE)),
+            (code, code == 4),
+            "{script}: {all}"
+        );
+    };
+    let clone = "cd ..; mv project old; git clone -q old project; cp -pn old/server project || :; rm -rf old; cd project";
+    expect_after("echo >>store.c", 4);
+    project.expect("sweep --junit reports/j.xml", 4, STALE);
+    assert!(
+        std::fs::read_to_string(project.at("reports/j.xml"))
+            .unwrap()
+            .contains(STALE)
+    );
+    // The program may have been built with the edit.
+    expect_after("git checkout -q store.c", 4);
+    expect_after(
+        "git checkout -qb edit; echo >>store.c; git commit -qam edit",
+        4,
+    );
+    expect_after("git checkout -q -", 0);
+    expect_after(clone, 0);
+    expect_after("echo >>store.c", 4);
+    expect_after(
+        &format!("git add -f server; git commit -qam both; {clone}; touch -d tomorrow store.c"),
+        0,
+    );
+    expect_after(
+        "echo >>store.c; git commit -qam source; touch -d tomorrow store.c",
+        4,
+    );
+}
+
+#[test]
+fn only_a_stale_program_that_a_script_names_stops_a_run() {
+    let project = built_checkout();
+    project.shell(
+        "printf '#!/bin/sh\\nexec ${0%%/*}/server none\\n' >start; chmod +x start
+         sed -i s,./server,./start, system.yaml
+         echo 'int main(void) { return 0; }' >tool.c; cc -o tool tool.c; touch -d 2020-01-01 tool",
+    );
+    project.expect("run", 0, "warning: tool.c is newer than tool");
+    project.shell("echo >>store.c");
+    project.expect("run", 4, "store.c is newer than server");
 }

@@ -42,10 +42,6 @@ fn project() -> Site {
         "#!/bin/sh\necho \"apt-get $*\"\n",
     );
     site.write("scenarios/restart.yaml", RESTART);
-    site.write(
-        "scenarios/unfit.yaml",
-        &format!("{RESTART}bugs: [stale-read]\n"),
-    );
     let plan = site.squall(&[
         "plan",
         "scenarios/restart.yaml",
@@ -125,6 +121,10 @@ fn a_job_names_what_the_service_would_lack() {
     let site = project();
     let shipped = fs::read_to_string(scenarios().join("../systems/squall-node.yaml")).unwrap();
     site.write("bare.yaml", &shipped);
+    site.write(
+        "unfit/unfit.yaml",
+        &format!("{RESTART}bugs: [stale-read]\n"),
+    );
     for (args, code, expected) in [
         (
             "kubernetes",
@@ -136,8 +136,8 @@ fn a_job_names_what_the_service_would_lack() {
             0,
             "needs `squall-node`, which the job does not provide",
         ),
-        ("cron", 0, "scenarios/unfit.yaml:8: left out of the job"),
-        ("gitlab scenarios/unfit.yaml", 65, "no job was written"),
+        ("cron scenarios unfit", 65, "unfit/unfit.yaml:8"),
+        ("gitlab unfit/unfit.yaml", 65, "no job was written"),
         (
             "gitlab --install ${{x}}",
             2,

@@ -216,15 +216,6 @@ pub fn settings(loaded: &LoadedScenario, path: &Path) -> Option<Regression> {
     written.or_else(|| is_kept.then(|| header::settings(&loaded.source)))
 }
 
-/// Returns the number of runs that the file at `path` takes if it passes, or `None` if it is not a
-/// regression.
-pub(crate) fn runs(loaded: &LoadedScenario, path: &Path) -> Option<u64> {
-    let settings = settings(loaded, path)?;
-    Some(
-        settings.attempts + variations(&loaded.plan(0), &settings).map_or(0, |varied| varied.count),
-    )
-}
-
 /// Returns true if the attempts are known to detect the bug with less than 99% probability.
 pub(crate) fn is_weak(settings: &Regression) -> bool {
     let tally = Tally::of_rate(settings.rate);

@@ -38,6 +38,7 @@ pub(crate) mod manifest;
 mod masks;
 mod obligations;
 pub(crate) mod outcome;
+mod owner;
 mod passed;
 pub(crate) mod prepared;
 mod queue;
@@ -62,9 +63,12 @@ pub use extra_seeds::ExtraSeeds;
 pub use lines::LCOV_FILE;
 pub use obligations::{FaultOutcomes, first_gap, note_claims};
 pub use outcome::SweepOutcome;
+pub use owner::{Owner, Owners};
 pub use prepared::PreparedSweep;
 pub use report_options::ReportOptions;
 pub use seed::{mark_gap, result_of_run, sweep_of_run};
-pub use selection::{DEFAULT_SEED_COUNT, MAX_SEEDS, Selection, seed_from_text};
+pub use selection::{
+    DEFAULT_SEED_COUNT, MAX_SEEDS, Selection, is_known_list, regressions_dir, seed_from_text,
+};
 pub use settings::SweepOptions;
 pub use shard::{Shard, ShardError};

@@ -1,6 +1,7 @@
 //! The files of the host that the runs of a system file depend on.
 
 pub(crate) mod build;
+mod checkout;
 mod definition;
 pub(crate) mod user_builds;
 

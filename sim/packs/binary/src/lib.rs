@@ -32,7 +32,7 @@ pub use error::Error;
 pub use file::{
     SystemFile, default_port_warning, resolved_roles, stale_copy_warning, test_files, volume_notes,
 };
-pub use inputs::user_builds::stale_program_warning;
+pub use inputs::user_builds::{StaleProgram, stale_program};
 pub use needs::HostNeeds;
 pub use nodes::{
     BinaryNodes,

@@ -1,11 +1,12 @@
 //! `squall lint`: reports every error in scenarios, plans and system files, without running them.
 
-use crate::system_file;
+use crate::system_file::{self, SystemOptions};
 use serde_json::json;
 use squall_engine::{
     Error, Exit, Systems, known,
     project::read_project_file,
-    scenario::{find_files, load_unmeasured},
+    scenario::{LoadedScenario, find_files, load_unmeasured},
+    sweep::{Owner, Owners, is_known_list},
 };
 use squall_report::describe_gap;
 use squall_scenario::ForeseenGap;
@@ -22,12 +23,36 @@ pub(crate) struct Args {
     json: bool,
 }
 
-pub(crate) fn run(args: &Args, systems: &Systems) -> Result<Exit, Error> {
+/// Loads `file` with the system to which it belongs. Returns `None` for a plan of `squall test`, whose
+/// system file only that command can write.
+fn load(
+    file: &Path,
+    owner: Owner,
+    systems: &Systems,
+    builtin: &Systems,
+) -> Result<Option<LoadedScenario>, Error> {
+    let load_with = |path: &PathBuf| {
+        let options = SystemOptions::default().or_file(Some(path.clone()));
+        load_unmeasured(file, &[], &options.apply(builtin, false)?)
+    };
+    match owner {
+        Owner::Tested => load_unmeasured(file, &[], systems).map(Some),
+        Owner::BuiltIn => load_unmeasured(file, &[], builtin).map(Some),
+        Owner::TestCommand => Ok(None),
+        Owner::SystemFiles(paths) => match paths.iter().find_map(|path| load_with(path).ok()) {
+            Some(loaded) => Ok(Some(loaded)),
+            None => load_with(&paths[0]).map(Some),
+        },
+    }
+}
+
+pub(crate) fn run(args: &Args, systems: &Systems, builtin: &Systems) -> Result<Exit, Error> {
     let files = find_files(&args.paths)?;
     if files.is_empty() {
         eprintln!("nothing is selected: no scenario was found");
         return Ok(Exit::Nothing);
     }
+    let mut owners = Owners::new(systems);
     let mut errors = 0;
     let mut open = 0;
     for file in &files {
@@ -36,13 +61,20 @@ pub(crate) fn run(args: &Args, systems: &Systems) -> Result<Exit, Error> {
             continue;
         }
         let result = system_file::lint(file).unwrap_or_else(|| {
-            if known::is_list(file) {
+            if is_known_list(file) {
                 for warning in known::unknown_checkers(&known::read(file)?, systems) {
                     eprintln!("warning: {}: {warning}", file.display());
                 }
                 return Ok(());
             }
-            let loaded = load_unmeasured(file, &[], systems)?;
+            let Some(loaded) = load(file, owners.of(file)?, systems, builtin)? else {
+                let test = squall_report::command("test");
+                eprintln!(
+                    "note: {} belongs to `{test}`, which checks it",
+                    file.display()
+                );
+                return Ok(());
+            };
             system_file::note_omitted_faults(&loaded.scenario);
             for gap in loaded.scenario.foreseen_gaps() {
                 open += 1;
@@ -52,10 +84,6 @@ pub(crate) fn run(args: &Args, systems: &Systems) -> Result<Exit, Error> {
         });
         let diagnostics = match result {
             Ok(()) => continue,
-            Err(error @ Error::WrongSystemFile { .. }) => {
-                eprintln!("note: not fully checked: {error}");
-                continue;
-            }
             Err(Error::Scenario(diagnostics)) => diagnostics,
             Err(error) => return Err(error),
         };

@@ -3,6 +3,7 @@
 use crate::{
     format::FormatOf,
     groups::{Junit, KnownArgs, Seeds, default, incomplete, parse_percent},
+    system_file::SystemOptions,
     terminal::{Progress, columns, print_error, show, show_run_progress},
 };
 use squall_engine::{
@@ -134,8 +135,9 @@ pub(crate) fn enforce_limits(systems: &Systems) -> Watchdog {
     })
 }
 
-pub(crate) fn run(args: &Args, systems: &Systems) -> Result<Exit, Error> {
+pub(crate) fn run(args: &Args, system: &SystemOptions, systems: &Systems) -> Result<Exit, Error> {
     args.junit.guard("run", || {
+        system.require_current_programs()?;
         let single = args.seeds.single();
         if args.jobs > 1 && single.is_some() {
             let message = "--jobs runs several seeds in parallel: add --seeds A..B or --count N, or remove --jobs";

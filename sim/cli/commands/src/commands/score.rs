@@ -5,7 +5,7 @@ mod stages;
 mod table;
 mod words;
 
-use crate::{budget, terminal::Progress};
+use crate::{budget, system_file::SystemOptions, terminal::Progress};
 use clap::value_parser;
 use squall_engine::{
     Allowance, Error, Exit, Systems, interrupt,
@@ -70,7 +70,7 @@ pub(crate) struct Args {
     #[arg(long, conflicts_with = "format")]
     json: bool,
     /// Exit with code 1 unless every bug is detected from more than half of the bases or, with
-    /// --rates and --against, if the search is worse
+    /// --rates and --against, if the search is worse or a bug has become rarer
     #[arg(long)]
     strict: bool,
 }
@@ -114,7 +114,8 @@ fn default_classes() -> Option<PathBuf> {
     Some(system.with_file_name("bugs.yaml")).filter(|path| path.is_file())
 }
 
-pub(crate) fn run(args: &Args, systems: &Systems) -> Result<Exit, Error> {
+pub(crate) fn run(args: &Args, system: &SystemOptions, systems: &Systems) -> Result<Exit, Error> {
+    system.require_current_programs()?;
     let progress = Progress::new();
     let on_event = |event: ScoreEvent<'_>| print_event(event, &progress);
     let report = score(&args.options(), systems, interrupt::flag(), &on_event)?;

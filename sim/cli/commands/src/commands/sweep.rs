@@ -3,6 +3,7 @@
 use crate::{
     groups::{Search, Seeds, default},
     sweep_report::{Output, warn_about_lines, warn_damaged_summary},
+    system_file::SystemOptions,
     terminal::{Progress, print_error},
 };
 use clap::value_parser;
@@ -51,8 +52,7 @@ pub(crate) struct Args {
     #[arg(long, value_name = "BOOL", num_args = 0..=1, require_equals = true)]
     #[arg(default_missing_value = "true")]
     cheap_repeats: Option<bool>,
-    /// Skip the regression plans in scenarios/regressions, which otherwise run first unless the
-    /// sweep is much smaller than they are
+    /// Skip the regression plans in scenarios/regressions, which otherwise run first
     #[arg(long)]
     no_regressions: bool,
     /// Enable this deliberate bug in the system under test; can be repeated
@@ -105,7 +105,7 @@ impl Args {
     }
 
     /// Returns the directory of the sweep to resume, if `--resume` is given.
-    fn resume_dir(&self) -> Result<Option<PathBuf>, Error> {
+    pub(crate) fn resume_dir(&self) -> Result<Option<PathBuf>, Error> {
         let has_selection = !self.paths.is_empty()
             || self.seeds.is_given()
             || self.search.shard.is_some()
@@ -123,7 +123,7 @@ impl Args {
     }
 }
 
-pub(crate) fn run(args: &Args, systems: &Systems) -> Result<Exit, Error> {
+pub(crate) fn run(args: &Args, system: &SystemOptions, systems: &Systems) -> Result<Exit, Error> {
     let mut reports = args.output.reports();
     if let Ok(Some(dir)) = args.resume_dir() {
         reports = PreparedSweep::resumed_reports(&dir, reports)?;
@@ -137,6 +137,9 @@ pub(crate) fn run(args: &Args, systems: &Systems) -> Result<Exit, Error> {
             return Err(Error::Usage(
                 "--lines measures the programs of a system file: pass `--system FILE`".to_string(),
             ));
+        }
+        if !args.dry_run {
+            system.require_current_programs()?;
         }
         let sweep = match args.resume_dir()? {
             Some(dir) => PreparedSweep::resume(&dir, &args.options(), systems)?,
@@ -209,14 +212,6 @@ impl<'a> EventPrinter<'a> {
             SweepEvent::ScenariosSkipped { skipped, total } => eprintln!(
                 "note: skipped {skipped} of {total} scenarios because they have no `sensitivity` \
                  section"
-            ),
-            SweepEvent::OtherSystemSkipped(error) => eprintln!("note: skipped: {error}"),
-            SweepEvent::RegressionsSkipped {
-                count, runs, dir, ..
-            } => eprintln!(
-                "note: this quick sweep skips the regressions ({count}, with {runs} runs); to run \
-                 them, add the path {}",
-                CommandLine::quote(dir)
             ),
             SweepEvent::BudgetAlreadySpent => eprintln!(
                 "note: the budget is spent; to run more seeds, resume with a new --budget"

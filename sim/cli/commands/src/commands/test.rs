@@ -210,6 +210,7 @@ fn search(args: &Args, builtin: &Systems) -> Result<SuiteOutcome, Error> {
         let mut systems = options.apply(builtin, true)?;
         options.warn_about_host();
         options.warn_about_project();
+        options.require_current_programs()?;
         systems.on_probe_note(|note| eprintln!("{note}"));
         Ok(systems)
     };

@@ -21,19 +21,6 @@ pub enum SweepEvent<'a> {
         /// The number of scenarios that were found.
         total: usize,
     },
-    /// A file in a selected directory was skipped, because it does not match the sweep's system
-    /// file, or needs a system file and the sweep has none. The error gives the reason.
-    OtherSystemSkipped(&'a Error),
-    /// A quick sweep left out the regressions, which would have taken most of its time.
-    #[non_exhaustive]
-    RegressionsSkipped {
-        /// The number of regressions.
-        count: usize,
-        /// The number of runs that they take.
-        runs: u64,
-        /// Their directory. A sweep that names it runs them.
-        dir: &'a Path,
-    },
     /// The resumed sweep has no time budget left.
     BudgetAlreadySpent,
     /// A record in this file could not be parsed, so its seed will run again.
@@ -65,7 +52,7 @@ pub enum SweepEvent<'a> {
     FailureNamed(&'a RunResult, &'a str),
     /// The CPU time so far and its division, as text.
     Costs(&'a str),
-    /// A run is taking long, or could not be confirmed. The text is a whole line.
+    /// A run is taking long or could not be confirmed, or files belong to another system. The text is a whole line.
     Note(&'a str),
     /// A run has been recorded.
     Progress {

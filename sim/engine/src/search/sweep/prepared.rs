@@ -234,6 +234,12 @@ impl PreparedSweep {
             .unwrap_or_default())
     }
 
+    /// Returns the name and value of each option with which the sweep in `dir` selected its system, such
+    /// as `--set`. It returns none if the sweep cannot be read, which [`PreparedSweep::resume`] reports.
+    pub fn resumed_system_options(dir: &Path) -> Vec<(String, String)> {
+        Manifest::read(dir).map_or(Vec::new(), |manifest| manifest.system_options)
+    }
+
     /// Stores the choice of reports for [`PreparedSweep::resumed_reports`].
     pub fn with_reports(mut self, reports: &ReportOptions) -> PreparedSweep {
         self.manifest.reports = reports.stored();

@@ -1,12 +1,8 @@
 //! The requested reports of a sweep, which a resumed sweep also writes.
 
-use crate::{Error, project::from_current_dir};
+use crate::{Error, OutputKind, project::from_current_dir};
 use serde::{Deserialize, Serialize};
-use std::{
-    fs::{self, File},
-    io::Read,
-    path::{Path, PathBuf},
-};
+use std::path::{Path, PathBuf};
 
 /// The command line's choice of reports. The engine only stores it.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -72,14 +68,5 @@ fn may_hold_junit(path: &Path) -> bool {
     {
         return true;
     }
-    let mut start = Vec::new();
-    match fs::metadata(path) {
-        Ok(found) if found.is_file() => {
-            let read = File::open(path).and_then(|file| file.take(256).read_to_end(&mut start));
-            read.is_ok_and(|len| {
-                len == 0 || String::from_utf8_lossy(&start).contains("<testsuites")
-            })
-        }
-        found => found.is_err(),
-    }
+    !path.exists() || (path.is_file() && OutputKind::Junit.check(path, &[]).is_ok())
 }

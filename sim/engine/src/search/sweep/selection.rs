@@ -3,25 +3,28 @@
 use super::{
     error::SweepError,
     event::{OnEvent, SweepEvent},
+    owner::{Owner, Owners, is_name_of_test},
     schedule::ScenarioEntry,
     shard::Shard,
 };
 use crate::{
     Error, Systems,
-    guard::{known, regression},
+    guard::known,
     input,
     inputs::{self, Environment},
-    project,
+    plural::plural,
     scenario::{self, find_files, is_plan},
 };
 use sha2::{Digest, Sha256};
-use squall_init::PROJECT_FILE;
 use squall_input::atomic;
-use squall_scenario::{Expect, Scenario, has_feedback};
+use squall_report::CommandLine;
+use squall_scenario::{BinarySystem, Expect, Scenario, has_feedback};
 use std::{
+    collections::BTreeMap,
     fs,
     ops::Range,
     path::{Path, PathBuf},
+    sync::Arc,
 };
 
 /// The maximum number of seeds in one sweep. The limit exists because the list of runs is held in
@@ -30,9 +33,6 @@ pub const MAX_SEEDS: u64 = 2_000_000;
 
 /// The default number of seeds for each scenario.
 pub const DEFAULT_SEED_COUNT: u64 = 20;
-
-/// The most runs that the regressions may add to a quick sweep.
-const QUICK_REGRESSION_RUNS: u64 = 40;
 
 /// The scenarios and seeds of a new sweep.
 #[derive(Clone, Debug)]
@@ -45,9 +45,7 @@ pub struct Selection {
     pub shard: Option<Shard>,
     /// The planted bugs to enable.
     pub bugs: Vec<String>,
-    /// If true, the plans in `scenarios/regressions` run first. This is the default. A quick
-    /// sweep, which has fewer than 20 seeds or at most 20 of named files, omits them if they take more
-    /// than 40 runs and more than its own.
+    /// If true, the plans in `scenarios/regressions` run first. This is the default.
     pub regressions: bool,
     /// If true, the sweep checks that each scenario can detect a failure: it applies the change in
     /// the scenario's `sensitivity` section, such as a planted bug, and requires a violation.
@@ -78,32 +76,12 @@ impl Selection {
         on_event: OnEvent<'_>,
     ) -> Result<Vec<PathBuf>, Error> {
         let paths = input::persist_streams(&self.paths, reports)?;
+        let regressions = self.regressions && !self.sensitivity;
+        let originals = files_to_run(&paths, regressions, systems, on_event)?;
         if !self.sensitivity {
-            let regressions = if self.regressions {
-                regression_files(systems)?
-            } else {
-                vec![]
-            };
-            let mut selected = find_files(&paths)?;
-            selected.retain(|file| paths.contains(file) || !known::is_list(file));
-            // Skip mismatches found in directories. A file that was named explicitly is kept, so
-            // that loading it reports the error.
-            selected.retain(|file| {
-                let mismatch =
-                    scenario::system_mismatch(file, systems).filter(|_| !paths.contains(file));
-                mismatch
-                    .inspect(|error| on_event(SweepEvent::OtherSystemSkipped(error)))
-                    .is_none()
-            });
-            let mut files = find_files(&[regressions, selected].concat())?;
-            if self.is_quick(reports) {
-                self.omit_costly_regressions(&mut files, systems, on_event);
-            }
-            return Ok(files);
+            return Ok(originals);
         }
-        let mut originals = find_files(&paths)?;
         let dir = reports.join("bites");
-        originals.retain(|file| !known::is_list(file));
         let mut changed = Vec::new();
         for file in &originals {
             changed.extend(write_with_sensitivity(file, &dir, systems)?);
@@ -116,83 +94,87 @@ impl Selection {
         }
         find_files(&changed)
     }
+}
 
-    /// Returns true if the sweep has few seeds, or the default number of some files that the user
-    /// named. A shard and the sweep of `squall test`, whose files are in `reports`, are never quick.
-    fn is_quick(&self, reports: &Path) -> bool {
-        let is_whole_project = || {
-            let file = project::search::read(&project::path(PROJECT_FILE));
-            file.is_ok_and(|settings| {
-                Vec::from_iter(settings.scenarios.iter().map(project::path)) == self.paths
-            })
-        };
-        let count = self.seeds.end.saturating_sub(self.seeds.start);
-        let are_named = || !self.paths.iter().any(|path| path.is_dir()) && !is_whole_project();
-        self.shard.is_none()
-            && !self
-                .paths
-                .iter()
-                .any(|path| path.starts_with(reports.join("tests")))
-            && (count < DEFAULT_SEED_COUNT || (count == DEFAULT_SEED_COUNT && are_named()))
-    }
-
-    /// Removes the regressions that no path names from `files`, if they would dominate the sweep.
-    fn omit_costly_regressions(
-        &self,
-        files: &mut Vec<PathBuf>,
-        systems: &Systems,
-        on_event: OnEvent<'_>,
-    ) {
-        let Some(dir) = regressions_dir() else {
-            return;
-        };
-        let real = |path: &PathBuf| fs::canonicalize(path).unwrap_or_else(|_| path.clone());
-        let top = real(&dir);
-        let named = Vec::from_iter(
-            self.paths
-                .iter()
-                .map(real)
-                .filter(|path| path.starts_with(&top)),
-        );
-        let mut others = Vec::new();
-        let mut runs = 0;
-        for file in files.iter() {
-            let path = real(file);
-            let is_implied =
-                path.starts_with(&top) && !named.iter().any(|given| path.starts_with(given));
-            // A file with an error stays, so that the sweep reports it.
-            let loaded = is_implied.then(|| scenario::load_unmeasured(file, &[], systems).ok());
-            match loaded
-                .flatten()
-                .and_then(|scenario| regression::runs(&scenario, file))
-            {
-                Some(count) => runs += count,
-                None => others.push(file.clone()),
+/// Returns the files that `systems` must run: the regressions if `with_regressions` is true, and then
+/// the files in `paths`. Fails if a file that is left out belongs to no other system either.
+pub(crate) fn files_to_run(
+    paths: &[PathBuf],
+    with_regressions: bool,
+    systems: &Systems,
+    on_event: OnEvent<'_>,
+) -> Result<Vec<PathBuf>, Error> {
+    let mut all = if with_regressions {
+        regression_candidates(systems)?
+    } else {
+        Vec::new()
+    };
+    let selected = find_files(paths)?;
+    all.extend_from_slice(&selected);
+    let mut owners = Owners::new(systems);
+    let mut files = Vec::new();
+    let mut of_others: BTreeMap<Owner, Vec<PathBuf>> = BTreeMap::new();
+    for file in all {
+        // A file that was named explicitly stays, so that loading it reports any mismatch.
+        if paths.contains(&file) {
+            files.push(file);
+        } else if !is_known_list(&file) {
+            match owners.of(&file)? {
+                Owner::Tested => files.push(file),
+                Owner::BuiltIn | Owner::TestCommand if !selected.contains(&file) => {}
+                other => of_others.entry(other).or_default().push(file),
             }
         }
-        let own = (self.seeds.end.saturating_sub(self.seeds.start)) * others.len() as u64;
-        if !others.is_empty() && runs > own.max(QUICK_REGRESSION_RUNS) {
-            let count = files.len() - others.len();
-            let dir = &dir;
-            on_event(SweepEvent::RegressionsSkipped { count, runs, dir });
-            *files = others;
-        }
+    }
+    for (owner, left_out) in &of_others {
+        on_event(SweepEvent::Note(&describe_others(
+            owner,
+            &find_files(left_out)?,
+        )));
+    }
+    find_files(&files)
+}
+
+/// Returns the note on `files`, which belong to another system than the one under test.
+fn describe_others(owner: &Owner, files: &[PathBuf]) -> String {
+    let system = match owner {
+        Owner::SystemFiles(paths) => format!("`--system {}`", CommandLine::quote(&paths[0])),
+        Owner::TestCommand => format!("`{}`", squall_report::command("test")),
+        Owner::BuiltIn | Owner::Tested => "a built-in system".to_string(),
+    };
+    let first = CommandLine::quote(&files[0]);
+    match files.len() - 1 {
+        0 => format!("note: {first} belongs to {system}"),
+        more => format!(
+            "note: {first} and {} belong to {system}",
+            plural(more, "other file")
+        ),
     }
 }
 
-/// Returns the directory in which `squall keep` saves regressions, if it exists.
-pub(crate) fn regressions_dir() -> Option<PathBuf> {
-    Some(crate::project::path("scenarios/regressions")).filter(|dir| dir.is_dir())
+/// Returns true if the file is a list of known failures, and not a scenario that resembles one.
+pub fn is_known_list(file: &Path) -> bool {
+    known::is_list(file) && !input::read(file).is_ok_and(|source| input::is_scenario(&source))
 }
 
-/// Returns the regressions that were saved with the system file of `systems`, or with none if there
-/// is none.
-pub(crate) fn regression_files(systems: &Systems) -> Result<Vec<PathBuf>, Error> {
+/// Returns the directory in which `squall keep` saves regressions, if it exists. A broken link counts,
+/// so that reading it is an error.
+pub fn regressions_dir() -> Option<PathBuf> {
+    let dir = crate::project::path("scenarios/regressions");
+    (dir.is_dir() || dir.is_symlink()).then_some(dir)
+}
+
+/// Returns the files in the directory of regressions. For a command of `squall test`, which has no
+/// scenarios of the user, it omits those that were not kept with that command.
+fn regression_candidates(systems: &Systems) -> Result<Vec<PathBuf>, Error> {
     let mut files = find_files(&Vec::from_iter(regressions_dir()))?;
-    let given = systems.binary_system().map(|binary| binary.name.clone());
-    files.retain(|file| {
-        input::read(file).map_or(true, |text| scenario::recorded_system_file(&text) == given)
-    });
+    let is_test =
+        |binary: &Arc<BinarySystem>| binary.test_stall.is_some() && is_name_of_test(&binary.name);
+    if let Some(test) = systems.binary_system().filter(is_test) {
+        let is_own =
+            |source: String| scenario::recorded_system_file(&source).as_ref() == Some(&test.name);
+        files.retain(|file| input::read(file).map_or(true, is_own));
+    }
     Ok(files)
 }
 

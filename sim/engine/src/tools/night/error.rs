@@ -103,9 +103,6 @@ pub enum NightError {
         .0.display()
     )]
     ScenarioOutsideProject(PathBuf),
-    /// The system file can run none of the scenarios in this directory.
-    #[error("{} has no scenario that the system file can run: name other scenarios", .0.display())]
-    NoScenarioFits(PathBuf),
     /// The service needs this program or file, which the job's pods would lack.
     #[error(
         "the service needs `{0}`, which the pods would lack. Add an `install` section to the \

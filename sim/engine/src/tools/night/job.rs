@@ -53,7 +53,7 @@ pub struct GeneratedJob {
 
 /// Writes the files of a scheduled job for the project in the current directory.
 ///
-/// If the job will run the same program as the current process, the job's scenarios are validated
+/// If the job will run the same program as the current process, or a system file, its scenarios are validated
 /// first. Fails with [`Error::JobNotWritten`] if they are invalid.
 pub fn generate_job(
     options: &JobOptions,
@@ -70,7 +70,7 @@ pub fn generate_job(
         (false, true) => Host::Local,
         (false, false) => Host::Remote,
     };
-    let scenarios = scenarios::choose(options, systems, on_warning)?;
+    let scenarios = scenarios::choose(options);
     let missing = scenarios.iter().find(|path| !path.exists());
     if let Some(path) = missing.cloned() {
         if !in_image && options.repository.is_none() {
@@ -84,8 +84,10 @@ pub fn generate_job(
     };
     let mut values = options.template_values(&setup, &scenarios, extras)?;
     values.extend(service::steps(options, extras, host, on_warning)?);
-    if setup.is_this_program && missing.is_none() {
-        validate_selection(&scenarios, systems)?;
+    let present = Vec::from_iter(scenarios.iter().filter(|path| path.exists()).cloned());
+    let can_validate = setup.is_this_program || service::system_file().is_some();
+    if can_validate && !present.is_empty() {
+        validate_selection(&present, systems)?;
     }
     if scheduler == Scheduler::Kubernetes {
         values.extend(kubernetes::sources(

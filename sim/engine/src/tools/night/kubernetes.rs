@@ -9,8 +9,7 @@ use super::{
     warning::{NightWarning, OnWarning},
 };
 use crate::{
-    Error, Systems, guard::known::DEFAULT_FILE, input, scenario::find_files,
-    search::sweep::selection::regression_files,
+    Error, Systems, guard::known::DEFAULT_FILE, input, search::sweep::selection::files_to_run,
 };
 use squall_build::portable_url;
 use squall_report::CommandLine;
@@ -65,13 +64,13 @@ pub(super) fn sources(
 /// The contents of the files in a ConfigMap, by their paths in the project.
 type Files = BTreeMap<PathBuf, String>;
 
-/// Reads the scenarios, the regressions that fit the system, and the lists of known failures.
+/// Reads the scenarios and regressions of the system, and the lists of known failures.
 fn sweep_files(
     scenarios: &[PathBuf],
     extras: &JobExtras,
     systems: &Systems,
 ) -> Result<Files, Error> {
-    let mut paths = [regression_files(systems)?, find_files(scenarios)?].concat();
+    let mut paths = files_to_run(scenarios, true, systems, &|_| {})?;
     if paths.is_empty() {
         return Err(NightError::NoScenarios.into());
     }

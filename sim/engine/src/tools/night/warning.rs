@@ -51,22 +51,6 @@ pub enum NightWarning {
         .0.display()
     )]
     FileNotCarried(PathBuf),
-    /// A scenario in a directory was left out, because the system file cannot run it.
-    #[error("{}:{line}: left out of the job: {}", path.display(), reason.replace(char::is_control, " "))]
-    ScenarioLeftOut {
-        /// The scenario's file.
-        path: PathBuf,
-        /// The line of its first error.
-        line: usize,
-        /// The message of that error.
-        reason: String,
-    },
-    /// The job names some files of this directory instead of the directory.
-    #[error(
-        "the job names the other files in {} one by one, so generate it again after adding one",
-        .0.display()
-    )]
-    ScenariosListed(PathBuf),
     /// A failure was marked as known although the history does not have it.
     #[error(transparent)]
     NotInHistory(NightError),

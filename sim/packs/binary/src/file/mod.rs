@@ -106,17 +106,6 @@ impl SystemFile {
         Some(self.dir.join(&self.document.test.as_ref()?.project.0))
     }
 
-    /// Returns whether YAML text is meant to be a system file rather than a scenario.
-    pub fn is_system_file(source: &str) -> bool {
-        let has = |key| squall_scenario::has_top_level_key(source, key);
-        (has("binary")
-            || has("image")
-            || has("compose")
-            || has("protocol")
-            || (has("nodes") && !has("workloads")))
-            && !has("duration")
-    }
-
     /// Returns the JSON Schema (draft-07) of system files, for completion in editors.
     pub fn schema() -> serde_json::Value {
         schema()

@@ -1,16 +1,17 @@
-//! Warns about a program that the user has built, and whose sources have been edited since.
+//! Finds a program that the user has built, and whose sources have been edited since.
 //!
 //! The build is unknown, so a source is a file of the project whose name occurs in the program.
-//! That is a guess, so it stops no command but `verify`, which has a flag to overrule it.
+//! That is a guess, so it makes a result unknown, and never a failure.
 
-use super::Inputs;
-use crate::{file::SystemFile, nodes::programs::Overrides};
+use super::{Inputs, checkout::SinceBuild};
+use crate::{HostNeeds, file::SystemFile, nodes::programs::Overrides};
 use memchr::memmem;
-use squall_collections::Collect;
+use squall_collections::{Collect, DynSort};
 use squall_run::BuildInputs;
 use std::{
+    cmp::Reverse,
     collections::BTreeSet,
-    fs,
+    fmt, fs,
     os::unix::fs::{FileExt, MetadataExt},
     path::{Path, PathBuf},
     time::SystemTime,
@@ -28,8 +29,32 @@ const JAVA_OUTPUTS: [&str; 2] = ["class", "jar"];
 /// The most files of a project that are examined.
 const FILES_MAX: usize = 50_000;
 
-/// Returns a warning if a program in the project of `file` is older than one of its sources.
-pub fn stale_program_warning(file: &SystemFile, overrides: &Overrides) -> Option<String> {
+/// The size of the largest script that is searched for the names of programs.
+const SCRIPT_MAX: u64 = 1 << 20;
+
+/// A program that is older than one of its sources. It displays as that fact and its fix.
+#[derive(Clone, Debug)]
+pub struct StaleProgram {
+    built: String,
+    source: String,
+    /// True if the system file, or a script that it names, refers to the program. Otherwise, it is
+    /// only a program of the project that a script may start.
+    pub is_referenced: bool,
+}
+
+impl fmt::Display for StaleProgram {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let StaleProgram { built, source, .. } = self;
+        write!(
+            f,
+            "{source} is newer than {built}, so the result may describe old code. Build it again, \
+             or `touch` it if it is up to date"
+        )
+    }
+}
+
+/// Returns a program in the project of `file` that is older than one of its sources, if there is one.
+pub fn stale_program(file: &SystemFile, overrides: &Overrides) -> Option<StaleProgram> {
     let dir = file.dir.join(".").canonicalize().ok()?;
     // `squall test` has an exact list for what it builds.
     if BuildInputs::read(&dir)
@@ -43,27 +68,102 @@ pub fn stale_program_warning(file: &SystemFile, overrides: &Overrides) -> Option
     let is_cmake_project = |dir: &&Path| dir.join("CMakeLists.txt").exists();
     let root = root.or(base.parent().filter(is_cmake_project));
     let inputs = Inputs::new(file.clone(), overrides);
-    let programs = inputs.programs().iter().map(|it| &it.executable);
-    let programs = programs.flat_map(|it| it.canonicalize()).collect_set();
+    let executables = inputs.programs().iter().map(|program| &program.executable);
+    let executables = executables
+        .flat_map(|path| path.canonicalize())
+        .collect_set();
     let current = std::env::current_dir().unwrap_or_default();
-    let [built, source] = find_stale(root.unwrap_or(&base), programs)?.map(|path| {
+    let root = root.unwrap_or(&base);
+    let files = Vec::from_iter(files_below(root).take(FILES_MAX));
+    let mut programs = Programs::of(root, executables, &files);
+    let mut unreferenced = programs.clone();
+    if programs.is_guess {
+        let references = References::of(file, overrides);
+        programs
+            .paths
+            .retain(|program| references.contains(program));
+    }
+    unreferenced
+        .paths
+        .retain(|program| !programs.paths.contains(program));
+    let referenced = find_stale(root, &programs, &files);
+    let is_referenced = referenced.is_some();
+    let found = referenced.or_else(|| find_stale(root, &unreferenced, &files))?;
+    let [built, source] = found.map(|path| {
         let path = path.strip_prefix(&current).unwrap_or(&path);
         squall_input::escape(&path.to_string_lossy()).to_string()
     });
-    Some(format!(
-        "{source} is newer than {built}, so the result may describe old code. Build it again"
-    ))
+    Some(StaleProgram {
+        built,
+        source,
+        is_referenced,
+    })
 }
 
-/// Returns a built file below `root` that `programs` may run, and a newer source of it.
-fn find_stale(root: &Path, mut programs: BTreeSet<PathBuf>) -> Option<[PathBuf; 2]> {
-    let runs_java = programs.iter().any(|it| it.ends_with("java"));
-    let files = Vec::from_iter(files_below(root).take(FILES_MAX));
-    programs.retain(|it| it.starts_with(root) && is_executable_binary(it));
-    if programs.is_empty() {
-        // A script or a runner may start any program of the project.
-        programs.extend(files.iter().filter(|it| is_executable_binary(it)).cloned());
+/// The built files of a project that a system may run.
+#[derive(Clone)]
+struct Programs {
+    paths: BTreeSet<PathBuf>,
+    /// True if the system starts none of them directly.
+    is_guess: bool,
+}
+
+impl Programs {
+    /// Returns the programs in `paths` below `root`, or else all programs among `files`, since a script or a
+    /// runner may start any. With Java, it adds the classes and archives.
+    fn of(root: &Path, mut paths: BTreeSet<PathBuf>, files: &[PathBuf]) -> Programs {
+        let runs_java = paths.iter().any(|path| path.ends_with("java"));
+        paths.retain(|path| path.starts_with(root) && is_executable_binary(path));
+        let is_guess = paths.is_empty();
+        let may_run = |file: &&PathBuf| {
+            (runs_java && JAVA_OUTPUTS.contains(&extension(file)))
+                || (is_guess && is_executable_binary(file))
+        };
+        paths.extend(files.iter().filter(may_run).cloned());
+        Programs { paths, is_guess }
     }
+}
+
+/// The files that a system file names, and the text of those that may be scripts.
+struct References {
+    files: BTreeSet<PathBuf>,
+    scripts: Vec<Vec<u8>>,
+}
+
+impl References {
+    fn of(file: &SystemFile, overrides: &Overrides) -> References {
+        let named = HostNeeds::of(file, overrides).files.into_iter();
+        let files = named.flat_map(|path| path.canonicalize()).collect_set();
+        let is_script = |path: &&PathBuf| {
+            let is_small = |found: fs::Metadata| found.is_file() && found.len() <= SCRIPT_MAX;
+            path.metadata().is_ok_and(is_small) && !is_executable_binary(path)
+        };
+        let scripts = files.iter().filter(is_script).flat_map(fs::read).collect();
+        References { files, scripts }
+    }
+
+    /// Returns true if `program` is one of the files, or its name is a word in a script. Java finds its
+    /// classes by itself, so those always count.
+    fn contains(&self, program: &Path) -> bool {
+        let name = program.file_name().unwrap_or_default().as_encoded_bytes();
+        let has_name = |script: &Vec<u8>| {
+            script
+                .split(|byte| !is_in_name(byte))
+                .any(|word| word == name)
+        };
+        self.files.contains(program)
+            || JAVA_OUTPUTS.contains(&extension(program))
+            || self.scripts.iter().any(has_name)
+    }
+}
+
+fn is_in_name(byte: &u8) -> bool {
+    byte.is_ascii_alphanumeric() || !byte.is_ascii() || b"_-.".contains(byte)
+}
+
+/// Returns one of `programs` or of their libraries, and a source among `files` that was edited later.
+fn find_stale(root: &Path, programs: &Programs, files: &[PathBuf]) -> Option<[PathBuf; 2]> {
+    let programs = &programs.paths;
     let having = |extensions: &[&str]| {
         let all = files
             .iter()
@@ -72,8 +172,10 @@ fn find_stale(root: &Path, mut programs: BTreeSet<PathBuf>) -> Option<[PathBuf; 
     };
     let libraries = having(&["so"]);
     let mut built = Vec::from_iter(programs.iter().map(PathBuf::as_path));
-    built.extend(programs.iter().flat_map(|it| named_in(it, &libraries)));
-    built.extend(having(&JAVA_OUTPUTS).into_iter().filter(|_| runs_java));
+    let native = programs
+        .iter()
+        .filter(|program| !JAVA_OUTPUTS.contains(&extension(program)));
+    built.extend(native.flat_map(|program| named_in(program, &libraries)));
     let sources = Vec::from_iter(having(&SOURCES).into_iter().map(|it| (it, modified(it))));
     // Java projects keep the archives of their earlier versions.
     let is_replaced = |output: &Path, source: &Path| {
@@ -91,7 +193,8 @@ fn find_stale(root: &Path, mut programs: BTreeSet<PathBuf>) -> Option<[PathBuf; 
             return None;
         }
         let mut code = having(&SOURCES).into_iter().chain(having(&HEADERS));
-        let header = code.find_map(|it| included_by(it, &newer))?;
+        let edited = Vec::from_iter(edited_since(root, output, newer));
+        let header = code.find_map(|it| included_by(it, &edited))?;
         Some([output, header].map(PathBuf::from))
     };
     let stale = built.iter().find_map(|&output| {
@@ -99,16 +202,38 @@ fn find_stale(root: &Path, mut programs: BTreeSet<PathBuf>) -> Option<[PathBuf; 
         let newer = Vec::from_iter(sources.iter().filter(|it| it.1 > time).map(|it| it.0));
         // Cargo lists the sources of a program beside it.
         let list = fs::read_to_string(output.with_extension("d")).ok();
-        let source = match list.filter(|it| it.contains(&*root.to_string_lossy())) {
-            Some(list) => (newer.into_iter())
-                .find(|it| list.contains(&it.to_string_lossy().replace(' ', "\\ "))),
-            None => (named_in(output, &newer).into_iter())
-                .max_by_key(|it| modified(it))
-                .filter(|it| !is_replaced(output, it)),
+        let mut own = match list.filter(|it| it.contains(&*root.to_string_lossy())) {
+            Some(list) => {
+                let is_listed =
+                    |source: &&Path| list.contains(&source.to_string_lossy().replace(' ', "\\ "));
+                newer.into_iter().filter(is_listed).collect()
+            }
+            None => named_in(output, &newer),
         };
-        Some([output, source?].map(PathBuf::from))
+        own.retain(|source| !is_replaced(output, source));
+        own.dyn_sort_by_key(|source| Reverse(modified(source)));
+        let source = edited_since(root, output, own).next()?;
+        Some([output, source].map(PathBuf::from))
     });
     stale.or_else(stale_by_header)
+}
+
+/// Returns those of the `sources`, which are newer than `output`, whose time does not come from git alone.
+fn edited_since<'f>(
+    root: &Path,
+    output: &Path,
+    sources: Vec<&'f Path>,
+) -> impl Iterator<Item = &'f Path> {
+    let built = modified(output).filter(|_| !sources.is_empty());
+    let history = built.and_then(|time| SinceBuild::read(root, output, time));
+    let is_rewritten = move |source: &Path| {
+        history
+            .as_ref()
+            .is_some_and(|git| git.has_only_rewritten(source))
+    };
+    sources
+        .into_iter()
+        .filter(move |source| !is_rewritten(source))
 }
 
 fn is_executable_binary(path: &Path) -> bool {
@@ -137,8 +262,6 @@ fn named_in<'f>(output: &Path, files: &[&'f Path]) -> Vec<&'f Path> {
     // Only the names of an archive's members are not compressed.
     let is_archive = extension(output) == "jar";
     let kind = |file: &'f Path| if is_archive { "class" } else { extension(file) };
-    let is_in_name =
-        |byte: &u8| byte.is_ascii_alphanumeric() || !byte.is_ascii() || b"_-.".contains(byte);
     let mut names = BTreeSet::new();
     for kind in files.iter().map(|it| kind(it)).collect_set() {
         for end in memmem::find_iter(&bytes, &format!(".{kind}")) {
@@ -224,9 +347,11 @@ mod tests {
                 let file = fs::File::open(at(name)).unwrap();
                 file.set_modified(SystemTime::UNIX_EPOCH).unwrap();
             }
-            assert_eq!(find_stale(dir.path(), [at(program)].into()), None);
+            let files = Vec::from_iter(files_below(dir.path()));
+            let programs = Programs::of(dir.path(), [at(program)].into(), &files);
+            assert_eq!(find_stale(dir.path(), &programs, &files), None);
             fs::write(at(edited), "new").unwrap();
-            let found = find_stale(dir.path(), [at(program)].into());
+            let found = find_stale(dir.path(), &programs, &files);
             assert_eq!(found, stale.map(|it| [at(it), at(edited)]), "{edited}");
         }
     }

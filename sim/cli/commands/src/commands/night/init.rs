@@ -68,7 +68,7 @@ pub(super) struct Args {
     #[arg(long)]
     force: bool,
     /// Scenarios, or directories of them [default: scenarios/nightly if it exists, otherwise
-    /// scenarios; with --system, those that fit the system]
+    /// scenarios; with --system, first the scenarios beside that file, or scenarios/binaries]
     scenarios: Vec<JobValue>,
     /// The path from the directory in which the command was started to the top directory.
     #[arg(skip)]

@@ -16,7 +16,7 @@ use crate::{
         runner::{Execution, Runner, StopReason},
         schedule::ScenarioEntry,
         seed::Save,
-        selection::{load_entries, regression_files},
+        selection::{files_to_run, load_entries},
         settings::Settings,
     },
 };
@@ -41,7 +41,7 @@ impl PreparedSweep {
         if selection.seeds.end.saturating_sub(selection.seeds.start) > MAX_SEEDS {
             return Err(SweepError::TooManySeeds { max: MAX_SEEDS }.into());
         }
-        let files = regression_files(systems)?;
+        let files = files_to_run(&[], true, systems, &|_| {})?;
         let settings = Settings::default().with(options);
         let mut manifest = Manifest::new(&files, selection)?;
         let entries = load_entries(files.iter().map(PathBuf::as_path), &[], systems)?;
