@@ -45,10 +45,11 @@ events:
   txn-rejected: 'failed to apply request.*request_(?:put|delete_range).*mvcc: required revision'
   version-3-4: 'etcd Version: 3\.4\.'
   version-3-5: '"etcd-version":"3\.5\.'
+# Only an election after a fault tests these, and some scenarios cause none.
 invariants:
-  one-leader-per-term: { from: leader, unique: term }
+  one-leader-per-term: { from: leader, unique: term, required: false }
   # A node prints a term before it saves it, so a restart may undo one.
-  terms-grow: { from: [leader, candidate, follower], never_decreases: term }
+  terms-grow: { from: [leader, candidate, follower], never_decreases: term, required: false }
   same-leader:
     matches: '(?:elected leader|changed leader from \w+ to) (?<leader>\w+) at term (?<term>\d+)'
     agree: leader

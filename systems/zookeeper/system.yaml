@@ -49,6 +49,8 @@ invariants:
   one-leader-per-epoch:
     matches: &established 'Have quorum of supporters.* zxid: (?<zxid>0x[0-9a-f]+)'
     unique: zxid
+    # Some scenarios cause no election.
+    required: false
   epochs-grow: { matches: *established, never_decreases: zxid, across_restarts: true, required: false }
   same-data:
     matches: 'highest zxid is (?<zxid>0x[1-9a-f][0-9a-f]*), digest is (?<digest>\d+)'

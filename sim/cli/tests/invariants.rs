@@ -16,10 +16,10 @@ const COUNTER: &str = "n=$(($(cat n || echo 0) + 1)); echo count $n; echo count 
     echo $((n + 1)) >n";
 
 /// A directory with a system of three nodes, which run a script and then sleep. `$1` is a node's id.
-struct Project(TempDir);
+pub(crate) struct Project(TempDir);
 
 impl Project {
-    fn new(script: &str, system: &str, scenario: &str) -> Project {
+    pub(crate) fn new(script: &str, system: &str, scenario: &str) -> Project {
         let project = Project(tempfile::tempdir().unwrap());
         project.script(script);
         let start = "format: 1\nname: a\nbinary: sh\nargs: ['{system_dir}/node.sh', '{id}']";
@@ -29,21 +29,21 @@ impl Project {
         project
     }
 
-    fn with(script: &str, invariants: &[&str], scenario: &str) -> Project {
+    pub(crate) fn with(script: &str, invariants: &[&str], scenario: &str) -> Project {
         let system = format!("invariants:\n  {}", invariants.join("\n  "));
         Project::new(script, &system, scenario)
     }
 
-    fn script(&self, script: &str) {
+    pub(crate) fn script(&self, script: &str) {
         self.write("node.sh", &format!("{script}\nexec sleep 9999\n"));
     }
 
-    fn write(&self, file: &str, text: &str) {
+    pub(crate) fn write(&self, file: &str, text: &str) {
         fs::write(self.0.path().join(file), text).unwrap();
     }
 
     #[track_caller]
-    fn expect(&self, line: &str, code: i32, parts: &[&str]) -> String {
+    pub(crate) fn expect(&self, line: &str, code: i32, parts: &[&str]) -> String {
         let system = (!line.starts_with("merge")).then_some("--system=system.yaml");
         let words = Vec::from_iter(line.split(' ').chain(system));
         let output = squall(self.0.path(), &words);
@@ -55,7 +55,7 @@ impl Project {
         shown
     }
 
-    fn files(&self, name: &str) -> Vec<std::path::PathBuf> {
+    pub(crate) fn files(&self, name: &str) -> Vec<std::path::PathBuf> {
         let all = files_below(self.0.path()).into_iter();
         all.filter(|it| it.ends_with(name)).collect()
     }
@@ -82,6 +82,21 @@ fn an_invariant_that_captures_nothing_is_not_a_pass() {
         "no line of output matched",
     ];
     Project::with(script, &[ONE_LEADER, other], "").expect("run s.yaml", UNKNOWN, &parts);
+}
+
+#[test]
+fn values_that_could_not_show_the_effect_of_a_fault_are_not_a_pass() {
+    let rule =
+        r"same: { matches: 'index (?<index>\d+) hash (?<hash>\d+)', agree: hash, per: index }";
+    let kill = "faults: [{ at: 1s, kill: { target: n2, restart_after: 100ms } }]";
+    let script = |hash| {
+        format!("test -e old || echo index 0 hash 0; : >old; sleep 4; echo index 7 hash {hash}")
+    };
+    let project = Project::with(&script("f$1"), &[rule], kill);
+    let reason = ["`same` was not tested: no value of a restarted node was compared"];
+    project.expect("run s.yaml", UNKNOWN, &reason);
+    project.script(&script("5"));
+    project.expect("run s.yaml", 0, &[]);
 }
 
 #[test]
@@ -112,7 +127,7 @@ fn an_invariant_can_use_the_patterns_and_the_roles_of_its_file() {
              invariants: {{ one: {{ from: leader, unique: term, on: {on} }} }}"
         )
     };
-    for (on, code, part) in [("a", 0, "VALID"), ("b", INVALID, "`one`")] {
+    for (on, code, part) in [("a", UNKNOWN, "only one node"), ("b", INVALID, "`one`")] {
         let project = Project::new("echo leader in term 1", &system(on), "checkers: [no-panic]");
         project.expect("run s.yaml", code, &[part]);
     }
@@ -146,7 +161,8 @@ fn a_restart_may_lower_a_value_only_if_that_is_allowed_or_data_was_destroyed() {
     let damage = format!(
         "faults: [{{ at: 2s, disk: {{ truncate: {{ target: n2 }} }} }}, {{ at: 5s, {kill} }}]"
     );
-    let project = Project::with(forgetful, &[&format!("{rule}{across} }}")], &damage);
+    let script = format!("{forgetful}; sleep 7; echo count 3");
+    let project = Project::with(&script, &[&format!("{rule}{across} }}")], &damage);
     project.expect("run s.yaml", 0, &["2 fired"]);
 }
 
@@ -180,7 +196,12 @@ while True:
             [wrong, "n3| GET /status: index=7 hash=bad"],
         ),
         (r#"send: "stat\n""#, INVALID, [wrong, "hash=good"]),
-        ("get: /status, every: 60s", 0, ["VALID", "invariants"]),
+        ("get: /status, every: 7s", 0, ["VALID", "invariants"]),
+        (
+            "get: /status, every: 60s",
+            UNKNOWN,
+            ["`same`", "after a fault"],
+        ),
         ("get: /other", UNKNOWN, ["no response to GET /other", "404"]),
     ] {
         let system = format!(
@@ -220,7 +241,7 @@ fn a_violation_is_grouped_shrunk_kept_and_verified_by_its_name() {
     let verify = format!("verify {} --count 3", kept.display());
     project.expect(&verify, INVALID, &["NOT FIXED"]);
     project.script(&broken.replace("count", "total"));
-    let reason = ["the invariant `counts` that found this bug was not tested"];
+    let reason = ["the invariant `counts`", "was not tested"];
     project.expect(&verify, UNKNOWN, &reason);
     project.expect(&format!("sweep {}", kept.display()), UNKNOWN, &reason);
     let reworded = "if test -e old; then echo count=0; else echo count 1; echo count 2; fi; : >old";

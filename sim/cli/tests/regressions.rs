@@ -1,6 +1,8 @@
 //! Tests that a regression guards its bug under other timings, and that `verify` recognizes a fix.
 
 #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
+mod evidence;
+#[cfg(all(target_os = "linux", target_arch = "x86_64"))]
 mod moved;
 mod samples;
 

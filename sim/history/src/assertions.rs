@@ -36,6 +36,8 @@ impl Facts {
     pub const FAILED_AS_EXPECTED: Facts = Facts(1 << 5);
     /// A fault waits for the message.
     pub const AWAITED: Facts = Facts(1 << 6);
+    /// The assertion failed, and a correct program need not reach it.
+    pub const FAILED_OPTIONAL: Facts = Facts(1 << 7);
 
     /// Returns whether all of `other` hold.
     pub fn has(self, other: Facts) -> bool {

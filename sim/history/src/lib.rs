@@ -90,7 +90,7 @@ pub use incident::{
     Incident, IncidentKind, concluded, conclusion_of, error_incident, identity_of, in_test,
     named_incident,
 };
-pub use log_summary::{ErrorLine, InvariantState, LogSummary, line_template};
+pub use log_summary::{ErrorLine, InvariantState, LogSummary, Stage, ValueSource, line_template};
 pub use loss::{LongTrial, Loss, LossRun, LossStep, list_nodes};
 pub use lost_operation::{FileChange, LossCause, LostOperation};
 pub use node_event::NodeEvent;

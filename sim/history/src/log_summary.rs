@@ -1,8 +1,9 @@
-//! The summary of the nodes' output in one run: the state of each invariant, and the error lines.
+//! The summary of the programs' output in one run: the state of each invariant, the error lines, and the
+//! tests that passed.
 
 use crate::{NodeId, SimTime};
 use serde::{Deserialize, Serialize};
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 /// The most bytes in a [template](line_template).
 const TEMPLATE_MAX: usize = 200;
@@ -18,18 +19,46 @@ const DATE_WORDS: &str =
 pub struct LogSummary {
     /// The `invariants` of the system file, by name.
     pub invariants: BTreeMap<String, InvariantState>,
+    /// For each invariant, the origins of the two values that violated it, or else of those that could have.
+    #[serde(skip_serializing_if = "BTreeMap::is_empty")]
+    pub sources: BTreeMap<String, Vec<ValueSource>>,
     /// The first line of each kind that reads like an error, in order of time.
     pub errors: Vec<ErrorLine>,
     /// For each command, the first tests that all of its passing executions have skipped.
     #[serde(skip_serializing_if = "BTreeMap::is_empty")]
     pub skipped_tests: BTreeMap<String, Vec<String>>,
+    /// The tests that passed, by command. Some runners name none.
+    #[serde(skip_serializing_if = "BTreeMap::is_empty")]
+    pub passed_tests: BTreeMap<String, BTreeSet<String>>,
+}
+
+/// The part of a run in which a node reported a value.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum Stage {
+    /// No fault had taken effect.
+    Start,
+    /// A fault had taken effect.
+    Fault,
+    /// A fault had taken effect, and the node had restarted since.
+    Restart,
+}
+
+/// The origin of a value of an invariant.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct ValueSource {
+    /// The node that reported it.
+    pub node: NodeId,
+    /// The part of the run in which it did.
+    pub stage: Stage,
 }
 
 /// The result of one invariant in one run.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum InvariantState {
-    /// The nodes have reported values that could have violated it, and none did.
+    /// The nodes have reported values that could have violated it, and none did. If a fault took
+    /// effect, some of them followed it.
     Held,
     /// Two reports contradict it.
     Violated,

@@ -1,8 +1,8 @@
 //! The evidence that a run without clients has tested something.
 
 use squall_history::{
-    CommandExit, Entry, EntryKind, Event, EventKind, EventSubject, assertion_summary,
-    assertions::Facts, log_summary,
+    CommandExit, Entry, EntryKind, Event, EventKind, EventSubject, InvariantState,
+    assertion_summary, assertions::Facts, log_summary,
 };
 
 /// The event recorded at the start of a run whose scenario has no workload.
@@ -58,10 +58,19 @@ pub(crate) fn nothing_tested(history: &[Entry]) -> Option<String> {
     }
     let has_assertions =
         assertion_summary(history).is_some_and(|it| it.count(Facts::EVALUATED) > 0);
-    let has_invariants = || log_summary(history).is_some_and(|it| it.has_tested_invariant());
-    (!has_assertions && !history.iter().any(is_evidence) && !has_invariants()).then(|| {
-        "there is no workload, and no test or check passed. Add `workloads` to the scenario, \
-         `checks` to the system file, or an assertion that the service evaluates"
-            .to_string()
+    if has_assertions || history.iter().any(is_evidence) {
+        return None;
+    }
+    let logs = log_summary(history).unwrap_or_default();
+    if logs.has_tested_invariant() {
+        return None;
+    }
+    Some(match logs.invariants.first_key_value() {
+        Some((name, InvariantState::Untested(reason))) => {
+            format!("the invariant `{name}` was not tested: {reason}")
+        }
+        _ => "there is no workload, and no test or check passed. Add `workloads` to the scenario, \
+              `checks` to the system file, or an assertion that the service evaluates"
+            .to_string(),
     })
 }

@@ -116,7 +116,7 @@ fn of_parts(subject: &Subject, underlying: &Option<String>, function: &Option<St
 }
 
 /// Returns the first words of an assertion's message, and a hash of its exact text.
-fn of_assertion(message: &str) -> String {
+pub(crate) fn of_assertion(message: &str) -> String {
     let words = message.split(|c: char| !c.is_alphanumeric());
     let words = words.filter(|word| word.is_ascii() && (1..=20).contains(&word.len()));
     let shown = String::from_iter(

@@ -129,6 +129,7 @@ pub use record::{
 pub use result::{
     FindingClass, RunFinding, RunResult, WORK_PER_SECOND,
     claims::{LATENESS, UNNOTICED, describe_gap},
+    examined::Examined,
 };
 pub use stacks::{StackLimits, format_stacks};
 pub use sweep::{FailureGroup, SelectedScenario, ShrunkRun, Sweep, ViolationCount};

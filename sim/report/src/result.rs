@@ -1,6 +1,7 @@
 //! The result of one run: its findings, its coverage and its statistics.
 
 pub(crate) mod claims;
+pub(crate) mod examined;
 mod line;
 mod stored;
 
@@ -15,6 +16,7 @@ use crate::{
     requests::{DOUBT, Endpoints, doubt_note},
 };
 use claims::Claims;
+use examined::Examined;
 use serde::{Deserialize, Serialize};
 use squall_collections::{Collect, DynSort};
 use squall_history::{
@@ -253,6 +255,9 @@ pub struct RunResult {
     /// The names of the gaps that the scenario accepts.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub(crate) accepted_gaps: Vec<String>,
+    /// The named checks that an attempt of a regression has made. Other runs omit them.
+    #[serde(default, skip_serializing_if = "Examined::is_empty")]
+    pub examined: Examined,
     /// The checkers that may have violations besides those in `findings`.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub unexamined: Vec<String>,
@@ -385,6 +390,7 @@ impl RunResult {
             coverage: vec![],
             claims: Claims::new(),
             accepted_gaps: vec![],
+            examined: Examined::default(),
             unexamined: vec![],
             notes: BTreeMap::new(),
             tests: BTreeMap::new(),

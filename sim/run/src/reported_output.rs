@@ -15,9 +15,12 @@ impl Reporter {
     /// Declares an invariant, or replaces the `reason` that applies as long as it has no value.
     pub fn declare_invariant(&self, name: &str, reason: String) {
         let recorder = &self.context.recorder;
+        let is_damaged = recorder.is_damaged(self.node);
         recorder.with_invariants(|all| {
             all.declare(name, reason);
-            all.note_boot(name, self.node, self.incarnation);
+            if !is_damaged {
+                all.note_boot(name, self.node, self.incarnation);
+            }
         });
     }
 

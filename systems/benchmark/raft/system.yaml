@@ -11,9 +11,10 @@ ready: listening on
 # The service exits after a disk error, and relies on the disk to keep synced data.
 restart: on-exit
 unsupported_faults: [wipe, disk-bitflip, disk-truncate, disk-misdirect, duplicate]
+# Only an election after a fault tests these, and some proofs cause none.
 invariants:
-  one-leader-per-term: { matches: '^leader in term (?<term>\d+)', unique: term }
-  terms-grow: { matches: '^(?:leader|candidate|follower) in term (?<term>\d+)', never_decreases: term }
+  one-leader-per-term: { matches: '^leader in term (?<term>\d+)', unique: term, required: false }
+  terms-grow: { matches: '^(?:leader|candidate|follower) in term (?<term>\d+)', never_decreases: term, required: false }
   # Only a leader has saved its term before it prints it.
   terms-survive: { matches: '^leader in term (?<term>\d+)', never_decreases: term, across_restarts: true, required: false }
 protocol: http

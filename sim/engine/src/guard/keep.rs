@@ -13,7 +13,7 @@ use crate::{
     build_info,
     bundle::RunInput,
     diagnose::reduce,
-    guard::regression::{self, header, nearby, survey::Survey},
+    guard::regression::{self, evidence, header, nearby, survey::Survey},
     input,
     lab::{
         budget::Budget,
@@ -284,6 +284,8 @@ pub fn keep_measured(
         .flat_map(|cause| &cause.signature.place)
         .filter(|part| part.is_testable());
     regression.place = place.map(ToString::to_string).collect();
+    regression.workloads =
+        regression::original_workloads(&opened.path, &recorded, &kept.plan, systems)?;
     if may_vary && timed.profile().binary.is_some() && !timed.runs_test() && !budget.is_cancelled()
     {
         // Without faults, the calls depend only on the amount of work.
@@ -431,6 +433,7 @@ fn settings(
     let mut regression = Regression::new(needed.max(header::ATTEMPTS_MIN).min(affordable.max(1)));
     target.describe_in(&mut regression);
     regression.rate = tally.rate();
+    regression.evidence = evidence::common(&regression, failing.iter().copied());
     let conditions = failing
         .iter()
         .map(|run| target.finding_in(run)?.assertion.as_ref());

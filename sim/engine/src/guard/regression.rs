@@ -7,8 +7,8 @@
 //! The first eight attempts each have their own setup phase, and later ones share one in groups of
 //! eight.
 
+pub(crate) mod evidence;
 pub(crate) mod header;
-mod invariant;
 pub(crate) mod nearby;
 pub(crate) mod survey;
 
@@ -29,9 +29,12 @@ use crate::{
     scenario::{LoadedScenario, load_plan},
     violation::{Target, has_bug, saved_target},
 };
+use squall_history::Entry;
 use squall_judge::stored::current_fingerprint;
-use squall_report::{KnownFailures, RunReport, RunResult, TestResult};
-use squall_scenario::{CommandPhase, Plan, PlannedStart, Regression, format_duration};
+use squall_report::{Examined, KnownFailures, RunReport, RunResult, TestResult};
+use squall_scenario::{
+    CommandPhase, Plan, PlannedStart, Regression, format_duration, workloads::Workload,
+};
 use std::{
     fs,
     path::{Path, PathBuf},
@@ -86,13 +89,13 @@ pub(crate) fn guarding_checker(regression: &Regression) -> Option<&str> {
     Some(checker).filter(|checker| *checker != "no-panic")
 }
 
-/// Returns true if the faults that the bug needs all took effect in `run`, and its checker tested it.
+/// Returns true if the faults that the bug needs all took effect in `run`, and its check examined the result.
 pub(crate) fn has_situation(plan: &Plan, regression: &Regression, run: &RunResult) -> bool {
     let all = plan.planned_faults();
     let took_effect = |id: &String| has_occurred(plan, run, id);
     !run.is_empty_run()
         && guarding_checker(regression).is_none_or(|checker| run.has_tested(checker))
-        && invariant::why_untested(regression, std::slice::from_ref(run)).is_none()
+        && evidence::why_untested(regression, std::slice::from_ref(run)).is_none()
         && match &regression.faults {
             Some(required) => required.iter().all(took_effect),
             None => all.is_empty() || all.iter().any(|fault| took_effect(&fault.id)),
@@ -131,8 +134,9 @@ pub(crate) fn describe_trigger(plan: &Plan, id: &str) -> Option<String> {
 
 /// Returns the record of an attempt. Unlike that of other runs, its `named` field also has the
 /// generated ids of faults, so that two faults of one kind can be distinguished.
-pub fn attempt_record(report: &RunReport) -> RunResult {
-    let mut record = RunResult::of(report, &[]);
+pub fn attempt_record(report: &RunReport, history: &[Entry]) -> RunResult {
+    let mut record = RunResult::of(report, history);
+    record.examined = Examined::of(history);
     for fault in report.facts.faults.keys() {
         record.named.entry(fault.id.clone()).or_insert(1);
     }
@@ -196,7 +200,29 @@ pub(crate) fn recorded(
     }
     recorded.rate = recorded.rate.or(tally.rate());
     target.inspect(|target| target.describe_in(&mut recorded));
+    if recorded.evidence.is_none() {
+        recorded.evidence = evidence::common(&recorded, store.earlier_results());
+    }
     Ok(recorded)
+}
+
+/// Returns the workloads of the run or the plan at `path` from before it was reduced to `plan`, or none
+/// if they are its own. A script is left out too, because it may have thousands of operations.
+pub(crate) fn original_workloads(
+    path: &Path,
+    recorded: &Regression,
+    plan: &Plan,
+    systems: &Systems,
+) -> Result<Vec<Box<dyn Workload>>, Error> {
+    let file = plan_path(path);
+    let original = if recorded.workloads.is_empty() && file.exists() {
+        load_plan(&file, systems)?.workloads.clone()
+    } else {
+        recorded.workloads.clone()
+    };
+    let has_script = original.iter().any(|workload| workload.last_at().is_some());
+    let is_needed = original != plan.workloads && !has_script;
+    Ok(if is_needed { original } else { vec![] })
 }
 
 /// Returns the regression settings of the file at `path`, or `None` if it is not a regression.
@@ -251,7 +277,7 @@ pub fn why_untested(
             plural(attempts.len(), "timing")
         ));
     }
-    if let Some(reason) = invariant::why_untested(regression, attempts) {
+    if let Some(reason) = evidence::why_untested(regression, attempts) {
         return Some(reason);
     }
     if let Some(check) = missing_check(plan, regression) {
@@ -368,6 +394,7 @@ pub(crate) fn sweep_attempts(
         .for_each(|made| made.took_s = unix_ms().saturating_sub(made.at) as f64 / 1e3);
     let mut result = combine(plan, regression, results, known);
     result.made = made;
+    result.examined = Examined::default();
     result.cpu_s = round_cpu_s(cpu_s);
     result.work = work;
     Ok(Some(result))

@@ -1,6 +1,6 @@
 //! Decides whether a bug is fixed, by running its plan under many timing seeds and comparing the
 //! failure rate with the one that was measured before. Only the runs in which the bug's situation
-//! arose count, and a search near the plan must find nothing.
+//! arose count. A search near the plan must find nothing, and the checks that the plan leaves out must pass.
 //!
 //! If too few runs count, further ones get up to 16 times the work. If every timing failed before,
 //! four failures in a row end the timings, and a pair or a cut gets only those that 99% confidence
@@ -9,6 +9,7 @@
 mod evidence;
 mod moved;
 mod search;
+mod suite;
 #[cfg(test)]
 mod tests;
 
@@ -20,8 +21,10 @@ use crate::{
     guard::{
         known::KnownSources,
         regression::{
-            NO_OBSERVERS, attempt_plan, has_situation, lacks_observers, may_vary, nearby,
-            observant_plan_path, recorded, why_untested, with_reduced,
+            NO_OBSERVERS, attempt_plan,
+            evidence::{common, other_test, own_test},
+            has_situation, lacks_observers, may_vary, nearby, observant_plan_path,
+            original_workloads, recorded, why_untested, with_reduced,
         },
     },
     input,
@@ -40,7 +43,7 @@ use crate::{
 };
 use evidence::{Evidence, TIMINGS_IF_FAILING};
 use search::{Outcome, Search};
-use squall_report::{RunResult, RunStatus};
+use squall_report::{Examined, RunResult, RunStatus};
 use squall_scenario::{Plan, Regression, Reproduction};
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -110,7 +113,8 @@ pub enum Conclusion {
     Fixed,
     /// A timing or a variation had the violation, or had any violation if the original one is not recorded.
     NotFixed,
-    /// No timing had the original bug, but one had another violation, or the same one at another place.
+    /// No run had the original bug, but a timing or a check that the plan leaves out had another
+    /// violation, or the same one at another place or in another test.
     FailsDifferently,
     /// No timing had a violation, but that proves too little, for the given reason.
     Unknown(String),
@@ -146,6 +150,8 @@ pub struct Verification {
     pub(crate) variations: u64,
     /// A description of the variation that has the bug.
     nearby: Option<String>,
+    /// A description of the plan with further checks that has failed.
+    suite: Option<String>,
     /// The description of the cause that the same violation has now, if that is at another place.
     pub(crate) other_cause: Option<String>,
     warnings: BTreeSet<String>,
@@ -210,7 +216,8 @@ impl fmt::Display for Verification {
         }
         if let Some(cause) = &self.other_cause {
             let parts = self.before.place.iter().chain(&self.before.assertion);
-            let place = single_line(&Vec::from_iter(parts.map(String::as_str)).join(", "));
+            let parts = parts.map(String::as_str).chain(own_test(&self.before));
+            let place = single_line(&Vec::from_iter(parts).join(", "));
             write!(
                 f,
                 "\nold cause   {place}\nnew cause   {}",
@@ -231,6 +238,9 @@ impl fmt::Display for Verification {
             let variations = plural(self.variations as usize, "variation");
             write!(f, "\nsituation   arose and was survived in {runs}")?;
             write!(f, "\nnearby      the bug is in none of {variations}")?;
+        }
+        if let Some(about) = &self.suite {
+            write!(f, "\nsuite       {about}")?;
         }
         if let Conclusion::Unknown(reason) = &self.conclusion {
             write!(f, "\nreason      {reason}")?;
@@ -279,7 +289,8 @@ pub fn verify(
     let plan = load_plan(&file, systems)?;
     let source = input::read(&file)?;
     let store = Store::open(&file, &source)?;
-    let before = recorded(&plan, &file, &source, &store)?;
+    let mut before = recorded(&plan, &file, &source, &store)?;
+    before.workloads = original_workloads(&opened.path, &before, &plan, systems)?;
     moved::place_of(&before)?;
     let target = Target::of_regression(&before);
     let earlier = Tally::of_rate(before.rate);
@@ -319,15 +330,15 @@ pub fn verify(
     let mut lab = Lab::new(&executor, on_progress);
     let mut survived = 0;
     let mut warnings = BTreeSet::from_iter(plan.unrecorded_roles_warning());
-    lab.results(experiments, finds_later, limit, |mut result| {
-        if !has_bug(&result) {
-            let attempt = attempt_plan(&plan, results.len() as u64);
-            if let Err(error) =
-                Ledger::default().recognize(&executor, &known, &attempt, &mut result)
-            {
-                warnings.insert(format!("cannot test whether a failure is known: {error}"));
-            }
+    let mut recognize = |attempt: &Plan, result: &mut RunResult| {
+        if !has_bug(result)
+            && let Err(error) = Ledger::default().recognize(&executor, &known, attempt, result)
+        {
+            warnings.insert(format!("cannot test whether a failure is known: {error}"));
         }
+    };
+    lab.results(experiments, finds_later, limit, |mut result| {
+        recognize(&attempt_plan(&plan, results.len() as u64), &mut result);
         survived += u64::from(has_survived(&result));
         results.push(result);
         let is_new = |result: &RunResult| {
@@ -369,6 +380,15 @@ pub fn verify(
         .iter()
         .filter(|(_, run)| may_hide(target.as_ref(), run));
     let timings = (tested - hidden.count()) as u64;
+    // These few runs come first, because the search may use the rest of the budget.
+    let suite = if example.is_none() && !results.is_empty() && lab.missing_file.is_none() {
+        suite::run(&mut lab, &plan, &before, finds_later, limit, |plan, run| {
+            recognize(plan, run);
+            has_bug(run) || !run.is_known(&known)
+        })?
+    } else {
+        suite::Outcome::default()
+    };
     let needs_search = may_vary(&plan, target.as_ref())
         && (target.is_some() || earlier.failed > 0)
         && example.is_none_or(|(_, run)| run.verdict != RunStatus::Invalid)
@@ -407,17 +427,25 @@ pub fn verify(
             .iter()
             .map(|found| (found.variation.plan.clone(), &found.run)),
     );
-    let other_assertion = moved::other_assertion(&before, failing.clone().map(|(_, run)| run));
-    let other_cause = match other_assertion {
-        Some(assertion) => Some(assertion),
+    let failing_runs = failing.clone().map(|(_, run)| run);
+    let other_check = moved::other_assertion(&before, failing_runs.clone())
+        .or_else(|| other_test(&before, failing_runs));
+    let other_cause = match other_check {
+        Some(check) => Some(check),
         None => match moved::other_cause(&mut lab, &before, failing, limit) {
             Err(Error::Interrupted) => None,
             other => other?,
         },
     };
+    let broken = suite.failed.filter(|_| near.found.is_none());
+    // Another test of the regression's command fails with the same fingerprint.
+    let is_same_bug =
+        |run: &RunResult| has_bug(run) && other_test(&before, [run].into_iter()).is_none();
     let conclusion = match example {
         _ if other_cause.is_some() => Conclusion::FailsDifferently,
         _ if near.found.is_some() => Conclusion::NotFixed,
+        _ if broken.iter().any(|failed| is_same_bug(&failed.run)) => Conclusion::NotFixed,
+        _ if broken.is_some() => Conclusion::FailsDifferently,
         Some((_, run)) if has_bug(run) => Conclusion::NotFixed,
         Some((_, run)) if run.verdict == RunStatus::Invalid => Conclusion::FailsDifferently,
         Some((_, run)) => Conclusion::Unknown(single_line(run.main_reason())),
@@ -435,6 +463,7 @@ pub fn verify(
             .or_else(|| weak_evidence(earlier, near.survived))
             .or_else(|| near.undecided.clone())
             .or_else(|| short_search(near.variations).filter(|_| needs_search))
+            .or(suite.undecided)
             .map_or(Conclusion::Fixed, Conclusion::Unknown),
     };
 
@@ -449,6 +478,9 @@ pub fn verify(
     }
     for_next.place.retain(|_| other_cause.is_none());
     for_next.assertion.take_if(|_| other_cause.is_some());
+    if for_next.evidence.is_none() || other_cause.is_some() {
+        for_next.evidence = common(&for_next, &results);
+    }
     let mut example = example.map(|(number, run)| (attempt_plan(&plan, number), run));
     let mut nearby = None;
     if let Some(search::FailedVariation { variation, run }) = &near.found {
@@ -468,13 +500,19 @@ pub fn verify(
             variation.about
         ));
     }
-    let (failing, example) = example.unzip();
+    let (failing, mut example) = example.unzip();
+    let mut failing =
+        failing.map(|failing| with_regression(with_reduced(failing, is_reduced), for_next));
+    let mut suite = None;
+    if let Some(search::FailedVariation { variation, run }) = &broken {
+        *failures.entry(run.new_fingerprint(&known)).or_default() += 1;
+        suite = Some(format!("the plan fails with {}", variation.about));
+        failing = Some(variation.plan.clone());
+        example = Some(run);
+    }
     let save = |failing| {
         let dir = run_dir(&create_report_dir(&options.reports)?, &plan);
-        save_plan(
-            &with_regression(with_reduced(failing, is_reduced), for_next),
-            &dir,
-        )
+        save_plan(&failing, &dir)
     };
     let saved = failing.map(save).transpose()?;
     let cpu_s = budget.used_s();
@@ -502,6 +540,7 @@ pub fn verify(
         survived: near.survived,
         variations: near.variations,
         nearby,
+        suite,
         other_cause,
         warnings: &warnings | &lab.warnings,
         result,
@@ -578,6 +617,7 @@ fn overall_result(plan: &Plan, example: Option<&RunResult>, conclusion: &Conclus
     });
     // A planted bug that remains is a failure here.
     result.canary = None;
+    result.examined = Examined::default();
     if let (None, Conclusion::Unknown(reason)) = (example, conclusion) {
         result.mark_undecided("regression", reason.clone());
     }

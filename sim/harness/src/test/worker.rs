@@ -206,7 +206,7 @@ fn execute(request: &Request, systems: &Systems) -> Result<FinishedRun, Error> {
         None => run::Recording::default(),
     };
     let mut checked = recording.run_until(&plan, None, systems)?;
-    let record = squall_engine::regression::attempt_record(&checked.report);
+    let record = squall_engine::regression::attempt_record(&checked.report, &checked.run.history);
     let text = artifacts::render_recorded(Format::TEXT, &plan, &checked, &recording)?;
     let mut report = String::new();
     if let Some(dir) = request

@@ -1,23 +1,23 @@
 //! Checks the values that nodes report against the `invariants` of a system file.
 //!
 //! Values are compared as they arrive, so the history has only the first violation of each invariant,
-//! however much the nodes print. An invariant holds only if its values could have violated it.
+//! however much the nodes print. An invariant holds only if its values could have violated it,
+//! which [`evidence`] decides.
 
+mod evidence;
 mod number;
 #[cfg(test)]
 mod tests;
 
 use crate::thresholds::INVARIANT_KEYS_MAX;
+use evidence::Evidence;
 use number::Number;
 use squall_history::{
-    Incident, IncidentKind, InvariantState, NodeId, SimTime, Subject,
+    Incident, IncidentKind, InvariantState, NodeId, SimTime, Stage, Subject, ValueSource,
     assertions::{escape, short_message},
     named_incident,
 };
 use std::{borrow::Cow, collections::BTreeMap};
-
-const NO_CROSSING: &str = "no node reported a value both before and after a restart. Check that the \
-    pattern matches what a restarted node shows";
 
 /// The requirement of an invariant.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -72,10 +72,24 @@ pub(crate) struct Source {
 /// A value that later ones are compared with.
 struct Report {
     source: Source,
+    stage: Stage,
     value: Vec<String>,
     /// The value as messages show it.
     description: String,
     line: String,
+}
+
+impl Report {
+    fn origin(&self) -> ValueSource {
+        ValueSource {
+            node: self.source.node,
+            stage: self.stage,
+        }
+    }
+
+    fn has_origin_of(&self, other: &Report) -> bool {
+        self.origin() == other.origin() && self.source.boot == other.source.boot
+    }
 }
 
 /// The node, if the rule concerns each node alone, and the texts that compared reports share.
@@ -84,98 +98,123 @@ type Key = (Option<NodeId>, Vec<String>);
 /// The state of one invariant.
 #[derive(Default)]
 struct Tracker {
-    /// At least one report for each key. `agree` has the first of every node, so that the value
-    /// outlasts the loss of one node's data.
+    /// At least one report for each key. `agree` has the first of every node, boot and stage, so that
+    /// the value outlasts the loss of one node's data.
     reports: BTreeMap<Key, Vec<Report>>,
     /// The reason why it has not been tested so far.
     reason: String,
     /// The reason why some values could not be checked, which no other value makes up for.
     problem: Option<String>,
-    /// The latest boot of each node, unless it has lost data since.
-    boots: BTreeMap<NodeId, u32>,
-    /// True if a node has restarted with its data.
-    has_restart: bool,
-    /// True if the rule holds across restarts, and no values from two boots have been compared.
-    lacks_crossing: bool,
-    has_value: bool,
-    is_tested: bool,
-    is_violated: bool,
+    /// The rule, once there is a value.
+    rule: Option<InvariantRule>,
+    evidence: Evidence,
+    /// The origins of the two values that violated it.
+    violators: Option<[ValueSource; 2]>,
 }
 
-/// The invariants of one run, by name.
+/// The invariants of one run.
 #[derive(Default)]
-pub(crate) struct Invariants(BTreeMap<String, Tracker>);
+pub(crate) struct Invariants {
+    by_name: BTreeMap<String, Tracker>,
+    has_fault: bool,
+}
 
 impl Invariants {
     /// Adds an invariant, or replaces the `reason` that applies as long as it has no value.
     pub(crate) fn declare(&mut self, name: &str, reason: String) {
-        let tracker = self.0.entry(name.to_string()).or_default();
-        if !tracker.has_value {
+        let tracker = self.by_name.entry(name.to_string()).or_default();
+        if tracker.rule.is_none() {
             tracker.reason = reason;
         }
     }
 
     /// Notes that this `boot` of `node` can report values for a declared invariant.
     pub(crate) fn note_boot(&mut self, name: &str, node: NodeId, boot: u32) {
-        let tracker = self.0.get_mut(name).expect("the invariant is declared");
-        tracker.has_restart |= tracker
-            .boots
-            .insert(node, boot)
-            .is_some_and(|it| it != boot);
+        let tracker = self.by_name.get_mut(name);
+        let tracker = tracker.expect("the invariant is declared");
+        tracker.evidence.note_boot(node, boot, self.has_fault);
+    }
+
+    /// Notes that a fault has taken effect.
+    pub(crate) fn note_fault(&mut self) {
+        self.has_fault = true;
     }
 
     /// Checks `values`, and returns the invariant's first violation.
     pub(crate) fn add(&mut self, source: Source, values: CapturedValues<'_>) -> Option<Incident> {
-        let tracker = self.0.get_mut(values.invariant);
+        let tracker = self.by_name.get_mut(values.invariant);
         let tracker = tracker.expect("an invariant is declared before it has a value");
-        if tracker.is_violated {
+        if tracker.violators.is_some() {
             return None;
         }
-        let incident = tracker.add(source, values);
-        tracker.is_violated = incident.is_some();
-        incident
+        let stage = tracker.evidence.stage(source.node, self.has_fault);
+        tracker.add(source, stage, values)
     }
 
     /// Discards the reports of a node that has lost data, and so cannot be held to them.
     pub(crate) fn forget(&mut self, node: NodeId) {
-        for tracker in self.0.values_mut() {
-            tracker.boots.remove(&node);
+        for tracker in self.by_name.values_mut() {
+            tracker.evidence.note_loss(node);
             tracker.reports.retain(|_, reports| {
-                reports.retain(|it| it.source.node != node);
+                reports.retain(|report| report.source.node != node);
                 !reports.is_empty()
             });
         }
     }
 
     pub(crate) fn has_violation(&self) -> bool {
-        self.0.values().any(|it| it.is_violated)
+        let mut trackers = self.by_name.values();
+        trackers.any(|tracker| tracker.violators.is_some())
     }
 
     pub(crate) fn states(&self) -> BTreeMap<String, InvariantState> {
-        let all = self.0.iter();
-        all.map(|(name, it)| (name.clone(), it.state())).collect()
+        let all = self.by_name.iter();
+        all.map(|(name, tracker)| (name.clone(), tracker.state(self.has_fault)))
+            .collect()
+    }
+
+    /// Returns the origins of the values that violated each invariant, or else of those that could have.
+    pub(crate) fn sources(&self) -> BTreeMap<String, Vec<ValueSource>> {
+        let all = self.by_name.iter();
+        all.map(|(name, tracker)| (name.clone(), tracker.sources()))
+            .filter(|(_, sources)| !sources.is_empty())
+            .collect()
     }
 }
 
 impl Tracker {
-    fn state(&self) -> InvariantState {
-        match &self.problem {
-            _ if self.is_violated => InvariantState::Violated,
-            Some(problem) => InvariantState::Untested(problem.clone()),
-            None if self.is_tested && self.has_restart && self.lacks_crossing => {
-                InvariantState::Untested(NO_CROSSING.to_string())
-            }
-            None if self.is_tested => InvariantState::Held,
-            None => InvariantState::Untested(self.reason.clone()),
+    fn state(&self, has_fault: bool) -> InvariantState {
+        if self.violators.is_some() {
+            return InvariantState::Violated;
+        }
+        let gap = match self.rule {
+            Some(rule) if !self.evidence.is_empty() => self.evidence.gap(rule, has_fault),
+            _ => Some(self.reason.as_str()),
+        };
+        match self.problem.as_deref().or(gap) {
+            Some(reason) => InvariantState::Untested(reason.to_string()),
+            None => InvariantState::Held,
         }
     }
 
-    fn add(&mut self, source: Source, values: CapturedValues<'_>) -> Option<Incident> {
+    fn sources(&self) -> Vec<ValueSource> {
+        match (self.violators, self.rule) {
+            (Some(violators), _) => violators.into(),
+            (None, Some(rule)) if self.problem.is_none() => self.evidence.sources(rule),
+            (None, _) => Vec::new(),
+        }
+    }
+
+    fn add(
+        &mut self,
+        source: Source,
+        stage: Stage,
+        values: CapturedValues<'_>,
+    ) -> Option<Incident> {
         use InvariantRule::{Agree, NeverDecreases, NeverDecreasesAcrossRestarts, Unique};
         let (rule, value, per) = (values.rule, texts(values.value), texts(values.per));
-        if !std::mem::replace(&mut self.has_value, true) {
+        if self.rule.replace(rule).is_none() {
             self.reason = describe_gap(values);
-            self.lacks_crossing = rule == NeverDecreasesAcrossRestarts;
         }
         let is_ordered = matches!(rule, NeverDecreases | NeverDecreasesAcrossRestarts);
         if is_ordered && numbers(&value).is_none() {
@@ -196,12 +235,14 @@ impl Tracker {
         };
         let report = Report {
             source,
+            stage,
             value,
             description: describe(values.value),
             line: values.line.to_string(),
         };
-        self.is_tested |= rule == Unique;
         let is_full = self.reports.len() >= INVARIANT_KEYS_MAX;
+        let earlier = self.reports.get(&key).map_or(&[][..], Vec::as_slice);
+        note_comparison(&mut self.evidence, rule, earlier, &report);
         let Some(stored) = self.reports.get_mut(&key) else {
             if is_full {
                 _ = self.problem.get_or_insert_with(describe_excess)
@@ -211,30 +252,61 @@ impl Tracker {
             return None;
         };
         let earlier = &stored[0];
-        let is_other_node = earlier.source.node != source.node;
-        let (is_test, is_violation) = match rule {
-            Unique => (true, is_other_node),
-            Agree => (is_other_node, earlier.value != report.value),
-            NeverDecreases if earlier.source.boot != source.boot => (false, false),
+        let is_violation = match rule {
+            Unique => earlier.source.node != source.node,
+            Agree => earlier.value != report.value,
+            NeverDecreases if earlier.source.boot != source.boot => false,
             NeverDecreases | NeverDecreasesAcrossRestarts => {
-                (true, numbers(&report.value) < numbers(&earlier.value))
+                numbers(&report.value) < numbers(&earlier.value)
             }
         };
-        self.is_tested |= is_test;
-        self.lacks_crossing &= earlier.source.boot == source.boot;
         // A process that replaces a killed one starts from scratch, although its node has not restarted.
         if is_violation && rule == NeverDecreases && values.has_lost_process {
             self.problem
                 .get_or_insert_with(|| describe_reset(source.node));
         } else if is_violation {
+            self.violators = Some([earlier, &report].map(Report::origin));
             return Some(violation(values, earlier, &report));
         }
         if is_ordered {
             stored[0] = report;
-        } else if stored.iter().all(|it| it.source.node != source.node) {
+        } else if rule == Agree && !stored.iter().any(|other| other.has_origin_of(&report)) {
             stored.push(report);
         }
         None
+    }
+}
+
+/// Adds the values to `evidence` that could violate `rule` when `later` follows the `earlier` reports of its key.
+fn note_comparison(
+    evidence: &mut Evidence,
+    rule: InvariantRule,
+    earlier: &[Report],
+    later: &Report,
+) {
+    let Source { node, boot, .. } = later.source;
+    let is_same_boot = earlier.first().map(|report| report.source.boot == boot);
+    match (rule, is_same_boot) {
+        (InvariantRule::Unique, _) | (InvariantRule::NeverDecreases, Some(true)) => {
+            evidence.add(later.origin(), boot);
+        }
+        (InvariantRule::Agree, _) => {
+            if earlier.iter().any(|report| report.source.node != node) {
+                for report in earlier.iter().chain([later]) {
+                    evidence.add(report.origin(), report.source.boot);
+                }
+            }
+        }
+        // Two values of one boot show nothing about the restart.
+        (InvariantRule::NeverDecreasesAcrossRestarts, Some(true)) => {
+            let stage = later.stage.min(Stage::Fault);
+            evidence.add(ValueSource { node, stage }, boot);
+        }
+        (InvariantRule::NeverDecreasesAcrossRestarts, Some(false)) => {
+            evidence.add(later.origin(), boot);
+            evidence.add_crossing(node);
+        }
+        (InvariantRule::NeverDecreases | InvariantRule::NeverDecreasesAcrossRestarts, _) => {}
     }
 }
 
@@ -275,7 +347,7 @@ fn describe_gap(values: CapturedValues<'_>) -> String {
         InvariantRule::NeverDecreases => "no process reported two values",
         InvariantRule::NeverDecreasesAcrossRestarts => "no node reported two values",
     };
-    format!("{subject}{scope}, so nothing was compared")
+    format!("{subject}{scope}, so nothing was compared. Check the pattern")
 }
 
 fn describe_reset(node: NodeId) -> String {

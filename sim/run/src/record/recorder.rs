@@ -21,8 +21,8 @@ use squall_effect::{
     budget::{Configuration, Voters},
 };
 use squall_history::{
-    ClientId, Entry, EntryKind, Event, History, Incident, IncidentKind, LogSummary, NodeId, Notice,
-    Observation, SimTime, assertions::SdkReport, calls::Callers, incidents,
+    ClientId, EffectChange, Entry, EntryKind, Event, History, Incident, IncidentKind, LogSummary,
+    NodeId, Notice, Observation, SimTime, assertions::SdkReport, calls::Callers, incidents,
 };
 use squall_judge::Elections;
 use squall_machine::{HostId, Machine, Tap, Watcher};
@@ -112,6 +112,8 @@ struct RecorderState {
     skipped_tests: SkippedTests,
     /// The observations that each node's unfinished lines report, unless they are continued.
     unfinished: BTreeMap<NodeId, Vec<Observation>>,
+    /// The tests that have passed, by command.
+    passed_tests: BTreeMap<String, BTreeSet<String>>,
     inferred: Option<InferredLeader>,
     watched: Option<Watched>,
     /// The events that can trigger faults. Their occurrences are queued in `unseen`.
@@ -242,6 +244,7 @@ impl Recorder {
             error_lines: ErrorLines::default(),
             skipped_tests: SkippedTests::default(),
             unfinished: BTreeMap::new(),
+            passed_tests: BTreeMap::new(),
             inferred: None,
             watched: None,
             awaited: BTreeSet::new(),
@@ -485,6 +488,13 @@ impl Recorder {
         }
     }
 
+    /// Notes that a test of `command` has passed.
+    pub(crate) fn note_passed_test(&self, command: &str, test: &str) {
+        let mut state = self.lock();
+        let tests = state.passed_tests.entry(command.to_string()).or_default();
+        tests.insert(test.to_string());
+    }
+
     /// Appends the summaries of the output and of the assertions, and the entry that ends the history.
     pub(crate) fn finish(&self, now: (SimTime, bool), last: EntryKind) {
         let unconfirmed = self.with_admin(AdminOutcomes::finish);
@@ -621,6 +631,15 @@ impl Recorder {
     }
 }
 
+/// Returns whether the entry is that of a fault that took effect. A phase without load disturbs nothing.
+fn is_disturbance(what: &EntryKind) -> bool {
+    let EntryKind::Effect(effect) = what else {
+        return false;
+    };
+    let is_idle_phase = effect.change == EffectChange::Load { times: 0 };
+    effect.took_effect() && !effect.fault.is_heal() && !is_idle_phase
+}
+
 impl RecorderState {
     fn leader(&self) -> Option<NodeId> {
         let guess = || self.inferred.as_ref()?.best_guess();
@@ -668,6 +687,9 @@ impl RecorderState {
             self.watched.iter_mut().for_each(|it| it.recall(&what));
             return;
         }
+        if is_disturbance(&what) {
+            self.invariants.note_fault();
+        }
         self.add_watched(Some(&what), &mut events);
         let applied = self.admin.observe(&what, &events);
         self.history.push(Entry { t, what });
@@ -683,8 +705,10 @@ impl RecorderState {
     fn summarize_logs(&mut self, t: SimTime) {
         let summary = LogSummary {
             invariants: self.invariants.states(),
+            sources: self.invariants.sources(),
             errors: self.error_lines.take(),
             skipped_tests: self.skipped_tests.take(),
+            passed_tests: std::mem::take(&mut self.passed_tests),
         };
         if summary != LogSummary::default() && !self.stopped && self.history.len() < HISTORY_MAX {
             let what = Notice::Logs(Box::new(summary)).into();

@@ -5,6 +5,7 @@ use crate::{
     Decoder,
     faults::build::shortens_timeouts,
     language::Arguments,
+    values::Seed,
     workloads::Commands,
     yaml::{Diagnostic, Node},
 };
@@ -91,6 +92,19 @@ impl Spec {
             matches!(command.phase, Eventually | Finally).then_some(&*command.name)
         });
         all
+    }
+
+    /// Replaces the seed with which a plan chooses its commands.
+    pub fn set_command_seed(&mut self, seed: u64) {
+        let Some(mut commands) = self.command_workload().cloned() else {
+            self.seed = Some(seed.to_string());
+            return;
+        };
+        commands.seed = Seed(Some(seed));
+        let mut workloads = self.workloads.iter_mut();
+        if let Some(workload) = workloads.find(|workload| Commands::of(&***workload).is_some()) {
+            *workload = Box::new(commands);
+        }
     }
 }
 

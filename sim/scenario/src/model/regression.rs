@@ -5,9 +5,14 @@ use super::{
     names::{Name, Prose},
 };
 use crate::{
-    language::{Check, arguments},
+    Decoder, Vocabulary,
+    language::{Check, Value, arguments, as_written},
     values::{List, Number, UniqueList},
+    workloads::Workload,
+    yaml::Node,
 };
+use serde_json::{Value as Json, json};
+use serde_yaml::Value as Yaml;
 use squall_history::calls::FileCall;
 
 /// The largest number of timing seeds that one regression can be run with.
@@ -38,6 +43,10 @@ arguments! {
         after_startup: Option<bool>,
         /// the rare calls that the service must still make under the plan's load
         calls: Option<List<NeededCall>>,
+        /// the values, the assertion or the test that an attempt must examine, such as `n2 after a restart`
+        evidence: Option<UniqueList<Prose>>,
+        /// the workloads from before the plan was reduced. If one fails, `verify` reports FAILS DIFFERENTLY
+        workloads: Option<OriginalWorkloads>,
         /// the number of variations of the plan that a sweep runs. If omitted, 12 with `violation`
         variations: Option<Number<0, ATTEMPTS_MAX>>,
     }
@@ -53,6 +62,30 @@ arguments! {
         path: PathPattern,
         /// the number of such calls on one node, after the first acknowledged write
         count: Number<1, 1_000_000_000> = Number(1),
+    }
+}
+
+/// The value of `regression.workloads`. Only `keep` writes it, so its schema does not repeat that of workloads.
+#[derive(Clone, Debug, PartialEq)]
+pub(crate) struct OriginalWorkloads(Vec<Box<dyn Workload>>);
+
+impl Value for OriginalWorkloads {
+    as_written!();
+
+    fn read(decoder: &mut Decoder, node: &Node) -> Option<Self> {
+        List::read(decoder, node).map(|list| OriginalWorkloads(list.0))
+    }
+
+    fn write(&self) -> Yaml {
+        self.0.iter().map(Value::write).collect()
+    }
+
+    fn form() -> String {
+        "a list of workloads".to_string()
+    }
+
+    fn schema(_vocabulary: &Vocabulary) -> Json {
+        json!({ "type": "array", "items": { "type": "object" } })
     }
 }
 
@@ -142,6 +175,10 @@ pub struct Regression {
     pub after_startup: bool,
     /// The calls that the service must still make under the plan's load.
     pub calls: Vec<RareCall>,
+    /// The values, the assertion or the test that an attempt must examine. With `None`, they are not known.
+    pub evidence: Option<Vec<String>>,
+    /// The workloads from before the plan was reduced, if it has others.
+    pub workloads: Vec<Box<dyn Workload>>,
     /// The number of variations of the plan that follow the attempts, if it is not the default.
     pub variations: Option<u64>,
 }
@@ -160,6 +197,8 @@ impl Regression {
             faults: None,
             after_startup: false,
             calls: vec![],
+            evidence: None,
+            workloads: vec![],
             variations: None,
         }
     }
@@ -168,6 +207,7 @@ impl Regression {
 impl From<RegressionSection> for Regression {
     fn from(section: RegressionSection) -> Regression {
         let ids = |list: UniqueList<Name>| list.0.into_iter().map(|id| id.0).collect();
+        let texts = |list: UniqueList<Prose>| list.0.into_iter().map(|text| text.0).collect();
         let calls = section.calls.into_iter().flat_map(|list| list.0);
         let rate = section.failed.zip(section.timings);
         Regression {
@@ -175,18 +215,8 @@ impl From<RegressionSection> for Regression {
             violation: section.violation.map(|text| text.0),
             cause: section.cause.map(|text| text.0),
             assertion: section.assertion.map(|assertion| assertion.0),
-            place: section
-                .place
-                .into_iter()
-                .flat_map(|list| list.0)
-                .map(|text| text.0)
-                .collect(),
-            except: section
-                .except
-                .into_iter()
-                .flat_map(|list| list.0)
-                .map(|text| text.0)
-                .collect(),
+            place: section.place.map(texts).unwrap_or_default(),
+            except: section.except.map(texts).unwrap_or_default(),
             rate: rate.map(|(failed, timings)| Reproduction {
                 failed: failed.0,
                 timings: timings.0,
@@ -198,6 +228,8 @@ impl From<RegressionSection> for Regression {
                 path: site.path.0,
                 count: site.count.0,
             })),
+            evidence: section.evidence.map(texts),
+            workloads: section.workloads.map(|list| list.0).unwrap_or_default(),
             variations: section.variations.map(|variations| variations.0),
         }
     }
@@ -206,6 +238,7 @@ impl From<RegressionSection> for Regression {
 impl From<Regression> for RegressionSection {
     fn from(regression: Regression) -> RegressionSection {
         let list = |ids: Vec<String>| UniqueList(ids.into_iter().map(Name).collect());
+        let texts = |texts: Vec<String>| UniqueList(texts.into_iter().map(Prose).collect());
         let place = Vec::from_iter(regression.place.into_iter().map(Prose));
         let except: Vec<Prose> = regression.except.into_iter().map(Prose).collect();
         let call = |RareCall { call, path, count }| NeededCall {
@@ -226,6 +259,9 @@ impl From<Regression> for RegressionSection {
             faults: regression.faults.map(list),
             after_startup: regression.after_startup.then_some(true),
             calls: (!calls.is_empty()).then_some(List(calls)),
+            evidence: regression.evidence.map(texts),
+            workloads: (!regression.workloads.is_empty())
+                .then_some(OriginalWorkloads(regression.workloads)),
             variations: regression.variations.map(Number),
         }
     }

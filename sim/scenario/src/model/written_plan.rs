@@ -35,6 +35,12 @@ impl WrittenPlan {
         self.resend = Some(Arc::new(resend));
         self
     }
+
+    /// Makes a pair or a cut run its tests once, without a fault and without a request of its own.
+    pub fn with_only_tests(mut self) -> WrittenPlan {
+        self.faults.clear();
+        self.with_resend(Resend::empty())
+    }
 }
 
 impl From<WrittenPlan> for ScenarioFile {

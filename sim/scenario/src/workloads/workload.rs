@@ -69,6 +69,8 @@ impl PartialEq for dyn Workload {
     }
 }
 
+impl Eq for dyn Workload {}
+
 /// A workload in a plan, with its random choices resolved.
 pub trait PlannedWorkload: Debug + Send + Sync {
     /// Returns the number of clients.

@@ -61,7 +61,7 @@ impl Kinds {
 }
 
 /// Returns whether a run has tested nothing, or else `checker` has reached a verdict.
-fn is_decided(result: &RunResult, checker: Option<&str>) -> bool {
+pub(super) fn is_decided(result: &RunResult, checker: Option<&str>) -> bool {
     let is_unknown = |name: &str| result.checkers.get(name) == Some(&RunStatus::Unknown);
     result.verdict <= RunStatus::Invalid
         && !is_unknown(IncidentKind::Aborted.name())
@@ -85,7 +85,7 @@ pub(super) struct Search<'a, 'l> {
     pub(super) has_survived: &'a dyn Fn(&RunResult) -> bool,
 }
 
-/// A variation whose run has the bug.
+/// A variation whose run has failed.
 pub(super) struct FailedVariation {
     pub(super) variation: Variation,
     pub(super) run: RunResult,

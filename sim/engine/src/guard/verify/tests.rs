@@ -103,7 +103,10 @@ fn call(plan: &Plan) -> u64 {
 /// A regression, and the results of its runs now.
 #[derive(Clone, Copy)]
 struct Setup {
+    /// The load that the system supports.
     load: Load,
+    /// The load of the plan.
+    workload: Load,
     /// The plan's faults or requests.
     plan: &'static str,
     /// The keys of its `regression` section.
@@ -119,6 +122,7 @@ struct Setup {
 fn with(runs: Runs) -> Setup {
     Setup {
         load: Load::Clients,
+        workload: Load::Clients,
         plan: CRASH,
         regression: FREQUENT,
         known: None,
@@ -143,6 +147,7 @@ impl Setup {
     fn pair(self) -> Setup {
         Setup {
             load: Load::Command,
+            workload: Load::Command,
             plan: PAIR,
             ..self
         }
@@ -168,7 +173,7 @@ impl Setup {
             "{}\nregression: {{ attempts: 2, {} }}",
             self.plan, self.regression
         );
-        fs::write(&path, plan_text(self.load, &keys)).unwrap();
+        fs::write(&path, plan_text(self.workload, &keys)).unwrap();
         let mut options = VerifyOptions {
             timings: Some(TIMINGS),
             budget: self.budget,
@@ -319,6 +324,32 @@ Err(timed_out())
 Ok(true)
 })),
     ]);
+}
+
+#[test]
+#[rustfmt::skip]
+fn the_checks_that_a_plan_leaves_out_must_pass() {
+    const REDUCED: &str = "violation: durable/lost, failed: 20, timings: 20, workloads: [commands: { clients: 1, seed: 1 }]";
+    fn if_restored(plan: &Plan, result: Result<RunResult, Error>) -> Result<RunResult, Error> {
+        if plan.workloads[0].kind() == "commands" { result } else { passes() }
+    }
+    let reduced = |runs| Setup {
+        load: Load::Command,
+        plan: "system_file: shop\nfaults: [{ id: crash, at: 1s, kill: { target: n1, restart_after: 100ms } }]",
+        workload: Load::Clients,
+        ..with(runs).regression(REDUCED)
+    };
+    check("FAILS DIFFERENTLY", &[
+        ("a removed workload fails", "its original workloads", reduced(|_, plan| if_restored(plan, fails("other/wrong")))),
+        ("a pair's tests fail", "only its tests", with(|_, plan| match call(plan) {
+            _ if plan.resend().unwrap().request.is_none() => fails("no-panic/failed-command"),
+            ..=2 => passes(),
+            _ => empty(),
+        }).pair()),
+    ]);
+    check("NOT FIXED", &[("it has the bug", "its original workloads", reduced(|_, plan| if_restored(plan, fails(BUG))))]);
+    check("UNKNOWN", &[("it has no verdict", "its original workloads", reduced(|_, plan| if_restored(plan, Err(timed_out()))))]);
+    check("FIXED", &[("its failure is known", "", reduced(|_, plan| if_restored(plan, fails("other/wrong"))).known("other/wrong"))]);
 }
 
 #[test]

@@ -16,7 +16,7 @@ use serde::{Deserialize, Serialize};
 use sha2::{Digest, Sha256};
 use squall_history::History;
 use squall_judge::{EARLY_FAULTS, check_fault_times, without_minimization};
-use squall_report::RunResult;
+use squall_report::{Examined, RunResult};
 use squall_scenario::Plan;
 use std::{fs, io};
 
@@ -113,6 +113,7 @@ pub(crate) fn failed_waits(report: &squall_report::RunReport) -> impl Iterator<I
 /// has the generated ids of faults, so that two faults of one kind can be distinguished.
 pub(crate) fn attempt_result(plan: &Plan, checked: &CheckedRun) -> RunResult {
     let mut result = RunResult::of(&checked.report, &checked.run.history);
+    result.examined = Examined::of(&checked.run.history);
     for fault in checked.report.facts.faults.keys() {
         result.named.entry(fault.id.clone()).or_insert(1);
     }

@@ -187,6 +187,7 @@ impl Store {
 fn without_statistics(result: &RunResult) -> RunResult {
     let mut result = result.clone();
     result.events.retain(|name, _| name == EARLY_FAULTS);
+    result.examined.forget_passes();
     (result.kinds, result.answered_by, result.recovery) = Default::default();
     result
 }

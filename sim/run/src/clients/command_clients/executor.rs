@@ -226,6 +226,9 @@ impl Executor {
             _ => self.host.take_evidence(op),
         };
         self.results(command, |it| it.requests.clone_from(&evidence.requests));
+        for test in evidence.tests.iter().filter(|test| !test.has_failed) {
+            context.recorder.note_passed_test(&command.name, &test.name);
+        }
         // A slow recovery may still cause errors, but it explains nothing else.
         if may_be_late
             && !attempt.starts_disturbed

@@ -28,6 +28,7 @@ fn add(all: &mut Invariants, rule: InvariantRule, row: Row<'_>) -> Option<Incide
         has_lost_process: false,
     };
     let at = SimTime(1_000_000_000);
+    all.note_boot("rule", node, boot);
     all.add(Source { at, node, boot }, values)
 }
 
@@ -73,7 +74,8 @@ fn the_first_violation_is_that_of_a_comparison_of_all_pairs() {
 #[test]
 fn an_invariant_holds_only_if_its_values_could_have_violated_it() {
     assert!(is_untested(state(Unique, &[]), "no line matched"));
-    assert_eq!(state(Unique, &[(1, 1, "a", "1")]), InvariantState::Held);
+    let alone = state(Unique, &[(1, 1, "a", "1"), (1, 1, "a", "2")]);
+    assert!(is_untested(alone, "only one node"));
     let (restarted, apart) = ([(1, 1, "a", "1"), (1, 2, "a", "1")], (2, 1, "b", "1"));
     let agreement = state(Agree, &[restarted[0], restarted[1], apart]);
     assert!(is_untested(agreement, "for the same `shard`"));
@@ -83,6 +85,74 @@ fn an_invariant_holds_only_if_its_values_could_have_violated_it() {
         state(Agree, &[(1, 1, "b", "1"), apart]),
     ];
     assert_eq!(held, [InvariantState::Held, InvariantState::Held]);
+}
+
+/// Returns the invariant of three nodes after the rows `before` a fault and those `after` it. The node
+/// `restarted` starts again at the end.
+fn around_fault(
+    rule: InvariantRule,
+    [before, after]: [&[Row<'_>]; 2],
+    restarted: Option<u32>,
+) -> Invariants {
+    let mut all = declared();
+    (1..=3).for_each(|node| all.note_boot("rule", NodeId(node), 1));
+    before.iter().for_each(|row| _ = add(&mut all, rule, *row));
+    all.note_fault();
+    after.iter().for_each(|row| _ = add(&mut all, rule, *row));
+    if let Some(node) = restarted {
+        all.note_boot("rule", NodeId(node), 9);
+    }
+    all
+}
+
+#[test]
+fn only_values_that_follow_a_fault_and_their_nodes_last_restart_are_a_test() {
+    let [n1, n2, n3] = [1, 2, 3].map(|node| (node, 1, "", "1"));
+    let n2_again = (2, 2, "", "1");
+    for (rule, rows) in [
+        (Unique, &[n1][..]),
+        (NeverDecreases, &[n1, n1]),
+        (NeverDecreasesAcrossRestarts, &[n1, n1]),
+        (Agree, &[n2, n1]),
+    ] {
+        let of = |rows, restarted| around_fault(rule, rows, restarted).states()["rule"].clone();
+        let (last, earlier) = rows.split_last().unwrap();
+        let across = [earlier, std::slice::from_ref(last)];
+        assert!(is_untested(of([rows, &[]], None), "after a fault"));
+        assert_eq!(of(across, None), InvariantState::Held, "{rule:?}");
+        assert!(is_untested(of(across, Some(1)), "restart"), "{rule:?}");
+    }
+    let of = |rule, rows, restarted| around_fault(rule, rows, restarted).states()["rule"].clone();
+    // A former leader rightly prints nothing, but a replica must show what it has recovered.
+    let (only_n1, others) = ([n1], [n1, n3]);
+    assert_eq!(of(Unique, [&[], &only_n1], Some(2)), InvariantState::Held);
+    let only_n2 = [n2];
+    assert!(is_untested(
+        of(Agree, [&only_n2, &others], Some(2)),
+        "restarted node"
+    ));
+    let [early, late] = [[n1, n2_again], [n2_again, n1]];
+    for after in [&early, &late] {
+        assert_eq!(of(Agree, [&only_n2, after], None), InvariantState::Held);
+    }
+}
+
+#[test]
+fn the_sources_are_those_of_the_violation_or_else_of_the_compared_values() {
+    let sources = |rule, before: &[Row<'_>], after: &[Row<'_>]| {
+        let all = around_fault(rule, [before, after], None).sources();
+        Vec::from_iter(
+            all["rule"]
+                .iter()
+                .map(|source| (source.node.0, source.stage)),
+        )
+    };
+    let (before, expected) = ([(1, 1, "a", "1")], [(1, Stage::Start), (2, Stage::Restart)]);
+    let after = [(3, 1, "b", "1"), (2, 2, "a", "1")];
+    assert_eq!(sources(Unique, &before, &after), expected);
+    assert_eq!(sources(Agree, &before, &after), expected);
+    let within_boot = sources(NeverDecreasesAcrossRestarts, &[], &[after[1], after[1]]);
+    assert_eq!(within_boot, [(2, Stage::Fault)]);
 }
 
 #[test]

@@ -136,6 +136,7 @@ fn assertion(mut body: Value) -> Result<Assertion, String> {
         facts: Facts::ASSERTION
             | Facts::REQUIRED.when(is_required)
             | Facts::EVALUATED.when(is_hit)
+            | Facts::FAILED_OPTIONAL.when(has_failed && body["must_hit"] == false)
             | Facts::REACHED.when(is_reached),
         has_failed,
         location: match (text("file"), place["begin_line"].as_u64()) {
