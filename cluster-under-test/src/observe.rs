@@ -1,5 +1,6 @@
 //! The interface through which a node reports every state change, in order, to a test harness.
 
+use crate::mvcc::Store;
 use squall_rpc::Calls;
 use std::sync::Arc;
 
@@ -85,6 +86,10 @@ pub trait Observer: Send + Sync + 'static {
     /// in a way that may affect it. On a multi-threaded runtime, the end of the log may have been
     /// read at a slightly different time than the membership.
     fn effective_membership(&self, _membership: &EffectiveMembership) {}
+    /// Called with the store after the entry at `index` is applied, before its state hash is reported.
+    fn store_applied(&self, _index: u64, _store: &Store) {}
+    /// Like [`Observer::store_applied`], for a store from a snapshot that ends at `index`.
+    fn store_loaded(&self, _index: u64, _store: &Store) {}
     /// Returns the hook that the node notifies of each gRPC call from a client.
     fn calls(&self) -> Calls {
         Calls::default()

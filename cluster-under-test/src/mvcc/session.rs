@@ -264,6 +264,11 @@ impl Sessions {
         }
     }
 
+    /// Returns the number of cached responses of each open session.
+    pub(super) fn response_counts(&self) -> impl ExactSizeIterator<Item = usize> {
+        self.open.values().map(|session| session.responses.len())
+    }
+
     /// Feeds the open sessions to a hash function.
     pub(super) fn hash_into(&self, mut feed: impl FnMut(&[u8])) {
         for (id, session) in &self.open {

@@ -135,6 +135,7 @@ impl<E: Env> StateMachine<E> {
             .observer
             .compacted(state.store.compacted().max(0).unsigned_abs());
         if let Some(id) = &state.last_applied {
+            self.shared.observer.store_loaded(id.index, &state.store);
             self.shared
                 .observer
                 .restored(id.index, id.leader_id.term, state.store.running_hash());
@@ -443,6 +444,9 @@ impl<E: Env> RaftStateMachine<Types<E>> for StateMachine<E> {
                 };
                 first.get_or_insert(entry.log_id.index);
                 chain.push(state.store.running_hash());
+                self.shared
+                    .observer
+                    .store_applied(entry.log_id.index, &state.store);
                 reply
             };
             if let Some(responder) = responder {
@@ -492,6 +496,9 @@ impl<E: Env> RaftStateMachine<Types<E>> for StateMachine<E> {
             store.overwrite_epochs(meta.last_log_id.map_or(0, |id| id.index));
         }
         let chain = store.running_hash();
+        if let Some(id) = &meta.last_log_id {
+            self.shared.observer.store_loaded(id.index, &store);
+        }
         let membership = if E::bug(Bug::SnapshotKeepsMembers) {
             self.state().membership.clone()
         } else {

@@ -56,6 +56,8 @@ mod isolation;
 mod known_causes;
 mod known_failures;
 #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
+mod known_limits;
+#[cfg(all(target_os = "linux", target_arch = "x86_64"))]
 mod lines;
 mod members;
 mod message_faults;

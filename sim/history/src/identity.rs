@@ -23,6 +23,8 @@ pub enum Subject {
     Invariant(String),
     /// The requests with this method and pattern of paths.
     Endpoint(String),
+    /// The part of their state in which replicas diverge, such as `leases`.
+    State(String),
     /// A program with this error message. Fingerprints hash its words, so any text that Squall
     /// supplies for a silent program is a stored format, and cannot be reworded.
     Error(String),
@@ -84,6 +86,7 @@ impl fmt::Display for Identity {
         | Subject::Assertion(text)
         | Subject::Invariant(text)
         | Subject::Endpoint(text)
+        | Subject::State(text)
         | Subject::Error(text)) = &self.subject;
         f.write_str(text)?;
         for (label, part) in [(CAUSE, &self.cause), (FUNCTION, &self.function)] {

@@ -5,6 +5,7 @@ use crate::log_summary::LogSummary;
 use crate::loss::{Loss, LossStep};
 use crate::places::PlaceProfile;
 use crate::resend::{Comparison, ResendRecord};
+use crate::state_difference::StateDifference;
 use crate::{
     Incident, NodeId, OpId, Party, SimTime, Stall, assertions::AssertionSummary,
     execution::ExecutionRecord, identity::Identity,
@@ -98,6 +99,8 @@ pub enum Notice {
         /// The reason, and the next step.
         reason: String,
     },
+    /// The first difference between replicas that the run could name.
+    Diverged(Box<StateDifference>),
 }
 
 /// The parts of a node's panic or fatal error.
@@ -135,6 +138,7 @@ impl Notice {
             | Notice::Logs(_)
             | Notice::Cured { .. }
             | Notice::Unchecked { .. } => None,
+            Notice::Diverged(difference) => Some(Party::Node(difference.later.node)),
             Notice::Execution(record) => Some(Party::Client(record.client)),
         }
     }
@@ -180,6 +184,7 @@ impl fmt::Display for Notice {
             Notice::Unchecked { checker, reason } => {
                 write!(f, "does not test `{checker}`: {reason}")
             }
+            Notice::Diverged(difference) => write!(f, "has diverged: {difference}"),
             Notice::Compared(comparison) => write!(f, "was sent {}", comparison.summary),
             Notice::Assertions(_) | Notice::Logs(_) => f.write_str("is at the end of the run"),
         }

@@ -147,6 +147,9 @@ pub struct Comparison {
     pub agreement: Agreement,
     /// The endpoint that was cut, or both of a pair. A failure belongs to the first.
     pub endpoints: Vec<String>,
+    /// For a violation, the endpoint and the fields of each request. It does not depend on their order.
+    #[serde(default, skip_serializing_if = "String::is_empty")]
+    pub sent: String,
     /// One line with the results of both sides.
     pub summary: String,
     /// For a violation, the interruption that it needs.

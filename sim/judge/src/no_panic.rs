@@ -13,7 +13,9 @@ mod rule;
 mod rule_tests;
 mod test_results;
 
-use crate::{Checker, Verdict, Witness, finding::Finding, sink::Sink, symptom::symptom_of};
+use crate::{
+    Checker, Verdict, Witness, finding::Finding, replicas_equal, sink::Sink, symptom::symptom_of,
+};
 use rule::{Evidence, Rule};
 use squall_history::{Entry, EntryKind, Identity, IncidentKind, View};
 
@@ -71,7 +73,10 @@ pub fn program_findings(history: &[Entry]) -> Vec<Finding> {
 /// recovered from the witness.
 pub fn finding_of(checker: &'static str, witness: &Witness, history: &[Entry]) -> Finding {
     let plain = Finding::new(checker, witness.clone());
-    if checker != NO_PANIC {
+    if checker == replicas_equal::CHECKER.name {
+        let subject = replicas_equal::subject(witness, history);
+        return Finding { subject, ..plain };
+    } else if checker != NO_PANIC {
         let symptom = symptom_of(checker, witness, history);
         return Finding { symptom, ..plain };
     }

@@ -3,10 +3,15 @@
 //! Each node reports a running hash of its state after it applies an entry, installs a snapshot or
 //! restarts. At the end it reports a hash of its whole store. The checker cannot detect an error at
 //! an index that only one node applied, or a hash collision.
+//!
+//! The hashes decide the verdict. If the run has recorded what differs, that names the divergence.
 
 use crate::{Checker, Verdict, Witness, log_index_map::LogIndexMap};
 use squall_collections::Lookup;
-use squall_history::{NodeId, Observation, SimTime, View};
+use squall_history::{Entry, NodeId, Notice, Observation, SimTime, StateDifference, Subject, View};
+
+/// The kind of violation that a running hash shows.
+const DIVERGENCE: &str = "divergence";
 
 pub(crate) const CHECKER: Checker = Checker {
     name: "replicas-equal",
@@ -30,34 +35,71 @@ struct StateHashes {
 }
 
 impl StateHashes {
-    fn record(&mut self, at: SimTime, node: NodeId, index: u64, state: u32) -> Option<Verdict> {
+    fn record(&mut self, at: SimTime, node: NodeId, index: u64, state: u32) -> Option<Witness> {
         let (first, by) = *self.states.get_or_insert(index, (state, node));
         (first != state).then(|| {
-            let now = if by == node {
-                "the same node now".to_string()
+            let other = if by == node {
+                "before its restart".to_string()
             } else {
-                node.to_string()
+                format!("on {by}")
             };
             let text = format!(
-                "replicas diverged at index {index}: {by} had state {first:08x}, but {now} has \
-                     {state:08x}"
+                "replicas diverged at index {index}: the entries so far have other effects on \
+                 {node} than {other}"
             );
-            Witness::new("divergence", at, vec![], text)
-                .with_nodes([by, node])
-                .into()
+            Witness::new(DIVERGENCE, at, vec![], text).with_nodes([by, node])
         })
     }
 }
 
-fn check(view: &View<'_>) -> Verdict {
-    view.groups()
-        .into_iter()
-        .map(|group| check_group(view, group))
-        .find(|verdict| *verdict != Verdict::Valid)
-        .unwrap_or(Verdict::Valid)
+/// Returns the first difference between replicas that was recorded up to the time `until`.
+fn difference_in<'h>(
+    entries: impl Iterator<Item = &'h Entry>,
+    until: SimTime,
+) -> Option<&'h StateDifference> {
+    let mut earlier = entries.take_while(|entry| entry.t <= until);
+    earlier.find_map(|entry| match entry.what.notice()? {
+        Notice::Diverged(difference) => Some(&**difference),
+        _ => None,
+    })
 }
 
-fn check_group(view: &View<'_>, group: u64) -> Verdict {
+/// Returns the state in which the replicas of `witness` diverged. Divergences in different state are
+/// different bugs, and so are one that comes from a snapshot and one that comes from an entry.
+pub(crate) fn subject(witness: &Witness, history: &[Entry]) -> Option<Subject> {
+    let named = difference_in(history.iter(), witness.at).and_then(|difference| {
+        let origin = if difference.is_from_snapshot {
+            "snapshot-"
+        } else {
+            ""
+        };
+        Some(format!("{origin}{}", difference.part.as_ref()?))
+    });
+    let unnamed = (witness.kind == DIVERGENCE).then(|| "effects".to_string());
+    named.or(unnamed).map(Subject::State)
+}
+
+fn check(view: &View<'_>) -> Verdict {
+    let mut groups = view.groups().into_iter();
+    let Some(mut witness) = groups.find_map(|group| check_group(view, group)) else {
+        return Verdict::Valid;
+    };
+    let entries = view.entries().map(|(_, entry)| entry);
+    let Some(difference) = difference_in(entries, witness.at) else {
+        return witness.into();
+    };
+    let summary = match &difference.part {
+        Some(part) => format!("replicas diverged in their {part}: {difference}"),
+        None => format!("replicas diverged: {difference}"),
+    };
+    let by_hashes = std::mem::replace(&mut witness.summary, summary);
+    witness.details.push(by_hashes);
+    witness
+        .with_nodes([difference.earlier.node, difference.later.node])
+        .into()
+}
+
+fn check_group(view: &View<'_>, group: u64) -> Option<Witness> {
     let mut seen = StateHashes::default();
     let mut finals: Lookup<u64, (u64, NodeId)> = Lookup::default();
     for (at, node, observation) in view.group_observations(group) {
@@ -81,25 +123,23 @@ fn check_group(view: &View<'_>, group: u64) -> Verdict {
                                  applied index {applied}"
                         )
                     };
-                    Witness::new("divergence-at-the-end", at, vec![], text)
-                        .with_nodes([by, node])
-                        .into()
+                    Witness::new("divergence-at-the-end", at, vec![], text).with_nodes([by, node])
                 })
             }
             _ => None,
         };
-        if let Some(verdict) = found {
-            return verdict;
+        if found.is_some() {
+            return found;
         }
     }
-    Verdict::Valid
+    None
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
     use crate::testing::with_listed_nodes;
-    use squall_history::{Entry, EntryKind};
+    use squall_history::EntryKind;
 
     fn verdict(observations: &[(u32, Observation)]) -> &'static str {
         let entry = |(node, observation): &(u32, Observation)| Entry {

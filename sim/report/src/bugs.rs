@@ -10,15 +10,17 @@ mod place;
 mod printed;
 mod rules;
 pub(crate) mod screen;
+mod severity;
+mod stored;
 #[cfg(test)]
 mod tests;
 mod wording;
 
 pub use cause::{Cause, CodePlace, Ext4Test, Extent, NeededFault, Signature, Trials};
 pub use fired::{FiredFault, fired_faults, stalled_functions};
-pub(crate) use independent::follows;
 pub use key::{BugKey, family_of};
 pub use list::Bug;
 pub(crate) use list::SHRUNK_DIR;
 pub use place::{FileSite, Place};
+pub use severity::Severity;
 pub use wording::CauseLine;

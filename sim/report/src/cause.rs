@@ -106,6 +106,7 @@ fn of_parts(subject: &Subject, underlying: &Option<String>, function: &Option<St
     let mut parts = vec![match subject {
         Subject::Assertion(message) => of_assertion(message),
         Subject::Check(check) | Subject::Invariant(check) => name(check, "-_"),
+        Subject::State(part) => name(part, "-_"),
         Subject::Command(command) => name(command, "-_./"),
         Subject::Endpoint(endpoint) => of_assertion(endpoint),
         Subject::Error(message) => of_error(message),

@@ -8,11 +8,11 @@ pub use rate::FailureRate;
 
 use crate::{
     RunStatus,
-    bugs::BugKey,
+    bugs::{BugKey, Severity},
     cause::{NO_PANIC, covers},
     result::{FindingClass, KNOWN_FAILURES, RunFinding, RunResult, UNEXAMINED},
 };
-use attribution::{Attributed, attribute};
+use attribution::{Attributed, Consequences, attribute};
 use squall_collections::{Collect, DynSort};
 use std::collections::BTreeMap;
 
@@ -48,6 +48,25 @@ impl RunResult {
         let is_known = !known.classify(&mut filed).is_empty();
         let main = filed.findings.first().filter(|_| !is_known)?;
         self.findings.iter().position(|it| it == main)
+    }
+
+    /// Returns the index of a known violation from which the first new one may follow, unless its
+    /// [consequences](crate::Cause::consequences) have been tested.
+    pub fn untested_origin(&self, known: &KnownFailures) -> Option<usize> {
+        let new = &self.findings[self.first_new_finding(known)?];
+        self.findings.iter().position(|origin| {
+            let is_known = || {
+                let listed = known.bugs_like(&self.scenario, origin);
+                origin.identities().any(|bug| listed.contains(&bug))
+            };
+            origin != new
+                && new.may_follow(origin)
+                && origin
+                    .cause
+                    .iter()
+                    .all(|cause| cause.consequences.is_none())
+                && is_known()
+        })
     }
 
     /// Returns the `witness` texts that distinguish known failures from the main finding, which has
@@ -89,6 +108,8 @@ pub struct KnownFailure {
     pub events: Vec<String>,
     /// The fingerprint, or its leading parts, of a violation that the run also has.
     pub with: Vec<String>,
+    /// The worst that a missed write may be.
+    pub severity: Option<Severity>,
     /// The bug that the violation must have, according to experiments.
     pub(crate) bug: Option<BugKey>,
     /// The accepted rate of the failure, by scenario.
@@ -150,6 +171,11 @@ impl KnownFailure {
         conditions.iter().any(|values| !values.is_empty())
     }
 
+    /// Returns whether the entry accepts a failure of this severity.
+    fn accepts(&self, severity: Option<Severity>) -> bool {
+        self.severity.is_none() || severity <= self.severity
+    }
+
     fn matches(&self, symptom: &Attributed, all: &[Attributed], record: &RunResult) -> bool {
         self.names(&record.scenario, &symptom.finding.fingerprint)
             && self.unmet_key(symptom, all, record).is_none()
@@ -172,6 +198,7 @@ impl KnownFailure {
             ("fault", allows(&self.faults, took_effect)),
             ("event", allows(&self.events, occurred)),
             ("with", allows(&self.with, run_has)),
+            ("severity", self.accepts(symptom.finding.severity())),
             ("cause", has_cause),
         ];
         conditions
@@ -218,6 +245,18 @@ impl KnownFailures {
         Vec::from_iter(bugs.into_iter().collect_set())
     }
 
+    /// Like [`KnownFailures::bugs`], for the entries that may cover `finding` in `scenario`.
+    pub fn bugs_like(&self, scenario: &str, finding: &RunFinding) -> Vec<BugKey> {
+        let may_cover = |entry: &&KnownFailure| {
+            entry.resembles(scenario, finding) && entry.accepts(finding.severity())
+        };
+        let bugs = self
+            .current()
+            .filter(may_cover)
+            .filter_map(|entry| entry.bug.clone());
+        Vec::from_iter(bugs.collect_set())
+    }
+
     /// Returns the entries that have not expired.
     fn current(&self) -> impl Iterator<Item = &KnownFailure> {
         self.entries.iter().filter(|entry| entry.until >= self.now)
@@ -239,7 +278,8 @@ impl KnownFailures {
             (all.iter()).any(|it| it.finding.checker == **name && needs_witness(it))
         };
         let blind = record.unexamined.iter().filter(is_blind);
-        attribute(blind.map(|name| RunFinding::unexamined(name)).collect())
+        let findings = blind.map(|name| RunFinding::unexamined(name));
+        attribute(findings.collect(), Consequences::Tested)
     }
 
     /// Explains why an entry that resembles `symptom` does not cover it, if there is one.
@@ -250,8 +290,27 @@ impl KnownFailures {
         record: &RunResult,
     ) -> Option<String> {
         let found = &symptom.finding;
-        let entry = (self.entries.iter()).find(|entry| entry.resembles(&record.scenario, found))?;
+        let mut entries = self.entries.iter();
+        let Some(entry) = entries.find(|entry| entry.resembles(&record.scenario, found)) else {
+            let has_bug =
+                |entry: &&KnownFailure| entry.bug.iter().any(|bug| symptom.bugs.contains(bug));
+            let entry = self
+                .current()
+                .find(has_bug)
+                .filter(|entry| !entry.scenarios.is_empty())?;
+            return Some(format!(
+                "the known failure {} looks the same, but covers only the scenario {}. If this is \
+                 the same bug, mark it again",
+                entry.link,
+                entry.scenarios.join(" or ")
+            ));
+        };
         let reason = match entry.unmet_key(symptom, all, record)? {
+            "severity" => format!(
+                "covers only a {}, and this is a {}",
+                entry.severity?.name(),
+                found.severity()?.name()
+            ),
             "cause" if symptom.bugs.is_empty() => {
                 "looks the same, but has a `cause`, and the cause of this run was not tested".into()
             }
@@ -264,7 +323,7 @@ impl KnownFailures {
 
     /// Returns an entry that covers every failure with this fingerprint in `scenario`.
     pub(crate) fn covering_all(&self, scenario: &str, fingerprint: &str) -> Option<&KnownFailure> {
-        self.covering_bug(scenario, fingerprint, None)
+        self.covering_bug(scenario, fingerprint, None, None)
     }
 
     /// Like [`KnownFailures::covering_all`], for the failures that have `bug`, if one is given.
@@ -273,11 +332,15 @@ impl KnownFailures {
         scenario: &str,
         fingerprint: &str,
         bug: Option<&BugKey>,
+        severity: Option<Severity>,
     ) -> Option<&KnownFailure> {
         self.current().find(|entry| {
             entry.names(scenario, fingerprint)
                 && !entry.needs_details()
-                && entry.bug.iter().all(|own| bug == Some(own))
+                && entry.accepts(severity)
+                && entry.bug.iter().all(|own| {
+                    bug.is_some_and(|bug| bug == own || bug.earlier_identities().contains(own))
+                })
         })
     }
 
@@ -287,7 +350,8 @@ impl KnownFailures {
         if self.entries.is_empty() {
             return vec![];
         }
-        let (mut all, mut matches) = (attribute(symptoms(record)), Vec::<Match>::new());
+        let mut all = attribute(symptoms(record), Consequences::Tested);
+        let mut matches = Vec::<Match>::new();
         all.extend(self.blind_spots(&all, record));
         for symptom in &all {
             let found = &symptom.finding;

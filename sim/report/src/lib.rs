@@ -95,7 +95,7 @@ mod writers;
 pub use binaries::{BinaryDetails, declare_own_system, system_label};
 pub use bugs::{
     Bug, BugKey, Cause, CauseLine, CodePlace, Ext4Test, Extent, FileSite, FiredFault, NeededFault,
-    Place, Signature, Trials, family_of, fired_faults, stalled_functions,
+    Place, Severity, Signature, Trials, family_of, fired_faults, stalled_functions,
 };
 pub use cause::{cause_of, fingerprint_of, stable_cause_of, without_line};
 pub use check::{CheckReport, CheckedBy, ModelCheck};

@@ -264,7 +264,9 @@ impl NightlyHistory {
             };
             for found in &mut night.found {
                 let bug = found.bug.as_ref();
-                if let Some(entry) = known.covering_bug(&found.scenario, &found.fingerprint, bug) {
+                if let Some(entry) =
+                    known.covering_bug(&found.scenario, &found.fingerprint, bug, found.severity)
+                {
                     found.issue = Some(issue_of(&found.fingerprint, entry));
                 }
             }

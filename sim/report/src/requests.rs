@@ -76,9 +76,14 @@ impl Cause {
         Some(cause)
     }
 
-    /// Adds the interruption and the calls of a pair or a cut, if it has failed.
+    /// Adds the requests, the interruption and the calls of a pair or a cut, if it has failed.
     pub fn add_requests(&mut self, comparison: &Comparison) {
         self.interruption = Some(comparison.cause.clone()).filter(|it| !it.is_empty());
         self.calls.clone_from(&comparison.brief);
+        let place = &mut self.signature.place;
+        let is_at_endpoint = place.iter().any(|part| matches!(part, Place::Request(_)));
+        if is_at_endpoint && !comparison.sent.is_empty() {
+            place.insert(Place::Sent(comparison.sent.clone()));
+        }
     }
 }

@@ -3,7 +3,10 @@
 use crate::{
     clients::standby::Standby,
     phases::work_limit::WorkLimit,
-    record::{history_sink::HistorySink, recorder::Recorder, time_limits::is_quick_error},
+    record::{
+        divergence::ReplicaStates, history_sink::HistorySink, recorder::Recorder,
+        time_limits::is_quick_error,
+    },
     requests::CallTap,
     trial::{CLOCK_RESTORED, NO_TRIAL, Trial},
 };
@@ -49,6 +52,7 @@ pub(crate) struct RunContext {
     pub(crate) may_change_members: bool,
     /// The observer of calls, if the plan has a `resend` section.
     pub(crate) call_tap: Option<Arc<CallTap>>,
+    pub(crate) replica_states: Mutex<ReplicaStates>,
     pub(crate) standby: Arc<Standby>,
     pub(crate) work: Arc<WorkLimit>,
 }

@@ -7,6 +7,7 @@ use crate::{
     context::RunContext,
     lifecycle::Lifecycle,
     pack_stages::{Cloning, Programs, Unsupported},
+    record::divergence::ReplicaState,
     record::history_sink::HistorySink,
     service_events::{FinalReads, NoOp, ServiceEvents},
 };
@@ -424,6 +425,18 @@ impl Reporter {
     pub fn report_exit(&self, details: ExitDetails) {
         let node = self.node;
         self.record(Notice::Exit { node, details }.into());
+    }
+
+    /// Compares `state` with that of the other replicas, and records the run's first difference. Call
+    /// it before reporting the hash of that state, so that a divergence can name what differs.
+    pub fn compare_state(&self, state: &ReplicaState<'_>) {
+        let states = self.context.replica_states.lock();
+        let difference = states
+            .expect("this mutex is never poisoned")
+            .compare(self.node, state);
+        if let Some(difference) = difference {
+            self.record(Notice::Diverged(difference.into()).into());
+        }
     }
 
     fn record(&self, what: EntryKind) {

@@ -9,6 +9,7 @@ pub(crate) mod call_survey;
 pub(crate) mod capture;
 pub(crate) mod delivery_tap;
 pub(crate) mod disk_survey;
+pub(crate) mod divergence;
 pub(crate) mod error_lines;
 pub(crate) mod events;
 pub(crate) mod history_sink;

@@ -223,3 +223,6 @@ pub(crate) const SERVING_WORK_PER_SECOND: f64 = 50_000.0;
 
 /// The number of values that one invariant stores. With more, it is not tested.
 pub(crate) const INVARIANT_KEYS_MAX: usize = 100_000;
+
+/// The number of recent log indexes at which a run compares the parts of the replicas' states.
+pub(crate) const COMPARED_INDEXES_MAX: usize = 20_000;

@@ -4,7 +4,8 @@
 //! faults until each one that remains is needed (`faults`). It lets lost file operations survive until
 //! one cures the failure (`files`), finds the place that identifies the bug (`place`), and narrows an
 //! outage to its messages (`messages`). A sweep first tests whether a failure merely repeats a bug that
-//! it has (`repeat`), and limits the cost of all this (`ledger`).
+//! it has (`repeat`), tests what a known failure may cover (`harm`), and limits the cost of all this
+//! (`ledger`).
 //!
 //! A window reaches back at most 8 calls, and at most 12 power losses are tried on the ext4 model.
 //! Stalls are narrowed to one of at most four functions, and network faults to one of the three
@@ -15,6 +16,7 @@ mod bench;
 mod bill;
 mod faults;
 mod files;
+mod harm;
 mod jobs;
 mod lateness;
 mod ledger;

@@ -11,6 +11,7 @@ mod contents;
 mod failure;
 mod final_reads;
 mod final_rounds;
+mod measures;
 mod methods;
 mod params;
 mod protocol;
@@ -23,9 +24,10 @@ pub use suite::EtcdSuite;
 pub use transport::{EtcdTransport, simulated_client};
 
 use contents::contents;
+use measures::measures;
 use squall_cluster::{
     Bug, Failpoint as ClusterFailpoint, LogMark as Mark, Node, NodeConfig, Observer, RaftRole,
-    StartError,
+    StartError, mvcc::Store,
 };
 use squall_env::Env;
 use squall_etcd_model::{
@@ -38,7 +40,7 @@ use squall_etcd_model::{
 use squall_history::{LogEntryMeta, NodeId, Observation, Role};
 use squall_run::{
     Admin, AdminError, AsSystem, BoxFuture, Failpoint, Lifecycle, NamedItem, NodeContext, Nodes,
-    Profile, Reporter, SimEnv, System,
+    Profile, ReplicaState, Reporter, SimEnv, System,
 };
 use std::{
     sync::{Arc, OnceLock},
@@ -410,6 +412,24 @@ impl Observer for HistoryObserver {
         self.report(Observation::Apply {
             first,
             state: state.to_vec(),
+        });
+    }
+
+    fn store_applied(&self, index: u64, store: &Store) {
+        self.reporter.compare_state(&ReplicaState {
+            group: self.group,
+            index,
+            is_from_snapshot: false,
+            measures: &measures(store),
+        });
+    }
+
+    fn store_loaded(&self, index: u64, store: &Store) {
+        self.reporter.compare_state(&ReplicaState {
+            group: self.group,
+            index,
+            is_from_snapshot: true,
+            measures: &measures(store),
         });
     }
 

@@ -1,6 +1,6 @@
 //! The cause of a violation, as far as experiments have shown it.
 
-use super::{FileSite, Place};
+use super::{FileSite, Place, Severity};
 use serde::{Deserialize, Serialize};
 use squall_history::{FileCallRecord, LostOperation};
 use std::collections::BTreeSet;
@@ -167,6 +167,13 @@ pub struct Cause {
     /// True if the plan has a graceful stop, but a kill in its place was enough.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub any_restart: bool,
+    /// For a read that may be stale or show a loss, the worst that a rerun without later writes has.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub severity: Option<Severity>,
+    /// The manifestations of the run's other violations that no rerun has without this one. They are
+    /// tested only for a known failure.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub consequences: Option<BTreeSet<String>>,
     /// The hash of the plan that was reduced, by which a later command can continue from the result.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub plan_sha256: Option<String>,
@@ -221,6 +228,8 @@ impl Cause {
             message: None,
             code: vec![],
             any_restart: false,
+            severity: None,
+            consequences: None,
             plan_sha256: None,
             disk_model: None,
             is_saved: false,

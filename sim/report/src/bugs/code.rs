@@ -134,6 +134,7 @@ impl Cause {
             Place::Failed(..)
             | Place::Lost(_)
             | Place::Request(_)
+            | Place::Sent(_)
             | Place::Damage
             | Place::Error
             | Place::Rule

@@ -15,7 +15,7 @@ use crate::{
 };
 
 /// Returns whether `finding` counts as a consequence of the violation `origin` in the same run.
-pub(crate) fn follows(finding: &RunFinding, origin: &RunFinding) -> bool {
+fn follows(finding: &RunFinding, origin: &RunFinding) -> bool {
     let is_violation = |it: &RunFinding| it.class == FindingClass::Violation;
     let is_later = match finding.class {
         FindingClass::Violation => origin.at_s.is_some() && finding.at_s >= origin.at_s,
@@ -56,6 +56,12 @@ fn are_alike(a: &RunFinding, b: &RunFinding) -> bool {
 }
 
 impl RunFinding {
+    /// Returns whether `origin`, a violation of the same run, is of a kind and at a time that can
+    /// lead to this finding.
+    pub fn may_follow(&self, origin: &RunFinding) -> bool {
+        follows(self, origin)
+    }
+
     /// Returns whether this violation may disappear together with `origin`, another one of its run.
     pub fn may_result_from(&self, origin: &RunFinding) -> bool {
         let is_unexplained = self.bug().signature.is_none() || self.is_rule();

@@ -1,6 +1,6 @@
 //! Decides which failed runs have the same bug.
 
-use super::{Extent, Place, Signature, rules::MISSED_WRITE};
+use super::{Extent, Place, Signature, rules::MISSED_WRITE, stored::without_state};
 use crate::result::{FindingClass, RunFinding, RunResult};
 use sha2::{Digest, Sha256};
 use squall_judge::{Finding, SymptomKind};
@@ -24,14 +24,18 @@ impl BugKey {
             .is_some_and(|it| it.place.is_empty())
     }
 
-    /// Returns the identity that release d832eaf0 gave this bug, if that was shared by all bugs with its
-    /// manifestation and no known place.
-    pub(crate) fn widened(&self) -> Option<BugKey> {
-        let mut places = self.signature.iter().flat_map(|it| &it.place);
-        places.any(Place::is_by_faults).then(|| BugKey {
-            manifestation: self.manifestation.clone(),
-            signature: Some(Signature::at([Place::Unknown])),
-        })
+    /// Returns whether experiments have found no place in the program, but only the faults that it needs.
+    pub fn has_no_place(&self) -> bool {
+        let mut places = self.signature.iter().flat_map(|signature| &signature.place);
+        places.any(|part| part.is_by_faults() || *part == Place::Unknown)
+    }
+
+    /// Returns whether a bug that does more harm can have this identity too. A place that cures the
+    /// failure rules that out.
+    pub(crate) fn may_include_worse(&self) -> bool {
+        let mut places = self.signature.iter().flat_map(|signature| &signature.place);
+        self.manifestation == MISSED_WRITE
+            && (self.has_no_place() || places.any(|part| *part == Place::LocalRead))
     }
 
     /// Returns whether this is the bug of a pair or a cut. It has only one fingerprint, so text for
@@ -109,7 +113,7 @@ impl RunFinding {
     }
 
     fn former_manifestation(&self) -> &str {
-        self.family().unwrap_or(&self.fingerprint)
+        self.family().unwrap_or(without_state(&self.fingerprint))
     }
 
     /// Returns whether `bug` shows itself as this finding does.
@@ -117,7 +121,8 @@ impl RunFinding {
         if bug.is_former() {
             bug.manifestation == self.former_manifestation()
         } else {
-            bug.manifestation == self.manifestation_at(bug.signature.as_ref())
+            let own = self.manifestation_at(bug.signature.as_ref());
+            bug.manifestation == own || bug.manifestation == without_state(own)
         }
     }
 
@@ -170,8 +175,8 @@ impl RunFinding {
     /// Returns each identity under which a stored file may name the bug.
     pub(crate) fn identities(&self) -> impl Iterator<Item = BugKey> + use<> {
         let current = Some(self.bug()).filter(|it| it.signature.is_some());
-        let wide = current.as_ref().and_then(BugKey::widened);
-        current.into_iter().chain(wide).chain(self.former_bug())
+        let earlier = Vec::from_iter(current.iter().flat_map(BugKey::earlier_identities));
+        current.into_iter().chain(earlier).chain(self.former_bug())
     }
 }
 

@@ -70,6 +70,8 @@ pub enum Place {
     Test(String),
     /// The endpoint whose pair or cut fails.
     Request(String),
+    /// The requests of that pair or cut, each with the names of its fields.
+    Sent(String),
     /// A read that a node of a cluster answers without contacting another.
     LocalRead,
     /// The program's own error or assertion, which the manifestation names.
@@ -114,6 +116,7 @@ impl Place {
             Place::Needs(class) => Some(class),
             Place::Test(_)
             | Place::Request(_)
+            | Place::Sent(_)
             | Place::LocalRead
             | Place::Error
             | Place::Rule
@@ -136,6 +139,7 @@ impl Place {
             | Place::Race(_)
             | Place::Test(_) => true,
             Place::Request(_)
+            | Place::Sent(_)
             | Place::LocalRead
             | Place::Error
             | Place::Rule
@@ -158,6 +162,7 @@ impl fmt::Display for Place {
             Place::Race(function) => write!(f, "race in {function}"),
             Place::Test(name) => write!(f, "test {name}"),
             Place::Request(endpoint) => write!(f, "request {endpoint}"),
+            Place::Sent(requests) => write!(f, "sent {requests}"),
             Place::LocalRead => f.write_str("local read"),
             Place::Error => f.write_str("error"),
             Place::Rule => f.write_str("rule"),
@@ -202,6 +207,7 @@ impl TryFrom<String> for Place {
             .or_else(|| after("race in ").map(Place::Race))
             .or_else(|| after("test ").map(Place::Test))
             .or_else(|| after("request ").map(Place::Request))
+            .or_else(|| after("sent ").map(Place::Sent))
             .ok_or_else(|| format!("expected a place such as `lost contents of PATTERN`, `failed write of PATTERN` or `rule`, found `{text}`"))
     }
 }
@@ -220,6 +226,7 @@ mod tests {
             Place::Race("db::Log::append".into()),
             Place::Test("test rule".into()),
             Place::Request("PUT /a/*".into()),
+            Place::Sent("PUT /a/* (b) with PUT /a/* (c)".into()),
             Place::Damage,
             Place::LocalRead,
             Place::Error,

@@ -50,7 +50,7 @@ impl Place {
     }
 
     /// Returns whether anything can go wrong after a violation of `checker`.
-    pub(crate) fn is_corruption(checker: &str) -> bool {
+    pub fn is_corruption(checker: &str) -> bool {
         STATE_CHECKERS.contains(&checker)
     }
 }

@@ -146,6 +146,7 @@ impl Place {
             Place::Race(function) => format!("a thread must be late in {}", quoted(function)),
             Place::Test(name) => format!("the test {} fails", quoted(name)),
             Place::Request(endpoint) => format!("is in {}", quoted(endpoint)),
+            Place::Sent(requests) => format!("needs {}", quoted(requests)),
             Place::LocalRead => {
                 "a node answered the read without contacting another node".to_string()
             }

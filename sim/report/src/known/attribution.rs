@@ -1,7 +1,7 @@
 //! Attributes each finding of a run to the bugs that experiments have shown to cause it.
 
 use crate::{
-    bugs::{BugKey, Place, follows},
+    bugs::{BugKey, Place},
     result::{FindingClass, RunFinding, RunResult},
 };
 use squall_collections::Collect;
@@ -13,9 +13,19 @@ pub(super) struct Attributed {
     pub(super) bugs: BTreeSet<BugKey>,
 }
 
-/// Returns the findings of a run that no experiment has attributed to a bug.
+/// The violations that count as consequences of an earlier one.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Consequences {
+    /// All that [may follow](RunFinding::may_follow) from it.
+    Possible,
+    /// Those of them that [reruns](crate::Cause::consequences) have tied to it.
+    Tested,
+}
+
+/// Returns the findings of a run that no experiment has attributed to a bug, or can attribute to one
+/// once it is known.
 pub(crate) fn unexplained(result: &RunResult) -> Vec<RunFinding> {
-    let all = attribute(result.findings.clone()).into_iter();
+    let all = attribute(result.findings.clone(), Consequences::Possible).into_iter();
     let is_alone = |it: &Attributed| {
         it.finding.cause.is_none() && it.bugs.iter().all(|bug| *bug == it.finding.bug())
     };
@@ -33,8 +43,8 @@ fn is_other_test(finding: &RunFinding, bug: &BugKey) -> bool {
 ///
 /// * It was not tested itself, and shows itself in the same way. The experiments removed both.
 /// * The same lost file changes cause both.
-/// * It [follows] that one, and that one's bug has a place.
-pub(super) fn attribute(findings: Vec<RunFinding>) -> Vec<Attributed> {
+/// * It is among the `consequences` of that one.
+pub(super) fn attribute(findings: Vec<RunFinding>, consequences: Consequences) -> Vec<Attributed> {
     // Each identified bug, with the fingerprints under which checkers report its manifestation.
     let with_fingerprints = |bug: BugKey| {
         let same = findings.iter().filter(|it| it.resembles(&bug));
@@ -72,8 +82,22 @@ pub(super) fn attribute(findings: Vec<RunFinding>) -> Vec<Attributed> {
             }
         };
         let bugs = all.iter().filter(explains).map(|(bug, _)| bug.clone());
-        let followed = origins.iter().filter(|it| follows(&finding, it.1));
-        let bugs = bugs.chain(followed.map(|it| it.0.clone())).collect();
+        let is_origin = |origin: &&RunFinding| {
+            let mut tested = origin
+                .cause
+                .iter()
+                .flat_map(|cause| &cause.consequences)
+                .flatten();
+            finding.may_follow(origin)
+                && (consequences == Consequences::Possible
+                    || finding.class != FindingClass::Violation
+                    || tested.any(|manifestation| manifestation == finding.manifestation()))
+        };
+        let followed = origins
+            .values()
+            .filter(is_origin)
+            .flat_map(RunFinding::identities);
+        let bugs = bugs.chain(followed).collect();
         Attributed { finding, bugs }
     };
     findings.into_iter().map(attributed).collect()

@@ -259,11 +259,18 @@ fn a_known_rule_covers_its_consequences_but_nothing_that_came_first() {
             Some(1),
         ),
     ] {
-        assert_eq!(
-            run(0, &findings).first_new_finding(&known),
-            new,
-            "{findings:?}"
-        );
+        let mut run = run(0, &findings);
+        assert!(run.first_new_finding(&known).is_some(), "{findings:?}");
+        // The reruns tie every violation to the known one that they can.
+        if let Some(origin) = run.untested_origin(&known) {
+            let mut cause = Cause::new(Signature::at([Place::Rule]), Extent::Repeat);
+            let all = findings
+                .iter()
+                .map(|finding| finding.manifestation().to_string());
+            cause.consequences = Some(all.collect());
+            run.findings[origin].cause = Some(cause.into());
+        }
+        assert_eq!(run.first_new_finding(&known), new, "{findings:?}");
     }
 }
 

@@ -3,7 +3,7 @@
 use super::KnownIssue;
 use crate::{
     CommandLine,
-    bugs::{BugKey, Signature},
+    bugs::{BugKey, Severity, Signature},
     result::is_zero,
 };
 use serde::{Deserialize, Deserializer, Serialize, de::Error};
@@ -83,6 +83,9 @@ pub struct NightlyFailure {
         skip_serializing_if = "Option::is_none"
     )]
     pub bug: Option<BugKey>,
+    /// The worst missed write of the runs, if a worse bug can have the same identity.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(super) severity: Option<Severity>,
     /// The ids under which the sweep listed the runs, and those that release 75e0ba9b gave them.
     #[serde(default, rename = "bugs", skip_serializing_if = "BTreeSet::is_empty")]
     pub(super) ids: BTreeSet<String>,
@@ -150,6 +153,13 @@ impl NightlyFailure {
     /// bugs need one, because only they can share a scenario and a fingerprint.
     pub(super) fn distinguishing_seed(&self) -> Option<String> {
         self.bug.is_some().then(|| self.seed.clone())
+    }
+
+    /// Takes account of the severity of a further run.
+    pub(super) fn note_severity(&mut self, severity: Option<Severity>) {
+        if self.bug.as_ref().is_some_and(BugKey::may_include_worse) {
+            self.severity = self.severity.max(severity);
+        }
     }
 
     /// Adopts what a later line of the same nightly run, which has `failures`, says about this one.

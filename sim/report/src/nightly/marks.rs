@@ -3,7 +3,7 @@
 use super::{FindingStatus, NightlyHistory, NightlyRun, failure::as_cause, tracks::Occurrence};
 use crate::{
     KnownFailure, KnownFailures,
-    bugs::{BugKey, Place},
+    bugs::{BugKey, Severity},
     cause::{FAILED_CHECK, NOT_CAUGHT, covers},
     known::FailureRate,
 };
@@ -30,6 +30,8 @@ pub(super) struct StoredMark {
     scenarios: Vec<String>,
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     with: Vec<String>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    severity: Option<Severity>,
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     rates: BTreeMap<String, FailureRate>,
     link: String,
@@ -52,6 +54,7 @@ impl StoredMark {
             bug: self.cause,
             scenarios: self.scenarios,
             with: self.with,
+            severity: self.severity,
             rates: self.rates,
             link: self.link,
             until: self.until,
@@ -79,6 +82,7 @@ pub fn mark_line(entry: &KnownFailure, fingerprint: &str) -> String {
         cause: entry.bug,
         scenarios: entry.scenarios,
         with: entry.with,
+        severity: entry.severity,
         rates: entry.rates,
         link: entry.link,
         until: entry.until,
@@ -158,6 +162,30 @@ fn with_rates(
     entry
 }
 
+/// Returns the entry for `bug`, which is among the occurrences `all`. Where other bugs can have its
+/// identity, the entry covers no more than those have shown.
+fn entry_for(bug: BugKey, template: &KnownFailure, all: &[&Occurrence<'_>]) -> KnownFailure {
+    let mut entry = template.clone();
+    let own = || {
+        all.iter()
+            .filter(|occurrence| occurrence.found.bug.as_ref() == Some(&bug))
+    };
+    // Every program of `squall test` has a check with the same name.
+    let is_shared = bug.has_no_place() || bug.manifestation.starts_with(FAILED_CHECK);
+    if is_shared && entry.scenarios.is_empty() {
+        let scenarios = own().map(|occurrence| occurrence.found.scenario.clone());
+        entry.scenarios = Vec::from_iter(scenarios.collect_set());
+    }
+    if bug.may_include_worse() {
+        // An earlier night may have had a worse bug, which has been fixed since.
+        let latest = own().max_by_key(|occurrence| (occurrence.night, occurrence.found.severity));
+        let severity = latest.and_then(|occurrence| occurrence.found.severity);
+        entry.severity = severity.or(Some(Severity::StaleRead));
+    }
+    entry.bug = Some(bug);
+    entry
+}
+
 /// Returns an entry that covers the findings in `followers`, given as (scenario, fingerprint), in runs
 /// that also have one of the fingerprints `with`.
 fn consequence_entry<'a>(
@@ -176,6 +204,7 @@ fn consequence_entry<'a>(
         scenarios: scenarios.into_iter().collect(),
         witnesses: vec![],
         with,
+        severity: None,
         bug: None,
         rates: BTreeMap::new(),
         ..cause.clone()
@@ -184,8 +213,8 @@ fn consequence_entry<'a>(
 
 impl NightlyHistory {
     /// Returns an entry for the undecided checks and the violations that have followed those of `cause`
-    /// in the same runs, if there were any besides crashes. It covers them only together with `cause`. Unless
-    /// that is a tested bug, it is also limited to those scenarios and kinds of violation.
+    /// in the same runs, if there were any besides crashes. It covers only those kinds of violation, and only
+    /// together with `cause`. Unless that is a tested bug, it is also limited to those scenarios.
     pub fn consequences_of(&self, cause: &KnownFailure) -> Option<KnownFailure> {
         if cause.bug.is_none() {
             let followers = (self.consequences.iter())
@@ -204,14 +233,6 @@ impl NightlyHistory {
             .iter()
             .flat_map(|it| (it.found.consequences.iter()).map(|kind| (&it.found.scenario, kind)));
         let mut entry = consequence_entry(cause, with.into_iter().collect(), followers)?;
-        // Other seeds and scenarios show the same harm as a breach of another rule.
-        let widened = entry.fingerprints.iter().map(|kind| {
-            let checker = kind.split('/').next().unwrap_or(kind);
-            let is_narrow =
-                !Place::is_rule(checker, None) || entry.with.iter().any(|it| covers(checker, it));
-            if is_narrow { kind } else { checker }.to_string()
-        });
-        entry.fingerprints = widened.collect_set().into_iter().collect();
         entry.scenarios.clone_from(&cause.scenarios);
         Some(entry)
     }
@@ -259,19 +280,7 @@ impl NightlyHistory {
             if bugs.is_empty() {
                 bugs.extend(latest().filter_map(bug));
             }
-            entries.extend(bugs.into_iter().map(|bug| {
-                let mut entry = template.clone();
-                // Every program of `squall test` has a check with the same name.
-                if bug.manifestation.starts_with(FAILED_CHECK) && entry.scenarios.is_empty() {
-                    let own = named
-                        .iter()
-                        .filter(|it| it.found.bug.as_ref() == Some(&bug));
-                    let scenarios = own.map(|it| it.found.scenario.clone()).collect_set();
-                    entry.scenarios = scenarios.into_iter().collect();
-                }
-                entry.bug = Some(bug);
-                entry
-            }));
+            entries.extend(bugs.into_iter().map(|bug| entry_for(bug, template, &named)));
         }
         let is_missed = |it: &&Occurrence<'_>| it.night == last && !it.is_tested();
         let untested = (entries.iter().filter(|entry| entry.bug.is_some()))

@@ -123,6 +123,7 @@ impl<'s> Groups<'s> {
                 group.found.merged_into = Some(whole.key.clone());
             }
             group.found.count += 1;
+            group.found.note_severity(result.severity());
             group.found.masked += u64::from(result.is_masked());
             group.found.ids.insert(id);
             let former = result.findings.first().and_then(RunFinding::former_bug);
@@ -147,6 +148,9 @@ impl<'s> Groups<'s> {
             );
             if group.entry.is_some() {
                 group.found.count += runs.count();
+                group
+                    .found
+                    .note_severity(entry.severity.or(run.result.severity()));
                 let masked = &sweep.tally(&run.result.scenario).masked;
                 group.found.masked += runs.seeds.intersection(masked).count() as u64;
                 if !entry.with.is_empty() && runs.filed.is_empty() {
@@ -164,9 +168,12 @@ impl<'s> Groups<'s> {
         for run in sweep.failed_runs() {
             for it in first_violations(&run.result) {
                 let covering = |bug| {
-                    sweep
-                        .known
-                        .covering_bug(&run.result.scenario, &it.fingerprint, Some(&bug))
+                    sweep.known.covering_bug(
+                        &run.result.scenario,
+                        &it.fingerprint,
+                        Some(&bug),
+                        it.severity(),
+                    )
                 };
                 let Some(entry) = [it.bug()]
                     .into_iter()

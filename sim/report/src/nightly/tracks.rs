@@ -53,7 +53,7 @@ impl Occurrence<'_> {
         let has_gained_place = former.is_former()
             && !own.is_former()
             && (is_alike || self.found.ids.contains(&former.id()));
-        (has_gained_place || own.widened().as_ref() == Some(former))
+        (has_gained_place || own.earlier_identities().contains(former))
             // While a known failure has the former bug, sweeps still report it.
             && all.iter().all(|it| it.night < self.night || it.found.bug != earlier.found.bug)
     }

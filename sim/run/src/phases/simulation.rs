@@ -277,6 +277,7 @@ fn attempt(
             extended_end: Default::default(),
             may_change_members: changes_members(&branch.plan),
             call_tap,
+            replica_states: Default::default(),
             standby: Arc::default(),
             work: Arc::default(),
         });

@@ -3,13 +3,14 @@
 use crate::{
     context::RunContext,
     membership::Membership,
+    record::divergence::first_difference,
     recovery::{
         timeouts::{settling, thinned},
         unready::unready_nodes,
     },
     thresholds::PROCESS_STABLE_AFTER,
 };
-use squall_history::{EntryKind, NodeId, Observation, SimTime};
+use squall_history::{EntryKind, NodeId, Notice, Observation, SimTime};
 use squall_judge::FINAL_STATE_MISSING;
 use std::time::Duration;
 
@@ -46,15 +47,24 @@ pub(crate) enum Replicas {
     Straggling,
 }
 
-/// Returns whether all `states` are those of one position in a log. If they differ, no further
+/// Returns the position in a log that all `states` are at, if there is one. If they differ, no further
 /// entry or snapshot will make them equal.
-fn are_at_one_index<'s>(mut states: impl Iterator<Item = Option<&'s [Observation]>>) -> bool {
+fn common_index<'s>(mut states: impl Iterator<Item = Option<&'s [Observation]>>) -> Option<u64> {
     let index = |state: Option<&[Observation]>| match state {
         Some(&[Observation::Final { applied, .. }]) if applied > 0 => Some(applied),
         _ => None,
     };
     let first = states.next().and_then(index);
-    first.is_some() && states.all(|it| index(it) == first)
+    first.filter(|_| states.all(|state| index(state) == first))
+}
+
+/// Records a value that differs between `nodes`, which are at `index`, if they show their states.
+fn note_difference(context: &RunContext, membership: &Membership, nodes: &[NodeId], index: u64) {
+    let mut states = membership.holdings().services;
+    states.retain(|node, _| nodes.contains(node));
+    if let Some(difference) = first_difference(index, &states) {
+        context.record(Notice::Diverged(difference.into()).into());
+    }
 }
 
 /// Waits until all running replicas are ready and have the same state, or the deadline passes. Then
@@ -93,8 +103,8 @@ pub(crate) async fn settle(
             && states
                 .iter()
                 .all(|(_, saw)| saw.is_some() && *saw == states[0].1);
-        let has_diverged =
-            unready.is_empty() && are_at_one_index(states.iter().map(|it| it.1.as_deref()));
+        let index = common_index(states.iter().map(|(_, saw)| saw.as_deref()));
+        let has_diverged = unready.is_empty() && index.is_some();
         let end = if is_valid || has_diverged {
             due
         } else {
@@ -110,6 +120,9 @@ pub(crate) async fn settle(
                     event: FINAL_STATE_MISSING,
                     node: None,
                 });
+            }
+            if let Some(index) = index.filter(|_| has_diverged && !is_valid) {
+                note_difference(context, membership, &reporting, index);
             }
             for (node, saw) in finals {
                 for saw in saw.into_iter().flatten() {

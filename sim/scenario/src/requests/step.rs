@@ -169,6 +169,32 @@ impl Step {
             .map_or(&self.send.0, |endpoint| &endpoint.0)
     }
 
+    /// Returns the endpoint and the names of the parameters and top-level fields, such as
+    /// `PATCH /cards/* (color)`. A name with a digit is probably data, and is left out.
+    pub fn shape(&self) -> String {
+        let body = replace(&self.body.0, &mut |_, _| Some("0".into()));
+        let object = serde_json::from_str::<serde_json::Map<_, _>>(&body);
+        let form = if object.is_ok() || self.binary {
+            ""
+        } else {
+            &body
+        };
+        let query = self.send.0.split_once('?').map_or("", |(_, query)| query);
+        let pairs = query.split('&').chain(form.split('&'));
+        let parameters = pairs.filter_map(|pair| Some(pair.split_once('=')?.0));
+        let fields = object.iter().flat_map(|fields| fields.keys());
+        let is_name = |name: &&str| {
+            name.chars()
+                .all(|character| character.is_ascii_alphabetic() || "_-.[]".contains(character))
+        };
+        let names =
+            BTreeSet::from_iter(fields.map(String::as_str).chain(parameters).filter(is_name));
+        if names.is_empty() {
+            return self.name().to_string();
+        }
+        format!("{} ({})", self.name(), Vec::from_iter(names).join(" "))
+    }
+
     /// Returns false if both requests have credentials in their headers, and those differ.
     pub fn has_user_of(&self, other: &Step) -> bool {
         let [own, other] = [self, other].map(|step| {

@@ -6,7 +6,7 @@ use crate::{
     faults,
     language::{Part, is_consistent},
     model::{
-        ClientOptions, Cluster, Growth, Network, Nodes, RunBounds, ScheduledFault, Sticky,
+        ClientOptions, Cluster, Growth, Network, Nodes, RunBounds, ScheduledFault, Sticky, When,
         WrittenPlan, prune_zones,
     },
     plan::Plan,
@@ -15,7 +15,7 @@ use crate::{
     workloads::{Script, ScriptOp, Workload},
 };
 use squall_history::NodeId;
-use std::collections::BTreeMap;
+use std::{collections::BTreeMap, time::Duration};
 
 /// Edits that simplify the cluster's settings. The first edit resets every setting except the
 /// cluster size. Each of the other edits changes one setting.
@@ -142,6 +142,23 @@ pub fn with_faults(plan: &Plan, keep: impl Fn(usize) -> bool) -> Option<Plan> {
     scenario
         .faults
         .retain(|_| indices.next().is_some_and(&keep));
+    Plan::try_from(validated(scenario)?).ok()
+}
+
+/// Returns the plan in which clients start no operation from `at` until the final reads. Returns
+/// `None` if the plan has ended by then, or cannot stop its clients.
+pub fn idle_from(plan: &Plan, at: Duration) -> Option<Plan> {
+    let rest = plan
+        .duration
+        .checked_sub(at)
+        .filter(|rest| !rest.is_zero())?;
+    let mut scenario = plan.clone().into_written();
+    scenario.faults.push(ScheduledFault {
+        id: Some("idle-until-the-end".to_string()),
+        bind: None,
+        when: When::At(at),
+        fault: faults::idle(rest),
+    });
     Plan::try_from(validated(scenario)?).ok()
 }
 

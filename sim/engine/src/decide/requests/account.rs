@@ -27,10 +27,19 @@ fn endpoints(resend: &Resend, last: usize) -> Vec<String> {
     names.take(count).map(single_line).collect()
 }
 
+/// Returns the shapes of the requests, which distinguish the bugs of one endpoint.
+fn shapes(resend: &Resend) -> String {
+    let count = if resend.with.is_some() { 2 } else { 1 };
+    let steps = resend.pair().into_iter().flatten().take(count);
+    let shapes = BTreeSet::from_iter(steps.map(|step| step.shape()));
+    Vec::from_iter(shapes).join(" with ")
+}
+
 pub(super) fn untested(resend: &Resend, reason: &str) -> Comparison {
     Comparison {
         agreement: Agreement::Untested,
         endpoints: endpoints(resend, 0),
+        sent: String::new(),
         summary: single_line(reason),
         cause: String::new(),
         details: vec![],
@@ -297,6 +306,7 @@ pub(super) fn comparison(
     let mut comparison = Comparison {
         agreement,
         endpoints: endpoints(resend, record.last),
+        sent: String::new(),
         summary: single_line(&summary),
         cause: String::new(),
         details: vec![],
@@ -336,6 +346,7 @@ pub(super) fn comparison(
                 .map(|line| single_line(line))
                 .collect()
         };
+        comparison.sent = single_line(&shapes(resend));
         comparison.details = lines(&record.calls);
         comparison.brief = lines(&record.main_calls);
         comparison.cause = single_line(&cause(resend, record));

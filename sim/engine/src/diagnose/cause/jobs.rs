@@ -14,6 +14,7 @@ use crate::{
         executor::{Job, job_cpu_s},
         simulate::require_finished,
     },
+    later::{BRIEF, add_later_violations},
     run::TestedCause,
     run::{CheckedRun, Recording, StopAt, recording::make_relative, run_changed},
     violation::{Failure, Selection, Target},
@@ -26,8 +27,8 @@ use squall_history::{
 };
 use squall_judge::{Verdict, check_all};
 use squall_report::{
-    Cause, CodePlace, FileSite, FiredFault, LogTemplates, Place, RunResult, fired_faults,
-    stalled_functions,
+    Cause, CodePlace, FileSite, FiredFault, LogTemplates, Place, RunFinding, RunResult,
+    fired_faults, stalled_functions,
 };
 use squall_scenario::{Plan, faults::need::STALL};
 use std::{collections::BTreeSet, ffi::OsString, path::Path};
@@ -79,6 +80,8 @@ pub(crate) struct Observed {
     pub(super) is_local: bool,
     /// The answer to [`Question::Requests`].
     pub(super) requests: Vec<String>,
+    /// The answer to [`Question::Violations`].
+    pub(super) violations: Vec<RunFinding>,
     pub(super) cpu_s: f64,
     /// The units of work of the run, which its bench counts.
     #[serde(skip)]
@@ -140,6 +143,8 @@ pub(super) enum Question {
     History,
     /// Which faults fire, and which file operations fail or are lost.
     Files,
+    /// Which violations the whole run has.
+    Violations,
     /// Whether a node gives this response without contacting another.
     IsLocal(Response),
     /// Which requests are sent in this period, in either direction of these links.
@@ -226,6 +231,15 @@ impl Job for ObserveJob {
                         operation: change,
                     })
                     .collect();
+            }
+            Question::Violations => {
+                let checked = run_changed(plan, &self.change, systems)?;
+                let mut result = RunResult::of(&checked.report, &checked.run.history);
+                add_later_violations(&mut result, &checked, BRIEF);
+                observed.violations = result.violations().cloned().collect();
+                if observed.violations.is_empty() {
+                    require_finished(&checked.run)?;
+                }
             }
             Question::IsLocal(response) => {
                 observed.is_local = response.trace(plan, systems)?.is_local

@@ -5,7 +5,7 @@ use super::{
     bench::{Bench, Notes},
     bill::Bill,
     faults::ending_after,
-    inquire, is_enabled, place,
+    harm, inquire, is_enabled, place,
     repeat::{has_signature, order, restricted},
 };
 use crate::{
@@ -150,6 +150,37 @@ fn open_finding(result: &RunResult, known: &KnownFailures) -> Option<usize> {
         .then_some(index)
 }
 
+/// Returns the index of a known violation whose consequences may include the first new one.
+fn untested_origin(result: &RunResult, known: &KnownFailures) -> Option<usize> {
+    open_finding(result, known).and_then(|_| result.untested_origin(known))
+}
+
+/// Tests which violations of a run follow from its known ones. An experiment without a result ties
+/// none to them.
+fn test_consequences(
+    executor: &Executor<'_>,
+    known: &KnownFailures,
+    plan: &Plan,
+    bill: &mut Bill,
+    result: &mut RunResult,
+) -> Result<(), Error> {
+    while let Some(index) = untested_origin(result, known) {
+        let origin = &result.findings[index];
+        let target = Target::of_finding(origin);
+        let may_run = |own: Cost| own.is_within(FINISH_S);
+        let mut notes = Notes::default();
+        let mut bench = Bench::new(executor, &target, &may_run, &mut notes);
+        let consequences = harm::consequences(&mut bench, plan, result, origin);
+        bill.account.charge(Purpose::Confirmations, bench.used());
+        // Only a rule is known without a cause.
+        let rule = || repeat_of(&Signature::at([Place::Rule])).into();
+        let cause = result.findings[index].cause.get_or_insert_with(rule);
+        cause.consequences = Some(consequences.unwrap_or_default());
+        bench.finish()?;
+    }
+    Ok(())
+}
+
 fn signatures<'b>(bugs: impl IntoIterator<Item = &'b BugKey>, of: &RunFinding) -> Vec<Signature> {
     let alike = bugs.into_iter().filter(|bug| of.resembles(bug));
     let mut all = Vec::from_iter(alike.filter_map(|bug| bug.signature.clone()));
@@ -168,8 +199,8 @@ fn repeat_of(signature: &Signature) -> Cause {
 }
 
 /// Returns the signatures of the known failures that an experiment could show `finding` to have.
-fn listed(known: &KnownFailures, finding: &RunFinding) -> Vec<Signature> {
-    let mut all = signatures(&known.bugs(), finding);
+fn listed(known: &KnownFailures, scenario: &str, finding: &RunFinding) -> Vec<Signature> {
+    let mut all = signatures(&known.bugs_like(scenario, finding), finding);
     // A rule needs no experiment, so another condition of such an entry is not met.
     all.retain(|signature| !signature.place.contains(&Place::Rule));
     all
@@ -378,7 +409,13 @@ impl Ledger {
             .iter()
             .map(|finding| &finding.checker)
             .collect_set();
-        format!("{} {checkers:?}", result.bug().manifestation)
+        let bug = result.bug();
+        let name = if bug.is_of_request() {
+            bug.id()
+        } else {
+            bug.manifestation
+        };
+        format!("{name} {checkers:?}")
     }
 
     pub(crate) fn has_cheap_repeats(&self) -> bool {
@@ -407,16 +444,17 @@ impl Ledger {
         known: &KnownFailures,
         progress: &CauseProgress,
     ) -> bool {
-        open_finding(result, known).is_some_and(|index| {
-            let finding = &result.findings[index];
-            self.allows(
-                finding,
-                progress.stage,
-                true,
-                &progress.bill,
-                Cost::default(),
-            ) || !listed(known, finding).is_empty()
-        })
+        untested_origin(result, known).is_some()
+            || open_finding(result, known).is_some_and(|index| {
+                let finding = &result.findings[index];
+                self.allows(
+                    finding,
+                    progress.stage,
+                    true,
+                    &progress.bill,
+                    Cost::default(),
+                ) || !listed(known, &result.scenario, finding).is_empty()
+            })
     }
 
     /// Tests whether the violations of a failed run are known failures, or repeat a bug of this sweep.
@@ -429,9 +467,10 @@ impl Ledger {
         progress: &mut CauseProgress,
         result: &mut RunResult,
     ) -> Result<bool, Error> {
+        test_consequences(executor, known, plan, &mut progress.bill, result)?;
         while let Some(index) = open_finding(result, known) {
             let finding = &result.findings[index];
-            let listed = listed(known, finding);
+            let listed = listed(known, &result.scenario, finding);
             let mut found = self.found(finding, progress.ignores_bugs);
             // Only an investigation finds the needs that an entry of release 75e0ba9b names.
             if listed.iter().any(|signature| signature.place.is_empty()) {
@@ -462,6 +501,12 @@ impl Ledger {
             let mut all = listed.iter().chain(&found);
             let matched =
                 all.find(|signature| has_signature(&mut bench, plan, signature).unwrap_or(false));
+            let matched = matched.map(repeat_of).and_then(|mut cause| {
+                if !listed.is_empty() {
+                    harm::test_severity(&mut bench, plan, finding, &mut cause).ok()?;
+                }
+                Some(cause)
+            });
             assert!(
                 progress.stage.is_some() || !listed.is_empty() || bench.notes.runs == earlier_runs,
                 "without a stage, experiments only test whether a failure is known"
@@ -475,12 +520,11 @@ impl Ledger {
                 progress.bill.charge_cause(&manifestation, bench.used());
                 progress.bill.repeats += bench.used();
             }
-            let Some(signature) = matched else {
+            let Some(mut cause) = matched else {
                 progress.is_paused = bench.is_paused && listed.is_empty();
                 progress.is_new |= !progress.is_paused;
                 return bench.finish().map(|()| !progress.is_paused);
             };
-            let mut cause = repeat_of(signature);
             bench.charge(&mut cause);
             let outcome = bench.finish();
             let replaced = result.findings[index].cause.replace(cause.into());
@@ -490,6 +534,7 @@ impl Ledger {
             );
             progress.repeats = Notes::default();
             outcome?;
+            test_consequences(executor, known, plan, &mut progress.bill, result)?;
         }
         Ok(false)
     }
@@ -509,7 +554,7 @@ impl Ledger {
         };
         let finding = &result.findings[index].clone();
         let stage = progress.stage;
-        let may_be_known = !listed(known, finding).is_empty();
+        let may_be_known = !listed(known, &result.scenario, finding).is_empty();
         let unpaid = progress.bill.clone();
         let ignores_bugs = progress.ignores_bugs;
         let may_run = |own: Cost| {
@@ -540,6 +585,8 @@ impl Ledger {
                 let dir = Path::new(dir).join(found.cause.dir(&finding.label));
                 bench.conclude(&mut found, Some(&dir));
             }
+            // The cause holds without this. A mark then accepts less than the bug may do.
+            _ = harm::test_severity(&mut bench, plan, finding, &mut found.cause);
             result.findings[index].cause = Some(found.cause.into());
         }
         progress
@@ -601,7 +648,7 @@ impl Ledger {
     }
 }
 
-/// Returns whether a failure belongs to an endpoint. All such failures of one endpoint are one bug.
+/// Returns whether a failure belongs to an endpoint. Its bug is then known without experiments.
 fn is_at_endpoint(result: &RunResult) -> bool {
     let mut subjects = result.findings.iter().map(|finding| &finding.subject);
     subjects.any(|subject| matches!(subject, Some(Subject::Endpoint(_))))

@@ -47,6 +47,7 @@ fn leads_to(class: &str, place: &Place) -> bool {
         Place::Needs(needed) => names_of(class).any(|name| name == *needed),
         Place::Test(_)
         | Place::Request(_)
+        | Place::Sent(_)
         | Place::LocalRead
         | Place::Error
         | Place::Rule
@@ -143,6 +144,9 @@ fn own_place(target: &Target) -> Option<Place> {
     }
     if has_only_name.contains(&&*target.violation.kind) {
         target.test.clone().map(Place::Test)
+    } else if Place::is_corruption(&target.violation.checker) {
+        // The state that differs names no code.
+        None
     } else {
         target.cause.as_ref().map(|_| Place::Error)
     }
@@ -364,6 +368,8 @@ pub(super) fn has_part(bench: &mut Bench<'_>, plan: &Plan, part: &Place) -> Resu
         Place::Test(_) | Place::Request(_) | Place::Error => {
             own_place(bench.target).as_ref() == Some(part)
         }
+        // The comparison of a pair or a cut names its requests, without any experiment.
+        Place::Sent(_) => false,
         Place::LocalRead => has_vague_place(bench, plan, true)?,
         Place::General | Place::Unknown => has_vague_place(bench, plan, false)?,
         Place::Needs(class) => {

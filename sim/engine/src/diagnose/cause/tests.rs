@@ -191,6 +191,51 @@ fn a_known_cause_does_not_cover_another_violation_of_its_run() {
     }
 }
 
+/// Returns whether a crash after a known violation of Raft is known too. That violation needs the kill,
+/// and `crashes` decides whether an edited plan still has the crash.
+fn is_crash_known(crashes: fn(&Plan) -> bool, is_finished: bool) -> bool {
+    let run = || {
+        let mut result = invalid(&["raft/vote", "no-panic/panic"]);
+        for (at_s, finding) in (1..).zip(&mut result.findings) {
+            finding.at_s = Some(f64::from(at_s));
+        }
+        result
+    };
+    let systems = systems(Load::Clients, move |_, plan| {
+        if !is_finished {
+            return Err(timed_out());
+        }
+        let mut violations = run().findings;
+        violations.retain(|finding| match finding.checker.as_str() {
+            "raft" => has(plan, "kill"),
+            _ => crashes(plan),
+        });
+        Ok(Box::new(Observed {
+            violations,
+            ..Observed::default()
+        }))
+    });
+    let keys = format!("allow_data_loss: true\nfaults: [{KILL}, {WIPE}]");
+    let plan = systems
+        .parse_plan(&plan_text(Load::Clients, &keys))
+        .unwrap();
+    let entry = known_text("cause: { manifestation: raft/vote, place: rule }");
+    let known = KnownFailures::new(known::parse("known", &entry).unwrap(), unix_ms());
+    let cancel = AtomicBool::new(false);
+    let executor = Executor::new(&systems, 1, &cancel);
+    let mut result = run();
+    _ = Ledger::default().recognize(&executor, &known, &plan, &mut result);
+    result.is_known(&known)
+}
+
+#[test]
+fn a_known_violation_covers_only_the_later_ones_that_no_rerun_has_without_it() {
+    assert!(is_crash_known(|plan| has(plan, "kill"), true));
+    assert!(!is_crash_known(|plan| has(plan, "wipe"), true));
+    assert!(!is_crash_known(|_| true, true));
+    assert!(!is_crash_known(|plan| has(plan, "kill"), false));
+}
+
 /// Returns the runs that the cause of a failure takes, if only its own plan has it and a run costs `units`.
 fn runs_for_a_rare_failure(units: u64, ration: Option<u64>) -> u32 {
     let kills = (1..7).map(|number| {

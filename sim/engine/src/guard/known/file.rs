@@ -1,9 +1,13 @@
 //! The file format of a list of known failures.
 
-use super::values::{Date, Fingerprint, List, PlaceText, Site, Text, Values, parse_end_of_day};
+use super::values::{
+    Date, Fingerprint, List, PlaceText, SeverityName, Site, Text, Values, parse_end_of_day,
+};
 use crate::{Error, input};
 use squall_input::atomic;
-use squall_report::{BugKey, FailureRate, FileSite, KnownFailure, Place, Signature, escape_line};
+use squall_report::{
+    BugKey, FailureRate, FileSite, KnownFailure, Place, Severity, Signature, escape_line,
+};
 use squall_scenario::{Number, language::arguments, yaml::flow};
 use std::{collections::BTreeSet, fs, path::Path};
 
@@ -67,6 +71,8 @@ arguments! {
         fingerprint: Values<Fingerprint>,
         /// the bug that experiments must find behind the violation
         cause: Option<CauseSection>,
+        /// the worst that a missed write may be
+        severity: Option<SeverityName>,
         /// the accepted rate in each scenario
         rates: Values<Rate>,
         /// the issue that tracks the failure
@@ -126,6 +132,7 @@ impl From<Entry> for KnownFailure {
         known.faults = entry.fault.into_strings();
         known.events = entry.event.into_strings();
         known.with = entry.with.into_strings();
+        known.severity = entry.severity.and_then(|name| Severity::named(&name.0));
         if let Some(cause) = entry.cause {
             known.set_bug(cause.into());
         }
@@ -206,8 +213,10 @@ pub(crate) fn append_all(path: &Path, new: &[KnownFailure]) -> Result<(), Error>
 /// Formats an entry as an item of a YAML list.
 fn render(entry: &KnownFailure, indent: &str) -> String {
     let until = [entry.last_day()];
-    let keys: [(&str, &[String]); 9] = [
+    let severity = entry.severity.map(|severity| severity.name().to_string());
+    let keys: [(&str, &[String]); 10] = [
         ("fingerprint", &entry.fingerprints),
+        ("severity", severity.as_slice()),
         ("scenario", &entry.scenarios),
         ("witness", &entry.witnesses),
         ("fault", &entry.faults),

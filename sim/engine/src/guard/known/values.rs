@@ -1,7 +1,7 @@
 //! The kinds of value in a list of known failures.
 
 use serde_json::{Value as Json, json};
-use squall_report::{FileSite, Place};
+use squall_report::{FileSite, Place, Severity};
 use squall_scenario::{
     Decoder, Vocabulary,
     language::{Value, as_text, as_written, serde_yaml::Value as Yaml},
@@ -39,6 +39,10 @@ fn is_place(text: &str) -> bool {
     Place::try_from(text.to_string()).is_ok()
 }
 
+fn is_severity(text: &str) -> bool {
+    Severity::named(text).is_some()
+}
+
 macro_rules! scalars {
     ($($name:ident, $is_valid:ident, $form:literal;)*) => {$(
         #[derive(Clone, Debug, PartialEq)]
@@ -65,6 +69,7 @@ scalars! {
     Text, is_text, "text that is not empty";
     Site, is_site, "`contents of PATTERN` or `name of PATTERN`";
     PlaceText, is_place, "a place such as `lost contents of PATTERN`, `failed write of PATTERN` or `rule`";
+    SeverityName, is_severity, "`stale-read`, `undone-write` or `lost-write`";
     Date, is_date, "a date such as 2027-01-31";
 }
 

@@ -206,10 +206,30 @@ pub(super) fn mark_known(args: &MarkKnownArgs, warn: &dyn Fn(NightWarning)) -> R
     Ok(Exit::Ok)
 }
 
+/// Describes the scenarios and the severity to which `entry` is limited.
+fn limits(entry: &KnownFailure) -> String {
+    let mut limits = Vec::new();
+    if !entry.scenarios.is_empty() {
+        limits.push(format!(
+            "only the scenario {}",
+            entry.scenarios.join(" or ")
+        ));
+    }
+    limits.extend(
+        entry
+            .severity
+            .map(|worst| format!("nothing worse than a {}", worst.name())),
+    );
+    if limits.is_empty() {
+        return String::new();
+    }
+    format!(". The entry covers {}", limits.join(", and "))
+}
+
 /// Describes what the new entries cover.
 fn remarks(marking: &Marking, args: &MarkKnownArgs) -> Vec<String> {
     let mut lines = Vec::from_iter(marking.entries.iter().filter_map(|entry| match entry.bug() {
-        Some(bug) => Some(format!("note: marked the bug {}", describe(bug))),
+        Some(bug) => Some(format!("note: marked the bug {}{}", describe(bug), limits(entry))),
         None if args.any_cause || !args.witness.is_empty() => None,
         None => Some(
             "warning: no tested cause is recorded for this failure, so the entry also covers any new \

@@ -1,0 +1,42 @@
+//! Summarizes each part of a store, so that a simulation can name the part in which replicas diverge.
+
+use super::Store;
+
+/// Numbers that are equal on all replicas at one log index, and that take no walk over the keys.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Outline {
+    /// The store's revision.
+    pub revision: u64,
+    /// The number of keys that have any version.
+    pub keys: u64,
+    /// The number of live leases.
+    pub leases: u64,
+    /// The number of leases ever granted.
+    pub grants: u64,
+    /// The number of open sessions.
+    pub sessions: u64,
+    /// The number of responses that those sessions have cached.
+    pub cached_responses: u64,
+    /// The number of members that have published attributes.
+    pub members: u64,
+    /// The sum of the epochs of the slots that have moved.
+    pub slot_epochs: u64,
+}
+
+impl Store {
+    /// Returns the outline of the current state.
+    pub fn outline(&self) -> Outline {
+        let owned = self.slots.owners.values().map(|(_, epoch)| *epoch);
+        let held = self.slots.states.values().map(|state| state.epoch);
+        Outline {
+            revision: self.revision.unsigned_abs(),
+            keys: self.keys.len() as u64,
+            leases: self.leases.len() as u64,
+            grants: self.grants,
+            sessions: self.sessions.response_counts().len() as u64,
+            cached_responses: self.sessions.response_counts().sum::<usize>() as u64,
+            members: self.members.len() as u64,
+            slot_epochs: owned.chain(held).fold(0, u64::wrapping_add),
+        }
+    }
+}
