@@ -121,7 +121,10 @@ impl Scenario {
         for name in self.workload_checkers() {
             if all.iter().all(|requirement| requirement.name != name) {
                 let reason = "its workload observed nothing. Add one that writes its keys";
-                all.push(required(name, Evidence::VerdictAfterFault(reason.to_string())));
+                all.push(required(
+                    name,
+                    Evidence::VerdictAfterFault(reason.to_string()),
+                ));
             }
         }
         all.extend(self.drawn_values(swarm.as_ref(), swarm_shape));
@@ -129,7 +132,9 @@ impl Scenario {
             all.extend(self.system_requirements(system));
         }
         let untestable = self.untestable().into_iter();
-        all.extend(untestable.map(|request| required(request.name, Evidence::Verdict(request.reason))));
+        all.extend(
+            untestable.map(|request| required(request.name, Evidence::Verdict(request.reason))),
+        );
         if requests.is_some() {
             let cases = self.cases.as_deref();
             let why_none = cases.and_then(|cases| cases.why_none.as_deref());
