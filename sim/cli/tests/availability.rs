@@ -129,7 +129,8 @@ fn an_untested_quorum_names_the_fault_that_exempts_it() {
         let source = format!(
             "format: 1\nname: x\ncluster: {{ nodes: 3 }}\nduration: 4s\n\
              workloads: [register: {{ clients: 1, think: 200ms }}]\nquorum_writes: {{ within: 2s }}\n\
-             faults: [{{ at: 1s, {fault} }}, {{ id: brief, at: 2s, loss: {{ target: n1, rate: 1%, for: 100ms }} }}]\n"
+             faults: [{{ at: 1s, {fault} }}, {{ id: brief, at: 2s, loss: {{ target: n1, rate: 1%, for: 100ms }} }}]\n\
+             allow_untested: [brief]\n"
         );
         std::fs::write(dir.path().join("s.yaml"), source).unwrap();
         let output = expect_exit(&squall(dir.path(), &["run", "s.yaml"]), 4);

@@ -104,7 +104,9 @@ fn a_service_that_rejects_its_traffic_holds_no_claim() {
     project.system("args: [rejects]");
     let keys = format!("{LOAD}checkers: [linearizable, durable, known-values]");
     let (code, claims) = sweep(&project, "s", "generic", &keys);
-    assert_eq!((code, claims.len()), (4, 3), "{claims:?}");
+    let names = Vec::from_iter(claims.iter().map(|claim| claim["claim"].as_str().unwrap()));
+    assert_eq!(code, 4);
+    assert_eq!(names[..3], ["durable", "known-values", "linearizable"]);
     assert!(
         claims.iter().all(|it| it["result"] == "not-tested"),
         "{claims:?}"
@@ -116,10 +118,10 @@ fn a_gap_is_unknown_in_every_report_until_one_line_accepts_it() {
     let project = project();
     let keys = ["cluster: { nodes: 1 }\n", LOAD, UNFIRED];
     project.scenario(1, &keys);
-    let sweep = format!("sweep s.yaml {SYSTEM} --count 2 --jobs 1 --junit j.xml");
+    let sweep = format!("sweep s.yaml {SYSTEM} --seeds 0..2 --jobs 1 --junit j.xml");
     let junit = || fs::read_to_string(project.path().join("j.xml")).unwrap();
-    let line = "allow_untested: [faults]";
-    let parts = ["UNKNOWN", "`faults` was not tested", line];
+    let line = "allow_untested: [pause]";
+    let parts = ["UNKNOWN", "`pause` was not tested", line];
     let out = project.expect(&sweep, 4, &parts);
     assert!(!out.contains("FAIL") && !out.contains("PASS"), "{out}");
     assert!(junit().contains(parts[1]), "{}", junit());

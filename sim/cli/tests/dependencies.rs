@@ -47,7 +47,7 @@ fn the_calibration_finds_a_standby() {
 fn the_leader_of_a_stack_is_among_its_replicas_and_runs_actions() {
     let project = stack(&format!("standby: {HIDDEN}"));
     let faults = "faults:\n- { at: 700ms, action: { name: promote } }\n\
-        - { when: { event: after-send, on: n2, to: [n3] }, delay: { target: n3, by: 1ms, for: 1ms } }";
+        - { when: { event: after-send, on: n2, to: [n3] }, delay: { target: n3, by: 1ms, for: 200ms } }";
     project.scenario(1, &[LOAD, faults]);
     project.expect(&format!("{RUN} --save"), 0, &["from traffic: n2 at"]);
     let history = project.path().join("reports/latest/s/0/history.jsonl");

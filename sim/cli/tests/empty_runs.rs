@@ -78,7 +78,7 @@ fn the_replay_of_a_run_with_a_gap_is_unknown_too() {
     let fault = "cluster: { nodes: 1 }\nfaults:
   - { when: { event: after-rename, path: snap }, pause: { target: subject, for: 10ms } }";
     project.scenario(1, &[LOAD, fault]);
-    let gap = ["`faults` was not tested"];
+    let gap = ["`pause` was not tested"];
     project.expect(RUN, 4, &gap);
     project.expect("replay reports/latest/s/0 --system system.yaml", 4, &gap);
 }
@@ -95,8 +95,9 @@ fn a_sweep_lists_the_triggers_that_never_fired() {
         "never fired: after-rename snap\n",
         "never observed: overlapping clients",
     ];
-    project.expect(&format!("{SWEEP} --verbose"), 0, &parts);
-    project.expect(SWEEP, 0, &["not tested: 2 gaps", parts[0]]);
+    let sweep = "sweep s.yaml --system system.yaml --seeds 0..2 --jobs 1";
+    project.expect(&format!("{sweep} --verbose"), 4, &parts);
+    project.expect(sweep, 4, &["`pause/2` was not tested", "after-rename"]);
 }
 
 #[test]
@@ -396,18 +397,16 @@ fn convergence_needs_two_nodes_that_serve_reads() {
 }
 
 #[test]
-fn writes_that_nearly_all_fail_are_a_coverage_gap() {
+fn writes_that_nearly_all_fail_are_open() {
     let project = Project::new();
     project.system("nodes: { b: { count: 1, args: [one-write] } }");
     project.scenario(
         10,
         &[LOAD, "checkers: [linearizable]\nliveness: { within: 1s }"],
     );
-    for (flag, code) in [("", 0), (" --strict", 4)] {
-        let parts = ["writes kept failing in 2 of 2 runs", "500"];
-        project.expect(&format!("{SWEEP}{flag}"), code, &parts);
-    }
-    project.expect("merge reports/latest --strict", 4, &["500"]);
+    let sweep = "sweep s.yaml --system system.yaml --seeds 0..2 --jobs 1";
+    project.expect(sweep, 4, &["writes kept failing in 2 of them", "500"]);
+    project.expect("merge reports/latest", 4, &["500"]);
 }
 
 #[test]
@@ -439,8 +438,8 @@ fn a_scenario_whose_only_fault_has_no_effect_is_unknown() {
     let project = Project(tempfile::tempdir().unwrap());
     let fault = "faults: [{ at: 0s, reset-connections: { target: all, links: all } }]";
     project.write("s.yaml", &quick("s", fault));
-    let line = "sweep s.yaml --count 20 --jobs 1";
-    project.expect(line, 4, &["not tested in 20 runs: no fault had an effect"]);
+    let line = "sweep s.yaml --seeds 0..3 --jobs 1";
+    project.expect(line, 4, &["not tested in 3 runs: it had no effect"]);
 }
 
 /// Returns a sweep of a swarm with these numbers of empty and valid runs.

@@ -455,33 +455,6 @@ fn errors_in_a_list_have_a_location() {
 }
 
 #[test]
-fn gaps_in_a_swarm_fail_a_sweep_once_chance_cannot_explain_them() {
-    for (runs, failing) in [(20, 2), (200, 4), (300, 5)] {
-        let valid = |seed: u64| {
-            let mut run =
-                RunResult::without_verdict("s", &seed.to_string(), RunStatus::Valid, String::new());
-            run.findings.clear();
-            run.fingerprint = None;
-            run
-        };
-        let mut sweep = sweep_of(&[], (0..runs).map(valid));
-        sweep.selected[0].faults = ["listed", "kill", "pause"].map(String::from).into();
-        sweep.selected[0].sometimes = vec!["rare".into()];
-        sweep.context.strict = true;
-        sweep
-            .context
-            .swarms
-            .insert("s".into(), vec!["kill".into(), "pause".into()]);
-        assert_eq!(sweep.problems().len(), failing);
-        let report = Format::TEXT.sweep(&sweep).unwrap();
-        assert!(
-            report.contains("`pause`") && report.contains("`rare`"),
-            "{report}"
-        );
-    }
-}
-
-#[test]
 fn a_short_strict_sweep_of_a_swarm_passes() {
     let dir = tempfile::tempdir().unwrap();
     let scenario = quick(

@@ -86,15 +86,16 @@ fn nothing_can_wait_for_the_completion_of_the_steps() {
 }
 
 #[test]
-fn a_sweep_names_a_step_that_times_out_in_some_runs() {
+fn a_step_that_times_out_only_in_some_runs_is_tested() {
     let project = Project::new();
     let steps = "steps:
   - when: write-acknowledged
   - { pause: { target: one, for: 2s } }
   - { id: failover, when: leader-changed, timeout: 2s }";
     project.scenario(4, &[CLUSTER, steps]);
-    let parts = ["`failover-1` had no effect in", "for `leader-changed`"];
-    project.expect("sweep s.yaml --count 8", 0, &parts);
+    project.expect("sweep s.yaml --seeds 0..8", 0, &["PASS"]);
+    let records = std::fs::read_to_string(project.path().join("reports/latest/records.jsonl"));
+    assert!(records.unwrap().contains("for `leader-changed`"));
 }
 
 #[test]
@@ -131,16 +132,16 @@ fn lint_knows_the_built_in_methods() {
 }
 
 #[test]
-fn a_sweep_warns_of_a_fault_that_never_fired() {
+fn a_fault_that_never_fired_is_open_except_in_a_regression() {
     let project = Project::new();
     let faults = "faults:
   - { when: { event: leader-changed }, kill: { target: leader, restart_after: 500ms } }
   - { at: 500ms, pause: { target: one, for: 50ms } }";
     project.scenario(1, &[CLUSTER, faults]);
     project.expect(
-        "sweep s.yaml --count 2 --verbose",
-        0,
-        &["`kill` never fired"],
+        "sweep s.yaml --seeds 0..2",
+        4,
+        &["`kill` was not tested in 2 runs: it never fired"],
     );
 
     let plan = project.expect("plan s.yaml", 0, &[]);

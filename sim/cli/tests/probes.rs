@@ -124,7 +124,11 @@ fn a_burst_ends_the_clients_pauses() {
         - { when: { event: after-reply }, within: 2500ms..2800ms, pause: { target: n1, for: 1ms } }\n";
     for (times, has_fired) in [("100", true), ("99", false)] {
         project.write("s.yaml", &keys.replace("TIMES", times));
-        let report = project.expect("sweep s.yaml --count 1 --verbose", 0, &[]);
+        let report = project.expect(
+            "sweep s.yaml --seed 0 --verbose",
+            if has_fired { 0 } else { 4 },
+            &[],
+        );
         assert_eq!(
             report.contains("triggers that never fired"),
             !has_fired,

@@ -27,9 +27,10 @@ impl Project {
     }
 
     fn compile(&self, name: &str, source: &str) {
-        self.write("source.c", source);
+        let file = format!("{name}.c");
+        self.write(&file, source);
         let mut cc = Command::new("cc");
-        cc.args(["-o", name, "source.c"]).current_dir(&self.0);
+        cc.args(["-o", name, &file]).current_dir(&self.0);
         assert!(cc.status().unwrap().success());
     }
 

@@ -330,14 +330,11 @@ sometimes: [log-truncated]";
     let reason = "its step waited 500ms for `log-truncated`. Meanwhile, ";
     project.expect(
         "run s.yaml",
-        0,
+        4,
         &["conflict", reason, "of the operations succeeded"],
     );
-    let parts = [
-        "never happened. `conflict-1` had no effect in 20 runs",
-        reason,
-    ];
-    project.expect("sweep s.yaml --count 20 --recheck 0%", 0, &parts);
+    let parts = ["`conflict` was not tested in 3 runs", reason];
+    project.expect("sweep s.yaml --seeds 0..3 --recheck 0%", 4, &parts);
 }
 
 #[test]
@@ -463,7 +460,7 @@ fn the_report_has_the_error_of_a_node_that_does_not_start() {
   - { when: leader-changed, timeout: 500ms, kill: { target: n1 } }";
     project.write("s.yaml", &format!("{START}{steps}"));
     let parts = ["exited with the error \"", "exited with an error: "];
-    project.expect("run s.yaml --seed 1", 0, &parts);
+    project.expect("run s.yaml --seed 1", 4, &parts);
 }
 
 #[test]

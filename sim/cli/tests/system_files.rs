@@ -326,7 +326,7 @@ mod supervised {
 #[test]
 fn check_accepts_a_system_file_or_a_name() {
     let project = Project::new("", "");
-    project.expect("run small.yaml --save", 0, &[]);
+    project.expect("run small.yaml --save --system node.yaml", 0, &[]);
     let check = |system: &str, code, part| {
         let line = format!("check reports/latest/small/0/history.jsonl --system {system}");
         project.expect(&line, code, &[part]);

@@ -656,11 +656,13 @@ fn generic_crates_name_no_service() {
 
 /// The files that may match on text, because no typed value can reach them.
 const MAY_MATCH_MESSAGES: &[&str] = &[
-    // These read the output of other programs: libtest, Jepsen, supervised binaries or a server.
+    // These read the output of other programs: libtest, Jepsen, git, supervised binaries or a server.
     "sim/harness/src/test/worker.rs",
     "sim/input/src/secrets/search.rs",
     "sim/linear/src/formats/text_log.rs",
     "sim/packs/binary/src/clients/command_host.rs",
+    "sim/packs/binary/src/inputs/checkout.rs",
+    "sim/packs/binary/src/output/caught_panic.rs",
     "sim/packs/binary/src/output/dead_thread.rs",
     "sim/packs/binary/src/output/exception.rs",
     "sim/packs/binary/src/output/first_error.rs",

@@ -293,7 +293,9 @@ mod projects {
         let absolute = format!("\"project\":{new:?}");
         let old_text = read(&copy, system).replace("\"project\":\"../../..\"", &absolute);
         fs::write(copy.join(system), old_text).unwrap();
-        assert!(expect(&copy, &plan, 1).contains("not the current directory"));
+        assert!(expect(&copy, &plan, 2).contains("not the current directory"));
+        let elsewhere = plan.replace(" reports/", " ../../../copy/reports/");
+        expect(&new, &elsewhere, 1);
     }
 
     #[test]

@@ -77,9 +77,7 @@ impl OutputKind {
         let is_of_kind = match self {
             OutputKind::Junit => start.starts_with(b"<") && has("<testsuite"),
             OutputKind::History => start.starts_with(br#"{"squall_history""#),
-            OutputKind::ShrunkPlan => {
-                start.starts_with(header::SHRUNK.as_bytes()) && !has(header::KEPT)
-            }
+            OutputKind::ShrunkPlan => header::is_only_shrunk(&String::from_utf8_lossy(&start)),
             OutputKind::Archive => has_plan_entry(path),
             OutputKind::Capture => start.starts_with(b"\n\r\r\n"),
             OutputKind::NightlyPage => start.starts_with(b"<") && has("<title>Squall"),

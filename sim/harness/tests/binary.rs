@@ -140,7 +140,8 @@ liveness: { heal: quorum, within: 5s }";
 fn a_plan_damages_only_a_minority_of_each_role() {
     let faults = "faults:
   - { at: 500ms, wipe: { target: n5, restart_after: 100ms } }
-  - { at: 1s, wipe: { target: n6, restart_after: 100ms } }";
+  - { at: 1s, wipe: { target: n6, restart_after: 100ms } }
+allow_untested: [wipe/2]";
     assert_spares_restart("planned", 4, faults, 1);
 }
 

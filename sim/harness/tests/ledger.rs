@@ -47,7 +47,7 @@ workloads:
   - mixed: { clients: 3, think: 50ms }
 faults:
   - { at: 5s, kill: { target: n1, power_loss: true, restart_after: 1s } }
-  - { at: 10s, partition: { isolate: leader, for: 2s } }
+  - { at: 10s, partition: { isolate: leader, links: all, for: 2s } }
   - { at: 14s, pause: { target: leader, for: 1s } }
 sometimes: [read-nothing]
 ";

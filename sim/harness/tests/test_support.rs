@@ -221,7 +221,9 @@ fn the_builder_writes_valid_faults_targets_and_triggers() {
         .fault(
             Trigger::When("deleted".into()),
             Fault::pause(Target::Subject, brief),
-        );
+        )
+        // The store's nodes use neither each other nor their disks.
+        .allow_untested("faults");
     store().test(scenario.build().seeds(1));
 }
 
@@ -373,7 +375,7 @@ fn an_expected_violation_must_occur() {
 }
 
 #[test]
-#[should_panic(expected = "`sometimes` lists `deleted`, which occurred in none of 20 runs")]
+#[should_panic(expected = "`deleted` was not tested in 40 runs: `sometimes` lists it")]
 fn a_sometimes_event_must_occur() {
     store().test(short("get-put").sometimes("deleted").build());
 }

@@ -23,7 +23,7 @@ pub enum Subject {
     Invariant(String),
     /// The requests with this method and pattern of paths.
     Endpoint(String),
-    /// The part of their state in which replicas diverge, such as `leases`.
+    /// The part of their state in which replicas diverge, such as `keys`.
     State(String),
     /// A program with this error message. Fingerprints hash its words, so any text that Squall
     /// supplies for a silent program is a stored format, and cannot be reworded.

@@ -7,10 +7,10 @@ use std::fmt;
 /// One value that differs between two replicas, or between two lives of one.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct StateDifference {
-    /// The part of the state, such as `leases`, if the service names its parts.
+    /// The part of the state, such as `keys`, if the service names its parts.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub part: Option<String>,
-    /// The name of the value, such as `the number of leases`.
+    /// The name of the value, such as `the number of keys`.
     pub name: String,
     /// The log index at which the replicas were compared.
     pub index: u64,

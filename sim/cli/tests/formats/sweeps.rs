@@ -105,7 +105,17 @@ fn a_released_record_is_rewritten_with_typed_findings_and_coverage() {
 }
 
 #[test]
-fn every_format_names_the_system_and_the_gaps_of_a_strict_sweep() {
+fn every_format_names_the_open_obligations_of_a_sweep_without_failures() {
+    let results = (0..20).map(released_result);
+    let sweep = sweep_of(results.filter(|result| result.verdict != RunStatus::Invalid));
+    for format in ["wide", "junit", "markdown", "github", "json", "html"] {
+        let report = render(format, &sweep);
+        assert!(report.contains("writes kept failing"), "{format}: {report}");
+    }
+}
+
+#[test]
+fn every_format_names_the_system_of_a_strict_sweep() {
     let mut sweep = sweep_of((0..20).map(released_result).map(on_store));
     sweep.context.strict = true;
     for format in ["wide", "junit", "markdown", "github"] {

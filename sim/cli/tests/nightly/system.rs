@@ -122,6 +122,10 @@ fn a_job_names_what_the_service_would_lack() {
     let shipped = fs::read_to_string(scenarios().join("../systems/squall-node.yaml")).unwrap();
     site.write("bare.yaml", &shipped);
     site.write(
+        "other.yaml",
+        &shipped.replace("name: squall-node", "name: other"),
+    );
+    site.write(
         "unfit/unfit.yaml",
         &format!("{RESTART}bugs: [stale-read]\n"),
     );

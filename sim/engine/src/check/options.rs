@@ -40,6 +40,8 @@ pub struct CheckOptions {
     /// If true, the value of each operation in the history is read as a `[key value]` pair, and
     /// each key is checked separately.
     pub independent: bool,
+    /// If true, a read that returned nil has an unknown result, as in Knossos.
+    pub skips_nil_reads: bool,
     /// The initial state of the model. By default it is empty.
     pub initial: Option<InitialState>,
     /// The isolation level for transactional models. By default it is strict serializability.

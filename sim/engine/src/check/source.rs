@@ -5,7 +5,7 @@ use crate::{Error, Systems, history};
 use squall_history::{History, ReadError, View, read_jsonl};
 use squall_input::LossyText;
 use squall_linear::{
-    RawHistory,
+    RawHistory, RawOutcome, Value,
     formats::{self, Loaded, ReadOptions},
     txn::Level,
 };
@@ -50,6 +50,11 @@ pub(super) fn reject_foreign_options(path: &Path, options: &CheckOptions) -> Res
     if options.independent {
         let reason = "--independent does not apply to Squall's own histories, which already record \
                       each operation's key";
+        return Err(CheckError::input(path, reason).into());
+    }
+    if options.skips_nil_reads {
+        let reason = "--nil-means-absent=false does not apply to Squall's own histories, which \
+                      record unknown results";
         return Err(CheckError::input(path, reason).into());
     }
     Ok(())
@@ -180,7 +185,7 @@ pub(super) fn parse_foreign(
     options: &CheckOptions,
 ) -> Result<Loaded, CheckError> {
     let loaded = formats::load(&input, read_options(options));
-    let loaded = loaded.map_err(|error| CheckError::input(path, error))?;
+    let mut loaded = loaded.map_err(|error| CheckError::input(path, error))?;
     // Suggest --independent only if it would work.
     if loaded.looks_keyed
         && let Err(error) = formats::load(&input, ReadOptions { independent: true })
@@ -193,6 +198,12 @@ pub(super) fn parse_foreign(
     }
     if let Some(reason) = mismatch(&loaded, options) {
         return Err(CheckError::input(path, reason));
+    }
+    if options.skips_nil_reads {
+        let calls = &mut loaded.history.calls;
+        calls.retain(|call| {
+            !matches!(&*call.kind, "read" | "get") || call.end != RawOutcome::Ok(Some(Value::Nil))
+        });
     }
     Ok(loaded)
 }
@@ -212,6 +223,8 @@ fn mismatch(loaded: &Loaded, options: &CheckOptions) -> Option<String> {
     );
     let reason = if loaded.has_records && options.independent {
         "--independent does not apply to Porcupine records (with `Call` and `Return` fields)".into()
+    } else if loaded.has_records && options.skips_nil_reads {
+        "--nil-means-absent=false does not apply to Porcupine records".into()
     } else if loaded.has_records && options.records_checker.is_none() {
         "this program cannot check Porcupine records (with `Call` and `Return` fields); use the \
          `squall` binary"

@@ -25,6 +25,8 @@ use std::sync::Arc;
 struct Open {
     /// The index of the call in [`Builder::calls`].
     index: usize,
+    /// The byte offset of the invocation.
+    at: usize,
     times: Pending,
 }
 
@@ -245,6 +247,7 @@ impl Builder {
         let id = CallId(self.calls.len() as u64 + 1);
         let open = Open {
             index: self.calls.len(),
+            at,
             times: self.times.invoke(id, event.clock),
         };
         if let Some(open) = self.open.insert(process.clone(), open) {
@@ -323,7 +326,7 @@ impl Builder {
         mut event: Event<'_>,
         at: usize,
     ) -> Result<(), String> {
-        let Some(Open { index, times }) = event
+        let Some(Open { index, times, .. }) = event
             .process
             .as_ref()
             .and_then(|process| self.open.remove(process))
@@ -421,7 +424,10 @@ impl Builder {
     pub(super) fn finish(self, text: &str) -> Result<RawHistory, Error> {
         let mut remarks = self.notes.remarks(text);
         remarks.extend(self.fields.finish(text)?);
-        if let Some(at) = self.first_without_key.filter(|_| has_keys(&self.calls)) {
+        let open = self.open.values();
+        let open = open.filter(|open| lacks_key(&self.calls[open.index]));
+        let without_key = open.map(|open| open.at).chain(self.first_without_key).min();
+        if let Some(at) = without_key.filter(|_| has_keys(&self.calls)) {
             let problem = "this call has no key, although other calls have one; add its `key`";
             return Err((at, problem.into()));
         }

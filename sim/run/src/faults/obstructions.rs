@@ -30,6 +30,8 @@ pub(crate) struct Obstructions(Mutex<State>);
 #[derive(Default)]
 struct State {
     pending: Vec<Pending>,
+    /// The ids of the faults that have placed an obstacle.
+    placed: BTreeSet<String>,
     /// The ids of the faults with an obstacle that something has met.
     met: BTreeSet<String>,
 }
@@ -86,6 +88,7 @@ impl Obstructions {
                 pending.fault != fault.id || !obstacles.contains(&pending.obstacle)
             });
         } else if !state.met.contains(&fault.id) {
+            state.placed.insert(fault.id.clone());
             state
                 .pending
                 .extend(obstacles.into_iter().map(|obstacle| Pending {
@@ -99,7 +102,10 @@ impl Obstructions {
 /// Records the faults that have only changed links or disks which nothing used, and an event if the
 /// run has no others.
 pub(crate) fn note_unnoticed_faults(context: &RunContext, obstructions: &Obstructions) {
-    let mut noticed = obstructions.polled(context).met.clone();
+    let mut unmet = {
+        let state = obstructions.polled(context);
+        &state.placed - &state.met
+    };
     let mut all = BTreeSet::new();
     context.recorder.inspect(|history: &[Entry]| {
         for entry in history {
@@ -108,13 +114,14 @@ pub(crate) fn note_unnoticed_faults(context: &RunContext, obstructions: &Obstruc
                 && !effect.fault.is_heal()
             {
                 use EffectChange::{Cut, Disk, Shape};
-                let is_passive = matches!(effect.change, Cut { .. } | Shape { .. } | Disk { .. });
-                noticed.extend((!is_passive).then(|| effect.fault.id.clone()));
+                if !matches!(effect.change, Cut { .. } | Shape { .. } | Disk { .. }) {
+                    unmet.remove(&effect.fault.id);
+                }
                 all.insert(effect.fault.id.clone());
             }
         }
     });
-    let faults = Vec::from_iter(all.difference(&noticed).cloned());
+    let faults = Vec::from_iter(all.intersection(&unmet).cloned());
     if faults.is_empty() {
         return;
     }

@@ -11,9 +11,9 @@ use std::collections::{BTreeMap, btree_map::Entry};
 /// A number that is equal on all replicas at one log index.
 #[derive(Clone, Copy, Debug)]
 pub struct StateMeasure {
-    /// The part of the state, such as `leases`. It becomes a part of the fingerprint.
+    /// The part of the state, such as `keys`. It becomes a part of the fingerprint.
     pub part: &'static str,
-    /// The name in reports, such as `the number of leases`.
+    /// The name in reports, such as `the number of keys`.
     pub name: &'static str,
     /// The number.
     pub value: u64,

@@ -27,7 +27,7 @@ pub struct ForeseenGap {
     /// The name of the requirement.
     pub name: String,
     /// The reason, and the next step.
-    pub reason: &'static str,
+    pub reason: String,
 }
 
 impl Plan {
@@ -99,12 +99,16 @@ impl Scenario {
         let accepted = self.accepted_gaps();
         let mut open = self.requirements();
         open.retain(|requirement| !accepted.contains(&requirement.name));
+        let untestable = self.untestable();
         let mut gaps = Vec::new();
         let mut faults = Vec::new();
         for Requirement { name, evidence } in open {
             match evidence {
                 Evidence::VerdictAfterFault(_) if self.leaves_out(&name) => {
-                    let reason = LEFT_OUT;
+                    let reason = LEFT_OUT.to_string();
+                    gaps.push(ForeseenGap { name, reason });
+                }
+                Evidence::Verdict(reason) if untestable.iter().any(|other| other.name == name) => {
                     gaps.push(ForeseenGap { name, reason });
                 }
                 Evidence::Fault { .. } => faults.push(name),
@@ -126,10 +130,11 @@ impl Scenario {
             // A step may be one of very many choices.
             let is_step = self.steps().iter().any(|step| step.id == name);
             if dropped.contains(&name) {
-                let reason = SPARED;
+                let reason = SPARED.to_string();
                 gaps.push(ForeseenGap { name, reason });
             } else if !is_step {
-                let reason = "its times lie beyond the end of the faults. Lengthen `duration`";
+                let reason =
+                    "its times lie beyond the end of the faults. Lengthen `duration`".to_string();
                 gaps.push(ForeseenGap { name, reason });
             }
         }

@@ -1609,6 +1609,7 @@ fn corpus_covers_every_diagnostic_message() {
                 "lagging.rs",
                 "timeline.rs",
                 "assertions.rs",
+                "untestable.rs",
             ]
             .contains(&name.as_str())
             {

@@ -68,8 +68,10 @@ pub(crate) struct Args {
     /// Read values as `[key value]` pairs, as in jepsen.independent, and check each key separately
     #[arg(long)]
     independent: bool,
-    /// Has no effect: a read that returns nil always means that the value was absent
-    #[arg(long)]
+    /// Treat a read that returns nil as proof that the value was absent; with `=false`, such a read
+    /// has an unknown result, as in Knossos
+    #[arg(long, value_name = "BOOL", action = clap::ArgAction::Set, default_value_t = true)]
+    #[arg(num_args = 0..=1, require_equals = true, default_missing_value = "true")]
     nil_means_absent: bool,
     /// The initial state: a value (`0`), values by key (`x=0,y=0`), or `unknown` for an excerpt of
     /// a history
@@ -89,7 +91,7 @@ pub(crate) struct Args {
     explain: Option<Duration>,
     /// Print the history in this format, for use by other tools, instead of checking it
     #[arg(long, value_name = "FORMAT", value_parser = ["edn"])]
-    #[arg(conflicts_with_all = ["model", "format", "json"])]
+    #[arg(conflicts_with_all = ["model", "format", "json", "nil_means_absent"])]
     #[arg(conflicts_with_all = ["budget", "memory_limit"])]
     export: Option<String>,
 }
@@ -223,6 +225,7 @@ fn check_one(
         count_startup_time: turn.index == 0,
         memory_limit: args.memory_limit,
         independent: args.independent,
+        skips_nil_reads: !args.nil_means_absent,
         initial: args.initial.clone(),
         isolation: args.isolation,
         allow_negative_balances: args.allow_negative_balances,

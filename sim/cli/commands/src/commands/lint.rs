@@ -128,7 +128,7 @@ pub(crate) fn run(args: &Args, systems: &Systems, builtin: &Systems) -> Result<E
 
 /// Prints an obligation that every sweep of `file` would leave open.
 fn print_gap(file: &Path, gap: &ForeseenGap, is_json: bool) {
-    let message = describe_gap(std::slice::from_ref(&gap.name), "any plan", gap.reason);
+    let message = describe_gap(std::slice::from_ref(&gap.name), "any plan", &gap.reason);
     if is_json {
         let entry = json!({
             "format": 1,

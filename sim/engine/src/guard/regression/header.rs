@@ -20,6 +20,11 @@ pub(crate) const KEPT: &str = "# Saved from `";
 /// The start of the first comment that `shrink` writes.
 pub(crate) const SHRUNK: &str = "# Shrunk from `";
 
+/// Returns whether `shrink` has written `source`, and `keep` has not.
+pub(crate) fn is_only_shrunk(source: &str) -> bool {
+    source.starts_with(SHRUNK) && !source.contains(KEPT)
+}
+
 /// The text before the violation in that comment.
 pub(crate) const VIOLATION: &str = ": the violation is ";
 

@@ -166,7 +166,8 @@ fn orphan_error(file: &Path, source: &str, needed: Option<&str>, tested: Option<
     };
     let help = match tested {
         Some(name) if needed.is_some() => format!(
-            "if the system has been renamed, write `{KEY}: {name}`. Otherwise, restore its system              file or remove this file"
+            "if the system has been renamed, write `{KEY}: {name}`. Otherwise, restore its system \
+             file or remove this file"
         ),
         _ => "pass its system file with `--system FILE`, or remove this file".to_string(),
     };

@@ -93,7 +93,7 @@ struct Store {
     token: i64,
     /// The key and value of the write that the next write rolls back.
     tentative: Option<(String, String)>,
-    /// The time of the first read on a specific node.
+    /// The time of the first read on a specific node, or of the first request to a bank.
     start: Duration,
     rng: SeededStream,
 }
@@ -101,7 +101,12 @@ struct Store {
 impl Store {
     /// Returns whether less than 5 seconds have passed since the first read on a specific node.
     fn is_early(&self) -> bool {
-        SimEnv::now().since(LocalInstant::default()) < self.start + Duration::from_secs(5)
+        self.elapsed() < Duration::from_secs(5)
+    }
+
+    fn elapsed(&self) -> Duration {
+        let now = SimEnv::now().since(LocalInstant::default());
+        now.saturating_sub(self.start)
     }
 
     fn read(&self, key: &str) -> Vec<String> {
@@ -109,9 +114,7 @@ impl Store {
             Fault::StaleReads => 30,
             Fault::OldSnapshots => 3,
             Fault::BlindReads => return vec![],
-            Fault::LateReads if SimEnv::now().since(LocalInstant::default()).as_secs() < 40 => {
-                return vec![];
-            }
+            Fault::LateReads if self.elapsed() < Duration::from_secs(40) => return vec![],
             _ => return self.data.get(key).cloned().unwrap_or_default(),
         };
         // The lag ends with the load, because each final read adds to `past`.
@@ -149,6 +152,9 @@ impl Store {
 
     fn apply(&mut self, request: &Request) -> Response {
         if request.workload == "bank" {
+            if self.start.is_zero() {
+                self.start = SimEnv::now().since(LocalInstant::default());
+            }
             return self.apply_to_bank(request);
         }
         if request.op == "read" {

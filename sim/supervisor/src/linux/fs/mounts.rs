@@ -83,6 +83,8 @@ pub(super) struct Mount {
     pub(super) device: String,
     /// True if the layer is better known by another path, or by none.
     pub(super) is_alias: bool,
+    /// True if the store gets the layer's directory only with the first change.
+    pub(super) is_lazy: bool,
     /// A directory of the layer that belongs to other mounts, and does not exist in this one.
     pub(super) hidden: Option<&'static str>,
     /// The name of the volume, if other nodes mount it too.
@@ -176,8 +178,11 @@ impl MountTable {
             self.add(at, mount);
         }
         for at in PERSISTENT_DIRS {
-            let dir = disk_dir(at, false);
-            self.add(at, Mount::writable(temporary(at), Volume::Disk, &dir));
+            let mount = Mount {
+                is_lazy: true,
+                ..Mount::writable(temporary(at), Volume::Disk, &disk_dir(at, false))
+            };
+            self.add(at, mount);
         }
         Mount::writable(
             Some(Origin::Outside(String::new())),

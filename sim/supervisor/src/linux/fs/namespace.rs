@@ -73,7 +73,9 @@ impl FileSystem {
             disk.set_disposable_root().map_err(errno_of)?;
         }
         let mounts = fs.outside.mounts.all();
-        for (at, mount) in mounts.filter(|(at, it)| !at.is_empty() && !it.is_alias) {
+        let mounts =
+            mounts.filter(|(at, mount)| !at.is_empty() && !mount.is_alias && !mount.is_lazy);
+        for (at, mount) in mounts {
             fs.create_layer(at, mount)?;
         }
         Ok(fs)

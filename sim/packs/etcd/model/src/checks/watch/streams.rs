@@ -669,7 +669,7 @@ mod tests {
             let t = SimTime(step * 500_000_000);
             history.extend(kinds.into_iter().map(|what| Entry { t, what }));
         }
-        match check(&View::new(&history)) {
+        match check(&View::new(&history), squall_judge::Sink::default()) {
             Verdict::Invalid(witness) => witness.kind,
             other => other.as_str(),
         }
