@@ -17,7 +17,7 @@ fn project(files: &[(&str, &str)]) -> TempDir {
 }
 
 /// Runs Squall with container engines that have no images.
-fn squall(dir: &Path, args: &[&str]) -> Output {
+pub fn squall(dir: &Path, args: &[&str]) -> Output {
     let tools = root().join("sim/cli/tests/compose/tools");
     let path = format!("{}:{}", tools.display(), std::env::var("PATH").unwrap());
     let mut squall = command(binary());

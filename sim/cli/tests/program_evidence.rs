@@ -101,20 +101,11 @@ fn a_replay_does_not_pass_without_the_requirements_of_its_scenario() {
 
 #[test]
 fn a_sweep_does_not_pass_over_a_request_that_no_run_can_test() {
-    let swarm = "swarm: { kinds: [kill, pause] }";
     let stable = "liveness: { stable_leader: true }";
     let lossy = "leadership: { leader: leads }";
-    for (system, scenario, name) in [
-        ("unsupported_faults: [pause]", swarm, "pause"),
-        (
-            "",
-            "swarm: { kinds: [kill, delay], families: [process] }",
-            "delay",
-        ),
-        ("", stable, "stable-leader"),
-        (lossy, stable, "stable-leader"),
-    ] {
-        let project = Project::new("echo leads", system, scenario);
+    let name = "stable-leader";
+    for system in ["", lossy] {
+        let project = Project::new("echo leads", system, stable);
         let written = fs::read_to_string(project.0.path().join("s.yaml")).unwrap();
         let written = written.replace("nodes: 1", "nodes: 1, network: { loss: 1% }");
         project.write("s.yaml", &written);

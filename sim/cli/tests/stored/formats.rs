@@ -141,8 +141,8 @@ fn system_files_from_compose_still_match_their_sources() {
         (unpack(FIFTH, "systems.tar.gz"), "systems/tickets"),
     ] {
         let project = dir.path().join(project);
-        let warnings = || text(&squall(&project, &["lint"]).stderr);
-        let linted = squall(&project, &["lint"]);
+        let warnings = || text(&crate::compose::squall(&project, &["lint"]).stderr);
+        let linted = crate::compose::squall(&project, &["lint"]);
         assert_eq!(expect_exit(&linted, 0), "3 files, 0 errors\n");
         let stale = "Compose files have changed";
         assert!(!text(&linted.stderr).contains(stale));

@@ -103,7 +103,7 @@ impl Value for Chains {
 pub(crate) struct Stated {
     paths: BTreeSet<String>,
     has_chains: bool,
-    pub(super) requested: super::untestable::Requested,
+    pub(super) has_stable_leader: bool,
 }
 
 impl Stated {
@@ -112,7 +112,8 @@ impl Stated {
         let mut stated = Stated {
             paths: BTreeSet::new(),
             has_chains: swarm.is_some_and(|swarm| swarm.get("chains").is_some()),
-            requested: super::untestable::Requested::of(tree),
+            has_stable_leader: (tree.get("liveness"))
+                .is_some_and(|liveness| liveness.get("stable_leader").is_some()),
         };
         if !stated.has_chains && tree.get("calibration").is_none() {
             return stated;

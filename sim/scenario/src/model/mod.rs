@@ -50,7 +50,7 @@ mod stored;
 mod swarm;
 mod test_name;
 mod timing;
-mod untestable;
+pub(crate) mod untestable;
 mod warm_up;
 mod warm_up_section;
 mod what_if;

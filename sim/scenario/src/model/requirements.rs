@@ -15,6 +15,7 @@ use super::{
     spec::Spec,
     step::singles,
     swarm::{Swarm, SwarmShape, Vary},
+    untestable::STABLE_LEADER,
 };
 use crate::{format_duration, vocabulary::BinarySystem};
 use squall_history::{
@@ -131,10 +132,9 @@ impl Scenario {
         if let Some(system) = &spec.profile().binary {
             all.extend(self.system_requirements(system));
         }
-        let untestable = self.untestable().into_iter();
-        all.extend(
-            untestable.map(|request| required(request.name, Evidence::Verdict(request.reason))),
-        );
+        if let Some(reason) = self.why_leader_is_unchecked() {
+            all.push(required(STABLE_LEADER, Evidence::Verdict(reason.into())));
+        }
         if requests.is_some() {
             let cases = self.cases.as_deref();
             let why_none = cases.and_then(|cases| cases.why_none.as_deref());

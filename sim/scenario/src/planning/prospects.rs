@@ -6,6 +6,7 @@ use crate::{
     model::{
         CANDIDATES_PER_RUN, Scenario, SwarmShape,
         requirements::{Evidence, LEFT_OUT, Requirement},
+        untestable::STABLE_LEADER,
     },
     strategy::SEEDS_PER_SETUP,
 };
@@ -99,7 +100,6 @@ impl Scenario {
         let accepted = self.accepted_gaps();
         let mut open = self.requirements();
         open.retain(|requirement| !accepted.contains(&requirement.name));
-        let untestable = self.untestable();
         let mut gaps = Vec::new();
         let mut faults = Vec::new();
         for Requirement { name, evidence } in open {
@@ -108,7 +108,7 @@ impl Scenario {
                     let reason = LEFT_OUT.to_string();
                     gaps.push(ForeseenGap { name, reason });
                 }
-                Evidence::Verdict(reason) if untestable.iter().any(|other| other.name == name) => {
+                Evidence::Verdict(reason) if name == STABLE_LEADER => {
                     gaps.push(ForeseenGap { name, reason });
                 }
                 Evidence::Fault { .. } => faults.push(name),

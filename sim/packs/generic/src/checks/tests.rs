@@ -74,7 +74,7 @@ enum Fault {
     EmptyReplica,
     /// Reads on n2 find nothing until 5 seconds after the first read on a specific node.
     SlowReplica,
-    /// Reads find nothing during the first 40 seconds.
+    /// Reads find nothing until the data has not changed for [`LATE_READS`] requests.
     LateReads,
     /// Reads on n2 fail.
     SilentReplica,
@@ -83,6 +83,9 @@ enum Fault {
     /// Like `SlowReplica`, and each read on n3 times out after 4 seconds.
     SlowAndHangingReplicas,
 }
+
+/// More reads than fit into the default `settle`.
+const LATE_READS: usize = 20;
 
 type Data = BTreeMap<String, Vec<String>>;
 
@@ -93,7 +96,7 @@ struct Store {
     token: i64,
     /// The key and value of the write that the next write rolls back.
     tentative: Option<(String, String)>,
-    /// The time of the first read on a specific node, or of the first request to a bank.
+    /// The time of the first read on a specific node.
     start: Duration,
     rng: SeededStream,
 }
@@ -101,12 +104,12 @@ struct Store {
 impl Store {
     /// Returns whether less than 5 seconds have passed since the first read on a specific node.
     fn is_early(&self) -> bool {
-        self.elapsed() < Duration::from_secs(5)
+        SimEnv::now().since(LocalInstant::default()) < self.start + Duration::from_secs(5)
     }
 
-    fn elapsed(&self) -> Duration {
-        let now = SimEnv::now().since(LocalInstant::default());
-        now.saturating_sub(self.start)
+    fn requests_without_change(&self) -> usize {
+        let newest_first = self.past.iter().rev();
+        newest_first.take_while(|past| **past == self.data).count()
     }
 
     fn read(&self, key: &str) -> Vec<String> {
@@ -114,7 +117,7 @@ impl Store {
             Fault::StaleReads => 30,
             Fault::OldSnapshots => 3,
             Fault::BlindReads => return vec![],
-            Fault::LateReads if self.elapsed() < Duration::from_secs(40) => return vec![],
+            Fault::LateReads if self.requests_without_change() < LATE_READS => return vec![],
             _ => return self.data.get(key).cloned().unwrap_or_default(),
         };
         // The lag ends with the load, because each final read adds to `past`.
@@ -152,9 +155,6 @@ impl Store {
 
     fn apply(&mut self, request: &Request) -> Response {
         if request.workload == "bank" {
-            if self.start.is_zero() {
-                self.start = SimEnv::now().since(LocalInstant::default());
-            }
             return self.apply_to_bank(request);
         }
         if request.op == "read" {

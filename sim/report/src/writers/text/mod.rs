@@ -112,10 +112,10 @@ fn accepted_failures(history: &[Entry]) -> String {
     }
 }
 
-/// Returns a line for each node that exited with an error in a valid run, with its first such error.
+/// Returns a line for each node that exited with an error, unless the run is invalid.
 /// A checker reports the exits that no fault justifies, and a program's are among its incidents.
 fn justified_exits(report: &RunReport, history: &[Entry]) -> String {
-    if report.verdict() != VerdictKind::Valid {
+    if report.verdict() == VerdictKind::Invalid {
         return String::new();
     }
     let mut reported = BTreeSet::from_iter(incidents(history).map(|(_, host, _)| host));
