@@ -116,6 +116,9 @@ fn nil_reads_and_independent_keys_in_edn_are_checked() {
     // Without that read, nothing could have been wrong.
     let skipping = ["--model", "register", "--nil-means-absent=false"];
     assert_eq!(check(dir.path(), "b.edn", edn, &skipping).0, 4);
+    let early = "[{:process 0, :type :invoke, :f :read} {:process 0, :type :ok, :f :read, :value nil} \
+        {:process 0, :type :invoke, :f :write, :value 1} {:process 0, :type :ok, :f :write, :value 1}]";
+    assert_eq!(check(dir.path(), "b.edn", early, &skipping[..2]).0, 4);
     // In the format of jepsen.independent, each key is checked separately.
     let keyed = "{:process 0, :type :invoke, :f :write, :value [1 5]}\n\
          {:process 0, :type :ok, :f :write, :value [1 5]}\n\

@@ -73,6 +73,16 @@ fn a_known_stale_read_without_a_place_covers_no_lost_write_and_no_other_scenario
 
     mark(&project, "linearizable/no-order");
     assert_known(&sweep(&project, "s.yaml --seeds 100..103"));
+
+    // The final reads are stale here, which alone looks like a loss.
+    project.write(LIST, "format: 1\nknown_failures: []\n");
+    project.write("late.yaml", &scenario.replace("at: 500ms", "at: 2900ms"));
+    project.system("args: [early]");
+    mark(&project, ids(&sweep(&project, "late.yaml --count 3"))[0]);
+    assert_known(&sweep(&project, "late.yaml --seeds 100..103"));
+    project.system("args: [forgetful]");
+    project.expect("sweep late.yaml --count 3", 1, &[note]);
+
     mark_as_released(
         &project,
         "manifestation: missed-write, place: needs restart",

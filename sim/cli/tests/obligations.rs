@@ -169,3 +169,41 @@ fn many_passing_scenarios_fit_fifteen_lines() {
     let out = project.expect(sweep, 0, &["16 scenarios", "16/16"]);
     assert!(out.lines().count() <= 15, "{out}");
 }
+
+#[test]
+fn an_id_an_ending_and_a_step_after_a_timeout_each_have_their_own_state() {
+    let project = correct_project();
+    let keys = format!(
+        "faults: [{PAUSE}, {{ id: pause, when: gone, kill: {{ target: n1 }} }}, \
+         {{ id: slow, at: 0s, until: leaving, disk: {{ slow: {{ target: n1, latency: 1ms }} }} }}]\n\
+         steps: [{{ id: wait, when: gone, timeout: 100ms }}, {{ id: rest, after: 10ms }}]"
+    );
+    project.system("args: [none, stored]\nevents: { gone: GONE, leaving: LEAVING }");
+    project.scenario(1, &[LOAD, &keys]);
+    let report = report(&project, "--seeds 0..2", 4);
+    assert_eq!(
+        names_in_state(&report, "open"),
+        ["leaving", "pause", "wait"]
+    );
+    assert_eq!(
+        names_in_state(&report, "tested"),
+        ["pause/1", "rest", "slow"]
+    );
+}
+
+#[test]
+fn shards_draw_each_value_and_only_their_merge_is_a_night() {
+    let params = "params: { batch: { vary: [1, 2, 3] } }";
+    let project = project(&format!("args: [none, '{{param.batch}}']\n{params}"));
+    project.scenario(1, &[LOAD, "swarm: { kinds: [pause], params: [batch] }"]);
+    for shard in ["1/2", "2/2"] {
+        project.expect(
+            &format!("{SWEEP} --count 2 --shard {shard} --reports parts"),
+            0,
+            &[],
+        );
+    }
+    project.expect("night add parts", 4, &["the other shards are missing"]);
+    project.expect("merge parts", 0, &["PASS"]);
+    project.expect("night add reports", 0, &[]);
+}

@@ -118,3 +118,15 @@ fn a_sweep_does_not_pass_over_a_request_that_no_run_can_test() {
         project.expect("sweep s.yaml --count 3", 0, "PASS");
     }
 }
+
+#[test]
+fn a_caught_panic_counts_although_a_kill_soon_follows() {
+    for error in [
+        "attempt to divide by zero",
+        "range end index 9 out of range for slice",
+    ] {
+        let report = format!("thread 'worker' panicked at src/s.rs:4:9:\n{error}");
+        let script = format!("[ -f seen ] || {{ touch seen; sleep 0.7; echo \"{report}\" >&2; }}");
+        Project::new(&script, "", KILL).expect("run s.yaml", 1, error);
+    }
+}

@@ -46,13 +46,15 @@ impl OutputKind {
         let is_descriptor = ["/dev/stdout", "/dev/stderr", "/dev/fd", "/proc"]
             .iter()
             .any(|start| path.starts_with(start));
-        if is_descriptor || !path.is_file() {
+        if is_descriptor || !(path.is_file() || path.is_dir()) {
             return Ok(());
         }
         let real = fs::canonicalize(path).map_err(Error::io(path))?;
         let is_same = |input: &PathBuf| fs::canonicalize(input).is_ok_and(|other| other == real);
         let problem = if inputs.iter().any(is_same) {
             "is an input of this command".to_string()
+        } else if path.is_dir() {
+            "is a directory".to_string()
         } else if !self.may_replace(path) {
             format!("is not {}", self.noun())
         } else if real.ancestors().any(|dir| dir.ends_with(regression::DIR)) {

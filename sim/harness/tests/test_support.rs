@@ -375,7 +375,7 @@ fn an_expected_violation_must_occur() {
 }
 
 #[test]
-#[should_panic(expected = "`deleted` was not tested in 40 runs: `sometimes` lists it")]
+#[should_panic(expected = "`deleted` was not tested in 40 runs: it never occurred")]
 fn a_sometimes_event_must_occur() {
     store().test(short("get-put").sometimes("deleted").build());
 }

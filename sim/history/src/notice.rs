@@ -90,6 +90,11 @@ pub enum Notice {
         /// The ids of those faults.
         faults: Vec<String>,
     },
+    /// The faults have ended before all steps were performed.
+    Unfinished {
+        /// The id of the first step that was not.
+        step: String,
+    },
     /// The invariants and the errors in the nodes' output, at the end of the run.
     Logs(Box<LogSummary>),
     /// The run gives a checker nothing to check.
@@ -127,7 +132,7 @@ impl Notice {
     pub fn host(&self) -> Option<Party> {
         match self {
             Notice::Errors(_) | Notice::Resent(_) | Notice::Compared(_) => None,
-            Notice::Unnoticed { .. } => None,
+            Notice::Unnoticed { .. } | Notice::Unfinished { .. } => None,
             Notice::Incident { host, .. } => Some(*host),
             Notice::Exit { node, .. } | Notice::Stall { node, .. } => Some(Party::Node(*node)),
             Notice::Loss { loss, .. } => loss.lost.first().copied().map(Party::Node),
@@ -181,6 +186,7 @@ impl fmt::Display for Notice {
             Notice::Unnoticed { faults } => {
                 write!(f, "has used nothing that {} affected", faults.join(", "))
             }
+            Notice::Unfinished { step } => write!(f, "has not performed the step {step}"),
             Notice::Unchecked { checker, reason } => {
                 write!(f, "does not test `{checker}`: {reason}")
             }

@@ -5,7 +5,8 @@
 //! A success of any client ends an outage. The outage includes the time in which a request is pending,
 //! and the clients' pauses between two failures. It excludes the pause before its first request and
 //! after its last failure, and a period in which a fault makes the clients idle, because nothing
-//! shows that the service was down then. A pause that alone exceeds `max_gap` makes the verdict unknown.
+//! shows that the service was down then. For the same reason, it excludes a long pause between failures
+//! that a new fault separates. A pause that alone exceeds `max_gap` makes the verdict unknown.
 //!
 //! An operation that blocks by design, such as a lock wait or a stream, counts as pending only if it
 //! failed without having received anything.
@@ -23,6 +24,9 @@ pub const CLIENTS_IDLE: Event = Event::custom(&EventKind {
     subject: None,
     about: "a fault stopped the clients' requests, so their pause is no outage",
 });
+
+/// A pause is short if this many fit into `max_gap`.
+const SHORT_PAUSES_PER_GAP: u32 = 10;
 
 pub(crate) const CHECKER: Checker = Checker {
     name: "available",
@@ -80,6 +84,8 @@ struct Outage {
     failed: Option<SimTime>,
     /// The pause after that failure. It counts once a later request fails too.
     pause: Option<Range<SimTime>>,
+    /// True if a fault has taken effect since the latest failure, so the next may have another reason.
+    has_new_fault: bool,
 }
 
 impl Outage {
@@ -97,8 +103,12 @@ impl Outage {
     /// than `max_gap`.
     fn fail(&mut self, now: SimTime, max_gap: Duration) -> Option<Range<SimTime>> {
         self.failed = Some(now);
+        let has_new_fault = std::mem::take(&mut self.has_new_fault);
         let pause = self.pause.take()?;
         let length = pause.end.since(pause.start);
+        if has_new_fault && length > max_gap / SHORT_PAUSES_PER_GAP {
+            return None;
+        }
         if length > max_gap {
             return Some(pause);
         }
@@ -167,6 +177,7 @@ fn check_ops(
                 }
                 pending += 1;
             }
+            (EntryKind::Effect(effect), _) if effect.took_effect() => outage.has_new_fault = true,
             (EntryKind::Event { event, .. }, _) if *event == CLIENTS_IDLE => is_idle = true,
             // A stream is served when it first receives something. Its end only means that its time
             // is up.

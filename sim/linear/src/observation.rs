@@ -5,13 +5,19 @@
 use crate::{
     call::NEVER,
     conversion::InitialState,
+    formats::repeats_argument,
     raw::{RawCall, RawHistory, RawOutcome, Value},
 };
 
 /// Returns why nothing in `history` could have been wrong, followed by the next step, or `None` if
 /// something could.
 pub(crate) fn shortfall(history: &RawHistory, initial: &InitialState) -> Option<String> {
-    if history.calls.iter().any(observes) || is_contended(history, initial) {
+    let is_write =
+        |call: &&RawCall| matches!(call.end, RawOutcome::Ok(_)) && repeats_argument(&call.kind);
+    let writes = history.calls.iter().filter(is_write);
+    let first_write = writes.map(|write| write.invoked).min();
+    let is_evidence = |call: &RawCall| observes(call) && Some(call.returned) >= first_write;
+    if history.calls.iter().any(is_evidence) || is_contended(history, initial) {
         return None;
     }
     let has = |kind: &str| history.calls.iter().any(|call| &*call.kind == kind);
@@ -27,9 +33,11 @@ pub(crate) fn shortfall(history: &RawHistory, initial: &InitialState) -> Option<
     } else {
         "read"
     };
+    let is_too_early = history.calls.iter().any(observes);
+    let when = if is_too_early { " after a write" } else { "" };
     Some(format!(
-        "no {observer} returned a result, so nothing could have been wrong. Record a successful \
-         {observer} after the writes"
+        "no {observer} returned a result{when}, so nothing could have been wrong. Record a \
+         successful {observer} after the writes"
     ))
 }
 

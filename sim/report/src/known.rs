@@ -198,7 +198,10 @@ impl KnownFailure {
             ("fault", allows(&self.faults, took_effect)),
             ("event", allows(&self.events, occurred)),
             ("with", allows(&self.with, run_has)),
-            ("severity", self.accepts(symptom.finding.severity())),
+            (
+                "severity",
+                self.accepts(record.severity_of(&symptom.finding)),
+            ),
             ("cause", has_cause),
         ];
         conditions
@@ -247,9 +250,7 @@ impl KnownFailures {
 
     /// Like [`KnownFailures::bugs`], for the entries that may cover `finding` in `scenario`.
     pub fn bugs_like(&self, scenario: &str, finding: &RunFinding) -> Vec<BugKey> {
-        let may_cover = |entry: &&KnownFailure| {
-            entry.resembles(scenario, finding) && entry.accepts(finding.severity())
-        };
+        let may_cover = |entry: &&KnownFailure| entry.resembles(scenario, finding);
         let bugs = self
             .current()
             .filter(may_cover)
@@ -309,7 +310,7 @@ impl KnownFailures {
             "severity" => format!(
                 "covers only a {}, and this is a {}",
                 entry.severity?.name(),
-                found.severity()?.name()
+                record.severity_of(found)?.name()
             ),
             "cause" if symptom.bugs.is_empty() => {
                 "looks the same, but has a `cause`, and the cause of this run was not tested".into()

@@ -130,10 +130,18 @@ fn a_sweep_never_passes_without_an_element_that_its_failure_needs() {
             project.write("system.yaml", &system.replace("name: r", "name: renamed"));
         }
         let disabled = squall(project.path(), &SWEEP);
-        assert!(
-            matches!(disabled.status.code(), Some(1 | 4 | 65)),
-            "{}",
-            describe(&disabled)
-        );
+        let report = describe(&disabled);
+        let is_explained = match disabled.status.code() {
+            Some(4) => report.contains("not tested in"),
+            Some(65) => [
+                "never fire",
+                "does not fit",
+                "no system file of the project",
+            ]
+            .iter()
+            .any(|reason| report.contains(reason)),
+            _ => false,
+        };
+        assert!(is_explained, "{report}");
     });
 }

@@ -126,6 +126,8 @@ impl CheckOptions {
             "`--initial unknown` applies only to the models register and cas-register".into()
         } else if self.isolation.is_some() && !is_transactional {
             "--isolation applies only to the models list-append and rw-register".into()
+        } else if self.skips_nil_reads && (is_transactional || model == "multi-register") {
+            format!("--nil-means-absent=false does not apply to the transactions of {model}")
         } else if self.explain_time.is_some() && is_transactional {
             format!(
                 "--explain does not apply to {model}, which already explains a violation by \

@@ -5,7 +5,7 @@ use crate::{Error, Systems, history};
 use squall_history::{History, ReadError, View, read_jsonl};
 use squall_input::LossyText;
 use squall_linear::{
-    RawHistory, RawOutcome, Value,
+    RawHistory, RawOutcome, Remark, Value,
     formats::{self, Loaded, ReadOptions},
     txn::Level,
 };
@@ -200,10 +200,17 @@ pub(super) fn parse_foreign(
         return Err(CheckError::input(path, reason));
     }
     if options.skips_nil_reads {
-        let calls = &mut loaded.history.calls;
+        let RawHistory { calls, remarks } = &mut loaded.history;
+        let total = calls.len();
         calls.retain(|call| {
             !matches!(&*call.kind, "read" | "get") || call.end != RawOutcome::Ok(Some(Value::Nil))
         });
+        let count = (total - calls.len()) as u64;
+        remarks.extend((count > 0).then(|| Remark {
+            what: "reads of nil were skipped".to_string(),
+            count,
+            line: None,
+        }));
     }
     Ok(loaded)
 }

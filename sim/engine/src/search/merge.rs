@@ -104,6 +104,7 @@ pub fn merge_with_known_failures(
     // runs of those shards only.
     let mut manifest = inputs[0].manifest.clone();
     manifest.shard = None;
+    manifest.set_strict(options.strict);
     manifest.ended = None;
     manifest.budget_spent = false;
     manifest.reports = Default::default();

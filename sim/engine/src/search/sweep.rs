@@ -38,7 +38,7 @@ pub(crate) mod manifest;
 mod masks;
 mod obligations;
 pub(crate) mod outcome;
-mod owner;
+pub(crate) mod owner;
 mod passed;
 pub(crate) mod prepared;
 mod queue;

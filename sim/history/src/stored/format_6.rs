@@ -97,7 +97,7 @@ fn as_state(notice: &Notice) -> Option<EntryKind> {
         Notice::Compared(_) | Notice::Cured { .. } | Notice::Unchecked { .. } => return None,
         // These repeat or annotate other entries, and reading the output does not change a run.
         Notice::Exit { .. } | Notice::Execution(_) | Notice::Logs(_) => return None,
-        Notice::Unnoticed { .. } | Notice::Diverged(_) => return None,
+        Notice::Unnoticed { .. } | Notice::Unfinished { .. } | Notice::Diverged(_) => return None,
         Notice::Incident { incident, .. } => {
             let mut state = under(INCIDENT, incident);
             if let Value::Object(fields) = &mut state[INCIDENT] {

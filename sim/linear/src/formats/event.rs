@@ -73,7 +73,7 @@ pub(super) fn returns_value(kind: &str) -> bool {
 
 /// Returns whether a completion of the operation `kind` repeats the call's argument in its `value`
 /// field, as a `write` does.
-pub(super) fn repeats_argument(kind: &str) -> bool {
+pub(crate) fn repeats_argument(kind: &str) -> bool {
     matches!(
         kind,
         "write"

@@ -88,8 +88,11 @@ pub(super) fn resembles_event(text: &str) -> bool {
 /// Returns whether a line has `:TYPE :OPERATION` anywhere, even if the type is misspelt.
 pub(super) fn contains_event(line: &str) -> bool {
     let words: Vec<&str> = line.split_whitespace().collect();
-    words.windows(3).any(|triple| {
-        let is_misspelt = is_number(triple[0]) && triple[1].starts_with(':') && triple[1] != ":f";
+    let is_keyword = |word: &str| word.trim_start_matches(['{', '[']).starts_with(':');
+    words.windows(3).enumerate().any(|(index, triple)| {
+        // A number after a keyword is a value in a map, and not a process.
+        let is_process = is_number(triple[0]) && (index == 0 || !is_keyword(words[index - 1]));
+        let is_misspelt = is_process && triple[1].starts_with(':') && triple[1] != ":f";
         let has_type = event_type(triple[1]).is_some() || is_misspelt;
         has_type && triple[2].strip_prefix(':').is_some_and(is_operation)
     })
@@ -147,4 +150,16 @@ pub(super) fn after_any_prefix(line: &str) -> Option<&str> {
         text = rest;
     }
     None
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_misspelt_event_is_found_but_a_map_is_not() {
+        assert!(contains_event("INFO other - 2 :okk :read 5"));
+        assert!(!contains_event("jepsen.db: :attempt 2 :op :read"));
+        assert!(!contains_event("{:concurrency 5 :workload :read :x 1}"));
+    }
 }

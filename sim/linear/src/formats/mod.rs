@@ -33,6 +33,7 @@ use crate::{
 use builder::Builder;
 use detect::{Layout, detect};
 use edn_writer::Context;
+pub(crate) use event::repeats_argument;
 use keyed::Evidence;
 use line_shape::Prefix;
 use pool::Pool;

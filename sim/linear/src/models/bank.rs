@@ -287,10 +287,12 @@ fn broken_invariant(
     // The total, and the read that it was taken from.
     let mut expected: Option<(i128, Option<&RawCall>)> =
         known.map(|known| (known.values().map(|n| i128::from(*n)).sum(), None));
-    for (read, balances) in calls
+    let reads = calls
         .iter()
-        .filter_map(|call| Some((*call, balances(call)?)))
-    {
+        .filter_map(|call| Some((*call, balances(call)?)));
+    // A read without accounts must not define the total.
+    let (empty, full): (Vec<_>, Vec<_>) = reads.partition(|(_, balances)| balances.is_empty());
+    for (read, balances) in full.into_iter().chain(empty) {
         let violation = |other: Option<&RawCall>, why: String| {
             let span = |call: &RawCall| Call {
                 id: call.id,

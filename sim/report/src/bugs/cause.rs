@@ -167,7 +167,7 @@ pub struct Cause {
     /// True if the plan has a graceful stop, but a kill in its place was enough.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub any_restart: bool,
-    /// For a read that may be stale or show a loss, the worst that a rerun without later writes has.
+    /// For a missed write, the worst that a rerun has, with later final reads and no later writes.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub severity: Option<Severity>,
     /// The manifestations of the run's other violations that no rerun has without this one. They are

@@ -38,7 +38,7 @@ impl Severity {
 }
 
 impl RunFinding {
-    /// Returns the severity of a missed write, as its symptom or a rerun shows it.
+    /// Returns the severity of a missed write, as a rerun or else its symptom shows it.
     pub fn severity(&self) -> Option<Severity> {
         let own = match self.symptom.as_ref()?.kind {
             SymptomKind::StaleRead | SymptomKind::StaleOrLost => Severity::StaleRead,
@@ -46,13 +46,25 @@ impl RunFinding {
             SymptomKind::LostWrite => Severity::LostWrite,
             _ => return None,
         };
-        Some(own).max(self.cause.as_ref().and_then(|cause| cause.severity))
+        self.tested_severity().or(Some(own))
+    }
+
+    fn tested_severity(&self) -> Option<Severity> {
+        self.cause.as_ref()?.severity
     }
 }
 
 impl RunResult {
     /// Returns the severity of the run's worst missed write.
     pub(crate) fn severity(&self) -> Option<Severity> {
-        self.violations().filter_map(RunFinding::severity).max()
+        let all = self.violations();
+        all.filter_map(|finding| self.severity_of(finding)).max()
+    }
+
+    /// Returns the severity of one of the run's findings. A rerun decides for all of them.
+    pub(crate) fn severity_of(&self, finding: &RunFinding) -> Option<Severity> {
+        let own = finding.severity()?;
+        let tested = self.violations().filter_map(RunFinding::tested_severity);
+        tested.max().or(Some(own))
     }
 }

@@ -172,7 +172,7 @@ impl<'s> Groups<'s> {
                         &run.result.scenario,
                         &it.fingerprint,
                         Some(&bug),
-                        it.severity(),
+                        run.result.severity_of(it),
                     )
                 };
                 let Some(entry) = [it.bug()]

@@ -311,6 +311,11 @@ impl Spec {
         }
         let of_event = |event: &Event| required(event.name(), Evidence::Event(*event));
         all.extend(sometimes.iter().map(of_event));
+        let mut listed = BTreeSet::from_iter(sometimes.iter().map(|event| event.name()));
+        let endings = self
+            .ending_events()
+            .filter(|event| listed.insert(event.name()));
+        all.extend(endings.map(|event| of_event(&event)));
         all.extend(self.requested_checks());
         all
     }
@@ -360,13 +365,18 @@ impl Spec {
         {
             *totals.entry(scheduled.fault.kind()).or_default() += 1;
         }
+        let is_id = |name: &str| {
+            let of_faults = self.faults.iter().flat_map(|fault| &fault.id);
+            let of_steps = singles(&self.steps).into_iter().map(|step| &step.id);
+            of_faults.chain(of_steps).any(|id| id == name)
+        };
         let mut numbers = BTreeMap::<&str, u32>::new();
         let name = |scheduled: &ScheduledFault| {
             let kind = scheduled.fault.kind();
             match &scheduled.id {
                 Some(id) => self.origins.get(id).unwrap_or(id).clone(),
                 None if is_unseen(scheduled) => "unseen-restarts".to_string(),
-                None if totals[kind] == 1 => kind.to_string(),
+                None if totals[kind] == 1 && !is_id(kind) => kind.to_string(),
                 None => {
                     let number = numbers.entry(kind).or_default();
                     *number += 1;

@@ -145,14 +145,11 @@ pub fn with_faults(plan: &Plan, keep: impl Fn(usize) -> bool) -> Option<Plan> {
     Plan::try_from(validated(scenario)?).ok()
 }
 
-/// Returns the plan in which clients start no operation from `at` until the final reads. Returns
-/// `None` if the plan has ended by then, or cannot stop its clients.
-pub fn idle_from(plan: &Plan, at: Duration) -> Option<Plan> {
-    let rest = plan
-        .duration
-        .checked_sub(at)
-        .filter(|rest| !rest.is_zero())?;
+/// Returns a plan whose clients are idle during `period`, and whose faults end with it.
+pub fn idle_between(plan: &Plan, period: std::ops::Range<Duration>) -> Option<Plan> {
+    let (at, rest) = (period.start, period.end.checked_sub(period.start)?);
     let mut scenario = plan.clone().into_written();
+    scenario.duration = period.end;
     scenario.faults.push(ScheduledFault {
         id: Some("idle-until-the-end".to_string()),
         bind: None,

@@ -8,31 +8,37 @@ use super::{
 use crate::lab::series::Halt;
 use squall_collections::Collect;
 use squall_judge::SymptomKind;
-use squall_report::{Cause, Place, RunFinding, RunResult};
-use squall_scenario::{Plan, shrink::idle_from};
+use squall_report::{Cause, Place, RunFinding, RunResult, Severity};
+use squall_scenario::{Plan, shrink::idle_between};
 use std::{collections::BTreeSet, time::Duration};
 
-/// Adds the severity to the `cause` of `finding`, if that has no place and the history does not show
-/// whether a write is lost. The clients of a rerun stop after the read, so the final read decides.
+/// The time for which a rerun lets the service recover before its final reads.
+const RECOVERY: Duration = Duration::from_secs(10);
+
+/// Adds the severity to the `cause` of `finding`, if that is a missed write without a place. The final
+/// reads of a rerun decide. They come later, and no client overwrites what was missed.
 pub(super) fn test_severity(
     bench: &mut Bench<'_>,
     plan: &Plan,
     finding: &RunFinding,
     cause: &mut Cause,
 ) -> Result<(), Halt> {
-    let symptom = finding.symptom.as_ref().map(|symptom| symptom.kind);
-    let has_no_place = cause.signature.place.iter().any(Place::is_by_faults);
-    if symptom != Some(SymptomKind::StaleOrLost) || !has_no_place {
+    if !cause.signature.place.iter().any(Place::is_by_faults) {
         return Ok(());
     }
-    let at = |at_s: f64| Duration::from_millis((at_s * 1e3).round() as u64);
-    if let Some(idle) = finding.at_s.and_then(|at_s| idle_from(plan, at(at_s))) {
-        let rerun = bench.query(&idle, Question::Violations)?;
-        cause.severity = rerun
-            .violations
-            .iter()
-            .filter_map(RunFinding::severity)
-            .max();
+    let at = |at_s: f64| Duration::from_millis((at_s * 1e3).round() as u64).min(plan.duration);
+    let stop = match finding.symptom.as_ref().map(|symptom| symptom.kind) {
+        Some(SymptomKind::StaleOrLost) => finding.at_s.map(at),
+        Some(SymptomKind::LostWrite | SymptomKind::UndoneWrite) => Some(plan.duration),
+        _ => None,
+    };
+    if let Some(idle) = stop.and_then(|stop| idle_between(plan, stop..plan.duration + RECOVERY)) {
+        let violations = &bench.query(&idle, Question::Violations)?.violations;
+        let worst = violations.iter().filter_map(RunFinding::severity).max();
+        // A rerun that passes has delayed the final reads that were stale.
+        let has_delayed_reads = finding.at_s.map(at) == Some(plan.duration);
+        let is_cured = violations.is_empty() && has_delayed_reads;
+        cause.severity = worst.or(is_cured.then_some(Severity::StaleRead));
     }
     Ok(())
 }

@@ -199,8 +199,16 @@ fn repeat_of(signature: &Signature) -> Cause {
 }
 
 /// Returns the signatures of the known failures that an experiment could show `finding` to have.
-fn listed(known: &KnownFailures, scenario: &str, finding: &RunFinding) -> Vec<Signature> {
-    let mut all = signatures(&known.bugs_like(scenario, finding), finding);
+fn listed(known: &KnownFailures, result: &RunResult, finding: &RunFinding) -> Vec<Signature> {
+    let mut all = signatures(&known.bugs_like(&result.scenario, finding), finding);
+    // The entry of another violation in this run covers all that needs the loss of the same files.
+    for other in result.violations().filter(|other| other.cause.is_some()) {
+        let bug = other.bug();
+        let is_known = known.bugs_like(&result.scenario, other).contains(&bug);
+        let is_loss = |own: &Signature| !own.lost_sites().is_empty() && !all.contains(own);
+        let signature = bug.signature.filter(|own| is_known && is_loss(own));
+        all.extend(signature);
+    }
     // A rule needs no experiment, so another condition of such an entry is not met.
     all.retain(|signature| !signature.place.contains(&Place::Rule));
     all
@@ -453,7 +461,7 @@ impl Ledger {
                     true,
                     &progress.bill,
                     Cost::default(),
-                ) || !listed(known, &result.scenario, finding).is_empty()
+                ) || !listed(known, result, finding).is_empty()
             })
     }
 
@@ -470,7 +478,7 @@ impl Ledger {
         test_consequences(executor, known, plan, &mut progress.bill, result)?;
         while let Some(index) = open_finding(result, known) {
             let finding = &result.findings[index];
-            let listed = listed(known, &result.scenario, finding);
+            let listed = listed(known, result, finding);
             let mut found = self.found(finding, progress.ignores_bugs);
             // Only an investigation finds the needs that an entry of release 75e0ba9b names.
             if listed.iter().any(|signature| signature.place.is_empty()) {
@@ -554,7 +562,7 @@ impl Ledger {
         };
         let finding = &result.findings[index].clone();
         let stage = progress.stage;
-        let may_be_known = !listed(known, &result.scenario, finding).is_empty();
+        let may_be_known = !listed(known, result, finding).is_empty();
         let unpaid = progress.bill.clone();
         let ignores_bugs = progress.ignores_bugs;
         let may_run = |own: Cost| {

@@ -23,6 +23,9 @@ const ROUND_MAX: usize = 8;
 /// The most seeds that are added for one value of a parameter.
 const DRAWS_OF_VALUE_MAX: usize = 8;
 
+/// The seeds that a sharded sweep adds for each value, since one may have no fault that takes effect.
+const DRAWS_OF_SHARDS: usize = 3;
+
 /// The further seeds of one scenario.
 pub struct ExtraSeeds {
     /// The lowest seed that may be added.
@@ -46,6 +49,14 @@ impl ExtraSeeds {
     /// Returns false if [`ExtraSeeds::next_round`] is sure to be empty for any scenario.
     pub(super) fn may_help(sweep: &Sweep, selected: &SelectedScenario) -> bool {
         !open_obligations(sweep, selected).is_empty()
+    }
+
+    /// Returns a few seeds for each value of a parameter that `scenario` varies.
+    pub(super) fn of_values(&self, scenario: &Scenario) -> Vec<u64> {
+        let mut values = scenario.requirements();
+        values.retain(|requirement| matches!(requirement.evidence, Evidence::Param { .. }));
+        let draws = |value| scenario.seeds_for(value, self.first).take(DRAWS_OF_SHARDS);
+        Vec::from_iter(BTreeSet::from_iter(values.iter().flat_map(draws)))
     }
 
     /// Returns the next round of seeds for `scenario`, which `sweep` has run as `selected`. It is empty if

@@ -216,6 +216,27 @@ impl Manifest {
         atomic::write(&path, text).map_err(Error::io(&path))
     }
 
+    /// Returns whether other shards have some of the sweep's runs.
+    pub(super) fn is_shard(&self) -> bool {
+        self.shard.is_some_and(|shard| shard.count() > 1)
+    }
+
+    /// Stores whether the sweep has the obligations of `--strict`.
+    pub(crate) fn set_strict(&mut self, is_strict: bool) {
+        if let Some(options) = &mut self.options {
+            options.strict = is_strict;
+        }
+    }
+
+    /// Returns the present hashes of the scenarios and of the system file, which each run reads again.
+    pub(super) fn hash_sources(&self) -> Vec<Option<String>> {
+        let options = squall_report::system_options().iter();
+        let systems = options.filter(|(name, _)| *name == "--system");
+        let scenarios = self.files.iter().map(|(path, _)| path);
+        let all = scenarios.chain(systems.map(|(_, path)| path));
+        all.map(|path| hash_file(path).ok()).collect()
+    }
+
     /// Returns the runs of `shard`, or of the whole sweep, in order.
     pub(crate) fn runs(&self, shard: Option<Shard>) -> impl Iterator<Item = ScheduledRun<'_>> {
         schedule(&self.scenarios, self.seeds.first..self.seeds.end, shard)
@@ -232,7 +253,8 @@ impl Manifest {
         context.bugs.clone_from(&self.bugs);
         context.environment.clone_from(&self.environment);
         context.system_options.clone_from(&self.system_options);
-        context.is_shard = self.shard.is_some_and(|shard| shard.count() > 1);
+        context.is_shard = self.is_shard();
+        context.strict = self.options.as_ref().is_some_and(|options| options.strict);
         context.first_seed = self.seeds.first;
         context.timeout = limits.and_then(|limits| limits.wall_time);
         context.memory_limit = limits.and_then(|limits| limits.memory);

@@ -27,6 +27,8 @@ pub struct FaultOutcomes {
     triggered: BTreeSet<String>,
     /// The reason for each fault or step that was due, but has tested nothing.
     shortfalls: BTreeMap<String, String>,
+    /// The step in or before which the faults have ended.
+    unfinished: Option<String>,
 }
 
 impl FaultOutcomes {
@@ -43,11 +45,11 @@ impl FaultOutcomes {
                     let id = parse_trigger(saw).map(|(id, _)| id.to_string());
                     outcomes.triggered.extend(id);
                 }
-                EntryKind::Notice(notice) => {
-                    if let Notice::Unnoticed { faults } = &**notice {
-                        unnoticed = faults;
-                    }
-                }
+                EntryKind::Notice(notice) => match &**notice {
+                    Notice::Unnoticed { faults } => unnoticed = faults,
+                    Notice::Unfinished { step } => outcomes.unfinished = Some(step.clone()),
+                    _ => {}
+                },
                 EntryKind::Effect(effect) if stats.faults.contains_key(&effect.fault) => {
                     let id = effect.fault.id.clone();
                     if index < last_success {
@@ -83,31 +85,45 @@ impl FaultOutcomes {
         if steps[position].wait.is_some() {
             return self.triggered.contains(id);
         }
-        // Such a step leaves no trace, unless the faults end during it or before it.
-        let is_missed = |id: &String| self.shortfalls.contains_key(id);
-        let has_acted = |id: &String| self.tested.contains(id) || self.triggered.contains(id);
-        !steps[..=position].iter().any(|step| is_missed(&step.id))
-            || steps[position..].iter().any(|step| has_acted(&step.id))
+        let is_unfinished = |id: &String| self.unfinished.as_ref() == Some(id);
+        !steps[..=position]
+            .iter()
+            .any(|step| is_unfinished(&step.id))
     }
 
     /// Returns the reason why none of these occurrences of a fault or a step has tested anything.
     fn reason(&self, plan: &Plan, ids: &[&str]) -> String {
+        let steps = plan.steps();
+        let step = steps.iter().find(|step| ids.contains(&&*step.id));
         if let Some(reason) = ids.iter().find_map(|id| self.shortfalls.get(*id)) {
-            return reason.clone();
+            return match step {
+                Some(step) if self.unfinished.as_ref() == Some(&step.id) => {
+                    format!("{reason}. Lengthen `duration`")
+                }
+                Some(step) if step.wait.is_some() && !self.triggered.contains(&step.id) => {
+                    format!("{reason}. Check its `when`, and the steps before it")
+                }
+                _ => reason.clone(),
+            };
         }
         if ids.iter().any(|id| plan.has_dropped(id)) {
             return SPARED.to_string();
         }
-        let is_step = plan.steps().iter().any(|step| ids.contains(&&*step.id));
         let mut faults = plan.planned_faults().iter();
         let fault = faults.find(|fault| ids.contains(&&*fault.id));
         match fault.map(|fault| fault.start) {
-            _ if is_step => NOT_REACHED.to_string(),
-            Some(PlannedStart::On(trigger)) => format!(
-                "it never fired. Check its `when`, which waits for number {} of `{}`",
-                trigger.count,
-                trigger.event.name()
-            ),
+            _ if step.is_some() => NOT_REACHED.to_string(),
+            Some(PlannedStart::On(trigger)) => {
+                let times = match trigger.count {
+                    1 => String::new(),
+                    count => format!(" {count} times"),
+                };
+                format!(
+                    "it never fired, because `{}` did not occur{times} before the faults ended. \
+                     Check its `when`, or lengthen `duration`",
+                    trigger.event.name()
+                )
+            }
             Some(PlannedStart::At(_)) | None => "it never fired. Check its time".to_string(),
         }
     }
@@ -160,7 +176,7 @@ fn shortfall(
             (!is_tested).then(|| outcomes.reason(plan, &ids()))
         }
         Evidence::Event(event) => (!result.events.contains_key(event.name())).then(|| {
-            "`sometimes` lists it, but it never occurred. Add a load or a fault that causes it"
+            "it never occurred. Check its definition, or add a load or a fault that causes it"
                 .into()
         }),
         Evidence::Command(command) => {

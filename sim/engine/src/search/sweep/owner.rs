@@ -68,7 +68,7 @@ impl<'a> Owners<'a> {
         let has_no_workloads = source
             .lines()
             .any(|line| line.trim_end() == "workloads: []");
-        if has_no_workloads && needed.as_deref().is_some_and(is_name_of_test) {
+        if has_no_workloads && needed.as_deref().and_then(tested_program).is_some() {
             return Ok(Owner::TestCommand);
         }
         let tested_name = tested.as_ref().map(|system| system.name.as_str());
@@ -90,13 +90,18 @@ impl<'a> Owners<'a> {
     }
 }
 
-/// Returns true if `squall test` may have given this name to a system file: a program's name and six
-/// hexadecimal digits, optionally followed by a number and by `-race`.
-pub(super) fn is_name_of_test(name: &str) -> bool {
+/// Returns the program's name if `squall test` may have given `name` to a system file. Six hexadecimal
+/// digits follow it, and optionally a number and `-race`.
+pub(crate) fn tested_program(name: &str) -> Option<&str> {
     let is_hash = |part: &str| part.len() == 6 && part.bytes().all(|byte| byte.is_ascii_hexdigit());
-    let mut parts = name.strip_suffix("-race").unwrap_or(name).rsplit('-');
-    let last = parts.next().unwrap_or_default();
-    is_hash(last) || (last.parse::<u32>().is_ok() && parts.next().is_some_and(is_hash))
+    let (program, last) = name.rsplit_once('-').unwrap_or(("", name));
+    if is_hash(last) {
+        Some(program)
+    } else if last == "race" || last.parse::<usize>().is_ok() {
+        tested_program(program)
+    } else {
+        None
+    }
 }
 
 /// Returns the directories that may hold the system file of `file`, in the order of their search.
@@ -181,16 +186,12 @@ mod tests {
 
     #[test]
     fn the_names_of_test_commands_are_recognized() {
-        for name in [
-            "false-62029d",
-            "my-crate-00ab12-2",
-            "pkg-00ab12-race",
-            "62029d",
-        ] {
-            assert!(is_name_of_test(name), "{name}");
+        for name in ["my-app-0a1b2c", "my-app-012345-2", "my-app-0a1b2c-race"] {
+            assert_eq!(tested_program(name), Some("my-app"));
         }
+        assert_eq!(tested_program("62029d"), Some(""));
         for name in ["kv", "kv-2", "squall-node", "kv-race", "kv-62029d-old"] {
-            assert!(!is_name_of_test(name), "{name}");
+            assert_eq!(tested_program(name), None, "{name}");
         }
     }
 }

@@ -206,9 +206,9 @@ impl PreparedSweep {
     }
 
     /// Lets the sweep add seeds to a scenario while chance may explain an open obligation. A shard cannot
-    /// know what is open, and adds none.
+    /// know what is open, so it only adds seeds that draw the varied values.
     pub fn with_extra_seeds(mut self) -> PreparedSweep {
-        self.manifest.may_add_seeds = self.manifest.shard.is_none_or(|shard| shard.count() == 1);
+        self.manifest.may_add_seeds = true;
         self
     }
 
@@ -308,6 +308,9 @@ impl PreparedSweep {
             on_event(SweepEvent::ListingsChanged(&self.listings.to_string()));
         }
         let known = self.manifest.known_failures.load(vec![])?;
+        if self.manifest.may_add_seeds && self.manifest.is_shard() && self.resumed_dir.is_none() {
+            added_seeds::draw_values(&mut self.manifest, systems)?;
+        }
         let dir = match &self.resumed_dir {
             Some(dir) => dir.clone(),
             None => create_report_dir(&self.reports)?,
@@ -545,11 +548,13 @@ impl PreparedSweep {
             on_event,
         };
         let mut manifest = self.manifest.clone();
+        let sources = manifest.hash_sources();
         let mut execution = runner.execute(log);
-        if manifest.may_add_seeds {
+        if manifest.may_add_seeds && !manifest.is_shard() {
             execution = added_seeds::execute(&runner, &mut manifest, execution);
         }
         execution.note_inputs(launcher.check_inputs());
+        execution.has_changed_inputs |= manifest.hash_sources() != sources;
         if execution.stop == Some(StopReason::Cancelled) {
             let charged_s = launcher.causes.account().total().cpu_s - self.calibration_s;
             let interrupted_s = process_cpu_s() - start_s - charged_s;

@@ -3,7 +3,7 @@
 use super::{
     error::SweepError,
     event::{OnEvent, SweepEvent},
-    owner::{Owner, Owners, is_name_of_test},
+    owner::{Owner, Owners, tested_program},
     schedule::ScenarioEntry,
     shard::Shard,
 };
@@ -168,8 +168,9 @@ pub fn regressions_dir() -> Option<PathBuf> {
 /// scenarios of the user, it omits those that were not kept with that command.
 fn regression_candidates(systems: &Systems) -> Result<Vec<PathBuf>, Error> {
     let mut files = find_files(&Vec::from_iter(regressions_dir()))?;
-    let is_test =
-        |binary: &Arc<BinarySystem>| binary.test_stall.is_some() && is_name_of_test(&binary.name);
+    let is_test = |binary: &Arc<BinarySystem>| {
+        binary.test_stall.is_some() && tested_program(&binary.name).is_some()
+    };
     if let Some(test) = systems.binary_system().filter(is_test) {
         let is_own =
             |source: String| scenario::recorded_system_file(&source).as_ref() == Some(&test.name);

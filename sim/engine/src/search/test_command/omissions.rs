@@ -3,7 +3,7 @@
 use crate::{
     Error, input,
     scenario::{find_files, recorded_system_file},
-    search::sweep::selection::regressions_dir,
+    search::sweep::{owner::tested_program, selection::regressions_dir},
 };
 use squall_report::{TestRow, TestVerdict};
 use squall_scenario::top_level_text;
@@ -88,7 +88,7 @@ impl Kept {
 
     /// Returns an omission if this regression is for the same program as the system named `system`.
     pub(super) fn omission_from(&self, system: &str) -> Option<Omission> {
-        if program_of(&self.system)? != program_of(system)? {
+        if tested_program(&self.system)? != tested_program(system)? {
             return None;
         }
         let build = if self.system.ends_with("-race") {
@@ -105,31 +105,5 @@ impl Kept {
             test: self.test.clone(),
             ..Omission::new(&self.name, reason)
         })
-    }
-}
-
-/// Returns the part of a generated system's name that precedes the hash of its command.
-fn program_of(system: &str) -> Option<&str> {
-    let is_hash = |part: &str| part.len() == 6 && part.bytes().all(|byte| byte.is_ascii_hexdigit());
-    let (program, last) = system.rsplit_once('-')?;
-    if is_hash(last) {
-        Some(program)
-    } else if last == "race" || last.parse::<usize>().is_ok() {
-        program_of(program)
-    } else {
-        None
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn every_build_of_a_program_is_recognized() {
-        for system in ["my-app-0a1b2c", "my-app-012345-2", "my-app-0a1b2c-race"] {
-            assert_eq!(program_of(system), Some("my-app"));
-        }
-        assert_eq!(program_of("my-app-server"), None);
     }
 }

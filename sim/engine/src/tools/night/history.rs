@@ -32,7 +32,10 @@ use std::{
 fn first_gap(sweep: &squall_report::Sweep) -> Option<String> {
     let mut problems = sweep.problems().into_iter();
     let problem = problems.find(|gap| ["untested", "not-run"].contains(&gap.kind))?;
-    Some(format!("{}: {}", problem.scenario?, problem.message))
+    Some(match problem.scenario {
+        Some(scenario) => format!("{scenario}: {}", problem.message),
+        None => problem.message,
+    })
 }
 
 /// Appends sweeps to the history file at `path`, which is created if necessary, and returns the
@@ -64,6 +67,11 @@ pub fn add_sweeps(
         }
         load_summaries(&mut sweep, &|_| {});
         sweep.context.incomplete = describe_missing(&manifest, &sweep).filter(|_| !is_inferred);
+        if sweep.context.is_shard {
+            let merge = squall_report::command("merge");
+            let reason = format!("the other shards are missing. Add the result of `{merge}`");
+            sweep.context.incomplete.get_or_insert(reason);
+        }
         if let Some(missing) = sweep.context.incomplete.clone() {
             let sweep = dir.clone();
             on_warning(NightWarning::Incomplete { sweep, missing });

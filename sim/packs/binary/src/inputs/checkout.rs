@@ -28,6 +28,8 @@ pub(super) struct SinceBuild<'a> {
     commit: String,
     /// The commits that were checked out later, or `None` if git has written all sources since.
     later: Option<Vec<String>>,
+    /// The time of the build, if only that connects the program with `commit`.
+    built_at: Option<u64>,
 }
 
 impl<'a> SinceBuild<'a> {
@@ -41,6 +43,7 @@ impl<'a> SinceBuild<'a> {
             root,
             commit,
             later: None,
+            built_at: None,
         };
         if has_contents_of(root, "HEAD", program) {
             let commit = git(root, &["log", "-1", "--format=%H"], Some(program))?;
@@ -53,13 +56,17 @@ impl<'a> SinceBuild<'a> {
         let at_build = visits.pop()?;
         // The program is older than the clone, as when CI downloads it from the job that built it.
         if at_build.at > built_at && !at_build.is_initial_commit {
-            return Some(of_whole_tree(at_build.commit));
+            return Some(SinceBuild {
+                built_at: Some(built_at),
+                ..of_whole_tree(at_build.commit)
+            });
         }
         let later = visits.into_iter().take(VISITS_MAX);
         Some(SinceBuild {
             root,
             commit: at_build.commit,
             later: Some(later.map(|visit| visit.commit).collect()),
+            built_at: None,
         })
     }
 
@@ -72,7 +79,12 @@ impl<'a> SinceBuild<'a> {
                 .as_ref()
                 .is_none_or(|later| !later.iter().all(is_as_in))
         };
-        is_as_in(&self.commit) && was_rewritten()
+        let precedes = |built_at: u64| {
+            let args = ["log", "-1", "--format=%ct", &self.commit];
+            let time = git(self.root, &args, Some(source));
+            time.and_then(|time| time.trim().parse().ok()) <= Some(built_at)
+        };
+        is_as_in(&self.commit) && was_rewritten() && self.built_at.is_none_or(precedes)
     }
 }
 

@@ -208,7 +208,11 @@ fn find_stale(root: &Path, programs: &Programs, files: &[PathBuf]) -> Option<[Pa
                     |source: &&Path| list.contains(&source.to_string_lossy().replace(' ', "\\ "));
                 newer.into_iter().filter(is_listed).collect()
             }
-            None => named_in(output, &newer),
+            None => {
+                let mut named = named_in(output, &newer);
+                named.retain(|source| is_likeliest(output, source, files));
+                named
+            }
         };
         own.retain(|source| !is_replaced(output, source));
         own.dyn_sort_by_key(|source| Reverse(modified(source)));
@@ -216,6 +220,28 @@ fn find_stale(root: &Path, programs: &Programs, files: &[PathBuf]) -> Option<[Pa
         Some([output, source].map(PathBuf::from))
     });
     stale.or_else(stale_by_header)
+}
+
+/// Returns whether no other of the `files` with the name of `source` fits `output` better. A file fits if
+/// the program also names its directory, or else by its distance.
+fn is_likeliest(output: &Path, source: &Path, files: &[PathBuf]) -> bool {
+    let is_namesake = |file: &&PathBuf| file.file_name() == source.file_name() && *file != source;
+    let others = Vec::from_iter(files.iter().filter(is_namesake));
+    if others.is_empty() {
+        return true;
+    }
+    let bytes = fs::read(output).unwrap_or_default();
+    let fit = |file: &Path| {
+        let depth = file.iter().count();
+        let ending = PathBuf::from_iter(file.iter().skip(depth.saturating_sub(2)));
+        let is_named = memmem::find(&bytes, ending.as_os_str().as_encoded_bytes()).is_some();
+        let shared = file
+            .iter()
+            .zip(output)
+            .take_while(|(own, other)| own == other);
+        (is_named, shared.count(), Reverse(depth))
+    };
+    others.into_iter().all(|other| fit(other) <= fit(source))
 }
 
 /// Returns those of the `sources`, which are newer than `output`, whose time does not come from git alone.
@@ -309,6 +335,20 @@ pub(super) fn modified(path: &Path) -> Option<SystemTime> {
 mod tests {
     use super::*;
     use std::os::unix::fs::PermissionsExt;
+
+    #[test]
+    fn of_several_sources_with_one_name_the_named_or_the_nearest_counts() {
+        let dir = tempfile::tempdir().unwrap();
+        let files = ["kv.c", "examples/kv.c"].map(|name| dir.path().join(name));
+        let program = dir.path().join("kv");
+        for (contents, expected) in [("kv.c", [true, false]), ("examples/kv.c", [false, true])] {
+            fs::write(&program, contents).unwrap();
+            let found = files
+                .each_ref()
+                .map(|file| is_likeliest(&program, file, &files));
+            assert_eq!(found, expected);
+        }
+    }
 
     #[test]
     fn only_an_edit_of_a_programs_own_source_makes_it_stale() {

@@ -40,6 +40,9 @@ static NATURES: LazyLock<[(Nature, Regex); 2]> = LazyLock::new(|| {
     let bug = concat!(
         r"^([\w.]*(Attribute|Index|Key|Name|NotImplemented|Reference|UnboundLocal|ZeroDivision)Error\b|",
         r"[\w.]*(NullPointer|OutOfBounds)Exception\b|runtime error: |index out of bounds: |",
+        r"range (start|end) index \d+ out of range|slice index starts at |(start |end )?byte index \d+ is |",
+        r"attempt to divide by zero|attempt to calculate the remainder with a divisor of zero|",
+        r"internal error: entered unreachable code|",
         r"attempt to .* with overflow|concurrent map |assignment to entry in nil map|",
         r"SIG(ILL|TRAP|ABRT|BUS|FPE|SEGV)$)",
     );

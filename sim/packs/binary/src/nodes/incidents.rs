@@ -34,6 +34,9 @@ use tokio::sync::Notify;
 /// The number of expected incidents, and of unexpected ones, that one monitor records.
 const INCIDENTS_MAX: usize = 32;
 
+/// The time within which a process aborts after the report of a panic, if it does.
+const ABORT_WINDOW: Duration = Duration::from_millis(10);
+
 /// The host whose program is monitored.
 pub(crate) enum Host {
     Node(Lifecycle, Restart),
@@ -496,7 +499,7 @@ impl Monitor {
         if is_main && self.main_deaths().insert(pid, incident.clone()).is_some() {
             return;
         }
-        self.record_if_alive(pid, incident, is_main);
+        self.record_if_alive(pid, incident, is_main, Incident::THREAD_WINDOW);
     }
 
     /// Reads a line of the standard output, which has no secrets.
@@ -518,17 +521,29 @@ impl Monitor {
         let is_excused = self.is_loading_cache.load(Ordering::Relaxed)
             || self.is_disk_to_blame(is_go_trap(&panic.error))
             || self.has_failed_volume(Nature::Bug);
+        // A fault that kills the node cancels the wait, so it is as short as it can be.
+        let wait = if panic.is_of_main_thread() {
+            Incident::THREAD_WINDOW
+        } else {
+            ABORT_WINDOW
+        };
         let mut incident = panic.into_incident();
         incident.is_expected = is_excused;
-        self.record_if_alive(pid, incident, false);
+        self.record_if_alive(pid, incident, false, wait);
     }
 
-    /// Records the failure of a thread after a while, unless its process has ended by then.
-    fn record_if_alive(self: &Arc<Self>, pid: u32, incident: Incident, is_main: bool) {
+    /// Records the failure of a thread after `wait`, unless its process has ended by then.
+    fn record_if_alive(
+        self: &Arc<Self>,
+        pid: u32,
+        incident: Incident,
+        is_main: bool,
+        wait: Duration,
+    ) {
         self.has_ended().insert(pid, false);
         let monitor = self.clone();
         drop(SimEnv::spawn(async move {
-            SimEnv::sleep(Incident::THREAD_WINDOW).await;
+            SimEnv::sleep(wait).await;
             let fullest = is_main
                 .then(|| monitor.main_deaths().remove(&pid))
                 .flatten();

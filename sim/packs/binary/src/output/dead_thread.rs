@@ -59,6 +59,12 @@ impl DeadThread {
             .or_else(|| python(report))
     }
 
+    /// Returns whether this is the panic of a Rust program's main thread.
+    pub(crate) fn is_of_main_thread(&self) -> bool {
+        let heading = self.output.first();
+        heading.is_some_and(|line| line.starts_with("thread 'main'"))
+    }
+
     /// Describes a Rust thread that has died of a panic without the runtime's report.
     pub(crate) fn unreported(name: &str, function: Option<&str>) -> DeadThread {
         let function = function.map(str::to_string);

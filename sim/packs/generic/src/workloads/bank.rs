@@ -27,7 +27,6 @@ use squall_scenario::{
 };
 use std::collections::BTreeMap;
 
-/// The balance with which every account starts.
 const TRANSFER: &OpSpec = &OpSpec {
     fields: &["key", "from", "to", "amount"],
     returns: Returns::Applied,

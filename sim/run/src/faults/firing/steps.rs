@@ -10,7 +10,7 @@ use super::Faults;
 use crate::{context::RunContext, faults::agenda::Action};
 use squall_effect::Party;
 use squall_history::{
-    EffectChange, EffectResult, EntryKind, Event, FaultRef, NodeId, Observation, SimTime,
+    EffectChange, EffectResult, EntryKind, Event, FaultRef, NodeId, Notice, Observation, SimTime,
     calls::trigger_observation,
 };
 use squall_scenario::{
@@ -140,6 +140,12 @@ impl Faults<'_> {
                 0 => ". The faults then ended".to_string(),
                 _ => format!(". The faults then ended, with {later} more of the steps to come"),
             });
+        }
+        if let Some(step) = self.steps.all.get(self.steps.current)
+            && self.steps.stage != Stage::Finished
+        {
+            let step = step.id.clone();
+            (self.interpreter.context).record(Notice::Unfinished { step }.into());
         }
         self.agenda.cancel(|it| matches!(it, Action::ContinueStep));
         self.calls.hold_at(None);

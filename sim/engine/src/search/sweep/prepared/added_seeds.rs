@@ -1,7 +1,7 @@
 //! Runs rounds of further seeds after a sweep's schedule, while obligations are open.
 
 use crate::{
-    Error, scenario,
+    Error, Systems, scenario,
     search::sweep::{
         extra_seeds::ExtraSeeds,
         manifest::Manifest,
@@ -80,7 +80,10 @@ fn next_round(
         };
         let Candidate { scenario, seeds } = match candidates.entry(index) {
             Entry::Occupied(known) => known.into_mut(),
-            Entry::Vacant(place) => place.insert(load(runner, entry, end)?),
+            Entry::Vacant(place) => {
+                let systems = runner.launcher.executor.systems();
+                place.insert(load(systems, runner.bugs, entry, end)?)
+            }
         };
         let seeds = seeds.next_round(sweep, selected, scenario);
         if !seeds.is_empty() {
@@ -94,10 +97,24 @@ fn next_round(
     Ok(round)
 }
 
+/// Adds seeds that draw each varied value. Planning alone finds them, so all shards add the same.
+pub(super) fn draw_values(manifest: &mut Manifest, systems: &Systems) -> Result<(), Error> {
+    let all = manifest.scenarios.iter_mut();
+    for entry in all.filter(|entry| entry.plan.is_none()) {
+        let candidate = load(systems, &manifest.bugs, entry, manifest.seeds.end)?;
+        entry.extra_seeds = candidate.seeds.of_values(&candidate.scenario);
+    }
+    Ok(())
+}
+
 /// Loads the scenario of `entry`, whose requested runs have numbers below `end`.
-fn load(runner: &Runner<'_>, entry: &ScenarioEntry, end: u64) -> Result<Candidate, Error> {
-    let systems = runner.launcher.executor.systems();
-    let mut loaded = scenario::load_unmeasured(&entry.path, runner.bugs, systems)?;
+fn load(
+    systems: &Systems,
+    bugs: &[String],
+    entry: &ScenarioEntry,
+    end: u64,
+) -> Result<Candidate, Error> {
+    let mut loaded = scenario::load_unmeasured(&entry.path, bugs, systems)?;
     loaded.adopt(entry.measurements.as_ref())?;
     let first = match entry.feedback {
         Some(true) => end * CANDIDATES_PER_RUN,

@@ -49,6 +49,10 @@ impl Kind for Shard {
         self.clients.to_u32()
     }
 
+    fn checker(&self) -> Option<&'static str> {
+        (self.clients() >= 5).then_some("watch")
+    }
+
     fn asks(&self) -> Vec<squall_history::Op> {
         self.asks_of_roles(|role| role < self.clients.to_u32())
     }
