@@ -184,8 +184,16 @@ fn a_lost_write_that_is_read_as_nil_is_invalid() {
 
 #[test]
 fn nil_is_valid_before_the_first_write_and_as_a_placeholder() {
-    for (model, write) in [("register", "write"), ("set", "add"), ("counter", "add")] {
-        let history = edn(&["1 ok read nil", &format!("0 ok {write} 1")]);
+    for (model, write, read) in [
+        ("register", "write", "1"),
+        ("set", "add", "[1]"),
+        ("counter", "add", "1"),
+    ] {
+        let history = edn(&[
+            "1 ok read nil",
+            &format!("0 ok {write} 1"),
+            &format!("1 ok read {read}"),
+        ]);
         check(&history, &format!("--model {model}"), 0, "VALID");
     }
     let history = edn(&[

@@ -195,7 +195,7 @@ fn an_id_an_ending_and_a_step_after_a_timeout_each_have_their_own_state() {
 fn shards_draw_each_value_and_only_their_merge_is_a_night() {
     let params = "params: { batch: { vary: [1, 2, 3] } }";
     let project = project(&format!("args: [none, '{{param.batch}}']\n{params}"));
-    project.scenario(1, &[LOAD, "swarm: { kinds: [pause], params: [batch] }"]);
+    project.scenario(3, &[LOAD, "swarm: { kinds: [pause], params: [batch] }"]);
     for shard in ["1/2", "2/2"] {
         project.expect(
             &format!("{SWEEP} --count 2 --shard {shard} --reports parts"),
@@ -203,7 +203,7 @@ fn shards_draw_each_value_and_only_their_merge_is_a_night() {
             &[],
         );
     }
-    project.expect("night add parts", 4, &["the other shards are missing"]);
+    project.expect("night add parts", 4, &["INCOMPLETE"]);
     project.expect("merge parts", 0, &["PASS"]);
     project.expect("night add reports", 0, &[]);
 }

@@ -121,12 +121,8 @@ fn a_sweep_does_not_pass_over_a_request_that_no_run_can_test() {
 
 #[test]
 fn a_caught_panic_counts_although_a_kill_soon_follows() {
-    for error in [
-        "attempt to divide by zero",
-        "range end index 9 out of range for slice",
-    ] {
-        let report = format!("thread 'worker' panicked at src/s.rs:4:9:\n{error}");
-        let script = format!("[ -f seen ] || {{ touch seen; sleep 0.7; echo \"{report}\" >&2; }}");
-        Project::new(&script, "", KILL).expect("run s.yaml", 1, error);
-    }
+    let report =
+        "panic serving: runtime error: index out of range\n runtime/panic.go:8\n main.go:6";
+    let script = format!("[ -f seen ] || {{ touch seen; sleep 0.7; echo '{report}'; }}");
+    Project::new(&script, "", KILL).expect("run s.yaml", 1, "index out of range");
 }

@@ -274,8 +274,8 @@ fn an_edited_source_stops_a_pass_but_a_checkout_does_not() {
     );
     expect_after("git checkout -q -", 0);
     expect_after(clone, 0);
-    expect_after("touch -d yesterday server", 4);
-    expect_after("touch -r store.c server", 0);
+    expect_after("touch -d 2019-01-01 server", 4);
+    expect_after("touch -d 2020-02-01 server", 0);
     expect_after("echo >>store.c", 4);
     expect_after(
         &format!("git add -f server; git commit -qam both; {clone}; touch -d tomorrow store.c"),

@@ -294,7 +294,7 @@ fn canaries_regressions_and_missing_shards_of_1657bdb_are_recognized() {
             }])
         );
     }
-    stdout(&dir, "night add shard-1", 0);
+    stdout(&dir, "night add shard-1", 4);
     let night = &documents(&read(&dir, "nights.jsonl"))[0]["night"];
     assert_eq!(
         json!([

@@ -163,6 +163,12 @@ impl Scenario {
             (false, _) => 1,
         };
         let seeds = (0..PLANS_TO_SEARCH).map_while(move |step| first.checked_add(step * stride));
-        seeds.filter(move |seed| plan(self, *seed).has_drawn(requirement))
+        // A value counts only after a fault.
+        let needs_fault =
+            matches!(requirement.evidence, Evidence::Param { .. }) && self.swarm.is_some();
+        seeds.filter(move |seed| {
+            let plan = plan(self, *seed);
+            plan.has_drawn(requirement) && !(needs_fault && plan.planned_faults().is_empty())
+        })
     }
 }

@@ -184,11 +184,21 @@ fn a_known_cause_does_not_cover_another_violation_of_its_run() {
         ["durable/lost", "other/wrong"],
         ["other/wrong", "durable/lost"],
     ] {
+        let placeless = row("kill", "place: needs restart", &[KILL], |plan| {
+            has(plan, "kill")
+        });
+        assert!(placeless.is_known(&["durable/lost"], usize::MAX, timed_out));
         assert!(
-            !repeats()[0].is_known(&violations, usize::MAX, timed_out),
+            !placeless.is_known(&violations, usize::MAX, timed_out),
             "{violations:?}"
         );
     }
+}
+
+#[test]
+fn a_violation_that_needs_the_same_lost_files_is_known_at_once() {
+    let violations = ["durable/lost", "other/wrong"];
+    assert!(repeats()[0].is_known(&violations, usize::MAX, timed_out));
 }
 
 /// Returns whether a crash after a known violation of Raft is known too. That violation needs the kill,

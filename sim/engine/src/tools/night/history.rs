@@ -68,8 +68,7 @@ pub fn add_sweeps(
         load_summaries(&mut sweep, &|_| {});
         sweep.context.incomplete = describe_missing(&manifest, &sweep).filter(|_| !is_inferred);
         if sweep.context.is_shard {
-            let merge = squall_report::command("merge");
-            let reason = format!("the other shards are missing. Add the result of `{merge}`");
+            let reason = "the other shards are missing".to_string();
             sweep.context.incomplete.get_or_insert(reason);
         }
         if let Some(missing) = sweep.context.incomplete.clone() {

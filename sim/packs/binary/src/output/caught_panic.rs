@@ -137,6 +137,10 @@ mod tests {
                 format!("{index} at main.go:6"),
             ),
             (
+                format!("{task}\nattempt to divide by zero"),
+                "attempt to divide by zero at src/s.rs:4".to_string(),
+            ),
+            (
                 format!("{task}\nattempt to add with overflow"),
                 "attempt to add with overflow at src/s.rs:4".to_string(),
             ),

@@ -74,7 +74,7 @@ enum Fault {
     EmptyReplica,
     /// Reads on n2 find nothing until 5 seconds after the first read on a specific node.
     SlowReplica,
-    /// Reads find nothing until the data has not changed for [`LATE_READS`] requests.
+    /// The [`LATE_READS`] after a change find nothing.
     LateReads,
     /// Reads on n2 fail.
     SilentReplica,
@@ -84,8 +84,8 @@ enum Fault {
     SlowAndHangingReplicas,
 }
 
-/// More reads than fit into the default `settle`.
-const LATE_READS: usize = 20;
+/// These reads follow the load, and outlast the default `settle`.
+const LATE_READS: std::ops::Range<usize> = 4..20;
 
 type Data = BTreeMap<String, Vec<String>>;
 
@@ -117,7 +117,9 @@ impl Store {
             Fault::StaleReads => 30,
             Fault::OldSnapshots => 3,
             Fault::BlindReads => return vec![],
-            Fault::LateReads if self.requests_without_change() < LATE_READS => return vec![],
+            Fault::LateReads if LATE_READS.contains(&self.requests_without_change()) => {
+                return vec![];
+            }
             _ => return self.data.get(key).cloned().unwrap_or_default(),
         };
         // The lag ends with the load, because each final read adds to `past`.
