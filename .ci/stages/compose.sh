@@ -35,6 +35,6 @@ expect_output '1 fired'
 # Neither a fault that never fires nor a checker without operations passes.
 sed 's/count: 5 /count: 500000 /' scenarios/worker-killed.yaml >unfired.yaml
 echo 'checkers: [no-panic, linearizable]' >>unfired.yaml
-expect_exit 4 squall sweep unfired.yaml --count 1
-expect_output "\`faults\` was not tested"
+expect_exit 4 squall sweep unfired.yaml --seed 0
+expect_output "\`kill\` was not tested"
 expect_output "\`linearizable\` was not tested"

@@ -155,14 +155,14 @@ fn merged_shards_list_what_no_run_reached() {
     let records = project.read("records.jsonl");
     assert_eq!(records.lines().filter(|it| it.contains("rare")).count(), 2);
     for (format, part) in [
-        ("text", "never reached: \"<b>\\u001b[1m\" at node.sh:7"),
+        ("text", "at node.sh:7, it was never reached"),
         (
             "json",
             "\"never_true\":[{\"location\":\"node.sh:7\",\"message\":\"rare\"}]",
         ),
-        ("markdown", "never reached: \"&lt;b&gt;"),
+        ("markdown", "assertion/&lt;b&gt;"),
         ("junit", "<skipped message=\"never true\""),
-        ("github", "1 assertion never true"),
+        ("github", "it was never true"),
     ] {
         let shown = project.expect(
             &format!("merge r1/latest r2/latest --strict --format {format}"),

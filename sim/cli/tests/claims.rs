@@ -149,12 +149,12 @@ fn quorum_writes_is_not_held_while_no_quorum_can_write() {
     let keys = |length| {
         let hold = format!("hold: {{ request: Append, from: leader, for: {length} }}");
         format!(
-            "{load}faults: [{{ at: 2s, message: {{ {hold} }} }}]\nquorum_writes: {{ within: 5s }}"
+            "system: etcd\n{load}faults: [{{ at: 2s, message: {{ {hold} }} }}]\nquorum_writes: {{ within: 5s }}"
         )
     };
     project.scenario(12, &[&keys("10s")]);
     let parts = ["`quorum-writes` was not tested"];
-    project.expect("sweep s.yaml --count 1", 4, &parts);
+    project.expect("sweep s.yaml --seed 0", 4, &parts);
     project.scenario(12, &[&keys("500ms")]);
     project.expect("sweep s.yaml --count 1", 0, &["PASS"]);
 }

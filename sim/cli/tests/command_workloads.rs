@@ -397,7 +397,14 @@ fn a_command_can_stop_the_faults() {
     let script =
         format!("sleep 0.5; $ANTITHESIS_STOP_FAULTS 1.2; sleep 0.7; {COUNT}; sleep 1; ! {COUNT}");
     project.commands(&[("phase: singleton, strict: true", &script)]);
-    project.expect(RUN, 0, &[]);
+    project.expect(
+        RUN,
+        4,
+        &[
+            "`kill/2` was not tested",
+            "a command had stopped the faults",
+        ],
+    );
 }
 
 #[test]

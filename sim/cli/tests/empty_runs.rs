@@ -268,7 +268,7 @@ fn faults_that_nothing_notices_are_a_gap() {
         (
             "when: { event: node-restarted }, kill: { target: n1, restart_after: 1ms }",
             4,
-            "no fault fired",
+            "it never fired",
         ),
     ] {
         project.scenario(2, &[LOAD, &format!("faults: [{{ {fault} }}]")]);
@@ -329,7 +329,7 @@ fn faults_must_reach_a_working_service() {
     }
     project.expect("check h.jsonl", 4, &early);
     project.expect(&format!("{RUN} --seeds 0..2 --jobs 1"), 4, &early);
-    project.expect(SWEEP, 4, &["2 of 2 runs tested nothing", "0 passed"]);
+    project.expect(SWEEP, 4, &["40 of 40 runs tested nothing", "0 passed"]);
     for shard in 1..=2 {
         project.expect(
             &format!("{SWEEP} --shard {shard}/2 --reports parts/{shard}"),

@@ -196,7 +196,8 @@ fn a_rule_and_the_panic_that_follows_it_are_one_bug_with_one_example() {
         "{draft}"
     );
     mark(&project, bug);
-    project.expect(sweep, 0, &["T-1"]);
+    // One seed leaves obligations open.
+    project.expect(sweep, 4, &["T-1", "0 failed, 2 known failures"]);
 }
 
 #[test]

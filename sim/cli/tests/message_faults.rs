@@ -176,29 +176,29 @@ fn a_program_applies_a_write_whose_response_is_lost() {
 fn a_selector_that_never_matches_is_reported_with_what_was_sent() {
     let project = Project::new();
     project.system("");
-    let sweep = "sweep s.yaml --system system.yaml --strict --count";
+    let sweep = "sweep s.yaml --system system.yaml --seeds";
     let faults = "faults:
   - { at: 100ms, message: { delay: { request: PUT, by: 10ms, for: 900ms } } }
   - { at: 100ms, message: { delay: { request: POST, by: 10ms, for: 900ms } } }";
     project.scenario(1, &[ONE_NODE, faults]);
     let parts = [
-        "message-delay-2",
+        "message-delay/2",
         "no message matched",
         "requests of GET /k1",
     ];
-    project.expect("run s.yaml --system system.yaml", 0, &parts);
-    project.expect(&format!("{sweep} 2"), 0, &parts);
+    project.expect("run s.yaml --system system.yaml", 4, &parts);
+    project.expect(&format!("{sweep} 0..2"), 4, &parts);
 
     let fault =
         "faults: [{ when: { event: sent, request: POST }, pause: { target: subject, for: 10ms } }]";
     project.scenario(1, &[ONE_NODE, fault]);
     let out = squall(
         project.path(),
-        &Vec::from_iter(format!("{sweep} 20").split(' ')),
+        &Vec::from_iter(format!("{sweep} 0..2").split(' ')),
     );
     let report = text(&out.stdout);
     assert!(!out.status.success(), "{report}");
-    for part in ["`pause` never fired", "requests of GET /k1"] {
+    for part in ["`pause` was not tested", "requests of GET /k1"] {
         assert!(report.contains(part), "{report}");
     }
 }

@@ -117,16 +117,13 @@ fn each_varied_value_is_tested_and_shared_draws_give_no_bound() {
             "args: ['{{param.bug}}', stored]\nparams: {{ bug: {{ vary: [{values}] }} }}\nsetup: []"
         )
     };
-    let project = project(&system("a, b, c, d, e, stale"));
+    let project = project(&system("a, b, c, d, e, f"));
     let search = "swarm: { chains: all, kinds: [pause] }";
     project.scenario(3, &[LOAD, search]);
     let fixed = report(&project, "--seeds 128..140", 4);
-    assert!(names_in_state(&fixed, "open").contains(&"bug=stale".to_string()));
-    project.expect(
-        &format!("{SWEEP} --count 2 --max-fail 1 --cause-share 0%"),
-        1,
-        &["linearizable"],
-    );
+    assert_eq!(names_in_state(&fixed, "open").len(), 5);
+    let added = report(&project, "--count 2", 0);
+    assert!(names_in_state(&added, "tested").contains(&"bug=f".to_string()));
 
     project.system(&system("a, b"));
     let out = project.expect(&format!("{SWEEP} --count 12"), 0, &["PASS"]);

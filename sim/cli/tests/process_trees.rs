@@ -315,9 +315,14 @@ fn a_death_lists_the_unavailable_calls_and_keeps_its_fingerprint() {
         assert!(error.contains(CALL) && error.contains(HINT), "{error}");
     }
 
-    let test = |args: &[&str]| expect_exit(&squall(store.0.path(), &[&["test"], args].concat()), 1);
-    let report = test(&["--", "./fragile", "call"]);
-    assert!(report.contains(CALL) && report.contains(HINT), "{report}");
-    let report = test(&["--cpu-model=host", "--check=./fragile call", "--", "true"]);
+    let test = |args: &[&str], code| {
+        expect_exit(&squall(store.0.path(), &[&["test"], args].concat()), code)
+    };
+    let report = test(&["--", "./fragile", "call"], 4);
+    assert!(report.contains("io_uring_setup() = ENOSYS"), "{report}");
+    let report = test(
+        &["--cpu-model=host", "--check=./fragile call", "--", "true"],
+        1,
+    );
     assert!(report.contains(CALL) && !report.contains(HINT), "{report}");
 }

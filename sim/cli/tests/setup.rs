@@ -247,8 +247,8 @@ fn plans_record_parameters() {
     );
     project.expect(
         "sweep --resume reports/latest",
-        USAGE,
-        &["--set `sync`: 1.10 -> absent"],
+        INVALID,
+        &["--set 'sync=1.10'"],
     );
     project.write("plan.yaml", &project.saved("plan.yaml"));
     project.expect("replay plan.yaml", INVALID, &[]);

@@ -937,12 +937,12 @@ fn shards_cover_all_seeds_and_invalid_options_are_rejected() {
         4,
     );
     assert!(
-        shown.contains("quiet: `outcome-unknown` is listed under `sometimes` but never happened"),
+        shown.contains("quiet: `outcome-unknown` was not tested"),
         "{shown}"
     );
     expect_exit(
         &squall(dir.path(), &["sweep", "quiet.yaml", "--count", "20"]),
-        0,
+        4,
     );
     let shown = expect_exit(
         &squall(

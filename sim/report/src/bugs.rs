@@ -3,6 +3,7 @@
 mod cause;
 mod code;
 mod fired;
+mod harm;
 mod independent;
 mod key;
 mod list;

@@ -293,12 +293,11 @@ impl KnownFailures {
         let found = &symptom.finding;
         let mut entries = self.entries.iter();
         let Some(entry) = entries.find(|entry| entry.resembles(&record.scenario, found)) else {
-            let has_bug =
-                |entry: &&KnownFailure| entry.bug.iter().any(|bug| symptom.bugs.contains(bug));
-            let entry = self
-                .current()
-                .find(has_bug)
-                .filter(|entry| !entry.scenarios.is_empty())?;
+            let is_elsewhere = |entry: &&KnownFailure| {
+                let mut scenarios = entry.scenarios.iter();
+                entry.bug.is_some() && scenarios.any(|other| entry.resembles(other, found))
+            };
+            let entry = self.current().find(is_elsewhere)?;
             return Some(format!(
                 "the known failure {} looks the same, but covers only the scenario {}. If this is \
                  the same bug, mark it again",

@@ -48,8 +48,8 @@ arguments! {
         every: Duration = Duration::from_millis(500),
         /// the role whose nodes report the values. If omitted, all nodes
         on: OneOrMore<Word>,
-        /// whether a scenario that never tests the invariant is unknown. If false, that is only a
-        /// coverage gap
+        /// whether a scenario that never tests the invariant is unknown. If false, only
+        /// `--strict` requires it
         required: bool = true,
     }
     check |invariant, check| {

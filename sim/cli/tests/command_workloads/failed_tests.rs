@@ -100,7 +100,7 @@ fn a_restart_does_not_hide_one_failed_execution() {
 #[ignore = "slow; CI runs it"]
 fn a_pass_states_that_unseen_restarts_only_broke_logins() {
     let (project, script) = (project(), "export GREET=1; sleep 0.4; s PUT $k; s GET $k");
-    for (mode, responses, code) in [("forget", 1, 0), ("forget", 2, INVALID), ("good", 2, 0)] {
+    for (mode, responses, code) in [("forget", 1, 4), ("forget", 2, INVALID), ("good", 2, 0)] {
         let fault = format!(
             "{{ at: 200ms, restart: {{ target: n1, unseen: true, after_responses: {responses} }} }}"
         );

@@ -1,6 +1,6 @@
 //! Decides which failed runs have the same bug.
 
-use super::{Extent, Place, Signature, rules::MISSED_WRITE, stored::without_state};
+use super::{Extent, Place, Signature, rules::MISSED_WRITE};
 use crate::result::{FindingClass, RunFinding, RunResult};
 use sha2::{Digest, Sha256};
 use squall_judge::{Finding, SymptomKind};
@@ -86,6 +86,14 @@ fn family(symptom: SymptomKind) -> Option<&'static str> {
         SymptomKind::TwoHolders => "two-holders",
         _ => return None,
     })
+}
+
+/// Returns `manifestation` as releases up to 0c36d01e wrote it, without the state of a divergence.
+pub(super) fn without_state(manifestation: &str) -> &str {
+    match manifestation.match_indices('/').nth(1) {
+        Some((end, _)) if manifestation.starts_with("replicas-equal/") => &manifestation[..end],
+        Some(_) | None => manifestation,
+    }
 }
 
 impl RunFinding {

@@ -1,15 +1,7 @@
 //! The identities that earlier releases gave a bug. Their known failures and nightly histories name
 //! those, and lack what tells today's bugs apart, so each stands for all the bugs that it included.
 
-use super::{BugKey, Place, Signature};
-
-/// Returns `manifestation` as releases up to 0c36d01e wrote it, without the state of a divergence.
-pub(super) fn without_state(manifestation: &str) -> &str {
-    match manifestation.match_indices('/').nth(1) {
-        Some((end, _)) if manifestation.starts_with("replicas-equal/") => &manifestation[..end],
-        Some(_) | None => manifestation,
-    }
-}
+use super::{BugKey, Place, Signature, key::without_state};
 
 impl BugKey {
     /// Returns the other identities that releases d832eaf0 and 0c36d01e gave this bug.

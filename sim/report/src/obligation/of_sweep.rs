@@ -216,14 +216,14 @@ impl Sweep {
                     "it was never reached. Add a load or a fault that reaches it"
                 }
             };
+            let reason = match property.1.as_str() {
+                "" => reason.to_string(),
+                location => format!("at {}, {reason}", flat(location)),
+            };
             let name = format!("{ASSERTION}{message}");
             let mut tallies = self.tallies();
             let is_accepted = tallies.any(|tally| tally.account.accepted.contains(&name));
-            Some(Obligation::new(
-                &name,
-                Some(reason.to_string()),
-                is_accepted,
-            ))
+            Some(Obligation::new(&name, Some(reason), is_accepted))
         });
         missed.collect()
     }

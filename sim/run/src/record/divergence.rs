@@ -6,7 +6,7 @@
 use crate::thresholds::COMPARED_INDEXES_MAX;
 use serde_json::Value;
 use squall_history::{NodeId, ReplicaValue, StateDifference, abbreviate};
-use std::collections::{BTreeMap, btree_map::Entry};
+use std::collections::BTreeMap;
 
 /// A number that is equal on all replicas at one log index.
 #[derive(Clone, Copy, Debug)]
@@ -32,16 +32,19 @@ pub struct ReplicaState<'m> {
     pub measures: &'m [StateMeasure],
 }
 
-/// The first report for an index.
-struct FirstReport {
-    node: NodeId,
-    values: Box<[u64]>,
+/// The first report for each recent index of one group, in a ring.
+#[derive(Default)]
+struct FirstReports {
+    /// The index and the node of each slot.
+    origins: Vec<Option<(u64, NodeId)>>,
+    /// The measures of all slots, one after the other.
+    values: Vec<u64>,
 }
 
 /// The recent states of each replica group, until two of them differ.
 #[derive(Default)]
 pub(crate) struct ReplicaStates {
-    groups: BTreeMap<u64, BTreeMap<u64, FirstReport>>,
+    groups: BTreeMap<u64, FirstReports>,
     has_diverged: bool,
 }
 
@@ -56,18 +59,22 @@ impl ReplicaStates {
             return None;
         }
         let reports = self.groups.entry(state.group).or_default();
-        if reports.len() > COMPARED_INDEXES_MAX {
-            reports.pop_first();
+        let slot = (state.index % COMPARED_INDEXES_MAX as u64) as usize;
+        let width = state.measures.len();
+        if reports.origins.len() <= slot {
+            reports.origins.resize(slot + 1, None);
+            reports.values.resize((slot + 1) * width, 0);
         }
-        let first = match reports.entry(state.index) {
-            Entry::Occupied(first) => first.into_mut(),
-            Entry::Vacant(entry) => {
-                let values = state.measures.iter().map(|measure| measure.value).collect();
-                entry.insert(FirstReport { node, values });
-                return None;
+        let values = &mut reports.values[slot * width..][..width];
+        let Some((_, first)) = reports.origins[slot].filter(|(index, _)| *index == state.index)
+        else {
+            reports.origins[slot] = Some((state.index, node));
+            for (value, measure) in values.iter_mut().zip(state.measures) {
+                *value = measure.value;
             }
+            return None;
         };
-        let mut pairs = state.measures.iter().zip(&first.values);
+        let mut pairs = state.measures.iter().zip(&*values);
         let (measure, earlier) = pairs.find(|(measure, earlier)| measure.value != **earlier)?;
         self.has_diverged = true;
         Some(StateDifference {
@@ -75,7 +82,7 @@ impl ReplicaStates {
             name: measure.name.to_string(),
             index: state.index,
             earlier: ReplicaValue {
-                node: first.node,
+                node: first,
                 value: earlier.to_string(),
             },
             later: ReplicaValue {

@@ -6,12 +6,14 @@ use squall_history::{
     calls::parse_trigger,
     claims::{CUTS, FAULTS, UNSEEN_RESTARTS_UNTESTED},
 };
-use squall_report::{RunResult, UNNOTICED};
+use squall_report::{RunResult, RunStatus, UNNOTICED};
 use squall_scenario::{Evidence, Plan, PlannedStart, Requirement, SPARED, Scenario};
 use std::collections::{BTreeMap, BTreeSet};
 
 const UNOBSERVED: &str = "no operation succeeded after it. Give the clients time after it, or add `liveness` to `checkers`";
 const NO_TARGET: &str = "it had no effect. Check its target and its time";
+const SKIPPED: &str = "it was skipped, because a command had stopped the faults, its target was \
+    exempt, or it would destroy data on more nodes than may fail. `allow_data_loss: true` permits the last";
 const NOT_REACHED: &str = "the faults ended before its turn. Lengthen `duration`, or fix the \
     earlier step that did not finish";
 const WITHOUT_FAULTS: &str = "it had something to check only while no fault took effect";
@@ -23,6 +25,8 @@ const NO_TEST_ACROSS: &str = "no test passed across an unseen restart, so durabi
 pub struct FaultOutcomes {
     /// The faults whose effect was followed by an observation of the service.
     tested: BTreeSet<String>,
+    /// The faults that took effect after the last success.
+    unobserved: BTreeSet<String>,
     /// The faults and steps whose trigger has fired.
     triggered: BTreeSet<String>,
     /// The reason for each fault or step that was due, but has tested nothing.
@@ -55,6 +59,7 @@ impl FaultOutcomes {
                     if index < last_success {
                         outcomes.tested.insert(id);
                     } else {
+                        outcomes.unobserved.insert(id.clone());
                         outcomes.shortfalls.insert(id, UNOBSERVED.to_string());
                     }
                 }
@@ -69,11 +74,20 @@ impl FaultOutcomes {
         }
         for id in unnoticed {
             outcomes.tested.remove(id);
+            outcomes.unobserved.remove(id);
             outcomes
                 .shortfalls
                 .insert(id.clone(), UNNOTICED.to_string());
         }
         outcomes
+    }
+
+    /// Returns the faults that the run with this `result` has tested. A violation is an observation too.
+    fn tested_in(&self, result: &RunResult) -> BTreeSet<&str> {
+        let is_invalid = result.verdict == RunStatus::Invalid;
+        let all = self.tested.iter();
+        let all = all.chain(self.unobserved.iter().filter(|_| is_invalid));
+        all.map(String::as_str).collect()
     }
 
     /// Returns whether the step `id` of `plan`, which has no fault, was performed.
@@ -144,7 +158,7 @@ fn why_ineffective(change: &EffectChange, result: EffectResult) -> Option<String
         }
         (_, EffectResult::TimedOut) => "its request timed out".to_string(),
         (_, EffectResult::Asked) => "its request got no response".to_string(),
-        (_, EffectResult::Spared) => SPARED.to_string(),
+        (_, EffectResult::Spared) => SKIPPED.to_string(),
         (_, EffectResult::Armed | EffectResult::NotHit) => {
             "its failpoint was never reached. Add a load that reaches it".to_string()
         }
@@ -168,7 +182,8 @@ fn shortfall(
             Some(NO_TEST_ACROSS.to_string())
         }
         Evidence::Fault { .. } => {
-            let is_tested = ids().iter().any(|id| outcomes.tested.contains(*id));
+            let tested = outcomes.tested_in(result);
+            let is_tested = ids().iter().any(|id| tested.contains(id));
             (!is_tested).then(|| outcomes.reason(plan, &ids()))
         }
         Evidence::Step => {
@@ -206,7 +221,7 @@ pub fn note_claims(
             matches!(requirement.evidence, Evidence::Fault { .. }) || requirement.name == FAULTS;
         is_fault && !accepted.contains(&requirement.name)
     });
-    let lacks_fault = requires_fault && outcomes.tested.is_empty();
+    let lacks_fault = requires_fault && outcomes.tested_in(result).is_empty();
     // A check goes first, so that nothing else with its name can hold its claim.
     let (checks, others): (Vec<_>, Vec<_>) = requirements.iter().partition(|requirement| {
         matches!(
