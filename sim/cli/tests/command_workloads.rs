@@ -478,7 +478,12 @@ fn init_writes_a_project_for_an_existing_test() {
     assert!(text(&init("a | b").stderr).contains("needs a shell"));
     expect_exit(&init("HOST=localhost sh 'my test.sh' service"), 0);
     assert!(!project.0.path().join("client.py").exists());
-    project.expect("run scenarios/faults.yaml", 0, &["accepted"]);
+    // A test with one request cannot read back what it has written.
+    let parts = [
+        "2 passed across a fault",
+        "`unseen-restarts` was not tested",
+    ];
+    project.expect("run scenarios/faults.yaml", 4, &parts);
 }
 
 #[test]

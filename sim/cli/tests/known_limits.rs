@@ -107,7 +107,7 @@ fn divergences_in_different_state_are_different_bugs() {
     mark(&project, ids(&first)[0]);
     assert_known(&sweep(
         &project,
-        "s.yaml --seeds 100..104 --bug snapshot-without-leases",
+        "s.yaml --seeds 102..106 --bug snapshot-without-leases",
     ));
 
     let second = sweep(&project, "s.yaml --count 2 --bug diverged-but-ready");

@@ -5,6 +5,7 @@ use super::{
     SEVENTH, documents, json, read, stdout, stored,
     whole::{assert_history_is_read_whole, yaml},
 };
+use crate::support::{squall, text};
 use serde_json::Value;
 
 struct SavedRun {
@@ -90,7 +91,11 @@ fn saved_runs_replay_with_their_digests() {
             documents(&read(&dir, &format!("{}/{name}", run.dir))).remove(0)
         };
         let replay = format!("replay {} {}", run.dir, run.system_option());
-        let replayed = json(&dir, &replay, run.exit_code);
+        let replayed = json(
+            &dir,
+            &format!("{replay} --history new.jsonl"),
+            run.exit_code,
+        );
         assert_eq!(replayed["faults"], yaml(run.faults), "{replay}");
         assert_eq!(
             replayed["fingerprint"],
@@ -98,6 +103,19 @@ fn saved_runs_replay_with_their_digests() {
             "{replay}"
         );
         assert!(replayed["digest"].is_string(), "{replay}");
-        assert_eq!(replayed["digest"], file("run.json")["digest"], "{replay}");
+        let resent = |history: &str| {
+            let mut entries = documents(&read(&dir, history)).into_iter();
+            let notice = |entry: Value| entry["what"]["notice"].get("resent").cloned();
+            entries.find_map(notice)
+        };
+        let saved = resent(&format!("{}/history.jsonl", run.dir));
+        assert_eq!(resent("new.jsonl"), saved, "{replay}");
+        // The commands of a pair or a cut start the host's shell, whose calls depend on the CPU. That
+        // shifts the times by nanoseconds.
+        let arguments = Vec::from_iter(replay.split_whitespace());
+        let warnings = text(&squall(dir.path(), &arguments).stderr);
+        if saved.is_none() || !warnings.contains("\n  cpu: ") {
+            assert_eq!(replayed["digest"], file("run.json")["digest"], "{replay}");
+        }
     }
 }

@@ -18,7 +18,7 @@ const NOT_REACHED: &str = "the faults ended before its turn. Lengthen `duration`
     earlier step that did not finish";
 const WITHOUT_FAULTS: &str = "it had something to check only while no fault took effect";
 const NO_TEST_ACROSS: &str = "no test passed across an unseen restart, so durability was not checked. \
-    Make the tests reconnect, or vary `after_responses`";
+    Make a test reconnect and read back its writes, or vary `after_responses`";
 
 /// The outcomes of the faults and steps of one run, by their ids in its plan.
 #[derive(Default, Serialize, Deserialize)]
