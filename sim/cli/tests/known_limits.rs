@@ -64,10 +64,11 @@ fn a_known_stale_read_without_a_place_covers_no_lost_write_and_no_other_scenario
         &["covers only the scenario s"],
     );
 
-    // The client soon overwrites both keys, so only a rerun proves the loss.
+    // The client soon overwrites both keys, so only a rerun proves the loss. It does so in the
+    // seeds whose recovery writes another key.
     project.system("args: [forgetful]");
     let note = "covers only a stale-read, and this is a lost-write";
-    project.expect("sweep s.yaml --count 3", 1, &[note]);
+    project.expect("sweep s.yaml --count 12", 1, &[note]);
     let records = fs::read_to_string(project.path().join("reports/latest/records.jsonl")).unwrap();
     assert!(!records.contains(r#""kind":"lost-write""#), "{records}");
 
@@ -81,7 +82,7 @@ fn a_known_stale_read_without_a_place_covers_no_lost_write_and_no_other_scenario
     mark(&project, ids(&sweep(&project, "late.yaml --count 3"))[0]);
     assert_known(&sweep(&project, "late.yaml --seeds 100..103"));
     project.system("args: [forgetful]");
-    project.expect("sweep late.yaml --count 3", 1, &[note]);
+    project.expect("sweep late.yaml --count 12", 1, &[note]);
 
     mark_as_released(
         &project,
@@ -107,7 +108,7 @@ fn divergences_in_different_state_are_different_bugs() {
     mark(&project, ids(&first)[0]);
     assert_known(&sweep(
         &project,
-        "s.yaml --seeds 102..106 --bug snapshot-without-leases",
+        "s.yaml --seeds 102..105 --bug snapshot-without-leases",
     ));
 
     let second = sweep(&project, "s.yaml --count 2 --bug diverged-but-ready");

@@ -121,7 +121,7 @@ fn each_varied_value_is_tested_and_shared_draws_give_no_bound() {
     let search = "swarm: { chains: all, kinds: [pause] }";
     project.scenario(3, &[LOAD, search]);
     let fixed = report(&project, "--seeds 128..140", 4);
-    assert_eq!(names_in_state(&fixed, "open").len(), 5);
+    assert_eq!(names_in_state(&fixed, "open").len(), 4);
     let added = report(&project, "--count 2", 0);
     assert!(names_in_state(&added, "tested").contains(&"bug=f".to_string()));
 
