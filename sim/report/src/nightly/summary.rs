@@ -123,7 +123,13 @@ impl<'s> Groups<'s> {
                 group.found.merged_into = Some(whole.key.clone());
             }
             group.found.count += 1;
-            group.found.note_severity(result.severity());
+            // The symptom of a repeat alone must not widen an entry: stale final reads look like a loss.
+            let mut causes = result.findings.iter().flat_map(|finding| &finding.cause);
+            if !causes
+                .any(|cause| cause.extent == crate::Extent::Repeat && cause.severity.is_none())
+            {
+                group.found.note_severity(result.severity());
+            }
             group.found.masked += u64::from(result.is_masked());
             group.found.ids.insert(id);
             let former = result.findings.first().and_then(RunFinding::former_bug);
