@@ -1,4 +1,4 @@
-//! What a program prints and stores late, without a newline or outside `/data` still counts.
+//! Tests that late output, unfinished lines and files outside `/data` count as evidence.
 
 use crate::support::{expect_exit, squall, text};
 use std::fs;

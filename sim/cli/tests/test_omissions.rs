@@ -1,4 +1,4 @@
-//! What `squall test` leaves out or cannot decide is `UNKNOWN`, until the user accepts it by name.
+//! Anything that `squall test` leaves out or cannot decide is `UNKNOWN`, until the user accepts it by name.
 
 use crate::test_environment::Project;
 use tempfile::NamedTempFile;

@@ -1,4 +1,4 @@
-//! What differs between two replicas that have applied the same log entries.
+//! The difference between two replicas that have applied the same log entries.
 
 use crate::NodeId;
 use serde::{Deserialize, Serialize};

@@ -6,7 +6,7 @@ use squall_judge::{NEVER_READY, NOT_REJOINED};
 
 /// Returns an event for each such member. `reporting` lists those that have a final state, which
 /// shows that they work. A node that is being removed or has a damaged disk need not be ready, and one
-/// that the cluster has not added is no member.
+/// that the cluster has not added is not a member.
 pub(crate) fn unready_nodes(
     context: &RunContext,
     membership: &Membership,

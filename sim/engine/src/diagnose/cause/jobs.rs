@@ -143,7 +143,7 @@ pub(super) enum Question {
     History,
     /// Which faults fire, and which file operations fail or are lost.
     Files,
-    /// Which violations the whole run has.
+    /// The violations of the whole run.
     Violations,
     /// Whether a node gives this response without contacting another.
     IsLocal(Response),

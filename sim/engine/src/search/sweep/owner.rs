@@ -25,7 +25,7 @@ pub enum Owner {
     Tested,
     /// A built-in system, although a system file is under test.
     BuiltIn,
-    /// A command line of `squall test`, which writes its system file anew each time.
+    /// A command line of `squall test`, which writes its system file again each time.
     TestCommand,
     /// One of these system files, of which there is at least one. The nearest comes first.
     SystemFiles(Vec<PathBuf>),

@@ -1,7 +1,7 @@
 //! Recognizes a history in which no watch has delivered any change.
 //!
 //! A progress notification past a change proves that the change was missed. Without one, the change
-//! may only be late, so silence is no violation. It is no pass either.
+//! may only be late, so silence is neither a violation nor a pass.
 
 use super::{WatchState, Watches};
 use crate::checks::{Verdict, writes};
